@@ -1,4 +1,5 @@
-//! An actor with states: each handler says in which of them it is there, and what becomes of its message in the others.
+//! An actor as a state machine. Each handler declares the states in which it runs and what happens
+//! to its message in other states.
 //!
 //! ```sh
 //! cargo run -p akt-examples --bin behaviors
@@ -7,24 +8,24 @@
 //! It prints:
 //!
 //! ```text
-//! a visitor knocks, and waits
-//! the door is Locked, it cannot be locked
+//! a visitor knocks and waits
+//! the door is Locked: lock rejected
 //! the door is unlocked
 //! come in, Ada
 //! come in, Ben
-//! the alarm rings, and the door is Blocked
-//! Cleo: not handled in the state Blocked
-//! the alarm is over, and the door is Open
+//! alarm on: the door is Blocked
+//! Cleo: rejected in state Blocked
+//! alarm off: the door is Open
 //! come in, Cleo
 //! ```
-#![expect(clippy::print_stdout, unreachable_pub, reason = "an example prints")]
+#![expect(clippy::print_stdout, unreachable_pub, reason = "example program")]
 
 use std::error::Error;
 
 use akt::actor::StackFull;
 use akt::prelude::*;
 
-/// A door begins in its first state.
+/// The first state listed is the initial state.
 #[actor(states(Locked, Open, Blocked))]
 struct Door;
 
@@ -41,30 +42,30 @@ impl Door {
         ctx.become_(DoorState::Locked);
     }
 
-    /// While the door is locked, whoever knocks waits: the message is kept until the state changes.
+    /// In other states, the message is stashed until the state changes.
     #[handler(in = Open)]
     pub fn knock(&mut self, who: String) {
         println!("come in, {who}");
     }
 
-    /// While there is no way in, whoever is in a hurry is told at once.
+    /// In other states, the ask fails immediately.
     #[handler(in = Open, otherwise = reject)]
     pub fn hurry(&mut self, who: String) {
         println!("come in, {who}");
     }
 
-    /// Without `in` a handler is there in every state. The state before is remembered.
+    /// Without `in`, a handler runs in every state. `become_stacked` saves the previous state.
     #[handler]
     pub fn alarm(&mut self, ctx: &mut Ctx<Self>) -> Result<(), StackFull> {
         ctx.become_stacked(DoorState::Blocked)?;
-        println!("the alarm rings, and the door is {:?}", ctx.state());
+        println!("alarm on: the door is {:?}", ctx.state());
         Ok(())
     }
 
     #[handler(in = Blocked, otherwise = dead_letter)]
     pub fn all_clear(&mut self, ctx: &mut Ctx<Self>) {
         ctx.unbecome();
-        println!("the alarm is over, and the door is {:?}", ctx.state());
+        println!("alarm off: the door is {:?}", ctx.state());
     }
 }
 
@@ -72,17 +73,17 @@ impl Door {
 async fn main() -> Result<(), Box<dyn Error>> {
     let system = ActorSystem::new("house")?;
     let door = system.spawn(Door).await?;
-    let ada = door.knock("Ada".into()).into_future(); // sent, and answered when she is in
-    println!("a visitor knocks, and waits");
+    let ada = door.knock("Ada".into()).into_future(); // sent now; handled once the door is open
+    println!("a visitor knocks and waits");
     if let Err(AskError::Rejected(state)) = door.lock().await {
-        println!("the door is {state}, it cannot be locked");
+        println!("the door is {state}: lock rejected");
     }
     door.unlock().await?;
     ada.await?;
     door.knock("Ben".into()).await?;
     door.alarm().await?;
     if let Err(AskError::Rejected(state)) = door.hurry("Cleo".into()).await {
-        println!("Cleo: not handled in the state {state}");
+        println!("Cleo: rejected in state {state}");
     }
     door.all_clear().await?;
     door.hurry("Cleo".into()).await?;

@@ -1,5 +1,4 @@
-//! The smallest whole program: an actor with state, a message that expects no answer, and questions whose errors
-//! are typed.
+//! A minimal program: an actor with state, a tell, and asks with typed errors.
 //!
 //! ```sh
 //! cargo run -p akt-examples --bin hello
@@ -9,9 +8,9 @@
 //!
 //! ```text
 //! 70
-//! Err(Handler("too little money"))
+//! Err(Handler("insufficient funds"))
 //! ```
-#![expect(clippy::print_stdout, unreachable_pub, reason = "an example prints")]
+#![expect(clippy::print_stdout, unreachable_pub, reason = "example program")]
 
 use akt::prelude::*;
 
@@ -27,7 +26,7 @@ impl Account {
 
     #[handler]
     pub async fn withdraw(&mut self, amount: u64) -> Result<u64, String> {
-        self.0 = self.0.checked_sub(amount).ok_or("too little money")?;
+        self.0 = self.0.checked_sub(amount).ok_or("insufficient funds")?;
         Ok(self.0)
     }
 }
@@ -36,9 +35,9 @@ impl Account {
 async fn main() -> Result<(), Box<dyn std::error::Error>> {
     let system = ActorSystem::new("bank")?;
     let account = system.spawn(Account(0)).await?;
-    account.deposit(100).tell()?; // sent: nobody waits for an answer
-    println!("{}", account.withdraw(30).await?); // asked: 70
-    println!("{:?}", account.withdraw(100).await); // Err(Handler("too little money"))
+    account.deposit(100).tell()?; // tell: does not wait for a reply
+    println!("{}", account.withdraw(30).await?); // ask: prints 70
+    println!("{:?}", account.withdraw(100).await); // Err(Handler("insufficient funds"))
     system.shutdown().await;
     Ok(())
 }

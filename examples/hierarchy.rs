@@ -1,4 +1,4 @@
-//! Actors below actors: an office spawns desks, is told when one leaves, and takes the others with it when it closes.
+//! Parent and child actors. An office spawns and watches desks, which stop when it stops.
 //!
 //! ```sh
 //! cargo run -p akt-examples --bin hierarchy
@@ -8,14 +8,14 @@
 //!
 //! ```text
 //! /user/office/alice takes a call
-//! the name `alice` is taken; stop its owner first, or choose another
+//! the name alice is already in use
 //! bob has left: stopped
 //! at work: alice, carol
 //! carol has left: killed
 //! alice goes home
 //! the office closes
 //! ```
-#![expect(clippy::print_stdout, unreachable_pub, reason = "an example prints")]
+#![expect(clippy::print_stdout, unreachable_pub, reason = "example program")]
 
 use std::error::Error;
 
@@ -67,13 +67,13 @@ impl Office {
             .collect()
     }
 
-    /// Comes once for each desk, after its last message.
+    /// Runs once per watched desk, after that desk's last message.
     #[on(terminated)]
     fn left(&mut self, desk: Terminated) {
         println!("{} has left: {}", desk.path.name(), desk.reason);
     }
 
-    /// The desks have ended before.
+    /// Runs after all children have stopped.
     #[on(stop)]
     fn close(&mut self) {
         println!("the office closes");
@@ -86,14 +86,14 @@ async fn main() -> Result<(), Box<dyn Error>> {
     let office = system.spawn(Office).name("office").await?;
     let find = |name: &str| system.find::<Desk>(name).ok_or("no such desk");
     find("office/alice")?.call().await?;
-    if let Err(AskError::Handler(error)) = office.hire("alice".into()).await {
-        println!("{error}");
+    if let Err(AskError::Handler(SpawnError::NameTaken(name))) = office.hire("alice".into()).await {
+        println!("the name {name} is already in use");
     }
     let (bob, carol) = (find("office/bob")?, find("office/carol")?);
     bob.stop();
     bob.stopped().await;
     println!("at work: {}", office.at_work().await?.join(", "));
-    carol.kill(); // at once, and without its stop hook
+    carol.kill(); // stops immediately and skips the stop hook
     carol.stopped().await;
     office.at_work().await?;
     office.stop();

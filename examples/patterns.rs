@@ -1,5 +1,4 @@
-//! An oracle that is often out of order, and what a caller can do about it: retry, circuit breaker, throttle and
-//! aggregate.
+//! Calling an unreliable actor with retry, a circuit breaker, throttling and aggregation.
 //!
 //! ```sh
 //! cargo run -p akt-examples --bin patterns
@@ -8,14 +7,14 @@
 //! It prints:
 //!
 //! ```text
-//! retry: 42, at the third attempt
+//! retry: 42 on the third attempt
 //! breaker: failed, failed, the circuit is open
-//! breaker: the probe went well, and the circuit is closed
-//! throttle: 2 at once, and 1 rejected
-//! throttle: 3 one after another
+//! breaker: the probe succeeded and the circuit is closed
+//! throttle: 2 allowed, 1 rejected
+//! throttle: 3 spaced out, none rejected
 //! aggregate: oracles 0 and 2 replied, 1 is missing
 //! ```
-#![expect(clippy::print_stdout, unreachable_pub, reason = "an example prints")]
+#![expect(clippy::print_stdout, unreachable_pub, reason = "example program")]
 
 use std::error::Error;
 use std::time::Duration;
@@ -29,7 +28,7 @@ use akt::prelude::*;
 
 type Outcome = Result<(), Box<dyn Error>>;
 
-/// Fails as often as its number says, and then knows the answer.
+/// Fails `failures` times, then succeeds.
 #[actor]
 struct Oracle {
     failures: u32,
@@ -47,7 +46,7 @@ impl Oracle {
             return Ok(42);
         }
         self.failures -= 1;
-        Err("out of order".to_owned())
+        Err("unavailable".to_owned())
     }
 }
 
@@ -56,8 +55,7 @@ async fn oracle(system: &ActorSystem, failures: u32) -> Result<OracleRef, SpawnE
     system.spawn(Oracle { failures, sleepy }).await
 }
 
-/// Tries again what fails, with waits that grow. Errors of the handler are answers: that they are worth another attempt
-/// has to be said.
+/// Retries with exponential backoff. Handler errors are retried only if `only_if` selects them.
 async fn retrying(system: &ActorSystem) -> Outcome {
     let oracle = oracle(system, 2).await?;
     let backoff = Backoff::exponential(Duration::from_millis(5), Duration::from_secs(1));
@@ -70,11 +68,11 @@ async fn retrying(system: &ActorSystem) -> Outcome {
     let answer = retry(policy, ask).only_if(|error| error.handler().is_some());
     let answer = answer.await?;
     assert_eq!(attempts, 3);
-    println!("retry: {answer}, at the third attempt");
+    println!("retry: {answer} on the third attempt");
     Ok(())
 }
 
-/// This oracle's own errors say that it does not work; unless that is said, they are answers.
+/// Counts handler errors as failures. By default, the breaker treats them as normal replies.
 fn judge(answer: &Result<u32, AskError<String>>) -> Verdict {
     match answer {
         Ok(_) => Verdict::Success,
@@ -82,7 +80,7 @@ fn judge(answer: &Result<u32, AskError<String>>) -> Verdict {
     }
 }
 
-/// Stops asking after failures in a row.
+/// Opens the circuit after consecutive failures.
 async fn breaking(system: &ActorSystem) -> Outcome {
     let oracle = oracle(system, 2).await?;
     let breaker = Breaker::builder("patient")
@@ -93,14 +91,14 @@ async fn breaking(system: &ActorSystem) -> Outcome {
         match breaker.call_with(oracle.answer(), judge).await {
             Err(error) if error.is_open() => seen.push("the circuit is open"),
             Err(_) => seen.push("failed"),
-            Ok(_) => seen.push("answered"),
+            Ok(_) => seen.push("succeeded"),
         }
     }
     println!("breaker: {}", seen.join(", "));
     Ok(())
 }
 
-/// Finds out by one probe when asking makes sense again.
+/// Closes the circuit after a successful probe.
 async fn probing(system: &ActorSystem) -> Outcome {
     let oracle = oracle(system, 1).await?;
     let open_for = Duration::from_millis(20);
@@ -110,17 +108,17 @@ async fn probing(system: &ActorSystem) -> Outcome {
         .build()?;
     let failed = breaker.call_with(oracle.answer(), judge).await;
     assert!(failed.is_err());
-    // The breaker says how long it stays open; a retry waits for that by itself.
+    // The error says how long the circuit stays open, and `retry` waits that long.
     let policy = RetryPolicy::new().backoff(Backoff::none());
     retry(policy, || breaker.ask(oracle.answer())).await?;
     println!(
-        "breaker: the probe went well, and the circuit is {}",
+        "breaker: the probe succeeded and the circuit is {}",
         breaker.state()
     );
     Ok(())
 }
 
-/// Asks no faster than a rate: what comes too early is rejected, or waits.
+/// Limits the rate of asks, either by rejecting or by delaying the excess.
 async fn throttling(system: &ActorSystem) -> Outcome {
     let oracle = oracle(system, 0).await?;
     let strict = Throttle::new(1, Duration::from_secs(60), 2)?.enforcing();
@@ -132,7 +130,7 @@ async fn throttling(system: &ActorSystem) -> Outcome {
             Err(error) => return Err(error.to_string().into()),
         }
     }
-    println!("throttle: {passed} at once, and {rejected} rejected");
+    println!("throttle: {passed} allowed, {rejected} rejected");
     let shaping = Throttle::new(100, Duration::from_secs(1), 1)?;
     for _ in 0..3 {
         shaping
@@ -140,11 +138,11 @@ async fn throttling(system: &ActorSystem) -> Outcome {
             .await
             .map_err(|error| error.to_string())?;
     }
-    println!("throttle: 3 one after another");
+    println!("throttle: 3 spaced out, none rejected");
     Ok(())
 }
 
-/// Goes on with two of three answers, and knows whose is missing.
+/// Waits for two of three replies and reports which one is missing.
 async fn aggregating(system: &ActorSystem) -> Outcome {
     let mut oracles = Vec::new();
     for sleepy in [false, true, false] {

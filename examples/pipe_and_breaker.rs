@@ -1,5 +1,5 @@
-//! Work beside an actor: it has a slow service asked, goes on with other messages, and hears of the outcome; a circuit
-//! breaker keeps it from asking a service that is out of order.
+//! Background work with `pipe`. An actor calls a slow service through a circuit breaker and keeps
+//! handling messages until the result arrives.
 //!
 //! ```sh
 //! cargo run -p akt-examples --bin pipe_and_breaker
@@ -8,15 +8,15 @@
 //! It prints:
 //!
 //! ```text
-//! while it is asked: no forecast yet
-//! asked: sunny
-//! asked: the service is out of order
-//! asked: the service is out of order
-//! not asked: the circuit is open
-//! asked: too late
-//! in the end: sunny
+//! while the call is pending: no forecast yet
+//! called: sunny
+//! called: the service is unavailable
+//! called: the service is unavailable
+//! skipped: the circuit is open
+//! called: timed out
+//! last forecast: sunny
 //! ```
-#![expect(clippy::print_stdout, unreachable_pub, reason = "an example prints")]
+#![expect(clippy::print_stdout, unreachable_pub, reason = "example program")]
 
 use std::error::Error;
 use std::time::Duration;
@@ -25,7 +25,7 @@ use akt::actor::PipeError;
 use akt::pattern::breaker::Breaker;
 use akt::prelude::*;
 
-/// What the service does next.
+/// The simulated behavior of the service.
 #[derive(Clone, Copy)]
 enum Service {
     Works,
@@ -37,7 +37,7 @@ impl Service {
     async fn forecast(self) -> Result<String, String> {
         match self {
             Self::Works => Ok("sunny".to_owned()),
-            Self::Fails => Err("the service is out of order".to_owned()),
+            Self::Fails => Err("the service is unavailable".to_owned()),
             Self::Sleeps => std::future::pending().await,
         }
     }
@@ -51,7 +51,7 @@ struct Station {
 
 #[handlers]
 impl Station {
-    /// Answers when the service has, or has not: the reply waits in the callback, and the actor for nothing.
+    /// Replies from the callback when the call completes, without blocking the actor.
     #[handler]
     pub fn refresh(&mut self, service: Service, reply: Reply<String>, ctx: &mut Ctx<Self>) {
         let breaker = self.breaker.clone();
@@ -61,12 +61,14 @@ impl Station {
                 reply.ok(match outcome {
                     Ok(Ok(forecast)) => {
                         this.forecast = Some(forecast.clone());
-                        format!("asked: {forecast}")
+                        format!("called: {forecast}")
                     }
-                    Ok(Err(error)) if error.is_open() => "not asked: the circuit is open".into(),
-                    Ok(Err(error)) => format!("asked: {}", error.into_failed().unwrap_or_default()),
-                    Err(PipeError::Timeout) => "asked: too late".into(),
-                    Err(error) => format!("asked: {error}"),
+                    Ok(Err(error)) if error.is_open() => "skipped: the circuit is open".into(),
+                    Ok(Err(error)) => {
+                        format!("called: {}", error.into_failed().unwrap_or_default())
+                    }
+                    Err(PipeError::Timeout) => "called: timed out".into(),
+                    Err(error) => format!("called: {error}"),
                 });
             });
     }
@@ -92,7 +94,7 @@ async fn main() -> Result<(), Box<dyn Error>> {
     let late = system.spawn(station(&Breaker::new("late"))).await?;
 
     let too_late = late.refresh(Service::Sleeps).into_future();
-    println!("while it is asked: {}", late.forecast().await?);
+    println!("while the call is pending: {}", late.forecast().await?);
     for service in [
         Service::Works,
         Service::Fails,
@@ -102,7 +104,7 @@ async fn main() -> Result<(), Box<dyn Error>> {
         println!("{}", first.refresh(service).await?);
     }
     println!("{}", too_late.await?);
-    println!("in the end: {}", first.forecast().await?);
+    println!("last forecast: {}", first.forecast().await?);
     system.shutdown().await;
     Ok(())
 }

@@ -1,4 +1,5 @@
-//! A protocol: what several kinds of actors can be asked alike. Who holds a narrowed reference can ask that, and no more.
+//! Protocols: an interface that several actor types implement. A narrowed reference exposes only
+//! the protocol's methods.
 //!
 //! ```sh
 //! cargo run -p akt-examples --bin protocols
@@ -9,27 +10,27 @@
 //! ```text
 //! by mail: Ada, your order is packed
 //! by phone: Ada, your order is packed
-//! 2 were told
+//! 2 delivered
 //! by mail: Ada, your order is sent
 //! the phone: hung up
-//! 1 were told
-//! the mail man delivered 2 letters
+//! 1 delivered
+//! the mail carrier delivered 2 letters
 //! ```
-#![expect(clippy::print_stdout, unreachable_pub, reason = "an example prints")]
+#![expect(clippy::print_stdout, unreachable_pub, reason = "example program")]
 
 use std::error::Error;
 
 use akt::prelude::*;
 
-/// Why somebody was not told.
+/// A notification could not be delivered.
 #[derive(Debug, thiserror::Error)]
 #[error("hung up")]
 struct HungUp;
 
-/// Who brings news to people. The trait only says what can be asked; actors handle it, each in its own way.
+/// The trait declares the messages; each actor provides its own handlers.
 #[protocol]
 trait Messenger {
-    /// Tells `who` the news.
+    /// Delivers `news` to `who`.
     fn tell_news(&self, who: String, news: String) -> Result<(), HungUp>;
 }
 
@@ -48,7 +49,7 @@ impl MailMan {
         Ok(())
     }
 
-    /// Nothing that a messenger has to know of.
+    /// Not part of the protocol.
     #[handler]
     pub fn letters(&self) -> u32 {
         self.letters
@@ -62,7 +63,7 @@ struct Phone {
 
 #[handlers(Messenger)]
 impl Phone {
-    /// The names of arguments are the actor's own.
+    /// Parameter names may differ from those in the trait.
     #[handler]
     pub fn tell_news(&mut self, callee: String, text: String) -> Result<(), HungUp> {
         self.charge = self.charge.checked_sub(1).ok_or(HungUp)?;
@@ -71,7 +72,7 @@ impl Phone {
     }
 }
 
-/// Knows messengers, and not what they are.
+/// Uses messengers without knowing their actor types.
 #[actor]
 struct Shop {
     messengers: Vec<MessengerRef>,
@@ -86,7 +87,7 @@ impl Shop {
             match messenger.tell_news("Ada".to_owned(), news.clone()).await {
                 Ok(()) => told += 1,
                 Err(AskError::Handler(why)) => println!("the phone: {why}"),
-                Err(lost) => println!("a messenger is gone: {lost}"),
+                Err(lost) => println!("messenger unavailable: {lost}"),
             }
         }
         told
@@ -101,9 +102,12 @@ async fn main() -> Result<(), Box<dyn Error>> {
     let messengers = vec![mail.narrow(), phone.narrow()];
     let shop = system.spawn(Shop { messengers }).await?;
     for news in ["your order is packed", "your order is sent"] {
-        println!("{} were told", shop.announce(news.to_owned()).await?);
+        println!("{} delivered", shop.announce(news.to_owned()).await?);
     }
-    println!("the mail man delivered {} letters", mail.letters().await?);
+    println!(
+        "the mail carrier delivered {} letters",
+        mail.letters().await?
+    );
     system.shutdown().await;
     Ok(())
 }

@@ -1,5 +1,4 @@
-//! Actors that ask actors: going on until the answer comes, having others wait until then, answering later, and a circle
-//! of questions that is found before anybody waits for ever.
+//! Asks between actors: reentrant and exclusive requests, deferred replies and deadlock detection.
 //!
 //! ```sh
 //! cargo run -p akt-examples --bin reentrancy
@@ -13,16 +12,16 @@
 //! customers so far: 1
 //! an exclusive request: 3 pens are left
 //! a customer is greeted
-//! two phases: 3 pens, and 2 customers when it began
-//! a circle: /user/ben → /user/ann → /user/ben
+//! deferred reply: 3 pens, and 2 customers when it began
+//! deadlock: /user/ben → /user/ann → /user/ben
 //! ```
-#![expect(clippy::print_stdout, unreachable_pub, reason = "an example prints")]
+#![expect(clippy::print_stdout, unreachable_pub, reason = "example program")]
 
 use std::error::Error;
 
 use akt::prelude::*;
 
-/// Answers while it is open; whoever asks before waits.
+/// Defers its replies until it is open.
 #[actor]
 #[derive(Default)]
 struct Store {
@@ -50,7 +49,7 @@ impl Store {
     }
 }
 
-/// Requests of it are interleaved with other messages, unless they say that they are exclusive.
+/// Handles other messages while a request is pending, unless the request is exclusive.
 #[actor(reentrancy = all)]
 struct Shop {
     store: StoreRef,
@@ -65,18 +64,18 @@ impl Shop {
         println!("a customer is greeted");
     }
 
-    /// Not even an exclusive request keeps this one waiting.
+    /// Runs even during an exclusive request.
     #[handler(reentrant)]
     pub fn customers(&self) -> u32 {
         self.customers
     }
 
-    /// The answer is handled in the actor, between two messages, with `&mut self`.
+    /// The callback runs in the actor between messages, with mutable access to its state.
     #[handler]
     pub fn ask(&mut self, exclusive: bool, reply: Reply<u32>, ctx: &mut Ctx<Self>) {
         let mut request = ctx.request(self.store.pens());
         if exclusive {
-            request = request.exclusive(); // other messages wait until the answer is there
+            request = request.exclusive(); // other messages wait for the reply
         }
         let sent = request.then(move |_, _, pens| {
             let kind = if exclusive { "an exclusive" } else { "a" };
@@ -86,11 +85,11 @@ impl Shop {
             }
         });
         if let Err(too_many) = sent {
-            println!("{too_many}"); // the reply is dropped with the request, and its ask ends with `NoReply`
+            println!("{too_many}"); // `reply` was dropped, so the caller gets `NoReply`
         }
     }
 
-    /// First with the state, then, in the future, beside the actor, which goes on at once.
+    /// Reads the state, then returns a future that runs while the actor handles other messages.
     #[handler]
     pub fn report(&mut self) -> impl Future<Output = Result<String, AskError>> + Send + use<> {
         let (customers, store) = (self.customers, self.store.clone());
@@ -103,7 +102,7 @@ impl Shop {
     }
 }
 
-/// Passes a call on, and waits for the answer.
+/// Forwards a call and waits for the reply.
 #[actor]
 struct Phone;
 
@@ -116,7 +115,7 @@ impl Phone {
         };
         next.call(others).await.map_err(|error| match error {
             AskError::Handler(further) => further,
-            AskError::Deadlock(circle) => circle.to_string(),
+            AskError::Deadlock(cycle) => cycle.to_string(),
             other => other.to_string(),
         })
     }
@@ -139,18 +138,18 @@ async fn main() -> Result<(), Box<dyn Error>> {
 
     store.set_open(false).await?;
     let pens = shop.ask(true).into_future();
-    let greeted = shop.greet().into_future(); // waits until the request is answered
+    let greeted = shop.greet().into_future(); // waits for the request to complete
     println!("customers so far: {}", shop.customers().await?);
     store.set_open(true).await?;
     pens.await?;
     greeted.await?;
 
-    println!("two phases: {}", shop.report().await?);
+    println!("deferred reply: {}", shop.report().await?);
 
     let ann = system.spawn(Phone).name("ann").await?;
     let ben = system.spawn(Phone).name("ben").await?;
-    if let Err(AskError::Handler(circle)) = ann.call(vec![ann.clone(), ben]).await {
-        println!("a circle: {circle}");
+    if let Err(AskError::Handler(cycle)) = ann.call(vec![ann.clone(), ben]).await {
+        println!("deadlock: {cycle}");
     }
     system.shutdown().await;
     Ok(())

@@ -1,5 +1,5 @@
-//! Messages that are kept until they are confirmed: over an error of their handler, and over the end of the process
-//! that sent them.
+//! At-least-once delivery with a durable queue. Unconfirmed messages survive handler errors and a
+//! restart of the sender.
 //!
 //! ```sh
 //! cargo run -p akt-examples --bin reliable_delivery
@@ -11,14 +11,14 @@
 //! Monday
 //! order 1: shipped
 //! order 2: the printer is out of paper
-//! order 2: shipped at attempt 2
-//! order 3: stored, and the program ends with 1 order left
+//! order 2: shipped on attempt 2
+//! order 3: stored; shutting down with 1 order left
 //! Tuesday
 //! order 3: shipped
 //! order 4: shipped
 //! 0 orders are left
 //! ```
-#![expect(clippy::print_stdout, reason = "an example prints")]
+#![expect(clippy::print_stdout, reason = "example program")]
 
 use std::path::Path;
 
@@ -35,17 +35,17 @@ struct Order {
 #[actor]
 struct Shipping {
     paper: u32,
-    /// The last order that a truck takes today.
+    /// The number of the last order that ships today.
     last: u32,
 }
 
 #[handlers]
 impl Shipping {
-    /// Returning confirms; an error brings the order back.
+    /// Returning `Ok` confirms the order; an error causes redelivery.
     #[handler(message)]
     async fn ship(&mut self, order: Delivery<Order>) -> Result<(), &'static str> {
         if order.number > self.last {
-            std::future::pending::<()>().await; // until tomorrow
+            std::future::pending::<()>().await; // never confirmed in this run
         }
         if self.paper == 0 {
             println!("order {}: the printer is out of paper", order.number);
@@ -55,7 +55,7 @@ impl Shipping {
         self.paper -= 1;
         match order.attempt() {
             1 => println!("order {}: shipped", order.number),
-            attempt => println!("order {}: shipped at attempt {attempt}", order.number),
+            attempt => println!("order {}: shipped on attempt {attempt}", order.number),
         }
         Ok(())
     }
@@ -82,9 +82,9 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     for number in 1..=2 {
         monday.send_confirmed(Order { number }).await?;
     }
-    monday.send(Order { number: 3 }).await?; // it is on disk
+    monday.send(Order { number: 3 }).await?; // returns once the order is on disk
     let left = monday.stop().await;
-    println!("order 3: stored, and the program ends with {left} order left");
+    println!("order 3: stored; shutting down with {left} order left");
     shipping.kill();
     system.shutdown().await;
 

@@ -1,4 +1,5 @@
-//! Two processes: one holds the actor, the other one finds it by its name and calls it as if it were its own.
+//! Remoting between two processes. One hosts an actor; the other looks it up by name and calls it
+//! like a local actor.
 //!
 //! ```sh
 //! cargo run -p akt-examples --bin remote
@@ -8,14 +9,14 @@
 //!
 //! ```text
 //! found the account in another process
-//! it took 100 without an answer
-//! 70 are left
-//! it refuses to pay 100
-//! there is no actor `vault` there
-//! the other process has ended
-//! nobody answers any more
+//! deposited 100 with a tell
+//! balance: 70
+//! insufficient funds to withdraw 100
+//! actor `vault` not found
+//! the other process has exited
+//! the account is unreachable
 //! ```
-#![expect(clippy::print_stdout, unreachable_pub, reason = "an example prints")]
+#![expect(clippy::print_stdout, unreachable_pub, reason = "example program")]
 
 use std::error::Error;
 use std::io::{BufRead, BufReader, Write, stdin, stdout};
@@ -24,11 +25,12 @@ use std::process::{Command, Stdio};
 
 use akt::prelude::*;
 use akt::remote::LookupError;
+use akt::schema::SchemaLock;
 
-/// Where several people work on one machine, or on many, everyone needs a phrase that only the nodes know.
+/// The shared passphrase. Outside an example, use a secret that only the nodes know.
 const PHRASE: &str = "only for this example";
 
-/// `remote` lets other nodes call it; what its handlers take and give has to be able to travel then.
+/// `remote` lets other nodes call the actor. Its arguments and replies must be serializable.
 #[actor(remote, name = "bank.Account")]
 struct Account {
     balance: u64,
@@ -57,7 +59,7 @@ impl Account {
     }
 }
 
-/// Opens a port for this process.
+/// Starts remoting on a free port.
 async fn open(system: &ActorSystem) -> Result<Remote, Box<dyn Error>> {
     let remote = Remote::builder()
         .bind("127.0.0.1:0")
@@ -72,11 +74,12 @@ async fn open(system: &ActorSystem) -> Result<Remote, Box<dyn Error>> {
 async fn main() -> Result<(), Box<dyn Error>> {
     match std::env::args().nth(1).as_deref() {
         Some("bank") => bank().await,
+        Some("check-schema") => check_schema(),
         _ => customer().await,
     }
 }
 
-/// The second process: holds the account until its input ends.
+/// The child process, which hosts the account until its stdin closes.
 async fn bank() -> Result<(), Box<dyn Error>> {
     let system = ActorSystem::new("bank")?;
     let remote = open(&system).await?;
@@ -88,7 +91,7 @@ async fn bank() -> Result<(), Box<dyn Error>> {
     Ok(())
 }
 
-/// The first process.
+/// The parent process, which calls the account.
 async fn customer() -> Result<(), Box<dyn Error>> {
     let mut bank = Command::new(std::env::current_exe()?)
         .arg("bank")
@@ -104,47 +107,37 @@ async fn customer() -> Result<(), Box<dyn Error>> {
     let account = remote.lookup::<Account>(addr, "account").await?;
     println!("found the account in another process");
     account.deposit(100).tell()?;
-    println!("it took 100 without an answer");
-    // One reference's messages arrive in the order they were sent, so the money is there.
+    println!("deposited 100 with a tell");
+    // Messages sent through one reference arrive in order, so the deposit is handled first.
     for amount in [30, 100] {
         match account.withdraw(amount).await {
-            Ok(left) => println!("{left} are left"),
-            Err(AskError::Handler(TooMuch { asked })) => println!("it refuses to pay {asked}"),
-            Err(fault) => return Err(format!("no answer: {fault:?}").into()),
+            Ok(left) => println!("balance: {left}"),
+            Err(AskError::Handler(TooMuch { asked })) => {
+                println!("insufficient funds to withdraw {asked}")
+            }
+            Err(fault) => return Err(format!("ask failed: {fault:?}").into()),
         }
     }
     match remote.lookup::<Account>(addr, "vault").await {
-        Err(LookupError::NoSuchActor { name, .. }) => println!("there is no actor `{name}` there"),
-        found => return Err(format!("a vault should not be there: {found:?}").into()),
+        Err(LookupError::NoSuchActor { name, .. }) => println!("actor `{name}` not found"),
+        found => return Err(format!("expected the lookup to fail: {found:?}").into()),
     }
 
-    // The end of its input is the sign to end.
+    // Closing stdin makes the child exit.
     drop(bank.stdin.take());
     bank.wait()?;
-    println!("the other process has ended");
+    println!("the other process has exited");
     match account.withdraw(1).await {
-        Err(AskError::Unreachable(_) | AskError::Lost(_)) => println!("nobody answers any more"),
-        other => return Err(format!("nobody should answer: {other:?}").into()),
+        Err(AskError::Unreachable(_) | AskError::Lost(_)) => println!("the account is unreachable"),
+        other => return Err(format!("expected the ask to fail: {other:?}").into()),
     }
     system.shutdown().await;
     Ok(())
 }
 
-#[cfg(test)]
-mod tests {
-    use std::path::Path;
-
-    use akt::schema::SchemaLock;
-
-    use super::{Account, TooMuch};
-
-    #[test]
-    fn what_travels_is_as_agreed() {
-        let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("remote.contracts.txt");
-        SchemaLock::new()
-            .actor::<Account>()
-            .message::<TooMuch>()
-            .check(file)
-            .unwrap_or_else(|error| panic!("{error}"));
-    }
+/// Checks the wire schema against its lock file. In your own crate, do this in a `#[test]`.
+fn check_schema() -> Result<(), Box<dyn Error>> {
+    let file = concat!(env!("CARGO_MANIFEST_DIR"), "/remote.contracts.txt");
+    let lock = SchemaLock::new().actor::<Account>().message::<TooMuch>();
+    lock.check(file).map_err(|error| error.to_string().into())
 }

@@ -1,5 +1,5 @@
-//! A kitchen whose cooks stand behind one reference: one after the other, by key, the quickest of all; and a kitchen that
-//! grows, shrinks and replaces who falls out.
+//! Routers: round-robin, consistent-hash and scatter-gather routing, groups, pool resizing and
+//! replacement of stopped routees.
 //!
 //! ```sh
 //! cargo run -p akt-examples --bin routers
@@ -8,16 +8,16 @@
 //! It prints:
 //!
 //! ```text
-//! round robin: cooks 0, 1, 2, 0, 1, 2
-//! by key: table 7 has the same cook 10 times of 10
-//! by key: a fourth cook takes over some tables, and the others stay
-//! scatter: cook 2 was the first of 3
-//! scatter: nobody knows the recipe in time
-//! group: anna has left by herself, and berta does 2 of 2
+//! round-robin: cooks 0, 1, 2, 0, 1, 2
+//! consistent hash: table 7 has the same cook 10 times out of 10
+//! consistent hash: a fourth cook takes over some tables; no others move
+//! scatter-gather: cook 2 replied first
+//! scatter-gather: timed out without a reply
+//! group: anna stopped, so berta handled 2 of 2
 //! pool: 5 cooks, then 2; 30 of 30 dishes are done
-//! pool: cook 0 fell out, and the kitchen goes on with kitchen-2
+//! pool: cook 0 was killed and replaced by kitchen-2
 //! ```
-#![expect(clippy::print_stdout, unreachable_pub, reason = "an example prints")]
+#![expect(clippy::print_stdout, unreachable_pub, reason = "example program")]
 
 use std::error::Error;
 use std::sync::Arc;
@@ -38,15 +38,15 @@ struct Cook {
 
 #[handlers]
 impl Cook {
-    /// Who cooks it.
+    /// Returns the number of the cook that handled the message.
     #[handler]
     pub fn cook(&mut self) -> u64 {
         self.dishes.fetch_add(1, Ordering::Relaxed);
         self.number
     }
 
-    /// The higher its number, the sooner a cook finds a recipe, if there is one.
-    #[allow(clippy::disallowed_methods, reason = "a program waits as it likes")]
+    /// Cooks with higher numbers reply sooner. None replies for the secret recipe.
+    #[allow(clippy::disallowed_methods, reason = "simulates slow work")]
     #[handler]
     pub async fn find(&mut self, recipe: String) -> u64 {
         if recipe == "secret" {
@@ -58,8 +58,8 @@ impl Cook {
     }
 }
 
-/// Cooks with numbers from 0 on, and what they have done together.
-fn school() -> (impl Fn() -> Cook + Send + Sync + 'static, Arc<AtomicU64>) {
+/// Returns a factory of cooks numbered from 0, and their shared dish counter.
+fn factory() -> (impl Fn() -> Cook + Send + Sync + 'static, Arc<AtomicU64>) {
     let (next, dishes) = (AtomicU64::new(0), Arc::new(AtomicU64::new(0)));
     let done = Arc::clone(&dishes);
     let cook = move || Cook {
@@ -69,28 +69,28 @@ fn school() -> (impl Fn() -> Cook + Send + Sync + 'static, Arc<AtomicU64>) {
     (cook, dishes)
 }
 
-async fn in_turn(system: &ActorSystem) -> Outcome {
+async fn round_robin(system: &ActorSystem) -> Outcome {
     let pool = Router::<Cook>::pool(system).size(3).round_robin();
-    let kitchen = pool.spawn_with(school().0).await?;
+    let kitchen = pool.spawn_with(factory().0).await?;
     let mut cooks = Vec::new();
     for _ in 0..6 {
         // The router has the methods of its routees.
         cooks.push(kitchen.cook().await?.to_string());
     }
-    println!("round robin: cooks {}", cooks.join(", "));
+    println!("round-robin: cooks {}", cooks.join(", "));
     Ok(())
 }
 
-async fn by_key(system: &ActorSystem) -> Outcome {
+async fn consistent_hash(system: &ActorSystem) -> Outcome {
     let pool = Router::<Cook>::pool(system).size(3).consistent_hash();
-    let kitchen = pool.spawn_with(school().0).await?;
+    let kitchen = pool.spawn_with(factory().0).await?;
     let table: CookRef = kitchen.keyed("table 7");
     let first = table.cook().await?;
     let mut same = 0;
     for _ in 0..10 {
         same += u32::from(table.cook().await? == first);
     }
-    println!("by key: table 7 has the same cook {same} times of 10");
+    println!("consistent hash: table 7 has the same cook {same} times out of 10");
     let mut before = Vec::new();
     for table in 0..100 {
         before.push(kitchen.keyed(&table).cook().await?);
@@ -103,29 +103,29 @@ async fn by_key(system: &ActorSystem) -> Outcome {
             "only the new cook takes over"
         );
     }
-    println!("by key: a fourth cook takes over some tables, and the others stay");
+    println!("consistent hash: a fourth cook takes over some tables; no others move");
     Ok(())
 }
 
-async fn the_quickest(system: &ActorSystem) -> Outcome {
+async fn scatter_gather(system: &ActorSystem) -> Outcome {
     let within = Duration::from_secs(1);
     let pool = Router::<Cook>::pool(system).size(3).scatter_gather(within);
-    let kitchen = pool.spawn_with(school().0).await?;
+    let kitchen = pool.spawn_with(factory().0).await?;
     let first = kitchen.find("soup".to_owned()).await?;
-    println!("scatter: cook {first} was the first of 3");
+    println!("scatter-gather: cook {first} replied first");
     let nobody = kitchen.find("secret".to_owned()).await;
     assert_eq!(nobody, Err(AskError::Timeout));
-    println!("scatter: nobody knows the recipe in time");
-    // Who still looks for it is not waited for.
+    println!("scatter-gather: timed out without a reply");
+    // Do not wait for the handlers that are still pending.
     kitchen.kill();
     Ok(())
 }
 
-async fn of_others(system: &ActorSystem) -> Outcome {
-    let school = school().0;
+async fn group(system: &ActorSystem) -> Outcome {
+    let factory = factory().0;
     let group = Router::<Cook, _>::group(system).build();
-    let anna = system.spawn(school()).name("anna").await?;
-    let berta = system.spawn(school()).name("berta").await?;
+    let anna = system.spawn(factory()).name("anna").await?;
+    let berta = system.spawn(factory()).name("berta").await?;
     group.add(&anna)?;
     group.add(&berta)?;
     anna.stop();
@@ -134,14 +134,14 @@ async fn of_others(system: &ActorSystem) -> Outcome {
     for _ in 0..2 {
         by_berta += group.cook().await?;
     }
-    println!("group: anna has left by herself, and berta does {by_berta} of 2");
+    println!("group: anna stopped, so berta handled {by_berta} of 2");
     Ok(())
 }
 
 async fn changing(system: &ActorSystem) -> Outcome {
-    let (school, dishes) = school();
+    let (factory, dishes) = factory();
     let pool = Router::<Cook>::pool(system).name("kitchen").size(2);
-    let kitchen = pool.spawn_with(school).await?;
+    let kitchen = pool.spawn_with(factory).await?;
     let (small, large) = (2, 5);
     for size in [large, small] {
         for _ in 0..15 {
@@ -158,7 +158,7 @@ async fn changing(system: &ActorSystem) -> Outcome {
 
 async fn replacing(system: &ActorSystem) -> Outcome {
     let pool = Router::<Cook>::pool(system).name("kitchen").size(2);
-    let kitchen = pool.spawn_with(school().0).await?;
+    let kitchen = pool.spawn_with(factory().0).await?;
     let events = system.events().subscribe(Subscribe::lossless(16));
     for cook in kitchen.routees().iter().take(1) {
         cook.kill();
@@ -166,7 +166,7 @@ async fn replacing(system: &ActorSystem) -> Outcome {
     loop {
         if let RouterEvent::Replaced { routee, .. } = events.recv().await? {
             let name = routee.name();
-            println!("pool: cook 0 fell out, and the kitchen goes on with {name}");
+            println!("pool: cook 0 was killed and replaced by {name}");
             return Ok(());
         }
     }
@@ -175,10 +175,10 @@ async fn replacing(system: &ActorSystem) -> Outcome {
 #[akt::main]
 async fn main() -> Outcome {
     let system = ActorSystem::new("routers")?;
-    in_turn(&system).await?;
-    by_key(&system).await?;
-    the_quickest(&system).await?;
-    of_others(&system).await?;
+    round_robin(&system).await?;
+    consistent_hash(&system).await?;
+    scatter_gather(&system).await?;
+    group(&system).await?;
     changing(&system).await?;
     replacing(&system).await?;
     system.shutdown().await;

@@ -1,5 +1,5 @@
-//! Messages that come too early: an actor keeps them back, as many as it has room for, and takes them up again in their
-//! order and ahead of newer ones.
+//! A bounded stash. An actor sets messages aside until it is ready, then handles them in order
+//! before any newer ones.
 //!
 //! ```sh
 //! cargo run -p akt-examples --bin stash
@@ -16,7 +16,7 @@
 //! soup for bob
 //! soup for dan
 //! ```
-#![expect(clippy::print_stdout, unreachable_pub, reason = "an example prints")]
+#![expect(clippy::print_stdout, unreachable_pub, reason = "example program")]
 
 use std::error::Error;
 
@@ -30,7 +30,7 @@ struct Kitchen {
 
 #[handlers]
 impl Kitchen {
-    /// The guest is answered when there is soup: the reply goes into the stash with the message.
+    /// The reply handle is stashed with the message, so the caller keeps waiting.
     #[handler]
     pub fn order(&mut self, guest: String, reply: Reply<String>, ctx: &mut Ctx<Self>) {
         if self.ready {
@@ -40,7 +40,7 @@ impl Kitchen {
         let me = ctx.this();
         match ctx.stash(me.order(guest.clone()).answering(reply)) {
             Ok(()) => println!("{guest} waits"),
-            // It gives the message back; dropping that answers the guest with `NoReply`.
+            // The error contains the message; dropping it fails the ask with `NoReply`.
             Err(_full) => println!("{guest} is sent away"),
         }
     }

@@ -1,5 +1,5 @@
-//! What becomes of an actor that fails: its supervision decides by the actor's own error type, and the compiler sees to
-//! it that no kind of failure is forgotten.
+//! Supervision: resume, restart or escalate, chosen by an exhaustive match on the actor's error
+//! type.
 //!
 //! ```sh
 //! cargo run -p akt-examples --bin supervision
@@ -9,14 +9,14 @@
 //!
 //! ```text
 //! the desk opens
-//! a bad line is skipped: 2 lines are read
-//! a bad disk needs a restart: 0 lines are read
-//! a panic needs one too: 0 lines are read
-//! a fire is for the desk to decide about
+//! resumed after a bad line: 2 lines read
+//! restarted after a disk error: 0 lines read
+//! restarted after a panic: 0 lines read
+//! a fire is escalated to the desk
 //! the desk opens
-//! the reader is another one: 0 lines are read
+//! new reader: 0 lines read
 //! ```
-#![expect(clippy::print_stdout, unreachable_pub, reason = "an example prints")]
+#![expect(clippy::print_stdout, unreachable_pub, reason = "example program")]
 
 use std::error::Error;
 use std::time::Duration;
@@ -60,16 +60,16 @@ impl Reader {
 
     #[handler]
     pub fn average(&self, days: u32) -> u32 {
-        self.lines / days // which panics in no days
+        self.lines / days // panics if `days` is 0
     }
 }
 
 fn decide(failure: &Failure<Fault>) -> Directive {
     match failure {
         Failure::Error(fault) => match **fault {
-            Fault::BadLine => Directive::Resume, // go on with the state as it is
-            Fault::BadDisk => Directive::Restart, // go on with fresh state
-            Fault::Fire => Directive::Escalate,  // let the parent decide
+            Fault::BadLine => Directive::Resume,  // keep the current state
+            Fault::BadDisk => Directive::Restart, // start again with fresh state
+            Fault::Fire => Directive::Escalate,   // let the parent decide
         },
         Failure::Panic(_) | Failure::Start(_) => Directive::Restart,
         Failure::Other(_) | Failure::Child(_) => Directive::Stop,
@@ -102,36 +102,33 @@ impl Desk {
 
 #[akt::main]
 async fn main() -> Result<(), Box<dyn Error>> {
-    std::panic::set_hook(Box::new(|_| {})); // the panic below is meant
+    std::panic::set_hook(Box::new(|_| {})); // silence the intentional panic below
     let system = ActorSystem::new("library")?;
     let desk = system.spawn_with(|| Desk { reader: None }).await?;
-    let reader = desk.reader().await?.ok_or("the desk has a reader")?;
+    let reader = desk.reader().await?.ok_or("the desk has no reader")?;
     reader.read().await?;
     reader.read().await?;
     reader.fail(Fault::BadLine).await?;
     println!(
-        "a bad line is skipped: {} lines are read",
+        "resumed after a bad line: {} lines read",
         reader.lines().await?
     );
     reader.fail(Fault::BadDisk).await?;
     println!(
-        "a bad disk needs a restart: {} lines are read",
+        "restarted after a disk error: {} lines read",
         reader.lines().await?
     );
     reader.read().await?;
     assert_eq!(reader.average(0).await, Err(AskError::Panicked));
     println!(
-        "a panic needs one too: {} lines are read",
+        "restarted after a panic: {} lines read",
         reader.lines().await?
     );
-    println!("a fire is for the desk to decide about");
+    println!("a fire is escalated to the desk");
     reader.fail(Fault::Fire).await?;
-    reader.stopped().await; // by default the desk is restarted, and its children are new
-    let reader = desk.reader().await?.ok_or("the desk has a reader")?;
-    println!(
-        "the reader is another one: {} lines are read",
-        reader.lines().await?
-    );
+    reader.stopped().await; // by default, the desk restarts and spawns a new child
+    let reader = desk.reader().await?.ok_or("the desk has no reader")?;
+    println!("new reader: {} lines read", reader.lines().await?);
     system.shutdown().await;
     Ok(())
 }

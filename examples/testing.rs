@@ -1,34 +1,26 @@
-//! A small actor, and its tests with the test kit: virtual time, a mock of what it talks to, a probe, and a race that
-//! appears in some orders only.
+//! The test kit: virtual time, a mock, a probe, and seeded scheduling that exposes a race. `main`
+//! runs each scenario; in your own crate they would be `#[test]` functions.
 //!
 //! ```sh
 //! cargo run -p akt-examples --bin testing
-//! cargo test -p akt-examples --bin testing
 //! ```
 //!
 //! It prints:
 //!
 //! ```text
 //! paid: receipt 7, after 1 try
-//! the bank was silent: gave up after 3 tries, 60 s later by the clock of the test
-//! two cashiers, 100 orders of events: some of them lose a sale
-//! one till that adds by itself: none of them does
+//! no reply from the bank: gave up after 3 tries, 60 s later in virtual time
+//! read then write: some of 100 schedules lose a sale
+//! atomic add: no schedule loses a sale
 //! ```
-#![cfg_attr(
-    not(test),
-    expect(clippy::print_stdout, unreachable_pub, reason = "an example prints")
-)]
-#![cfg_attr(
-    test,
-    allow(unreachable_pub, reason = "handlers are `pub` by their meaning")
-)]
+#![expect(clippy::print_stdout, unreachable_pub, reason = "example program")]
 
 use std::time::Duration;
 
 use akt::prelude::*;
 use akt::testkit::{self, TestKit};
 
-/// Takes money. Another team writes it; here it is only known by its messages.
+/// A dependency that the tests replace with a mock.
 #[actor]
 struct Bank;
 
@@ -41,7 +33,7 @@ impl Bank {
     }
 }
 
-/// Sells: asks the bank, up to three times, and tells who wants to know.
+/// Charges the bank, with up to three attempts, and sends the outcome to a display.
 #[actor]
 struct Cashier {
     bank: BankRef,
@@ -64,12 +56,12 @@ impl Cashier {
     }
 
     fn show(&self, text: String) {
-        // Without a display it sells all the same.
+        // The sale does not depend on the display.
         let _ = self.display.tell(text);
     }
 }
 
-/// Money that others count: `add` is safe, `read` and `write` are not when several do it.
+/// A shared balance. `add` is atomic, but `read` followed by `write` can lose updates.
 #[actor]
 struct Till(u64);
 
@@ -103,7 +95,7 @@ impl Careless {
     }
 }
 
-/// The bank answers: the mock is asked for the right sum, and its answer is shown.
+/// Checks that the mock receives the right amount and that its reply is displayed.
 fn a_sale_is_paid() -> String {
     testkit::run(async |kit| {
         let (bank, mock) = kit.mock::<Bank>();
@@ -116,7 +108,7 @@ fn a_sale_is_paid() -> String {
             })
             .await
             .expect("spawned");
-        cashier.sell(250).tell().expect("told");
+        cashier.sell(250).tell().expect("sent");
         let charge = mock.expect(|bank| bank.charge(0)).await;
         assert_eq!(charge.argument::<u64>("cents"), &250);
         charge.reply(7);
@@ -128,7 +120,7 @@ fn a_sale_is_paid() -> String {
     })
 }
 
-/// The bank is silent: a minute passes, and takes no time.
+/// The bank never replies. The three timeouts elapse instantly in virtual time.
 fn a_sale_is_given_up() -> (String, Duration) {
     testkit::run(async |kit| {
         let (bank, _silent) = kit.mock::<Bank>();
@@ -141,7 +133,7 @@ fn a_sale_is_given_up() -> (String, Duration) {
             })
             .await
             .expect("spawned");
-        cashier.sell(250).tell().expect("told");
+        cashier.sell(250).tell().expect("sent");
         let display = display.within(Duration::from_secs(61));
         let shown = display
             .expect_matching("giving up", |text| text.starts_with("gave up"))
@@ -150,15 +142,15 @@ fn a_sale_is_given_up() -> (String, Duration) {
     })
 }
 
-/// In how many of 100 orders two cashiers with one till end up with too little money.
+/// Counts the seeds, out of 100, for which two cashiers lose an update.
 fn lost_sales() -> usize {
     let loses = |seed: &u64| {
         TestKit::builder().seed(*seed).run(async |kit| {
             let till = kit.spawn(Till(0)).await.expect("spawned");
             let one = kit.spawn(Careless(till.clone())).await.expect("spawned");
             let two = kit.spawn(Careless(till.clone())).await.expect("spawned");
-            one.sell(1).tell().expect("told");
-            two.sell(1).tell().expect("told");
+            one.sell(1).tell().expect("sent");
+            two.sell(1).tell().expect("sent");
             kit.settle().await;
             till.read().await != Ok(2)
         })
@@ -166,48 +158,23 @@ fn lost_sales() -> usize {
     (0..100).filter(loses).count()
 }
 
-/// A till that adds by itself is right in each order; `explore` fails with the first seed in which it is not.
+/// Checks that `add` is correct for each seed. `explore` reports the first seed that fails.
 fn no_sale_is_lost() {
     testkit::explore(0..100, async |kit| {
         let till = kit.spawn(Till(0)).await.expect("spawned");
-        till.add(1).tell().expect("told");
-        till.add(1).tell().expect("told");
+        till.add(1).tell().expect("sent");
+        till.add(1).tell().expect("sent");
         kit.expect_reply(till.read(), 2).await;
     });
 }
 
-#[cfg(not(test))]
 fn main() {
     println!("paid: {}", a_sale_is_paid());
     let (shown, took) = a_sale_is_given_up();
     let took = took.as_secs();
-    println!("the bank was silent: {shown}, {took} s later by the clock of the test");
-    if lost_sales() > 0 {
-        println!("two cashiers, 100 orders of events: some of them lose a sale");
-    }
+    println!("no reply from the bank: {shown}, {took} s later in virtual time");
+    assert!((1..100).contains(&lost_sales()));
+    println!("read then write: some of 100 schedules lose a sale");
     no_sale_is_lost();
-    println!("one till that adds by itself: none of them does");
-}
-
-#[cfg(test)]
-mod tests {
-    #[test]
-    fn a_sale_is_paid() {
-        super::a_sale_is_paid();
-    }
-
-    #[test]
-    fn a_sale_is_given_up() {
-        assert_eq!(super::a_sale_is_given_up().1.as_secs(), 60);
-    }
-
-    #[test]
-    fn careless_cashiers_lose_sales_in_some_orders_and_not_in_others() {
-        assert!((1..100).contains(&super::lost_sales()));
-    }
-
-    #[test]
-    fn no_sale_is_lost() {
-        super::no_sale_is_lost();
-    }
+    println!("atomic add: no schedule loses a sale");
 }

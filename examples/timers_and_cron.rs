@@ -1,4 +1,4 @@
-//! Doing things later: timers that belong to an actor, schedules that belong to the system, and times of the day.
+//! Actor timers, the system scheduler, and cron expressions with time zones.
 //!
 //! ```sh
 //! cargo run -p akt-examples --bin timers_and_cron
@@ -10,14 +10,14 @@
 //! beat 1
 //! beat 2
 //! beat 3
-//! the egg is done, and the heart rests
-//! remembered by the system: buy milk
+//! the egg timer fired
+//! scheduled reminder: buy milk
 //! backup
 //! scheduled: backup
 //! from noon to noon in Europe/Berlin: 23 hours
 //! from noon to noon in UTC: 24 hours
 //! ```
-#![expect(clippy::print_stdout, unreachable_pub, reason = "an example prints")]
+#![expect(clippy::print_stdout, unreachable_pub, reason = "example program")]
 
 use std::error::Error;
 use std::time::{Duration, UNIX_EPOCH};
@@ -28,7 +28,7 @@ use akt::prelude::*;
 const BEAT: Duration = Duration::from_millis(20);
 const HOUR: Duration = Duration::from_secs(3600);
 
-/// Wakes whoever asked it to when its time has come.
+/// Replies to its callers when a timer fires.
 #[actor]
 #[derive(Default)]
 struct Clock {
@@ -39,13 +39,13 @@ struct Clock {
 
 #[handlers]
 impl Clock {
-    /// Two timers of this actor, by name. They end with it, and when it is restarted.
+    /// Starts two named timers. They are cancelled when the actor stops or restarts.
     #[handler]
     pub fn boil_an_egg(&mut self, reply: Reply<()>, ctx: &mut Ctx<Self>) {
         self.cooking = Some(reply);
         let me = ctx.this();
         ctx.timer("beat").every(BEAT, |me| me.beat());
-        ctx.timer("egg").once(HOUR, me.done()); // far too late: the beat sees to it
+        ctx.timer("egg").once(HOUR, me.done()); // replaced on the third beat
     }
 
     #[handler]
@@ -53,7 +53,7 @@ impl Clock {
         self.beats += 1;
         println!("beat {}", self.beats);
         if self.beats == 3 {
-            // Setting a timer again replaces it; a timer that was cancelled is never heard.
+            // Reusing a name replaces the timer. A cancelled timer never delivers its message.
             let me = ctx.this();
             ctx.cancel_timer("beat");
             ctx.timer("egg").once(BEAT, me.done());
@@ -62,13 +62,13 @@ impl Clock {
 
     #[handler]
     fn done(&mut self) {
-        println!("the egg is done, and the heart rests");
+        println!("the egg timer fired");
         if let Some(reply) = self.cooking.take() {
             reply.ok(());
         }
     }
 
-    /// Answers when it has been reminded.
+    /// Replies when the next reminder arrives.
     #[handler]
     pub fn reminded(&mut self, reply: Reply<()>) {
         self.waiting = Some(reply);
@@ -91,7 +91,7 @@ async fn main() -> Result<(), Box<dyn Error>> {
     clock.boil_an_egg().await?;
 
     let (scheduler, reminded) = (system.scheduler(), clock.reminded().into_future());
-    let milk = clock.remind("remembered by the system: buy milk".into());
+    let milk = clock.remind("scheduled reminder: buy milk".into());
     scheduler.once(BEAT, milk).await?;
     reminded.await?;
 
@@ -107,12 +107,12 @@ async fn main() -> Result<(), Box<dyn Error>> {
     }
     backup.cancel();
 
-    // Noon of the day before the clocks are put forward, in 2026.
+    // Noon on the day before daylight saving time starts in 2026.
     let saturday = UNIX_EPOCH + Duration::from_secs(1_774_695_600);
     for zone in ["Europe/Berlin", "UTC"] {
         let noon = Cron::parse("0 0 12 * * *", zone)?;
-        let first = noon.next(saturday - HOUR).ok_or("a noon")?;
-        let next = noon.next(first).ok_or("another noon")?;
+        let first = noon.next(saturday - HOUR).ok_or("no first occurrence")?;
+        let next = noon.next(first).ok_or("no second occurrence")?;
         let hours = next.duration_since(first)?.as_secs() / 3600;
         println!("from noon to noon in {zone}: {hours} hours");
     }

@@ -1,4 +1,4 @@
-//! What can be asked for on the command line.
+//! Command-line arguments.
 
 use std::env;
 use std::net::SocketAddr;
@@ -8,61 +8,65 @@ use std::path::PathBuf;
 use clap::error::ErrorKind;
 use clap::{CommandFactory, Parser};
 
-/// One machine gains nothing from more.
-const MOST_NODES: u16 = 16;
+/// More nodes than this bring no benefit on one machine.
+const MAX_NODES: u16 = 16;
 
 /// Replays all flights that left New York in 2013 through a cluster of actors.
 ///
-/// Each aircraft, airport and carrier is a grain on one of the nodes. At the end come tables of what they
-/// counted.
+/// Each aircraft, airport and carrier is a grain (a virtual actor) on one of the nodes. Their
+/// totals are printed as tables.
 #[derive(Debug, Clone, Parser)]
 #[command(name = "flights", version, max_term_width = 100)]
 pub(crate) struct Args {
-    /// Processes to spread the grains over, from 1 to 16; 1 replays in this process, without a network.
+    /// Number of node processes, from 1 to 16. With 1, runs in this process without networking.
     #[arg(long, value_name = "N", default_value = "3", value_parser = nodes)]
     pub(crate) nodes: u16,
 
-    /// Replay only the first N flights; all of them, if there are no more than N.
+    /// Replay only the N earliest flights [default: all].
     #[arg(long, value_name = "N", value_parser = rows)]
     pub(crate) rows: Option<NonZeroU64>,
 
-    /// Replay at most N flights a second, to watch it; as fast as it goes, if left out.
+    /// Replay at most N flights per second [default: unlimited].
     #[arg(long, value_name = "N", value_parser = rate)]
     pub(crate) rate: Option<NonZeroU32>,
 
-    /// Compute the result once more in one thread, and fail if a figure differs.
+    /// Recompute the result on a single thread and fail if it differs.
     #[arg(long)]
     pub(crate) verify: bool,
 
-    /// Write the whole result to FILE as JSON, replacing it.
+    /// Write the full result to FILE as JSON, replacing the file if it exists.
     #[arg(long, value_name = "FILE")]
     pub(crate) json: Option<PathBuf>,
 
-    /// Show no progress bar. There is none anyway if the output is no terminal.
+    /// Hide the progress bar. It is always hidden if stderr is not a terminal.
     #[arg(long)]
     pub(crate) no_progress: bool,
 
-    /// Read the flights from FILE instead of the copy in the repository.
-    #[arg(long, value_name = "FILE")]
+    /// Read flights from a CSV file or a directory that contains one [default: bundled data].
+    ///
+    /// The file may be plain or compressed with zstd, gzip or zip. It needs the nycflights13
+    /// columns time_hour, minute, carrier, flight, tailnum, origin, dest, dep_delay and distance,
+    /// in any order.
+    #[arg(long, value_name = "PATH")]
     pub(crate) data: Option<PathBuf>,
 
-    /// The UDP port of the first node; each further node takes the next one [default: any free ports].
+    /// UDP port of the first node; the others use consecutive ports [default: any free ports].
     #[arg(long, value_name = "PORT", value_parser = port)]
     pub(crate) port: Option<NonZeroU16>,
 }
 
-/// The first word on the command line of a process that the program itself starts.
+/// The first argument of a node process.
 pub(crate) const NODE: &str = "node";
 
-/// What a node is told on its command line; the rest comes through its standard input.
+/// Arguments of a node process. The remaining configuration arrives on stdin.
 #[derive(Debug, Clone, Parser)]
 #[command(name = "flights node")]
 pub(crate) struct NodeArgs {
-    /// The number of the node, from 1 on.
+    /// The node number, starting at 1.
     #[arg(long)]
     pub(crate) number: u16,
 
-    /// How many nodes there are.
+    /// The total number of nodes.
     #[arg(long)]
     pub(crate) of: u16,
 
@@ -70,32 +74,32 @@ pub(crate) struct NodeArgs {
     #[arg(long)]
     pub(crate) bind: SocketAddr,
 
-    /// The flights.
+    /// The path of the flight data.
     #[arg(long)]
     pub(crate) data: Option<PathBuf>,
 
-    /// How many of them.
+    /// The maximum number of flights to replay.
     #[arg(long)]
     pub(crate) rows: Option<u64>,
 
-    /// How many of them a second.
+    /// The maximum number of flights per second.
     #[arg(long)]
     pub(crate) rate: Option<NonZeroU32>,
 }
 
-/// What this process is.
+/// The role of this process.
 #[derive(Debug, Clone)]
 pub(crate) enum Role {
-    /// What a user started.
+    /// The process started by the user.
     Program(Args),
     /// A node of the cluster, started by the program.
     Node(NodeArgs),
 }
 
 impl Role {
-    /// Reads the command line. On a mistake, or for `--help`, prints and ends the process.
+    /// Parses the command line. Prints and exits on an error or `--help`.
     pub(crate) fn read() -> Self {
-        // Not a subcommand for clap, so that users see nothing of it in any message.
+        // Not a clap subcommand, so that it never appears in help or error messages.
         if env::args_os().nth(1).is_some_and(|word| word == NODE) {
             Self::Node(NodeArgs::parse_from(env::args_os().skip(1)))
         } else {
@@ -105,18 +109,18 @@ impl Role {
 }
 
 impl Args {
-    /// Reads the command line. On a mistake, or for `--help`, prints and ends the process.
+    /// Parses the command line. Prints and exits on an error or `--help`.
     fn read() -> Self {
         Self::parse().checked().unwrap_or_else(|error| error.exit())
     }
 
-    /// Compares options with each other.
+    /// Validates combinations of options.
     fn checked(self) -> Result<Self, clap::Error> {
         if let Some(port) = self.port
             && port.checked_add(self.nodes - 1).is_none()
         {
             let message = format!(
-                "there are fewer than {} ports from {port} on: use --port {} or lower, or leave it out",
+                "not enough ports for {} nodes starting at {port}; use --port {} or lower, or omit it",
                 self.nodes,
                 u16::MAX - self.nodes + 1,
             );
@@ -130,28 +134,25 @@ fn nodes(text: &str) -> Result<u16, String> {
     let nodes = text
         .parse()
         .ok()
-        .filter(|nodes| (1..=MOST_NODES).contains(nodes));
+        .filter(|nodes| (1..=MAX_NODES).contains(nodes));
     nodes.ok_or_else(|| {
-        format!("use a number from 1 to {MOST_NODES}; 1 replays in one process, without a network")
+        format!("use a number from 1 to {MAX_NODES}; 1 replays in one process without networking")
     })
 }
 
 fn rows(text: &str) -> Result<NonZeroU64, String> {
     text.parse()
-        .map_err(|_| "use a number of flights from 1 on, or leave it out to replay all".to_owned())
+        .map_err(|_| "use a positive integer, or omit it to replay all flights".to_owned())
 }
 
 fn rate(text: &str) -> Result<NonZeroU32, String> {
-    text.parse().map_err(|_| {
-        "use a number of flights a second from 1 on, or leave it out to go as fast as it goes"
-            .to_owned()
-    })
+    text.parse()
+        .map_err(|_| "use a positive integer, or omit it for no rate limit".to_owned())
 }
 
 fn port(text: &str) -> Result<NonZeroU16, String> {
-    text.parse().map_err(|_| {
-        "use a port from 1 to 65535, or leave it out to take any free ports".to_owned()
-    })
+    text.parse()
+        .map_err(|_| "use a port from 1 to 65535, or omit it to use any free ports".to_owned())
 }
 
 #[cfg(test)]
@@ -206,20 +207,14 @@ mod tests {
             ("--nodes 17", "use a number from 1 to 16"),
             ("--nodes=-1", "use a number from 1 to 16"),
             ("--nodes many", "use a number from 1 to 16"),
-            (
-                "--rows 0",
-                "use a number of flights from 1 on, or leave it out",
-            ),
-            ("--rows=-5", "use a number of flights from 1 on"),
-            (
-                "--rate 0",
-                "use a number of flights a second from 1 on, or leave it out",
-            ),
-            ("--port 0", "use a port from 1 to 65535, or leave it out"),
+            ("--rows 0", "use a positive integer, or omit it"),
+            ("--rows=-5", "use a positive integer"),
+            ("--rate 0", "use a positive integer, or omit it"),
+            ("--port 0", "use a port from 1 to 65535, or omit it"),
             ("--port 65536", "use a port from 1 to 65535"),
             (
                 "--port 65534 --nodes 3",
-                "fewer than 3 ports from 65534 on: use --port 65533 or lower",
+                "not enough ports for 3 nodes starting at 65534; use --port 65533 or lower",
             ),
             ("--node 3", "--nodes"),
             ("file", "unexpected argument"),

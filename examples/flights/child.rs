@@ -1,4 +1,4 @@
-//! The node processes as the launcher holds them: started, heard, and never left behind.
+//! Starts, monitors and terminates the node processes.
 
 use std::env;
 use std::io;
@@ -14,50 +14,50 @@ use tokio::task::JoinSet;
 use crate::args::{Args, NODE};
 use crate::orders::{Order, Report};
 
-/// Events that wait for the launcher; a node that says more waits.
+/// Capacity of the event channel. A full channel applies backpressure to the nodes.
 const EVENTS: usize = 64;
 
-/// Something that a node process did.
+/// An event from a node process.
 #[derive(Debug)]
 pub(crate) enum Event {
-    /// It said something.
+    /// The node sent a report.
     Said(Report),
-    /// It said something that the launcher does not understand.
+    /// The node sent a line that is not a valid report.
     Garbled(String),
-    /// It ended.
+    /// The process exited.
     Ended(io::Result<ExitStatus>),
 }
 
-/// All node processes. When this is dropped, those that still run are killed.
+/// The node processes. Dropping this kills any that are still running.
 #[derive(Debug)]
 pub(crate) struct Nodes {
     nodes: Vec<Node>,
     events: mpsc::Receiver<(u16, Event)>,
-    /// One for each process; each owns its process, which is killed if the task is dropped.
-    attendants: JoinSet<()>,
+    /// One task per process. Dropping a task kills its process.
+    monitors: JoinSet<()>,
 }
 
 #[derive(Debug)]
 struct Node {
     process: u32,
-    /// Open as long as the node should live.
+    /// The node's stdin. Closing it makes the node exit.
     orders: Option<ChildStdin>,
     running: bool,
 }
 
 impl Nodes {
-    /// Starts as many processes of this program as `args` ask for. They do nothing before their first order.
+    /// Starts `args.nodes` copies of this program. Each is idle until its first command.
     ///
     /// # Errors
     ///
-    /// If a process cannot be started. Those that were are killed then.
+    /// Fails if a process cannot be started. Those already started are killed.
     pub(crate) fn start(args: &Args) -> io::Result<Self> {
         let program = env::current_exe()?;
         let (said, events) = mpsc::channel(EVENTS);
         let mut nodes = Self {
             nodes: Vec::new(),
             events,
-            attendants: JoinSet::new(),
+            monitors: JoinSet::new(),
         };
         for number in 1..=args.nodes {
             let mut command = Command::new(&program);
@@ -87,13 +87,14 @@ impl Nodes {
                 running: true,
             });
             nodes
-                .attendants
-                .spawn(attend(number, child, reports, said.clone()));
+                .monitors
+                .spawn(monitor(number, child, reports, said.clone()));
         }
         Ok(nodes)
     }
 
-    /// Gives an order to a node. One that cannot hear it has ended, and its end says more than this would.
+    /// Sends a command to a node. A write error means that the node has exited, which is reported
+    /// as an event instead.
     pub(crate) async fn order(&mut self, number: u16, order: &Order) {
         let node = self.nodes.get_mut(usize::from(number).wrapping_sub(1));
         let orders = node.and_then(|node| node.orders.as_mut());
@@ -103,7 +104,7 @@ impl Nodes {
         }
     }
 
-    /// What happens next, and to which node. `None` when all have ended.
+    /// Returns the next event and its node number, or `None` once all nodes have exited.
     pub(crate) async fn next(&mut self) -> Option<(u16, Event)> {
         let (number, event) = self.events.recv().await?;
         if let Event::Ended(_) = event
@@ -114,42 +115,41 @@ impl Nodes {
         Some((number, event))
     }
 
-    /// The id of the process of a node.
+    /// Returns the process ID of a node.
     pub(crate) fn process(&self, number: u16) -> u32 {
         self.nodes
             .get(usize::from(number).wrapping_sub(1))
             .map_or(0, |node| node.process)
     }
 
-    /// Whether a process still runs.
+    /// Returns `true` if any node is still running.
     pub(crate) fn any_running(&self) -> bool {
         self.nodes.iter().any(|node| node.running)
     }
 
-    /// Ends all nodes at once: those that do not end by themselves `within` a time, now that nobody gives them
-    /// orders, are killed.
+    /// Closes the stdin of every node and kills those that do not exit `within` the timeout.
     pub(crate) async fn end(mut self, within: Duration) {
         for node in &mut self.nodes {
             node.orders = None;
         }
         let ended = async { while self.any_running() && self.next().await.is_some() {} };
-        // Whether they did or not: dropping kills the rest, and `shutdown` waits for that.
+        // After a timeout, `shutdown` drops the tasks, which kills the remaining processes.
         let _ = tokio::time::timeout(within, ended).await;
-        self.attendants.shutdown().await;
+        self.monitors.shutdown().await;
     }
 }
 
-/// Where a node listens.
+/// Returns the address a node listens on.
 fn address(args: &Args, number: u16) -> SocketAddr {
-    // `Args` has made sure that there are enough ports.
+    // `Args` has checked that the port range is valid.
     let port = args
         .port
         .map_or(0, |first| first.get().saturating_add(number - 1));
     (Ipv4Addr::LOCALHOST, port).into()
 }
 
-/// Hears a node process until it ends.
-async fn attend(
+/// Forwards a node's reports, then its exit status.
+async fn monitor(
     number: u16,
     mut child: Child,
     reports: Option<ChildStdout>,
@@ -168,6 +168,6 @@ async fn attend(
         }
     }
     let ended = child.wait().await;
-    // If nobody listens any more, nobody wants to know.
+    // The launcher may have dropped the receiver.
     let _ = said.send((number, Event::Ended(ended))).await;
 }

@@ -1,5 +1,5 @@
-//! Short names of airlines, airports and aircraft: small enough to copy, so that no row allocates. They travel in
-//! messages, and they are the keys of the grains.
+//! Airline, airport and aircraft codes, used in messages and as grain keys. They are stored inline,
+//! so parsing a row does not allocate.
 
 use std::fmt;
 
@@ -8,23 +8,23 @@ use akt::wire::{KeyError, KeyReader, KeyWriter};
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-/// An airline, as in `UA`.
+/// An airline code, such as `UA`.
 pub(crate) type Carrier = Code<2>;
-/// An airport, as in `JFK`.
+/// An airport code, such as `JFK`.
 pub(crate) type Airport = Code<3>;
-/// An aircraft by the number on its tail, as in `N328AA`, or [`Tail::UNKNOWN`].
+/// A tail number, such as `N328AA`, or [`Tail::UNKNOWN`].
 pub(crate) type Tail = Code<6>;
 
-/// One to `N` capital letters and digits, ordered like their text.
+/// One to `N` uppercase letters or digits, ordered lexicographically.
 #[message]
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct Code<const N: usize> {
-    /// Filled up with zero bytes, which sort before every letter and digit.
+    /// Padded with zero bytes, which sort before every letter and digit.
     bytes: [u8; N],
 }
 
 impl<const N: usize> Code<N> {
-    /// The code that `text` spells, if it has one to `N` capital letters and digits.
+    /// Returns `None` unless `text` consists of one to `N` uppercase letters or digits.
     pub(crate) fn new(text: &[u8]) -> Option<Self> {
         let mut bytes = [0; N];
         let valid = text
@@ -37,20 +37,20 @@ impl<const N: usize> Code<N> {
         Some(Self { bytes })
     }
 
-    /// The code as text.
+    /// Returns the code as a string.
     pub(crate) fn as_str(&self) -> &str {
         let text = self
             .bytes
             .split(|byte| *byte == 0)
             .next()
             .unwrap_or_default();
-        // Never the default: `new` lets only ASCII in.
+        // Cannot fail: `new` accepts only ASCII.
         str::from_utf8(text).unwrap_or_default()
     }
 }
 
 impl Tail {
-    /// The aircraft of all rows that have no tail number.
+    /// The placeholder for a missing tail number.
     pub(crate) const UNKNOWN: Self = Self {
         bytes: *b"NA\0\0\0\0",
     };
@@ -68,7 +68,7 @@ impl<const N: usize> fmt::Debug for Code<N> {
     }
 }
 
-/// Not derived: only what [`Code::new`] lets in is a key, and logs should show its text.
+/// Implemented manually to validate keys with [`Code::new`] and to log them as strings.
 impl<const N: usize> GrainKey for Code<N> {
     fn encode_key(&self, out: &mut KeyWriter) {
         out.fixed(&self.bytes);
@@ -93,7 +93,7 @@ impl<'de, const N: usize> Deserialize<'de> for Code<N> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let text = String::deserialize(deserializer)?;
         Self::new(text.as_bytes())
-            .ok_or_else(|| D::Error::custom(format_args!("{text:?} is no code")))
+            .ok_or_else(|| D::Error::custom(format_args!("invalid code {text:?}")))
     }
 }
 

@@ -1,8 +1,8 @@
-//! The end of a replay: the result comes from the grains themselves, and only when all messages have arrived.
+//! Collects the result from the grains once all messages have been delivered.
 //!
-//! Once every aircraft has answered, all messages are sent, but those to airports and carriers may still be on their
-//! way. So the desks are asked until the sums agree with the rows that were handed out. A message that was lost
-//! makes them disagree for ever; then the replay fails.
+//! When every aircraft has replied, messages to airports and carriers may still be in flight. The
+//! desks are therefore polled until the totals match the number of rows sent. If a message was
+//! lost, they never match and the replay fails.
 
 use std::collections::BTreeSet;
 use std::future::IntoFuture;
@@ -18,39 +18,39 @@ use crate::replay::Replayed;
 use crate::report::{NodeStats, RunStats};
 use crate::tally::{Totals, TotalsError};
 
-/// How long the sums may stay as they are and disagree. Messages that are on their way arrive within
-/// milliseconds; on a machine that is busy otherwise it may take seconds.
-const PATIENCE: Duration = Duration::from_secs(10);
-/// The pause between two questions, once the first one was not enough.
+/// How long mismatched totals may stay unchanged. Delivery normally takes milliseconds, but can
+/// take seconds on a loaded machine.
+const TIMEOUT: Duration = Duration::from_secs(10);
+/// The polling interval.
 const PAUSE: Duration = Duration::from_millis(5);
 
-/// Why there is no result.
+/// An error while collecting the result.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum CollectError {
     /// A node did not report.
-    #[error("{node} does not report: {why}")]
+    #[error("{node} failed to report: {why}")]
     Node {
-        /// What the node is called.
+        /// The node name.
         node: String,
-        /// What went wrong.
+        /// The cause.
         why: AskError<Silent>,
     },
-    /// The nodes do not have what was sent to them.
-    #[error("some messages did not arrive, so there is no result: {0}")]
+    /// Messages were lost.
+    #[error("messages were lost: {0}")]
     Lost(TotalsError),
-    /// A grain lived on two nodes at once.
-    #[error("{0} lived on two nodes at once, so there is no result")]
+    /// A grain was activated on two nodes.
+    #[error("{0} was activated on two nodes")]
     Twice(String),
 }
 
-/// The desk of a node, and what the node is called.
+/// A node's name and desk.
 #[derive(Debug, Clone)]
 pub(crate) struct NodeDesk {
     pub(crate) node: String,
     pub(crate) desk: DeskRef,
 }
 
-/// Asks all `desks` until they have everything of the `rows` handed out since the start of the `watch`.
+/// Polls `desks` until they account for all `rows`. `watch` measures the duration of the replay.
 pub(crate) async fn collect(
     desks: &[NodeDesk],
     rows: u64,
@@ -81,7 +81,7 @@ pub(crate) async fn collect(
                 };
                 return Ok(Replayed { rows, parts, stats });
             }
-            Err(error) if calls == taken && still.elapsed() > PATIENCE => {
+            Err(error) if calls == taken && still.elapsed() > TIMEOUT => {
                 return Err(CollectError::Lost(error));
             }
             Err(_) if calls != taken => (still, taken) = (Stopwatch::start(), calls),
@@ -123,7 +123,7 @@ fn node_stats(desk: &NodeDesk, share: &Share) -> NodeStats {
     }
 }
 
-/// Sums would be right by luck only if a grain had lived on two nodes.
+/// Checks that no grain was activated on two nodes, which matching totals do not rule out.
 fn each_lives_once(parts: &[Totals]) -> Result<(), CollectError> {
     fn check<const N: usize>(
         kind: &str,

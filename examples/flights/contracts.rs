@@ -1,4 +1,4 @@
-//! What travels between the nodes, compared with the file of the last release.
+//! Checks the wire schema against its lock file.
 
 use std::path::Path;
 

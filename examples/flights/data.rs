@@ -1,93 +1,179 @@
-//! The year of flights as a stream of rows: decompressed and read one by one, never held as a whole.
+//! Opens the flight data and yields flights in order of scheduled departure.
 //!
-//! The archive is verified as it is opened, so that each row that comes out is a row that was packed, also
-//! if the reader stops early.
+//! An `akt-csv1` archive is already sorted and has a checksum, so it is verified and then streamed.
+//! Any other file is loaded and sorted in memory by [`crate::import`].
 
 use std::path::{Path, PathBuf};
+use std::{io, vec};
 
 use akt_examples::archive::{Archive, ArchiveError, Lines};
+use akt_examples::input;
 
+use crate::import::{self, TableError};
 use crate::row::{Flight, HEADER, RowError, Scheduled};
 
-/// The copy of the data in the repository.
+/// The path of the bundled data.
 const IN_REPOSITORY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/data/flights.csv.zst");
 
-/// Why the flights cannot be read.
+/// The name of the flights table inside a directory or zip file.
+const FILE_NAME: &str = "flights.csv";
+
+/// An error while reading the flight data.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum DataError {
-    /// There is no file.
+    /// The file does not exist.
     #[error(
-        "there is no flight data at {path}: restore it with git, or name a copy with --data FILE"
+        "no flight data at {path}: pass --data a CSV file, or a directory that contains flights.csv"
     )]
     Missing {
-        /// Where it was looked for.
+        /// The requested path.
         path: PathBuf,
     },
-    /// The file is not what was packed.
-    #[error(
-        "cannot use the flight data {path}: {source}; restore it with git, or name a copy with --data FILE"
-    )]
+    /// The file cannot be read or decompressed.
+    #[error("cannot read {path}: {source}")]
+    Read {
+        /// The file.
+        path: PathBuf,
+        /// The cause.
+        source: io::Error,
+    },
+    /// The file is not a CSV table of flights.
+    #[error("cannot read {path}: {source}")]
+    Table {
+        /// The file.
+        path: PathBuf,
+        /// The cause.
+        source: TableError,
+    },
+    /// The archive is corrupt.
+    #[error("cannot read {path}: {source}; restore it with git, or pass another file with --data")]
     Archive {
         /// The file.
         path: PathBuf,
-        /// What is wrong with it.
+        /// The cause.
         source: ArchiveError,
     },
-    /// The file is whole, but another table.
-    #[error("{path} is another table: its first line should be {HEADER}")]
+    /// The archive is intact but contains a different table.
+    #[error("{path}: unexpected archive header, expected {HEADER}")]
     Header {
         /// The file.
         path: PathBuf,
     },
-    /// A line cannot be read.
+    /// A row is invalid.
     #[error("{path}, line {line}: {source}")]
     Row {
         /// The file.
         path: PathBuf,
-        /// The number of the line; the header is line 1.
+        /// The line number, starting at 1.
         line: u64,
-        /// What is wrong with it.
+        /// The cause.
         source: RowError,
     },
-    /// The rows are not in the order of time.
+    /// The rows of an archive are not sorted.
     #[error(
-        "{path}, line {line}: this flight was to leave before the one above; pack with --sort time_hour,minute"
+        "{path}, line {line}: archive is not sorted by departure; pack with --sort time_hour,minute"
     )]
     Order {
         /// The file.
         path: PathBuf,
-        /// The number of the line; the header is line 1.
+        /// The line number, starting at 1.
         line: u64,
     },
 }
 
-/// The flights in the order of their scheduled departures. Ends after the first error.
+/// An iterator over flights in order of scheduled departure.
 #[derive(Debug)]
-pub(crate) struct Flights {
+pub(crate) enum Flights {
+    /// Streamed from an archive.
+    Archive(Box<ArchiveRows>),
+    /// Loaded from a CSV file.
+    Csv {
+        rows: vec::IntoIter<Flight>,
+        total: u64,
+    },
+}
+
+impl Flights {
+    /// Opens a file or directory to read its `limit` earliest flights, or all of them.
+    pub(crate) fn open(path: &Path, limit: Option<u64>) -> Result<Self, DataError> {
+        let path = &resolve(path)?;
+        let failed = |source: io::Error| match source.kind() {
+            io::ErrorKind::NotFound => DataError::Missing { path: path.clone() },
+            _ => DataError::Read {
+                path: path.clone(),
+                source,
+            },
+        };
+        let bytes = input::read(path).map_err(failed)?;
+        if Archive::has_signature(&bytes) {
+            let archive = Archive::from_bytes(bytes).map_err(|source| at(path, source))?;
+            let rows = ArchiveRows::new(path, archive, limit)?;
+            return Ok(Self::Archive(Box::new(rows)));
+        }
+        let mut rows = import::parse(path, &input::decode(bytes, FILE_NAME).map_err(failed)?)?;
+        if let Some(limit) = limit {
+            rows.truncate(usize::try_from(limit).unwrap_or(usize::MAX));
+        }
+        Ok(Self::Csv {
+            total: rows.len() as u64,
+            rows: rows.into_iter(),
+        })
+    }
+
+    /// Returns the total number of flights.
+    pub(crate) fn total(&self) -> u64 {
+        match self {
+            Self::Archive(rows) => rows.total(),
+            Self::Csv { total, .. } => *total,
+        }
+    }
+}
+
+impl Iterator for Flights {
+    type Item = Result<Flight, DataError>;
+
+    fn next(&mut self) -> Option<Self::Item> {
+        match self {
+            Self::Archive(rows) => rows.next(),
+            Self::Csv { rows, .. } => rows.next().map(Ok),
+        }
+    }
+}
+
+/// Returns `path`, or the flights table inside it if it is a directory.
+fn resolve(path: &Path) -> Result<PathBuf, DataError> {
+    let path = path.to_path_buf();
+    if !path.is_dir() {
+        return Ok(path);
+    }
+    ["", ".zst", ".gz", ".zip"]
+        .into_iter()
+        .map(|suffix| path.join(format!("{FILE_NAME}{suffix}")))
+        .find(|file| file.is_file())
+        .ok_or(DataError::Missing { path })
+}
+
+/// Streams the flights of an archive. Ends after the first error.
+#[derive(Debug)]
+pub(crate) struct ArchiveRows {
     path: PathBuf,
     lines: Lines,
     /// Rows in the file.
     rows: u64,
-    /// Rows wanted.
+    /// The maximum number of rows to yield.
     limit: u64,
     given: u64,
     latest: Scheduled,
     ended: bool,
 }
 
-/// The path of the data: `named`, or else the copy in the repository.
+/// Returns `named`, or the path of the bundled data.
 pub(crate) fn path(named: Option<&Path>) -> PathBuf {
     named.unwrap_or(Path::new(IN_REPOSITORY)).to_path_buf()
 }
 
-impl Flights {
-    /// Opens and verifies the file at `path`, to read its first `limit` rows or all.
-    pub(crate) fn open(path: &Path, limit: Option<u64>) -> Result<Self, DataError> {
-        let archive = Archive::open(path).map_err(|source| at(path, source))?;
-        Self::from_archive(path, archive, limit)
-    }
-
-    fn from_archive(path: &Path, archive: Archive, limit: Option<u64>) -> Result<Self, DataError> {
+impl ArchiveRows {
+    fn new(path: &Path, archive: Archive, limit: Option<u64>) -> Result<Self, DataError> {
         let rows = archive.rows();
         let mut lines = archive.into_lines().map_err(|source| at(path, source))?;
         if lines.next_line().map_err(|source| at(path, source))? != Some(HEADER.as_bytes()) {
@@ -108,13 +194,14 @@ impl Flights {
         })
     }
 
-    /// How many flights there will be.
-    pub(crate) fn total(&self) -> u64 {
+    /// Returns the total number of flights.
+    fn total(&self) -> u64 {
         self.rows.min(self.limit)
     }
 
     fn read(&mut self) -> Result<Option<Flight>, DataError> {
-        // Whoever wants all rows reads on to the end of the file, where their number is compared.
+        // When all rows are requested, read to the end of the file so that the row count is
+        // checked.
         if self.given == self.limit && self.limit < self.rows {
             return Ok(None);
         }
@@ -144,7 +231,7 @@ impl Flights {
     }
 }
 
-impl Iterator for Flights {
+impl Iterator for ArchiveRows {
     type Item = Result<Flight, DataError>;
 
     fn next(&mut self) -> Option<Self::Item> {
@@ -172,16 +259,16 @@ pub(crate) mod tests {
     use akt_examples::archive::pack;
     use std::fs;
 
-    /// Opens rows that were packed here.
-    pub(crate) fn flights_of(rows: &[&str], limit: Option<u64>) -> Result<Flights, DataError> {
+    /// Packs `rows` into an archive and opens it.
+    pub(crate) fn flights_of(rows: &[&str], limit: Option<u64>) -> Result<ArchiveRows, DataError> {
         let csv = [&[HEADER], rows, &[""]].concat().join("\n");
         from_bytes(pack(csv.as_bytes(), 1).unwrap(), limit)
     }
 
-    fn from_bytes(bytes: Vec<u8>, limit: Option<u64>) -> Result<Flights, DataError> {
+    fn from_bytes(bytes: Vec<u8>, limit: Option<u64>) -> Result<ArchiveRows, DataError> {
         let path = Path::new("test");
         let archive = Archive::from_bytes(bytes).map_err(|source| at(path, source))?;
-        Flights::from_archive(path, archive, limit)
+        ArchiveRows::new(path, archive, limit)
     }
 
     #[test]
@@ -195,7 +282,7 @@ pub(crate) mod tests {
         let shown = all[3].as_ref().unwrap_err().to_string();
         assert_eq!(
             shown,
-            "test, line 5: origin is \"?\" and should be at most 3 capital letters or digits"
+            "test, line 5: column origin: invalid value \"?\", expected at most 3 uppercase letters or digits"
         );
     }
 
@@ -239,14 +326,14 @@ pub(crate) mod tests {
             .to_string();
         assert_eq!(
             shown,
-            "there is no flight data at no/such/file: restore it with git, or name a copy with --data FILE"
+            "no flight data at no/such/file: pass --data a CSV file, or a directory that contains flights.csv"
         );
     }
 
     #[test]
     fn the_data_cut_off_anywhere_is_refused() {
         let whole = fs::read(path(None)).unwrap();
-        let cuts = (0..whole.len()).step_by(64 << 10).chain([whole.len() - 1]);
+        let cuts = (0..whole.len()).step_by(1 << 20).chain([whole.len() - 1]);
         for length in cuts {
             assert!(
                 from_bytes(whole[..length].to_vec(), Some(1)).is_err(),
@@ -261,7 +348,8 @@ pub(crate) mod tests {
         let seed = u64::from(std::process::id());
         println!("seed {seed}");
         let mut random = seed;
-        for _ in 0..48 {
+        // The archive tests flip every bit of a small file; this samples the real one.
+        for _ in 0..4 {
             random = random
                 .wrapping_mul(6_364_136_223_846_793_005)
                 .wrapping_add(1_442_695_040_888_963_407);

@@ -1,4 +1,4 @@
-//! The desk: one actor on each node that knows the grains which live there, and reports what they counted.
+//! The desk: a per-node actor that tracks the local grains and reports their counters.
 
 use std::collections::BTreeSet;
 use std::fmt::Display;
@@ -12,35 +12,35 @@ use crate::code::{self, Tail};
 use crate::grains::{Aircraft, Airport, Calls, Carrier};
 use crate::tally::{AircraftTally, AirportTally, CarrierTally};
 
-/// The name under which each node knows its desk.
+/// The name of the desk actor on every node.
 pub(crate) const NAME: &str = "desk";
 
-/// What lives on one node, and what it counted so far.
+/// The current counters of one node's grains.
 #[message]
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Share {
-    /// Its aircraft.
+    /// Counters by aircraft.
     pub(crate) aircraft: Vec<(Tail, AircraftTally)>,
-    /// Its airports.
+    /// Counters by airport.
     pub(crate) airports: Vec<(code::Airport, AirportTally)>,
-    /// Its carriers.
+    /// Counters by carrier.
     pub(crate) carriers: Vec<(code::Carrier, CarrierTally)>,
-    /// The calls that its grains took.
+    /// The calls handled by these grains.
     pub(crate) calls: Calls,
 }
 
-/// A grain did not say what it counted.
+/// A grain failed to report its counters.
 #[message]
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{who} does not report: {why}")]
+#[error("{who} failed to report: {why}")]
 pub(crate) struct Silent {
     who: String,
     why: String,
 }
 
-/// A grain that lives on the node of a desk.
+/// The key of a grain that is active on this node.
 #[derive(Debug, Clone, Copy)]
-pub(crate) enum Resident {
+pub(crate) enum LocalGrain {
     /// An aircraft.
     Aircraft(Tail),
     /// An airport.
@@ -49,7 +49,7 @@ pub(crate) enum Resident {
     Carrier(code::Carrier),
 }
 
-/// Knows the grains of one node.
+/// Tracks the grains of one node.
 #[actor(remote, name = "flights.Desk")]
 #[derive(Debug, Default)]
 pub(crate) struct Desk {
@@ -61,19 +61,19 @@ pub(crate) struct Desk {
 #[handlers]
 impl Desk {
     #[handler]
-    fn enrol(&mut self, resident: Resident) {
-        match resident {
-            Resident::Aircraft(tail) => self.aircraft.insert(tail),
-            Resident::Airport(code) => self.airports.insert(code),
-            Resident::Carrier(code) => self.carriers.insert(code),
+    fn enrol(&mut self, grain: LocalGrain) {
+        match grain {
+            LocalGrain::Aircraft(tail) => self.aircraft.insert(tail),
+            LocalGrain::Airport(code) => self.airports.insert(code),
+            LocalGrain::Carrier(code) => self.carriers.insert(code),
         };
     }
 
-    /// Asks every grain of this node what it has counted.
+    /// Collects the counters of every grain on this node.
     #[handler]
     pub(crate) async fn report(&self, ctx: &Ctx) -> Result<Share, Silent> {
         let mut calls = Calls::default();
-        // All are asked before the first is awaited.
+        // Send all asks before awaiting any reply.
         let aircraft = asked(&self.aircraft, |tail| {
             ctx.grain::<Aircraft>(tail).counted().into_future()
         });
@@ -118,14 +118,14 @@ async fn answers<K: Display, T>(
     Ok(answers)
 }
 
-/// What the grains of a node know about it; kept as an extension of its system.
+/// A system extension that gives grains their node's number and desk.
 #[derive(Debug)]
 struct Here {
     number: u16,
     desk: DeskRef,
 }
 
-/// Opens the desk of the node of this number.
+/// Spawns the desk of node `number`.
 pub(crate) async fn open(system: &ActorSystem, number: u16) -> Result<DeskRef, SpawnError> {
     let desk = system.spawn(Desk::default()).name(NAME).await?;
     let here = Here {
@@ -136,14 +136,14 @@ pub(crate) async fn open(system: &ActorSystem, number: u16) -> Result<DeskRef, S
     Ok(desk)
 }
 
-/// Makes a grain known to the desk of its node, and gives the number of the node.
-pub(crate) fn enrol(ctx: &Ctx, resident: Resident) -> Result<u16, StartError> {
+/// Registers a grain with the local desk and returns the node number.
+pub(crate) fn enrol(ctx: &Ctx, grain: LocalGrain) -> Result<u16, StartError> {
     let here = ctx
         .system()
         .extension::<Here>()
-        .ok_or_else(|| StartError::new("open the desk of the node before its first grain"))?;
+        .ok_or_else(|| StartError::new("the desk must be spawned before the first grain"))?;
     here.desk
-        .enrol(resident)
+        .enrol(grain)
         .tell()
         .map_err(|error| StartError::new(error.to_string()))?;
     Ok(here.number)

@@ -1,49 +1,48 @@
-//! The actors that count: each aircraft, airport and carrier is a grain on one of the nodes.
+//! The aircraft, airport and carrier grains.
 //!
-//! A flight goes to its aircraft, which tells the two airports and the carrier. Each counts its own part, and
-//! counts every call that it took: `from` is the number of the node that called, so that the calls which went from
-//! one node to another are known and not guessed.
+//! A flight is sent to its aircraft, which notifies both airports and the carrier. Each call
+//! carries the caller's node number in `from`, so that remote calls are counted exactly.
 //!
-//! What a grain counted is in its memory only. So it must not leave memory during the replay, and one that was
-//! lost shows at the end as a sum that is too small.
+//! The counters are kept only in memory, so grains must not be passivated during the replay. A lost
+//! grain shows up as a total that is too small.
 
 use std::collections::BTreeMap;
 
 use akt::prelude::*;
 
 use crate::code::{self, Tail};
-use crate::desk::{self, Resident};
+use crate::desk::{self, LocalGrain};
 use crate::row::Flight;
 use crate::tally::{AircraftTally, AirportTally, CarrierTally};
 
-/// Calls that were taken.
+/// Counts of handled calls.
 #[message]
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct Calls {
-    /// All.
+    /// Local and remote calls.
     pub(crate) all: u64,
-    /// Those that came from another node.
+    /// Calls from another node.
     pub(crate) remote: u64,
 }
 
 impl Calls {
-    /// Counts a call that came `from` one node to a grain that is `here`.
+    /// Counts a call from node `from` to a grain on node `here`.
     fn count(&mut self, from: u16, here: u16) {
         self.all += 1;
         self.remote += u64::from(from != here);
     }
 
-    /// Adds what another grain counted.
+    /// Adds the counts of another grain.
     pub(crate) fn add(&mut self, other: Self) {
         self.all += other.all;
         self.remote += other.remote;
     }
 }
 
-/// A flight did not reach everyone whom it concerns.
+/// An aircraft failed to notify an airport or carrier.
 #[message]
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{whom} cannot be told: {why}")]
+#[error("cannot notify {whom}: {why}")]
 pub(crate) struct NotTold {
     whom: String,
     why: String,
@@ -58,14 +57,14 @@ impl NotTold {
     }
 }
 
-/// An aircraft, by the number on its tail.
+/// An aircraft, keyed by tail number.
 #[grain(key = Tail, name = "flights.Aircraft", idle = "24h")]
 #[derive(Debug, Default)]
 pub(crate) struct Aircraft {
     here: u16,
     tally: AircraftTally,
     calls: Calls,
-    /// A reference is worth keeping: it remembers the way to its grain.
+    /// References are reused because each caches the location of its grain.
     airports: BTreeMap<code::Airport, AirportRef>,
     carriers: BTreeMap<code::Carrier, CarrierRef>,
 }
@@ -74,11 +73,11 @@ pub(crate) struct Aircraft {
 impl Aircraft {
     #[on(start)]
     fn start(&mut self, ctx: &mut Ctx<Self>) -> Result<(), StartError> {
-        self.here = desk::enrol(ctx.untyped(), Resident::Aircraft(*ctx.key()))?;
+        self.here = desk::enrol(ctx.untyped(), LocalGrain::Aircraft(*ctx.key()))?;
         Ok(())
     }
 
-    /// Takes a flight, and answers when everyone whom it concerns has been told.
+    /// Records a flight and replies after notifying its airports and carrier.
     #[handler]
     pub(crate) async fn take(
         &mut self,
@@ -108,7 +107,7 @@ impl Aircraft {
             .map_err(|error| NotTold::new("carrier", carrier, error))
     }
 
-    /// What it has counted so far.
+    /// Returns the current counters.
     #[handler]
     pub(crate) fn counted(&self) -> (AircraftTally, Calls) {
         (self.tally, self.calls)
@@ -121,7 +120,7 @@ impl Aircraft {
     }
 }
 
-/// An airport, by its code.
+/// An airport, keyed by its code.
 #[grain(key = code::Airport, name = "flights.Airport", idle = "24h")]
 #[derive(Debug, Default)]
 pub(crate) struct Airport {
@@ -134,32 +133,32 @@ pub(crate) struct Airport {
 impl Airport {
     #[on(start)]
     fn start(&mut self, ctx: &mut Ctx<Self>) -> Result<(), StartError> {
-        self.here = desk::enrol(ctx.untyped(), Resident::Airport(*ctx.key()))?;
+        self.here = desk::enrol(ctx.untyped(), LocalGrain::Airport(*ctx.key()))?;
         Ok(())
     }
 
-    /// A flight leaves from here.
+    /// Records a departure.
     #[handler]
     pub(crate) fn departure(&mut self, from: u16) {
         self.calls.count(from, self.here);
         self.tally.record_departure();
     }
 
-    /// A flight comes here.
+    /// Records an arrival.
     #[handler]
     pub(crate) fn arrival(&mut self, from: u16) {
         self.calls.count(from, self.here);
         self.tally.record_arrival();
     }
 
-    /// What it has counted so far.
+    /// Returns the current counters.
     #[handler]
     pub(crate) fn counted(&self) -> (AirportTally, Calls) {
         (self.tally, self.calls)
     }
 }
 
-/// An airline, by its code.
+/// An airline, keyed by its code.
 #[grain(key = code::Carrier, name = "flights.Carrier", idle = "24h")]
 #[derive(Debug, Default)]
 pub(crate) struct Carrier {
@@ -172,18 +171,18 @@ pub(crate) struct Carrier {
 impl Carrier {
     #[on(start)]
     fn start(&mut self, ctx: &mut Ctx<Self>) -> Result<(), StartError> {
-        self.here = desk::enrol(ctx.untyped(), Resident::Carrier(*ctx.key()))?;
+        self.here = desk::enrol(ctx.untyped(), LocalGrain::Carrier(*ctx.key()))?;
         Ok(())
     }
 
-    /// One of its flights left with this delay in minutes, or was cancelled.
+    /// Records a flight with its delay in minutes, or `None` if it was cancelled.
     #[handler]
     pub(crate) fn flight(&mut self, from: u16, dep_delay: Option<i32>) {
         self.calls.count(from, self.here);
         self.tally.record(dep_delay);
     }
 
-    /// What it has counted so far.
+    /// Returns the current counters.
     #[handler]
     pub(crate) fn counted(&self) -> (CarrierTally, Calls) {
         (self.tally.clone(), self.calls)

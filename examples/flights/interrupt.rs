@@ -1,7 +1,7 @@
-//! Ctrl-C, and the other signals by which a person or a supervisor ends a program.
+//! Handles Ctrl-C and `SIGTERM`.
 //!
-//! The work runs in a thread of its own; the main thread waits for its end or for a signal. A replay hears of the
-//! signal and stops its nodes first; at any other time there is nothing to stop, and the program ends at once.
+//! The work runs on its own thread while the main thread waits for a result or a signal. A replay
+//! is notified so that it can stop its nodes. After the replay, a signal exits immediately.
 
 use std::io;
 use std::process::{self, ExitCode};
@@ -9,15 +9,15 @@ use std::thread;
 
 use tokio::sync::{oneshot, watch};
 
-/// What a shell adds to the number of a signal to get the exit code.
+/// By shell convention, the exit code is this plus the signal number.
 const SIGNALLED: u8 = 128;
 
-/// Tells a replay that it should end.
+/// Notifies a replay of a termination signal.
 #[derive(Debug)]
 pub(crate) struct Interrupt(watch::Receiver<bool>);
 
 impl Interrupt {
-    /// Waits for a signal. For ever, if none comes.
+    /// Waits for a signal.
     pub(crate) async fn wait(&mut self) {
         if self.0.wait_for(|signalled| *signalled).await.is_err() {
             std::future::pending().await
@@ -25,13 +25,13 @@ impl Interrupt {
     }
 }
 
-/// Runs `work`, and gives its exit code, or the one of the signal that ended it.
+/// Runs `work` and returns its exit code, or that of the signal that interrupted it.
 pub(crate) fn guard(work: impl FnOnce(Interrupt) -> ExitCode + Send + 'static) -> ExitCode {
     let (signal, interrupt) = watch::channel(false);
     let (done, result) = oneshot::channel();
     let worker = thread::Builder::new()
         .name("flights".to_owned())
-        // Nobody waits for the code any more if a signal came when there was nothing to stop.
+        // The receiver is gone if the main thread is already exiting.
         .spawn(move || {
             let _ = done.send(work(Interrupt(interrupt)));
         });
@@ -41,9 +41,9 @@ pub(crate) fn guard(work: impl FnOnce(Interrupt) -> ExitCode + Send + 'static) -
         .and_then(|runtime| runtime.block_on(wait(signal, result)));
     match (worker, waited) {
         (Ok(_), Ok(code)) => code,
-        // Without threads or signals there is nothing sensible to do but end.
+        // The program cannot run without the thread and the signal handlers.
         (Err(error), _) | (_, Err(error)) => {
-            crate::complain(&format_args!("cannot start: {error}"));
+            crate::print_error(&format_args!("cannot start: {error}"));
             ExitCode::FAILURE
         }
     }
@@ -59,11 +59,11 @@ async fn wait(
         number = signals.next() => number,
     };
     let code = SIGNALLED + number;
-    // Nobody listens unless a replay runs or is about to.
+    // The receiver is dropped once the replay has finished.
     if signal.send(true).is_err() {
         process::exit(code.into());
     }
-    // A replay ends soon; the code that it gives is that of any failure.
+    // Wait for the replay to stop, then replace its generic exit code with the signal's.
     drop(result.await);
     Ok(ExitCode::from(code))
 }
@@ -77,11 +77,11 @@ impl Signals {
         use tokio::signal::unix::{SignalKind, signal};
         let listen =
             |number: u8| Ok::<_, io::Error>((number, signal(SignalKind::from_raw(number.into()))?));
-        // Interrupt and terminate have these numbers on every Unix.
+        // SIGINT and SIGTERM have these numbers on every Unix.
         Ok(Self([listen(2)?, listen(15)?]))
     }
 
-    /// The number of the next signal.
+    /// Waits for a signal and returns its number.
     async fn next(&mut self) -> u8 {
         let [int, term] = &mut self.0;
         tokio::select! {

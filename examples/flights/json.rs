@@ -1,4 +1,4 @@
-//! The whole result as a JSON file, which appears complete or not at all.
+//! Writes the result atomically to a JSON file.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -11,7 +11,7 @@ use serde::Serialize;
 use crate::code::{Airport, Carrier, Tail};
 use crate::tally::Totals;
 
-/// Why the result cannot be written.
+/// An error while writing the result.
 #[derive(Debug, thiserror::Error)]
 #[error("cannot write the result to {path}: {source}")]
 pub(crate) struct JsonError {
@@ -19,14 +19,14 @@ pub(crate) struct JsonError {
     source: io::Error,
 }
 
-/// A file that the result can be written to.
+/// A validated output path.
 #[derive(Debug)]
 pub(crate) struct JsonFile {
-    /// What the user named.
+    /// The path given by the user.
     named: PathBuf,
-    /// The file behind `named`, which may be a link.
+    /// `named` with symbolic links resolved.
     target: PathBuf,
-    /// Stands beside `target`, to replace it in one step.
+    /// A temporary file next to `target`, renamed over it when complete.
     partial: PathBuf,
 }
 
@@ -63,7 +63,7 @@ struct AircraftFigures {
 }
 
 impl JsonFile {
-    /// Makes sure, before a long run, that a file can be written at `path`.
+    /// Checks that `path` is writable, so that an error is reported before the replay.
     pub(crate) fn prepare(path: &Path) -> Result<Self, JsonError> {
         let failed = |source| JsonError {
             path: path.to_path_buf(),
@@ -80,14 +80,14 @@ impl JsonFile {
             partial: target.with_file_name(partial),
             target,
         };
-        // Gone again at once, so that nothing is left behind by a run that is killed.
+        // Remove the file immediately, so that a killed run leaves nothing behind.
         File::create(&file.partial)
             .and_then(|_| fs::remove_file(&file.partial))
             .map_err(failed)?;
         Ok(file)
     }
 
-    /// Writes the result of a replay of `seconds` on `nodes`.
+    /// Writes the totals, the duration and the node count.
     pub(crate) fn write(
         &self,
         totals: &Totals,
@@ -98,7 +98,7 @@ impl JsonFile {
         written
             .and_then(|()| fs::rename(&self.partial, &self.target))
             .map_err(|source| {
-                // The error is that of writing; there may be no file to remove.
+                // Report the write error; the temporary file may not exist.
                 let _ = fs::remove_file(&self.partial);
                 JsonError {
                     path: self.named.clone(),
@@ -115,14 +115,14 @@ impl JsonFile {
     }
 }
 
-/// The regular file to replace. Anything else, such as a directory or a device, is refused.
+/// Resolves the file to replace. Rejects directories and special files.
 fn target(path: &Path) -> io::Result<PathBuf> {
     match fs::metadata(path) {
         Ok(found) if found.is_file() => path.canonicalize(),
         Ok(found) if found.is_dir() => Err(io::ErrorKind::IsADirectory.into()),
         Ok(_) => Err(io::Error::new(
             io::ErrorKind::InvalidInput,
-            "it is no regular file",
+            "not a regular file",
         )),
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(path.to_path_buf()),
         Err(error) => Err(error),
@@ -178,7 +178,7 @@ mod tests {
     use crate::reference;
     use serde_json::{Value, json};
 
-    /// A directory of one test, removed with everything in it.
+    /// A temporary directory, removed on drop.
     struct Scratch(PathBuf);
 
     impl Scratch {
@@ -287,7 +287,7 @@ mod tests {
             JsonFile::prepare(Path::new("/dev/null"))
                 .unwrap_err()
                 .to_string()
-                .ends_with("no regular file")
+                .ends_with("not a regular file")
         );
     }
 

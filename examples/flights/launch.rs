@@ -1,7 +1,6 @@
-//! The launcher: starts the nodes as processes, conducts the replay, and answers for their end.
+//! The launcher, which starts the node processes, coordinates the replay and shuts them down.
 //!
-//! A replay is exact or it fails: whatever a node does that it should not ends the replay with a message that names
-//! the node.
+//! There are no partial results: any node failure aborts the replay with an error naming the node.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -18,97 +17,97 @@ use crate::orders::{Order, Report, Secret};
 use crate::progress::Progress;
 use crate::replay::{ReplayError, Replayed};
 
-/// The node that reads the flights, and by which the others find each other.
+/// The seed node, which also reads the flights.
 const FIRST: u16 = 1;
-/// How long the nodes may take to be ready.
+/// Timeout for all nodes to become ready.
 const READY: Duration = Duration::from_secs(30);
-/// When a node fails because of another one's death, the death shows within this time.
-const BLAME: Duration = Duration::from_millis(500);
-/// How long nodes may take to leave the cluster.
+/// How long to wait, after a node reports a failure, for a crash that may have caused it.
+const CRASH_WAIT: Duration = Duration::from_millis(500);
+/// Timeout for leaving the cluster.
 const LEAVE: Duration = Duration::from_secs(20);
-/// How long nodes may take to end when they are only in the way.
+/// How long nodes have to exit before they are killed.
 const END: Duration = Duration::from_secs(1);
 
-/// Why the nodes have no result.
+/// An error in a multi-process replay.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum LaunchError {
-    /// The operating system refuses something.
+    /// A process could not be started.
     #[error("cannot start the nodes: {0}")]
     Start(#[from] io::Error),
-    /// The operating system has no random bytes.
-    #[error("cannot make a secret for the nodes: {0}")]
+    /// The system's random number generator failed.
+    #[error("cannot generate the cluster secret: {0}")]
     Secret(#[from] getrandom::Error),
-    /// A node says why it cannot go on.
+    /// A node reported an error.
     #[error("{}: {why}", node::name(*number))]
     Failed {
-        /// The number of the node.
+        /// The node number.
         number: u16,
-        /// What it says.
+        /// The error message.
         why: String,
     },
-    /// A node process ended without a word.
-    #[error("{} (process {process}) died {during}: {end}; there is no result, so start again", node::name(*number))]
+    /// A node exited without reporting an error.
+    #[error("{} (process {process}) died {during}: {end}; replay aborted", node::name(*number))]
     Died {
-        /// The number of the node.
+        /// The node number.
         number: u16,
-        /// Its process.
+        /// The process ID.
         process: u32,
-        /// What was going on.
+        /// The phase in which it exited.
         during: Phase,
-        /// How it ended.
+        /// A description of the exit status.
         end: String,
     },
-    /// A node process hangs, or the others cannot reach it.
-    #[error("{} (process {process}) no longer answers: {why}; there is no result, so start again", node::name(*number))]
+    /// A node is unresponsive or unreachable.
+    #[error("{} (process {process}) is not responding: {why}; replay aborted", node::name(*number))]
     Silent {
-        /// The number of the node.
+        /// The node number.
         number: u16,
-        /// Its process.
+        /// The process ID.
         process: u32,
-        /// What shows it.
+        /// How the failure was detected.
         why: String,
     },
-    /// A node talks nonsense.
-    #[error("{} says something that is not understood: {why}", node::name(*number))]
+    /// A node sent an invalid report.
+    #[error("{} sent an invalid report: {why}", node::name(*number))]
     Garbled {
-        /// The number of the node.
+        /// The node number.
         number: u16,
-        /// What is wrong with it.
+        /// The parse error.
         why: String,
     },
     /// Nodes did not become ready.
-    #[error("the nodes were not ready within {} s: {waiting} still waited for", READY.as_secs())]
+    #[error("startup timed out after {} s waiting for {waiting}", READY.as_secs())]
     NotReady {
-        /// The names of those who were not.
+        /// The names of those nodes.
         waiting: String,
     },
     /// Nodes did not leave.
-    #[error("the nodes did not leave within {} s and were killed", LEAVE.as_secs())]
+    #[error("shutdown timed out after {} s; the nodes were killed", LEAVE.as_secs())]
     NotLeft,
 }
 
-/// What the nodes are doing.
+/// The phase of a run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Phase {
-    /// They find each other.
+    /// Forming the cluster.
     Start,
-    /// They replay.
+    /// Replaying flights.
     Replay,
-    /// They leave.
+    /// Leaving the cluster.
     Leave,
 }
 
 impl fmt::Display for Phase {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Self::Start => "while the nodes started",
+            Self::Start => "during startup",
             Self::Replay => "during the replay",
-            Self::Leave => "while the nodes left",
+            Self::Leave => "during shutdown",
         })
     }
 }
 
-/// Replays `total` flights on nodes of their own processes.
+/// Replays `total` flights with one process per node.
 pub(crate) async fn replay(
     args: &Args,
     total: u64,
@@ -116,8 +115,8 @@ pub(crate) async fn replay(
     mut interrupt: Interrupt,
 ) -> Result<Replayed, ReplayError> {
     let mut nodes = Nodes::start(args).map_err(LaunchError::from)?;
-    let conducted = {
-        let mut conductor = Conductor {
+    let result = {
+        let mut coordinator = Coordinator {
             nodes: &mut nodes,
             count: args.nodes,
             phase: Phase::Start,
@@ -125,22 +124,22 @@ pub(crate) async fn replay(
         tokio::select! {
             biased;
             () = interrupt.wait() => Err(ReplayError::Interrupted),
-            replayed = conductor.conduct(total, progress) => replayed.map_err(ReplayError::from),
+            replayed = coordinator.coordinate(total, progress) => replayed.map_err(ReplayError::from),
         }
     };
-    // After a success there is nobody left to end.
+    // After a successful run, all nodes have already exited.
     nodes.end(END).await;
-    conducted
+    result
 }
 
-struct Conductor<'a> {
+struct Coordinator<'a> {
     nodes: &'a mut Nodes,
     count: u16,
     phase: Phase,
 }
 
-impl Conductor<'_> {
-    async fn conduct(
+impl Coordinator<'_> {
+    async fn coordinate(
         &mut self,
         total: u64,
         progress: &mut Progress,
@@ -166,7 +165,7 @@ impl Conductor<'_> {
         }
     }
 
-    /// Lets the nodes find each other: the first one opens its port, then the others join it.
+    /// Forms the cluster: the first node binds its port, then the others join it.
     async fn gather(&mut self, waiting: &mut BTreeSet<u16>) -> Result<(), LaunchError> {
         let secret = Secret::random()?;
         let join = |seed: Option<SocketAddr>| Order::Join {
@@ -213,15 +212,15 @@ impl Conductor<'_> {
         Ok(())
     }
 
-    /// What a node says next, if no node fails before.
+    /// Returns the next report, or an error if a node fails first.
     async fn heard(&mut self) -> Result<(u16, Report), LaunchError> {
         let Some((number, event)) = self.nodes.next().await else {
-            // Unreachable in practice: the end of the last process was an event before this.
+            // Unreachable in practice: each process sends an exit event before the channel closes.
             return Err(io::Error::from(io::ErrorKind::BrokenPipe).into());
         };
         match self.judge(number, event) {
             Ok(report) => Ok((number, report)),
-            // A node that fails may do so because another one has died; that one is to blame.
+            // If another node crashed, report that as the root cause.
             Err(error @ (LaunchError::Failed { .. } | LaunchError::Silent { .. })) => {
                 Err(self.death(number).await.unwrap_or(error))
             }
@@ -248,7 +247,7 @@ impl Conductor<'_> {
         }
     }
 
-    /// The death of a node, if one shows soon after `failed` has said that it fails.
+    /// Waits briefly for a crash that explains the error reported by node `failed`.
     async fn death(&mut self, failed: u16) -> Option<LaunchError> {
         let mut failed = BTreeSet::from([failed]);
         let died = async {
@@ -265,7 +264,7 @@ impl Conductor<'_> {
             }
             None
         };
-        tokio::time::timeout(BLAME, died).await.ok().flatten()
+        tokio::time::timeout(CRASH_WAIT, died).await.ok().flatten()
     }
 }
 
@@ -274,18 +273,18 @@ fn described(status: io::Result<ExitStatus>) -> String {
     use std::os::unix::process::ExitStatusExt;
     match status {
         Ok(status) => match status.signal() {
-            Some(9) => "it was killed (signal 9)".to_owned(),
-            Some(signal) => format!("signal {signal} ended it"),
-            None => format!("it ended with {status}"),
+            Some(9) => "killed (signal 9)".to_owned(),
+            Some(signal) => format!("terminated by signal {signal}"),
+            None => status.to_string(),
         },
-        Err(error) => format!("its end is not known: {error}"),
+        Err(error) => format!("unknown exit status: {error}"),
     }
 }
 
 #[cfg(not(unix))]
 fn described(status: io::Result<ExitStatus>) -> String {
     match status {
-        Ok(status) => format!("it ended with {status}"),
-        Err(error) => format!("its end is not known: {error}"),
+        Ok(status) => status.to_string(),
+        Err(error) => format!("unknown exit status: {error}"),
     }
 }

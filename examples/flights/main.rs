@@ -1,27 +1,27 @@
-//! The flagship example: a year of flights, replayed in the order of time through a cluster of actors.
+//! Replays a year of flights in chronological order through a cluster of actors.
 //!
-//! Each aircraft, airport and carrier is a grain on one of the nodes. A flight goes to its aircraft, which tells
-//! its two airports and its carrier; what they counted is the result.
+//! Each aircraft, airport and carrier is a grain on one of the nodes. A flight is sent to its
+//! aircraft, which notifies both airports and the carrier. Their counters form the result.
 //!
-//! | module | what lives there |
+//! | Module | Purpose |
 //! |---|---|
 //! | [`args`] | the command line |
-//! | [`code`], [`row`], [`data`] | the flights, read one by one |
-//! | [`tally`] | what is counted, and which sums have to agree |
+//! | [`code`], [`row`], [`data`], [`import`] | loading and parsing flights |
+//! | [`tally`] | counters and consistency checks |
 //! | [`grains`] | the actors that count |
-//! | [`desk`] | the actor on each node that knows the node's grains |
-//! | [`reader`], [`pace`] | what goes into the grains, and how fast |
-//! | [`collect`] | what comes out of them |
+//! | [`desk`] | the per-node registry of grains |
+//! | [`reader`], [`pace`] | sending flights, and rate limiting |
+//! | [`collect`] | collecting the result |
 //! | [`replay`] | a replay, in one process or in several |
 //! | [`launch`], [`child`] | the launcher of several processes |
-//! | [`node`] | one such process |
-//! | [`orders`] | what launcher and nodes say to each other |
+//! | [`node`] | a node process |
+//! | [`orders`] | the control protocol between launcher and nodes |
 //! | [`interrupt`] | Ctrl-C |
-//! | [`mod@reference`], [`verify`] | the same result computed plainly, and compared |
-//! | [`names`], [`table`], [`report`], [`progress`] | what a person sees |
-//! | [`json`] | what a program reads |
-//! | [`run`] | one run from the data to the tables |
-//! | `contracts` | what travels between the nodes, as agreed |
+//! | [`mod@reference`], [`verify`] | `--verify` |
+//! | [`names`], [`table`], [`report`], [`progress`] | terminal output |
+//! | [`json`] | JSON output |
+//! | [`run`] | the top-level sequence |
+//! | `contracts` | the wire schema test |
 
 use std::fmt::Display;
 use std::io::{self, Write};
@@ -38,6 +38,7 @@ mod contracts;
 mod data;
 mod desk;
 mod grains;
+mod import;
 mod interrupt;
 mod json;
 mod launch;
@@ -63,7 +64,7 @@ fn main() -> ExitCode {
             interrupt::guard(move |interrupt| match run::run(&args, interrupt) {
                 Ok(()) => ExitCode::SUCCESS,
                 Err(error) => {
-                    complain(&error);
+                    print_error(&error);
                     ExitCode::FAILURE
                 }
             })
@@ -71,8 +72,8 @@ fn main() -> ExitCode {
     }
 }
 
-/// Says on stderr why there is no result.
-fn complain(why: &dyn Display) {
-    // A closed stderr leaves only the exit code to tell.
+/// Prints an error to stderr.
+fn print_error(why: &dyn Display) {
+    // If stderr is closed, the exit code still reports the failure.
     let _ = writeln!(io::stderr().lock(), "flights: {why}");
 }

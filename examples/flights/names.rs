@@ -1,4 +1,4 @@
-//! What carriers, airports and aircraft are called: small tables that are part of the program.
+//! Names of carriers, airports and aircraft, from tables embedded in the binary.
 
 use std::collections::BTreeMap;
 
@@ -10,36 +10,34 @@ const AIRLINES: &[u8] = include_bytes!("../data/airlines.csv.zst");
 const AIRPORTS: &[u8] = include_bytes!("../data/airports.csv.zst");
 const PLANES: &[u8] = include_bytes!("../data/planes.csv.zst");
 
-/// The names of everything that has one.
+/// Display names by code.
 #[derive(Debug)]
 pub(crate) struct Names {
-    /// As in `United Air Lines Inc.`
+    /// For example `United Air Lines Inc.`
     pub(crate) carriers: BTreeMap<Carrier, String>,
-    /// As in `John F Kennedy Intl`.
+    /// For example `John F Kennedy Intl`.
     pub(crate) airports: BTreeMap<Airport, String>,
-    /// Maker and model, as in `BOEING 767-223`.
+    /// Manufacturer and model, for example `BOEING 767-223`.
     pub(crate) aircraft: BTreeMap<Tail, String>,
 }
 
-/// The names cannot be read, because the program was built from damaged tables.
+/// An embedded table is corrupt.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum NamesError {
-    /// A table is no whole archive.
-    #[error(
-        "the table of {table} in this program: {source}; restore examples/data with git and build again"
-    )]
+    /// The table is not a valid archive.
+    #[error("embedded {table} table: {source}; restore examples/data with git and rebuild")]
     Archive {
-        /// What the table names.
+        /// The table name.
         table: &'static str,
-        /// What is wrong with it.
+        /// The cause.
         source: ArchiveError,
     },
-    /// A line has no name.
-    #[error("the table of {table} in this program, line {line}: there is no code or no name")]
+    /// A row has no code or no name.
+    #[error("embedded {table} table, line {line}: missing code or name")]
     Row {
-        /// What the table names.
+        /// The table name.
         table: &'static str,
-        /// The number of the line.
+        /// The line number.
         line: u64,
     },
 }
@@ -57,7 +55,7 @@ impl Names {
     }
 }
 
-/// Reads the name of each row from its first fields. No field of these tables has a comma or quotes in it.
+/// Builds each name from the first fields of its row. These tables have no quoted fields.
 fn table<const N: usize>(
     table: &'static str,
     bytes: &'static [u8],

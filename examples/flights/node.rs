@@ -1,8 +1,7 @@
-//! One node of the cluster: a process that the launcher started.
+//! A cluster node, running in a process started by the launcher.
 //!
-//! It talks to the launcher over its standard input and output (see [`crate::orders`]). Its input is read by a
-//! thread of its own: when it ends before the launcher said goodbye, the launcher is gone, and the process ends at
-//! once, whatever its actors do.
+//! It communicates with the launcher over stdin and stdout (see [`crate::orders`]). A dedicated
+//! thread reads stdin, so the process exits when the launcher dies even if its actors are blocked.
 
 use std::io::{self, BufRead, Write};
 use std::net::SocketAddr;
@@ -29,54 +28,54 @@ use crate::progress::{PAUSE, Stopwatch};
 use crate::reader::{self, ReadError};
 use crate::replay::Replayed;
 
-/// How often members say that they are alive. Short, so that they find each other quickly.
+/// The gossip interval, kept short so that the cluster forms quickly.
 const GOSSIP: Duration = Duration::from_millis(50);
-/// The silence after which a node is taken for dead. A process that was killed shows at once by its end; this is
-/// for one that hangs, and long enough for one that only gets little of a busy processor.
-const SILENCE: Duration = Duration::from_secs(10);
-/// The silence after which a connection is lost, and how often it is broken. A little shorter than that of a node,
-/// since calls say more exactly what does not work.
-const CONNECTION_SILENCE: Duration = Duration::from_secs(8);
+/// The timeout after which an unresponsive node is marked down. The launcher detects crashes
+/// directly, so this only covers hangs and can be long enough for a loaded machine.
+const NODE_TIMEOUT: Duration = Duration::from_secs(10);
+/// The idle timeout of a connection. It is shorter than the node timeout because a failed call
+/// gives a more specific error.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(8);
 const KEEP_ALIVE: Duration = Duration::from_secs(1);
-/// How long nodes may take to find each other.
+/// Timeout for forming the cluster.
 const JOIN: Duration = Duration::from_secs(20);
-/// How long a node may take to leave after its launcher is gone.
+/// How long a leaving node may keep running after the launcher exits.
 const GRACE: Duration = Duration::from_secs(2);
 
-/// Why a node ended early.
+/// An error that stops a node.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum NodeError {
     /// The runtime did not start.
-    #[error("it cannot start: {0}")]
+    #[error("cannot start: {0}")]
     Runtime(#[source] io::Error),
     /// The actor system did not start.
     #[error(transparent)]
     System(#[from] SystemError),
     /// The port cannot be used.
-    #[error("it cannot use UDP port {}: {why}; free the port, name another one with --port, or leave --port out to take any free ports", addr.port())]
+    #[error("cannot bind UDP port {}: {why}; choose another --port, or omit it to use any free ports", addr.port())]
     Port {
         /// The address.
         addr: SocketAddr,
-        /// What the operating system says.
+        /// The error from the operating system.
         why: io::Error,
     },
     /// Remoting did not start for another reason.
     #[error(transparent)]
     Remote(RemoteError),
-    /// The secret is no phrase.
+    /// The secret is not a valid passphrase.
     #[error(transparent)]
     Identity(#[from] IdentityError),
-    /// No member answered.
+    /// No seed node responded.
     #[error(transparent)]
     Join(#[from] JoinError),
     /// Not all nodes became members.
     #[error(transparent)]
     Members(#[from] TooFewMembers),
-    /// The grains cannot be run.
+    /// The grain runtime did not start.
     #[error(transparent)]
     Grains(#[from] GrainsError),
-    /// The desk cannot be opened.
-    #[error("it cannot open its desk: {0}")]
+    /// The desk actor did not start.
+    #[error("cannot spawn the desk actor: {0}")]
     Desk(#[from] SpawnError),
     /// The desk of another node was not found.
     #[error(transparent)]
@@ -84,25 +83,25 @@ pub(crate) enum NodeError {
     /// The flights cannot be read.
     #[error(transparent)]
     Data(#[from] DataError),
-    /// The flights were not handed out.
+    /// Sending the flights failed.
     #[error(transparent)]
     Read(#[from] ReadError),
-    /// The result was not complete.
+    /// Collecting the result failed.
     #[error(transparent)]
     Collect(#[from] CollectError),
-    /// A member fell silent.
-    #[error("{} no longer answers: {why}", name(*number))]
+    /// A member stopped responding.
+    #[error("{} is not responding: {why}", name(*number))]
     Silent {
-        /// Its number.
+        /// The node number.
         number: u16,
-        /// What shows it.
+        /// How the failure was detected.
         why: String,
     },
-    /// A node is not there.
-    #[error("{0} is no member")]
+    /// A node is not a cluster member.
+    #[error("{0} is not a cluster member")]
     Missing(String),
-    /// The launcher said something that makes no sense now.
-    #[error("the launcher should say {0} now")]
+    /// The launcher sent an unexpected command.
+    #[error("expected {0} from the launcher")]
     Order(&'static str),
 }
 
@@ -115,13 +114,13 @@ impl From<RemoteError> for NodeError {
     }
 }
 
-/// What the node of a number is called.
+/// Returns the name of node `number`.
 pub(crate) fn name(number: u16) -> String {
     format!("node {number}")
 }
 
-/// Makes a node ready for grains: opens its desk, then lets it run all three kinds.
-pub(crate) async fn furnish(
+/// Spawns the node's desk and registers the three grain types.
+pub(crate) async fn start_grains(
     system: &ActorSystem,
     cluster: &Cluster,
     number: u16,
@@ -135,7 +134,7 @@ pub(crate) async fn furnish(
     Ok(desk)
 }
 
-/// Runs the node of this process until the launcher lets it go.
+/// Runs a node until the launcher tells it to leave.
 pub(crate) fn main(args: &NodeArgs) -> ExitCode {
     let orders = listen();
     let run = tokio::runtime::Builder::new_multi_thread()
@@ -150,13 +149,13 @@ pub(crate) fn main(args: &NodeArgs) -> ExitCode {
                 NodeError::Silent { number, why } => Report::Silent { number, why },
                 error => Report::Failed(error.to_string()),
             });
-            // Without waiting for whatever the actors still do.
+            // Exit without waiting for the actors.
             process::exit(1)
         }
     }
 }
 
-/// Hears the launcher in a thread of its own.
+/// Reads the launcher's commands on a dedicated thread.
 fn listen() -> mpsc::UnboundedReceiver<Order> {
     let (heard, orders) = mpsc::unbounded_channel();
     let listen = move || {
@@ -165,7 +164,7 @@ fn listen() -> mpsc::UnboundedReceiver<Order> {
             let order = line.ok().and_then(|line| serde_json::from_str(&line).ok());
             let Some(order) = order else { break };
             leaving = matches!(order, Order::Leave);
-            // The node may be about to end for a reason of its own.
+            // The receiver is gone if the node is already exiting.
             let _ = heard.send(order);
         }
         if leaving {
@@ -183,7 +182,7 @@ fn listen() -> mpsc::UnboundedReceiver<Order> {
     orders
 }
 
-/// Tells the launcher something. Ends the process if there is no launcher any more.
+/// Sends a report to the launcher. Exits if the launcher is gone.
 fn say(report: &Report) {
     let mut out = io::stdout().lock();
     let said = serde_json::to_writer(&mut out, report)
@@ -196,9 +195,9 @@ fn say(report: &Report) {
 }
 
 async fn run(args: &NodeArgs, mut orders: mpsc::UnboundedReceiver<Order>) -> Result<(), NodeError> {
-    let _calm = Calm::keep().map_err(NodeError::Runtime)?;
+    let _ignore_ctrl_c = IgnoreCtrlC::install().map_err(NodeError::Runtime)?;
     let Some(Order::Join { secret, seed }) = orders.recv().await else {
-        return Err(NodeError::Order("whom to join"));
+        return Err(NodeError::Order("`Join`"));
     };
     let system = ActorSystem::new("flights")?;
     let remote = open(&system, args, &secret).await?;
@@ -207,12 +206,12 @@ async fn run(args: &NodeArgs, mut orders: mpsc::UnboundedReceiver<Order>) -> Res
         .name(name(args.number))
         .seeds(seed)
         .gossip_interval(GOSSIP)
-        .suspect_after(SILENCE / 2)
-        .down_after(SILENCE)
+        .suspect_after(NODE_TIMEOUT / 2)
+        .down_after(NODE_TIMEOUT)
         .join_deadline(JOIN)
         .start(&remote)
         .await?;
-    let desk = furnish(&system, &cluster, args.number).await?;
+    let desk = start_grains(&system, &cluster, args.number).await?;
     cluster.wait_for_members(args.of.into(), JOIN).await?;
     say(&Report::Ready);
     let work = async {
@@ -223,7 +222,9 @@ async fn run(args: &NodeArgs, mut orders: mpsc::UnboundedReceiver<Order>) -> Res
                     say(&Report::Done(Box::new(replayed)));
                 }
                 Some(Order::Leave) => return Ok(()),
-                Some(Order::Join { .. }) | None => return Err(NodeError::Order("to leave")),
+                Some(Order::Join { .. }) | None => {
+                    return Err(NodeError::Order("`Replay` or `Leave`"));
+                }
             }
         }
     };
@@ -240,19 +241,19 @@ async fn open(system: &ActorSystem, args: &NodeArgs, secret: &Secret) -> Result<
         .bind(args.bind)
         .cluster_id("flights")
         .identity(Identity::development(secret.phrase())?)
-        .keep_alive(CONNECTION_SILENCE, KEEP_ALIVE)
+        .keep_alive(IDLE_TIMEOUT, KEEP_ALIVE)
         .start(system)
         .await?;
     Ok(remote)
 }
 
-/// Waits until a member falls silent. The others would give its grains to other nodes then, where they begin at
-/// zero.
+/// Waits until a member is marked down. This is fatal, because its grains would be reactivated
+/// elsewhere with their counters reset.
 async fn lost_member(args: &NodeArgs, cluster: &Cluster) -> NodeError {
     let mut events = cluster.events();
     while let Some(event) = events.recv().await {
         if let MemberEvent::Down(member) = event {
-            return silent(args, &member, "it does not say any more that it is alive");
+            return silent(args, &member, "heartbeat timed out");
         }
     }
     std::future::pending().await
@@ -261,13 +262,13 @@ async fn lost_member(args: &NodeArgs, cluster: &Cluster) -> NodeError {
 fn silent(args: &NodeArgs, member: &Member, why: &str) -> NodeError {
     let number = (1..=args.of).find(|number| *member.name == *name(*number));
     NodeError::Silent {
-        // Every member was given such a name.
+        // Cannot fail: every member is named by `name`.
         number: number.unwrap_or_default(),
         why: why.to_owned(),
     }
 }
 
-/// Names the node of an aircraft that cannot be reached.
+/// Attributes an unreachable aircraft to the node that owns it.
 fn blame(args: &NodeArgs, cluster: &Cluster, error: ReadError) -> NodeError {
     if let ReadError::Aircraft {
         tail,
@@ -284,7 +285,7 @@ fn blame(args: &NodeArgs, cluster: &Cluster, error: ReadError) -> NodeError {
     error.into()
 }
 
-/// Names the node whose desk cannot be reached.
+/// Attributes an unreachable desk to its node.
 fn blame_desk(args: &NodeArgs, cluster: &Cluster, error: CollectError) -> NodeError {
     if let CollectError::Node {
         node,
@@ -300,7 +301,7 @@ fn blame_desk(args: &NodeArgs, cluster: &Cluster, error: CollectError) -> NodeEr
     error.into()
 }
 
-/// Hands out all flights from this node, and collects what all nodes counted.
+/// Sends all flights from this node and collects the counters of every node.
 async fn replay(args: &NodeArgs, cluster: &Cluster, desk: &DeskRef) -> Result<Replayed, NodeError> {
     let flights = Flights::open(&data::path(args.data.as_deref()), args.rows)?;
     let desks = desks(args, cluster, desk).await?;
@@ -313,7 +314,7 @@ async fn replay(args: &NodeArgs, cluster: &Cluster, desk: &DeskRef) -> Result<Re
             say(&Report::Progress { taken, at });
         }
     };
-    let rows = reader::hand_out(cluster.system(), args.number, args.rate, flights, taken)
+    let rows = reader::send_all(cluster.system(), args.number, args.rate, flights, taken)
         .await
         .map_err(|error| blame(args, cluster, error))?;
     collect::collect(&desks, rows, watch)
@@ -321,7 +322,7 @@ async fn replay(args: &NodeArgs, cluster: &Cluster, desk: &DeskRef) -> Result<Re
         .map_err(|error| blame_desk(args, cluster, error))
 }
 
-/// The desks of all nodes, in the order of their numbers.
+/// Looks up all desks, ordered by node number.
 async fn desks(
     args: &NodeArgs,
     cluster: &Cluster,
@@ -347,16 +348,16 @@ async fn desks(
     Ok(desks)
 }
 
-/// Keeps Ctrl-C from ending the node: a terminal sends it to all processes of a job, and it is the launcher that
-/// says what happens.
-struct Calm {
+/// Makes the node ignore Ctrl-C. A terminal signals the whole process group, but the launcher
+/// coordinates the shutdown.
+struct IgnoreCtrlC {
     #[cfg(unix)]
     _interrupts: tokio::signal::unix::Signal,
 }
 
-impl Calm {
+impl IgnoreCtrlC {
     #[cfg(unix)]
-    fn keep() -> io::Result<Self> {
+    fn install() -> io::Result<Self> {
         use tokio::signal::unix::{SignalKind, signal};
         Ok(Self {
             _interrupts: signal(SignalKind::interrupt())?,
@@ -364,7 +365,7 @@ impl Calm {
     }
 
     #[cfg(not(unix))]
-    fn keep() -> io::Result<Self> {
+    fn install() -> io::Result<Self> {
         Ok(Self {})
     }
 }

@@ -1,4 +1,4 @@
-//! What the launcher and its nodes say to each other: one JSON text a line, over the pipes of the node process.
+//! The control protocol between launcher and nodes: JSON lines over each node's stdin and stdout.
 //!
 //! ```text
 //!   launcher              node 1                     every other node
@@ -9,10 +9,10 @@
 //!      │ Replay ────────────▶ │ ◀───── grains ─────▶ │
 //!      │ ◀────────── Progress │
 //!      │ ◀────────────── Done │
-//!      │ Leave ─────────────▶ │  and to all others; then the processes end
+//!      │ Leave ─────────────▶ │  and to all others; then the processes exit
 //! ```
 //!
-//! A node whose input ends without `Leave` has lost its launcher and ends at once.
+//! If stdin closes before `Leave`, the launcher is gone and the node exits immediately.
 
 use std::fmt;
 use std::net::SocketAddr;
@@ -22,60 +22,60 @@ use serde::{Deserialize, Serialize};
 use crate::replay::Replayed;
 use crate::row::Scheduled;
 
-/// What the launcher wants of a node.
+/// A command from the launcher to a node.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum Order {
-    /// Open the port and join the others.
+    /// Bind the port and join the cluster.
     Join {
-        /// What makes a process one of this cluster.
+        /// The shared secret that authenticates the nodes.
         secret: Secret,
-        /// A member; the first node has none.
+        /// The seed address, or `None` for the first node.
         seed: Option<SocketAddr>,
     },
-    /// Hand out all flights, then collect the result. For the first node.
+    /// Send all flights and collect the result. Sent only to the first node.
     Replay,
-    /// Leave the cluster and end.
+    /// Leave the cluster and exit.
     Leave,
 }
 
-/// What a node tells its launcher.
+/// A message from a node to the launcher.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum Report {
-    /// The port is open.
+    /// The port is bound.
     Bound(SocketAddr),
-    /// All nodes are members, as this one sees it.
+    /// This node sees all nodes as members.
     Ready,
-    /// Flights were taken.
+    /// Progress of the replay.
     Progress {
-        /// How many.
+        /// The number of flights processed.
         taken: u64,
-        /// When the last one was scheduled.
+        /// The scheduled departure of the latest flight.
         at: Scheduled,
     },
     /// The result.
     Done(Box<Replayed>),
-    /// Another node does not answer this one any more, which cannot go on, and ends.
+    /// Another node stopped responding, and this node is exiting.
     Silent {
         /// The number of the other node.
         number: u16,
-        /// What shows it.
+        /// How the failure was detected.
         why: String,
     },
-    /// The node cannot go on, and ends.
+    /// The node failed and is exiting.
     Failed(String),
 }
 
-/// A random phrase that only the processes of one run know. It never stands on a command line, which everyone on
-/// the machine can read.
+/// A random passphrase shared by the processes of one run. It is never passed on the command line,
+/// which other users of the machine can read.
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct Secret(String);
 
 impl Secret {
-    /// A new one.
+    /// Generates a secret.
     ///
     /// # Errors
     ///
-    /// If the operating system gives no random bytes.
+    /// Fails if the system's random number generator does.
     pub(crate) fn random() -> Result<Self, getrandom::Error> {
         let mut bytes = [0_u8; 32];
         getrandom::fill(&mut bytes)?;
@@ -84,7 +84,7 @@ impl Secret {
         ))
     }
 
-    /// The phrase.
+    /// Returns the passphrase.
     pub(crate) fn phrase(&self) -> &str {
         &self.0
     }

@@ -1,11 +1,11 @@
-//! Holds the replay back to a rate at which people can watch it.
+//! Rate limiting for `--rate`.
 
 use std::num::NonZeroU32;
 use std::time::Duration;
 
 use crate::progress::Stopwatch;
 
-/// Says when the next flight is due.
+/// Schedules flights at a fixed rate.
 #[derive(Debug)]
 pub(crate) struct Pace {
     rate: NonZeroU32,
@@ -14,7 +14,7 @@ pub(crate) struct Pace {
 }
 
 impl Pace {
-    /// At most `rate` flights a second from now on.
+    /// Starts a schedule of `rate` flights per second.
     pub(crate) fn begin(rate: NonZeroU32) -> Self {
         Self {
             rate,
@@ -23,11 +23,10 @@ impl Pace {
         }
     }
 
-    /// Begins a flight; what to wait for before that, if it is too early. A rest that took too long is made up for by
-    /// the flights after it.
+    /// Returns the delay before the next flight, if any. Later flights catch up after an overrun.
     #[expect(
         clippy::disallowed_methods,
-        reason = "people watch in real time, which is never simulated here"
+        reason = "the replay never runs in virtual time"
     )]
     pub(crate) fn rest(&mut self) -> Option<tokio::time::Sleep> {
         let due = due(self.begun, self.rate);
@@ -37,7 +36,7 @@ impl Pace {
     }
 }
 
-/// When the flight of a number may begin, from 0 on.
+/// Returns when the flight with the zero-based index `number` is due.
 fn due(number: u64, rate: NonZeroU32) -> Duration {
     let rate = u64::from(rate.get());
     let nanos = number % rate * 1_000_000_000 / rate;

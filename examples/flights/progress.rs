@@ -1,4 +1,4 @@
-//! A line on the terminal that shows how far the replay has come.
+//! The progress bar.
 
 use std::fmt::{self, Display};
 use std::io::Write;
@@ -7,12 +7,12 @@ use std::time::{Duration, Instant};
 use crate::row::Scheduled;
 use crate::table::grouped;
 
-/// The time between two drawings.
+/// The redraw interval.
 pub(crate) const PAUSE: Duration = Duration::from_millis(100);
-/// Characters of the bar.
+/// The width of the bar in characters.
 const WIDTH: u64 = 20;
 
-/// Measures how long a replay takes for whoever waits for it.
+/// Measures elapsed wall-clock time.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Stopwatch(Instant);
 
@@ -20,13 +20,13 @@ impl Stopwatch {
     /// Starts now.
     #[expect(
         clippy::disallowed_methods,
-        reason = "people wait in real time, which is never simulated here"
+        reason = "the replay never runs in virtual time"
     )]
     pub(crate) fn start() -> Self {
         Self(Instant::now())
     }
 
-    /// The time since the start.
+    /// Returns the time since the start.
     pub(crate) fn elapsed(self) -> Duration {
         self.0.elapsed()
     }
@@ -34,11 +34,11 @@ impl Stopwatch {
 
 /// Draws the bar, at most ten times a second.
 pub(crate) struct Progress {
-    /// Nowhere, if there is no terminal or the bar is not wanted.
+    /// `None` if the bar is hidden.
     out: Option<Box<dyn Write>>,
     watch: Stopwatch,
     total: u64,
-    /// When the bar is drawn next, on the watch.
+    /// The elapsed time at which to redraw.
     due: Duration,
 }
 
@@ -52,7 +52,7 @@ impl fmt::Debug for Progress {
 }
 
 impl Progress {
-    /// A bar on `out`, or none, for `total` flights. Its rate counts from now.
+    /// Creates a bar for `total` flights, hidden if `out` is `None`.
     pub(crate) fn new(out: Option<Box<dyn Write>>, total: u64) -> Self {
         Self {
             out,
@@ -62,17 +62,17 @@ impl Progress {
         }
     }
 
-    /// Shows a text until the first flights are through.
+    /// Shows a status message until the first update.
     pub(crate) fn note(&mut self, text: &str) {
         self.draw(text);
     }
 
-    /// Counts the rate from now. Nothing is drawn before there is a rate worth to be shown.
+    /// Restarts the rate measurement and delays the next redraw until the rate is meaningful.
     pub(crate) fn begin(&mut self) {
         (self.watch, self.due) = (Stopwatch::start(), PAUSE);
     }
 
-    /// Tells that `done` flights are through, the last of them scheduled at `at`.
+    /// Reports that `done` flights are processed, the latest one scheduled at `at`.
     ///
     /// Cheap enough to be called for each flight.
     pub(crate) fn update(&mut self, done: u64, at: Scheduled) {
@@ -91,12 +91,12 @@ impl Progress {
 
     fn draw(&mut self, line: &str) {
         if let Some(out) = &mut self.out {
-            // Return to the start of the line, and clear what was longer.
+            // Overwrite the line and erase the remainder.
             if write!(out, "\r{line}\u{1b}[K")
                 .and_then(|()| out.flush())
                 .is_err()
             {
-                // Who closed the terminal no longer looks.
+                // The terminal was closed.
                 self.out = None;
             }
         }
@@ -104,10 +104,10 @@ impl Progress {
 }
 
 impl Drop for Progress {
-    /// Clears the line, however the replay ended, so that the next text starts on an empty one.
+    /// Clears the bar, so that later output starts on an empty line.
     fn drop(&mut self) {
         if let Some(out) = &mut self.out {
-            // As above: nobody looks.
+            // The terminal may be closed.
             let _ = write!(out, "\r\u{1b}[K").and_then(|()| out.flush());
         }
     }
@@ -135,7 +135,7 @@ mod tests {
     use std::io;
     use std::sync::{Arc, Mutex};
 
-    /// Keeps what is written, until it fails.
+    /// Captures output, or fails if `closed`.
     #[derive(Clone, Default)]
     struct Screen {
         text: Arc<Mutex<Vec<u8>>>,

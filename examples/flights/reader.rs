@@ -1,4 +1,4 @@
-//! The reader: hands each flight to its aircraft, in the order of time, and computes nothing.
+//! Sends each flight to its aircraft, in chronological order.
 
 use std::collections::{HashMap, VecDeque};
 use std::future::IntoFuture;
@@ -13,36 +13,36 @@ use crate::grains::{Aircraft, AircraftRef, NotTold};
 use crate::pace::Pace;
 use crate::row::{Flight, Scheduled};
 
-/// Flights that wait for their aircraft's answer at most. Enough to keep all nodes busy while answers travel in
-/// batches; few enough that nodes which fall behind slow the reader down.
+/// The maximum number of pending asks: large enough to keep all nodes busy while replies are
+/// batched, and small enough for slow nodes to apply backpressure.
 const WINDOW: usize = 8192;
 
-/// A flight that was handed out and not answered yet.
+/// A pending ask.
 struct Waiting {
     tail: Tail,
     scheduled: Scheduled,
     answer: Ask<(), NotTold>,
 }
 
-/// Why not all flights were handed out.
+/// An error while sending flights.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ReadError {
     /// The flights cannot be read.
     #[error(transparent)]
     Data(#[from] DataError),
-    /// An aircraft did not take a flight.
-    #[error("aircraft {tail} did not take a flight: {why}")]
+    /// An ask to an aircraft failed.
+    #[error("aircraft {tail} failed to record a flight: {why}")]
     Aircraft {
-        /// The number on its tail.
+        /// The tail number.
         tail: Tail,
-        /// What went wrong.
+        /// The cause.
         why: AskError<NotTold>,
     },
 }
 
-/// Hands out all `flights` from the node of the number `here`, at most `rate` of them a second, and gives how many there
-/// were once each was taken and told on. Calls `taken` with their number and the schedule of the last one now and then.
-pub(crate) async fn hand_out(
+/// Sends `flights` from node `here`, at most `rate` per second, and returns their count once all
+/// are acknowledged. Calls `taken` with the running count and the latest scheduled departure.
+pub(crate) async fn send_all(
     system: &ActorSystem,
     here: u16,
     rate: Option<NonZeroU32>,
@@ -56,7 +56,7 @@ pub(crate) async fn hand_out(
     for flight in flights {
         let flight = flight?;
         if window.len() == WINDOW {
-            // Half of it at once, so that the reader is not woken for each answer.
+            // Drain half the window, so that the reader is not woken for every reply.
             rows += settle(&mut window, WINDOW / 2, &mut |count, at| {
                 taken(rows + count, at)
             })
@@ -70,7 +70,7 @@ pub(crate) async fn hand_out(
         let aircraft = aircraft
             .entry(tail)
             .or_insert_with(|| system.grain::<Aircraft>(tail));
-        // Sent here and now, in the order of the rows; only the answer is awaited later.
+        // Send now to preserve row order, and await the reply later.
         let mut answer = aircraft.take(here, flight).into_future();
         answer.sent().await;
         window.push_back(Waiting {
@@ -83,7 +83,7 @@ pub(crate) async fn hand_out(
     Ok(rows)
 }
 
-/// Awaits the oldest answers until only `left` are waited for.
+/// Awaits the oldest replies until only `left` are pending.
 async fn settle(
     window: &mut VecDeque<Waiting>,
     left: usize,

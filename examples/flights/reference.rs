@@ -1,6 +1,6 @@
-//! The result once more, computed in one thread with plain maps: what `--verify` compares with.
+//! The single-threaded reference implementation used by `--verify`.
 //!
-//! On purpose it shares no counting with [`crate::tally`]: a mistake there must show as a difference.
+//! It shares no counting logic with [`crate::tally`], so a bug there shows up as a difference.
 
 use std::collections::HashMap;
 
@@ -8,7 +8,7 @@ use crate::code::{Airport, Carrier, Tail};
 use crate::row::Flight;
 use crate::tally::{AircraftTally, AirportTally, CarrierTally, Totals};
 
-/// Computes the result of all `flights`, or gives their first error.
+/// Computes the totals of `flights`, or returns the first error.
 pub(crate) fn recompute<E>(flights: impl Iterator<Item = Result<Flight, E>>) -> Result<Totals, E> {
     let mut delays: HashMap<Carrier, Vec<Option<i32>>> = HashMap::new();
     let mut from: HashMap<Airport, u64> = HashMap::new();
@@ -54,7 +54,7 @@ pub(crate) fn recompute<E>(flights: impl Iterator<Item = Result<Flight, E>>) -> 
     })
 }
 
-/// The figures of a carrier from the delays of all its flights.
+/// Computes a carrier's counters from the delays of its flights.
 fn carrier(delays: &[Option<i32>]) -> CarrierTally {
     let mut known: Vec<i32> = delays.iter().copied().flatten().collect();
     known.sort_unstable();
@@ -71,12 +71,14 @@ fn carrier(delays: &[Option<i32>]) -> CarrierTally {
 }
 
 #[cfg(test)]
-mod tests {
+pub(crate) mod tests {
+    use std::sync::LazyLock;
+
     use super::*;
     use crate::data::{self, DataError, Flights};
 
-    /// Carrier, flights, cancelled, minutes of delay and their 95th percentile, computed apart from this
-    /// program from the source's CSV.
+    /// Carrier, flights, cancellations, total delay and p95 delay, computed independently from the
+    /// published CSV.
     const CARRIERS: [(&str, u64, u64, i64, i32); 16] = [
         ("9E", 18460, 1044, 291_296, 114),
         ("AA", 32729, 636, 275_551, 74),
@@ -96,13 +98,16 @@ mod tests {
         ("YV", 601, 56, 10353, 112),
     ];
 
+    /// The totals of the bundled data, computed once for all tests.
+    pub(crate) static YEAR: LazyLock<Totals> = LazyLock::new(|| recompute(year()).unwrap());
+
     fn year() -> Flights {
         Flights::open(&data::path(None), None).unwrap()
     }
 
     #[test]
     fn the_year_has_the_known_figures() {
-        let totals = recompute(year()).unwrap();
+        let totals = &*YEAR;
         assert_eq!(
             (
                 totals.flights(),
@@ -171,7 +176,7 @@ mod tests {
         assert_eq!(totals.aircraft.len(), 739);
     }
 
-    /// Counts one flight for everyone whom it concerns, as the grains do.
+    /// Records a flight the way the grains do.
     fn record(totals: &mut Totals, flight: &Flight) {
         let Totals {
             carriers,

@@ -1,4 +1,4 @@
-//! The replay: on one node in this process, or by a launcher and several processes.
+//! Runs the replay in this process or across several node processes.
 
 use std::io;
 
@@ -17,29 +17,29 @@ use crate::reader::{self, ReadError};
 use crate::report::RunStats;
 use crate::tally::Totals;
 
-/// What the only node is called.
+/// The node name in a single-process run.
 const SOLO: &str = "this process";
-/// Its number.
+/// The node number in a single-process run.
 const SOLO_NUMBER: u16 = 1;
 
-/// What a replay leaves.
+/// The result of a replay.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Replayed {
-    /// The flights handed out.
+    /// The number of flights sent.
     pub(crate) rows: u64,
-    /// What was counted on each node.
+    /// The totals of each node.
     pub(crate) parts: Vec<Totals>,
-    /// How it went.
+    /// Timing and message statistics.
     pub(crate) stats: RunStats,
 }
 
-/// Why a replay ended early.
+/// An error that aborts a replay.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ReplayError {
-    /// The flights were not handed out.
+    /// Sending the flights failed.
     #[error(transparent)]
     Read(#[from] ReadError),
-    /// The result was not complete.
+    /// Collecting the result failed.
     #[error(transparent)]
     Collect(#[from] CollectError),
     /// The node of this process did not start.
@@ -48,11 +48,11 @@ pub(crate) enum ReplayError {
     /// Another process failed.
     #[error(transparent)]
     Launch(#[from] LaunchError),
-    /// The operating system refuses threads.
+    /// The tokio runtime did not start.
     #[error("cannot start: {0}")]
     Runtime(#[source] io::Error),
-    /// Somebody pressed Ctrl-C.
-    #[error("interrupted, so there is no result")]
+    /// A termination signal was received.
+    #[error("interrupted")]
     Interrupted,
 }
 
@@ -74,7 +74,7 @@ pub(crate) fn replay(
     .map_err(ReplayError::Runtime)?;
     runtime.block_on(async {
         if args.nodes > 1 {
-            // It has opened and so verified the data; the first node reads it.
+            // The launcher opens the data only to validate it; the first node reads it again.
             return launch::replay(args, flights.total(), progress, interrupt).await;
         }
         tokio::select! {
@@ -91,10 +91,10 @@ async fn solo(
     progress: &mut Progress,
 ) -> Result<Replayed, ReplayError> {
     let system = ActorSystem::new("flights").map_err(NodeError::from)?;
-    let desk = node::furnish(&system, &Cluster::solo(&system), SOLO_NUMBER).await?;
+    let desk = node::start_grains(&system, &Cluster::solo(&system), SOLO_NUMBER).await?;
     let watch = Stopwatch::start();
     let taken = |count, at| progress.update(count, at);
-    let rows = reader::hand_out(&system, SOLO_NUMBER, args.rate, flights, taken).await?;
+    let rows = reader::send_all(&system, SOLO_NUMBER, args.rate, flights, taken).await?;
     let desk = NodeDesk {
         node: SOLO.to_owned(),
         desk,

@@ -1,4 +1,4 @@
-//! The result as a person wants to see it.
+//! Formats the result as tables.
 
 use std::collections::BTreeMap;
 use std::io::{self, Write};
@@ -12,44 +12,44 @@ use crate::tally::{CarrierTally, Totals};
 
 /// How many airports and aircraft are listed.
 const TOP: usize = 10;
-/// Stands where there is nothing to say.
+/// The placeholder for a missing value.
 const NOTHING: &str = "–";
 
-/// How the replay went.
+/// Timing and message statistics of a replay.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub(crate) struct RunStats {
     /// The nodes in the order they are shown.
     pub(crate) nodes: Vec<NodeStats>,
-    /// Messages between grains, also those within a node.
+    /// Local and remote messages to grains.
     pub(crate) messages: u64,
-    /// Those of them that went from one node to another.
+    /// Messages sent between nodes.
     pub(crate) remote_messages: u64,
     /// How long the replay took.
     pub(crate) seconds: f64,
 }
 
-/// What lived on one node.
+/// The grain counts of one node.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct NodeStats {
-    /// What the node is called.
+    /// The node name.
     pub(crate) name: String,
-    /// Its grains that are aircraft.
+    /// The number of aircraft grains.
     pub(crate) aircraft: u64,
-    /// Its grains that are airports.
+    /// The number of airport grains.
     pub(crate) airports: u64,
-    /// Its grains that are carriers.
+    /// The number of carrier grains.
     pub(crate) carriers: u64,
 }
 
 impl NodeStats {
-    /// All its grains.
+    /// Returns the total number of grains.
     pub(crate) fn grains(&self) -> u64 {
         self.aircraft + self.airports + self.carriers
     }
 }
 
 impl RunStats {
-    /// `count` per second of the replay; 0 if it took no time at all.
+    /// Returns `count` per second, or 0 if the duration is zero.
     fn per_second(&self, count: u64) -> f64 {
         if self.seconds > 0.0 {
             count as f64 / self.seconds
@@ -59,7 +59,7 @@ impl RunStats {
     }
 }
 
-/// Prints everything.
+/// Writes the full report.
 pub(crate) fn write(
     out: &mut dyn Write,
     style: Style,
@@ -137,7 +137,7 @@ fn airports(totals: &Totals, names: &Names) -> Table<5> {
         ("busiest", Align::Left),
         ("departures", Align::Right),
         ("arrivals", Align::Right),
-        ("together", Align::Right),
+        ("total", Align::Right),
     ]);
     for (code, tally) in ranked(&totals.airports, |tally| tally.movements())
         .into_iter()
@@ -157,13 +157,13 @@ fn airports(totals: &Totals, names: &Names) -> Table<5> {
 fn aircraft(totals: &Totals, names: &Names) -> Table<4> {
     let mut table = Table::new([
         ("aircraft", Align::Left),
-        ("flew furthest", Align::Left),
+        ("longest distance", Align::Left),
         ("flights", Align::Right),
         ("miles", Align::Right),
     ]);
     let known = ranked(&totals.aircraft, |tally| tally.distance_miles)
         .into_iter()
-        // Behind the missing numbers are many aircraft, which together flew further than any.
+        // The placeholder combines many aircraft and would otherwise rank first.
         .filter(|(tail, _)| *tail != Tail::UNKNOWN);
     for (code, tally) in known.take(TOP) {
         table.row([
@@ -214,7 +214,7 @@ fn write_messages(out: &mut dyn Write, stats: &RunStats) -> io::Result<()> {
     )
 }
 
-/// The entries by their rank, largest first, and equal ones by code.
+/// Sorts the entries by descending rank, then by code.
 fn ranked<const N: usize, T>(
     map: &BTreeMap<Code<N>, T>,
     rank: impl Fn(&T) -> u64,
@@ -240,7 +240,7 @@ fn percent(part: u64, whole: u64) -> String {
 }
 
 fn rate(per_second: f64) -> String {
-    // A rate is far from 2^64, and `as` would keep it at the largest number.
+    // Rates are far below 2^64, and the cast saturates.
     #[expect(
         clippy::cast_possible_truncation,
         clippy::cast_sign_loss,
@@ -263,13 +263,12 @@ mod tests {
     use crate::data::{self, Flights};
     use crate::reference;
 
-    fn report(rows: Option<u64>, stats: &RunStats) -> String {
-        let totals = reference::recompute(Flights::open(&data::path(None), rows).unwrap()).unwrap();
+    fn report(totals: &Totals, stats: &RunStats) -> String {
         let mut out = Vec::new();
         write(
             &mut out,
             Style::new(false),
-            &totals,
+            totals,
             &Names::load().unwrap(),
             stats,
         )
@@ -294,7 +293,7 @@ mod tests {
             remote_messages: 505_164,
             seconds: 2.0,
         };
-        let shown = report(None, &stats);
+        let shown = report(&reference::tests::YEAR, &stats);
         let lines: Vec<Vec<&str>> = shown
             .lines()
             .map(|line| line.split_whitespace().collect())
@@ -325,8 +324,9 @@ mod tests {
 
     #[test]
     fn a_single_flight_in_no_time_has_no_strange_numbers() {
+        let flights = Flights::open(&data::path(None), Some(1)).unwrap();
         let shown = report(
-            Some(1),
+            &reference::recompute(flights).unwrap(),
             &RunStats {
                 nodes: vec![node("node 1", 1)],
                 ..RunStats::default()

@@ -1,36 +1,50 @@
-//! One flight, and how it is read from one line of the table.
+//! The flight record and its field parsers.
 
 use std::fmt;
 
 use akt::prelude::*;
+use jiff::Timestamp;
+use jiff::civil::DateTime;
 use serde::{Deserialize, Serialize};
 
 use crate::code::{Airport, Carrier, Tail};
 
-/// The first line of the table.
+/// The header of an archive.
 pub(crate) const HEADER: &str = "year,month,day,dep_time,sched_dep_time,dep_delay,arr_time,sched_arr_time,arr_delay,\
     carrier,flight,tailnum,origin,dest,air_time,distance,hour,minute,time_hour";
-/// The number of columns.
+/// The columns that the replay uses, in the order expected by [`Flight::from_fields`].
+pub(crate) const REQUIRED: [&str; 9] = [
+    "time_hour",
+    "minute",
+    "carrier",
+    "flight",
+    "tailnum",
+    "origin",
+    "dest",
+    "dep_delay",
+    "distance",
+];
+/// The number of columns in an archive.
 const COLUMNS: usize = 19;
-/// How much of a bad field an error shows.
+/// The maximum number of characters of an invalid value shown in an error.
 const SHOWN: usize = 40;
 const MINUTES_PER_DAY: u32 = 24 * 60;
 
-/// What the replay needs of one row of the table.
+/// The fields of a row that the replay uses.
 #[message]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Flight {
-    /// When it was to leave.
+    /// The scheduled departure.
     pub(crate) scheduled: Scheduled,
     /// The airline.
     pub(crate) carrier: Carrier,
-    /// The airline's number for it.
+    /// The flight number.
     pub(crate) number: u16,
     /// The aircraft.
     pub(crate) tail: Tail,
-    /// The airport it leaves.
+    /// The departure airport.
     pub(crate) origin: Airport,
-    /// The airport it goes to.
+    /// The arrival airport.
     pub(crate) dest: Airport,
     /// Minutes between the scheduled and the actual departure; `None` if it was cancelled.
     pub(crate) dep_delay: Option<i32>,
@@ -38,34 +52,39 @@ pub(crate) struct Flight {
     pub(crate) distance: u32,
 }
 
-/// A scheduled departure, in minutes since the start of 1970 in UTC.
+/// A scheduled departure, in minutes since the Unix epoch.
 #[message]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) struct Scheduled(u32);
 
-/// What is wrong with a line.
+/// An invalid row.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum RowError {
-    /// It has too few or too many fields.
-    #[error("it has {found} fields and should have {COLUMNS}")]
+    /// The row has too few or too many fields.
+    #[error("found {found} fields, expected {expected}")]
     Fields {
-        /// The number of its fields.
+        /// The number of fields in the row.
         found: usize,
+        /// The number of fields in the header.
+        expected: usize,
     },
-    /// A field is no value of its column.
-    #[error("{column} is \"{value}\" and should be {expected}")]
+    /// A quoted field has no closing quote.
+    #[error("unclosed quote")]
+    UnclosedQuote,
+    /// A field has an invalid value.
+    #[error("column {column}: invalid value \"{value}\", expected {expected}")]
     Field {
         /// The name of the column.
         column: &'static str,
-        /// What stands there.
+        /// The value, escaped and truncated.
         value: String,
-        /// What should stand there.
+        /// A description of the valid values.
         expected: &'static str,
     },
 }
 
 impl Flight {
-    /// Reads a line, which has no line feed any more.
+    /// Parses a line of an archive, without its line feed.
     pub(crate) fn parse(line: &[u8]) -> Result<Self, RowError> {
         let [
             _year,
@@ -88,31 +107,59 @@ impl Flight {
             minute,
             time_hour,
         ] = split(line)?;
+        Self::from_fields([
+            time_hour, minute, carrier, flight, tailnum, origin, dest, dep_delay, distance,
+        ])
+    }
+
+    /// Parses the values of the [`REQUIRED`] columns.
+    pub(crate) fn from_fields(fields: [&[u8]; REQUIRED.len()]) -> Result<Self, RowError> {
+        let [
+            time_hour,
+            minute,
+            carrier,
+            flight,
+            tailnum,
+            origin,
+            dest,
+            dep_delay,
+            distance,
+        ] = fields;
+        let tail = if is_missing(tailnum) {
+            Some(Tail::UNKNOWN)
+        } else {
+            Tail::new(tailnum)
+        };
         Ok(Self {
             scheduled: scheduled(time_hour, minute)?,
             carrier: Carrier::new(carrier)
-                .ok_or_else(|| bad("carrier", carrier, "2 capital letters or digits"))?,
+                .ok_or_else(|| bad("carrier", carrier, "2 uppercase letters or digits"))?,
             number: number(flight, 1..=9_999)
-                .ok_or_else(|| bad("flight", flight, "a number from 1 to 9999"))?,
-            tail: Tail::new(tailnum).ok_or_else(|| {
+                .ok_or_else(|| bad("flight", flight, "an integer from 1 to 9999"))?,
+            tail: tail.ok_or_else(|| {
                 bad(
                     "tailnum",
                     tailnum,
-                    "at most 6 capital letters and digits, or NA",
+                    "at most 6 uppercase letters and digits, or NA",
                 )
             })?,
             origin: airport("origin", origin)?,
             dest: airport("dest", dest)?,
             dep_delay: delay(dep_delay)
-                .ok_or_else(|| bad("dep_delay", dep_delay, "a number of minutes, or NA"))?,
-            distance: number(distance, 1..=99_999)
-                .ok_or_else(|| bad("distance", distance, "a number of miles from 1 to 99999"))?,
+                .ok_or_else(|| bad("dep_delay", dep_delay, "a whole number of minutes, or NA"))?,
+            distance: number(distance, 1..=99_999).ok_or_else(|| {
+                bad(
+                    "distance",
+                    distance,
+                    "a whole number of miles from 1 to 99999",
+                )
+            })?,
         })
     }
 }
 
 impl Scheduled {
-    /// The date in New York, as in `14 Jun 2013`, without regard to summer time.
+    /// Formats the date in New York, such as `14 Jun 2013`, ignoring daylight saving time.
     pub(crate) fn date(self) -> impl fmt::Display {
         const BEHIND_UTC: u32 = 5 * 60;
         const NAMES: [&str; 12] = [
@@ -144,7 +191,10 @@ fn split(line: &[u8]) -> Result<[&[u8]; COLUMNS], RowError> {
     // `zip` takes from `fields` first, so nothing of `found` is lost when they are full.
     match filled + found.count() {
         COLUMNS => Ok(fields),
-        found => Err(RowError::Fields { found }),
+        found => Err(RowError::Fields {
+            found,
+            expected: COLUMNS,
+        }),
     }
 }
 
@@ -162,23 +212,29 @@ fn bad(column: &'static str, value: &[u8], expected: &'static str) -> RowError {
 }
 
 fn airport(column: &'static str, text: &[u8]) -> Result<Airport, RowError> {
-    Airport::new(text).ok_or_else(|| bad(column, text, "at most 3 capital letters or digits"))
+    Airport::new(text).ok_or_else(|| bad(column, text, "at most 3 uppercase letters or digits"))
+}
+
+fn is_missing(text: &[u8]) -> bool {
+    matches!(text, b"" | b"NA" | b"N/A" | b"NaN" | b"NULL")
 }
 
 fn delay(text: &[u8]) -> Option<Option<i32>> {
     const MOST: i32 = 99_999;
     match text {
-        b"NA" => Some(None),
+        _ if is_missing(text) => Some(None),
         [b'-', minutes @ ..] => number::<i32>(minutes, 0..=MOST).map(|late| Some(-late)),
         minutes => number(minutes, 0..=MOST).map(Some),
     }
 }
 
-/// Digits only: no sign and no space.
+/// Parses an unsigned integer. Accepts `12.0`, as pandas writes it, but not `1.000`, where the
+/// point may be a thousands separator.
 fn number<T: TryFrom<u32> + PartialOrd>(
     text: &[u8],
     range: std::ops::RangeInclusive<T>,
 ) -> Option<T> {
+    let ([text @ .., b'.', b'0'] | [text @ .., b'.', b'0', b'0'] | text) = text;
     if text.is_empty() || text.len() > 9 {
         return None;
     }
@@ -195,18 +251,38 @@ fn digit(byte: u8) -> Option<u32> {
 }
 
 fn scheduled(time_hour: &[u8], minute: &[u8]) -> Result<Scheduled, RowError> {
-    let hour = hours_since_1970(time_hour).ok_or_else(|| {
-        bad(
-            "time_hour",
-            time_hour,
-            "an hour of UTC, as in 2013-12-31T23:00:00Z",
-        )
-    })?;
+    let hour = hours_since_1970(time_hour)
+        .or_else(|| iso_hours(time_hour))
+        .ok_or_else(|| {
+            bad(
+                "time_hour",
+                time_hour,
+                "a full hour such as 2013-12-31T23:00:00Z",
+            )
+        })?;
     let minute: u32 =
-        number(minute, 0..=59).ok_or_else(|| bad("minute", minute, "a number from 0 to 59"))?;
+        number(minute, 0..=59).ok_or_else(|| bad("minute", minute, "an integer from 0 to 59"))?;
     Ok(Scheduled(hour * 60 + minute))
 }
 
+/// Parses any ISO 8601 date and time into hours since the Unix epoch. A time without an offset is
+/// New York time, which is how R exports the data set.
+fn iso_hours(text: &[u8]) -> Option<u32> {
+    // jiff would read a date without a time as midnight.
+    let text = str::from_utf8(text)
+        .ok()
+        .filter(|text| text.contains(':'))?;
+    let instant = text.parse::<Timestamp>().or_else(|_| {
+        let local = text.parse::<DateTime>()?.in_tz("America/New_York");
+        local.map(|zoned| zoned.timestamp())
+    });
+    let seconds = instant.ok()?.as_second();
+    u32::try_from(seconds / 3600)
+        .ok()
+        .filter(|_| seconds % 3600 == 0)
+}
+
+/// The fast path for the published format, `2013-12-31T23:00:00Z`.
 fn hours_since_1970(text: &[u8]) -> Option<u32> {
     let (date, time) = text.split_at_checked(11)?;
     let [y1, y2, y3, y4, b'-', m1, m2, b'-', d1, d2, b'T'] = *date else {
@@ -248,7 +324,7 @@ pub(crate) mod tests {
     pub(crate) const ROW: &str =
         "2013,1,1,517,515,2,830,819,11,UA,1545,N14228,EWR,IAH,227,1400,5,15,2013-01-01T10:00:00Z";
 
-    /// `ROW` with another value in a column.
+    /// Returns `ROW` with one field replaced.
     pub(crate) fn row_with(column: &str, value: &str) -> String {
         let columns = HEADER.split(',').zip(ROW.split(','));
         columns
@@ -295,36 +371,26 @@ pub(crate) mod tests {
         let bad: [(&str, &[&str]); 9] = [
             (
                 "dep_delay",
-                &[
-                    "",
-                    "-",
-                    "--1",
-                    "+1",
-                    "1.5",
-                    "na",
-                    " 1",
-                    "100000",
-                    "99999999999",
-                ],
+                &["-", "--1", "+1", "1.5", "na", " 1", "100000", "99999999999"],
             ),
             ("carrier", &["", "ua", "UAL", "U A", "É"]),
             (
                 "flight",
                 &["", "0", "NA", "-1", "10000", "1e3", "4294967297"],
             ),
-            ("tailnum", &["", "N142288", "n1", "N-1"]),
+            ("tailnum", &["N142288", "n1", "N-1"]),
             ("origin", &["", "EWRR", "ewr", "É"]),
             ("dest", &["", "IAHH", "I H"]),
-            ("distance", &["", "0", "-5", "NA", "100000", "1.0"]),
+            ("distance", &["", "0", "-5", "NA", "100000", "1.000"]),
             ("minute", &["", "60", "-1", "NA"]),
             (
                 "time_hour",
                 &[
                     "",
                     "NA",
-                    "2013-01-01T10:00:00",
+                    "2013-01-01",
                     "2013-01-01T10:00:00ZZ",
-                    "2013-01-01 10:00:00Z",
+                    "01/02/2013 10:00",
                     "2013-01-01T24:00:00Z",
                     "2013-01-01T10:01:00Z",
                     "2013-02-29T10:00:00Z",
@@ -359,7 +425,10 @@ pub(crate) mod tests {
         ] {
             assert_eq!(
                 Flight::parse(line.as_bytes()),
-                Err(RowError::Fields { found }),
+                Err(RowError::Fields {
+                    found,
+                    expected: COLUMNS
+                }),
                 "{line}"
             );
         }
@@ -371,11 +440,11 @@ pub(crate) mod tests {
             .unwrap_err()
             .to_string();
         assert!(
-            shown.starts_with("carrier is \"\\u{1b}x\\u{1b}x"),
+            shown.starts_with("column carrier: invalid value \"\\u{1b}x\\u{1b}x"),
             "{shown}"
         );
         assert!(
-            shown.ends_with("…\" and should be 2 capital letters or digits"),
+            shown.ends_with("…\", expected 2 uppercase letters or digits"),
             "{shown}"
         );
         let line = [ROW.as_bytes(), b"\xff"].concat();

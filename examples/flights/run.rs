@@ -1,4 +1,4 @@
-//! One run from the data to the tables: everything around the replay.
+//! The top-level sequence: load, replay, verify and print.
 
 use std::io::{self, IsTerminal, Write};
 use std::num::NonZeroU64;
@@ -16,7 +16,7 @@ use crate::table::Style;
 use crate::tally::{Totals, TotalsError};
 use crate::verify::{self, Differences};
 
-/// Why a run failed.
+/// An error that fails a run.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum RunError {
     /// The flights cannot be read.
@@ -28,11 +28,11 @@ pub(crate) enum RunError {
     /// The replay ended early.
     #[error(transparent)]
     Replay(#[from] ReplayError),
-    /// The result contradicts itself.
+    /// The totals are inconsistent.
     #[error(transparent)]
     Totals(#[from] TotalsError),
-    /// The result is not that of the reference.
-    #[error("the result is not what one thread computes:\n{0}")]
+    /// The result differs from the reference.
+    #[error("the result differs from the single-threaded reference:\n{0}")]
     Verify(Differences),
     /// The result cannot be written as JSON.
     #[error(transparent)]
@@ -42,7 +42,7 @@ pub(crate) enum RunError {
     Print(#[source] io::Error),
 }
 
-/// Replays what `args` ask for, and shows the result only if it is complete and right.
+/// Runs the replay and prints the result if it passes all checks.
 pub(crate) fn run(args: &Args, interrupt: Interrupt) -> Result<(), RunError> {
     let json = args.json.as_deref().map(JsonFile::prepare).transpose()?;
     let names = Names::load()?;
@@ -51,7 +51,7 @@ pub(crate) fn run(args: &Args, interrupt: Interrupt) -> Result<(), RunError> {
         .then(|| Box::new(io::stderr()) as Box<dyn Write>);
     let mut progress = Progress::new(bar, flights.total());
     let replayed = replay::replay(args, flights, &mut progress, interrupt)?;
-    // The bar is gone before anything else is printed.
+    // Clear the bar before printing anything else.
     drop(progress);
 
     let mut totals = Totals::default();
@@ -70,11 +70,14 @@ pub(crate) fn run(args: &Args, interrupt: Interrupt) -> Result<(), RunError> {
     let style = Style::new(io::stdout().is_terminal());
     let mut printed = report::write(&mut out, style, &totals, &names, &replayed.stats);
     if args.verify && printed.is_ok() {
-        printed = writeln!(out, "verified: one thread computes the same figures")
-            .and_then(|()| out.flush());
+        printed = writeln!(
+            out,
+            "verified: the result matches the single-threaded reference"
+        )
+        .and_then(|()| out.flush());
     }
     match printed {
-        // Who reads only the first lines, as `head` does, has what they wanted.
+        // A reader such as `head` may close the pipe early.
         Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),
         printed => printed.map_err(RunError::Print),
     }

@@ -2,12 +2,12 @@
 
 use std::io::{self, Write};
 
-/// Longer texts are shortened, so that a table fits in 100 columns.
+/// Longer cells are truncated, so that a table fits in 100 columns.
 const WIDEST: usize = 36;
-/// Blanks between two columns.
+/// The column separator.
 const GAP: &str = "  ";
 
-/// How the parts of a table are emphasised.
+/// Escape sequences for table headings.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Style {
     heading: &'static str,
@@ -15,7 +15,7 @@ pub(crate) struct Style {
 }
 
 impl Style {
-    /// Bold headings for a terminal; without one, plain text.
+    /// Uses bold headings on a terminal and plain text otherwise.
     pub(crate) fn new(terminal: bool) -> Self {
         if terminal {
             Self {
@@ -28,7 +28,7 @@ impl Style {
     }
 }
 
-/// On which side the texts of a column begin.
+/// The alignment of a column.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Align {
     /// For words.
@@ -37,7 +37,7 @@ pub(crate) enum Align {
     Right,
 }
 
-/// Rows to print below headings.
+/// A table with `N` columns.
 #[derive(Debug)]
 pub(crate) struct Table<const N: usize> {
     columns: [(&'static str, Align); N],
@@ -46,7 +46,7 @@ pub(crate) struct Table<const N: usize> {
 }
 
 impl<const N: usize> Table<N> {
-    /// A table with these columns and no rows.
+    /// Creates an empty table.
     pub(crate) fn new(columns: [(&'static str, Align); N]) -> Self {
         Self {
             columns,
@@ -60,7 +60,7 @@ impl<const N: usize> Table<N> {
         self.rows.push(row.map(shortened));
     }
 
-    /// Sets the row of sums, which stands apart at the end.
+    /// Sets the totals row, which is printed below a rule.
     pub(crate) fn sums(&mut self, row: [String; N]) {
         self.last = Some(row.map(shortened));
     }
@@ -107,7 +107,7 @@ impl<const N: usize> Table<N> {
     }
 }
 
-/// A whole number in groups of three digits.
+/// Formats an integer with thousands separators.
 pub(crate) fn grouped(number: u64) -> String {
     let digits = number.to_string();
     let mut text = String::with_capacity(digits.len() * 4 / 3);

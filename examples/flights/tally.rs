@@ -1,4 +1,4 @@
-//! What is counted: the figures of carriers, airports and aircraft, and the sums that have to agree.
+//! Counters for carriers, airports and aircraft, and their consistency checks.
 
 use std::collections::BTreeMap;
 
@@ -7,43 +7,43 @@ use serde::{Deserialize, Serialize};
 
 use crate::code::{Airport, Carrier, Tail};
 
-/// The figures of one airline.
+/// The counters of one airline.
 #[message]
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct CarrierTally {
-    /// All its flights.
+    /// Scheduled flights.
     pub(crate) flights: u64,
-    /// Its flights that did not leave.
+    /// Cancelled flights.
     pub(crate) cancelled: u64,
-    /// Its flights that left.
+    /// Departed flights.
     pub(crate) departed: u64,
-    /// The sum of their delays in minutes; a flight that leaves early counts negative.
+    /// The total departure delay in minutes. Early departures are negative.
     pub(crate) dep_delay_min: i64,
-    /// How many flights left with each delay.
+    /// A histogram of departure delays.
     pub(crate) delays: BTreeMap<i32, u64>,
 }
 
-/// The figures of one airport.
+/// The counters of one airport.
 #[message]
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct AirportTally {
-    /// Flights from here.
+    /// Departing flights.
     pub(crate) departures: u64,
-    /// Flights to here.
+    /// Arriving flights.
     pub(crate) arrivals: u64,
 }
 
-/// The figures of one aircraft.
+/// The counters of one aircraft.
 #[message]
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct AircraftTally {
-    /// Its flights.
+    /// Scheduled flights.
     pub(crate) flights: u64,
     /// The sum of their distances.
     pub(crate) distance_miles: u64,
 }
 
-/// The figures of everyone.
+/// The counters of all grains.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Totals {
     /// By airline.
@@ -54,9 +54,9 @@ pub(crate) struct Totals {
     pub(crate) aircraft: BTreeMap<Tail, AircraftTally>,
 }
 
-/// Two figures that should be the same are not: a message was lost, or came twice.
+/// Two totals disagree, which means that a message was lost or duplicated.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("the result contradicts itself: {what} {found} and should be {expected}")]
+#[error("inconsistent totals: {what} {found}, expected {expected}")]
 pub(crate) struct TotalsError {
     what: String,
     found: i128,
@@ -88,12 +88,12 @@ impl CarrierTally {
         }
     }
 
-    /// The mean delay in minutes of the flights that left.
+    /// Returns the mean departure delay in minutes.
     pub(crate) fn mean_delay(&self) -> Option<f64> {
         (self.departed > 0).then(|| self.dep_delay_min as f64 / self.departed as f64)
     }
 
-    /// The smallest delay that at least 95 of 100 flights do not exceed.
+    /// Returns the 95th percentile of the delays, by the nearest-rank method.
     pub(crate) fn p95_delay(&self) -> Option<i32> {
         let rank = (u128::from(self.departed) * 95).div_ceil(100);
         let mut seen = 0_u128;
@@ -104,7 +104,7 @@ impl CarrierTally {
     }
 
     fn check(&self, carrier: Carrier) -> Result<(), TotalsError> {
-        let named = |what: &str| format!("of carrier {carrier}, {what}");
+        let named = |what: &str| format!("carrier {carrier}: {what}");
         let (count, sum) =
             self.delays
                 .iter()
@@ -119,27 +119,23 @@ impl CarrierTally {
             self.departed + self.cancelled,
             self.flights,
         )?;
-        same(|| named("single delays are"), count, self.departed)?;
-        same(
-            || named("minutes of single delays are"),
-            sum,
-            self.dep_delay_min,
-        )
+        same(|| named("delay histogram count is"), count, self.departed)?;
+        same(|| named("delay histogram sum is"), sum, self.dep_delay_min)
     }
 }
 
 impl AirportTally {
-    /// Counts one flight from here.
+    /// Counts a departure.
     pub(crate) fn record_departure(&mut self) {
         self.departures += 1;
     }
 
-    /// Counts one flight to here.
+    /// Counts an arrival.
     pub(crate) fn record_arrival(&mut self) {
         self.arrivals += 1;
     }
 
-    /// All its flights.
+    /// Returns the sum of departures and arrivals.
     pub(crate) fn movements(&self) -> u64 {
         self.departures + self.arrivals
     }
@@ -164,7 +160,7 @@ impl AircraftTally {
 }
 
 impl Totals {
-    /// Adds the figures of another part, for example of another node.
+    /// Adds the counters of `other`.
     pub(crate) fn merge(&mut self, other: &Self) {
         for (code, tally) in &other.carriers {
             self.carriers.entry(*code).or_default().merge(tally);
@@ -177,7 +173,7 @@ impl Totals {
         }
     }
 
-    /// The figures of all carriers together.
+    /// Returns the combined counters of all carriers.
     pub(crate) fn all_carriers(&self) -> CarrierTally {
         self.carriers
             .values()
@@ -187,17 +183,17 @@ impl Totals {
             })
     }
 
-    /// All flights, as the carriers counted them.
+    /// Returns the number of flights counted by the carriers.
     pub(crate) fn flights(&self) -> u64 {
         self.carriers.values().map(|tally| tally.flights).sum()
     }
 
-    /// All cancelled flights.
+    /// Returns the number of cancelled flights.
     pub(crate) fn cancelled(&self) -> u64 {
         self.carriers.values().map(|tally| tally.cancelled).sum()
     }
 
-    /// The distance of all flights.
+    /// Returns the total distance.
     pub(crate) fn distance_miles(&self) -> u64 {
         self.aircraft
             .values()
@@ -205,7 +201,7 @@ impl Totals {
             .sum()
     }
 
-    /// Compares what carriers, airports and aircraft counted with each other and with the `rows` replayed.
+    /// Checks that the counters agree with each other and with the number of `rows` replayed.
     pub(crate) fn check(&self, rows: u64) -> Result<(), TotalsError> {
         let aircraft: u64 = self.aircraft.values().map(|tally| tally.flights).sum();
         let departures: u64 = self.airports.values().map(|tally| tally.departures).sum();
@@ -249,7 +245,7 @@ fn same(
 mod tests {
     use super::*;
 
-    /// Falsifies a figure.
+    /// Corrupts one counter.
     type Change<'a> = &'a dyn Fn(&mut Totals);
 
     fn tally_of(delays: &[i32]) -> CarrierTally {
@@ -258,7 +254,7 @@ mod tests {
         tally
     }
 
-    /// Carriers, airports and aircraft of one departed and one cancelled flight.
+    /// Returns the totals of one departed and one cancelled flight.
     fn totals() -> Totals {
         let mut totals = Totals::default();
         for delay in [Some(-3), None] {
@@ -366,11 +362,11 @@ mod tests {
             ),
             (
                 &|totals| totals.carriers.get_mut(&ua).unwrap().delays.clear(),
-                "of carrier UA, single delays are 0",
+                "carrier UA: delay histogram count is 0",
             ),
             (
                 &|totals| totals.carriers.get_mut(&ua).unwrap().dep_delay_min = 0,
-                "of carrier UA, minutes of single delays are -3",
+                "carrier UA: delay histogram sum is -3",
             ),
         ];
         for (change, text) in cases {
@@ -382,7 +378,7 @@ mod tests {
                 .check(3)
                 .unwrap_err()
                 .to_string()
-                .ends_with("are 2 and should be 3")
+                .ends_with("are 2, expected 3")
         );
     }
 }

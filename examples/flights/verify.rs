@@ -1,21 +1,21 @@
-//! Compares two results figure by figure, and says in words where they differ.
+//! Compares two results and describes the differences.
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Display};
 
 use crate::tally::Totals;
 
-/// How many differences are listed.
+/// The maximum number of differences listed.
 const LISTED: usize = 20;
 
-/// Where two results differ.
+/// The differences between two results.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Differences {
     listed: Vec<String>,
     more: usize,
 }
 
-/// Lists where `found` is not as `expected`.
+/// Compares `found` with `expected`.
 pub(crate) fn differences(found: &Totals, expected: &Totals) -> Differences {
     let mut all = Differences::default();
     all.compare("carrier", &found.carriers, &expected.carriers, |tally| {
@@ -28,7 +28,7 @@ pub(crate) fn differences(found: &Totals, expected: &Totals) -> Differences {
     });
     for (code, expected) in &expected.carriers {
         if let Some(found) = found.carriers.get(code) {
-            let kind = format!("carrier {code}, flights with a delay in minutes of");
+            let kind = format!("carrier {code}, delay bucket");
             all.compare(&kind, &found.delays, &expected.delays, |count| {
                 vec![("count", (*count).into())]
             });
@@ -50,7 +50,7 @@ pub(crate) fn differences(found: &Totals, expected: &Totals) -> Differences {
 }
 
 impl Differences {
-    /// Whether the results are the same.
+    /// Returns `true` if the results are equal.
     pub(crate) fn is_empty(&self) -> bool {
         self.listed.is_empty()
     }
@@ -70,16 +70,14 @@ impl Differences {
                     for ((name, got), (_, wanted)) in figures(got).into_iter().zip(figures(wanted))
                     {
                         if got != wanted {
-                            self.add(format!(
-                                "{kind} {key}: {name} is {got} and should be {wanted}"
-                            ));
+                            self.add(format!("{kind} {key}: {name} is {got}, expected {wanted}"));
                         }
                     }
                 }
             }
         }
         for key in found.keys().filter(|key| !expected.contains_key(key)) {
-            self.add(format!("{kind} {key}: should not be there"));
+            self.add(format!("{kind} {key}: unexpected entry"));
         }
     }
 
@@ -110,7 +108,7 @@ mod tests {
     use crate::reference;
     use crate::tally::{AircraftTally, AirportTally};
 
-    /// Falsifies a figure.
+    /// Corrupts one counter.
     type Change<'a> = &'a dyn Fn(&mut Totals);
 
     fn totals() -> Totals {
@@ -150,11 +148,11 @@ mod tests {
             ),
             (
                 &|t| *t.carriers.get_mut(&ua).unwrap().delays.get_mut(&0).unwrap() += 1,
-                "carrier UA, flights with a delay in minutes of 0: count is",
+                "carrier UA, delay bucket 0: count is",
             ),
             (
                 &|t| _ = t.carriers.get_mut(&ua).unwrap().delays.insert(999, 1),
-                "carrier UA, flights with a delay in minutes of 999: should not be there",
+                "carrier UA, delay bucket 999: unexpected entry",
             ),
             (
                 &|t| t.airports.get_mut(&code("JFK")).unwrap().departures += 1,
@@ -162,7 +160,7 @@ mod tests {
             ),
             (
                 &|t| _ = t.airports.insert(code("XXX"), AirportTally::default()),
-                "airport XXX: should not be there",
+                "airport XXX: unexpected entry",
             ),
             (
                 &|t| t.aircraft.get_mut(&code("N14228")).unwrap().distance_miles += 1,
@@ -174,7 +172,7 @@ mod tests {
             ),
         ];
         for (change, text) in changes {
-            let mut found = totals();
+            let mut found = expected.clone();
             change(&mut found);
             let all = differences(&found, &expected);
             assert_eq!(all.listed.len(), 1, "{all}");

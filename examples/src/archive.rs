@@ -1,20 +1,20 @@
-//! A compressed CSV file that knows whether it is whole: how the data of the examples is stored.
+//! The `akt-csv1` format of the bundled data: compressed CSV with a checksum.
 //!
-//! The file is ordinary Zstandard, so `zstd -dc FILE` prints the CSV. In front of the one data frame stands
-//! a skippable frame, which every Zstandard decoder passes over. It holds the number of rows, the size of
-//! the CSV, and a checksum over both and over the data frame. [`Archive`] compares all of that before it
-//! gives out the first line, so even a reader that stops early has only ever seen verified data. The
-//! checksum is over the compressed bytes, because a few of their bits do not change what is decoded.
+//! An archive is a valid Zstandard file, so `zstd -dc FILE` prints the CSV. A skippable frame
+//! before the data frame holds the row count, the CSV size, and a checksum of both and of the data
+//! frame. [`Archive`] verifies the checksum when it is opened, so a reader that stops early sees
+//! only verified data. The checksum covers the compressed bytes, because some of their bits do not
+//! affect the decoded output. All integers are little-endian.
 //!
-//! | bytes | what |
+//! | Bytes | Content |
 //! |--:|---|
-//! | 4 | magic number of a skippable frame, `0x184D2A50`, as are all numbers little-endian |
+//! | 4 | magic number of a skippable frame, `0x184D2A50` |
 //! | 4 | size of the rest of this frame: 32 |
 //! | 8 | `akt-csv1` |
 //! | 8 | XXH3-64 of everything that follows |
 //! | 8 | rows, not counting the header line |
 //! | 8 | bytes of the CSV |
-//! | … | one Zstandard frame, itself with a checksum of its content |
+//! | … | one Zstandard frame with its own content checksum |
 
 use std::borrow::Cow;
 use std::fs::File;
@@ -25,70 +25,66 @@ use xxhash_rust::xxh3::xxh3_64;
 
 /// Magic number and size of the skippable frame, and the name of this format.
 const PREFIX: &[u8; 16] = b"\x50\x2a\x4d\x18\x20\x00\x00\x00akt-csv1";
-/// The largest file that is read. The data of the examples has a tenth of it.
+/// The maximum archive size, over ten times that of the bundled data.
 const MAX_FILE: u64 = 64 << 20;
-/// The longest line that is read, so that a bad file cannot ask for any amount of memory.
+/// The maximum line length, which bounds memory use on invalid input.
 const MAX_LINE: u64 = 1024;
-/// Matches may reach back over the whole file: 2^25 bytes are more than the largest table has.
+/// A window of 2^25 bytes covers the whole of the largest table.
 const WINDOW_LOG: u32 = 25;
 
-/// What can be wrong with an archive.
+/// An error while reading an archive.
 #[derive(Debug, thiserror::Error)]
 pub enum ArchiveError {
-    /// The file is not there.
-    #[error("there is no such file")]
+    /// The file does not exist.
+    #[error("file not found")]
     Missing,
     /// The file cannot be read.
-    #[error("the file cannot be read: {0}")]
+    #[error("read failed: {0}")]
     Read(#[source] io::Error),
-    /// The file is something else.
-    #[error("the file is no akt-csv1 archive, or its first bytes are damaged")]
+    /// The file is not an archive.
+    #[error("not an akt-csv1 archive, or its header is corrupt")]
     Foreign,
-    /// The file is larger than any archive may be.
-    #[error("the file is larger than {MAX_FILE} bytes, which no archive of the examples is")]
+    /// The file exceeds the size limit.
+    #[error("archive too large (limit {MAX_FILE} bytes)")]
     TooLarge,
-    /// The content is not what was packed.
-    #[error(
-        "the file is damaged or cut off: its checksum is {found:016x} and should be {expected:016x}"
-    )]
+    /// The checksum does not match.
+    #[error("archive is corrupt or truncated: checksum is {found:016x}, expected {expected:016x}")]
     Checksum {
-        /// The checksum that the file was packed with.
+        /// The stored checksum.
         expected: u64,
-        /// The checksum of the file as it is now.
+        /// The computed checksum.
         found: u64,
     },
-    /// The data frame cannot be decoded, although its checksum fits: it was packed wrongly.
-    #[error("the file cannot be decompressed at line {line}: {source}")]
+    /// The checksum matches, but the data frame is invalid.
+    #[error("decompression failed at line {line}: {source}")]
     Decode {
-        /// The line at which decoding ended.
+        /// The line at which decoding failed.
         line: u64,
-        /// What the decoder says.
+        /// The decoder's error.
         source: io::Error,
     },
-    /// A line is longer than any line of a table.
+    /// A line exceeds the length limit.
     #[error("line {line} is longer than {MAX_LINE} bytes")]
     LongLine {
-        /// The number of the line.
+        /// The line number.
         line: u64,
     },
-    /// The last line has no end.
+    /// The last line is not terminated.
     #[error("line {line} does not end with a line feed")]
     OpenLine {
-        /// The number of the line.
+        /// The line number.
         line: u64,
     },
-    /// The header promises another number of rows or bytes than there are.
-    #[error(
-        "the file should hold {expected_rows} rows in {expected_bytes} bytes, but has {rows} in {bytes}"
-    )]
+    /// The row or byte count differs from the header.
+    #[error("expected {expected_rows} rows in {expected_bytes} bytes, found {rows} in {bytes}")]
     Size {
-        /// The rows that the header promises.
+        /// The row count in the header.
         expected_rows: u64,
-        /// The bytes that the header promises.
+        /// The byte count in the header.
         expected_bytes: u64,
-        /// The rows that there are.
+        /// The actual row count.
         rows: u64,
-        /// The bytes that there are.
+        /// The actual byte count.
         bytes: u64,
     },
 }
@@ -102,11 +98,17 @@ pub struct Archive {
 }
 
 impl Archive {
+    /// Returns `true` if `bytes` start with the `akt-csv1` signature.
+    #[must_use]
+    pub fn has_signature(bytes: &[u8]) -> bool {
+        bytes.starts_with(PREFIX)
+    }
+
     /// Reads and verifies the file at `path`.
     ///
     /// # Errors
     ///
-    /// If it cannot be read, is no archive, or is not exactly what was packed.
+    /// Fails if the file cannot be read, is not an archive or is corrupt.
     pub fn open(path: &Path) -> Result<Self, ArchiveError> {
         let file = File::open(path).map_err(|error| match error.kind() {
             io::ErrorKind::NotFound => ArchiveError::Missing,
@@ -123,7 +125,7 @@ impl Archive {
     ///
     /// # Errors
     ///
-    /// If it is no archive, or not exactly what was packed.
+    /// Fails if the bytes are not an archive or are corrupt.
     pub fn from_bytes(bytes: impl Into<Cow<'static, [u8]>>) -> Result<Self, ArchiveError> {
         let bytes = bytes.into();
         if bytes.len() as u64 > MAX_FILE {
@@ -146,19 +148,19 @@ impl Archive {
         })
     }
 
-    /// The number of rows, without the header line.
+    /// Returns the number of rows, excluding the header line.
     #[must_use]
     pub fn rows(&self) -> u64 {
         self.rows
     }
 
-    /// Starts to decompress.
+    /// Returns a reader that decompresses the archive line by line.
     ///
     /// # Errors
     ///
-    /// If the decoder cannot be set up.
+    /// Fails if the decoder cannot be created.
     pub fn into_lines(self) -> Result<Lines, ArchiveError> {
-        // The decoder itself passes over the skippable frame.
+        // The decoder ignores the skippable frame.
         let decoder = zstd::Decoder::with_buffer(Cursor::new(self.bytes))
             .map_err(|source| ArchiveError::Decode { line: 0, source })?;
         Ok(Lines {
@@ -172,7 +174,7 @@ impl Archive {
     }
 }
 
-/// The lines of an archive, decompressed one after the other.
+/// A streaming reader over the lines of an archive.
 pub struct Lines {
     reader: BufReader<zstd::Decoder<'static, Cursor<Cow<'static, [u8]>>>>,
     line: Vec<u8>,
@@ -192,17 +194,17 @@ impl std::fmt::Debug for Lines {
 }
 
 impl Lines {
-    /// The number of the line that was given out last. The header line is line 1.
+    /// Returns the number of the last line read. The header is line 1.
     #[must_use]
     pub fn number(&self) -> u64 {
         self.number
     }
 
-    /// The next line without its line feed, or `None` after the last one.
+    /// Returns the next line without its line feed, or `None` at the end.
     ///
     /// # Errors
     ///
-    /// If the data cannot be decoded, or is not as much as the archive's header promises.
+    /// Fails if the data cannot be decoded or its size differs from the archive header.
     pub fn next_line(&mut self) -> Result<Option<&[u8]>, ArchiveError> {
         self.line.clear();
         let line = self.number + 1;
@@ -239,11 +241,11 @@ impl Lines {
     }
 }
 
-/// Packs a CSV text, whose first line is the header, at a Zstandard `level` from 1 to 22.
+/// Compresses CSV with a header line at a Zstandard `level` from 1 to 22.
 ///
 /// # Errors
 ///
-/// If the level is unknown to the compressor.
+/// Fails if the compressor rejects the level.
 pub fn pack(csv: &[u8], level: i32) -> io::Result<Vec<u8>> {
     let lines = csv.iter().filter(|byte| **byte == b'\n').count() as u64;
     let mut body = Vec::new();
@@ -281,7 +283,7 @@ mod tests {
         Ok(all)
     }
 
-    /// Gives a body, as it stands after the checksum, a checksum that fits.
+    /// Prepends the prefix and a valid checksum to `body`.
     fn seal(body: &[u8]) -> Vec<u8> {
         [PREFIX.as_slice(), &xxh3_64(body).to_le_bytes(), body].concat()
     }

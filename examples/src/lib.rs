@@ -1,3 +1,5 @@
-//! Shared parts of the examples.
+//! Data file support for the `flights` and `pack` programs.
 
 pub mod archive;
+pub mod input;
+pub mod sort;

@@ -1,4 +1,4 @@
-//! The small examples print what their headers say.
+//! Checks each single-file example against the output documented in its header.
 
 #[cfg(test)]
 mod examples {
@@ -8,13 +8,13 @@ mod examples {
 
     fn printed(program: &str) -> String {
         let output = Command::new(program).output().unwrap();
-        let complaint = String::from_utf8(output.stderr).unwrap();
-        assert!(output.status.success(), "{program}: {complaint}");
-        assert_eq!(complaint, "", "{program}");
+        let stderr = String::from_utf8(output.stderr).unwrap();
+        assert!(output.status.success(), "{program}: {stderr}");
+        assert_eq!(stderr, "", "{program}");
         String::from_utf8(output.stdout).unwrap()
     }
 
-    /// What the header of an example says that it prints.
+    /// Extracts the expected output from an example's header.
     fn promised(source: &str) -> String {
         let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(source);
         let text = fs::read_to_string(path).unwrap();
@@ -26,7 +26,7 @@ mod examples {
         printed.map(|line| format!("{}\n", line.trim())).collect()
     }
 
-    /// The text with each number replaced, as some differ from run to run.
+    /// Removes numbers, which can vary between runs.
     fn without_numbers(text: &str) -> String {
         let mut words = String::new();
         for part in text.split_inclusive(|letter: char| !letter.is_ascii_digit()) {
@@ -48,7 +48,10 @@ mod examples {
                 .unwrap();
             let path = path.split('"').nth(1).unwrap();
             let text = fs::read_to_string(folder.join(path)).unwrap();
-            assert!(!text.contains("#[test]"), "{path} has tests");
+            assert!(
+                !text.lines().any(|line| line.trim() == "#[test]"),
+                "{path} has tests"
+            );
             seen += 1;
         }
         assert!(seen > 0);
@@ -94,6 +97,18 @@ mod examples {
     #[test]
     fn remote_prints_what_it_promises() {
         assert_eq!(printed(env!("CARGO_BIN_EXE_remote")), promised("remote.rs"));
+    }
+
+    #[test]
+    fn what_travels_is_as_agreed() {
+        let output = Command::new(env!("CARGO_BIN_EXE_remote"))
+            .arg("check-schema")
+            .output()
+            .unwrap();
+        assert!(
+            output.status.success() && output.stdout.is_empty(),
+            "{output:?}"
+        );
     }
 
     #[test]

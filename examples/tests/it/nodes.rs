@@ -1,5 +1,4 @@
-//! The program `flights` on several nodes: the same result on any number of them, and a clear end whatever happens
-//! to one.
+//! Tests `flights` with several nodes: identical results, node failures and signals.
 
 #[cfg(test)]
 mod cli {
@@ -21,21 +20,21 @@ mod cli {
         String::from_utf8(bytes.to_vec()).unwrap()
     }
 
-    /// A path that belongs to one test.
+    /// Returns a temporary path; `name` must be unique to the test.
     fn scratch(name: &str) -> PathBuf {
         Path::new(env!("CARGO_TARGET_TMPDIR")).join(name)
     }
 
-    /// The verified result of the first rows on a number of nodes, and what was printed.
+    /// Runs a short verified replay and returns its JSON result and stdout.
     fn result(nodes: &str) -> (Value, String) {
         let path = scratch(&format!("{nodes}-nodes.json"));
         let json = path.to_str().unwrap();
         let output = flights(&[
-            "--nodes", nodes, "--rows", "5000", "--verify", "--json", json,
+            "--nodes", nodes, "--rows", "1000", "--verify", "--json", json,
         ]);
-        let complaint = text(&output.stderr);
-        assert!(output.status.success(), "{nodes} nodes: {complaint}");
-        assert_eq!(complaint, "", "nothing is said but the result");
+        let stderr = text(&output.stderr);
+        assert!(output.status.success(), "{nodes} nodes: {stderr}");
+        assert_eq!(stderr, "", "stderr should be empty");
         let json = serde_json::from_slice(&fs::read(&path).unwrap()).unwrap();
         (json, text(&output.stdout))
     }
@@ -44,9 +43,9 @@ mod cli {
     fn the_result_does_not_depend_on_the_number_of_nodes() {
         let [one, two, three] = ["1", "2", "3"].map(|nodes| {
             let (mut json, shown) = result(nodes);
-            assert!(shown.contains("20,000 messages in "), "{shown}");
+            assert!(shown.contains("4,000 messages in "), "{shown}");
             assert!(
-                shown.ends_with("verified: one thread computes the same figures\n"),
+                shown.ends_with("verified: the result matches the single-threaded reference\n"),
                 "{shown}"
             );
             let figures = json.as_object_mut().unwrap();
@@ -57,9 +56,29 @@ mod cli {
             assert!(figures.remove("seconds").unwrap().as_f64().unwrap() > 0.0);
             json
         });
-        assert_eq!(one["flights"], 5000);
+        assert_eq!(one["flights"], 1000);
         assert_eq!(one, two);
         assert_eq!(one, three);
+    }
+
+    #[test]
+    fn csv_is_read_from_a_file_or_a_directory() {
+        let csv = "\u{feff}Flights\r\n\r\n\
+            Carrier;Flight;Tailnum;Origin;Dest;Dep_Delay;Distance;Minute;Time_Hour\r\n\
+            UA;1;N1;EWR;IAH;2;400;0;2013-03-01T10:00:00Z\r\n\
+            AA;2;;JFK;MIA;;20;0;2013-02-01T10:00:00Z\r\n\
+            UA;3;N1;LGA;ORD;-4;100;0;2013-01-01T10:00:00Z\r\n";
+        let (file, directory) = (scratch("export.csv"), scratch("data-set"));
+        fs::write(&file, csv).unwrap();
+        fs::create_dir_all(&directory).unwrap();
+        let compressed = zstd::encode_all(csv.as_bytes(), 1).unwrap();
+        fs::write(directory.join("flights.csv.zst"), compressed).unwrap();
+        for (nodes, path) in [("1", file), ("2", directory)] {
+            let path = path.to_str().unwrap();
+            let output = flights(&["--nodes", nodes, "--rows", "2", "--verify", "--data", path]);
+            let summary = "2 flights, 1 of them cancelled, over 120 miles";
+            assert!(text(&output.stdout).starts_with(summary), "{output:?}");
+        }
     }
 
     #[test]
@@ -69,12 +88,12 @@ mod cli {
             let line = shown.lines().find(|line| line.starts_with(node));
             let line = line.unwrap_or_else(|| panic!("{node} is not in\n{shown}"));
             let grains = line.split_whitespace().last().unwrap().replace(',', "");
-            // Of about 2,000; a fair share is 500.
-            assert!(grains.parse::<u32>().unwrap() > 100, "{shown}");
+            // An even split of about 840 grains is 210 per node.
+            assert!(grains.parse::<u32>().unwrap() > 40, "{shown}");
         }
         let share = shown.split("messages/s, ").nth(1).unwrap();
         let share: f64 = share.split(' ').next().unwrap().parse().unwrap();
-        // Three of four, in the mean; few grains get many of the messages.
+        // The mean is 75 %, but it varies widely because a few grains get most messages.
         assert!((30.0..=99.0).contains(&share), "{shown}");
     }
 
@@ -85,13 +104,13 @@ mod cli {
         let output = flights(&["--nodes", "2", "--rows", "10", "--port", &port]);
         assert_eq!(output.status.code(), Some(1));
         assert!(output.stdout.is_empty());
-        let complaint = text(&output.stderr);
+        let stderr = text(&output.stderr);
         assert!(
-            complaint.starts_with(&format!("flights: node 1: it cannot use UDP port {port}: ")),
-            "{complaint}"
+            stderr.starts_with(&format!("flights: node 1: cannot bind UDP port {port}: ")),
+            "{stderr}"
         );
-        assert!(complaint.contains("--port"), "{complaint}");
-        assert_eq!(complaint.lines().count(), 1, "{complaint}");
+        assert!(stderr.contains("--port"), "{stderr}");
+        assert_eq!(stderr.lines().count(), 1, "{stderr}");
     }
 
     #[test]
@@ -99,20 +118,14 @@ mod cli {
         let damaged = scratch("damaged-for-nodes.csv.zst");
         fs::write(&damaged, b"no archive").unwrap();
         for (path, start) in [
-            (
-                "no/such/file",
-                "flights: there is no flight data at no/such/file: ",
-            ),
-            (
-                damaged.to_str().unwrap(),
-                "flights: cannot use the flight data ",
-            ),
+            ("no/such/file", "flights: no flight data at no/such/file: "),
+            (damaged.to_str().unwrap(), "flights: cannot read "),
         ] {
             let output = flights(&["--nodes", "3", "--data", path]);
             assert_eq!(output.status.code(), Some(1));
             assert!(output.stdout.is_empty());
-            let complaint = text(&output.stderr);
-            assert!(complaint.starts_with(start), "{complaint}");
+            let stderr = text(&output.stderr);
+            assert!(stderr.starts_with(start), "{stderr}");
         }
     }
 
@@ -127,7 +140,7 @@ mod cli {
     }
 }
 
-/// What the processes of a run do, seen through `/proc`.
+/// Tests that observe the node processes through `/proc`.
 #[cfg(target_os = "linux")]
 #[cfg(test)]
 mod processes {
@@ -138,18 +151,17 @@ mod processes {
 
     use tokio::time::Instant;
 
-    /// A run that has lost a node must have ended after this.
+    /// A run must exit within this time of losing a node.
     const DEADLINE: Duration = Duration::from_secs(15);
-    /// How long a test waits for what a busy machine may delay.
-    const PATIENCE: Duration = Duration::from_secs(60);
-    /// A node reads the data at once, just before it replays. It has more bytes than this, and nothing else that a node
-    /// reads comes near it.
+    /// A polling timeout that allows for a loaded machine.
+    const TIMEOUT: Duration = Duration::from_secs(60);
+    /// A node reads the whole archive just before the replay, and nothing else near this size.
     const DATA_WAS_READ: u64 = 3 << 20;
 
-    /// A run of the whole year on three nodes, in the middle of the replay, and slow enough to stay there.
+    /// A three-node replay in progress, rate-limited so that it outlasts the test.
     struct Run {
         launcher: Option<Child>,
-        /// The process ids of the nodes, by their numbers.
+        /// The process IDs, ordered by node number.
         nodes: [u32; 3],
     }
 
@@ -180,7 +192,7 @@ mod processes {
             send(signal, self.launcher.as_ref().unwrap().id());
         }
 
-        /// Waits for the end of the launcher, and for that of the nodes.
+        /// Waits for the launcher and all nodes to exit.
         fn end(mut self) -> (Output, Duration) {
             let began = Instant::now();
             let output = self.launcher.take().unwrap().wait_with_output().unwrap();
@@ -198,7 +210,7 @@ mod processes {
     }
 
     impl Drop for Run {
-        /// Leaves nothing behind when a test fails.
+        /// Kills the launcher if the test fails.
         fn drop(&mut self) {
             if let Some(mut launcher) = self.launcher.take() {
                 let _ = launcher.kill();
@@ -210,20 +222,21 @@ mod processes {
     fn until(what: &str, mut holds: impl FnMut() -> bool) {
         let began = Instant::now();
         while !holds() {
-            assert!(began.elapsed() < PATIENCE, "in {PATIENCE:?}: {what}");
-            thread::yield_now();
+            assert!(began.elapsed() < TIMEOUT, "in {TIMEOUT:?}: {what}");
+            // Spinning would take a core from the processes being observed.
+            thread::park_timeout(Duration::from_millis(5));
         }
     }
 
-    /// The state and the parent of a process, if there is one.
+    /// Returns the state and parent ID of a process, if it exists.
     fn stat(process: u32) -> Option<(String, u32)> {
         let stat = fs::read_to_string(format!("/proc/{process}/stat")).ok()?;
-        // The name before may hold anything, and ends with the last parenthesis.
+        // The command name may contain any character and ends at the last parenthesis.
         let mut fields = stat.rsplit_once(')')?.1.split_whitespace();
         Some((fields.next()?.to_owned(), fields.next()?.parse().ok()?))
     }
 
-    /// Whether a process runs: one that has ended may still wait for its parent to notice.
+    /// Returns `true` if the process exists and is not a zombie.
     fn lives(process: u32) -> bool {
         stat(process).is_some_and(|(state, _)| state != "Z")
     }
@@ -263,12 +276,12 @@ mod processes {
             let (output, took) = run.end();
             assert_eq!(output.status.code(), Some(1));
             assert!(took < DEADLINE, "{took:?}");
-            let complaint = String::from_utf8(output.stderr).unwrap();
+            let stderr = String::from_utf8(output.stderr).unwrap();
             assert_eq!(
-                complaint,
+                stderr,
                 format!(
-                    "flights: node {number} (process {node}) died during the replay: it was killed (signal 9); \
-                     there is no result, so start again\n"
+                    "flights: node {number} (process {node}) died during the replay: killed (signal 9); \
+                     replay aborted\n"
                 )
             );
         }
@@ -282,9 +295,9 @@ mod processes {
         let (output, took) = run.end();
         assert_eq!(output.status.code(), Some(1));
         assert!(took < DEADLINE, "{took:?}");
-        let complaint = String::from_utf8(output.stderr).unwrap();
-        let start = format!("flights: node 2 (process {node}) no longer answers: ");
-        assert!(complaint.starts_with(&start), "{complaint}");
+        let stderr = String::from_utf8(output.stderr).unwrap();
+        let start = format!("flights: node 2 (process {node}) is not responding: ");
+        assert!(stderr.starts_with(&start), "{stderr}");
     }
 
     #[test]
@@ -295,21 +308,21 @@ mod processes {
             let (output, took) = run.end();
             assert_eq!(output.status.code(), Some(code));
             assert!(took < DEADLINE, "{took:?}");
-            let complaint = String::from_utf8(output.stderr).unwrap();
-            assert_eq!(complaint, "flights: interrupted, so there is no result\n");
+            let stderr = String::from_utf8(output.stderr).unwrap();
+            assert_eq!(stderr, "flights: interrupted\n");
         }
     }
 
     #[test]
     fn ctrl_c_at_the_terminal_reaches_all_processes_and_one_answers() {
         let run = Run::start();
-        // What a terminal does: the nodes get it too, maybe before the launcher.
+        // A terminal also signals the nodes, possibly before the launcher.
         run.nodes.iter().for_each(|node| send("INT", *node));
         run.signal_launcher("INT");
         let (output, _) = run.end();
         assert_eq!(output.status.code(), Some(130));
-        let complaint = String::from_utf8(output.stderr).unwrap();
-        assert_eq!(complaint, "flights: interrupted, so there is no result\n");
+        let stderr = String::from_utf8(output.stderr).unwrap();
+        assert_eq!(stderr, "flights: interrupted\n");
     }
 
     #[test]

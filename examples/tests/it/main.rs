@@ -1,0 +1,6 @@
+//! End-to-end tests of the example programs, in one binary so that they link once and run in
+//! parallel.
+
+mod flights;
+mod nodes;
+mod small;
