@@ -1,4 +1,4 @@
-//! Floor 12: the manual, as pages of the documentation.
+//! Layer 12: the manual, as pages of the documentation.
 //!
 //! | page | says |
 //! |---|---|

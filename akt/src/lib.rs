@@ -63,19 +63,19 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
 //! | `testkit` | the test kit; for `[dev-dependencies]` |
 //! | `full` | all of them |
 //!
-//! # Floors
+//! # Layers
 //!
-//! A module imports only from floors below its own; siblings never import each other; paths are written
+//! A module imports only from layers below its own; siblings never import each other; paths are written
 //! `crate::module::Item`. The test `tests/tidy` reads this table and enforces it.
 //!
-//! | floor | modules | what lives there |
+//! | layer | modules | what lives there |
 //! |--:|---|---|
 //! | 0 | `base` | clock, randomness, hashing, ids, backoff, windows, limits: nothing about actors |
 //! | 1 | `queue`, `wire` | mailbox queues and memory pools; rkyv frames, schema fingerprints, keys |
-//! | 2 | `dispatch`, `supervision`, `json`, `cbor`, `uuid` | who runs next; what to do on failure (pure policy); what other crates bring into messages |
+//! | 2 | `dispatch`, `supervision` | who runs next; what to do on failure (pure policy); what other crates bring into messages |
 //! | 3 | `actor` | the contract (Actor, Ctx, refs, ask) and the engine (`actor::cell`) |
 //! | 4 | `system` | tree, names, dead letters, event stream, extensions, shutdown |
-//! | 5 | `pattern`, `function`, `schema`, `stream`, `persistence`, `cron` | built on floors ≤ 4, no network |
+//! | 5 | `pattern`, `schema`, `stream`, `persistence`, `cron` | built on layers ≤ 4, no network |
 //! | 6 | `remote` | sans-I/O association protocol; QUIC driver |
 //! | 7 | `cluster` | membership, failure suspicion, placement |
 //! | 8 | `grain`, `pubsub`, `crdt` | services over the cluster |
@@ -88,6 +88,9 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
 pub use akt_macros::{GrainKey, actor, grain, handler, handlers, main, message, on, protocol};
 
 pub use crate::actor::report;
+#[cfg(feature = "macros")]
+#[doc(inline)]
+pub use crate::pattern::fn_actor as function;
 
 extern crate self as akt;
 
@@ -103,14 +106,8 @@ pub mod base;
 pub(crate) mod queue;
 pub mod wire;
 
-#[cfg(feature = "cbor")]
-mod cbor;
 pub(crate) mod dispatch;
-#[cfg(feature = "json")]
-mod json;
 pub mod supervision;
-#[cfg(feature = "uuid")]
-mod uuid;
 
 pub mod actor;
 
@@ -118,8 +115,6 @@ pub mod system;
 
 #[cfg(feature = "cron")]
 pub mod cron;
-#[cfg(feature = "macros")]
-pub mod function;
 pub mod pattern;
 pub mod schema;
 
@@ -142,8 +137,3 @@ pub mod __private;
 #[cfg(feature = "macros")]
 pub mod docs;
 pub mod prelude;
-
-/// The program of the README is compiled and run by `cargo test --doc`.
-#[cfg(all(doctest, feature = "macros"))]
-#[doc = include_str!("../../README.md")]
-struct Readme;

@@ -1,4 +1,4 @@
-//! Floor 12: the names that a file with actors needs.
+//! Layer 12: the names that a file with actors needs.
 //!
 //! ```
 //! use akt::prelude::*;

@@ -55,7 +55,7 @@ impl Reader {
     }
 
     #[handler]
-    pub async fn longest(&self, rows: &Archived<Rows>) -> Option<String> {
+    pub async fn max_delay(&self, rows: &Archived<Rows>) -> Option<String> {
         tokio::task::yield_now().await;
         let longest = rows.names.iter().max_by_key(|name| name.len())?;
         Some(longest.as_str().to_owned())
@@ -113,19 +113,19 @@ async fn reads(reader: &ReaderRef) -> TestResult {
     assert_eq!(soon(reader.sum(&[1, 2, 3])).await?, 6);
     assert_eq!(soon(reader.sum(vec![1; 70_000])).await?, 70_000);
     assert_eq!(
-        soon(reader.longest(&rows())).await?.as_deref(),
+        soon(reader.max_delay(&rows())).await?.as_deref(),
         Some("Grace Hopper")
     );
     let empty = Rows {
         names: vec![],
         sums: vec![],
     };
-    assert_eq!(soon(reader.longest(&empty)).await?, None);
+    assert_eq!(soon(reader.max_delay(&empty)).await?, None);
     let view = View::new(&rows())?;
     assert_eq!(soon(reader.keep(view.clone())).await?, 1);
     assert_eq!(soon(reader.keep(view.clone())).await?, 2);
     assert_eq!(
-        soon(reader.longest(view)).await?.as_deref(),
+        soon(reader.max_delay(view)).await?.as_deref(),
         Some("Grace Hopper")
     );
     assert_eq!(soon(reader.total()).await?, 642);
@@ -167,7 +167,7 @@ async fn a_view_that_cannot_be_written_fails_its_ask() -> TestResult {
         names: vec![],
         sums: vec![0; akt::base::limits::WIRE_MESSAGE_BYTES / 8 + 1],
     };
-    let refused = soon(reader.longest(&large)).await.unwrap_err();
+    let refused = soon(reader.max_delay(&large)).await.unwrap_err();
     let AskError::NotSent(SendFault::Encode(EncodeError::TooLarge { .. })) = refused else {
         panic!("{refused}")
     };

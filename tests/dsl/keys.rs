@@ -8,7 +8,7 @@ use std::marker::PhantomData;
 use std::net::IpAddr;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use akt::wire::{Form, HashKey, OrdKey, Wire};
+use akt::wire::{Encoding, HashKey, OrdKey, Wire};
 use uuid::Uuid;
 
 use super::releases::written;
@@ -155,11 +155,11 @@ fn plan() -> Plan {
 }
 
 fn travels<T: Wire + PartialEq + Debug>(value: &T) {
-    for form in [Form::Archived, Form::Named] {
+    for form in [Encoding::Archived, Encoding::Named] {
         let bytes = written(value, form);
         let read = match form {
-            Form::Archived => T::decode(&bytes),
-            Form::Named => T::decode_named(&bytes, None),
+            Encoding::Archived => T::decode(&bytes),
+            Encoding::Named => T::decode_named(&bytes, None),
         };
         assert_eq!(read.as_ref(), Ok(value));
     }
@@ -240,16 +240,16 @@ fn what_a_type_only_names_costs_no_bytes() {
         number: 7,
         of: PhantomData,
     };
-    let bytes = written(&id, Form::Archived);
-    assert_eq!(bytes, written(&Number { number: 7 }, Form::Archived));
+    let bytes = written(&id, Encoding::Archived);
+    assert_eq!(bytes, written(&Number { number: 7 }, Encoding::Archived));
     assert_eq!(Id::<Account>::decode(&bytes).unwrap().number, id.number);
-    let bytes = written(&Number { number: 8 }, Form::Named);
+    let bytes = written(&Number { number: 8 }, Encoding::Named);
     let id = Id::<Account>::decode_named(&bytes, None).unwrap();
     assert_eq!(
         (id.number, id.of),
         (8, PhantomData),
         "a node that does not know of it"
     );
-    let bytes = written(&id, Form::Named);
+    let bytes = written(&id, Encoding::Named);
     assert_eq!(Number::decode_named(&bytes, None), Ok(Number { number: 8 }));
 }

@@ -2,7 +2,7 @@
 //! with other names.
 
 use akt::actor::MethodInfo;
-use akt::wire::{DecodeError, Form, Wire};
+use akt::wire::{DecodeError, Encoding, Wire};
 
 use super::releases::written;
 use super::*;
@@ -253,7 +253,7 @@ fn an_argument_that_is_not_used_has_its_name() {
 
 /// The value as a node reads it that knows its type otherwise.
 fn read<T: Wire, U: Wire>(value: &T) -> Result<U, DecodeError> {
-    U::decode_named(&written(value, Form::Named), None)
+    U::decode_named(&written(value, Encoding::Named), None)
 }
 
 /// Both ways: the later version knows what it was called, and says so to the earlier one.

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use std::net::IpAddr;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use akt::wire::{DecodeError, Form, UnixTime, Wire};
+use akt::wire::{DecodeError, Encoding, UnixTime, Wire};
 use proptest::prelude::*;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -267,10 +267,10 @@ async fn moments_are_arguments_and_answers() -> TestResult {
     Ok(())
 }
 
-fn read<T: Wire>(bytes: &[u8], form: Form) -> Result<T, DecodeError> {
+fn read<T: Wire>(bytes: &[u8], form: Encoding) -> Result<T, DecodeError> {
     match form {
-        Form::Archived => T::decode(bytes),
-        Form::Named => T::decode_named(bytes, None),
+        Encoding::Archived => T::decode(bytes),
+        Encoding::Named => T::decode_named(bytes, None),
     }
 }
 
@@ -283,7 +283,7 @@ proptest! {
         flips in prop::collection::vec((any::<usize>(), any::<u8>()), 1..8),
         cut in any::<usize>(),
     ) {
-        for form in [Form::Archived, Form::Named] {
+        for form in [Encoding::Archived, Encoding::Named] {
             let _ = read::<Everything>(&random, form);
             let mut bytes = written(&many(), form);
             for (at, value) in &flips {
@@ -313,9 +313,9 @@ fn times_beyond_the_clock_are_refused() {
     }
 
     /// What a peer could send as a moment: by the names of parts it is told from a duration by its tag.
-    fn as_moment<T: Wire>(value: &T, form: Form) -> Vec<u8> {
+    fn as_moment<T: Wire>(value: &T, form: Encoding) -> Vec<u8> {
         let mut bytes = written(value, form);
-        if form == Form::Named {
+        if form == Encoding::Named {
             let tag = bytes.windows(2).position(|two| two == [14, 12]).unwrap();
             bytes[tag] = 15;
         }
@@ -323,7 +323,7 @@ fn times_beyond_the_clock_are_refused() {
     }
 
     let late = After { at: Duration::MAX };
-    for form in [Form::Archived, Form::Named] {
+    for form in [Encoding::Archived, Encoding::Named] {
         let refused = read::<When>(&as_moment(&late, form), form).unwrap_err();
         assert!(
             refused.to_string().contains("beyond the clock"),

@@ -503,7 +503,7 @@ async fn a_mock_of_a_protocol_is_called_from_another_node() -> TestResult {
 
 #[test]
 fn references_by_a_protocol_survive_in_tests_that_write_every_message() {
-    TestKit::builder().always_serialise().run(async |kit| {
+    TestKit::builder().always_serialize().run(async |kit| {
         let (exchange, mock) = kit.mock::<dyn Exchange>();
         let till = kit.spawn(Till { balance: 4 }).await.unwrap();
         mock.reply_with(

@@ -48,7 +48,7 @@ impl Account {
     }
 
     #[handler]
-    pub fn me(&self, ctx: &Ctx<Self>) -> AccountRef {
+    pub fn local_node(&self, ctx: &Ctx<Self>) -> AccountRef {
         ctx.this()
     }
 }
@@ -106,9 +106,9 @@ async fn a_reference_that_comes_back_is_the_same() -> TestResult {
     assert_eq!((&back, same), (&mine, Some(vault)));
     assert!(back.is_local());
     // To the actor on the other node it leads by the network from here, and directly from there.
-    assert_eq!(soon(distant.me()).await?, distant);
+    assert_eq!(soon(distant.local_node()).await?, distant);
     assert_eq!(soon(distant.same(distant.clone(), None)).await?.0, distant);
-    assert_eq!(local.me().await?, local);
+    assert_eq!(local.local_node().await?, local);
     Ok(())
 }
 
@@ -133,7 +133,7 @@ async fn a_reference_to_one_that_has_ended_says_so() -> TestResult {
 
 #[test]
 fn references_survive_in_tests_that_write_every_message() {
-    TestKit::builder().always_serialise().run(async |kit| {
+    TestKit::builder().always_serialize().run(async |kit| {
         let (one, other) = (
             kit.spawn(Account::default()).await.unwrap(),
             kit.spawn(Account::default()).await.unwrap(),

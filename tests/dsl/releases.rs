@@ -8,18 +8,18 @@ use std::fmt::{Debug, Write};
 use std::path::{Path, PathBuf};
 use std::{env, fs};
 
-use akt::wire::{AlignedBuffer, Form, Wire};
+use akt::wire::{AlignedBuffer, Encoding, Wire};
 
 use super::evolution::{first, second};
 use super::messages::{Everything, everything};
 
-const FORMS: [(&str, Form); 2] = [("archived", Form::Archived), ("named", Form::Named)];
+const FORMS: [(&str, Encoding); 2] = [("archived", Encoding::Archived), ("named", Encoding::Named)];
 
 /// A value of which the bytes are known, and a check of what is read from them.
 struct Sample {
     name: &'static str,
-    write: fn(Form) -> Vec<u8>,
-    read: fn(Form, &[u8]),
+    write: fn(Encoding) -> Vec<u8>,
+    read: fn(Encoding, &[u8]),
 }
 
 const SAMPLES: [Sample; 4] = [
@@ -33,7 +33,7 @@ const SAMPLES: [Sample; 4] = [
         write: |form| written(&old_order(), form),
         read: |form, bytes| {
             is_read(form, bytes, &old_order());
-            if form == Form::Named {
+            if form == Encoding::Named {
                 is_read(form, bytes, &new_order());
             }
         },
@@ -76,20 +76,20 @@ fn new_order() -> second::Order {
     }
 }
 
-pub(super) fn written<T: Wire>(value: &T, form: Form) -> Vec<u8> {
+pub(super) fn written<T: Wire>(value: &T, form: Encoding) -> Vec<u8> {
     let mut out = AlignedBuffer::new();
     match form {
-        Form::Archived => value.encode(&mut out),
-        Form::Named => value.encode_named(None, &mut out),
+        Encoding::Archived => value.encode(&mut out),
+        Encoding::Named => value.encode_named(None, &mut out),
     }
     .unwrap();
     out.as_slice().to_vec()
 }
 
-fn is_read<T: Wire + PartialEq + Debug>(form: Form, bytes: &[u8], value: &T) {
+fn is_read<T: Wire + PartialEq + Debug>(form: Encoding, bytes: &[u8], value: &T) {
     let read = match form {
-        Form::Archived => T::decode(bytes),
-        Form::Named => T::decode_named(bytes, None),
+        Encoding::Archived => T::decode(bytes),
+        Encoding::Named => T::decode_named(bytes, None),
     };
     assert_eq!(read.as_ref(), Ok(value));
 }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
-use akt::actor::{OfferError, StreamBroken, StreamSender, Streaming};
+use akt::actor::{StreamError, StreamSender, Streaming, TrySendError};
 use akt::testkit::TestKit;
 use akt::wire::{CodecError, MessageCodec};
 use futures_util::{StreamExt, stream};
@@ -90,8 +90,8 @@ impl Source {
             time,
             name: format!("tick {time}"),
         };
-        let offered = self.kept.iter().map(|watcher| watcher.offer(tick(time)));
-        let refused = offered.filter(|offered| matches!(offered, Err(OfferError::NoCredit(_))));
+        let offered = self.kept.iter().map(|watcher| watcher.try_send(tick(time)));
+        let refused = offered.filter(|offered| matches!(offered, Err(TrySendError::NoCredit(_))));
         assert_eq!(refused.count(), 0, "they have read");
         let credit = self.kept.iter().map(StreamSender::credit);
         credit.map(|credit| credit.try_into().unwrap()).collect()
@@ -113,7 +113,10 @@ impl Source {
     #[handler]
     pub fn riddles(&self, first: bool) -> Streaming<Riddle> {
         let (sender, stream) = Streaming::channel(2);
-        let sent = (sender.offer(Riddle(first)), sender.offer(Riddle(true)));
+        let sent = (
+            sender.try_send(Riddle(first)),
+            sender.try_send(Riddle(true)),
+        );
         assert!(sent.0.is_ok() && sent.1.is_ok());
         sender.finish();
         stream
@@ -125,7 +128,7 @@ impl Source {
         let (sender, stream) = Streaming::channel(count as usize + 1);
         for times in (0..count).map(|_| 1).chain([3]) {
             let value = vec![7; bytes as usize * times];
-            assert!(sender.offer(value).is_ok());
+            assert!(sender.try_send(value).is_ok());
         }
         sender.finish();
         stream
@@ -252,7 +255,7 @@ async fn a_stream_that_panics_breaks_off_and_harms_no_reader() -> TestResult {
         let mut numbers = soon(source.panicking()).await?;
         assert_eq!(soon(numbers.next()).await, Some(Ok(0)));
         let end = soon(numbers.next()).await;
-        assert_eq!(end, Some(Err(StreamBroken::Unfinished)));
+        assert_eq!(end, Some(Err(StreamError::Unfinished)));
         assert_eq!(soon(numbers.next()).await, None);
     }
     Ok(())
@@ -287,7 +290,7 @@ async fn a_stream_of_another_node_that_breaks_off_says_why() -> TestResult {
     local.forget().await?;
     assert!(matches!(soon(forgotten.next()).await, Some(Ok(_))));
     let end = soon(forgotten.next()).await;
-    assert_eq!(end, Some(Err(StreamBroken::Unfinished)));
+    assert_eq!(end, Some(Err(StreamError::Unfinished)));
     assert_eq!(soon(forgotten.next()).await, None);
 
     // One that waits for a value when the node goes, and one that does not.
@@ -297,12 +300,12 @@ async fn a_stream_of_another_node_that_breaks_off_says_why() -> TestResult {
     soon(there.remote.shutdown()).await;
     let lost = soon(waiting.next()).await;
     assert!(
-        matches!(lost, Some(Err(StreamBroken::Disconnected(_)))),
+        matches!(lost, Some(Err(StreamError::Disconnected(_)))),
         "{lost:?}"
     );
     let rest = soon(reading.collect()).await;
     assert!(
-        matches!(rest, Err(StreamBroken::Disconnected(_))),
+        matches!(rest, Err(StreamError::Disconnected(_))),
         "{rest:?}"
     );
     Ok(())
@@ -334,7 +337,7 @@ async fn a_value_that_cannot_travel_ends_its_stream() -> TestResult {
     ] {
         let mut riddles = soon(distant.riddles(writable)).await?;
         match soon(riddles.next()).await {
-            Some(Err(StreamBroken::Transfer(text))) => assert!(text.contains(why), "{text}"),
+            Some(Err(StreamError::Transfer(text))) => assert!(text.contains(why), "{text}"),
             other => panic!("{other:?}"),
         }
         assert_eq!(soon(riddles.next()).await, None);
@@ -354,7 +357,7 @@ async fn values_may_be_as_large_as_messages() -> TestResult {
         assert_eq!(value, Some(Ok(vec![7; bytes as usize])));
     }
     match soon(large.next()).await {
-        Some(Err(StreamBroken::Transfer(why))) => assert!(why.contains("limit"), "{why}"),
+        Some(Err(StreamError::Transfer(why))) => assert!(why.contains("limit"), "{why}"),
         other => panic!("{other:?}"),
     }
     Ok(())
@@ -383,13 +386,13 @@ async fn streams_travel_in_messages_and_are_passed_on() -> TestResult {
 
 #[test]
 fn streams_survive_in_tests_that_write_every_message() {
-    TestKit::builder().always_serialise().run(async |kit| {
+    TestKit::builder().always_serialize().run(async |kit| {
         let source = kit.spawn(Source::default()).await.unwrap();
         let numbers = source.count(10, 2).await.unwrap();
         assert_eq!(numbers.collect().await, Ok((0..10).collect()));
         let riddles = source.riddles(true).await.unwrap().collect().await;
         assert!(
-            matches!(riddles, Err(StreamBroken::Transfer(_))),
+            matches!(riddles, Err(StreamError::Transfer(_))),
             "{riddles:?}"
         );
     });

@@ -139,7 +139,7 @@ async fn the_second_protocol_of_a_name_does_not_start() -> TestResult {
 async fn a_grain_and_an_actor_do_not_share_a_name() -> TestResult {
     let system = ActorSystem::new("shop")?;
     system.spawn(orders::Worker).name("one").await?;
-    let grains = Grains::builder(&Cluster::solo(&system)).register::<billing::Job>();
+    let grains = Grains::builder(&Cluster::single_node(&system)).register::<billing::Job>();
     let Err(GrainsError::WireNameTaken(error)) = grains.start() else {
         panic!("the grain has the name of an actor");
     };

@@ -2,6 +2,7 @@
 
 pub mod ledger;
 pub mod nodes;
+pub mod support;
 
 use std::future::poll_fn;
 use std::pin::Pin;

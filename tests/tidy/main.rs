@@ -5,29 +5,27 @@
 //!
 //! | file | rules |
 //! |---|---|
-//! | `floors.rs` | imports go down the table in `akt/src/lib.rs` |
-//! | `form.rs` | file length, `//!` headers |
-//! | `fences.rs` | where `unsafe` and `cfg(feature)` may stand; no I/O in `proto` |
+//! | `layers.rs` | imports go down the table in `akt/src/lib.rs` |
+//! | `headers.rs` | `//!` headers |
+//! | `restrictions.rs` | where `unsafe` may stand; no I/O in `proto` |
 //! | `modules.rs` | no file outside the module tree |
 //! | `leftovers.rs` | unfinished work, ignored tests, sleeping tests |
-//! | `places.rs` | paths of one machine, registries |
+//! | `paths.rs` | paths of one machine, registries |
 //! | `codes.rs` | every `AKT` number is shown by a program that does not compile, and explained |
 //! | `contracts.rs` | a lock file of what travels between nodes is complete |
-//! | `papers.rs` | the documents exist, with what they link to and the tests they name; their program is the example |
-//! | `proofs.rs` | what the manual says is shown by tests that exist, and its limits are those of the code |
+//! | `docs.rs` | the documents exist, with what they link to; their program is the example |
 //!
 //! [`Workspace`]: workspace::Workspace
 
 mod codes;
 mod contracts;
-mod fences;
-mod floors;
-mod form;
+mod docs;
+mod headers;
+mod layers;
 mod leftovers;
 mod modules;
-mod papers;
-mod places;
+mod paths;
 mod planted;
-mod proofs;
+mod restrictions;
 mod source;
 mod workspace;

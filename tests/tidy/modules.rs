@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::floors::inline_modules;
+use crate::layers::inline_modules;
 use crate::source::{after, before, head, words};
 use crate::workspace::{File, Violation, Workspace};
 

@@ -1,4 +1,4 @@
-//! Floor 12: what generated code calls. Not API: it may change in any release.
+//! Layer 12: what generated code calls. Not API: it may change in any release.
 
 #[cfg(not(feature = "cluster"))]
 mod no_grain;

@@ -3,8 +3,10 @@
 
 use std::io::Write;
 
-use crate::actor::address::Address;
-use crate::actor::{ContractRef, Streaming, TypedRef, loopback, streamed};
+use crate::actor::refs::address::Address;
+use crate::actor::remoting::loopback;
+use crate::actor::stream::loopback;
+use crate::actor::{ContractRef, Streaming, TypedRef};
 use crate::wire::{CodecError, Coded, MessageCodec, Schema};
 
 /// See the true one.
@@ -62,13 +64,13 @@ impl<T: Schema> MessageCodec<Streaming<T>> for Reference {
     const NAME: &'static str = "stream";
 
     fn encode(stream: &Streaming<T>, out: &mut Vec<u8>) -> Result<(), CodecError> {
-        let place = streamed::keep(stream).ok_or("it needs the feature `remote` of akt")?;
+        let place = loopback::keep(stream).ok_or("it needs the feature `remote` of akt")?;
         out.extend_from_slice(place.to_string().as_bytes());
         Ok(())
     }
 
     fn decode(bytes: &[u8]) -> Result<Streaming<T>, CodecError> {
         let place = std::str::from_utf8(bytes)?.parse()?;
-        streamed::kept(place).ok_or_else(|| "it is not here".into())
+        loopback::kept(place).ok_or_else(|| "it is not here".into())
     }
 }

@@ -9,8 +9,9 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::actor::message_context::uncarry;
-use crate::actor::{Protocol, WireNameTaken};
+use crate::actor::call::message_context::uncarry;
+use crate::actor::spawn::naming::WireNameTaken;
+use crate::actor::traits::Protocol;
 use crate::wire::{EncodeError, KeyError};
 
 /// Why a message was not taken.
@@ -352,7 +353,7 @@ impl<E> AskError<E> {
             Self::NotSent(fault) => AskFault::NotSent(fault),
             Self::Refused(why) => AskFault::Refused(why),
             Self::Rejected(state) => AskFault::Rejected(state),
-            Self::Deadlock(circle) => AskFault::Deadlock(circle),
+            Self::Deadlock(cycle) => AskFault::Deadlock(cycle),
         })
     }
 
@@ -398,9 +399,9 @@ impl<E> AskError<E> {
                 f,
                 "the actor does not handle this message in its state `{state}`; ask again when that has changed"
             ),
-            Self::Deadlock(circle) => write!(
+            Self::Deadlock(cycle) => write!(
                 f,
-                "the actors wait for each other: {circle}; tell instead of asking, or let one of them make a request"
+                "the actors wait for each other: {cycle}; tell instead of asking, or let one of them make a request"
             ),
         }
     }
@@ -432,7 +433,7 @@ impl AskFault {
             Self::NotSent(fault) => AskError::NotSent(fault),
             Self::Refused(why) => AskError::Refused(why),
             Self::Rejected(state) => AskError::Rejected(state),
-            Self::Deadlock(circle) => AskError::Deadlock(circle),
+            Self::Deadlock(cycle) => AskError::Deadlock(cycle),
         }
     }
 }

@@ -6,7 +6,8 @@
 use std::fmt;
 use std::sync::Arc;
 
-use crate::actor::{ActorPath, StopReason};
+use crate::actor::message::StopReason;
+use crate::actor::path::ActorPath;
 
 /// A step in the life of an actor. Published on the event stream of its system; see `ActorSystem::events`.
 ///

@@ -2,7 +2,10 @@
 
 use std::fmt;
 
-use crate::actor::{ActorPath, ActorRef, Protocol, Reply};
+use crate::actor::path::ActorPath;
+use crate::actor::refs::actor_ref::ActorRef;
+use crate::actor::reply::Reply;
+use crate::actor::traits::Protocol;
 use crate::supervision::Failure;
 
 /// A type that is sent as a value of its own, to any actor with a `#[handler(message)]` for it.

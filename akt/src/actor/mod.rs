@@ -1,4 +1,4 @@
-//! Floor 3: the contract of an actor and the engine that runs it.
+//! Layer 3: the contract of an actor and the engine that runs it.
 //!
 //! An actor is a value with handlers. Its messages are handled one at a time, in the order in which each sender
 //! sent them; while a handler awaits, the actor waits with it. What an actor holds is its own: nobody else reads
@@ -11,138 +11,119 @@
 //!
 //! | what goes wrong | what happens |
 //! |---|---|
-//! | a handler returns `Err(e)` | it is the answer: the asker gets `AskError::Handler(e)`, the actor goes on |
+//! | a handler returns `Err(e)` | it is the answer: the caller gets `AskError::Handler(e)`, the actor goes on |
 //! | a handler panics, or calls `ctx.fail(e)` | supervision: the actor is restarted or stopped |
 //! | an actor ends with messages in its mailbox | asks fail with `Stopped`, all are dead letters |
 //! | a reply is dropped | the ask fails at once |
 
-pub(crate) mod address;
-mod answering;
-mod any_ref;
-mod ask;
-mod behavior;
-mod bound;
-mod carried;
+pub(crate) mod call;
 pub(crate) mod cell;
-pub(crate) mod circle;
 mod context;
-pub(crate) mod current;
-mod duplicate;
+pub(crate) mod dead_letter;
 mod error;
 mod event;
-mod expiry;
-pub(crate) mod facet;
-mod future_size;
-mod glue;
-mod habit;
-mod identity;
-mod later;
-pub(crate) mod loopback;
-mod mailbox_kind;
-mod manner;
+mod macro_support;
+mod mailbox;
 mod message;
-pub(crate) mod message_context;
-mod naming;
-mod narrow;
-mod open;
-pub(crate) mod options;
-mod orders;
-mod passivation;
+pub(crate) mod metrics;
+mod options;
 mod path;
-mod pipe;
-pub(crate) mod port;
-mod pulled;
-mod reactivated;
-mod reactivation;
-mod recipient;
-mod reference;
+pub(crate) mod protocol;
+pub(crate) mod refs;
+pub(crate) mod remoting;
 pub(crate) mod reply;
 mod report;
-mod shared_state;
-mod shown;
-mod side;
-mod spawn;
-mod spawn_of;
-pub(crate) mod stats;
-pub(crate) mod streamed;
-mod streaming;
-mod timed_ask;
-#[cfg_attr(
-    not(feature = "remote"),
-    allow(dead_code, reason = "only other nodes are told")
-)]
-pub(crate) mod timeouts;
-mod timer;
+pub(crate) mod spawn;
+pub(crate) mod stream;
 mod traits;
-mod untyped;
-mod weak_ref;
-mod wire_method;
-mod wire_name;
 
-pub use answering::Answering;
-pub use any_ref::AnyRef;
-pub use ask::{Ask, Call};
-pub use behavior::{Forward, IntoMessage, StackFull, StashFull};
-pub use carried::{dispatch_carried, unwrap_carried};
-pub use cell::{HookSlot, Slot, Step};
+pub use call::ask::{Ask, Call};
+pub use call::ask::{TimedAsk, TimedCall};
+pub use call::expiry::ExpiringCall;
+pub use call::message_context::MessageContext;
+pub use cell::services::RootFailurePolicy;
+pub use context::behavior::{Forward, IntoMessage, StackFull, StashFull};
+pub use context::pipe::{Pipe, PipeError, Request, TooManyRequests, WaitId};
+pub use context::timer::TimerSetup;
 pub use context::{AnyActor, Ctx, NotLocal};
-pub use duplicate::{CloneProbe, NotClone, SplitProbe, duplicate_carried};
+pub use dead_letter::{DeadLetter, DeadLetterReason};
 pub use error::{
     AskError, AskFault, NotRouted, SendFault, SpawnError, StartError, TellError, Unsent,
 };
 pub use event::Lifecycle;
-pub use expiry::ExpiringCall;
-pub use facet::{Facet, Implemented, RemoteFacet, decode_implemented};
-pub(crate) use future_size::assert_futures_fit;
-pub use future_size::{assert_future_fits, future_bytes};
-#[allow(unused_imports, reason = "only the test kit stands in for actors")]
-pub(crate) use glue::decode_inbound;
-pub use glue::{
-    Codec, IfAllTravel, MethodInfo, MovesBetweenThreads, Reach, RejectedCall, RemoteNo, RemoteYes,
-    Remoting, Sends, TravelsBetweenNodes, UnsentCall, WireProtocol, dispatch_inbound, local_only,
-    send_call, unwritten,
-};
-pub use mailbox_kind::{MailboxKind, Overflow, capacity};
-pub use manner::{
-    BehaviorState, CalledByOthers, ForOtherNodes, HasStates, MakesRequests, Manner, NoStates,
-    Otherwise, Passivation, Reentrancy, Reentrant, Requirement, WithStates,
-    assert_orders_by_urgency,
-};
+pub use mailbox::kind::{MailboxKind, Overflow};
 pub use message::{Accepts, Message, Signal, StopReason, Terminated};
-pub use message_context::MessageContext;
-pub use naming::WireNameTaken;
-pub(crate) use naming::{Declared, declare};
-pub use narrow::{
-    Agreement, Contract, ContractRef, DeclaredArgument, DeclaredReply, DeclaredView, Implements,
-    NarrowOf, NarrowRef, Side, declared_argument, declared_reply, declared_view,
+pub use metrics::{ActorStats, MetricsLevel, Timing};
+pub use options::{
+    BehaviorState, HandlerOptions, HasStates, NoStates, Passivation, Reentrancy, WrongStatePolicy,
 };
 pub use path::ActorPath;
-pub use pipe::{Pipe, PipeError, Request, TooManyRequests, WaitId};
-pub use port::{
-    DeadLetter, DeadLetterReason, InboundCall, Outbound, PendingReply, RefTarget, ReplySink,
-    StopKind, TopFailure, Waiting,
-};
-pub use reactivated::Reactivated;
-pub(crate) use recipient::Ended;
-pub use recipient::Recipient;
-pub use reference::ActorRef;
+pub use protocol::narrow::{Contract, ContractRef, Implements, NarrowOf, NarrowRef};
+pub use refs::actor_ref::ActorRef;
+pub use refs::any::AnyRef;
+pub(crate) use refs::recipient::Ended;
+pub use refs::recipient::Recipient;
+pub use refs::target::{RefTarget, StopKind, Waiting};
+pub use refs::weak::WeakActorRef;
+#[allow(unused_imports, reason = "only the test kit stands in for actors")]
+pub(crate) use remoting::codec::decode_inbound;
+pub use remoting::codec::{MethodInfo, WireProtocol};
+pub use remoting::name::WireName;
+pub(crate) use remoting::name::type_arguments;
+pub use remoting::transport::{InboundCall, Outbound, PendingReply, ReplySink};
 pub use reply::{Reply, ReplyPort};
 pub use report::{Report, ReportedProtocol, report};
-pub use shared_state::{NotMoved, NotShared, Refused, ShareProbe, SharedState};
-pub use shown::{Hides, NotShown, ShowProbe, is_hidden, show, shown};
+pub use spawn::naming::WireNameTaken;
+pub(crate) use spawn::naming::{Declared, declare};
+pub use spawn::reactivation::Reactivated;
 pub use spawn::{Factory, Once, Source, Spawn, Spawning};
-pub use spawn_of::{SpawnOf, Spawned};
-pub use stats::{ActorStats, Metrics, Timing};
-pub(crate) use streaming::Values;
-pub use streaming::{OfferError, StreamBroken, StreamClosed, StreamSender, Streaming};
-pub use timed_ask::{TimedAsk, TimedCall};
-pub use timer::TimerSetup;
-pub use traits::{
-    Actor, ActorSpec, ContextOf, Crosses, DeclaredRef, Handles, HasHandlers, HookError, HookResult,
-    Moment, Protocol, ResultParts, TypedRef,
+pub use spawn::{SpawnOf, Spawned};
+pub(crate) use stream::Values;
+pub use stream::{StreamClosed, StreamError, StreamSender, Streaming, TrySendError};
+pub use traits::{Actor, ActorSpec, Handles, HookError, HookEvent, HookResult, Protocol, TypedRef};
+
+// Support for generated code.
+#[doc(hidden)]
+pub use self::{
+    cell::{HookSlot, Slot, Step},
+    context::untyped::NamesActor,
+    macro_support::clone_probe::{CloneProbe, NotClone, SplitProbe, duplicate_carried},
+    macro_support::debug_probe::{Hides, NotShown, ShowProbe, is_hidden, show, shown},
+    macro_support::envelope::{dispatch_carried, unwrap_carried},
+    macro_support::future_size::{assert_future_fits, future_bytes},
+    macro_support::handler_future::Answering,
+    macro_support::sync_probe::{NotMoved, NotShared, Refused, ShareProbe, SharedState},
+    mailbox::kind::capacity,
+    options::{
+        CalledByOthers, ForOtherNodes, MakesRequests, Reentrant, Requirement, WithStates,
+        assert_orders_by_urgency,
+    },
+    protocol::facet::{Facet, Implemented, RemoteFacet, decode_implemented},
+    protocol::narrow::{
+        Agreement, DeclaredArgument, DeclaredReply, DeclaredView, Side, declared_argument,
+        declared_reply, declared_view,
+    },
+    remoting::codec::{
+        Codec, IfAllTravel, MovesBetweenThreads, Reach, RejectedCall, RemoteNo, RemoteYes,
+        Remoting, Sends, TravelsBetweenNodes, UnsentCall, dispatch_inbound, local_only, send_call,
+        unwritten,
+    },
+    remoting::method::{ManyArguments, TakesAny, WireMethod},
+    traits::{ContextOf, Crosses, DeclaredRef, HasHandlers, ResultParts},
 };
-pub use untyped::NamesActor;
-pub use weak_ref::WeakActorRef;
-pub use wire_method::{ManyArguments, TakesAny, WireMethod};
-pub use wire_name::WireName;
-pub(crate) use wire_name::type_arguments;
+
+// Names from version 0.1.0.
+#[doc(hidden)]
+pub use self::HandlerOptions as Manner;
+#[doc(hidden)]
+pub use self::HookEvent as Moment;
+#[doc(hidden)]
+pub use self::MetricsLevel as Metrics;
+#[doc(hidden)]
+pub use self::RootFailurePolicy as TopFailure;
+#[doc(hidden)]
+pub use self::StreamError as StreamBroken;
+#[doc(hidden)]
+pub use self::TrySendError as OfferError;
+#[doc(hidden)]
+pub use self::WrongStatePolicy as Otherwise;

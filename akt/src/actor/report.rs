@@ -3,8 +3,9 @@
 use std::any::type_name;
 use std::fmt;
 
-use crate::actor::facet::implemented;
-use crate::actor::{Actor, Facet, MethodInfo, Remoting, WireProtocol};
+use crate::actor::protocol::facet::{Facet, implemented};
+use crate::actor::remoting::codec::{MethodInfo, Remoting, WireProtocol};
+use crate::actor::traits::Actor;
 use crate::wire::MethodId;
 
 /// Tells what the compiler made of an actor, `report::<Account>()`, or of a protocol, `report::<dyn Ledger>()`: for a look at it,

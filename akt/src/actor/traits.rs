@@ -3,11 +3,16 @@
 use std::any::Any;
 use std::fmt;
 
+use crate::actor::call::message_context::MessageContext;
 use crate::actor::cell::{HookSlot, Slot, Step};
-use crate::actor::{
-    ActorRef, BehaviorState, Ctx, InboundCall, MailboxKind, Manner, MessageContext, Passivation,
-    RemoteYes, Remoting, Requirement, Signal, StartError, WireProtocol,
-};
+use crate::actor::context::Ctx;
+use crate::actor::error::StartError;
+use crate::actor::mailbox::kind::MailboxKind;
+use crate::actor::message::Signal;
+use crate::actor::options::{BehaviorState, HandlerOptions, Passivation, Requirement};
+use crate::actor::refs::actor_ref::ActorRef;
+use crate::actor::remoting::codec::{RemoteYes, Remoting, WireProtocol};
+use crate::actor::remoting::transport::InboundCall;
 
 /// What `#[actor]` (or `#[grain]`) says about a struct.
 ///
@@ -99,8 +104,8 @@ pub trait Protocol: Sized + 'static {
     const TIMEOUTS: &'static [(&'static str, u32)] = &[];
 
     /// How the message is treated.
-    fn manner(&self) -> Manner {
-        Manner::PLAIN
+    fn manner(&self) -> HandlerOptions {
+        HandlerOptions::PLAIN
     }
 
     /// Whether the message is more, or less, than a call of a method from this process: a signal, a call from another
@@ -236,7 +241,7 @@ where
     /// Runs the hook for something that happens in the middle of a life.
     fn moment<'a>(
         &'a mut self,
-        moment: Moment<Self::State>,
+        moment: HookEvent<Self::State>,
         ctx: &'a mut Ctx<Self>,
         slot: HookSlot<'a>,
     ) -> Step<'a> {
@@ -271,7 +276,7 @@ impl<A: Actor> HasHandlers<'_, A::Ref> for A {}
 /// What happens to an actor in the middle of its life.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
-pub enum Moment<S> {
+pub enum HookEvent<S> {
     /// This state is given up for a fresh one.
     Restart,
     /// It leaves memory, since it has nothing to do.

@@ -92,8 +92,13 @@ impl Backoff {
 
     /// The longest wait that this can give.
     #[must_use]
-    pub const fn longest(&self) -> Duration {
+    pub const fn max_delay(&self) -> Duration {
         self.max
+    }
+
+    #[doc(hidden)]
+    pub const fn longest(&self) -> Duration {
+        self.max_delay()
     }
 
     /// How long to wait after failure number `attempt`, counted from 0. `random` is 64 random bits; equal bits give
@@ -210,7 +215,7 @@ mod tests {
         let waits: Vec<u128> = (0..9).map(|n| backoff.delay(n, 7).as_millis()).collect();
         assert_eq!(waits, [1, 2, 4, 8, 16, 32, 64, 100, 100]);
         assert_eq!(backoff.delay(u32::MAX, 7), MS * 100);
-        assert_eq!(backoff.longest(), MS * 100);
+        assert_eq!(backoff.max_delay(), MS * 100);
     }
 
     #[test]

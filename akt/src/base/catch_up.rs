@@ -3,7 +3,7 @@
 /// What becomes of the moments of an interval that were missed, because the machine slept or a handler took longer than
 /// the interval.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]
-pub enum CatchUp {
+pub enum MissedTickPolicy {
     /// One for all of them; then the interval goes on in its old rhythm.
     #[default]
     Skip,
@@ -14,3 +14,7 @@ pub enum CatchUp {
         max: u32,
     },
 }
+
+// Names from version 0.1.0.
+#[doc(hidden)]
+pub use self::MissedTickPolicy as CatchUp;

@@ -75,14 +75,14 @@ pub const BAGGAGE_ENTRIES: usize = 64;
 pub const BAGGAGE_BYTES: usize = 8_192;
 
 /// Actors that are looked at to find out whether an ask closes a circle. A longer one is not found, and its asks wait.
-pub const CIRCLE_ACTORS: usize = 256;
+pub const DEADLOCK_SEARCH_MAX: usize = 256;
 
 /// States that an actor may have pushed on top of each other.
 pub const BEHAVIOR_STACK: usize = 64;
 
 /// How soon an actor that is idle, and held in memory only by futures that its handlers left behind, looks again whether
 /// these are through. Not to be set: nobody waits for the moment at which an idle actor leaves.
-pub const PASSIVATION_LOOK: Duration = Duration::from_secs(1);
+pub const PASSIVATION_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Messages that wait for an actor that comes back, while its last activation ends and the next one is made. More are refused
 /// as by a full mailbox, or wait for room. The number of `GRAIN_WAITING`, for the same reason.
@@ -123,15 +123,15 @@ pub const DEAD_LETTER_LOGS_PER_SECOND: u32 = 10;
 pub const EVENTS_KEPT_MAX: usize = 1024 * 1024;
 
 /// Most topics of one message type, patterns included. A topic without subscribers and handles counts no more.
-/// Set by `ActorSystemBuilder::topics_max`.
+/// Set by `ActorSystemBuilder::max_topics`.
 pub const TOPICS: usize = 65_536;
 
 /// Most subscribers of one topic or pattern, members of groups included: a publisher sends to each of them in turn.
-/// Set by `ActorSystemBuilder::topic_subscribers_max`.
+/// Set by `ActorSystemBuilder::max_topic_subscribers`.
 pub const TOPIC_SUBSCRIBERS: usize = 65_536;
 
 /// Most patterns of one message type: each is compared with the name of every topic that is used. Set by
-/// `ActorSystemBuilder::topic_patterns_max`.
+/// `ActorSystemBuilder::max_topic_patterns`.
 pub const TOPIC_PATTERNS: usize = 1024;
 
 /// Longest name of a topic or a group, in bytes.
@@ -163,18 +163,18 @@ pub const SHUTDOWN_LISTED: usize = 32;
 // ---- schedules
 
 /// Schedules that one system keeps at the same time, those that wait for their one time included: about 400 bytes each.
-/// Set by `ActorSystemBuilder::schedules_max`.
+/// Set by `ActorSystemBuilder::max_schedules`.
 pub const SCHEDULES_MAX: usize = 1_000_000;
 
 /// Shortest interval of a schedule: the step of the timers.
 pub const SCHEDULE_INTERVAL_MIN: Duration = Duration::from_millis(1);
 
-/// Most missed times that a schedule makes up for at once, whatever `CatchUp::Each` says: all are sent in one go.
+/// Most missed times that a schedule makes up for at once, whatever `MissedTickPolicy::Each` says: all are sent in one go.
 pub const SCHEDULE_CATCH_UP_MAX: u32 = 1000;
 
 /// How long a schedule by the time of day sleeps at most before it looks at the clock again, so that it notices within
 /// this time that the clock was put forward or the machine was suspended.
-pub const CRON_LOOK: Duration = Duration::from_secs(60);
+pub const CRON_POLL_INTERVAL: Duration = Duration::from_secs(60);
 
 /// A clock that is put back by no more than this makes a schedule by the time of day wait for what it has not done yet,
 /// so that nothing is done twice. When it is put back by more, what it said before was wrong, and the schedule begins anew.
@@ -239,7 +239,7 @@ pub const REMOTE_BACKOFF_LAST: Duration = Duration::from_secs(2);
 
 /// How long a connection must have lasted for its loss to be followed by a dial at once; after a shorter one the node waits
 /// as after a failed attempt.
-pub const REMOTE_SETTLED: Duration = Duration::from_secs(5);
+pub const REMOTE_STABLE_AFTER: Duration = Duration::from_secs(5);
 
 /// How long a peer may be silent before its connection counts as lost.
 pub const REMOTE_IDLE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -347,7 +347,7 @@ pub const GRAIN_WAITING: usize = 1024;
 
 /// Activations of a grain in a row that may end before they have handled a message, while messages wait; then these are
 /// refused as by a grain that does not start.
-pub const GRAIN_FRUITLESS: u32 = 8;
+pub const GRAIN_ACTIVATION_ATTEMPTS: u32 = 8;
 
 /// How often a call for a grain is passed on between nodes whose views differ before it fails.
 ///
@@ -363,7 +363,7 @@ pub const GRAIN_DRAIN: Duration = Duration::from_secs(5);
 pub const BREAKER_FAILURE_RATE: f64 = 0.5;
 
 /// Calls that the window of a circuit breaker must hold before their failure rate counts: one failure of one call is no
-/// rate. Set by `BreakerBuilder::calls_min`.
+/// rate. Set by `BreakerBuilder::min_calls`.
 pub const BREAKER_CALLS_MIN: u32 = 10;
 
 /// How long an open circuit refuses every call before it lets a probe through. Set by `BreakerBuilder::open_for`.
@@ -398,19 +398,19 @@ pub const RETRY_BACKOFF_LAST: Duration = Duration::from_secs(10);
 /// How long a retry may take with all its attempts and waits. Set by `RetryPolicy::within`.
 pub const RETRY_WITHIN: Duration = Duration::from_secs(60);
 
-/// Callers that may wait for a throttle at the same time; more are rejected. Set by `Throttle::waiting_max`.
+/// Callers that may wait for a throttle at the same time; more are rejected. Set by `Throttle::max_waiting`.
 ///
 /// They bound the wait as well: the last one waits for as long as the throttle takes to let this many pass.
 pub const THROTTLE_WAITING: usize = 1024;
 
 /// How late the timer of a waiting caller of a throttle may be for the throttle to make up for it. Timers have steps of a
 /// millisecond; what is later is a stall, and to make up for a stall would be a burst.
-pub const THROTTLE_GRAIN: Duration = Duration::from_millis(2);
+pub const THROTTLE_TIMER_SLACK: Duration = Duration::from_millis(2);
 
 /// How long an aggregate collects replies. Set by `Aggregate::within`.
 pub const AGGREGATE_WITHIN: Duration = Duration::from_secs(30);
 
-/// Asks of one batch, or of one aggregate, that wait for their answer at the same time. Set by `at_most`.
+/// Asks of one batch, or of one aggregate, that wait for their answer at the same time. Set by `concurrency`.
 pub const BATCH_ASKS: usize = 1024;
 
 // ---- routers
@@ -432,22 +432,22 @@ pub const ROUTER_LOAD_FACTOR: f64 = 1.25;
 pub const ROUTER_LOAD_FLOOR: usize = 16;
 
 /// Asks that wait at the same time for a router which gathers answers; more find it full. Set by
-/// `PoolBuilder::held_max` and `GroupBuilder::held_max`.
-pub const ROUTER_HELD: usize = 65_536;
+/// `PoolBuilder::max_pending` and `GroupBuilder::max_pending`.
+pub const ROUTER_PENDING_ASKS: usize = 65_536;
 
 /// How soon a router that gathers answers sees that an ask was given up of which it does not hear: one that was never
-/// awaited, or came from another node. Not to be set: until then the ask holds a place among [`ROUTER_HELD`], and no more.
-pub const ROUTER_LOOK: Duration = Duration::from_secs(1);
+/// awaited, or came from another node. Not to be set: until then the ask holds a place among [`ROUTER_PENDING_ASKS`], and no more.
+pub const ROUTER_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Changes of the size of a pool that wait for the one before at most; whoever wants another waits longer.
 pub const ROUTER_RESIZES: usize = 16;
 
-/// How often in a row a routee of a pool is replaced that ended within [`ROUTER_SETTLED`] of its start; then its place is
+/// How often in a row a routee of a pool is replaced that ended within [`ROUTER_STABLE_AFTER`] of its start; then its place is
 /// given up. Set by `PoolBuilder::replacements`.
 pub const ROUTER_REPLACEMENTS: u32 = 10;
 
 /// A routee that has lived for so long is replaced at once when it ends, and as if it were the first.
-pub const ROUTER_SETTLED: Duration = Duration::from_secs(10);
+pub const ROUTER_STABLE_AFTER: Duration = Duration::from_secs(10);
 
 /// How long to wait before a routee is replaced whose predecessor was short-lived as well. Set by
 /// `PoolBuilder::replacements`.
@@ -482,7 +482,7 @@ pub const DELIVERY_CHUNK_BYTES_MIN: usize = 1024;
 pub const DELIVERY_CHUNK_BYTES_MAX: usize = 1024 * 1024;
 
 /// Bytes of one message that travels in chunks, at most, 16 MiB. Both sides hold it as a whole. Set by
-/// `ProducerBuilder::message_max`.
+/// `ProducerBuilder::max_message_size`.
 pub const DELIVERY_MESSAGE_BYTES: usize = 16 * 1024 * 1024;
 
 /// Bytes of incomplete messages that one consumer holds for one producer, at most, 64 MiB; what goes beyond is sent again
@@ -532,10 +532,32 @@ pub const TEST_LIMIT: Duration = Duration::from_secs(60);
 pub const TEST_HORIZON: Duration = Duration::from_secs(365 * 24 * 3600);
 
 /// How long an expectation waits for what is to come. Set by `TestKitBuilder::patience`, and for single ones by `within`.
-pub const TEST_PATIENCE: Duration = Duration::from_secs(3);
+pub const TEST_EXPECT_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Actors, messages and dead letters that the failure of a test names at most.
 pub const TEST_LISTED: usize = 32;
 
 /// Messages and events that a probe, a mock or the kit keeps for a test that has not looked at them; more are counted.
 pub const TEST_KEPT: usize = 65_536;
+
+// Names from version 0.1.0.
+#[doc(hidden)]
+pub const CIRCLE_ACTORS: usize = DEADLOCK_SEARCH_MAX;
+#[doc(hidden)]
+pub const CRON_LOOK: Duration = CRON_POLL_INTERVAL;
+#[doc(hidden)]
+pub const ROUTER_LOOK: Duration = ROUTER_POLL_INTERVAL;
+#[doc(hidden)]
+pub const PASSIVATION_LOOK: Duration = PASSIVATION_POLL_INTERVAL;
+#[doc(hidden)]
+pub const REMOTE_SETTLED: Duration = REMOTE_STABLE_AFTER;
+#[doc(hidden)]
+pub const ROUTER_SETTLED: Duration = ROUTER_STABLE_AFTER;
+#[doc(hidden)]
+pub const GRAIN_FRUITLESS: u32 = GRAIN_ACTIVATION_ATTEMPTS;
+#[doc(hidden)]
+pub const THROTTLE_GRAIN: Duration = THROTTLE_TIMER_SLACK;
+#[doc(hidden)]
+pub const ROUTER_HELD: usize = ROUTER_PENDING_ASKS;
+#[doc(hidden)]
+pub const TEST_PATIENCE: Duration = TEST_EXPECT_TIMEOUT;

@@ -1,13 +1,12 @@
-//! Floor 0: time, randomness, backoff, ids, limits: nothing about actors.
+//! Layer 0: time, randomness, backoff, ids, limits: nothing about actors.
 
+// First, so that its `thread_local!` shadows the one of `std` in the modules below.
 #[cfg(akt_shuttle)]
 #[macro_use]
-mod local;
+pub(crate) mod shuttle;
 
 pub mod backoff;
 pub mod catch_up;
-#[cfg(akt_shuttle)]
-pub(crate) mod executor;
 pub(crate) mod id;
 pub mod limits;
 pub(crate) mod numbered;

@@ -35,7 +35,9 @@ pub(crate) mod wide {
 }
 
 #[cfg(akt_shuttle)]
-pub(crate) use super::{executor::time::park_timeout, local::LocalKey};
+pub(crate) use crate::base::shuttle::local::LocalKey;
+#[cfg(akt_shuttle)]
+pub(crate) use crate::base::shuttle::time::park_timeout;
 #[cfg(akt_shuttle)]
 pub(crate) use shuttle::thread::Thread;
 #[cfg(not(akt_shuttle))]
@@ -52,12 +54,12 @@ impl Gauge {
         Self(Plain::new(value))
     }
 
-    #[inline(always)]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     pub(crate) fn get(&self) -> usize {
         self.0.load(Relaxed)
     }
 
-    #[inline(always)]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     pub(crate) fn set(&self, value: usize) {
         self.0.store(value, Relaxed);
     }
@@ -165,7 +167,7 @@ impl<T> UnsafeCell<T> {
     }
 
     /// Passes a pointer to the value; what is done with it is the caller's argument to make.
-    #[inline(always)]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     pub(crate) fn with_mut<R>(&self, access: impl FnOnce(*mut T) -> R) -> R {
         access(self.0.get())
     }

@@ -10,11 +10,11 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use parking_lot::Mutex;
 
+#[cfg(akt_shuttle)]
+use crate::base::shuttle as tokio;
+
 pub(crate) use ::tokio::time::Instant;
 pub(crate) use tokio::time::Sleep;
-
-#[cfg(akt_shuttle)]
-use crate::base::executor as tokio;
 
 /// The monotonic clock; virtual when the tokio runtime is paused.
 pub(crate) fn now() -> Instant {

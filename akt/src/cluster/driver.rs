@@ -142,7 +142,7 @@ impl Driver {
             }
             Notice::LeavingSeen { by, incarnation } => {
                 if let Some(goodbye) = goodbye
-                    && incarnation == self.membership.me().incarnation
+                    && incarnation == self.membership.local_node().incarnation
                 {
                     goodbye.unheard.remove(&by);
                 }
@@ -171,7 +171,8 @@ impl Driver {
     fn repeat(&self, goodbye: Option<&Goodbye>) {
         if let Some(goodbye) = goodbye {
             for &to in &goodbye.unheard {
-                self.wire.say_leaving(to, self.membership.me().incarnation);
+                self.wire
+                    .say_leaving(to, self.membership.local_node().incarnation);
             }
         }
     }
@@ -197,7 +198,7 @@ impl Driver {
     fn say_up(&self) {
         for node in self.view.peers() {
             self.wire
-                .say_up(node.addr, self.membership.me().incarnation);
+                .say_up(node.addr, self.membership.local_node().incarnation);
             self.agent.gossip_with(node.addr);
         }
     }

@@ -66,7 +66,7 @@ impl Cluster {
 
     /// A cluster of this node alone, without any network: for tests, tools and programs that may grow later.
     #[must_use]
-    pub fn solo(system: &ActorSystem) -> Self {
+    pub fn single_node(system: &ActorSystem) -> Self {
         let me = NodeId {
             addr: ([127, 0, 0, 1], 0).into(),
             incarnation: 0,
@@ -86,6 +86,11 @@ impl Cluster {
                 commands: None,
             }),
         }
+    }
+
+    #[doc(hidden)]
+    pub fn solo(system: &ActorSystem) -> Self {
+        Self::single_node(system)
     }
 
     pub(super) fn joined(remote: &Remote, running: Running) -> Self {
@@ -111,8 +116,13 @@ impl Cluster {
 
     /// This node.
     #[must_use]
+    pub fn local_node(&self) -> NodeId {
+        self.shared.membership.local_node()
+    }
+
+    #[doc(hidden)]
     pub fn me(&self) -> NodeId {
-        self.shared.membership.me()
+        self.local_node()
     }
 
     /// The name of this node.
@@ -196,7 +206,7 @@ impl Cluster {
         &self.shared.system
     }
 
-    /// The remoting that the cluster runs over; `None` for [`Cluster::solo`].
+    /// The remoting that the cluster runs over; `None` for [`Cluster::single_node`].
     #[must_use]
     pub fn remote(&self) -> Option<&Remote> {
         self.shared.remote.as_ref()
@@ -214,7 +224,7 @@ impl Cluster {
 impl fmt::Debug for Cluster {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Cluster")
-            .field("me", &self.me())
+            .field("me", &self.local_node())
             .field("version", &self.version())
             .field("members", &self.members().len())
             .finish_non_exhaustive()

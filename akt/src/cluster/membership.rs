@@ -55,7 +55,7 @@ impl Membership {
         }
     }
 
-    pub(crate) fn me(&self) -> NodeId {
+    pub(crate) fn local_node(&self) -> NodeId {
         self.me
     }
 

@@ -1,4 +1,4 @@
-//! Floor 7: who is a member, who is suspected, who owns what.
+//! Layer 7: who is a member, who is suspected, who owns what.
 //!
 //! ```text
 //!  gossip over QUIC ─▶ observations ─▶ proto::View ─▶ members, events, placement ─▶ everybody who asks

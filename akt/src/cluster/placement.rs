@@ -23,11 +23,11 @@ const MIX: u64 = 0x9E37_79B9_7F4A_7C15;
 #[derive(Debug, Clone)]
 pub(crate) struct Placement {
     first: NodeId,
-    seats: Box<[Seat]>,
+    candidates: Box<[Candidate]>,
 }
 
 #[derive(Debug, Clone, Copy)]
-struct Seat {
+struct Candidate {
     seed: u64,
     node: NodeId,
 }
@@ -35,18 +35,20 @@ struct Seat {
 impl Placement {
     /// A placement over `nodes` in the order of their ids; over `fallback` alone when there are none.
     pub(crate) fn new(nodes: impl IntoIterator<Item = NodeId>, fallback: NodeId) -> Self {
-        let mut seats: Vec<Seat> = nodes
+        let mut candidates: Vec<Candidate> = nodes
             .into_iter()
-            .map(|node| Seat {
+            .map(|node| Candidate {
                 seed: seed_of(node),
                 node,
             })
             .collect();
-        seats.sort_unstable_by_key(|seat| seat.node);
-        let first = seats.first().map_or(fallback, |seat| seat.node);
+        candidates.sort_unstable_by_key(|candidate| candidate.node);
+        let first = candidates
+            .first()
+            .map_or(fallback, |candidate| candidate.node);
         Self {
             first,
-            seats: seats.into_boxed_slice(),
+            candidates: candidates.into_boxed_slice(),
         }
     }
 
@@ -54,11 +56,11 @@ impl Placement {
     #[must_use]
     pub(crate) fn owner(&self, hash: u64) -> NodeId {
         let mut best = (0, self.first);
-        for seat in &self.seats {
-            let weight = weigh(hash, seat.seed);
+        for candidate in &self.candidates {
+            let weight = weigh(hash, candidate.seed);
             // Of equal weights the lowest id wins: the seats are in that order on every node.
             if weight > best.0 {
-                best = (weight, seat.node);
+                best = (weight, candidate.node);
             }
         }
         best.1

@@ -1,4 +1,4 @@
-//! Floor 5: schedules by cron expressions, in any time zone.
+//! Layer 5: schedules by cron expressions, in any time zone.
 //!
 //! An expression and a zone give the times of a schedule of `system::scheduler`, which keeps the time. The names of this
 //! module stand behind the feature `cron`.
@@ -12,7 +12,7 @@ use jiff::{Timestamp, Zoned};
 
 use crate::actor::{Call, TypedRef};
 use crate::system::scheduler::{
-    CatchUp, Options, Plan, ScheduleError, ScheduleKind, Scheduler, Scheduling, Timetable,
+    MissedTickPolicy, Options, Plan, ScheduleError, ScheduleKind, Scheduler, Scheduling, Timetable,
 };
 
 /// The times that a cron expression names in a time zone.
@@ -125,9 +125,9 @@ impl Scheduler {
     /// ```
     /// # use akt::prelude::*;
     /// # #[actor]
-    /// # struct Office {}
+    /// # struct DeadLetterSink {}
     /// # #[handlers]
-    /// # impl Office {
+    /// # impl DeadLetterSink {
     /// #     #[handler]
     /// #     pub fn report(&self) {}
     /// # }
@@ -143,7 +143,7 @@ impl Scheduler {
     /// ```
     ///
     /// The clock of the machine counts: it is looked at once a minute at least. When it was put forward, or the machine
-    /// was suspended, the times that have passed are treated as [`CatchUp`] says. When it was put back by up to an hour,
+    /// was suspended, the times that have passed are treated as [`MissedTickPolicy`] says. When it was put back by up to an hour,
     /// what was done is not done again; when it was put back by more, the schedule goes by the new time at once.
     ///
     /// Everything else is as with [`every`](Scheduler::every).
@@ -176,8 +176,8 @@ impl Scheduling<Clock> {
         self
     }
 
-    /// What to do about times that have passed; by default [`CatchUp::Skip`].
-    pub fn catch_up(mut self, catch_up: CatchUp) -> Self {
+    /// What to do about times that have passed; by default [`MissedTickPolicy::Skip`].
+    pub fn catch_up(mut self, catch_up: MissedTickPolicy) -> Self {
         self.options.catch_up = catch_up;
         self
     }

@@ -1,4 +1,4 @@
-//! Floor 2: who runs next.
+//! Layer 2: who runs next.
 //!
 //! A fixed pool of workers multiplexes all actors. A worker is a tokio task, one for each worker thread of the
 //! runtime: there is one set of threads, handlers may await tokio's sockets and timers without a hop, and what a
@@ -18,45 +18,34 @@
 //! | `pool.rs` | the workers' shared state: injector, stealing |
 //! | `queues.rs` | what one worker has to run |
 //! | `deque.rs` | the deques below that, which models replace |
-//! | `errand.rs` | turns on threads that may block |
+//! | `blocking_turn.rs` | turns on threads that may block |
 //! | `park.rs` | where idle workers sleep and how they are woken |
-//! | `hand.rs` | an asker that runs the one it asks |
-//! | `seat.rs` | what a worker does now, and who is next there |
+//! | `slot_index.rs` | an asker that runs the one it asks |
+//! | `worker_slot.rs` | what a worker does now, and who is next there |
 //! | `stack.rs` | how much of its stack a thread has left |
 //! | `barrier.rs` | a pair of memory barriers of which one side pays for both |
 //! | `rounds.rs` | what the watchdog does about what it sees |
 //! | `stand_in.rs` | who works while nobody else does |
-//! | `tray.rs` | what the threads of the runtime schedule beside their workers |
+//! | `local_injector.rs` | what the threads of the runtime schedule beside their workers |
 //! | `watchdog.rs` | who sees that a handler keeps a worker |
 //! | `worker.rs` | one worker: pick, run, yield, park |
 //! | `seeded.rs` | the worker of tests, whose order is drawn from a seed |
 //! | `alarms/` | what rings at its time: one driver task for all timers of a system |
 
-mod alarms;
-mod barrier;
-mod deque;
-mod errand;
-mod hand;
-mod park;
+mod inline;
 mod pool;
-mod queues;
-mod rounds;
+mod run_queue;
 mod runnable;
-mod seat;
-mod seeded;
-mod stack;
-mod stand_in;
 pub(crate) mod task;
-mod tray;
+#[cfg(test)]
+mod tests;
+mod timer;
 mod watchdog;
 mod worker;
 
-pub(crate) use alarms::{AlarmId, Alarms, Ring};
-pub(crate) use hand::{Lent, has_to_yield, help, lend, let_go, note, slice};
+pub(crate) use inline::{InlineTicket, has_to_yield, help, lend, let_go, note, slice};
 pub(crate) use pool::{Dispatcher, Handle, Owner};
 pub(crate) use runnable::{After, Fairness, Home, Pace, Pinned, RunVTable, Runnable, TaskHead};
-pub(crate) use seeded::Order;
+pub(crate) use timer::{AlarmId, Alarms, Ring};
+pub(crate) use worker::seeded::Order;
 pub(crate) use worker::{leave_next, wake, woke_actor, woke_foreign, woke_task};
-
-#[cfg(all(test, akt_loom))]
-mod loom_tests;

@@ -9,26 +9,25 @@
 //! That holds for the workers that are tasks. Workers on threads of their own go when they are told to, or because the
 //! operating system refuses one of their threads before any actor lives there: neither concerns other actors.
 
-use std::fmt;
-use std::io;
 use std::sync::{Arc, OnceLock, Weak};
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
+use std::{fmt, io};
 
-use super::barrier;
-use super::deque::Injector;
-use super::hand::Hands;
-use super::park::Dormitory;
-use super::queues::{Queues, Stealers, until_settled};
 use super::runnable::{Fairness, Pace, Runnable};
-use super::seat::Seat;
-use super::seeded::{Order, SeededWorker};
 use super::worker::{self, Worker};
 use crate::base::limits::WORKERS_MAX;
 use crate::base::sync::wide::AtomicBool;
 use crate::base::sync::{AtomicUsize, Ordering, Thread, spin};
 use crate::base::time::{cpu_now, cpu_since};
+use crate::dispatch::inline::InlineSlots;
+use crate::dispatch::run_queue::deque::Injector;
+use crate::dispatch::run_queue::{Queues, Stealers, until_settled};
 use crate::dispatch::task;
+use crate::dispatch::watchdog::barrier;
+use crate::dispatch::worker::idle::IdleWorkers;
+use crate::dispatch::worker::seeded::{Order, SeededWorker};
+use crate::dispatch::worker::slot::WorkerSlot;
 
 /// How long the last worker waits for an actor that somebody is about to schedule: that takes nanoseconds, unless
 /// a thread was stopped in the midst of it.
@@ -52,7 +51,7 @@ pub(super) struct Shared {
     /// Whether the end of the workers is that of every actor of the owner.
     pub(super) is_last: bool,
     /// What askers have in their hands.
-    pub(super) hands: Hands,
+    pub(super) inline_slots: InlineSlots,
     /// The runtime whose tasks the workers are, unless somebody watches their order.
     pub(super) runtime: OnceLock<task::Runtime>,
     /// By what the workers that are tasks are woken, wherever they wait.
@@ -62,12 +61,12 @@ pub(super) struct Shared {
     pub(super) injector: Injector<Runnable>,
     /// What the workers have to run.
     pub(super) stealers: Box<[Stealers]>,
-    pub(super) dormitory: Dormitory,
+    pub(super) idle_workers: IdleWorkers,
     stopped: AtomicUsize,
     /// How long a worker runs actors before it gives its thread back.
     pub(super) slice: Duration,
     /// What each worker does now, and who is next there.
-    pub(super) seats: Box<[Arc<Seat>]>,
+    pub(super) worker_slots: Box<[Arc<WorkerSlot>]>,
     pub(super) watchdog: OnceLock<Thread>,
     /// Whether the watchdog looks seldom now.
     pub(super) dozes: AtomicBool,
@@ -169,10 +168,12 @@ impl Dispatcher {
         let count = workers.clamp(1, WORKERS_MAX);
         let queues: Vec<Queues> = (0..count).map(|_| Queues::new()).collect();
         let handle = Handle(Arc::new(Shared::new(&queues, slice, owner, is_last)));
-        let seats = handle.0.seats.iter().cloned();
-        let workers = queues.into_iter().zip(seats).enumerate();
+        let worker_slots = handle.0.worker_slots.iter().cloned();
+        let workers = queues.into_iter().zip(worker_slots).enumerate();
         let workers = workers
-            .map(|(index, (queues, seat))| Worker::new(handle.clone(), index, queues, seat))
+            .map(|(index, (queues, worker_slot))| {
+                Worker::new(handle.clone(), index, queues, worker_slot)
+            })
             .collect();
         (handle, workers)
     }
@@ -218,7 +219,7 @@ impl Handle {
     #[cold]
     pub(crate) fn press(&self) {
         if worker::next().is_none() {
-            self.0.dormitory.notify_if_coming();
+            self.0.idle_workers.notify_if_coming();
         }
     }
 }
@@ -267,16 +268,16 @@ impl Shared {
         Self {
             owner,
             is_last,
-            hands: Hands::new(if is_last { queues.len() } else { 0 }),
+            inline_slots: InlineSlots::new(if is_last { queues.len() } else { 0 }),
             runtime: OnceLock::new(),
             tasks: queues.iter().map(|_| OnceLock::new()).collect(),
             workers: AtomicUsize::new(queues.len()),
             injector: Injector::new(),
             stealers: queues.iter().map(Queues::stealers).collect(),
-            dormitory: Dormitory::new(queues.len()),
+            idle_workers: IdleWorkers::new(queues.len()),
             stopped: AtomicUsize::new(0),
             slice,
-            seats: queues.iter().map(|_| Arc::default()).collect(),
+            worker_slots: queues.iter().map(|_| Arc::default()).collect(),
             watchdog: OnceLock::new(),
             dozes: AtomicBool::new(false),
             stuck: AtomicBool::new(false),
@@ -308,7 +309,7 @@ impl Shared {
 
     /// Wakes a sleeping worker; false if there is none.
     pub(super) fn notify(&self) -> bool {
-        self.dormitory.notify()
+        self.idle_workers.notify()
     }
 
     /// Wakes a sleeping worker in the midst of a turn, if that is of use: a task that is woken on a thread of its runtime
@@ -323,14 +324,14 @@ impl Shared {
     /// One claim that came from outside.
     pub(super) fn take_one(&self) -> Option<Runnable> {
         until_settled(|| self.injector.steal())
-            .or_else(|| self.hands.take_laid())
-            .or_else(|| self.hands.take())
+            .or_else(|| self.inline_slots.take_laid())
+            .or_else(|| self.inline_slots.take())
     }
 
     /// Work for a worker from outside; some of it goes to its queues.
     pub(super) fn take_injected(&self, queues: &Queues) -> Option<Runnable> {
         let injected = || until_settled(|| self.injector.steal_batch_and_pop(&queues.ready));
-        let laid = |first| self.hands.take_many_laid(first, queues);
+        let laid = |first| self.inline_slots.take_many_laid(first, queues);
         // Each is the first one now and then: a flood of one keeps nobody waiting in the others.
         let look = queues.next_look();
         let found = match look % 3 {
@@ -338,12 +339,12 @@ impl Shared {
             1 => laid(None).or_else(injected),
             _ => laid(Some(look / 3)).or_else(injected),
         };
-        found.or_else(|| self.hands.take())
+        found.or_else(|| self.inline_slots.take())
     }
 
     /// Whether something that came from outside waits for any worker.
     pub(super) fn has_injected(&self) -> bool {
-        !self.injector.is_empty() || self.hands.has_laid()
+        !self.injector.is_empty() || self.inline_slots.has_laid()
     }
 
     /// Work for worker `index` from the other workers; half of a victim's queue goes to its own.
@@ -364,7 +365,7 @@ impl Shared {
     pub(super) fn has_work(&self) -> bool {
         self.has_injected()
             || self.stealers.iter().any(|stealer| !stealer.is_empty())
-            || self.hands.has_any()
+            || self.inline_slots.has_any()
     }
 
     /// Whether somebody sees to what lies about for long.
@@ -390,7 +391,7 @@ impl Shared {
 
     fn stop(&self) {
         self.stopped.store(1, Ordering::Release);
-        self.dormitory.wake_all();
+        self.idle_workers.wake_all();
         if let Some(watchdog) = self.watchdog.get() {
             watchdog.unpark();
         }
@@ -398,7 +399,7 @@ impl Shared {
 
     /// Worker `index` is going, and leaves `claims` behind.
     pub(super) fn leave(&self, index: usize, claims: impl Iterator<Item = Runnable>) {
-        self.dormitory.leave(index);
+        self.idle_workers.leave(index);
         for claim in claims {
             self.injector.push(claim);
         }
@@ -451,7 +452,7 @@ impl Shared {
         other: impl FnOnce() -> bool,
     ) -> Poll<()> {
         let is_due = || self.has_work() || self.is_stopped() || other();
-        self.dormitory.poll_park(index, asleep, cx, is_due)
+        self.idle_workers.poll_park(index, asleep, cx, is_due)
     }
 }
 

@@ -11,9 +11,8 @@ use std::ptr::NonNull;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use super::hand;
 use super::pool::{Dispatcher, Handle};
-use super::worker;
+use super::{inline, worker};
 use crate::base::limits::{SLICE, THROUGHPUT};
 use crate::base::panic::{catch, discard};
 use crate::base::time::cpu_now;
@@ -168,8 +167,8 @@ impl Runnable {
         let Err(runnable) = worker::schedule_here(Arc::as_ptr(&dispatcher.0), self) else {
             return;
         };
-        let beside = hand::take_in(dispatcher, runnable);
-        if let Err(runnable) = beside.or_else(|runnable| hand::lay(dispatcher, runnable)) {
+        let beside = inline::take_in(dispatcher, runnable);
+        if let Err(runnable) = beside.or_else(|runnable| inline::lay(dispatcher, runnable)) {
             dispatcher.0.inject(runnable);
         }
     }

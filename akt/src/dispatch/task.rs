@@ -2,20 +2,20 @@
 
 use std::future::Future;
 use std::io;
-
-pub(crate) use tokio::runtime::Handle;
-use tokio::runtime::RuntimeFlavor;
-pub(crate) use tokio::task::{AbortHandle, JoinHandle, yield_now};
-
-pub(super) use tokio::task::Id as TaskId;
-
-#[cfg(akt_shuttle)]
-use shuttle::thread::{Builder, JoinHandle as ThreadHandle};
 #[cfg(not(akt_shuttle))]
 use std::thread::{Builder, JoinHandle as ThreadHandle};
 
 #[cfg(akt_shuttle)]
-use crate::base::executor as tokio;
+use shuttle::thread::{Builder, JoinHandle as ThreadHandle};
+use tokio::runtime::RuntimeFlavor;
+
+#[cfg(akt_shuttle)]
+use crate::base::shuttle as tokio;
+
+pub(crate) use tokio::runtime::Handle;
+pub(crate) use tokio::task::{AbortHandle, JoinHandle, yield_now};
+
+pub(super) use tokio::task::Id as TaskId;
 
 /// The task that is polled on this thread; `None` outside of tasks.
 pub(super) fn current() -> Option<TaskId> {

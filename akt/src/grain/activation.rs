@@ -4,7 +4,7 @@ use std::any::Any;
 use std::fmt;
 use std::sync::Arc;
 
-use crate::actor::port::Heir;
+use crate::actor::cell::services::Handoff;
 use crate::actor::{
     ActorRef, InboundCall, Protocol, SendFault, SpawnError, StopKind, TypedRef, Unsent,
 };
@@ -57,11 +57,11 @@ pub(super) struct Live<P: Protocol> {
 
 impl<P: Protocol> Live<P> {
     /// Starts the grain `key`. Its start hook runs in its own turn; messages wait for it in the mailbox. What it
-    /// does not handle before it ends goes to `heir`.
+    /// does not handle before it ends goes to `handoff`.
     pub(super) fn spawn<G>(
         system: &ActorSystem,
         key: &Arc<G::Key>,
-        heir: impl Heir<P> + 'static,
+        handoff: impl Handoff<P> + 'static,
     ) -> Result<Self, Fault>
     where
         G: GrainSpec<Protocol = P>,
@@ -70,7 +70,7 @@ impl<P: Protocol> Live<P> {
         match system
             .spawn_with(G::fresh)
             .identity(identity)
-            .heir(Box::new(heir))
+            .handoff(Box::new(handoff))
             .start()
         {
             Ok(actor) => Ok(Self {
@@ -146,7 +146,7 @@ impl<P: Protocol> fmt::Debug for Live<P> {
 mod tests {
     use super::Parcel;
     use crate::actor::{InboundCall, Protocol, Signal};
-    use crate::wire::{Form, MethodId};
+    use crate::wire::{Encoding, MethodId};
 
     struct Inbound(Box<InboundCall>);
 
@@ -178,7 +178,7 @@ mod tests {
             method: MethodId::of("inbound"),
             fingerprint: 0,
             body: bytes::Bytes::new(),
-            form: Form::Archived,
+            form: Encoding::Archived,
             hops: 3,
             deadline: None,
             sink: None,

@@ -18,7 +18,7 @@ use crate::actor::{InboundCall, SendFault, StopKind, Unsent};
 use crate::base::limits;
 use crate::base::panic::contain;
 use crate::grain::activation::{Fault, Live, Parcel};
-use crate::grain::heir::{More, PlaceHeir};
+use crate::grain::handoff::{More, SlotHandoff};
 use crate::grain::router::Router;
 use crate::grain::slot::{Activation, Aftermath, Slot, Taken};
 use crate::grain::spec::{GrainSpec, kind_of};
@@ -205,12 +205,12 @@ impl<G: GrainSpec> Host<G> {
     fn activate(self: &Arc<Self>, place: &Arc<Place<G>>) -> Result<Live<G::Protocol>, Fault> {
         let live = if !self.router.owns(place.hash) {
             Err(Fault::Elsewhere)
-        } else if place.fruitless.load(Ordering::Relaxed) >= limits::GRAIN_FRUITLESS {
+        } else if place.fruitless.load(Ordering::Relaxed) >= limits::GRAIN_ACTIVATION_ATTEMPTS {
             let why = "each activation ended before it had handled a message";
             Err(Fault::Send(SendFault::GrainNotStarted(why.into())))
         } else {
-            let heir = PlaceHeir::new(self, place);
-            Live::spawn::<G>(self.router.system(), &place.key, heir)
+            let handoff = SlotHandoff::new(self, place);
+            Live::spawn::<G>(self.router.system(), &place.key, handoff)
         };
         live.inspect_err(|_| self.forget(place))
     }

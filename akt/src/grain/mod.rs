@@ -1,4 +1,4 @@
-//! Floor 8: virtual actors. A grain is addressed by kind and key; it is there when it is called.
+//! Layer 8: virtual actors. A grain is addressed by kind and key; it is there when it is called.
 //!
 //! ```text
 //!  system.grain::<Account>(7) ─▶ owner of (kind, key) by this node's view?
@@ -13,7 +13,7 @@
 //! | `reference.rs` | references to grains in messages |
 //! | `router.rs` | where messages go that this node does not take itself |
 //! | `host.rs` | all activations of one kind on this node: activation, passivation, moving out |
-//! | `heir.rs` | what an activation leaves, and how it asks for more of what waited |
+//! | `handoff.rs` | what an activation leaves, and how it asks for more of what waited |
 //! | `slot/` | one grain's place: what must not race |
 //! | `activation.rs` | one grain in memory, an ordinary actor |
 //! | `service.rs` | [`Grains`]: kinds, inbound calls, sweeps, shutdown |
@@ -36,7 +36,7 @@
 //!   dead letters, and the next call tries again.
 
 mod activation;
-mod heir;
+mod handoff;
 mod host;
 mod reference;
 mod router;

@@ -3,8 +3,8 @@
 use std::marker::PhantomData;
 use std::str;
 
-use crate::actor::address::Address;
-use crate::actor::loopback;
+use crate::actor::refs::address::Address;
+use crate::actor::remoting::loopback;
 use crate::grain::GrainExt;
 use crate::grain::spec::{GrainSpec, kind_of};
 use crate::remote::{reference_system, write_reference};

@@ -2,7 +2,7 @@
 
 use tracing::debug;
 
-use crate::actor::facet::method_name;
+use crate::actor::protocol::facet::method_name;
 use crate::actor::reply::unhandled_since;
 use crate::actor::{
     ActorPath, AskFault, DeadLetter, DeadLetterReason, InboundCall, Protocol, SendFault, Unsent,
@@ -46,7 +46,7 @@ impl Router {
 
     /// Whether this node owns a hash.
     pub(super) fn owns(&self, hash: u64) -> bool {
-        self.owner(hash).0 == self.cluster.me()
+        self.owner(hash).0 == self.cluster.local_node()
     }
 
     /// Sends a message to the node that owns its grain.
@@ -107,7 +107,7 @@ impl Router {
         parcel: Parcel<G::Protocol>,
     ) {
         let (owner, _) = self.owner(hash);
-        if owner == self.cluster.me() {
+        if owner == self.cluster.local_node() {
             return self.refuse::<G>(key.as_slice(), SendFault::GrainMoving, parcel);
         }
         let kind = kind_of::<G>().id;

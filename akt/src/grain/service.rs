@@ -288,7 +288,7 @@ impl Service {
     fn call(&self, kind: u64, key: &[u8], call: InboundCall) {
         let host = self.hosts.get(&kind);
         let (owner, _) = self.router.owner(hash_of(kind, key));
-        let taken = if owner != self.router.cluster().me() {
+        let taken = if owner != self.router.cluster().local_node() {
             self.router.forward(owner, kind, key, call)
         } else if let Some(host) = host {
             return Arc::clone(host).take(key, call);

@@ -6,9 +6,8 @@ use std::sync::{Arc, OnceLock};
 
 use arc_swap::ArcSwap;
 
-use crate::actor::address::Address;
-use crate::actor::port;
-use crate::actor::{ActorPath, RefTarget, SendFault, StopKind, Unsent};
+use crate::actor::refs::address::Address;
+use crate::actor::{ActorPath, RefTarget, SendFault, StopKind, Unsent, Waiting};
 use crate::grain::activation::{Live, Parcel};
 use crate::grain::host::{Accepted, Place};
 use crate::grain::router::path_of;
@@ -88,7 +87,7 @@ impl<G: GrainSpec> GrainTarget<G> {
         let router = service.router();
         for _ in 0..ATTEMPTS {
             let (owner, version) = router.owner(self.hash);
-            if owner != router.cluster().me() {
+            if owner != router.cluster().local_node() {
                 return router.send(owner, kind_of::<G>().id, bytes, message);
             }
             let Some(host) = service.host::<G>() else {
@@ -141,7 +140,7 @@ impl<G: GrainSpec> GrainTarget<G> {
             };
             let router = service.router();
             let (owner, _) = router.owner(self.hash);
-            let waited = if owner != router.cluster().me() {
+            let waited = if owner != router.cluster().local_node() {
                 let kind = kind_of::<G>().id;
                 router.send_waiting(owner, kind, bytes, message).await
             } else if let Some(host) = service.host::<G>() {
@@ -190,7 +189,7 @@ impl<G: GrainSpec> RefTarget<G::Protocol> for GrainTarget<G> {
         }
     }
 
-    fn deliver_waiting(&self, message: G::Protocol) -> port::Waiting<'_, G::Protocol> {
+    fn deliver_waiting(&self, message: G::Protocol) -> Waiting<'_, G::Protocol> {
         Box::pin(self.wait(message))
     }
 

@@ -24,7 +24,7 @@ use crate::pattern::gather::{Gather, Limit, Next};
 /// # runtime.block_on(async {
 /// use std::future::{pending, ready};
 /// use std::pin::Pin;
-/// use akt::pattern::aggregate::{Ended, aggregate};
+/// use akt::pattern::aggregate::{AggregateOutcome, aggregate};
 ///
 /// type Price = Pin<Box<dyn Future<Output = Result<u32, &'static str>>>>;
 /// let offers: Vec<Price> = vec![
@@ -34,7 +34,7 @@ use crate::pattern::gather::{Gather, Limit, Next};
 /// assert_eq!(prices.replies, [(0, 7), (3, 5)]);
 /// assert_eq!(prices.failures, [(2, "sold out")]);
 /// assert_eq!(prices.missing, [1]);
-/// assert_eq!(prices.ended, Ended::Enough);
+/// assert_eq!(prices.ended, AggregateOutcome::Enough);
 /// # });
 /// ```
 ///
@@ -57,13 +57,13 @@ where
         failed: 0,
         enough: usize::MAX,
         within: Limit::new(AGGREGATE_WITHIN),
-        at_most: BATCH_ASKS,
+        concurrency: BATCH_ASKS,
     }
 }
 
 /// Why an aggregate ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub enum Ended {
+pub enum AggregateOutcome {
     /// There were as many replies as wanted.
     Enough,
     /// So many calls had failed that as many replies as wanted could not come any more.
@@ -86,7 +86,7 @@ pub struct Aggregated<T, E> {
     /// The calls that had not ended.
     pub missing: Vec<usize>,
     /// Why no more was waited for.
-    pub ended: Ended,
+    pub ended: AggregateOutcome,
 }
 
 impl<T, E> Aggregated<T, E> {
@@ -112,7 +112,7 @@ pub struct Aggregate<C: IntoFuture, T, E> {
     failed: usize,
     enough: usize,
     within: Limit,
-    at_most: usize,
+    concurrency: usize,
 }
 
 impl<C: IntoFuture, T, E> Aggregate<C, T, E> {
@@ -131,9 +131,14 @@ impl<C: IntoFuture, T, E> Aggregate<C, T, E> {
     }
 
     /// How many calls run at the same time; [`BATCH_ASKS`] unless set. 0 counts as 1.
-    pub fn at_most(mut self, calls: usize) -> Self {
-        self.at_most = calls.max(1);
+    pub fn concurrency(mut self, calls: usize) -> Self {
+        self.concurrency = calls.max(1);
         self
+    }
+
+    #[doc(hidden)]
+    pub fn at_most(self, calls: usize) -> Self {
+        self.concurrency(calls)
     }
 
     /// Whether calls are left, and they are too few for what is wanted.
@@ -143,7 +148,7 @@ impl<C: IntoFuture, T, E> Aggregate<C, T, E> {
         self.enough <= calls && left > 0 && self.replied + left < self.enough
     }
 
-    fn end(&mut self, ended: Ended) -> Aggregated<T, E> {
+    fn end(&mut self, ended: AggregateOutcome) -> Aggregated<T, E> {
         self.gather.abandon();
         let mut all = Aggregated {
             replies: Vec::new(),
@@ -175,12 +180,15 @@ where
         let this = &mut *self;
         let ended = loop {
             if this.replied >= this.enough {
-                break Ended::Enough;
+                break AggregateOutcome::Enough;
             }
             if this.is_unreachable() {
-                break Ended::Unreachable;
+                break AggregateOutcome::Unreachable;
             }
-            match ready!(this.gather.poll(this.at_most, Some(&mut this.within), cx)) {
+            match ready!(
+                this.gather
+                    .poll(this.concurrency, Some(&mut this.within), cx)
+            ) {
                 Next::Ended(place, result) => {
                     this.replied += usize::from(result.is_ok());
                     this.failed += usize::from(result.is_err());
@@ -188,8 +196,8 @@ where
                         *slot = Some(result);
                     }
                 }
-                Next::All => break Ended::All,
-                Next::Deadline => break Ended::Deadline,
+                Next::All => break AggregateOutcome::All,
+                Next::Deadline => break AggregateOutcome::Deadline,
             }
         };
         Poll::Ready(this.end(ended))
@@ -204,3 +212,7 @@ impl<C: IntoFuture, T, E> fmt::Debug for Aggregate<C, T, E> {
             .finish_non_exhaustive()
     }
 }
+
+// Names from version 0.1.0.
+#[doc(hidden)]
+pub use self::AggregateOutcome as Ended;

@@ -16,7 +16,7 @@ use crate::pattern::gather::{Gather, Limit, Next};
 /// Asks all calls at the same time; gives their answers in the order of the calls.
 ///
 /// The calls may be of several actors and methods, as long as the answers have one type. They are sent in their order,
-/// but only [`BATCH_ASKS`] of them wait for their answers at a time; see [`at_most`](AskAll::at_most).
+/// but only [`BATCH_ASKS`] of them wait for their answers at a time; see [`concurrency`](AskAll::concurrency).
 ///
 /// ```
 /// # use akt::prelude::*;
@@ -50,7 +50,7 @@ where
     AskAll {
         answers: calls.iter().map(|_| None).collect(),
         gather: Gather::new(calls),
-        at_most: BATCH_ASKS,
+        concurrency: BATCH_ASKS,
         timeout: None,
     }
 }
@@ -60,15 +60,20 @@ where
 pub struct AskAll<C: IntoFuture, T, E> {
     gather: Gather<C>,
     answers: Vec<Option<Result<T, AskError<E>>>>,
-    at_most: usize,
+    concurrency: usize,
     timeout: Option<Limit>,
 }
 
 impl<C: IntoFuture, T, E> AskAll<C, T, E> {
     /// How many asks wait for their answers at the same time; [`BATCH_ASKS`] unless set. 0 counts as 1.
-    pub fn at_most(mut self, asks: usize) -> Self {
-        self.at_most = asks.max(1);
+    pub fn concurrency(mut self, asks: usize) -> Self {
+        self.concurrency = asks.max(1);
         self
+    }
+
+    #[doc(hidden)]
+    pub fn at_most(self, asks: usize) -> Self {
+        self.concurrency(asks)
     }
 
     /// Ends every ask that has no answer after `limit`, from the first poll, as [`Timeout`](AskError::Timeout): those that
@@ -91,7 +96,10 @@ where
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
         let this = &mut *self;
         loop {
-            match ready!(this.gather.poll(this.at_most, this.timeout.as_mut(), cx)) {
+            match ready!(
+                this.gather
+                    .poll(this.concurrency, this.timeout.as_mut(), cx)
+            ) {
                 Next::Ended(place, answer) => {
                     if let Some(slot) = this.answers.get_mut(place) {
                         *slot = Some(answer);
@@ -117,7 +125,7 @@ impl<C: IntoFuture, T, E> fmt::Debug for AskAll<C, T, E> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("AskAll")
             .field("asks", &self.answers.len())
-            .field("at_most", &self.at_most)
+            .field("at_most", &self.concurrency)
             .finish_non_exhaustive()
     }
 }

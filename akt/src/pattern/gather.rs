@@ -50,15 +50,15 @@ impl<C: IntoFuture> Gather<C> {
         }
     }
 
-    /// What comes next, within a limit if there is one. Begins calls in their order, so that at most `at_most` of them
+    /// What comes next, within a limit if there is one. Begins calls in their order, so that at most `concurrency` of them
     /// run.
     pub(super) fn poll(
         &mut self,
-        at_most: usize,
+        concurrency: usize,
         limit: Option<&mut Limit>,
         cx: &mut Context<'_>,
     ) -> Poll<Next<C::Output>> {
-        match self.poll_next(at_most, cx) {
+        match self.poll_next(concurrency, cx) {
             Poll::Ready(Some((place, output))) => Poll::Ready(Next::Ended(place, output)),
             Poll::Ready(None) if self.cut_short => Poll::Ready(Next::Deadline),
             Poll::Ready(None) => Poll::Ready(Next::All),
@@ -80,7 +80,7 @@ impl<C: IntoFuture> Gather<C> {
 
     fn poll_next(
         &mut self,
-        at_most: usize,
+        concurrency: usize,
         cx: &mut Context<'_>,
     ) -> Poll<Option<(usize, C::Output)>> {
         self.gave_way = self.ended >= SLICE;
@@ -89,7 +89,7 @@ impl<C: IntoFuture> Gather<C> {
             cx.waker().wake_by_ref();
             return Poll::Pending;
         }
-        while self.running.len() < at_most
+        while self.running.len() < concurrency
             && let Some((place, call)) = self.calls.next()
         {
             self.running.push(join(ready(place), call.into_future()));

@@ -1,4 +1,4 @@
-//! Floor 5: patterns over calls and references.
+//! Layer 5: patterns over calls and references.
 //!
 //! | to | see |
 //! |---|---|
@@ -19,6 +19,9 @@ pub mod aggregate;
 pub mod batch;
 pub mod breaker;
 pub mod delivery;
+#[cfg(feature = "macros")]
+#[doc(hidden)]
+pub mod fn_actor;
 mod gather;
 pub mod retry;
 pub mod router;

@@ -11,7 +11,8 @@ use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
-use crate::actor::{AskError, TellError, current};
+use crate::actor::cell::current;
+use crate::actor::{AskError, TellError};
 use crate::base::backoff::{Backoff, Delays};
 use crate::base::limits::{RETRY_ATTEMPTS, RETRY_BACKOFF_FIRST, RETRY_BACKOFF_LAST, RETRY_WITHIN};
 use crate::base::rng::Rng;
@@ -164,7 +165,7 @@ impl Default for RetryPolicy {
 /// Why no further attempt was made.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 #[non_exhaustive]
-pub enum GaveUp {
+pub enum RetryStopReason {
     /// All attempts were made.
     Attempts,
     /// The time was over, or the next wait would have gone beyond it.
@@ -182,19 +183,21 @@ pub struct RetryError<E> {
     /// The error of the last attempt that ended; `None` if the time was over before the first one ended.
     pub last: Option<E>,
     /// Why there was no further attempt.
-    pub why: GaveUp,
+    pub why: RetryStopReason,
 }
 
 impl<E> fmt::Display for RetryError<E> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let attempts = self.attempts;
         match self.why {
-            GaveUp::Attempts => write!(f, "none of {attempts} attempts succeeded"),
-            GaveUp::Deadline => write!(
+            RetryStopReason::Attempts => write!(f, "none of {attempts} attempts succeeded"),
+            RetryStopReason::Deadline => write!(
                 f,
                 "the time was over at attempt {attempts}; allow more with `within`"
             ),
-            GaveUp::Refused => write!(f, "attempt {attempts} failed with what is not tried again"),
+            RetryStopReason::Refused => {
+                write!(f, "attempt {attempts} failed with what is not tried again")
+            }
         }
     }
 }
@@ -393,7 +396,7 @@ where
         self.step = Step::Running;
     }
 
-    fn give_up(&mut self, why: GaveUp) -> Poll<Result<T, RetryError<E>>> {
+    fn give_up(&mut self, why: RetryStopReason) -> Poll<Result<T, RetryError<E>>> {
         Poll::Ready(Err(RetryError {
             attempts: self.attempts,
             last: self.last.take().and_then(Result::err),
@@ -410,12 +413,12 @@ where
     }
 
     /// How long to wait after this error, or why not to try again.
-    fn wait_after(&mut self, error: &E) -> Result<Duration, GaveUp> {
+    fn wait_after(&mut self, error: &E) -> Result<Duration, RetryStopReason> {
         let Some(at_least) = self.decide.again(error) else {
-            return Err(GaveUp::Refused);
+            return Err(RetryStopReason::Refused);
         };
         if self.attempts >= self.policy.attempts {
-            return Err(GaveUp::Attempts);
+            return Err(RetryStopReason::Attempts);
         }
         let RetryPolicy { backoff, seed, .. } = self.policy;
         let delays = self.delays.get_or_insert_with(|| {
@@ -424,7 +427,7 @@ where
         });
         let wait = delays.advance().max(at_least);
         if wait >= self.left() {
-            return Err(GaveUp::Deadline);
+            return Err(RetryStopReason::Deadline);
         }
         Ok(wait)
     }
@@ -470,7 +473,7 @@ where
                     let Poll::Ready(result) = running.poll(cx) else {
                         ready!(this.poll_deadline(cx));
                         this.running = None;
-                        return this.give_up(GaveUp::Deadline);
+                        return this.give_up(RetryStopReason::Deadline);
                     };
                     if let Some(place) = &mut this.running {
                         place.as_mut().set(None);
@@ -499,3 +502,7 @@ impl<A, F: Future, D> fmt::Debug for Retry<A, F, D> {
             .finish_non_exhaustive()
     }
 }
+
+// Names from version 0.1.0.
+#[doc(hidden)]
+pub use self::RetryStopReason as GaveUp;

@@ -17,10 +17,10 @@
 use std::marker::PhantomData;
 use std::ptr::NonNull;
 
-#[cfg(not(any(akt_loom, akt_shuttle)))]
-use super::gate::{BLOCK_ALIGN, FILLED_MAX};
 use super::place::Place;
 use crate::base::sync::{AtomicPtr, AtomicU8, Gauge, Ordering};
+#[cfg(not(any(akt_loom, akt_shuttle)))]
+use crate::queue::state::{BLOCK_ALIGN, FILLED_MAX};
 
 /// One place for a value.
 #[repr(C)]

@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use parking_lot::Mutex;
 
-use super::gate::NUMBER_MAX;
+use crate::queue::state::NUMBER_MAX;
 
 /// Blocks from one that is noted to the next: half of what can be counted.
 pub(super) const LAP: usize = NUMBER_MAX.div_ceil(2);

@@ -1,4 +1,4 @@
-//! Floor 1: the lock-free lane that is both mailbox and scheduler state, and the memory it lives in.
+//! Layer 1: the lock-free lane that is both mailbox and scheduler state, and the memory it lives in.
 //!
 //! | file | holds |
 //! |---|---|
@@ -16,22 +16,19 @@
 //! loom (`--cfg akt_loom`), the address sanitizer and the thread sanitizer.
 
 mod block;
-mod gate;
-mod lane;
 mod laps;
+mod mpsc;
 mod place;
 pub(crate) mod pool;
 mod region;
 mod sorted;
 mod stack;
+mod state;
+#[cfg(test)]
+mod tests;
 
-pub(crate) use gate::Gate;
-pub(crate) use lane::{Lane, Mark, Popped, Push, Settle};
+pub(crate) use mpsc::{Mark, MpscQueue, Popped, Push, Settle};
 pub(crate) use place::Place;
 pub(crate) use sorted::{Fair, Marked, Priority, Returned};
 pub(crate) use stack::Stack;
-
-#[cfg(all(test, akt_loom))]
-mod loom_tests;
-#[cfg(all(test, not(akt_loom)))]
-mod tests;
+pub(crate) use state::AtomicState;

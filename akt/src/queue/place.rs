@@ -20,7 +20,7 @@ impl<T> Place<T> {
     ///
     /// # Safety
     /// Nobody else touches the place now, and no value is lost here that was to be dropped.
-    #[inline(always)]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     pub(crate) unsafe fn put(&self, value: T) {
         self.0.with_mut(|place| {
             // SAFETY: as the caller promises.
@@ -30,7 +30,7 @@ impl<T> Place<T> {
     }
 
     /// Tells loom that the place is about to be freed: nobody may touch it at the same time, or later.
-    #[inline(always)]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     pub(crate) fn retire(&self) {
         self.0.with_mut(|_| ());
     }
@@ -39,7 +39,7 @@ impl<T> Place<T> {
     ///
     /// # Safety
     /// A value was put here, and nobody takes it or touches the place otherwise as long as the result is used.
-    #[inline(always)]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     pub(crate) unsafe fn peek(&self) -> &T {
         self.0.with_mut(|place| {
             // SAFETY: as the caller promises.
@@ -53,7 +53,7 @@ impl<T> Place<T> {
     ///
     /// # Safety
     /// A value was put here, was not taken since, and nobody else touches the place now.
-    #[inline(always)]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     pub(crate) unsafe fn take(&self) -> T {
         self.0.with_mut(|place| {
             // SAFETY: as the caller promises.

@@ -102,7 +102,7 @@ impl Magazine {
         room: 0,
     };
 
-    #[inline(always)]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     fn pop(&mut self) -> Option<NonNull<u8>> {
         let len = self.len.checked_sub(1)?;
         self.len = len;
@@ -113,7 +113,7 @@ impl Magazine {
     }
 
     /// False if there is no room.
-    #[inline(always)]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     fn push(&mut self, object: NonNull<u8>) -> bool {
         if self.len == self.room {
             return false;
@@ -176,7 +176,7 @@ thread_local! {
 ///
 /// # Safety
 /// The result is used up before the next call, and nothing of another file is called meanwhile.
-#[inline(always)]
+#[cfg_attr(not(debug_assertions), inline(always))]
 #[allow(unsafe_code)]
 unsafe fn magazine<'a>(class: usize) -> Option<&'a mut Magazine> {
     // SAFETY: the thread-local is this thread's and lives for as long as it, and no other borrow is alive, as the caller
@@ -289,7 +289,7 @@ fn cut(chunk: NonNull<u8>, size: usize) -> Batch {
 
 /// An object from this thread's magazine. What is not there most often is a function of its own, so that callers, who know
 /// the class when they are compiled, have a few instructions of this.
-#[inline(always)]
+#[cfg_attr(not(debug_assertions), inline(always))]
 #[allow(unsafe_code)]
 fn class_alloc(class: usize, size: usize, align: usize) -> NonNull<u8> {
     // SAFETY: nothing is called meanwhile.
@@ -319,7 +319,7 @@ fn class_alloc_slow(class: usize, size: usize, align: usize) -> NonNull<u8> {
     object
 }
 
-#[inline(always)]
+#[cfg_attr(not(debug_assertions), inline(always))]
 #[allow(unsafe_code)]
 fn class_free(class: usize, object: NonNull<u8>) {
     // SAFETY: nothing is called meanwhile.
@@ -381,7 +381,7 @@ pub(super) fn alloc_zeroed(layout: Layout) -> NonNull<u8> {
     // SAFETY: the size is not zero.
     let memory = unsafe { std_alloc_zeroed(layout) };
     assert!(
-        (memory.addr() + layout.size()) >> super::gate::ADDRESS_BITS == 0,
+        (memory.addr() + layout.size()) >> crate::queue::state::ADDRESS_BITS == 0,
         "user memory above 2^48 is not supported"
     );
     NonNull::new(memory).unwrap_or_else(|| handle_alloc_error(layout))
@@ -404,9 +404,9 @@ fn alloc_raw(layout: Layout) -> NonNull<u8> {
 #[inline]
 pub(super) fn block_alloc(stride: usize, size: usize) -> NonNull<u8> {
     if is_pooled() {
-        class_alloc(RAW_CLASSES + stride, size, super::gate::BLOCK_ALIGN)
+        class_alloc(RAW_CLASSES + stride, size, crate::queue::state::BLOCK_ALIGN)
     } else {
-        alloc_zeroed(layout(size, super::gate::BLOCK_ALIGN))
+        alloc_zeroed(layout(size, crate::queue::state::BLOCK_ALIGN))
     }
 }
 
@@ -425,11 +425,16 @@ pub(super) unsafe fn block_free(stride: usize, size: usize, block: NonNull<u8>) 
         class_free(RAW_CLASSES + stride, block);
     } else {
         // SAFETY: `block_alloc` took it from there with this layout.
-        unsafe { dealloc(block.as_ptr(), layout(size, super::gate::BLOCK_ALIGN)) };
+        unsafe {
+            dealloc(
+                block.as_ptr(),
+                layout(size, crate::queue::state::BLOCK_ALIGN),
+            )
+        };
     }
 }
 
-#[inline(always)]
+#[cfg_attr(not(debug_assertions), inline(always))]
 fn raw_class(wanted: Layout) -> Option<usize> {
     if !is_pooled() || wanted.size() > RAW_MAX || wanted.align() > RAW_STEP || wanted.size() == 0 {
         return None;

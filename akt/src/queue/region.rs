@@ -42,7 +42,7 @@ pub(super) fn region() -> Option<NonNull<u8>> {
     // SAFETY: pages of this mapping. If it fails they are small.
     unsafe { libc::madvise(region, REGION, libc::MADV_HUGEPAGE) };
     assert!(
-        (region.addr() + REGION) >> super::gate::ADDRESS_BITS == 0,
+        (region.addr() + REGION) >> crate::queue::state::ADDRESS_BITS == 0,
         "user memory above 2^48 is not supported"
     );
     NonNull::new(region.cast())

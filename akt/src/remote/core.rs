@@ -12,25 +12,23 @@ use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
 
 use crate::actor::{ActorPath, AnyRef, DeadLetter, DeadLetterReason, InboundCall};
-use crate::base::limits;
 use crate::base::rng::Rng;
-use crate::base::time;
+use crate::base::{limits, time};
 use crate::dispatch::task;
 use crate::remote::NodeId;
-use crate::remote::options::Options;
+use crate::remote::compat::registry::Protocols;
+use crate::remote::config::Options;
+use crate::remote::peer::table::Peers;
 use crate::remote::peer::{Peer, now};
-use crate::remote::peers::Peers;
 use crate::remote::proto::association::Why;
 use crate::remote::proto::handshake::{Hello, Refusal, RefusalReason};
 use crate::remote::proto::link::Ticket;
-use crate::remote::protocols::Protocols;
-use crate::remote::quic::connection;
+use crate::remote::quic::abandoned::{Handshake, Unfinished};
 use crate::remote::quic::endpoint::{CLOSE_CODE, QuicEndpoint, why_of};
-use crate::remote::quic::greeting;
-use crate::remote::quic::silence::{Handshake, Unfinished};
+use crate::remote::quic::{connection, handshake};
 use crate::remote::stats::Stats;
 use crate::remote::streams::Streams;
-use crate::system::{ActorSystem, Onlooker};
+use crate::system::{ActorSystem, NameObserver};
 
 /// Connections that may be in their greeting at once; further ones are refused until some are through.
 const GREETINGS: usize = 1024;
@@ -55,7 +53,7 @@ struct Greeted {
     peer: Arc<Peer>,
     ticket: Ticket,
     from: NodeId,
-    control: greeting::Control,
+    control: handshake::Control,
 }
 
 /// One node.
@@ -94,7 +92,7 @@ impl fmt::Debug for Core {
     }
 }
 
-impl Onlooker for Core {
+impl NameObserver for Core {
     fn published(&self, actor: &AnyRef) {
         self.serve_actor(actor);
     }
@@ -178,7 +176,7 @@ impl Core {
                         connection.close(CLOSE_CODE, b"another connection is used");
                         return;
                     }
-                    if greeting::confirm(&mut control).await {
+                    if handshake::confirm(&mut control).await {
                         let served = std::mem::take(&mut theirs.protocols);
                         core.heard(&peer, |theirs| theirs.greeted(served));
                         connection::run(core, peer, connection, ticket, theirs.node, control).await;
@@ -202,7 +200,7 @@ impl Core {
     async fn introduce(
         &self,
         addr: SocketAddr,
-    ) -> Result<(quinn::Connection, Hello, greeting::Control), Why> {
+    ) -> Result<(quinn::Connection, Hello, handshake::Control), Why> {
         if addr == self.id.addr {
             let text = format!(
                 "{addr} is this node's own address; send to its actors through local references"
@@ -213,7 +211,7 @@ impl Core {
         let endpoint = endpoint.ok_or_else(|| Why::from("this node is shut down"))?;
         let connection = endpoint.dial(addr).await?;
         drop(endpoint);
-        match greeting::introduce(&connection, &self.hello(), self.options.message_bytes).await {
+        match handshake::introduce(&connection, &self.hello(), self.options.message_bytes).await {
             Ok((theirs, control)) => Ok((connection, theirs, control)),
             Err(why) => {
                 connection.close(CLOSE_CODE, why.text.as_bytes());
@@ -260,7 +258,8 @@ impl Core {
         let heard = time::within(limit, async {
             let connection = incoming.await.map_err(|error| why_of(&error))?;
             handshake.finished();
-            let (theirs, control) = greeting::hear(&connection, self.options.message_bytes).await?;
+            let (theirs, control) =
+                handshake::hear(&connection, self.options.message_bytes).await?;
             Ok((connection, theirs, control))
         });
         let (connection, theirs, mut control) = heard
@@ -278,14 +277,14 @@ impl Core {
         let (peer, ticket) = match accepted {
             Ok(accepted) => accepted,
             Err(refusal) => {
-                let told = greeting::refuse(&connection, &mut control, &refusal);
+                let told = handshake::refuse(&connection, &mut control, &refusal);
                 if time::within(limit, told).await.is_none() {
                     connection.close(CLOSE_CODE, refusal.text.as_bytes());
                 }
                 return Err(refusal.into());
             }
         };
-        let welcomed = time::within(limit, greeting::welcome(&mut control, &self.hello())).await;
+        let welcomed = time::within(limit, handshake::welcome(&mut control, &self.hello())).await;
         if welcomed == Some(true) && peer.confirmed(ticket) {
             self.heard(&peer, |known| known.greeted(theirs.protocols));
             return Ok(Greeted {

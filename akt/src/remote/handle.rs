@@ -7,14 +7,14 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::actor::facet::remote_protocols;
-use crate::actor::timeouts::Told;
+use crate::actor::call::timeouts::Told;
+use crate::actor::protocol::facet::remote_protocols;
 use crate::actor::{ActorRef, AskFault, InboundCall, RemoteFacet, SendFault, Unsent, WireProtocol};
 use crate::base::{limits, time};
+use crate::remote::call::error_code::fault_of;
+use crate::remote::call::outbound::{self, RemoteActor, Target};
 use crate::remote::core::{Core, InboundGrain};
-use crate::remote::fault::fault_of;
 use crate::remote::gossip::GossipPort;
-use crate::remote::outbound::{self, RemoteActor, Target};
 use crate::remote::proto::association::AskFailure;
 use crate::remote::proto::frame::{Frame, Header, Kind, frame};
 use crate::remote::proto::protocols::Found;
@@ -124,12 +124,12 @@ impl Remote {
                     .into(),
             });
         };
-        let ways = self.core.ways::<P>(&peer, &found)?;
+        let method_map = self.core.method_map::<P>(&peer, &found)?;
         Ok(ActorRef::from_target(Arc::new(RemoteActor {
             peer,
             node,
             uid,
-            ways,
+            method_map,
             timeouts: Told(found.timeouts).of(P::methods),
             path: crate::actor::ActorPath::new(found.path),
             protocol: PhantomData,
@@ -195,8 +195,8 @@ impl Remote {
         message: P,
     ) -> Result<(), Unsent<P>> {
         let peer = self.core.peer(to);
-        let ways = self.core.announced::<P>(&peer);
-        outbound::send(&peer, target, &ways, message)
+        let method_map = self.core.announced::<P>(&peer);
+        outbound::send(&peer, target, &method_map, message)
     }
 
     /// [`Remote::send`], once there is room in the queue to that node.
@@ -209,8 +209,8 @@ impl Remote {
     ) -> Result<(), Unsent<P>> {
         let peer = self.core.peer(to);
         peer.when_room(message, |message| {
-            let ways = self.core.announced::<P>(&peer);
-            outbound::send(&peer, target, &ways, message)
+            let method_map = self.core.announced::<P>(&peer);
+            outbound::send(&peer, target, &method_map, message)
         })
         .await
     }

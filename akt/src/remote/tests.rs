@@ -7,8 +7,6 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
-use super::again::Again;
-use super::inbound::Inbound;
 use super::proto::frame::{Frame, Header, Kind, frame};
 use super::*;
 use crate::actor::{
@@ -17,8 +15,10 @@ use crate::actor::{
     WireProtocol, send_call,
 };
 use crate::base::{limits, time};
+use crate::remote::call::inbound::Inbound;
+use crate::remote::call::retry::RetryOnce;
 use crate::system::ActorSystem;
-use crate::wire::{AlignedBuffer, Arguments, Form, Method, MethodId, Wire};
+use crate::wire::{AlignedBuffer, Arguments, Encoding, Method, MethodId, Wire};
 
 const SAY: &str = "say";
 const METHOD: &Method = &Method::new(MethodId::of(SAY), SAY, Arguments::new(&["text"]));
@@ -231,10 +231,10 @@ async fn calls_that_go_in_circles_end() {
         remote: c.clone(),
         to: b.local_addr(),
     }));
-    let circle = say(&grain(&a, &b, b"LH400"), "hello").await;
+    let cycle = say(&grain(&a, &b, b"LH400"), "hello").await;
     assert!(
-        matches!(&circle, Err(AskError::Unreachable(why)) if why.contains("too often")),
-        "{circle:?}"
+        matches!(&cycle, Err(AskError::Unreachable(why)) if why.contains("too often")),
+        "{cycle:?}"
     );
 }
 
@@ -278,7 +278,7 @@ async fn a_call_that_cannot_be_passed_on_is_given_back() {
         method: MethodId::of(SAY),
         fingerprint: 0,
         body: Bytes::new(),
-        form: Form::Archived,
+        form: Encoding::Archived,
         hops: 0,
         deadline: None,
         sink: None,
@@ -356,7 +356,7 @@ async fn an_ask_whose_answer_was_lost_is_sent_again() {
     let (sender, heard) = flume::unbounded();
     let lose = || {
         let heard = Box::new(Heard(sender.clone()));
-        let asked = Again::around(heard, &peer, 7, &call);
+        let asked = RetryOnce::around(heard, &peer, 7, &call);
         asked.complete(Err(AskFault::Lost("it was cut".into())));
     };
     // As many as a connection may take along at once.

@@ -1,4 +1,4 @@
-//! Floor 2: what to do on failure, as pure policy.
+//! Layer 2: what to do on failure, as pure policy.
 //!
 //! The mechanism (catching, stopping, starting anew) is in `actor::cell`; it reports a [`Failure`] here and does
 //! what it is told. Only panics, `ctx.fail(…)`, a failed start hook and what children escalate are failures: an error

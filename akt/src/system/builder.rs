@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use crate::actor::cell::Observation;
-use crate::actor::{Metrics, TopFailure};
+use crate::actor::{MetricsLevel, RootFailurePolicy};
 use crate::base::limits::{BLOCKED_AFTER, SHUTDOWN_TIMEOUT};
 use crate::dispatch::{Fairness, Order, task};
 use crate::supervision::Supervision;
@@ -14,7 +14,7 @@ use crate::system::core::Core;
 use crate::system::dead_letters::DeadLetterLog;
 use crate::system::eviction::{Eviction, Sweeper};
 use crate::system::shutdown::{Phase, PhaseError, PhaseSpec, Phases};
-use crate::system::{ActorSystem, Threads};
+use crate::system::{ActorSystem, DispatcherConfig};
 
 /// A system could not be started.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -61,28 +61,28 @@ pub(super) struct Settings {
     pub(super) phases: Phases,
     pub(super) dead_letter_log: DeadLetterLog,
     pub(super) supervision: Supervision,
-    pub(super) top_failure: TopFailure,
+    pub(super) top_failure: RootFailurePolicy,
     /// What is observed of messages.
     pub(super) observation: Observation,
     pub(super) fairness: Fairness,
     pub(super) bounds: Bounds,
     /// How long a handler may keep a worker before that is told.
     pub(super) watchdog: Option<Duration>,
-    pub(super) dispatchers: Vec<(String, Threads)>,
+    pub(super) dispatchers: Vec<(String, DispatcherConfig)>,
     /// What the time of day is when the system starts; the machine's if not given.
     pub(super) wall_start: Option<SystemTime>,
     /// What all random choices come from; the operating system's randomness if not given.
     pub(super) seed: Option<u64>,
     /// Whether actors run only when somebody says so.
-    by_hand: bool,
+    manual_stepping: bool,
     /// Whether messages of remote actors travel although they stay in the process.
-    pub(super) always_serialise: bool,
+    pub(super) always_serialize: bool,
 }
 
 impl Settings {
     /// The order in which actors run, if it is to be drawn.
     pub(super) fn order(&self) -> Option<Arc<Order>> {
-        self.seed.map(|seed| Order::new(seed, self.by_hand))
+        self.seed.map(|seed| Order::new(seed, self.manual_stepping))
     }
 }
 
@@ -96,7 +96,7 @@ impl ActorSystemBuilder {
                 phases: Phases::predefined(),
                 dead_letter_log: DeadLetterLog::default(),
                 supervision: Supervision::new(),
-                top_failure: TopFailure::default(),
+                top_failure: RootFailurePolicy::default(),
                 observation: Observation::default(),
                 fairness: Fairness::DEFAULT,
                 bounds: Bounds::default(),
@@ -104,8 +104,8 @@ impl ActorSystemBuilder {
                 dispatchers: Vec::new(),
                 wall_start: None,
                 seed: None,
-                by_hand: false,
-                always_serialise: false,
+                manual_stepping: false,
+                always_serialize: false,
             },
             phases: Vec::new(),
             deadlines: Vec::new(),
@@ -134,7 +134,7 @@ impl ActorSystemBuilder {
     }
 
     /// What is done when a failure is escalated by an actor at the top; by default that actor is stopped.
-    pub fn on_top_failure(mut self, what: TopFailure) -> Self {
+    pub fn on_top_failure(mut self, what: RootFailurePolicy) -> Self {
         self.settings.top_failure = what;
         self
     }
@@ -146,7 +146,7 @@ impl ActorSystemBuilder {
     }
 
     /// What is measured of each actor beside its counters, unless its spawn says otherwise; by default nothing.
-    pub fn metrics(mut self, metrics: Metrics) -> Self {
+    pub fn metrics(mut self, metrics: MetricsLevel) -> Self {
         self.settings.observation.metrics = metrics;
         self
     }
@@ -177,41 +177,61 @@ impl ActorSystemBuilder {
 
     /// How many topics of one message type there may be; by default [65536](crate::base::limits::TOPICS), at least 1. A
     /// topic beyond is refused.
-    pub fn topics_max(mut self, topics: usize) -> Self {
+    pub fn max_topics(mut self, topics: usize) -> Self {
         self.settings.bounds.topics = topics.max(1);
         self
     }
 
+    #[doc(hidden)]
+    pub fn topics_max(self, topics: usize) -> Self {
+        self.max_topics(topics)
+    }
+
     /// How many subscribers one topic or pattern may have; by default
     /// [65536](crate::base::limits::TOPIC_SUBSCRIBERS), at least 1. A subscriber beyond is refused.
-    pub fn topic_subscribers_max(mut self, subscribers: usize) -> Self {
+    pub fn max_topic_subscribers(mut self, subscribers: usize) -> Self {
         self.settings.bounds.topic_subscribers = subscribers.max(1);
         self
     }
 
+    #[doc(hidden)]
+    pub fn topic_subscribers_max(self, subscribers: usize) -> Self {
+        self.max_topic_subscribers(subscribers)
+    }
+
     /// How many patterns of topics may be subscribed to, for each message type; by default
     /// [1024](crate::base::limits::TOPIC_PATTERNS), at least 1. One beyond is refused. A new topic is compared with all.
-    pub fn topic_patterns_max(mut self, patterns: usize) -> Self {
+    pub fn max_topic_patterns(mut self, patterns: usize) -> Self {
         self.settings.bounds.topic_patterns = patterns.max(1);
         self
     }
 
+    #[doc(hidden)]
+    pub fn topic_patterns_max(self, patterns: usize) -> Self {
+        self.max_topic_patterns(patterns)
+    }
+
     /// How many schedules there may be at once; by default [a million](crate::base::limits::SCHEDULES_MAX), at least 1.
     /// One beyond is refused.
-    pub fn schedules_max(mut self, schedules: usize) -> Self {
+    pub fn max_schedules(mut self, schedules: usize) -> Self {
         self.settings.bounds.schedules = schedules.max(1);
         self
     }
 
+    #[doc(hidden)]
+    pub fn schedules_max(self, schedules: usize) -> Self {
+        self.max_schedules(schedules)
+    }
+
     /// Adds a dispatcher with threads of its own, for the actors that are [spawned](crate::actor::Spawn::dispatcher) on it.
     /// The last one of a name counts.
-    pub fn dispatcher(mut self, name: impl Into<String>, threads: Threads) -> Self {
+    pub fn dispatcher(mut self, name: impl Into<String>, threads: DispatcherConfig) -> Self {
         self.settings.dispatchers.push((name.into(), threads));
         self
     }
 
     /// Tells when a handler keeps a worker for longer than `limit`, by a warning in the log and an event
-    /// ([`HandlerBlocks`](crate::system::HandlerBlocks)); by default after [a second](crate::base::limits::BLOCKED_AFTER).
+    /// ([`WorkerBlocked`](crate::system::WorkerBlocked)); by default after [a second](crate::base::limits::BLOCKED_AFTER).
     ///
     /// Where there are several workers, the watchdog also sees to it that nobody waits for such a handler: what lies behind it
     /// goes to other workers after [10 ms](crate::base::limits::LONG_TURN) or little more, and when all of them are kept, to
@@ -252,15 +272,15 @@ impl ActorSystemBuilder {
 
     /// Puts each message of a remote actor, and its answer, onto the wire and takes it off again.
     #[cfg(feature = "testkit")]
-    pub(crate) fn always_serialise(mut self) -> Self {
-        self.settings.always_serialise = true;
+    pub(crate) fn always_serialize(mut self) -> Self {
+        self.settings.always_serialize = true;
         self
     }
 
     /// With a seed and one worker, lets actors run only when somebody says so.
     #[cfg(feature = "testkit")]
-    pub(crate) fn by_hand(mut self) -> Self {
-        self.settings.by_hand = true;
+    pub(crate) fn manual_stepping(mut self) -> Self {
+        self.settings.manual_stepping = true;
         self
     }
 

@@ -11,25 +11,27 @@ use parking_lot::Mutex;
 use tokio::sync::Notify;
 
 use crate::actor::cell::Observation;
-use crate::actor::port::{Alarm, AnyResidence, Services, Tally, Tenant, TopFailure};
+use crate::actor::cell::services::{
+    Alarm, AnyActivationSlot, RootFailurePolicy, Services, Tally, Tenant,
+};
 use crate::actor::{ActorPath, AnyRef, DeadLetter, Declared, Lifecycle, StopKind};
 use crate::base::panic::contain;
 use crate::base::rng::Rng;
 use crate::base::time::{Instant, WallClock};
-use crate::dispatch::task::TaskHandle;
-use crate::dispatch::{AlarmId, Alarms, Dispatcher, Fairness, Home, Owner, task};
+use crate::dispatch::task::{self, TaskHandle};
+use crate::dispatch::{AlarmId, Alarms, Dispatcher, Fairness, Home, Owner};
 use crate::supervision::Supervision;
 use crate::system::bounds::Bounds;
 use crate::system::builder::Settings;
-use crate::system::dead_letters::Office;
+use crate::system::dead_letters::DeadLetterSink;
 use crate::system::dispatchers::{self, Dispatchers};
 use crate::system::events::{EventStream, Publisher};
 use crate::system::extensions::Extensions;
 use crate::system::inspect::Tallies;
 use crate::system::names::Names;
+use crate::system::roots::RootActors;
 use crate::system::scheduler::Schedules;
 use crate::system::shutdown::{self, Shutdown};
-use crate::system::tops::Tops;
 use crate::system::wire_names::WireNames;
 
 /// The shared state of a system.
@@ -40,27 +42,27 @@ pub(super) struct Core {
     pub(super) dispatcher: Dispatcher,
     pub(super) alarms: Alarms<Alarm>,
     pub(super) schedules: Schedules,
-    pub(super) tops: Tops,
+    pub(super) roots: RootActors,
     pub(super) tallies: Tallies,
     observation: Observation,
     /// Rung when the last top-level actor has ended.
     pub(super) empty: Notify,
     pub(super) names: Names,
     wire_names: WireNames,
-    pub(super) office: Office,
+    pub(super) office: DeadLetterSink,
     pub(super) extensions: Extensions,
     pub(super) events: EventStream,
     lifecycle: Publisher<Lifecycle>,
     pub(super) shutdown: Shutdown,
     pub(super) shutdown_timeout: Duration,
     supervision: Supervision,
-    top_failure: TopFailure,
+    top_failure: RootFailurePolicy,
     pub(super) dispatchers: Dispatchers,
     pub(super) fairness: Fairness,
     pub(super) bounds: Bounds,
     /// Where actors live that say nothing else. Weak, since a home keeps its system.
     home: Mutex<Weak<Home>>,
-    always_serialise: bool,
+    always_serialize: bool,
     rng: Mutex<Rng>,
     pub(super) me: Weak<Self>,
 }
@@ -86,13 +88,13 @@ impl Core {
                     Dispatcher::start(workers, slice, Weak::<Self>::clone(me))
                 }
             },
-            tops: Tops::default(),
+            roots: RootActors::default(),
             tallies: Tallies::new(),
             observation: settings.observation,
             empty: Notify::new(),
             names: Names::default(),
             wire_names: WireNames::default(),
-            office: Office::new(settings.dead_letter_log, &events, runtime.clone()),
+            office: DeadLetterSink::new(settings.dead_letter_log, &events, runtime.clone()),
             runtime,
             extensions: Extensions::default(),
             lifecycle: events.publisher(),
@@ -105,7 +107,7 @@ impl Core {
             fairness: settings.fairness,
             bounds: settings.bounds,
             home: Mutex::new(Weak::new()),
-            always_serialise: settings.always_serialise,
+            always_serialize: settings.always_serialize,
             rng: Mutex::new(settings.seed.map_or_else(Rng::fresh, Rng::seeded)),
             me: Weak::clone(me),
         })
@@ -138,8 +140,8 @@ fn wall(start: Option<SystemTime>) -> WallClock {
 impl Owner for Core {
     fn abandon(&self) {
         self.schedules.close();
-        self.tops.close();
-        let actors = self.tops.all();
+        self.roots.close();
+        let actors = self.roots.all();
         if !actors.is_empty() {
             tracing::debug!(
                 actors = actors.len(),
@@ -152,13 +154,13 @@ impl Owner for Core {
         // Both may hold the system, which would keep itself for ever.
         self.shutdown.abandon();
         // Nobody waits here: the runtime has gone.
-        for residence in self.names.forget_residents() {
-            contain(|| drop(residence));
+        for activation_slot in self.names.forget_residents() {
+            contain(|| drop(activation_slot));
         }
     }
 
     fn is_deserted(&self) -> bool {
-        self.tops.count() == 0
+        self.roots.count() == 0
     }
 
     fn blocked(&self, address: usize, worker: usize, since: Duration) {
@@ -179,8 +181,8 @@ impl Services for Core {
         self.observation
     }
 
-    fn always_serialises(&self) -> bool {
-        self.always_serialise
+    fn always_serializes(&self) -> bool {
+        self.always_serialize
     }
 
     fn observes_lifecycle(&self) -> bool {
@@ -207,10 +209,10 @@ impl Services for Core {
         &self,
         path: &ActorPath,
         uid: u64,
-        residence: Arc<dyn AnyResidence>,
+        activation_slot: Arc<dyn AnyActivationSlot>,
         active: Option<AnyRef>,
     ) {
-        self.names.reside(path, uid, residence, active);
+        self.names.reside(path, uid, activation_slot, active);
     }
 
     fn lodge(&self, path: &ActorPath, uid: u64, active: Option<AnyRef>) {
@@ -222,11 +224,11 @@ impl Services for Core {
     }
 
     fn adopt(&self, actor: AnyRef) -> bool {
-        self.tops.adopt(actor)
+        self.roots.adopt(actor)
     }
 
     fn orphan(&self, place: u32) {
-        if self.tops.orphan(place) {
+        if self.roots.orphan(place) {
             self.empty.notify_waiters();
         }
     }
@@ -263,7 +265,7 @@ impl Services for Core {
         self.rng.lock().next_u64()
     }
 
-    fn top_failure(&self) -> TopFailure {
+    fn top_failure(&self) -> RootFailurePolicy {
         self.top_failure
     }
 
@@ -284,7 +286,7 @@ impl Services for Core {
 
 #[cfg(test)]
 mod tests {
-    use crate::actor::port::Services;
+    use crate::actor::cell::services::Services;
     use crate::actor::{ActorPath, Lifecycle};
     use crate::system::{ActorSystem, Subscribe};
 

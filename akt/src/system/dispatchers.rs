@@ -1,14 +1,13 @@
 //! Dispatchers with names and threads of their own, for groups of actors, and what is told of handlers that block.
 
 use std::collections::BTreeMap;
-use std::fmt;
-use std::io;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
+use std::{fmt, io};
 
 use parking_lot::Mutex;
 
-use crate::actor::port::{Services, Tenant};
+use crate::actor::cell::services::{Services, Tenant};
 use crate::actor::{ActorPath, AnyRef};
 use crate::base::limits::WORKERS_MAX;
 use crate::dispatch::{Dispatcher, Fairness, Home, Owner, Pinned, task};
@@ -22,7 +21,7 @@ use crate::system::core::Core;
 ///
 /// ```
 /// use akt::prelude::*;
-/// use akt::system::Threads;
+/// use akt::system::DispatcherConfig;
 ///
 /// # #[cfg(feature = "macros")] {
 /// #[actor]
@@ -38,7 +37,7 @@ use crate::system::core::Core;
 ///
 /// # tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(async {
 /// let system = ActorSystem::builder("office")
-///     .dispatcher("reports", Threads::new(2).throughput(4))
+///     .dispatcher("reports", DispatcherConfig::new(2).throughput(4))
 ///     .start()?;
 /// let report = system.spawn(Report).dispatcher("reports").await?;
 /// assert_eq!(report.thread().await?, "reports");
@@ -47,12 +46,12 @@ use crate::system::core::Core;
 /// # }
 /// ```
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Threads {
+pub struct DispatcherConfig {
     threads: usize,
     fairness: Fairness,
 }
 
-impl Threads {
+impl DispatcherConfig {
     /// So many threads, 1 to 64.
     #[must_use]
     pub const fn new(threads: usize) -> Self {
@@ -90,7 +89,7 @@ impl Threads {
 /// [`message_spans`](crate::system::ActorSystemBuilder::message_spans) a subscriber of `tracing` sees which method it is in.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
-pub struct HandlerBlocks {
+pub struct WorkerBlocked {
     /// The actor; none if it has ended meanwhile, or stands too deep in the tree to be found.
     pub path: Option<ActorPath>,
     /// Its incarnation; 0 if it is not known.
@@ -101,7 +100,7 @@ pub struct HandlerBlocks {
     pub since: Duration,
 }
 
-impl fmt::Display for HandlerBlocks {
+impl fmt::Display for WorkerBlocked {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.path {
             Some(path) => write!(f, "a handler of {path} ")?,
@@ -129,7 +128,7 @@ impl Dispatchers {
     pub(super) fn add(
         &self,
         name: &str,
-        threads: Threads,
+        threads: DispatcherConfig,
         runtime: &task::Handle,
         owner: Weak<dyn Owner>,
         watchdog: Option<Duration>,
@@ -185,7 +184,7 @@ impl Core {
     pub(super) fn start_dispatchers(
         &self,
         watchdog: Option<Duration>,
-        named: Vec<(String, Threads)>,
+        named: Vec<(String, DispatcherConfig)>,
     ) -> io::Result<()> {
         if let Some(limit) = watchdog {
             self.dispatcher.watch(limit, &self.runtime)?;
@@ -202,7 +201,7 @@ impl Core {
     fn at(&self, address: usize) -> Option<AnyRef> {
         /// More than this are not looked at: it is for a line in a log.
         const LOOKS: usize = 1_000_000;
-        let mut waiting = self.tops.all();
+        let mut waiting = self.roots.all();
         for _ in 0..LOOKS {
             let actor = waiting.pop()?;
             if actor.address() == address {
@@ -216,7 +215,7 @@ impl Core {
     /// Tells that a handler keeps a worker.
     pub(super) fn handler_blocks(&self, address: usize, worker: usize, since: Duration) {
         let actor = self.at(address);
-        let event = HandlerBlocks {
+        let event = WorkerBlocked {
             path: actor.as_ref().map(AnyRef::path),
             uid: actor.as_ref().map_or(0, AnyRef::uid),
             worker,

@@ -10,7 +10,7 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use crate::actor::AnyRef;
-use crate::actor::port::{Alarm, Services};
+use crate::actor::cell::services::{Alarm, Services};
 use crate::base::limits::{EVICTION_EVERY, EVICTION_FRACTION};
 use crate::base::time;
 use crate::dispatch::task;
@@ -228,7 +228,7 @@ impl Sweeper {
                 return;
             };
             for _ in 0..SLICE {
-                let Some((actor, ..)) = walker.next(&core.tops) else {
+                let Some((actor, ..)) = walker.next(&core.roots) else {
                     break 'walk;
                 };
                 if !actor.is_evictable() || actor.is_stopped() {

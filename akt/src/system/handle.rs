@@ -4,7 +4,7 @@ use std::any::{Any, TypeId};
 use std::fmt;
 use std::sync::Arc;
 
-use crate::actor::port::Services;
+use crate::actor::cell::services::Services;
 use crate::actor::{
     Actor, ActorPath, AnyRef, Ctx, DeadLetter, Facet, Factory, Once, Spawn, SpawnOf, WireNameTaken,
     declare,
@@ -15,7 +15,7 @@ use crate::system::builder::{ActorSystemBuilder, SystemError};
 use crate::system::core::Core;
 use crate::system::dead_letters::DeadLetters;
 use crate::system::events::EventStream;
-use crate::system::names::Onlooker;
+use crate::system::names::NameObserver;
 use crate::system::scheduler::Scheduler;
 
 /// The actors of one process. Cheap to clone; all clones are the same system.
@@ -111,7 +111,7 @@ impl ActorSystem {
     /// [comes back](crate::actor::Spawn::reactivate) is found also while it is not in memory.
     #[must_use]
     pub fn find<A: Facet + ?Sized>(&self, name: &str) -> Option<A::Ref> {
-        let actor = match self.core.names.residence(&ActorPath::resolve(name)) {
+        let actor = match self.core.names.activation_slot(&ActorPath::resolve(name)) {
             Some(kept) => {
                 let found = kept.facet(&self.home, TypeId::of::<A::Protocol>())?;
                 *found.downcast().ok()?
@@ -151,7 +151,7 @@ impl ActorSystem {
     /// How many top-level actors there are.
     #[must_use]
     pub fn top_level_actors(&self) -> usize {
-        self.core.tops.count()
+        self.core.roots.count()
     }
 
     /// The event stream: what the system and the program publish for whoever listens.
@@ -174,8 +174,8 @@ impl ActorSystem {
 
     /// The top-level actors that have not ended.
     #[cfg(feature = "testkit")]
-    pub(crate) fn tops(&self) -> Vec<AnyRef> {
-        self.core.tops.all()
+    pub(crate) fn roots(&self) -> Vec<AnyRef> {
+        self.core.roots.all()
     }
 
     /// The workers, for who gives them their order.
@@ -201,10 +201,10 @@ impl ActorSystem {
         declare::<A>(&*self.core)
     }
 
-    /// Lets `onlooker` see every actor that is or becomes visible under a name, as long as it lives.
+    /// Lets `observer` see every actor that is or becomes visible under a name, as long as it lives.
     #[allow(dead_code, reason = "only remoting tells others what there is")]
-    pub(crate) fn on_published(&self, onlooker: &Arc<impl Onlooker>) {
-        self.core.names.observe(onlooker);
+    pub(crate) fn on_published(&self, observer: &Arc<impl NameObserver>) {
+        self.core.names.observe(observer);
     }
 }
 
@@ -220,7 +220,7 @@ impl ActorSystem {
     /// The system of the actor whose turn runs on this thread.
     #[cfg(feature = "remote")]
     pub(crate) fn of_turn() -> Option<Self> {
-        let actor = crate::actor::current::actor()?;
+        let actor = crate::actor::cell::current::actor()?;
         let core = actor.services().downcast_ref::<Core>()?;
         core.me.upgrade().map(Self::from_core)
     }

@@ -10,13 +10,13 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use std::vec;
 
-use crate::actor::port::Tally;
+use crate::actor::cell::services::Tally;
 use crate::actor::{ActorPath, ActorStats, AnyRef, StopReason};
 use crate::base::limits::SNAPSHOT_ACTORS;
 use crate::base::time::{self, Instant};
 use crate::system::ActorSystem;
 use crate::system::core::Core;
-use crate::system::tops::{Cursor, SHARDS, Tops, shard_of};
+use crate::system::roots::{Cursor, RootActors, SHARDS, shard_of};
 
 /// The counters of one shard, on cache lines of its own.
 #[derive(Default)]
@@ -236,12 +236,12 @@ impl Walker {
     }
 
     /// The next actor.
-    pub(super) fn next(&mut self, tops: &Tops) -> Option<Step> {
+    pub(super) fn next(&mut self, roots: &RootActors) -> Option<Step> {
         if self.limit.depth == 0 {
-            self.is_complete &= tops.count() == 0;
+            self.is_complete &= roots.count() == 0;
             return None;
         }
-        let next = self.next_top(tops).or_else(|| self.below.pop_front());
+        let next = self.next_top(roots).or_else(|| self.below.pop_front());
         let (actor, parent, depth) = next?;
         if self.limit.actors == 0 {
             self.is_complete = false;
@@ -259,9 +259,9 @@ impl Walker {
         Some((actor, parent, depth))
     }
 
-    fn next_top(&mut self, tops: &Tops) -> Option<Step> {
+    fn next_top(&mut self, roots: &RootActors) -> Option<Step> {
         let next = self.top.next().or_else(|| {
-            self.top = tops.page(&mut self.place).into_iter();
+            self.top = roots.page(&mut self.place).into_iter();
             self.top.next()
         });
         next.map(|actor| (actor, None, 0))
@@ -272,7 +272,7 @@ impl Core {
     /// Lets `see` look at the actors, those near the top first; whether it saw all.
     fn walk(&self, limit: Walk, mut see: impl FnMut(&AnyRef, Option<u64>, usize)) -> bool {
         let mut walker = Walker::new(limit);
-        while let Some((actor, parent, depth)) = walker.next(&self.tops) {
+        while let Some((actor, parent, depth)) = walker.next(&self.roots) {
             see(&actor, parent, depth);
         }
         walker.is_complete
@@ -295,7 +295,7 @@ impl ActorSystem {
     pub fn stats(&self) -> SystemStats {
         let tallies = &self.core.tallies;
         let ended = tallies.sum(|shard| &shard.ended);
-        let spawned = tallies.sum(|shard| &shard.spawned) + self.core.tops.spawned();
+        let spawned = tallies.sum(|shard| &shard.spawned) + self.core.roots.spawned();
         SystemStats {
             alive: spawned.saturating_sub(ended),
             spawned,

@@ -6,7 +6,7 @@ use std::sync::{Arc, Weak};
 use arc_swap::ArcSwap;
 use dashmap::{DashMap, Entry};
 
-use crate::actor::port::AnyResidence;
+use crate::actor::cell::services::AnyActivationSlot;
 use crate::actor::{ActorPath, AnyRef};
 use crate::base::panic::contain;
 
@@ -15,15 +15,15 @@ enum Name {
     /// The incarnation that reserved it, and is not visible yet.
     Starting(u64),
     Actor(AnyRef),
-    Resident(Box<Resident>),
+    SlotEntry(Box<SlotEntry>),
 }
 
 /// An actor that comes back.
-struct Resident {
+struct SlotEntry {
     /// The incarnation that reserved the name.
     uid: u64,
     /// What finds the actor.
-    residence: Arc<dyn AnyResidence>,
+    activation_slot: Arc<dyn AnyActivationSlot>,
     /// Its activation, if there is one.
     active: Option<AnyRef>,
 }
@@ -33,7 +33,7 @@ impl Name {
         match self {
             Self::Starting(uid) => *uid,
             Self::Actor(actor) => actor.uid(),
-            Self::Resident(resident) => resident.uid,
+            Self::SlotEntry(resident) => resident.uid,
         }
     }
 
@@ -43,23 +43,23 @@ impl Name {
         let actor = match self {
             Self::Starting(_) => None,
             Self::Actor(actor) => Some(actor),
-            Self::Resident(resident) => resident.active.as_ref(),
+            Self::SlotEntry(resident) => resident.active.as_ref(),
         };
         actor.filter(|actor| !actor.is_stopped())
     }
 }
 
 /// Sees every actor that is or becomes visible under a name.
-pub(crate) trait Onlooker: Send + Sync + 'static {
+pub(crate) trait NameObserver: Send + Sync + 'static {
     /// It may be told of one twice. Must be quick and must not call back.
     fn published(&self, actor: &AnyRef);
 }
 
-type Onlookers = Vec<Weak<dyn Onlooker>>;
+type Onlookers = Vec<Weak<dyn NameObserver>>;
 
 fn show(actor: &AnyRef, onlookers: &Onlookers) {
-    for onlooker in onlookers.iter().filter_map(Weak::upgrade) {
-        onlooker.published(actor);
+    for observer in onlookers.iter().filter_map(Weak::upgrade) {
+        observer.published(actor);
     }
 }
 
@@ -104,16 +104,16 @@ impl Names {
         }
     }
 
-    /// Lets `onlooker` see every actor that is or becomes visible, as long as it lives.
+    /// Lets `observer` see every actor that is or becomes visible, as long as it lives.
     #[allow(dead_code, reason = "only remoting tells others what there is")]
-    pub(super) fn observe(&self, onlooker: &Arc<impl Onlooker>) {
-        let new: Weak<dyn Onlooker> = Arc::downgrade(onlooker) as _;
+    pub(super) fn observe(&self, observer: &Arc<impl NameObserver>) {
+        let new: Weak<dyn NameObserver> = Arc::downgrade(observer) as _;
         self.onlookers.rcu(|known| -> Onlookers {
             let alive = known.iter().filter(|known| known.strong_count() > 0);
             alive.chain([&new]).cloned().collect()
         });
         for actor in self.actors() {
-            onlooker.published(&actor);
+            observer.published(&actor);
         }
     }
 
@@ -122,26 +122,26 @@ impl Names {
         &self,
         path: &ActorPath,
         uid: u64,
-        residence: Arc<dyn AnyResidence>,
+        activation_slot: Arc<dyn AnyActivationSlot>,
         active: Option<AnyRef>,
     ) {
         let Some(mut name) = self.all.get_mut(path) else {
             return;
         };
         if name.uid() == uid {
-            let resident = Resident {
+            let resident = SlotEntry {
                 uid,
-                residence,
+                activation_slot,
                 active,
             };
-            *name = Name::Resident(Box::new(resident));
+            *name = Name::SlotEntry(Box::new(resident));
         }
     }
 
     /// Notes the activation of an actor that comes back.
     pub(super) fn lodge(&self, path: &ActorPath, uid: u64, active: Option<AnyRef>) {
         let before = match self.all.get_mut(path).as_deref_mut() {
-            Some(Name::Resident(resident)) if resident.uid == uid => {
+            Some(Name::SlotEntry(resident)) if resident.uid == uid => {
                 mem::replace(&mut resident.active, active)
             }
             Some(_) | None => active,
@@ -163,19 +163,19 @@ impl Names {
     }
 
     /// What finds the actor of that path, if it is one that comes back.
-    pub(super) fn residence(&self, path: &str) -> Option<Arc<dyn AnyResidence>> {
+    pub(super) fn activation_slot(&self, path: &str) -> Option<Arc<dyn AnyActivationSlot>> {
         match self.all.get(&ActorPath::new(path))?.value() {
-            Name::Resident(resident) => Some(Arc::clone(&resident.residence)),
+            Name::SlotEntry(resident) => Some(Arc::clone(&resident.activation_slot)),
             Name::Starting(_) | Name::Actor(_) => None,
         }
     }
 
     /// Forgets the actors that come back: there will be no activation any more. Gives out those that may have something to tell of
     /// still, since one was about to be made.
-    pub(super) fn forget_residents(&self) -> Vec<Arc<dyn AnyResidence>> {
+    pub(super) fn forget_residents(&self) -> Vec<Arc<dyn AnyActivationSlot>> {
         let mut forgotten = Vec::new();
         self.all.retain(|_, name| {
-            let is_resident = matches!(name, Name::Resident(_));
+            let is_resident = matches!(name, Name::SlotEntry(_));
             if is_resident {
                 forgotten.push(mem::replace(name, Name::Starting(0)));
             }
@@ -184,9 +184,9 @@ impl Names {
         // Outside the map: they hold values of users.
         let mut unsettled = Vec::new();
         for name in forgotten {
-            if let Name::Resident(resident) = name {
-                if !resident.residence.leave() {
-                    unsettled.push(Arc::clone(&resident.residence));
+            if let Name::SlotEntry(resident) = name {
+                if !resident.activation_slot.leave() {
+                    unsettled.push(Arc::clone(&resident.activation_slot));
                 }
                 contain(|| drop(resident));
             }

@@ -1,16 +1,15 @@
 //! Options of a test, and the runtime around it.
 
 use std::any::Any;
-use std::fmt;
-use std::io;
 use std::ops::Range;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::Arc;
 use std::time::Duration;
+use std::{fmt, io};
 
 use tokio::runtime::{Builder, Runtime};
 
-use crate::base::limits::{TEST_LIMIT, TEST_PATIENCE};
+use crate::base::limits::{TEST_EXPECT_TIMEOUT, TEST_LIMIT};
 use crate::base::rng::{Given, Rng};
 use crate::base::time;
 use crate::system::{ActorSystem, ActorSystemBuilder};
@@ -19,7 +18,7 @@ use crate::testkit::idle::IdleBell;
 use crate::testkit::inbox::Inbox;
 use crate::testkit::kit::{Shared, TestKit};
 use crate::testkit::logs::{Capture, Line};
-use crate::testkit::watch::{Horizon, guarded};
+use crate::testkit::watchdog::{Horizon, guarded};
 
 /// Changes the options of the test's system.
 type Configure = Arc<dyn Fn(ActorSystemBuilder) -> ActorSystemBuilder>;
@@ -48,11 +47,11 @@ pub struct TestKitBuilder {
     name: String,
     seed: Option<u64>,
     workers: usize,
-    by_hand: bool,
-    always_serialise: bool,
+    manual_stepping: bool,
+    always_serialize: bool,
     real_time: bool,
     limit: Duration,
-    patience: Duration,
+    expect_timeout: Duration,
     capture_logs: bool,
     configure: Vec<Configure>,
 }
@@ -63,11 +62,11 @@ impl TestKitBuilder {
             name: "test".into(),
             seed: None,
             workers: 1,
-            by_hand: false,
-            always_serialise: false,
+            manual_stepping: false,
+            always_serialize: false,
             real_time: false,
             limit: TEST_LIMIT,
-            patience: TEST_PATIENCE,
+            expect_timeout: TEST_EXPECT_TIMEOUT,
             capture_logs: false,
             configure: Vec::new(),
         }
@@ -94,17 +93,27 @@ impl TestKitBuilder {
     }
 
     /// Lets actors run only when the test says so, one turn at a time: see [`TestKit::step`]. There is one worker then.
-    pub fn by_hand(mut self) -> Self {
-        self.by_hand = true;
+    pub fn manual_stepping(mut self) -> Self {
+        self.manual_stepping = true;
         self
+    }
+
+    #[doc(hidden)]
+    pub fn by_hand(self) -> Self {
+        self.manual_stepping()
     }
 
     /// Lets each message of a `remote` actor or a grain be written as for another node and read again before it is handled,
     /// and its answer likewise, although both stay in the process: so a field that does not survive the way is found. What
     /// never leaves a process is not touched: messages of other actors, and those of private handlers.
-    pub fn always_serialise(mut self) -> Self {
-        self.always_serialise = true;
+    pub fn always_serialize(mut self) -> Self {
+        self.always_serialize = true;
         self
+    }
+
+    #[doc(hidden)]
+    pub fn always_serialise(self) -> Self {
+        self.always_serialize()
     }
 
     /// Lets the test run by the machine's clock: for what waits for sockets, processes or threads. A test that is stuck then
@@ -121,10 +130,15 @@ impl TestKitBuilder {
     }
 
     /// How long an expectation waits for what is to come, by the clock of the test; by default
-    /// [3 seconds](TEST_PATIENCE).
-    pub fn patience(mut self, patience: Duration) -> Self {
-        self.patience = patience;
+    /// [3 seconds](TEST_EXPECT_TIMEOUT).
+    pub fn expect_timeout(mut self, expect_timeout: Duration) -> Self {
+        self.expect_timeout = expect_timeout;
         self
+    }
+
+    #[doc(hidden)]
+    pub fn patience(self, expect_timeout: Duration) -> Self {
+        self.expect_timeout(expect_timeout)
     }
 
     /// Keeps what is logged on the thread of the test, for [`TestKit::expect_log`]. It is logged nowhere else then.
@@ -207,13 +221,13 @@ impl TestKitBuilder {
             .workers(self.workers)
             .watchdog(None)
             .seed(seed);
-        let builder = if self.by_hand {
-            builder.workers(1).by_hand()
+        let builder = if self.manual_stepping {
+            builder.workers(1).manual_stepping()
         } else {
             builder
         };
-        let builder = if self.always_serialise {
-            builder.always_serialise()
+        let builder = if self.always_serialize {
+            builder.always_serialize()
         } else {
             builder
         };
@@ -229,8 +243,8 @@ impl TestKitBuilder {
             shared: Arc::new(Shared {
                 system: system.clone(),
                 seed,
-                by_hand: self.by_hand,
-                patience: self.patience,
+                manual_stepping: self.manual_stepping,
+                expect_timeout: self.expect_timeout,
                 idle,
                 horizon: (!self.real_time).then(Horizon::new),
                 origin: time::now(),
@@ -240,7 +254,7 @@ impl TestKitBuilder {
         };
         let through = async {
             let output = test(kit.clone()).await;
-            kit.let_go();
+            kit.resume();
             let report = system.shutdown().await;
             assert!(
                 report.stuck == 0,

@@ -107,7 +107,7 @@ impl TestKit {
         &self,
         matches: impl FnMut(&E) -> bool,
     ) -> impl Future<Output = E> {
-        let (at, limit) = (Location::caller(), self.patience());
+        let (at, limit) = (Location::caller(), self.expect_timeout());
         let inbox = self.kept::<E>();
         async move {
             match inbox.find(limit, matches).await {
@@ -139,7 +139,7 @@ impl TestKit {
             method: None,
             reason: None,
             target: None,
-            limit: self.patience(),
+            limit: self.expect_timeout(),
         }
     }
 

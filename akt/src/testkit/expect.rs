@@ -24,13 +24,13 @@ impl TestKit {
         T: fmt::Debug + PartialEq,
         E: fmt::Debug,
     {
-        let (at, patience) = (Location::caller(), self.patience());
+        let (at, expect_timeout) = (Location::caller(), self.expect_timeout());
         let answer = call.into_future();
         async move {
-            let got = match time::within(patience, answer).await {
+            let got = match time::within(expect_timeout, answer).await {
                 Some(Ok(value)) if value == expected => return,
                 Some(other) => format!("{other:?}"),
-                None => format!("nothing within {patience:?}"),
+                None => format!("nothing within {expect_timeout:?}"),
             };
             panic!("expected the reply {expected:?}, got {got}\n  at {at}");
         }
@@ -46,12 +46,12 @@ impl TestKit {
         &self,
         target: &ActorRef<P>,
     ) -> impl Future<Output = Terminated> {
-        let (at, patience) = (Location::caller(), self.patience());
+        let (at, expect_timeout) = (Location::caller(), self.expect_timeout());
         async move {
-            match time::within(patience, target.stopped()).await {
+            match time::within(expect_timeout, target.stopped()).await {
                 Some(end) => end,
                 None => panic!(
-                    "expected the end of {}, got nothing within {patience:?}\n  at {at}",
+                    "expected the end of {}, got nothing within {expect_timeout:?}\n  at {at}",
                     target.path()
                 ),
             }

@@ -12,7 +12,7 @@ use crate::testkit::events::Events;
 use crate::testkit::idle::IdleBell;
 use crate::testkit::inbox::Inbox;
 use crate::testkit::logs::Line;
-use crate::testkit::watch::Horizon;
+use crate::testkit::watchdog::Horizon;
 
 /// A test's system, its clock and its expectations; given to the test by [`run`](crate::testkit::run). Cheap to clone.
 #[derive(Clone)]
@@ -23,8 +23,8 @@ pub struct TestKit {
 pub(super) struct Shared {
     pub(super) system: ActorSystem,
     pub(super) seed: u64,
-    pub(super) by_hand: bool,
-    pub(super) patience: Duration,
+    pub(super) manual_stepping: bool,
+    pub(super) expect_timeout: Duration,
     pub(super) idle: Arc<IdleBell>,
     /// `None` in real time.
     pub(super) horizon: Option<Horizon>,
@@ -62,8 +62,13 @@ impl TestKit {
 
     /// How long an expectation waits for what is to come.
     #[must_use]
+    pub fn expect_timeout(&self) -> Duration {
+        self.shared.expect_timeout
+    }
+
+    #[doc(hidden)]
     pub fn patience(&self) -> Duration {
-        self.shared.patience
+        self.expect_timeout()
     }
 
     /// As [`ActorSystem::spawn`].

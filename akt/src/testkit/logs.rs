@@ -85,7 +85,7 @@ impl TestKit {
     #[track_caller]
     #[allow(clippy::panic, reason = "this is how a test fails")]
     pub fn expect_log(&self, level: Level, part: &str) -> impl Future<Output = ()> {
-        let (at, limit, part) = (Location::caller(), self.patience(), part.to_owned());
+        let (at, limit, part) = (Location::caller(), self.expect_timeout(), part.to_owned());
         async move {
             let Some(inbox) = &self.shared.logs else {
                 panic!(

@@ -71,7 +71,7 @@ pub struct Mock<A: Facet + ?Sized> {
     path: ActorPath,
     shared: Arc<Shared<A::Protocol>>,
     kit: TestKit,
-    patience: Duration,
+    expect_timeout: Duration,
 }
 
 impl TestKit {
@@ -125,7 +125,7 @@ impl TestKit {
             path,
             shared,
             kit: self.clone(),
-            patience: self.patience(),
+            expect_timeout: self.expect_timeout(),
         };
         (reference, mock)
     }
@@ -142,7 +142,7 @@ impl<A: Facet + ?Sized> Mock<A> {
     #[must_use]
     pub fn within(&self, limit: Duration) -> Self {
         Self {
-            patience: limit,
+            expect_timeout: limit,
             ..self.clone()
         }
     }
@@ -231,11 +231,11 @@ impl<A: Facet + ?Sized> Mock<A> {
     async fn next_that(&self, at: &Location<'_>, method: &str) -> A::Protocol {
         let inbox = &self.shared.inbox;
         let expected = || format!("a call of `{method}`");
-        match inbox.next(self.patience).await {
+        match inbox.next(self.expect_timeout).await {
             Some(message) if message.method() == method => message,
             Some(message) => inbox.fail(at, &expected(), &inbox.describe(&message)),
             None => {
-                let nothing = Inbox::<A::Protocol>::nothing(self.patience);
+                let nothing = Inbox::<A::Protocol>::nothing(self.expect_timeout);
                 inbox.fail(at, &expected(), &nothing)
             }
         }
@@ -249,7 +249,7 @@ impl<A: Facet + ?Sized> Clone for Mock<A> {
             path: self.path.clone(),
             shared: Arc::clone(&self.shared),
             kit: self.kit.clone(),
-            patience: self.patience,
+            expect_timeout: self.expect_timeout,
         }
     }
 }

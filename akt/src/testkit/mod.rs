@@ -1,4 +1,4 @@
-//! Floor 11: tests of actors. Feature `testkit`, meant for `[dev-dependencies]`.
+//! Layer 11: tests of actors. Feature `testkit`, meant for `[dev-dependencies]`.
 //!
 //! A test is an ordinary `#[test]` whose body is a future. It gets a system of its own on a runtime of its own, with virtual
 //! time: nothing sleeps, and a timer of an hour rings as soon as nobody has anything else to do.
@@ -40,8 +40,8 @@
 //! | stand in for an actor that another one asks | [`TestKit::mock`]: a reference of its own type, or of a protocol, answered by the test |
 //! | expect an answer, an end, a dead letter, an event, a line of the log | [`TestKit::expect_reply`], [`expect_terminated`](TestKit::expect_terminated), [`expect_dead_letter`](TestKit::expect_dead_letter), [`expect_event`](TestKit::expect_event), [`expect_log`](TestKit::expect_log) |
 //! | find races: run a test in many orders | [`explore`] |
-//! | choose the order, one turn at a time | [`TestKitBuilder::by_hand`], [`TestKit::step`] |
-//! | find what does not survive the wire | [`TestKitBuilder::always_serialise`] |
+//! | choose the order, one turn at a time | [`TestKitBuilder::manual_stepping`], [`TestKit::step`] |
+//! | find what does not survive the wire | [`TestKitBuilder::always_serialize`] |
 //!
 //! # The order of actors
 //!
@@ -64,7 +64,6 @@
 mod builder;
 mod events;
 mod expect;
-mod hand;
 mod idle;
 mod inbox;
 mod kit;
@@ -72,7 +71,8 @@ mod logs;
 mod mock;
 mod probe;
 mod probe_actor;
-mod watch;
+mod stepping;
+mod watchdog;
 
 use std::ops::Range;
 

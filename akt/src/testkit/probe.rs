@@ -32,7 +32,7 @@ impl<M: fmt::Debug> Item<M> {
 /// stops, and its name is free.
 ///
 /// Each expectation looks at the next message, waits for it if there is none, and panics with what came instead. It waits
-/// for [3 seconds](crate::base::limits::TEST_PATIENCE) by the clock of the test, which in virtual time takes no time.
+/// for [3 seconds](crate::base::limits::TEST_EXPECT_TIMEOUT) by the clock of the test, which in virtual time takes no time.
 ///
 /// ```
 /// use std::time::Duration;
@@ -57,7 +57,7 @@ pub struct Probe<M: Send + 'static> {
     kit: TestKit,
     life: Arc<Life<M>>,
     inbox: Arc<Inbox<Item<M>>>,
-    patience: Duration,
+    expect_timeout: Duration,
 }
 
 /// The actor of a probe, which stops with it.
@@ -104,7 +104,7 @@ impl<M: fmt::Debug + Send + 'static> Probe<M> {
                 kit: kit.clone(),
                 life: Arc::new(Life(reference.into_inner())),
                 inbox,
-                patience: kit.patience(),
+                expect_timeout: kit.expect_timeout(),
             },
             Err(error) => panic!("the probe could not be spawned: {error}"),
         }
@@ -131,7 +131,7 @@ impl<M: fmt::Debug + Send + 'static> Probe<M> {
     #[must_use]
     pub fn within(&self, limit: Duration) -> Self {
         Self {
-            patience: limit,
+            expect_timeout: limit,
             ..self.clone()
         }
     }
@@ -270,14 +270,14 @@ impl<M: fmt::Debug + Send + 'static> Probe<M> {
         let at = Location::caller();
         let (what, mut matches) = (what.to_owned(), matches);
         async move {
-            let deadline = later(self.kit.now(), self.patience);
+            let deadline = later(self.kit.now(), self.expect_timeout);
             loop {
                 let left = deadline.saturating_duration_since(self.kit.now());
                 match self.inbox.next(left).await {
                     Some(Item::Message(message)) if matches(&message) => return message,
                     Some(_) => {}
                     None => {
-                        let nothing = Inbox::<Item<M>>::nothing(self.patience);
+                        let nothing = Inbox::<Item<M>>::nothing(self.expect_timeout);
                         self.inbox.fail(at, &what, &nothing);
                     }
                 }
@@ -320,11 +320,11 @@ impl<M: fmt::Debug + Send + 'static> Probe<M> {
         let target = target.clone();
         async move {
             let expected = format!("the end of {}, which it must watch", target.path());
-            match self.inbox.next(self.patience).await {
+            match self.inbox.next(self.expect_timeout).await {
                 Some(Item::Ended(end)) if end.is(&target) => end,
                 Some(item) => self.inbox.fail(at, &expected, &item.describe()),
                 None => {
-                    let nothing = Inbox::<Item<M>>::nothing(self.patience);
+                    let nothing = Inbox::<Item<M>>::nothing(self.expect_timeout);
                     self.inbox.fail(at, &expected, &nothing)
                 }
             }
@@ -337,11 +337,11 @@ impl<M: fmt::Debug + Send + 'static> Probe<M> {
         what: String,
         matches: impl FnOnce(&M) -> bool,
     ) -> M {
-        match self.inbox.next(self.patience).await {
+        match self.inbox.next(self.expect_timeout).await {
             Some(Item::Message(message)) if matches(&message) => message,
             Some(item) => self.inbox.fail(at, &what, &item.describe()),
             None => {
-                let nothing = Inbox::<Item<M>>::nothing(self.patience);
+                let nothing = Inbox::<Item<M>>::nothing(self.expect_timeout);
                 self.inbox.fail(at, &what, &nothing)
             }
         }
@@ -354,7 +354,7 @@ impl<M: Send + 'static> Clone for Probe<M> {
             kit: self.kit.clone(),
             life: Arc::clone(&self.life),
             inbox: Arc::clone(&self.inbox),
-            patience: self.patience,
+            expect_timeout: self.expect_timeout,
         }
     }
 }

@@ -42,7 +42,7 @@ pub type WireValidator<'a> = HighValidator<'a, WireFailure>;
 
 /// How a value is written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub enum Form {
+pub enum Encoding {
     /// As rkyv's bytes, which are read in place: both nodes know its types alike.
     #[default]
     Archived,

@@ -1,4 +1,4 @@
-//! Floor 1: what travels between nodes: rkyv bytes, schema fingerprints, canonical keys.
+//! Layer 1: what travels between nodes: rkyv bytes, schema fingerprints, canonical keys.
 //!
 //! | file | what lives there |
 //! |---|---|
@@ -15,42 +15,53 @@
 //! | `error` | what can go wrong |
 
 mod body;
+mod borrowed;
 mod codec;
 mod coded;
 mod direct;
 mod error;
+mod ext;
 mod fingerprint;
 mod id;
 mod key;
 mod keys;
-mod lent;
 mod named;
 mod schema;
 mod schema_std;
+#[cfg(test)]
+mod tests;
 mod times;
 mod view;
 
-pub use codec::{AlignedBuffer, Form, WIRE_ALIGN, Wire, WireDecoder, WireEncoder, WireValidator};
-pub use coded::{
-    ArchivedCoded, Cbor, CodecError, Coded, CodedResolver, Json, MessageCodec, describe_coded,
-    put_coded, resolve_coded, serialize_coded, take_coded,
+pub use borrowed::{Lends, Lent};
+pub use codec::{
+    AlignedBuffer, Encoding, WIRE_ALIGN, Wire, WireDecoder, WireEncoder, WireValidator,
 };
-pub use direct::{Directly, NotTravelling, TravelProbe};
+pub use coded::{Cbor, CodecError, Coded, Json, MessageCodec};
 pub use error::{DecodeError, EncodeError, KeyError, WireFailure};
 pub use fingerprint::{fingerprint, fold_fingerprint};
-pub use id::{Method, MethodId, assert_protocol_apart, assert_unique_methods, stable_id};
+pub use id::{Method, MethodId, stable_id};
 pub use key::{GrainKey, KeyBytes, KeyReader, KeyWriter};
-pub use keys::{ArchivedEq, ArchivedHash, ArchivedOrd, HashKey, OrdKey};
-pub use lent::{Lends, Lent};
-pub use named::{
-    Arguments, BorrowedDefault, DefaultArgument, FromText, NamedError, NamedParts, NamedReader,
-    NamedWriter, Part, PartWriter, part_by, part_of, text,
-};
+pub use named::{NamedError, NamedParts, NamedReader, NamedWriter, Part, PartWriter, part_of};
 pub use schema::{FieldWriter, Schema, SchemaWriter, Travels, VariantWriter};
-pub use times::{Carries, NotTime, StandIn, TimeProbe, UnixTime};
-pub use view::{Archived, NotRead, Offered, Offers, ReadInPlace, View};
+pub use times::UnixTime;
+pub use view::{Archived, ReadInPlace, View};
 
-#[cfg(test)]
-mod lent_tests;
-#[cfg(test)]
-mod tests;
+// Support for generated code.
+#[doc(hidden)]
+pub use self::{
+    coded::{
+        ArchivedCoded, CodedResolver, describe_coded, put_coded, resolve_coded, serialize_coded,
+        take_coded,
+    },
+    direct::{Directly, NotTravelling, TravelProbe},
+    id::{assert_protocol_apart, assert_unique_methods},
+    keys::{ArchivedEq, ArchivedHash, ArchivedOrd, HashKey, OrdKey},
+    named::{Arguments, BorrowedDefault, DefaultArgument, FromText, part_by, text},
+    times::{Carries, NotTime, StandIn, TimeProbe},
+    view::{NotRead, Offered, Offers},
+};
+
+// Names from version 0.1.0.
+#[doc(hidden)]
+pub use self::Encoding as Form;

@@ -14,16 +14,20 @@
 use std::sync::atomic::Ordering::Relaxed;
 
 use super::future::Slot;
-use super::kept::{Kept, Origin};
-use super::refused::drop_refused;
 use super::turn::Turn;
 use super::waker::waker;
 use super::{Activity, Body};
-use crate::actor::glue::decode_inbound;
-use crate::actor::message_context::Scope;
-use crate::actor::port::{DeadLetter, DeadLetterReason};
+use crate::actor::call::message_context::{MessageContext, Scope};
+use crate::actor::cell::deadlock::refused::drop_refused;
+use crate::actor::cell::log;
+use crate::actor::cell::pending::deferred::{Deferred, Origin};
+use crate::actor::context::Ctx;
+use crate::actor::dead_letter::{DeadLetter, DeadLetterReason};
+use crate::actor::error::AskFault;
+use crate::actor::message::Signal;
+use crate::actor::remoting::codec::decode_inbound;
 use crate::actor::reply::{refused, unhandled};
-use crate::actor::{Actor, AskFault, Ctx, MessageContext, Protocol, Signal};
+use crate::actor::traits::{Actor, Protocol};
 use crate::base::panic::contain;
 
 #[allow(unsafe_code)]
@@ -62,8 +66,8 @@ impl<A: Actor> Turn<A> {
 
     /// Handles a message that was kept back, if it is to be handled now. A tick of a timer that was cancelled since is
     /// not heard.
-    pub(super) fn deliver_kept(&mut self, kept: Kept<A::Protocol>) {
-        let Kept { message, origin } = kept;
+    pub(super) fn deliver_kept(&mut self, kept: Deferred<A::Protocol>) {
+        let Deferred { message, origin } = kept;
         if message.signal().is_some() {
             return self.tell(message, origin);
         }
@@ -191,7 +195,11 @@ impl<A: Actor> Turn<A> {
     #[inline(never)]
     pub(super) fn without_state(&self, message: A::Protocol) {
         let base = self.base();
-        tracing::error!(actor.path = %base.path(), "a message came to an actor between two states and is not handled");
+        log::error(
+            &base.path(),
+            None,
+            "message dropped: the actor has no state while it restarts",
+        );
         let reason = DeadLetterReason::LeftInMailbox;
         let letter = DeadLetter::new(base.path(), base.uid, message.method(), reason);
         unhandled(|| drop(message));

@@ -22,7 +22,7 @@ use std::pin::Pin;
 use std::ptr::NonNull;
 use std::task::{Context, Poll, Waker};
 
-use crate::actor::StartError;
+use crate::actor::error::StartError;
 use crate::queue::pool;
 
 /// What a parked future gives: the result of a hook; handlers give `Ok`.

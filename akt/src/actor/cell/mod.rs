@@ -44,45 +44,43 @@
 //! - While a future is parked it borrows `actor` and `ctx` of the body: then the engine touches only `engine`,
 //!   `pending` and `rare`, by pointers to these fields, never by a reference to the whole body.
 
-mod aside;
-mod birth;
-mod cold;
+pub(crate) mod current;
+pub(crate) mod deadlock;
 mod deliver;
-mod end;
-mod entry;
-mod fault;
+mod enqueue;
 mod future;
-mod idle;
-mod kept;
-mod life;
-#[cfg(all(test, akt_loom))]
-pub(super) mod loom_tests;
-mod moments;
-mod observe;
-mod rare;
-mod refused;
+mod lifecycle;
+mod log;
+mod metrics;
+mod owned_extras;
+pub(crate) mod pending;
+pub(crate) mod services;
+mod shared_extras;
 mod state;
-mod stats;
-mod timers;
-mod told;
+mod system_queue;
+#[cfg(test)]
+pub(crate) mod tests;
 mod turn;
 mod waker;
-mod watchers;
 mod weak;
-mod work;
 
 use std::any::{Any, TypeId};
 use std::ptr::NonNull;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 
-use crate::actor::bound::Bound;
-use crate::actor::facet::Facets;
-use crate::actor::port::{Services, Tenant};
-use crate::actor::{
-    Actor, ActorPath, AnyRef, Ctx, InboundCall, Lifecycle, SendFault, Signal, StopKind, StopReason,
-    Terminated,
-};
+use crate::actor::cell::services::{Services, Tenant};
+use crate::actor::context::Ctx;
+use crate::actor::error::SendFault;
+use crate::actor::event::Lifecycle;
+use crate::actor::mailbox::policy::MailboxPolicy;
+use crate::actor::message::{Signal, StopReason, Terminated};
+use crate::actor::path::ActorPath;
+use crate::actor::protocol::facet::Facets;
+use crate::actor::refs::any::AnyRef;
+use crate::actor::refs::target::StopKind;
+use crate::actor::remoting::transport::InboundCall;
+use crate::actor::traits::Actor;
 use crate::base::id::{BASE36_MAX, push_base36};
 use crate::base::panic::Contained;
 #[cfg(not(akt_sanitize))]
@@ -90,25 +88,25 @@ use crate::base::sync::fence;
 use crate::base::sync::wide::{AtomicBool, AtomicU32};
 use crate::base::sync::{AtomicU8, AtomicUsize, Ordering, UnsafeCell};
 use crate::dispatch::{Home, RunVTable, Runnable, TaskHead};
-use crate::queue::{Gate, Lane, Stack};
+use crate::queue::{AtomicState, MpscQueue, Stack};
 use crate::supervision::ChildFailure;
+use enqueue::{inbound, signal};
+use lifecycle::alloc::free;
+use metrics::Observer;
+use owned_extras::{Due, OwnedExtras};
+use shared_extras::{LazyExtras, Order};
+use state::{Present, State};
 
-use birth::free;
-pub(crate) use birth::{Birth, abort, create};
-use cold::{ColdCell, Order};
-use entry::{inbound, signal};
 pub(crate) use future::Parked;
 pub use future::{HookSlot, Slot, Step};
-pub(crate) use idle::{Idle, Leave};
-pub(crate) use observe::Observation;
-use observe::Observer;
-use rare::{Due, Rare};
-use state::{Present, State};
-pub(crate) use timers::{Action, Timer};
+pub(crate) use lifecycle::alloc::{CellInit, abort, create};
+pub(crate) use lifecycle::passivation::{Idle, Leave};
+pub(crate) use lifecycle::watchers::{Watcher, notify};
+pub(crate) use metrics::Observation;
+pub(crate) use pending::timers::{Action, Timer};
+pub(crate) use pending::{Wait, Work};
 pub(crate) use waker::is_waker_of;
-pub(crate) use watchers::{Watcher, notify};
 pub(crate) use weak::WeakPlace;
-pub(crate) use work::{Wait, Work};
 
 /// A message on the system lane.
 pub(crate) enum SystemMessage {
@@ -140,7 +138,7 @@ pub(crate) enum SystemMessage {
     },
     /// Leave memory, or do not.
     Leave(Leave),
-    /// An asker was told that it would wait in a circle: its message, which is here, is not to be handled.
+    /// An caller was told that it would wait in a cycle: its message, which is here, is not to be handled.
     Refused,
 }
 
@@ -173,13 +171,13 @@ pub(crate) struct CellVTable {
 #[repr(C)]
 pub(crate) struct Base {
     task: TaskHead,
-    pub(crate) gate: Gate,
+    pub(crate) gate: AtomicState,
     refs: AtomicUsize,
     system: Stack<SystemMessage>,
     /// The room in a bounded mailbox.
-    pub(crate) bound: Option<Arc<Bound>>,
+    pub(crate) bound: Option<Arc<MailboxPolicy>>,
     pub(crate) uid: u64,
-    cold: ColdCell,
+    cold: LazyExtras,
     parent: Option<AnyRef>,
     /// How many messages the actor has taken. Only the owner of a turn writes it.
     processed: AtomicU64,
@@ -206,7 +204,7 @@ const _: () = assert!(
 #[repr(C)]
 pub(crate) struct Head<P> {
     pub(crate) base: Base,
-    pub(crate) lane: Lane<P>,
+    pub(crate) lane: MpscQueue<P>,
 }
 
 /// An actor.
@@ -223,7 +221,7 @@ struct Body<A: Actor> {
     state: State<A>,
     ctx: Ctx<A>,
     engine: Engine,
-    rare: Option<Box<Rare<A>>>,
+    rare: Option<Box<OwnedExtras<A>>>,
 }
 
 /// Where an actor is in its life.
@@ -307,7 +305,7 @@ struct Engine {
     observed: bool,
     /// Messages taken from a bounded mailbox whose permits are not given back yet.
     taken: u8,
-    /// How many of them are given back at once; 0 if the mailbox is not bounded. Kept here, since to look for the bound
+    /// How many of them are given back at once; 0 if the mailbox is not bounded. Deferred here, since to look for the bound
     /// would be to touch the line of the senders.
     batch: u8,
 }
@@ -344,8 +342,8 @@ impl<A: Actor> VTableOf<A> {
         free: free::<A>,
         signal: signal::<A>,
         inbound: inbound::<A>,
-        waiting: stats::waiting::<A>,
-        state_name: stats::state_name::<A>,
+        waiting: metrics::waiting::<A>,
+        state_name: metrics::state_name::<A>,
         name: <A::Protocol as crate::actor::WireProtocol>::name,
         remote: <A::Remoting as crate::actor::Remoting>::REMOTE,
         protocol: TypeId::of::<A::Protocol>,

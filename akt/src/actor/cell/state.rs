@@ -19,7 +19,7 @@ pub(super) struct State<A>(MaybeUninit<A>);
 
 #[allow(unsafe_code)]
 impl<A> State<A> {
-    #[inline(always)]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     pub(super) fn new(actor: A) -> (Self, Present) {
         (Self(MaybeUninit::new(actor)), Present(true))
     }
@@ -28,7 +28,7 @@ impl<A> State<A> {
     ///
     /// # Safety
     /// `present` is the flag of this place.
-    #[inline(always)]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     pub(super) unsafe fn get(&mut self, present: &Present) -> Option<&mut A> {
         // SAFETY: the flag says that there is a state.
         present.0.then(|| unsafe { self.0.assume_init_mut() })

@@ -21,12 +21,13 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use super::future::{Outcome, Slot};
-use super::kept::{Kept, Origin};
 use super::waker::waker;
 use super::{Activity, Base, Body, Cause, Cell, Head, Phase};
-use crate::actor::current::Entered;
-use crate::actor::side::Side;
-use crate::actor::{Actor, Protocol};
+use crate::actor::cell::current::Entered;
+use crate::actor::cell::log;
+use crate::actor::cell::pending::deferred::{Deferred, Origin};
+use crate::actor::mailbox::locked::LockedMailbox;
+use crate::actor::traits::{Actor, Protocol};
 use crate::base::panic::{catch, contain};
 use crate::base::sync::spin;
 use crate::base::time::cpu_now;
@@ -158,20 +159,20 @@ impl<A: Actor> Turn<A> {
         unsafe { &mut (*self.body()).pending }
     }
 
-    pub(super) fn rare(&mut self) -> &mut super::Rare<A> {
+    pub(super) fn rare(&mut self) -> &mut super::OwnedExtras<A> {
         // SAFETY: as for the engine.
         let rare = unsafe { &mut (*self.body()).rare };
         rare.get_or_insert_default()
     }
 
-    pub(super) fn rare_if_any(&mut self) -> Option<&mut super::Rare<A>> {
+    pub(super) fn rare_if_any(&mut self) -> Option<&mut super::OwnedExtras<A>> {
         // SAFETY: as for the engine.
         unsafe { &mut (*self.body()).rare }.as_deref_mut()
     }
 
     /// Runs the actor until the turn must end. It is the whole of a turn, and is part of `run`: a call of its own would
     /// cost as much as a small message.
-    #[inline(always)]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     fn advance(&mut self) -> Exit {
         loop {
             if self.pending().is_some() {
@@ -228,7 +229,7 @@ impl<A: Actor> Turn<A> {
     }
 
     /// Handles messages until something else is to be done (None) or the turn must end.
-    #[inline(always)]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     fn messages(&mut self) -> Option<Exit> {
         loop {
             // SAFETY: no future is parked here, and no handler runs: nobody else borrows the context.
@@ -271,7 +272,7 @@ impl<A: Actor> Turn<A> {
 
     /// After a message: whether the turn was long enough, or somebody who waits for this thread should not wait for the next
     /// message, which may be a long one. Then the rest of its budget is gone.
-    #[inline(always)]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     fn mind_time(&mut self) {
         if let Some(until) = self.until
             && (dispatch::woke_task() || cpu_now() >= until)
@@ -378,7 +379,7 @@ impl<A: Actor> Turn<A> {
     }
 
     /// Keeps a message for the turn on a thread that may block.
-    pub(super) fn keep_for_thread(&mut self, kept: Kept<A::Protocol>) {
+    pub(super) fn keep_for_thread(&mut self, kept: Deferred<A::Protocol>) {
         self.keep_first(kept);
         self.wants_thread = true;
     }
@@ -389,7 +390,7 @@ impl<A: Actor> Turn<A> {
     }
 
     /// The mailbox shows no message: settle, or look again (None).
-    #[inline(always)]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     pub(super) fn empty(&mut self) -> Option<Exit> {
         self.give_back();
         if self.whole - self.budget >= MANY {
@@ -465,7 +466,7 @@ impl<A: Actor> Turn<A> {
     }
 
     /// The mailbox, if it is one with a lock.
-    pub(super) fn side(&self) -> Option<&Side<A::Protocol>> {
+    pub(super) fn side(&self) -> Option<&LockedMailbox<A::Protocol>> {
         self.base().bound.as_ref()?.side()
     }
 
@@ -539,7 +540,11 @@ impl<A: Actor> Turn<A> {
             return;
         }
         // Whoever looks at failures panicked as well, so that nobody has said what is to be done.
-        tracing::error!(actor.path = %self.base().path(), "an actor whose failure could not be handled is stopped");
+        log::error(
+            &self.base().path(),
+            None,
+            "actor stopped: its failure could not be handled",
+        );
         if !matches!(self.engine().phase, Phase::Stopping | Phase::Ended) {
             self.engine().is_down();
             self.engine().cause = Some(Cause::Failed);

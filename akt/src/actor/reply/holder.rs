@@ -5,7 +5,7 @@
 
 use std::cell::Cell;
 
-use crate::actor::current;
+use crate::actor::cell::current;
 use crate::actor::reply::{Receiver, Reply};
 use crate::base::sync::{AtomicU32, Ordering};
 

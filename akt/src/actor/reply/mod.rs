@@ -23,6 +23,14 @@
 //!   The receiver's last access is the compare-exchange to GONE. Whoever comes second frees the cell.
 //! - A sender that does not answer yet may look at the waker as well: by WAITING → LOCKED → WAITING.
 
+mod cancel;
+mod convert;
+mod holder;
+mod split;
+#[cfg(test)]
+mod tests;
+mod unhandled;
+
 use std::alloc::Layout;
 use std::convert::Infallible;
 use std::fmt;
@@ -34,11 +42,14 @@ use std::ptr::{self, NonNull};
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 
-use crate::actor::AskError;
+use crate::actor::error::AskError;
 use crate::base::panic::contain;
 use crate::base::sync::{AtomicU8, Ordering, spin};
 use crate::dispatch::wake;
 use crate::queue::{Place, pool};
+use cancel::CancelSignal;
+use holder::Held;
+use unhandled::dropped;
 
 const EMPTY: u8 = 0;
 const WAITING: u8 = 1;
@@ -46,7 +57,7 @@ const LOCKED: u8 = 2;
 const DONE: u8 = 3;
 const GONE: u8 = 4;
 
-/// What an asker gets.
+/// What an caller gets.
 pub(crate) type Outcome<T, E> = Result<T, AskError<E>>;
 
 /// Where an answer goes that is not awaited in this process: onto a wire, or to a hand-written receiver.
@@ -59,7 +70,7 @@ pub trait ReplyPort<T, E>: Send + Sync {
         false
     }
 
-    /// [`Reply::is_refused`] of the asker.
+    /// [`Reply::is_refused`] of the caller.
     #[doc(hidden)]
     fn is_refused(&self) -> bool {
         false
@@ -72,7 +83,7 @@ pub trait ReplyPort<T, E>: Send + Sync {
         let _ = handover;
     }
 
-    /// Another port to the same asker, if this one is made to be shared; by default it is not.
+    /// Another port to the same caller, if this one is made to be shared; by default it is not.
     #[doc(hidden)]
     fn share(&self) -> Option<Box<dyn ReplyPort<T, E>>> {
         None
@@ -116,7 +127,7 @@ impl<T, E> ReplyCell<T, E> {
     }
 }
 
-/// The way back to the asker. A handler's return value is sent through it.
+/// The way back to the caller. A handler's return value is sent through it.
 ///
 /// A message that was told, not asked, carries an empty one, and what is sent through it is dropped. Dropping a
 /// reply that was not sent fails the ask at once: with `Panicked` while unwinding, with `Stopped` when the
@@ -190,7 +201,7 @@ impl<T, E> Reply<T, E> {
         !self.target.is_null()
     }
 
-    /// Whether the asker is known to wait no more: it has dropped its ask, cancelled its request, or its time was over; or
+    /// Whether the caller is known to wait no more: it has dropped its ask, cancelled its request, or its time was over; or
     /// another one of those to whom the message was sent has answered. Work for the answer is in vain then. False for askers
     /// on other nodes, of which that is not known; true when nobody asked.
     #[must_use]
@@ -243,9 +254,9 @@ impl<T, E> Reply<T, E> {
         })
     }
 
-    /// Hangs `bell` where the asker drops it when it leaves. False if that cannot be done now: it has not looked for its
+    /// Hangs `cancel_signal` where the caller drops it when it leaves. False if that cannot be done now: it has not looked for its
     /// answer yet, or it is on another way.
-    fn hang(&self, bell: &Arc<Bell>) -> bool {
+    fn hang(&self, cancel_signal: &Arc<CancelSignal>) -> bool {
         let Some(place) = self.cell() else {
             return false;
         };
@@ -257,7 +268,7 @@ impl<T, E> Reply<T, E> {
             // SAFETY: LOCKED makes the waker ours.
             let waker = unsafe { place.waker.take() };
             // SAFETY: as above.
-            unsafe { place.waker.put(bell.around(waker)) };
+            unsafe { place.waker.put(cancel_signal.around(waker)) };
             place.state.store(WAITING, Ordering::Release);
         }
         locked.is_ok()
@@ -297,7 +308,7 @@ impl<T, E> Reply<T, E> {
     }
 
     /// Sends an answer, or why there is none.
-    #[inline(always)]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     pub(crate) fn complete(self, outcome: Outcome<T, E>) {
         if self.target.is_null() {
             // Nobody asked: most messages are told.
@@ -447,7 +458,7 @@ impl<T, E> fmt::Debug for Reply<T, E> {
     }
 }
 
-/// The asker's side. A future; dropping it tells the handler's side that nobody waits.
+/// The caller's side. A future; dropping it tells the handler's side that nobody waits.
 pub(crate) struct Receiver<T, E> {
     /// None once the outcome was taken.
     cell: Option<NonNull<ReplyCell<T, E>>>,
@@ -584,16 +595,6 @@ impl<T, E> Drop for Receiver<T, E> {
     }
 }
 
-mod bell;
-mod holder;
-mod split;
-mod through;
-mod unhandled;
-use bell::Bell;
-use holder::Held;
 pub(crate) use holder::{Handover, Holder};
-pub(crate) use split::{Uncopied, Whole, onlooker};
-use unhandled::dropped;
+pub(crate) use split::{Uncopied, Whole, observer};
 pub(crate) use unhandled::{refused, unhandled, unhandled_since};
-#[cfg(test)]
-mod tests;

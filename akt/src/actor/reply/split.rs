@@ -13,8 +13,9 @@ use std::mem;
 use std::panic::resume_unwind;
 use std::sync::Arc;
 
-use crate::actor::reply::{Bell, Handover, Outcome, Reply, ReplyPort, Target, refused};
-use crate::actor::{AskError, AskFault, Protocol};
+use crate::actor::error::{AskError, AskFault};
+use crate::actor::reply::{CancelSignal, Handover, Outcome, Reply, ReplyPort, Target, refused};
+use crate::actor::traits::Protocol;
 use crate::base::panic::{catch, contain};
 use crate::base::sync::{LocalKey, Mutex};
 
@@ -25,7 +26,7 @@ pub(crate) trait Whole: Send + Sync {
     fn is_over(&self) -> bool;
 
     /// Rings when the asker has its answer; and when the ask is given up, if [`listen`](Self::listen) said so.
-    fn bell(&self) -> &Bell;
+    fn cancel_signal(&self) -> &CancelSignal;
 
     /// Sees to it that the bell rings also when the ask is given up. False if that is not heard now: the asker is not of
     /// this process, or has not looked for its answer yet. It may ring for nothing, and then has to be asked again.
@@ -60,7 +61,7 @@ impl Drop for During {
 /// The ask that a message is, if somebody waits for the answer. An error says that the message cannot be copied.
 ///
 /// The way to the reply leads through the generated code that copies; the copy is dropped at once.
-pub(crate) fn onlooker<P: Protocol>(message: &mut P) -> Result<Option<Arc<dyn Whole>>, Uncopied> {
+pub(crate) fn observer<P: Protocol>(message: &mut P) -> Result<Option<Arc<dyn Whole>>, Uncopied> {
     // A thread that ends has dropped the variable, perhaps: then nobody looks on.
     let take_whole = || WHOLE.try_with(RefCell::take).ok().flatten();
     take_whole();
@@ -113,11 +114,11 @@ impl<T: Send + 'static, E: Send + 'static> Reply<T, E> {
         let counts = COUNTS.get();
         let group = Arc::new(Group {
             parts: Mutex::new(Parts {
-                asker: Some(whole),
+                caller: Some(whole),
                 open: 1 + usize::from(counts),
                 failure: None,
             }),
-            bell: Arc::default(),
+            cancel_signal: Arc::default(),
         });
         group.show(counts);
         *self = Self::to_port(Box::new(Part(Arc::clone(&group), true)));
@@ -127,7 +128,7 @@ impl<T: Send + 'static, E: Send + 'static> Reply<T, E> {
 
 struct Group<T, E> {
     parts: Mutex<Parts<T, E>>,
-    bell: Arc<Bell>,
+    cancel_signal: Arc<CancelSignal>,
 }
 
 impl<T: Send + 'static, E: Send + 'static> Group<T, E> {
@@ -142,26 +143,26 @@ impl<T: Send + 'static, E: Send + 'static> Group<T, E> {
 impl<T: Send + 'static, E: Send + 'static> Whole for Group<T, E> {
     fn is_over(&self) -> bool {
         let parts = self.parts.lock();
-        parts.asker.as_ref().is_none_or(Reply::is_abandoned)
+        parts.caller.as_ref().is_none_or(Reply::is_abandoned)
     }
 
-    fn bell(&self) -> &Bell {
-        &self.bell
+    fn cancel_signal(&self) -> &CancelSignal {
+        &self.cancel_signal
     }
 
     fn listen(&self) -> bool {
         let parts = self.parts.lock();
-        let asker = parts.asker.as_ref();
-        self.bell.hangs() || asker.is_some_and(|asker| asker.hang(&self.bell))
+        let caller = parts.caller.as_ref();
+        self.cancel_signal.hangs() || caller.is_some_and(|caller| caller.hang(&self.cancel_signal))
     }
 
     fn end(&self, why: AskFault) {
         let mut parts = self.parts.lock();
-        let (asker, kept) = (parts.asker.take(), parts.failure.take());
+        let (caller, kept) = (parts.caller.take(), parts.failure.take());
         drop(parts);
-        self.bell.ring();
-        if let Some(asker) = asker {
-            contain(|| asker.complete(Err(why.widen())));
+        self.cancel_signal.ring();
+        if let Some(caller) = caller {
+            contain(|| caller.complete(Err(why.widen())));
         }
         contain(|| drop(kept));
     }
@@ -169,7 +170,7 @@ impl<T: Send + 'static, E: Send + 'static> Whole for Group<T, E> {
 
 struct Parts<T, E> {
     /// `None` once the asker has its answer.
-    asker: Option<Reply<T, E>>,
+    caller: Option<Reply<T, E>>,
     /// How many have neither answered nor failed.
     open: usize,
     /// The last failure.
@@ -184,9 +185,9 @@ impl<T: Send + 'static, E: Send + 'static> ReplyPort<T, E> for Part<T, E> {
         let mut parts = self.0.parts.lock();
         parts.open -= usize::from(self.1);
         let is_last = self.1 && parts.open == 0;
-        let (asker, told, kept) = match outcome {
-            Ok(value) => (parts.asker.take(), Ok(value), parts.failure.take()),
-            Err(failure) if is_last => (parts.asker.take(), Err(failure), parts.failure.take()),
+        let (caller, told, kept) = match outcome {
+            Ok(value) => (parts.caller.take(), Ok(value), parts.failure.take()),
+            Err(failure) if is_last => (parts.caller.take(), Err(failure), parts.failure.take()),
             Err(failure) => {
                 let dropped = if self.1 {
                     parts.failure.replace(failure)
@@ -201,10 +202,10 @@ impl<T: Send + 'static, E: Send + 'static> ReplyPort<T, E> for Part<T, E> {
         // What follows runs wakers and drops values of users, and must not meet the lock. The asker comes first: a drop
         // may panic.
         drop(parts);
-        let answered = catch(|| match asker {
-            Some(asker) => {
-                self.0.bell.ring();
-                asker.complete(told);
+        let answered = catch(|| match caller {
+            Some(caller) => {
+                self.0.cancel_signal.ring();
+                caller.complete(told);
             }
             None => drop(told),
         });
@@ -222,7 +223,7 @@ impl<T: Send + 'static, E: Send + 'static> ReplyPort<T, E> for Part<T, E> {
 
     fn is_refused(&self) -> bool {
         let parts = self.0.parts.lock();
-        parts.asker.as_ref().is_some_and(Reply::is_refused)
+        parts.caller.as_ref().is_some_and(Reply::is_refused)
     }
 
     fn share(&self) -> Option<Box<dyn ReplyPort<T, E>>> {
@@ -241,8 +242,8 @@ mod tests {
     use std::task::{Context, Poll, Waker};
 
     use super::{COUNTS, During, WHOLE, Whole};
+    use crate::actor::error::{AskError, AskFault};
     use crate::actor::reply::{Receiver, Reply, ReplyPort};
-    use crate::actor::{AskError, AskFault};
 
     fn poll<T, E>(receiver: &mut Receiver<T, E>) -> Option<Result<T, AskError<E>>> {
         let pinned = std::pin::Pin::new(receiver);
@@ -382,7 +383,7 @@ mod tests {
         let (mut reply, _receiver) = Reply::<u8, ()>::pair();
         let other = reply.split();
         let whole = look(&mut reply).expect("somebody asked");
-        let mut rung = std::pin::pin!(whole.bell().rung());
+        let mut rung = std::pin::pin!(whole.cancel_signal().rung());
         let mut cx = Context::from_waker(Waker::noop());
         assert!(rung.as_mut().poll(&mut cx).is_pending());
         reply.send(Err(()));
@@ -399,7 +400,7 @@ mod tests {
         let mut cx = Context::from_waker(Waker::noop());
         for _ in 0..3 {
             assert_eq!(poll(&mut receiver), None);
-            let mut rung = std::pin::pin!(whole.bell().rung());
+            let mut rung = std::pin::pin!(whole.cancel_signal().rung());
             rung.as_mut().enable();
             assert!(whole.listen() && whole.listen());
             assert!(rung.as_mut().poll(&mut cx).is_pending());
@@ -408,7 +409,7 @@ mod tests {
             assert!(rung.as_mut().poll(&mut cx).is_ready());
             assert!(!whole.is_over());
         }
-        let mut rung = std::pin::pin!(whole.bell().rung());
+        let mut rung = std::pin::pin!(whole.cancel_signal().rung());
         rung.as_mut().enable();
         assert!(whole.listen());
         drop(receiver);

@@ -12,8 +12,8 @@ mod modelled {
     use loom::sync::atomic::{AtomicUsize, Ordering};
     use loom::thread;
 
-    use crate::actor::AskError;
-    use crate::actor::reply::{Bell, Handover, Holder, Receiver, Reply};
+    use crate::actor::error::AskError;
+    use crate::actor::reply::{CancelSignal, Handover, Holder, Receiver, Reply};
 
     /// Counts how often it was woken for an answer, and how often it was told of a handover. The latter is no step of the model:
     /// whose turn it is to be told stands in a variable of the thread, and all threads of loom are one.
@@ -141,7 +141,7 @@ mod modelled {
             let (reply, mut receiver) = Reply::<Value<u32>, ()>::pair();
             assert!(poll(&mut receiver, &count().1).is_pending());
             let sender = thread::spawn(move || {
-                reply.hang(&Arc::new(Bell::default()));
+                reply.hang(&Arc::new(CancelSignal::default()));
                 reply.send(Ok(Value::new(7)));
             });
             let (again, waker) = count();
@@ -159,18 +159,18 @@ mod modelled {
         loom::model(|| {
             let (reply, mut receiver) = Reply::<Value<u32>, ()>::pair();
             assert!(poll(&mut receiver, &count().1).is_pending());
-            let bell = Arc::new(Bell::default());
+            let cancel_signal = Arc::new(CancelSignal::default());
             let sender = thread::spawn({
-                let bell = Arc::clone(&bell);
+                let cancel_signal = Arc::clone(&cancel_signal);
                 move || {
-                    reply.hang(&bell);
+                    reply.hang(&cancel_signal);
                     reply
                 }
             });
             drop(receiver);
             let reply = sender.join().unwrap();
             assert!(
-                !bell.hangs(),
+                !cancel_signal.hangs(),
                 "the asker has gone and the bell did not ring"
             );
             assert!(reply.is_abandoned());
@@ -203,7 +203,7 @@ mod real {
     use std::sync::atomic::{AtomicUsize, Ordering};
     use std::task::{Context, Poll, Wake, Waker};
 
-    use crate::actor::AskError;
+    use crate::actor::error::AskError;
     use crate::actor::reply::{Reply, ReplyPort, unhandled, unhandled_since};
     use crate::base::panic::catch;
 

@@ -2,7 +2,7 @@
 
 use std::cell::{Cell, RefCell};
 
-use crate::actor::{AskError, AskFault};
+use crate::actor::error::{AskError, AskFault};
 use crate::base::panic::contain;
 
 thread_local! {

@@ -5,13 +5,12 @@
 //!
 //! [`Duration`]: std::time::Duration
 
+mod detector;
 mod join;
-mod silence;
-mod view;
-
-pub(crate) use join::{Join, Verdict};
-pub(crate) use silence::Detection;
-pub(crate) use view::{Observation, Phase, View};
-
 #[cfg(test)]
 mod tests;
+mod view;
+
+pub(crate) use detector::Detection;
+pub(crate) use join::{Join, Verdict};
+pub(crate) use view::{Observation, Phase, View};

@@ -17,9 +17,9 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::silence::{Detection, Judgement, Silence};
 use crate::cluster::event::MemberEvent;
 use crate::cluster::member::{Member, MemberStatus};
+use crate::cluster::proto::detector::{Detection, Judgement, Silence};
 use crate::remote::NodeId;
 
 /// What a node says of itself.

@@ -31,7 +31,7 @@ impl Verdict {
     /// The verdict of [`Breaker::ask`]: an answer is a success, also when it is the handler's own error; that there is
     /// none is a failure. Not counted is what could not be sent because of the message or the reference itself, what the
     /// actor does not handle in its state, and an ask that could never be answered because it closed a circle.
-    pub fn of_answer<T, E>(answer: &Result<T, AskError<E>>) -> Self {
+    pub fn from_reply<T, E>(answer: &Result<T, AskError<E>>) -> Self {
         match answer {
             Ok(_) | Err(AskError::Handler(_)) => Self::Success,
             Err(
@@ -48,12 +48,17 @@ impl Verdict {
             Err(_) => Self::Failure,
         }
     }
+
+    #[doc(hidden)]
+    pub fn of_answer<T, E>(answer: &Result<T, AskError<E>>) -> Self {
+        Self::from_reply(answer)
+    }
 }
 
 /// A change of the state of a breaker.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
-pub struct Change {
+pub struct BreakerTransition {
     /// The name of the breaker.
     pub name: Arc<str>,
     /// The state before.
@@ -181,7 +186,7 @@ impl Breaker {
     }
 
     /// Asks an actor, if the circuit lets it. The handler's own errors are answers and count as successes; see
-    /// [`Verdict::of_answer`]. The message is sent after the breaker has let it through.
+    /// [`Verdict::from_reply`]. The message is sent after the breaker has let it through.
     ///
     /// ```
     /// # use akt::prelude::*;
@@ -202,7 +207,7 @@ impl Breaker {
     where
         C: IntoFuture<Output = Result<T, AskError<E>>>,
     {
-        self.call_with(call, Verdict::of_answer).await
+        self.call_with(call, Verdict::from_reply).await
     }
 
     /// Makes a call, if the circuit lets it; `judge` says what its result means.
@@ -358,7 +363,7 @@ impl Inner {
         let Some(listener) = &self.on_change else {
             return;
         };
-        let change = Change {
+        let change = BreakerTransition {
             name: Arc::clone(&self.name),
             from,
             to,

@@ -8,7 +8,7 @@ use crate::base::limits::{
     BREAKER_BUCKETS, BREAKER_BUCKETS_MAX, BREAKER_CALLS_MIN, BREAKER_FAILURE_RATE, BREAKER_OPEN,
     BREAKER_PROBES, BREAKER_SUCCESSES, BREAKER_WINDOW,
 };
-use crate::pattern::breaker::circuit::{Breaker, Change};
+use crate::pattern::breaker::circuit::{Breaker, BreakerTransition};
 
 /// A setting with which a breaker makes no sense.
 #[derive(Debug, Clone, PartialEq, thiserror::Error)]
@@ -40,7 +40,7 @@ pub enum BreakerConfigError {
 #[derive(Debug, Clone)]
 pub(super) struct Config {
     pub(super) failure_rate: f64,
-    pub(super) calls_min: u32,
+    pub(super) min_calls: u32,
     pub(super) consecutive: Option<u32>,
     pub(super) open_for: Duration,
     pub(super) window: Duration,
@@ -53,7 +53,7 @@ impl Default for Config {
     fn default() -> Self {
         Self {
             failure_rate: BREAKER_FAILURE_RATE,
-            calls_min: BREAKER_CALLS_MIN,
+            min_calls: BREAKER_CALLS_MIN,
             consecutive: None,
             open_for: BREAKER_OPEN,
             window: BREAKER_WINDOW,
@@ -71,7 +71,7 @@ impl Config {
             return Err(BreakerConfigError::FailureRate(self.failure_rate));
         }
         let numbers = [
-            ("calls_min", self.calls_min),
+            ("calls_min", self.min_calls),
             ("consecutive_failures", self.consecutive.unwrap_or(1)),
             ("half_open_calls", self.half_open_calls),
             ("half_open_successes", self.half_open_successes),
@@ -94,7 +94,7 @@ impl Config {
 }
 
 /// What is told of each change.
-pub(super) type OnChange = Box<dyn Fn(&Change) + Send + Sync>;
+pub(super) type OnChange = Box<dyn Fn(&BreakerTransition) + Send + Sync>;
 
 /// Sets up a [`Breaker`]; made by [`Breaker::builder`].
 #[must_use = "call `build` to get the breaker"]
@@ -123,9 +123,14 @@ impl BreakerBuilder {
     }
 
     /// How many calls the window must hold for their failure rate to count; [`BREAKER_CALLS_MIN`] unless set.
-    pub fn calls_min(mut self, calls: u32) -> Self {
-        self.config.calls_min = calls;
+    pub fn min_calls(mut self, calls: u32) -> Self {
+        self.config.min_calls = calls;
         self
+    }
+
+    #[doc(hidden)]
+    pub fn calls_min(self, calls: u32) -> Self {
+        self.min_calls(calls)
     }
 
     /// Opens the circuit also after this many failures in a row, however few calls there were. Off unless set.
@@ -171,8 +176,11 @@ impl BreakerBuilder {
     /// the breaker. It should be quick. A panic in it is logged and goes no further.
     ///
     /// # Ordering
-    /// Tasks that change the state at the same time may tell it in another order; [`Change::number`] says the true one.
-    pub fn on_change(mut self, listener: impl Fn(&Change) + Send + Sync + 'static) -> Self {
+    /// Tasks that change the state at the same time may tell it in another order; [`BreakerTransition::number`] says the true one.
+    pub fn on_change(
+        mut self,
+        listener: impl Fn(&BreakerTransition) + Send + Sync + 'static,
+    ) -> Self {
         self.on_change = Some(Box::new(listener));
         self
     }
@@ -223,7 +231,7 @@ mod tests {
             "the failure rate is NaN; give one above 0 and at most 1"
         );
         assert_eq!(
-            refused(|b| b.calls_min(0)),
+            refused(|b| b.min_calls(0)),
             BreakerConfigError::Zero("calls_min")
         );
         let zero = BreakerConfigError::Zero("consecutive_failures");

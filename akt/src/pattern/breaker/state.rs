@@ -240,7 +240,7 @@ impl Machine {
     fn is_too_much(&mut self, now: Duration, in_a_row: u32) -> bool {
         let counts = self.window.total(now);
         self.config.consecutive.is_some_and(|most| in_a_row >= most)
-            || counts.calls() >= u64::from(self.config.calls_min)
+            || counts.calls() >= u64::from(self.config.min_calls)
                 && counts.failure_rate() >= self.config.failure_rate
     }
 

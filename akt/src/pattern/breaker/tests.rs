@@ -96,7 +96,7 @@ fn refuses_while_open_and_says_for_how_long() {
 
 #[test]
 fn one_successful_probe_closes_however_many_calls_the_window_wants() {
-    let mut circuit = opened(SECOND, |config| config.calls_min = 10);
+    let mut circuit = opened(SECOND, |config| config.min_calls = 10);
     let probe = circuit.admit(SECOND * 31).0.expect("a probe");
     let closed = circuit.finish(SECOND * 32, probe, Outcome::Success);
     assert_eq!(states(closed), CLOSED);

@@ -10,7 +10,7 @@ use bytes::Bytes;
 use tokio::sync::{mpsc, oneshot, watch};
 
 use crate::base::panic::{Contained, contain};
-use crate::pattern::delivery::ledger::Ledger;
+use crate::pattern::delivery::group_commit::Ledger;
 use crate::pattern::delivery::message::Kept;
 use crate::pattern::delivery::{Batch, DeliveryFault, DeliveryId, Rejected, SendError};
 use crate::wire::EncodeError;

@@ -61,12 +61,13 @@
 //! | `proto/` | the state machines |
 
 mod asks;
+mod conformance;
 mod endpoint;
 mod error;
 mod front;
+mod group_commit;
 mod handle;
 mod hub;
-mod ledger;
 mod message;
 mod options;
 mod pool;
@@ -75,14 +76,13 @@ mod producer;
 mod producer_task;
 mod proto;
 mod queue;
-mod queue_check;
 mod timer;
 mod worker;
 
+pub use conformance::check_queue;
 pub use error::{DeliveryFault, DeliveryStartError, QueueError, SendError};
 pub use handle::Receipt;
 pub use message::{Delivery, DeliveryId, Rejected};
 pub use pool::{WorkPool, WorkPoolBuilder};
 pub use producer::{Producer, ProducerBuilder};
 pub use queue::{Batch, DurableQueue, Loaded, MemoryQueue};
-pub use queue_check::check_queue;

@@ -14,9 +14,9 @@ use crate::base::limits::{
 use crate::base::panic::Contained;
 use crate::pattern::delivery::endpoint::connect;
 use crate::pattern::delivery::front::{Cut, Front, FrontParts, Parts};
+use crate::pattern::delivery::group_commit::Ledger;
 use crate::pattern::delivery::handle::{Sender, pair};
 use crate::pattern::delivery::hub::Hub;
-use crate::pattern::delivery::ledger::Ledger;
 use crate::pattern::delivery::message::Kept;
 use crate::pattern::delivery::options::{Options, unnamed};
 use crate::pattern::delivery::producer_task::{ProducerTask, resume};
@@ -33,7 +33,7 @@ pub struct ProducerBuilder<M, P> {
     consumer: ActorRef<P>,
     options: Options<M>,
     in_flight: usize,
-    message_max: usize,
+    max_message_size: usize,
     chunks: Option<Chunks<M>>,
 }
 
@@ -55,7 +55,7 @@ where
             consumer,
             options: Options::new(),
             in_flight: 1,
-            message_max: DELIVERY_MESSAGE_BYTES,
+            max_message_size: DELIVERY_MESSAGE_BYTES,
             chunks: None,
         }
     }
@@ -122,7 +122,7 @@ where
     }
 
     /// Lets messages travel as bytes, those of more than `bytes` in chunks of at most as many, so that a large message
-    /// delays no other traffic. Between 1 KiB and 1 MiB; how large a message may be says [`message_max`](Self::message_max).
+    /// delays no other traffic. Between 1 KiB and 1 MiB; how large a message may be says [`max_message_size`](Self::max_message_size).
     pub fn chunked(mut self, bytes: usize) -> Self
     where
         M: Wire,
@@ -154,9 +154,14 @@ where
     /// [16 MiB](crate::base::limits::DELIVERY_MESSAGE_BYTES) unless set, between 1 KiB and
     /// [64 MiB](crate::base::limits::WIRE_MESSAGE_BYTES). A larger one is given back. While it is joined, the consumer has it
     /// in memory twice.
-    pub fn message_max(mut self, bytes: usize) -> Self {
-        self.message_max = bytes.clamp(DELIVERY_CHUNK_BYTES_MIN, WIRE_MESSAGE_BYTES);
+    pub fn max_message_size(mut self, bytes: usize) -> Self {
+        self.max_message_size = bytes.clamp(DELIVERY_CHUNK_BYTES_MIN, WIRE_MESSAGE_BYTES);
         self
+    }
+
+    #[doc(hidden)]
+    pub fn message_max(self, bytes: usize) -> Self {
+        self.max_message_size(bytes)
     }
 
     /// Starts the delivery: loads the queue, if there is one, and takes over from the run before.
@@ -184,7 +189,7 @@ where
         // Runs of a producer without a name are known by their queue.
         let name = given.unwrap_or_else(|| unnamed(loaded.log));
         loaded.log_unreadable(&name);
-        let limit = self.message_max;
+        let limit = self.max_message_size;
         let (cut, join, parts): (Option<Cut<M>>, _, _) = match self.chunks {
             None => (None, None, 0),
             Some(Chunks { size, cut, join }) => (

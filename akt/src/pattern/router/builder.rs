@@ -10,14 +10,14 @@ use tokio::sync::{Semaphore, mpsc};
 use crate::actor::{Actor, ActorPath, Factory, Spawn, TypedRef};
 use crate::base::backoff::Backoff;
 use crate::base::id::next_uid;
-use crate::base::limits::{ROUTER_HELD, ROUTER_LOAD_FACTOR, ROUTER_RESIZES};
+use crate::base::limits::{ROUTER_LOAD_FACTOR, ROUTER_PENDING_ASKS, ROUTER_RESIZES};
 use crate::dispatch::task;
 use crate::pattern::router::event::RouterError;
 use crate::pattern::router::handle::{Group, Pool, Router};
-use crate::pattern::router::nursery::Nursery;
-use crate::pattern::router::places::{Replacements, RouteeEnd};
 use crate::pattern::router::pool::{Configure, Plan, PoolTask};
+use crate::pattern::router::slots::{Replacements, RouteeStopPolicy};
 use crate::pattern::router::strategy::{Routing, sound_factor};
+use crate::pattern::router::supervisor::Nursery;
 use crate::pattern::router::target::Core;
 use crate::system::ActorSystem;
 
@@ -78,10 +78,15 @@ macro_rules! strategies {
         }
 
         /// How many asks may wait at the same time for a router that gathers answers within a time; by default
-        /// [65536](crate::base::limits::ROUTER_HELD), at least 1. More find it full, as they find a full mailbox: they wait.
-        pub fn held_max(mut self, asks: usize) -> Self {
+        /// [65536](crate::base::limits::ROUTER_PENDING_ASKS), at least 1. More find it full, as they find a full mailbox: they wait.
+        pub fn max_pending(mut self, asks: usize) -> Self {
             self.held = asks.clamp(1, Semaphore::MAX_PERMITS);
             self
+        }
+
+        #[doc(hidden)]
+        pub fn held_max(self, asks: usize) -> Self {
+            self.max_pending(asks)
         }
     };
 }
@@ -95,7 +100,7 @@ pub struct PoolBuilder<A: Actor> {
     routing: Routing,
     held: usize,
     configure: Option<Arc<Configure<A>>>,
-    on_end: RouteeEnd,
+    on_end: RouteeStopPolicy,
     replacements: Replacements,
 }
 
@@ -108,9 +113,9 @@ impl<A: Actor> PoolBuilder<A> {
             name: None,
             size: system.workers(),
             routing: Routing::default(),
-            held: ROUTER_HELD,
+            held: ROUTER_PENDING_ASKS,
             configure: None,
-            on_end: RouteeEnd::default(),
+            on_end: RouteeStopPolicy::default(),
             replacements: Replacements::default(),
         }
     }
@@ -153,12 +158,12 @@ impl<A: Actor> PoolBuilder<A> {
     }
 
     /// What is done about a routee that has ended; by default it is replaced.
-    pub fn on_end(mut self, on_end: RouteeEnd) -> Self {
+    pub fn on_end(mut self, on_end: RouteeStopPolicy) -> Self {
         self.on_end = on_end;
         self
     }
 
-    /// How often in a row a routee is replaced that ended within [10 s](crate::base::limits::ROUTER_SETTLED), or did not
+    /// How often in a row a routee is replaced that ended within [10 s](crate::base::limits::ROUTER_STABLE_AFTER), or did not
     /// start, and after which pauses; by default [10 times](crate::base::limits::ROUTER_REPLACEMENTS), the first time at
     /// once, and then after [10 ms to 1 s](crate::base::limits::ROUTER_BACKOFF). After that its place is given up.
     pub fn replacements(mut self, times: u32, pauses: Backoff) -> Self {
@@ -239,7 +244,7 @@ impl<A: Actor> GroupBuilder<A> {
             system: system.clone(),
             name: None,
             routing: Routing::default(),
-            held: ROUTER_HELD,
+            held: ROUTER_PENDING_ASKS,
             actor: PhantomData,
         }
     }

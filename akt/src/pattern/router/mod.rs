@@ -54,18 +54,22 @@
 
 mod builder;
 mod event;
-mod fan;
+mod fan_out;
 mod handle;
-mod nursery;
-mod places;
 mod pool;
 mod ring;
+mod slots;
 mod strategy;
+mod supervisor;
 mod table;
 mod target;
 
 pub use builder::{GroupBuilder, PoolBuilder};
 pub use event::{RouteeStats, RouterError, RouterEvent, RouterStats};
 pub use handle::{Group, Pool, Router};
-pub use places::RouteeEnd;
+pub use slots::RouteeStopPolicy;
 pub use strategy::Routing;
+
+// Names from version 0.1.0.
+#[doc(hidden)]
+pub use self::RouteeStopPolicy as RouteeEnd;

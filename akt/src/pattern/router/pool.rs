@@ -20,8 +20,8 @@ use crate::base::limits::ROUTER_ROUTEES;
 use crate::base::panic::{catch, discard};
 use crate::base::time;
 use crate::pattern::router::event::{RouterError, RouterEvent};
-use crate::pattern::router::nursery::Work;
-use crate::pattern::router::places::{Places, Replacements, RouteeEnd, Vacancy};
+use crate::pattern::router::slots::{Places, Replacements, RouteeStopPolicy, Vacancy};
+use crate::pattern::router::supervisor::Work;
 use crate::pattern::router::table::{Retired, Routee};
 use crate::pattern::router::target::Core;
 
@@ -33,7 +33,7 @@ pub(super) type Configure<A> =
 pub(super) struct Plan<A: Actor> {
     pub(super) factory: Arc<dyn Fn() -> A + Send + Sync>,
     pub(super) configure: Option<Arc<Configure<A>>>,
-    pub(super) on_end: RouteeEnd,
+    pub(super) on_end: RouteeStopPolicy,
     pub(super) replacements: Replacements,
     /// What the names of routees begin with.
     pub(super) prefix: String,
@@ -259,9 +259,9 @@ impl<A: Actor> PoolTask<A> {
             reason,
         });
         match self.plan.on_end {
-            RouteeEnd::Replace => self.vacant(number),
-            RouteeEnd::Remove => self.places.close(number),
-            RouteeEnd::StopRouter => self.core.end(StopKind::Stop),
+            RouteeStopPolicy::Replace => self.vacant(number),
+            RouteeStopPolicy::Remove => self.places.close(number),
+            RouteeStopPolicy::StopRouter => self.core.end(StopKind::Stop),
         }
     }
 

@@ -257,8 +257,8 @@ mod tests {
     use std::task::{Context, Waker};
 
     use super::Tables;
-    use crate::pattern::router::nursery::Work;
     use crate::pattern::router::strategy::Routing;
+    use crate::pattern::router::supervisor::Work;
 
     #[test]
     fn a_table_is_released_when_nobody_holds_an_earlier_one_either() {

@@ -11,14 +11,14 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use smallvec::SmallVec;
 use tokio::sync::{Semaphore, watch};
 
-use crate::actor::port::{DeadLetter, DeadLetterReason};
+use crate::actor::dead_letter::{DeadLetter, DeadLetterReason};
 use crate::actor::{
     ActorPath, ActorRef, AnyRef, NotRouted, Protocol, RefTarget, SendFault, StopKind, Unsent,
     Waiting,
 };
 use crate::base::time::{self, Instant};
 use crate::pattern::router::event::RouterEvent;
-use crate::pattern::router::fan::{Room, late};
+use crate::pattern::router::fan_out::{Room, late};
 use crate::pattern::router::ring::hash_of;
 use crate::pattern::router::strategy::{Load, Routing, Turns, least, total};
 use crate::pattern::router::table::{Routee, Table, Tables};

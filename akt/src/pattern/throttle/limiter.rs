@@ -9,7 +9,7 @@ use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 
 use crate::actor::{AskError, Call, Protocol, TellError};
-use crate::base::limits::{THROTTLE_GRAIN, THROTTLE_WAITING};
+use crate::base::limits::{THROTTLE_TIMER_SLACK, THROTTLE_WAITING};
 use crate::base::time::{Instant, now, sleep};
 use crate::pattern::throttle::bucket::Bucket;
 
@@ -114,7 +114,7 @@ impl<E: fmt::Debug + fmt::Display, C> std::error::Error for ThrottleError<E, C> 
 pub struct Throttle {
     inner: Arc<Inner>,
     enforcing: bool,
-    waiting_max: usize,
+    max_waiting: usize,
 }
 
 struct Inner {
@@ -135,7 +135,7 @@ impl Throttle {
     /// starts full. Shapes, until [`enforcing`](Self::enforcing).
     ///
     /// Timers have steps of a millisecond; a throttle makes up for that, so that its rate is also kept when tokens are
-    /// due more often: then some pass at the same moment, at most those of [`THROTTLE_GRAIN`] beyond the burst.
+    /// due more often: then some pass at the same moment, at most those of [`THROTTLE_TIMER_SLACK`] beyond the burst.
     ///
     /// # Errors
     /// When one of the numbers is zero.
@@ -160,7 +160,7 @@ impl Throttle {
                 origin: now(),
             }),
             enforcing: false,
-            waiting_max: THROTTLE_WAITING,
+            max_waiting: THROTTLE_WAITING,
         })
     }
 
@@ -185,11 +185,16 @@ impl Throttle {
     /// The same throttle, whose callers are rejected when this many wait; [`THROTTLE_WAITING`] unless set. With 0, nobody
     /// waits. All who share the bucket stand in one line.
     #[must_use]
-    pub fn waiting_max(&self, callers: usize) -> Self {
+    pub fn max_waiting(&self, callers: usize) -> Self {
         Self {
-            waiting_max: callers,
+            max_waiting: callers,
             ..self.clone()
         }
+    }
+
+    #[doc(hidden)]
+    pub fn waiting_max(&self, callers: usize) -> Self {
+        self.max_waiting(callers)
     }
 
     /// Takes a token if there is one and nobody waits for it.
@@ -226,7 +231,7 @@ impl Throttle {
         if self.enforcing {
             return self.try_acquire();
         }
-        let Some(waiting) = self.inner.line_up(self.waiting_max)? else {
+        let Some(waiting) = self.inner.line_up(self.max_waiting)? else {
             return Ok(());
         };
         waiting.wait().await;
@@ -294,7 +299,7 @@ impl fmt::Debug for Throttle {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Throttle")
             .field("enforcing", &self.enforcing)
-            .field("waiting_max", &self.waiting_max)
+            .field("waiting_max", &self.max_waiting)
             .field("waiting", &self.waiting())
             .finish_non_exhaustive()
     }
@@ -306,16 +311,16 @@ impl Inner {
     }
 
     /// Takes a token, or a place in the line.
-    fn line_up(&self, waiting_max: usize) -> Result<Option<Waiting<'_>>, Rejected> {
+    fn line_up(&self, max_waiting: usize) -> Result<Option<Waiting<'_>>, Rejected> {
         let now = self.time();
         let mut state = self.state.lock();
-        let since = state.bucket.arrival(now, THROTTLE_GRAIN);
+        let since = state.bucket.arrival(now, THROTTLE_TIMER_SLACK);
         let due = state.bucket.due(since);
         if due <= now && state.waiting == 0 {
             state.bucket.take(due);
             return Ok(None);
         }
-        if state.waiting >= waiting_max {
+        if state.waiting >= max_waiting {
             let retry_after = due.saturating_sub(now);
             return Err(Rejected { retry_after });
         }
@@ -344,7 +349,7 @@ impl Waiting<'_> {
         let now = self.inner.time();
         let mut state = self.inner.state.lock();
         // The token may have been there since before the timer fired: what it missed meanwhile is made up for.
-        let since = self.since.max(now.saturating_sub(THROTTLE_GRAIN));
+        let since = self.since.max(now.saturating_sub(THROTTLE_TIMER_SLACK));
         let due = state.bucket.due(since);
         if due > now {
             return Some(due - now);

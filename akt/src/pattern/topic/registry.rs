@@ -33,14 +33,14 @@ pub enum TopicError {
     )]
     PatternInvalid(String),
     /// There are as many topics or patterns of that message type as there may be: see
-    /// [`topics_max`](crate::system::ActorSystemBuilder::topics_max) and
-    /// [`topic_patterns_max`](crate::system::ActorSystemBuilder::topic_patterns_max).
+    /// [`max_topics`](crate::system::ActorSystemBuilder::max_topics) and
+    /// [`max_topic_patterns`](crate::system::ActorSystemBuilder::max_topic_patterns).
     #[error(
         "there are {0} topics or patterns of this message type already; let go of some, or use fewer"
     )]
     TooManyTopics(usize),
     /// The topic or pattern has as many subscribers as it may have: see
-    /// [`topic_subscribers_max`](crate::system::ActorSystemBuilder::topic_subscribers_max).
+    /// [`max_topic_subscribers`](crate::system::ActorSystemBuilder::max_topic_subscribers).
     #[error("there are {0} subscribers already; spread them over several topics")]
     TooManySubscribers(usize),
     /// The system has shut down.

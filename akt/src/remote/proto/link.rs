@@ -224,7 +224,7 @@ impl Link {
         if used != ticket {
             return false;
         }
-        if now.saturating_duration_since(since) >= limits::REMOTE_SETTLED {
+        if now.saturating_duration_since(since) >= limits::REMOTE_STABLE_AFTER {
             self.failures = 0;
             self.state = State::Idle;
         } else {

@@ -18,12 +18,5 @@ pub(crate) mod link;
 pub(crate) mod pending;
 pub(crate) mod protocols;
 pub(crate) mod reader;
-
-#[cfg(test)]
-mod bytes_tests;
-#[cfg(test)]
-mod protocols_tests;
-#[cfg(test)]
-mod sim;
 #[cfg(test)]
 mod tests;

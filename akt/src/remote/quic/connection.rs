@@ -8,19 +8,18 @@ use std::task::Poll;
 use bytes::Bytes;
 use quinn::{Connection, SendStream};
 
-use crate::base::limits;
-use crate::base::time;
+use crate::base::{limits, time};
 use crate::dispatch::task;
 use crate::remote::NodeId;
+use crate::remote::call::inbound::Inbound;
 use crate::remote::core::Core;
-use crate::remote::inbound::Inbound;
 use crate::remote::peer::Peer;
 use crate::remote::proto::association::{CONTROL_LANE, Why};
 use crate::remote::proto::frame::{Header, Kind, frame};
 use crate::remote::proto::link::Ticket;
 use crate::remote::proto::reader::Read;
 use crate::remote::quic::endpoint::{CLOSE_CODE, why_of};
-use crate::remote::quic::greeting::{Control, FrameStream, StreamEnd};
+use crate::remote::quic::handshake::{Control, FrameStream, StreamEnd};
 
 /// Lookups and gossip go before messages, whose streams have 0.
 const CONTROL_PRIORITY: i32 = 1;

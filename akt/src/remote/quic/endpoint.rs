@@ -14,8 +14,8 @@ use crate::base::{limits, time};
 use crate::remote::RemoteError;
 use crate::remote::proto::association::Why;
 use crate::remote::proto::handshake::{Refusal, RefusalReason};
+use crate::remote::quic::abandoned::Unfinished;
 use crate::remote::quic::identity::{Identity, IdentityError};
-use crate::remote::quic::silence::Unfinished;
 use crate::remote::quic::socket::{Socket, SocketEnd};
 
 /// What both ends must speak. The number changes when a node of the old kind could not even refuse properly.

@@ -9,9 +9,9 @@
 //! | `socket` | the socket itself |
 //! | `connection` | the tasks of a connection in use |
 
+pub(crate) mod abandoned;
 pub(crate) mod connection;
 pub(crate) mod endpoint;
-pub(crate) mod greeting;
+pub(crate) mod handshake;
 pub(crate) mod identity;
-pub(crate) mod silence;
 pub(crate) mod socket;

@@ -9,8 +9,8 @@
 
 use std::sync::Arc;
 
-use crate::actor::{Codec, RemoteYes, StreamBroken};
-use crate::wire::{AlignedBuffer, EncodeError, Form, Schema};
+use crate::actor::{Codec, RemoteYes, StreamError};
+use crate::wire::{AlignedBuffer, EncodeError, Encoding, Schema};
 
 const HEAD_BYTES: usize = 16;
 
@@ -21,7 +21,7 @@ const DISCONNECTED: u32 = 4;
 const TRANSFER: u32 = 5;
 
 /// How a stream ended.
-pub(super) type End = Result<(), StreamBroken>;
+pub(super) type End = Result<(), StreamError>;
 
 /// What was in an answer.
 #[derive(Debug, PartialEq, Eq)]
@@ -38,7 +38,7 @@ pub(super) struct Batch<T> {
 pub(super) fn put_value<T: Schema>(
     out: &mut AlignedBuffer,
     value: &T,
-    form: Form,
+    form: Encoding,
 ) -> Result<(), EncodeError> {
     put(out, VALUE, |out| {
         <RemoteYes as Codec<T>>::encode(value, form, None, out)
@@ -52,9 +52,9 @@ pub(super) fn put_value<T: Schema>(
 pub(super) fn put_end(out: &mut AlignedBuffer, end: &End) -> Result<(), EncodeError> {
     let (what, text) = match end {
         Ok(()) => (FINISHED, ""),
-        Err(StreamBroken::Unfinished) => (UNFINISHED, ""),
-        Err(StreamBroken::Disconnected(why)) => (DISCONNECTED, &**why),
-        Err(StreamBroken::Transfer(why)) => (TRANSFER, &**why),
+        Err(StreamError::Unfinished) => (UNFINISHED, ""),
+        Err(StreamError::Disconnected(why)) => (DISCONNECTED, &**why),
+        Err(StreamError::Transfer(why)) => (TRANSFER, &**why),
     };
     put(out, what, |out| {
         out.extend_from_slice(text.as_bytes());
@@ -88,12 +88,12 @@ fn put(
 }
 
 /// Reads an answer in which up to `most` values were asked for. What cannot be read ends the stream.
-pub(super) fn read<T: Schema>(body: &[u8], most: usize, form: Form) -> Batch<T> {
+pub(super) fn read<T: Schema>(body: &[u8], most: usize, form: Encoding) -> Batch<T> {
     let mut values = Vec::new();
     let end = read_into(&mut values, body, most, form);
     Batch {
         values,
-        end: end.unwrap_or_else(|why| Some(Err(StreamBroken::Transfer(why)))),
+        end: end.unwrap_or_else(|why| Some(Err(StreamError::Transfer(why)))),
     }
 }
 
@@ -101,7 +101,7 @@ fn read_into<T: Schema>(
     values: &mut Vec<T>,
     body: &[u8],
     most: usize,
-    form: Form,
+    form: Encoding,
 ) -> Result<Option<End>, Arc<str>> {
     let mut at = 0_usize;
     while at < body.len() {
@@ -118,9 +118,9 @@ fn read_into<T: Schema>(
                 continue;
             }
             FINISHED => Ok(()),
-            UNFINISHED => Err(StreamBroken::Unfinished),
-            DISCONNECTED => Err(StreamBroken::Disconnected(text())),
-            TRANSFER => Err(StreamBroken::Transfer(text())),
+            UNFINISHED => Err(StreamError::Unfinished),
+            DISCONNECTED => Err(StreamError::Disconnected(text())),
+            TRANSFER => Err(StreamError::Transfer(text())),
             other => return Err(format!("an answer holds the unknown entry {other}").into()),
         };
         return Ok(Some(end));

@@ -17,8 +17,8 @@
 //! | `reader` | a stream of another node |
 
 mod body;
-mod offered;
 mod reader;
+mod sender;
 #[cfg(test)]
 mod tests;
 
@@ -26,13 +26,14 @@ use std::io::Write;
 use std::net::SocketAddr;
 use std::str;
 
-pub(crate) use offered::{Readers, Streams};
-
-use crate::actor::{StreamBroken, Streaming, streamed};
+use crate::actor::stream::loopback;
+use crate::actor::{StreamError, Streaming};
 use crate::remote::NodeId;
-use crate::remote::reference::{Reference, node};
+use crate::remote::refs::actor::{Reference, node};
 use crate::remote::streams::reader::Reader;
-use crate::wire::{CodecError, Coded, Form, MessageCodec, Schema, fingerprint};
+use crate::wire::{CodecError, Coded, Encoding, MessageCodec, Schema, fingerprint};
+
+pub(crate) use sender::{Readers, Streams};
 
 impl<T: Schema> Coded for Streaming<T> {
     const NAME: &'static str = "stream";
@@ -43,11 +44,11 @@ impl<T: Schema> MessageCodec<Streaming<T>> for Reference {
     const NAME: &'static str = "stream";
 
     fn encode(stream: &Streaming<T>, out: &mut Vec<u8>) -> Result<(), CodecError> {
-        if let Some(place) = streamed::keep(stream) {
+        if let Some(place) = loopback::keep(stream) {
             return Ok(write!(out, "here {place}")?);
         }
         let core = node().ok_or("a stream can only be sent by a system with `Remote`")?;
-        let id = offered::offer(&core, stream)?;
+        let id = sender::offer(&core, stream)?;
         let NodeId { addr, incarnation } = core.id;
         let types = fingerprint::<T>();
         Ok(write!(out, "{addr} {incarnation:x} {id:x} {types:x}")?)
@@ -55,7 +56,7 @@ impl<T: Schema> MessageCodec<Streaming<T>> for Reference {
 
     fn decode(bytes: &[u8]) -> Result<Streaming<T>, CodecError> {
         match Address::read(str::from_utf8(bytes)?).ok_or("the address of a stream is none")? {
-            Address::Here(place) => streamed::kept(place).ok_or_else(|| "it is not here".into()),
+            Address::Here(place) => loopback::kept(place).ok_or_else(|| "it is not here".into()),
             Address::Stream { node, id, types } => find(node, id, types),
         }
     }
@@ -98,16 +99,16 @@ fn find<T: Schema>(node: NodeId, id: u64, types: u64) -> Result<Streaming<T>, Co
     let core = self::node().ok_or("a stream can only be read by a system with `Remote`")?;
     if node.addr == core.id.addr {
         let back = (node == core.id).then(|| core.streams.take_back(id));
-        let gone = || Streaming::broken(StreamBroken::Disconnected("it is not here".into()));
+        let gone = || Streaming::broken(StreamError::Disconnected("it is not here".into()));
         return Ok(back.flatten().unwrap_or_else(gone));
     }
     let peer = core
         .admitted(node.addr)
         .ok_or("this node knows too many others")?;
     let form = if types == fingerprint::<T>() {
-        Form::Archived
+        Encoding::Archived
     } else {
-        Form::Named
+        Encoding::Named
     };
     Ok(Streaming::elsewhere(Reader::new(peer, node, id, form)))
 }

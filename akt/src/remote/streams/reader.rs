@@ -7,20 +7,20 @@ use std::task::{Context, Poll, ready};
 
 use tokio::sync::oneshot;
 
-use crate::actor::{AskFault, PendingReply, SendFault, StreamBroken, Values};
+use crate::actor::{AskFault, PendingReply, SendFault, StreamError, Values};
 use crate::base::limits::STREAM_CREDIT;
 use crate::remote::NodeId;
+use crate::remote::compat::method_map::form_code;
 use crate::remote::peer::{Peer, Waiting};
 use crate::remote::proto::frame::{Header, Kind, frame};
 use crate::remote::streams::body::{self, Batch, End};
-use crate::remote::ways::form_code;
-use crate::wire::{AlignedBuffer, Form, Schema};
+use crate::wire::{AlignedBuffer, Encoding, Schema};
 
 pub(super) struct Reader<T> {
     peer: Arc<Peer>,
     node: NodeId,
     id: u64,
-    form: Form,
+    form: Encoding,
     /// Values that have come and were not taken.
     came: VecDeque<T>,
     /// Set when nothing more comes after these.
@@ -50,7 +50,7 @@ impl<T> Reader<T> {
 
 impl<T: Schema> Reader<T> {
     /// Claims the stream and asks for its first values.
-    pub(super) fn new(peer: Arc<Peer>, node: NodeId, id: u64, form: Form) -> Self {
+    pub(super) fn new(peer: Arc<Peer>, node: NodeId, id: u64, form: Encoding) -> Self {
         let mut reader = Self {
             peer,
             node,
@@ -102,7 +102,7 @@ impl<T: Schema> Reader<T> {
 }
 
 impl<T: Schema> Values<T> for Reader<T> {
-    fn poll_take(&mut self, cx: &mut Context<'_>) -> Poll<Option<Result<T, StreamBroken>>> {
+    fn poll_take(&mut self, cx: &mut Context<'_>) -> Poll<Option<Result<T, StreamError>>> {
         loop {
             if let Some(value) = self.came.pop_front() {
                 return Poll::Ready(Some(Ok(value)));
@@ -121,7 +121,7 @@ impl<T: Schema> Values<T> for Reader<T> {
             self.answer = None;
             self.arrived(batch.unwrap_or_else(|_| {
                 let why = "its answer was not read to the end; the log says why";
-                broken(StreamBroken::Transfer(why.into()))
+                broken(StreamError::Transfer(why.into()))
             }));
         }
     }
@@ -149,7 +149,7 @@ impl<T> Drop for Reader<T> {
 pub(super) struct Pulled<T> {
     pub(super) answer: oneshot::Sender<Batch<T>>,
     pub(super) most: usize,
-    pub(super) form: Form,
+    pub(super) form: Encoding,
 }
 
 impl<T: Schema> PendingReply for Pulled<T> {
@@ -158,12 +158,12 @@ impl<T: Schema> PendingReply for Pulled<T> {
             Ok(body) => body::read(body, self.most, self.form),
             Err(fault) => broken(match fault {
                 AskFault::NotSent(SendFault::TooLarge { .. }) | AskFault::Refused(_) => {
-                    StreamBroken::Transfer(fault.to_string().into())
+                    StreamError::Transfer(fault.to_string().into())
                 }
                 AskFault::NotSent(SendFault::NoSuchActor) => {
-                    StreamBroken::Disconnected("the node has it no more".into())
+                    StreamError::Disconnected("the node has it no more".into())
                 }
-                other => StreamBroken::Disconnected(other.to_string().into()),
+                other => StreamError::Disconnected(other.to_string().into()),
             }),
         };
         // Whoever read it may have gone.
@@ -171,7 +171,7 @@ impl<T: Schema> PendingReply for Pulled<T> {
     }
 }
 
-fn broken<T>(why: StreamBroken) -> Batch<T> {
+fn broken<T>(why: StreamError) -> Batch<T> {
     Batch {
         values: Vec::new(),
         end: Some(Err(why)),

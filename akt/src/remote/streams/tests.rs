@@ -8,7 +8,6 @@ use proptest::prelude::*;
 use tokio::sync::oneshot;
 
 use super::body::{self, Batch, put_end, put_value};
-use super::offered::offer;
 use super::reader::Pulled;
 use super::*;
 use crate::actor::StreamSender;
@@ -16,7 +15,8 @@ use crate::base::{limits, time};
 use crate::remote::Remote;
 use crate::remote::peer::{Waiting, now};
 use crate::remote::proto::frame::{Header, Kind, frame};
-use crate::remote::reference::within;
+use crate::remote::refs::actor::within;
+use crate::remote::streams::sender::offer;
 use crate::remote::tests::node;
 use crate::wire::AlignedBuffer;
 
@@ -47,7 +47,7 @@ fn pull(from: &Remote, to: &Remote, id: u64, read: u32) -> oneshot::Receiver<Bat
     let pulled = Pulled {
         answer,
         most: 100,
-        form: Form::Archived,
+        form: Encoding::Archived,
     };
     let mut buffer = AlignedBuffer::new();
     buffer.extend_from_slice(&frame(header, &[], &[]));
@@ -66,7 +66,7 @@ async fn values(answer: oneshot::Receiver<Batch<u32>>) -> Vec<u32> {
 async fn refused(answer: oneshot::Receiver<Batch<u32>>) {
     let end = soon(answer).await.expect("it is answered").end;
     assert!(
-        matches!(end, Some(Err(StreamBroken::Disconnected(_)))),
+        matches!(end, Some(Err(StreamError::Disconnected(_)))),
         "{end:?}"
     );
 }
@@ -75,7 +75,7 @@ async fn refused(answer: oneshot::Receiver<Batch<u32>>) {
 async fn a_reader_gets_no_more_credit_than_was_used() {
     let (a, b) = (node().await, node().await);
     let (sender, id) = offered(&b);
-    sender.offer(1).expect("there is credit");
+    sender.try_send(1).expect("there is credit");
     assert_eq!(values(pull(&a, &b, id, u32::MAX)).await, [1]);
     assert_eq!(sender.credit(), 3, "nothing was read before the first pull");
     let next = pull(&a, &b, id, u32::MAX);
@@ -88,7 +88,7 @@ async fn a_reader_gets_no_more_credit_than_was_used() {
 async fn a_stream_has_one_reader_who_asks_once_at_a_time() {
     let (a, b, c) = (node().await, node().await, node().await);
     let (sender, id) = offered(&b);
-    sender.offer(1).expect("there is credit");
+    sender.try_send(1).expect("there is credit");
     assert_eq!(values(pull(&a, &b, id, 0)).await, [1]);
     refused(pull(&c, &b, id, 0)).await;
     refused(pull(&a, &b, id + 1, 0)).await;
@@ -102,13 +102,13 @@ async fn a_stream_has_one_reader_who_asks_once_at_a_time() {
 async fn a_sender_hears_that_its_values_cannot_be_read() {
     let (a, b) = (node().await, node().await);
     let (sender, id) = offered(&b);
-    sender.offer(1).expect("there is credit");
+    sender.try_send(1).expect("there is credit");
     let peer = a.core.peer(b.local_addr());
-    let reader = Reader::<String>::new(peer, b.node(), id, Form::Named);
+    let reader = Reader::<String>::new(peer, b.node(), id, Encoding::Named);
     let mut texts = Streaming::elsewhere(reader);
     let end = soon(texts.next()).await;
     assert!(
-        matches!(end, Some(Err(StreamBroken::Transfer(_)))),
+        matches!(end, Some(Err(StreamError::Transfer(_)))),
         "{end:?}"
     );
     soon(sender.closed()).await;
@@ -151,11 +151,11 @@ async fn a_stream_that_comes_back_to_its_node_unread_is_itself_again() {
         })
     };
     let mut back = read(Some(&stream));
-    sender.offer(7).expect("there is credit");
+    sender.try_send(7).expect("there is credit");
     assert_eq!(soon(back.next()).await, Some(Ok(7)));
     let end = soon(read(None).next()).await;
     assert!(
-        matches!(end, Some(Err(StreamBroken::Disconnected(_)))),
+        matches!(end, Some(Err(StreamError::Disconnected(_)))),
         "{end:?}"
     );
     assert_eq!(a.core.streams.open(), 0);
@@ -164,7 +164,7 @@ async fn a_stream_that_comes_back_to_its_node_unread_is_itself_again() {
 /// What is read of a body that `write` has written.
 fn answered<T: Schema + fmt::Debug>(
     most: usize,
-    form: Form,
+    form: Encoding,
     write: impl FnOnce(&mut AlignedBuffer),
 ) -> Batch<T> {
     let mut out = AlignedBuffer::new();
@@ -176,14 +176,14 @@ fn answered<T: Schema + fmt::Debug>(
 fn values_and_ends_come_back() {
     let ends = [
         Ok(()),
-        Err(StreamBroken::Unfinished),
-        Err(StreamBroken::Disconnected("a".into())),
-        Err(StreamBroken::Transfer("b".into())),
+        Err(StreamError::Unfinished),
+        Err(StreamError::Disconnected("a".into())),
+        Err(StreamError::Transfer("b".into())),
     ];
     let values = ["", "a", "a longer text than a head"].map(str::to_owned);
     for (end, form) in ends
         .iter()
-        .flat_map(|end| [(end, Form::Archived), (end, Form::Named)])
+        .flat_map(|end| [(end, Encoding::Archived), (end, Encoding::Named)])
     {
         let batch = answered::<String>(3, form, |out| {
             for value in &values {
@@ -198,12 +198,12 @@ fn values_and_ends_come_back() {
 
 #[test]
 fn values_that_nobody_asked_for_end_the_stream() {
-    let batch = answered::<u32>(2, Form::Archived, |out| {
-        (0..3).for_each(|value| put_value(out, &value, Form::Archived).expect("it fits"));
+    let batch = answered::<u32>(2, Encoding::Archived, |out| {
+        (0..3).for_each(|value| put_value(out, &value, Encoding::Archived).expect("it fits"));
     });
     assert_eq!(batch.values, [0, 1]);
     assert!(
-        matches!(batch.end, Some(Err(StreamBroken::Transfer(_)))),
+        matches!(batch.end, Some(Err(StreamError::Transfer(_)))),
         "{batch:?}"
     );
 }
@@ -211,14 +211,10 @@ fn values_that_nobody_asked_for_end_the_stream() {
 #[test]
 fn what_does_not_fit_leaves_no_trace() {
     let mut out = AlignedBuffer::with_limit(64);
-    put_value(&mut out, &1_u32, Form::Archived).expect("it fits");
+    put_value(&mut out, &1_u32, Encoding::Archived).expect("it fits");
     let before = out.as_slice().to_vec();
-    put_value(&mut out, &[0_u64; 5], Form::Archived).expect_err("it does not fit");
-    put_end(
-        &mut out,
-        &Err(StreamBroken::Transfer("x".repeat(40).into())),
-    )
-    .expect_err("nor this");
+    put_value(&mut out, &[0_u64; 5], Encoding::Archived).expect_err("it does not fit");
+    put_end(&mut out, &Err(StreamError::Transfer("x".repeat(40).into()))).expect_err("nor this");
     assert_eq!(out.as_slice(), before);
     put_end(&mut out, &Ok(())).expect("this does");
 }
@@ -251,7 +247,7 @@ proptest! {
     ) {
         let mut bytes = [what.to_le_bytes(), length.to_le_bytes(), [0; 4], [0; 4]].concat();
         bytes.extend(rest);
-        let form = if named { Form::Named } else { Form::Archived };
+        let form = if named { Encoding::Named } else { Encoding::Archived };
         let batch = body::read::<(String, Vec<u32>)>(&bytes, 100, form);
         prop_assert!(batch.values.len() <= bytes.len());
     }

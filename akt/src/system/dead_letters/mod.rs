@@ -158,14 +158,14 @@ impl Drop for Posting {
 }
 
 /// The office of one system.
-pub(super) struct Office {
+pub(super) struct DeadLetterSink {
     total: AtomicU64,
     log: Option<Arc<Log>>,
     events: Publisher<DeadLetter>,
     runtime: task::Handle,
 }
 
-impl Office {
+impl DeadLetterSink {
     pub(super) fn new(options: DeadLetterLog, events: &EventStream, runtime: task::Handle) -> Self {
         let log = options.level.map(|level| Log {
             level,

@@ -8,7 +8,7 @@ use tracing::field::{Field, Visit};
 use tracing::span::{Attributes, Id, Record};
 use tracing::{Event, Level, Metadata, Subscriber};
 
-use super::{DeadLetterLog, Office};
+use super::{DeadLetterLog, DeadLetterSink};
 use crate::actor::{ActorPath, DeadLetter, DeadLetterReason};
 use crate::base::time;
 use crate::dispatch::task;
@@ -53,7 +53,7 @@ fn letter() -> DeadLetter {
 }
 
 /// Runs `body` with an office, under virtual time, and gives what was logged.
-fn logged(options: DeadLetterLog, body: impl AsyncFnOnce(&Office)) -> Vec<(Level, String)> {
+fn logged(options: DeadLetterLog, body: impl AsyncFnOnce(&DeadLetterSink)) -> Vec<(Level, String)> {
     let lines = Lines::default();
     let capture = Capture(Arc::clone(&lines));
     let runtime = tokio::runtime::Builder::new_current_thread()
@@ -65,7 +65,7 @@ fn logged(options: DeadLetterLog, body: impl AsyncFnOnce(&Office)) -> Vec<(Level
         runtime.block_on(async {
             let runtime = task::Handle::current();
             let events = EventStream::new(runtime.clone());
-            body(&Office::new(options, &events, runtime)).await;
+            body(&DeadLetterSink::new(options, &events, runtime)).await;
         });
     });
     let lines = lines.lock();
@@ -77,7 +77,7 @@ async fn passes(time: Duration) {
     time::within(time, std::future::pending::<()>()).await;
 }
 
-fn flood(office: &Office, count: usize) {
+fn flood(office: &DeadLetterSink, count: usize) {
     for _ in 0..count {
         office.post(letter());
     }

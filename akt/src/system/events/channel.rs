@@ -6,13 +6,13 @@ use std::sync::{Arc, OnceLock, Weak};
 
 use parking_lot::Mutex;
 
-use crate::actor::current::without_letters;
+use crate::actor::cell::current::without_letters;
 use crate::actor::{Recipient, SendFault};
 use crate::base::panic::{catch, contain, discard};
 use crate::base::sync::wide::{AtomicU64, AtomicUsize, Ordering};
 use crate::dispatch::task;
-use crate::system::ends;
 use crate::system::events::subscription::{Inbox, Subscribe, Subscription};
+use crate::system::termination;
 
 /// Which events a subscription takes.
 pub(super) type Filter<E> = Box<dyn Fn(&E) -> bool + Send + Sync>;
@@ -264,7 +264,7 @@ impl<E: Clone + Send + Sync + 'static> Channel<E> {
             }
         };
         if let Some(ended) = ended {
-            let watch = ends::when_ended(runtime, ended, remove.clone());
+            let watch = termination::when_ended(runtime, ended, remove.clone());
             // A fresh entry has none.
             let _ = entry.watch.set(watch);
         }

@@ -15,12 +15,12 @@
 //! | `channel.rs` | the subscriptions of one type, and publishing to them |
 //! | `stream.rs` | [`EventStream`] and [`Publisher`]: the handles |
 
+mod buffer;
 mod channel;
-mod kept;
 mod stream;
 mod subscription;
 
+pub use buffer::SubscriptionError;
 pub use channel::ActorSubscription;
-pub use kept::SubscriptionError;
 pub use stream::{EventStream, Publisher};
 pub use subscription::{Subscribe, Subscription};

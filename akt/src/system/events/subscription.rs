@@ -14,8 +14,8 @@ use smallvec::SmallVec;
 use crate::base::limits::EVENTS_KEPT_MAX;
 use crate::base::panic::contain;
 use crate::dispatch::woke_foreign;
+use crate::system::events::buffer::{Kept, Overflow, SubscriptionError};
 use crate::system::events::channel::{Channel, Filter};
-use crate::system::events::kept::{Kept, Overflow, SubscriptionError};
 
 /// How to subscribe: how much to keep, what to do when that is too much, and which events to take.
 ///

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::{Schedule, ScheduleError, Scheduler};
-use crate::actor::port::Tenant;
+use crate::actor::cell::services::Tenant;
 use crate::actor::{ActorRef, Call, Protocol};
 use crate::system::core::Core;
 

@@ -5,15 +5,15 @@ use std::future::{IntoFuture, Ready, ready};
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::course::{Course, Plan};
 use super::schedule::{Callee, Entry, Job, Parts, Schedule, ScheduleKind};
 use crate::actor::ActorPath;
-use crate::actor::port::Services;
-use crate::base::catch_up::CatchUp;
+use crate::actor::cell::services::Services;
+use crate::base::catch_up::MissedTickPolicy;
 use crate::base::limits::SCHEDULE_INTERVAL_MIN;
 use crate::base::rng::Rng;
 use crate::system::core::Core;
 use crate::system::scheduler::ScheduleError;
+use crate::system::scheduler::timing::{Course, Plan};
 
 /// A schedule that sends one message, after this time.
 #[derive(Debug)]
@@ -28,7 +28,7 @@ pub struct Interval(pub(super) Duration);
 pub(crate) struct Options {
     pub(crate) name: Option<String>,
     pub(crate) starting_after: Option<Duration>,
-    pub(crate) catch_up: CatchUp,
+    pub(crate) catch_up: MissedTickPolicy,
     pub(crate) jitter: Duration,
 }
 
@@ -127,8 +127,8 @@ impl Scheduling<Interval> {
         self
     }
 
-    /// What to do about times that have passed; by default [`CatchUp::Skip`].
-    pub fn catch_up(mut self, catch_up: CatchUp) -> Self {
+    /// What to do about times that have passed; by default [`MissedTickPolicy::Skip`].
+    pub fn catch_up(mut self, catch_up: MissedTickPolicy) -> Self {
         self.options.catch_up = catch_up;
         self
     }

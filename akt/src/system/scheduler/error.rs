@@ -34,7 +34,7 @@ pub enum ScheduleError {
     #[error("`{0}` names a time that never comes; choose a date that exists")]
     Never(String),
     /// There are as many schedules as there may be: see
-    /// [`ActorSystemBuilder::schedules_max`](crate::system::ActorSystemBuilder::schedules_max).
+    /// [`ActorSystemBuilder::max_schedules`](crate::system::ActorSystemBuilder::max_schedules).
     #[error("there are {0} schedules already; cancel some, or let actors keep time themselves")]
     TooMany(usize),
     /// The system is shutting down.

@@ -21,37 +21,37 @@
 
 mod after;
 mod builder;
-mod course;
 mod error;
 mod registry;
 mod schedule;
+mod timing;
 
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-pub use crate::base::catch_up::CatchUp;
+use crate::actor::cell::current::{self, Sender};
+use crate::actor::dead_letter::DeadLetterReason;
+use crate::actor::{ActorRef, Call, DeadLetter, MessageContext, Protocol, SendFault, TypedRef};
+use crate::system::core::Core;
+use crate::system::scheduler::builder::What;
+use crate::system::scheduler::schedule::{Callee, Fired};
+
+pub use crate::base::catch_up::MissedTickPolicy;
 pub use builder::{Delay, Interval, Scheduling};
 #[cfg_attr(
     not(feature = "cron"),
     allow(unused_imports, reason = "only cron expressions go by the time of day")
 )]
 pub(crate) use builder::{Options, Read};
+pub use error::ScheduleError;
+pub(in crate::system) use registry::Schedules;
+pub use schedule::{Schedule, ScheduleInfo, ScheduleKind};
 #[cfg_attr(
     not(feature = "cron"),
     allow(unused_imports, reason = "only cron expressions go by the time of day")
 )]
-pub(crate) use course::{Plan, Timetable};
-pub use error::ScheduleError;
-pub(in crate::system) use registry::Schedules;
-pub use schedule::{Schedule, ScheduleInfo, ScheduleKind};
-
-use crate::actor::current::{self, Sender};
-use crate::actor::port::DeadLetterReason;
-use crate::actor::{ActorRef, Call, DeadLetter, MessageContext, Protocol, SendFault, TypedRef};
-use crate::system::core::Core;
-use crate::system::scheduler::builder::What;
-use crate::system::scheduler::schedule::{Callee, Fired};
+pub(crate) use timing::{Plan, Timetable};
 
 /// Sends messages later, or again and again; made by [`ActorSystem::scheduler`](crate::system::ActorSystem::scheduler).
 /// Cheap to clone.
@@ -148,7 +148,7 @@ impl Scheduler {
     ///
     /// The rate is fixed: the times are multiples of the interval after the start, however long the actor takes with a
     /// message. An actor that is to pause after its work sets a timer at the end of its handler instead. Times that have
-    /// passed unnoticed are treated as [`CatchUp`] says.
+    /// passed unnoticed are treated as [`MissedTickPolicy`] says.
     ///
     /// The schedule ends when the actor, if it is one of this process, has stopped: at the next time, or when it is looked
     /// at. An actor that restarts does not stop.

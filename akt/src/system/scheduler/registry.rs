@@ -5,11 +5,11 @@ use std::sync::Arc;
 use dashmap::DashMap;
 use dashmap::mapref::entry::Entry as Place;
 
-use super::course::Moment;
 use super::schedule::Entry;
 use crate::base::sync::wide::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use crate::base::time::{self, WallClock};
 use crate::system::scheduler::ScheduleError;
+use crate::system::scheduler::timing::Moment;
 
 /// The schedules of one system.
 pub(in crate::system) struct Schedules {

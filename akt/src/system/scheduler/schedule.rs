@@ -10,13 +10,13 @@ use std::time::{Duration, SystemTime};
 
 use parking_lot::Mutex;
 
-use super::course::Course;
-use crate::actor::port::{Alarm, Services};
+use crate::actor::cell::services::{Alarm, Services};
 use crate::actor::{ActorPath, AnyRef, DeadLetter};
 use crate::base::panic::{catch, contain, discard};
 use crate::base::time::Instant;
 use crate::dispatch::AlarmId;
 use crate::system::core::Core;
+use crate::system::scheduler::timing::Course;
 
 /// What became of one sending.
 pub(super) enum Fired {

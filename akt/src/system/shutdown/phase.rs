@@ -148,7 +148,7 @@ pub enum PhaseError {
     #[error("there is no shutdown phase `{0}`; add it first, or mend the name")]
     Unknown(Phase),
     /// Phases come before each other in a circle.
-    #[error("the shutdown phases {} come before each other in a circle; take one `after` or `before` away", Circle(.0))]
+    #[error("the shutdown phases {} come before each other in a circle; take one `after` or `before` away", Cycle(.0))]
     Cycle(Vec<Phase>),
     /// The shutdown has begun, or the phase has: nothing can be added to it.
     #[error("the shutdown is past the phase `{0}`; add to it before the shutdown begins")]
@@ -161,9 +161,9 @@ pub enum PhaseError {
     TooMany(usize),
 }
 
-struct Circle<'a>(&'a [Phase]);
+struct Cycle<'a>(&'a [Phase]);
 
-impl fmt::Display for Circle<'_> {
+impl fmt::Display for Cycle<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for phase in self.0 {
             write!(f, "`{phase}` → ")?;

@@ -252,7 +252,7 @@ async fn run_hook(core: Arc<Core>, hook: ShutdownHook, end: Instant) -> (HookRep
 async fn actors(core: &Core, spec: &PhaseSpec, report: &mut ShutdownReport) {
     core.schedules.close();
     core.office.expect();
-    core.tops.close();
+    core.roots.close();
     stop_all(core, StopKind::Stop);
     let limit = spec.deadline.unwrap_or(core.shutdown_timeout);
     let stopped = core
@@ -260,7 +260,7 @@ async fn actors(core: &Core, spec: &PhaseSpec, report: &mut ShutdownReport) {
         .unless_hurried(empty_within(core, limit))
         .await;
     if stopped != Some(true) {
-        report.killed = core.tops.count();
+        report.killed = core.roots.count();
         report.not_stopped = left(core);
         tracing::warn!(
             actors = report.killed,
@@ -269,24 +269,26 @@ async fn actors(core: &Core, spec: &PhaseSpec, report: &mut ShutdownReport) {
         stop_all(core, StopKind::Kill);
         empty_within(core, SHUTDOWN_KILL_GRACE).await;
     }
-    report.stuck = core.tops.count();
+    report.stuck = core.roots.count();
     let unsettled = core.names.forget_residents();
     if report.stuck == 0 {
         // What was sent to one that had left is told of before the end.
-        let settled = unsettled.iter().map(|residence| residence.settled());
+        let settled = unsettled
+            .iter()
+            .map(|activation_slot| activation_slot.settled());
         time::within(SHUTDOWN_KILL_GRACE, join_all(settled)).await;
     }
-    for residence in unsettled {
-        contain(|| drop(residence));
+    for activation_slot in unsettled {
+        contain(|| drop(activation_slot));
     }
     core.alarms.close();
 }
 
 /// The actors that are still there: a parent waits for its children, so named children are listed beside it.
 fn left(core: &Core) -> Vec<ActorPath> {
-    let tops = core.tops.all();
+    let roots = core.roots.all();
     let named = core.names.actors();
-    let alive = tops
+    let alive = roots
         .iter()
         .chain(&named)
         .filter(|actor| !actor.is_stopped());
@@ -295,7 +297,7 @@ fn left(core: &Core) -> Vec<ActorPath> {
 }
 
 fn stop_all(core: &Core, how: StopKind) {
-    for actor in core.tops.all() {
+    for actor in core.roots.all() {
         actor.stop(how);
     }
 }
@@ -308,7 +310,7 @@ async fn empty_within(core: &Core, limit: Duration) -> bool {
             tokio::pin!(rung);
             // Registered before the count is read, so that the bell cannot ring in between.
             rung.as_mut().enable();
-            if core.tops.count() == 0 {
+            if core.roots.count() == 0 {
                 return;
             }
             rung.await;

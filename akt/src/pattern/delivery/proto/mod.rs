@@ -25,6 +25,8 @@ mod frame;
 mod intake;
 mod producer;
 mod ranges;
+#[cfg(test)]
+mod tests;
 mod work;
 
 pub(crate) use consumer::{Consumer, Outcome, Ticket};
@@ -32,12 +34,3 @@ pub(crate) use frame::{ToConsumer, ToProducer, cut, fenced, gone};
 pub(crate) use intake::{Intake, Join};
 pub(crate) use producer::{Event, Producer, Session};
 pub(crate) use work::{Assignment, Verdict, WorkQueue, WorkerId};
-
-#[cfg(test)]
-mod session_tests;
-#[cfg(test)]
-mod sim;
-#[cfg(test)]
-mod tests;
-#[cfg(test)]
-mod work_tests;

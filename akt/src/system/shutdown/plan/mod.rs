@@ -103,7 +103,7 @@ fn sorted(specs: &[PhaseSpec]) -> Result<Vec<usize>, PhaseError> {
         };
         match preferred().find(is_due) {
             Some(at) => order.push(at),
-            None => return Err(PhaseError::Cycle(circle(specs, &needs, &order))),
+            None => return Err(PhaseError::Cycle(cycle(specs, &needs, &order))),
         }
     }
     Ok(order)
@@ -111,7 +111,7 @@ fn sorted(specs: &[PhaseSpec]) -> Result<Vec<usize>, PhaseError> {
 
 /// A circle among the phases that are left: each has one that it comes after and that is left as well, so going back
 /// from one to the next ends where it has been.
-fn circle(specs: &[PhaseSpec], needs: &[Vec<usize>], order: &[usize]) -> Vec<Phase> {
+fn cycle(specs: &[PhaseSpec], needs: &[Vec<usize>], order: &[usize]) -> Vec<Phase> {
     let left = |at: &usize| !order.contains(at);
     let mut path: Vec<usize> = (0..specs.len()).find(left).into_iter().collect();
     while let Some(last) = path.last() {

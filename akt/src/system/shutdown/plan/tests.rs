@@ -74,10 +74,10 @@ fn a_circle_is_told_with_its_phases() {
         PhaseSpec::new(INDEX).after(CACHE),
     ];
     let error = with(both).unwrap_err();
-    let PhaseError::Cycle(circle) = &error else {
+    let PhaseError::Cycle(cycle) = &error else {
         panic!("{error}");
     };
-    assert_eq!(circle.len(), 2, "{circle:?}");
+    assert_eq!(cycle.len(), 2, "{cycle:?}");
     let against = PhaseSpec::new(CACHE)
         .after(Phase::ACTORS)
         .before(Phase::DRAIN);

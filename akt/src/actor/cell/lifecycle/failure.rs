@@ -1,0 +1,440 @@
+//! Failure, restart, escalation: what is done when a turn goes wrong.
+//!
+//! The policy is in `supervision`; here it is asked and obeyed. An actor decides about its own failures, by the
+//! supervision that it was spawned with, so that a restart needs no message to anyone. What concerns others is told to
+//! them on the system lane: siblings, by the strategy of the parent, and the parent itself when a failure is escalated.
+//! They obey between two messages; one that waits in a handler drops what it was doing.
+//!
+//! # Soundness
+//!
+//! What others tell the actor ([`Turn::follow`], [`Turn::child_escalated`]) comes also while a future is parked that borrows state
+//! and context. Until [`Turn::drop_pending`] has dropped it, only the engine and `rare` are touched here; whatever leads to
+//! another state goes through that first.
+//!
+//! A decider and a factory are users' code that runs while `rare` is borrowed, since they lie in it. They are given no context, and
+//! a parked future, which has one, is not polled meanwhile: so nothing reaches `rare` a second time.
+//!
+//! The old state is taken out before it is dropped, and the fresh one is put in when the factory has returned it. If either
+//! panics, the place is empty and its flag says so.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::actor::cell::log;
+use crate::actor::cell::services::RootFailurePolicy;
+use crate::actor::cell::shared_extras::Order;
+use crate::actor::cell::turn::{Exit, Turn};
+use crate::actor::cell::{Body, Cause, Phase, Start, SystemMessage};
+use crate::actor::error::{SpawnError, StartError};
+use crate::actor::event::Lifecycle;
+use crate::actor::spawn::options::Options;
+use crate::actor::traits::{Actor, ActorSpec};
+use crate::base::panic::{Contained, catch, contain, discard};
+use crate::base::sync::Ordering;
+use crate::base::time;
+use crate::supervision::{ChildFailure, Directive, Failure, HookTimeout, Verdict};
+
+/// The failure of an actor of type `A`.
+type FailureOf<A> = Failure<<A as ActorSpec>::Fault>;
+
+#[allow(unsafe_code)]
+impl<A: Actor> Turn<A> {
+    pub(in crate::actor::cell) fn options(&mut self) -> Option<&mut Options<A>> {
+        self.rare_if_any()?.options.as_deref_mut()
+    }
+
+    /// What the handler or hook said by `ctx.fail(…)`.
+    pub(in crate::actor::cell) fn take_failure(&mut self) -> Option<FailureOf<A>> {
+        // SAFETY: a failure is looked for between two messages, or when the future that failed is dropped: none is parked.
+        let error = unsafe { &mut (*self.body()).ctx }.take_failure()?;
+        Some(Failure::from_error(error))
+    }
+
+    /// The actor failed.
+    pub(in crate::actor::cell) fn failed(&mut self, failure: FailureOf<A>) {
+        // Two failures of one message are one; the next state does not inherit it.
+        drop(self.take_failure());
+        self.note_failure(&failure);
+        let phase = self.engine().phase;
+        match phase {
+            Phase::New | Phase::Started | Phase::Running | Phase::Restarting => {}
+            Phase::Stopping | Phase::Ended => {
+                log::error(
+                    &self.base().path(),
+                    Some(&failure),
+                    "an actor failed while it stopped",
+                );
+                self.engine().is_down();
+                // A panicking stop hook is not run again.
+                self.engine().phase = Phase::Ended;
+                return;
+            }
+            // What was about to happen happens.
+            Phase::Renewing => return self.given_up(&Err(StartError::new(failure.to_string()))),
+            Phase::Leaving => {
+                self.engine().is_down();
+                return self.left(&Err(StartError::new(failure.to_string())));
+            }
+        }
+        if self.engine().start == Start::First {
+            self.not_started(failure);
+            return;
+        }
+        let mut verdict = self.verdict(&failure);
+        if verdict == Verdict::Resume && phase != Phase::Running {
+            // There is no state to go on with.
+            verdict = Verdict::Stop;
+        }
+        self.obey(verdict, failure);
+    }
+
+    /// Counts a failure, and tells those who look on.
+    fn note_failure(&self, failure: &FailureOf<A>) {
+        let base = self.base();
+        base.count_failure();
+        base.event(|path, uid| Lifecycle::Failed {
+            path,
+            uid,
+            text: failure.to_string().into(),
+        });
+    }
+
+    /// The first start failed: it is tried again, or the actor ends.
+    fn not_started(&mut self, failure: FailureOf<A>) {
+        self.engine().is_down();
+        let (has_factory, tried) = self.rare_if_any().map_or((false, 0), |rare| {
+            (rare.factory.is_some(), rare.start_retries)
+        });
+        let again = self
+            .options()
+            .filter(|options| has_factory && tried < options.start_retries)
+            .map(|options| options.start_backoff);
+        if let Some(backoff) = again {
+            self.rare().start_retries = tried + 1;
+            let pause = backoff.delay(tried, self.base().services().random());
+            log::warn(
+                &self.base().path(),
+                Some(&failure),
+                "an actor did not start, and tries again",
+            );
+            self.restart_after(pause);
+            return;
+        }
+        match &failure {
+            Failure::Start(error) => self.notify_handoff(error),
+            other => self.notify_handoff(other),
+        }
+        // Whoever has spawned it is told at the end, when its children have ended and its name is free.
+        self.fail_for_good(&failure);
+    }
+
+    /// Asks the supervision of this actor.
+    fn verdict(&mut self, failure: &FailureOf<A>) -> Verdict {
+        let (now, random) = (time::now(), self.base().services().random());
+        let defaults = self.base().services().supervision().clone();
+        let has_factory = self
+            .rare_if_any()
+            .is_some_and(|rare| rare.factory.is_some());
+        let restart = self
+            .options()
+            .and_then(|options| options.restart.clone())
+            .unwrap_or(defaults.restart);
+        let own = self.options().and_then(|options| options.decide.as_ref());
+        // A decider is a user's code.
+        let directive = catch(|| match (own, &defaults.decide) {
+            (Some(decide), _) => decide(failure),
+            (None, Some(decide)) => decide(&failure.erased()),
+            (None, None) => Directive::Restart,
+        });
+        let directive = directive.unwrap_or_else(|payload| {
+            discard(payload);
+            log::error(
+                &self.base().path(),
+                None,
+                "a decider panicked; its actor is stopped",
+            );
+            Directive::Stop
+        });
+        match directive {
+            Directive::Restart if !has_factory => Verdict::Stop,
+            directive => self.rare().budget.verdict(directive, &restart, now, random),
+        }
+    }
+
+    fn obey(&mut self, verdict: Verdict, failure: FailureOf<A>) {
+        let path = self.base().path();
+        match verdict {
+            Verdict::Resume => {
+                log::warn(&path, Some(&failure), "an actor failed and goes on");
+                if let Failure::Child(child) = &failure {
+                    self.reinstate_children(&[child.uid]);
+                }
+            }
+            Verdict::Restart(pause) => {
+                log::restart(&path, &failure, pause);
+                self.order_siblings(Order::Restart(pause));
+                self.restart_after(pause);
+            }
+            Verdict::Stop => {
+                log::error(&path, Some(&failure), "an actor failed and is stopped");
+                self.order_siblings(Order::Stop);
+                if self.engine().phase == Phase::New {
+                    self.notify_handoff(&failure);
+                }
+                self.fail_for_good(&failure);
+            }
+            Verdict::Suspend => {
+                log::error(
+                    &path,
+                    Some(&failure),
+                    "an actor failed too often and is suspended",
+                );
+                self.hold_failed();
+            }
+            Verdict::Escalate => self.escalate(failure),
+        }
+    }
+
+    fn order_siblings(&self, order: Order) {
+        if let Some(parent) = &self.base().parent {
+            parent.base().order_siblings(self.base().uid, order);
+        }
+    }
+
+    /// Stops the actor because it failed.
+    fn fail_for_good(&mut self, failure: &FailureOf<A>) {
+        self.drop_pending();
+        self.base().set_ended_by(failure.erased());
+        let engine = self.engine();
+        engine.is_down();
+        engine.cause = Some(Cause::Failed);
+        self.enter(Phase::Stopping);
+    }
+
+    /// Suspends an actor that is not to go on with the state that it has.
+    fn hold_failed(&mut self) {
+        self.drop_pending();
+        self.suspend();
+        self.rare().suspended_by_failure = true;
+        let engine = self.engine();
+        engine.is_down();
+        // Suspended is a state of an actor that runs.
+        engine.phase = Phase::Running;
+    }
+
+    /// Leaves the decision to the parent, or to what the system does about failures at the top.
+    fn escalate(&mut self, failure: FailureOf<A>) {
+        let base = self.base();
+        let (path, uid) = (base.path(), base.uid);
+        if let Some(parent) = base.parent.clone() {
+            log::warn(
+                &path,
+                Some(&failure),
+                "an actor failed and leaves the decision to its parent",
+            );
+            if let Failure::Child(child) = &failure {
+                let waiting = child.uid;
+                self.rare().escalated.push(waiting);
+            } else {
+                // Between two states, or before it was up, there is nothing to go on with: it starts anew.
+                self.rare().suspended_by_failure = self.engine().phase != Phase::Running;
+                let engine = self.engine();
+                engine.is_down();
+                engine.phase = Phase::Running;
+            }
+            self.suspend();
+            let failure = ChildFailure {
+                path: path.as_str().into(),
+                uid,
+                failure: failure.erased(),
+            };
+            parent.send_system(SystemMessage::Escalated(Contained::new(Arc::new(failure))));
+            return;
+        }
+        log::error(
+            &path,
+            Some(&failure),
+            "a failure reached the top, and the actor is stopped",
+        );
+        let what = base.services().top_failure();
+        self.fail_for_good(&failure);
+        if what == RootFailurePolicy::Shutdown {
+            self.base().services().request_shutdown();
+        }
+    }
+
+    /// A child escalated its failure: it counts as one of this actor.
+    pub(in crate::actor::cell) fn child_escalated(&mut self, child: Arc<ChildFailure>) {
+        match self.engine().phase {
+            // It is going to be stopped anyway.
+            Phase::Renewing
+            | Phase::Restarting
+            | Phase::Leaving
+            | Phase::Stopping
+            | Phase::Ended => {}
+            Phase::New | Phase::Started | Phase::Running => {
+                let failure = Failure::Child(child);
+                self.note_failure(&failure);
+                let verdict = self.verdict(&failure);
+                let starting = self.engine().start == Start::First;
+                if starting && matches!(verdict, Verdict::Suspend | Verdict::Escalate) {
+                    // Somebody waits for its start, who is not to wait for what may never be decided.
+                    self.not_started(failure);
+                    return;
+                }
+                // A handler that waits goes on, unless the actor does not.
+                self.obey(verdict, failure);
+            }
+        }
+    }
+
+    /// A sibling failed, and the strategy of the parent concerns this actor.
+    pub(in crate::actor::cell) fn follow(&mut self, order: Order) {
+        let starting = self.engine().start == Start::First;
+        let phase = self.engine().phase;
+        let is_fresh = starting || matches!(phase, Phase::Renewing | Phase::Restarting);
+        if matches!(phase, Phase::Leaving | Phase::Stopping | Phase::Ended)
+            || (is_fresh && matches!(order, Order::Restart(_)))
+        {
+            // It is fresh, or will be, or ends.
+            return;
+        }
+        let has_factory = self
+            .rare_if_any()
+            .is_some_and(|rare| rare.factory.is_some());
+        match order {
+            Order::Restart(pause) if has_factory => self.restart_after(pause),
+            Order::Restart(_) | Order::Stop => {
+                self.drop_pending();
+                if phase != Phase::Running {
+                    self.engine().is_down();
+                }
+                self.enter(Phase::Stopping);
+            }
+        }
+    }
+
+    /// Somebody asked for fresh state: after the message that is handled now.
+    pub(in crate::actor::cell) fn restart_asked(&mut self) {
+        let has_factory = self
+            .rare_if_any()
+            .is_some_and(|rare| rare.factory.is_some());
+        if !has_factory {
+            log::warn(
+                &self.base().path(),
+                None,
+                "an actor that was to be restarted has no factory and goes on; spawn it by `spawn_with`",
+            );
+            return;
+        }
+        self.rare().restart_asked = true;
+        self.engine().attention = true;
+    }
+
+    /// Whether to start anew now.
+    pub(in crate::actor::cell) fn take_restart(&mut self) -> bool {
+        let rare = self.rare_if_any();
+        rare.is_some_and(|rare| std::mem::take(&mut rare.restart_asked))
+    }
+
+    /// Restarts the actor, when its children have ended and `pause` is over.
+    pub(in crate::actor::cell) fn restart_after(&mut self, pause: Duration) {
+        self.drop_pending();
+        let engine = self.engine();
+        engine.is_down();
+        if std::mem::take(&mut engine.held) {
+            self.base().suspended.store(false, Ordering::Release);
+        }
+        if let Some(rare) = self.rare_if_any() {
+            // What the old state was suspended for does not concern the new one.
+            rare.suspended_by_failure = false;
+            rare.escalated.clear();
+            // Whoever asked for fresh state gets it now.
+            rare.restart_asked = false;
+        }
+        self.renew_after(pause);
+    }
+
+    /// Every child has ended: builds fresh state, if the pause is over. Some: the turn must end.
+    ///
+    /// The mailbox, the references and the watchers are as they were.
+    pub(in crate::actor::cell) fn rebuild(&mut self) -> Option<Exit> {
+        if self.stop_is_due() {
+            self.forget_due();
+            self.enter(Phase::Stopping);
+            return None;
+        }
+        if !self.is_due() {
+            return self.wait();
+        }
+        // A restart costs as a message does: an actor that fails again and again keeps its worker from nobody.
+        if self.budget == 0 {
+            return Some(Exit::Again);
+        }
+        self.budget -= 1;
+        self.drop_state();
+        let built = catch(|| {
+            self.rare_if_any()
+                .and_then(|rare| rare.factory.as_ref())
+                .map(|factory| factory())
+        });
+        match built {
+            Ok(Some(fresh)) => {
+                self.put_state(fresh);
+                if self.engine().start != Start::First {
+                    self.base().count_restart();
+                }
+                if !A::HAS_START {
+                    self.engine().start = Start::Through;
+                    self.tell_restart();
+                }
+                self.enter(if A::HAS_START {
+                    Phase::New
+                } else {
+                    Phase::after_start::<A>()
+                });
+            }
+            Ok(None) => self.enter(Phase::Stopping),
+            Err(payload) => self.failed(Failure::from_panic(payload)),
+        }
+        None
+    }
+
+    /// Drops the state, and what goes on for it.
+    fn drop_state(&mut self) {
+        self.clear_work();
+        // SAFETY: a state is replaced when no future is parked that borrows the context.
+        let tasks = unsafe { &mut (*self.body()).ctx }.take_tasks();
+        drop(tasks);
+        let old = self.take_state();
+        contain(|| drop(old));
+    }
+
+    /// The state, for whoever drops it.
+    pub(in crate::actor::cell) fn take_state(&mut self) -> Option<A> {
+        // SAFETY: an actor ends, or gets another state, when no future is parked.
+        let Body { state, engine, .. } = unsafe { &mut *self.body() };
+        // SAFETY: the flag is the one of this cell.
+        unsafe { state.take(&mut engine.present) }
+    }
+
+    fn put_state(&mut self, fresh: A) {
+        // SAFETY: as in `take_state`.
+        let Body { state, engine, .. } = unsafe { &mut *self.body() };
+        // SAFETY: the flag is the one of this cell.
+        unsafe { state.put(&mut engine.present, fresh) };
+    }
+}
+
+/// What the one is told who spawned an actor that did not start.
+pub(in crate::actor::cell) fn start_error(failure: &Failure) -> SpawnError {
+    match failure {
+        Failure::Start(error) => match error.downcast_ref::<HookTimeout>() {
+            Some(HookTimeout(limit)) => SpawnError::TimedOut(*limit),
+            None => SpawnError::Start(StartError::from_shared(Arc::clone(error))),
+        },
+        Failure::Error(_) | Failure::Other(_) | Failure::Panic(_) | Failure::Child(_) => {
+            SpawnError::Ended(failure.to_string())
+        }
+    }
+}

@@ -1,0 +1,100 @@
+//! Hooks for what happens in the middle of a life: the state is given up for a fresh one, the actor leaves memory, its
+//! behaviour changes.
+//!
+//! Each runs between two messages, as a handler does: while it waits, the actor does. What ends the actor anyway, or its state,
+//! does so also when the hook fails.
+
+use std::time::Duration;
+
+use crate::actor::cell::future::Outcome;
+use crate::actor::cell::log;
+use crate::actor::cell::turn::{Attend, Turn};
+use crate::actor::cell::{Activity, Phase, Start};
+use crate::actor::options::BehaviorState;
+use crate::actor::traits::Actor;
+use crate::base::time;
+use crate::supervision::Failure;
+
+impl<A: Actor> Turn<A> {
+    /// Gives the state up, and builds a fresh one when `pause` is over.
+    pub(in crate::actor::cell) fn renew_after(&mut self, pause: Duration) {
+        if A::HAS_RESTART && self.engine().start != Start::First {
+            self.rare().pause = pause;
+            self.enter(Phase::Renewing);
+        } else {
+            self.rebuild_after(pause);
+        }
+    }
+
+    fn rebuild_after(&mut self, pause: Duration) {
+        self.enter(Phase::Restarting);
+        if pause.is_zero() {
+            self.forget_due();
+        } else {
+            self.wake_at(time::later(time::now(), pause));
+        }
+    }
+
+    /// Runs the hook of a state that is given up.
+    pub(in crate::actor::cell) fn give_up(&mut self) {
+        if let Some(outcome) = self.hook(Activity::RestartHook) {
+            self.given_up(&outcome);
+        }
+    }
+
+    pub(in crate::actor::cell) fn given_up(&mut self, outcome: &Outcome) {
+        self.log_moment("restart", outcome);
+        let pause = self.rare().pause;
+        self.rebuild_after(pause);
+    }
+
+    /// Runs the hook of an actor that leaves memory.
+    pub(in crate::actor::cell) fn take_leave(&mut self) {
+        if let Some(outcome) = self.hook(Activity::PassivateHook) {
+            self.left(&outcome);
+        }
+    }
+
+    pub(in crate::actor::cell) fn left(&mut self, outcome: &Outcome) {
+        self.log_moment("passivate", outcome);
+        self.enter(Phase::Stopping);
+    }
+
+    fn log_moment(&self, hook: &str, outcome: &Outcome) {
+        if let Err(error) = outcome {
+            log::hook_failed(&self.base().path(), hook, &error);
+        }
+    }
+
+    /// Whether the actor is in another state of behaviour than before the last message, and has a hook for that; if so, it runs.
+    pub(in crate::actor::cell) fn tell_state(&mut self) -> Option<Attend> {
+        let before = self.work_if_any()?.left.take()?;
+        let now = self.engine().state;
+        if before == now {
+            return None;
+        }
+        let outcome = self.hook(Activity::StateHook(before));
+        Some(match outcome {
+            Some(outcome) => {
+                self.state_told(outcome);
+                Attend::Again
+            }
+            None => Attend::Phase,
+        })
+    }
+
+    pub(in crate::actor::cell) fn state_told(&mut self, outcome: Outcome) {
+        if let Err(error) = outcome {
+            self.failed(Failure::Start(error.shared()));
+        }
+    }
+}
+
+/// The state of that number.
+pub(in crate::actor::cell) fn state_at<S: BehaviorState>(index: u8) -> S {
+    let state = S::ALL.get(usize::from(index)).or_else(|| S::ALL.first());
+    match state {
+        Some(state) => *state,
+        None => unreachable!("invariant: an actor has at least one state"),
+    }
+}

@@ -1,0 +1,43 @@
+//! Log lines and spans of the cell.
+//!
+//! The `tracing` macros expand to a lot of code. Keeping them out of generic functions compiles
+//! them once instead of once per actor type.
+
+use std::fmt::Display;
+use std::time::Duration;
+
+use tracing::Span;
+use tracing::field::display;
+
+use crate::actor::cell::Base;
+use crate::actor::path::ActorPath;
+
+pub(super) fn warn(path: &ActorPath, failure: Option<&dyn Display>, message: &str) {
+    tracing::warn!(actor.path = %path, failure = failure.map(display), "{message}");
+}
+
+pub(super) fn error(path: &ActorPath, failure: Option<&dyn Display>, message: &str) {
+    tracing::error!(actor.path = %path, failure = failure.map(display), "{message}");
+}
+
+pub(super) fn restart(path: &ActorPath, failure: &dyn Display, pause: Duration) {
+    tracing::warn!(actor.path = %path, %failure, ?pause, "an actor failed and is restarted");
+}
+
+pub(super) fn hook_failed(path: &ActorPath, hook: &str, error: &dyn Display) {
+    tracing::error!(actor.path = %path, %error, hook, "a hook failed");
+}
+
+pub(super) fn message_span(base: &Base, method: &str, arguments: &dyn Display) -> Span {
+    let arguments = arguments.to_string();
+    let arguments = (!arguments.is_empty()).then(|| display(&arguments));
+    // The thread's current span may be unrelated to this message, so it is not the parent.
+    tracing::info_span!(
+        parent: None,
+        "akt.message",
+        actor.path = %base.path(),
+        method,
+        uid = base.uid,
+        arguments
+    )
+}

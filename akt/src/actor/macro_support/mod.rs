@@ -1,0 +1,8 @@
+//! Helpers that generated code calls.
+
+pub(super) mod clone_probe;
+pub(super) mod debug_probe;
+pub(super) mod envelope;
+pub(super) mod future_size;
+pub(super) mod handler_future;
+pub(super) mod sync_probe;

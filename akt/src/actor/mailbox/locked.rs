@@ -1,0 +1,310 @@
+//! Mailboxes that need a lock: those that do not give messages out in the order of their arrival, or that throw old ones
+//! away. They stand beside the lane, which such an actor does not use.
+//!
+//! Signals, the end of a watched actor and the ring of a timer, lie among the messages: the end of an actor must not
+//! overtake what it sent. They take no room, and are never thrown away.
+
+use std::any::Any;
+use std::collections::BTreeMap;
+
+use slab::Slab;
+
+use crate::actor::mailbox::kind::{MailboxKind, Overflow};
+use crate::actor::message::Signal;
+use crate::actor::traits::Protocol;
+use crate::base::numbered::give_memory_back;
+use crate::base::sync::Mutex;
+use crate::base::sync::wide::{AtomicUsize, Ordering};
+use crate::queue::{Fair, Marked, Priority, Returned};
+
+/// A mailbox with a lock.
+pub(crate) struct LockedMailbox<P> {
+    inner: Mutex<Inner<P>>,
+    /// How many messages wait, readable without the lock.
+    length: AtomicUsize,
+}
+
+struct Inner<P> {
+    messages: Slab<P>,
+    order: Order,
+    /// How many of the messages may be handled while an exclusive request is in flight.
+    passing: usize,
+    /// Messages that may wait: of one sender in a fair mailbox, in all in the others.
+    capacity: usize,
+    /// Messages that the actor has taken out and cannot handle yet, by sender: they still hold their room.
+    held: BTreeMap<u64, usize>,
+    /// Takes nothing any more.
+    sealed: bool,
+    /// Whether it can be drained: what comes later is refused.
+    closed: bool,
+}
+
+/// In which order the messages are given out, by where they lie. That is compiled once, and not for each actor.
+enum Order {
+    /// The oldest first; it is also the one that is thrown away.
+    DropOldest {
+        /// Signals are marks.
+        queue: Marked<usize>,
+        /// How many of them are signals.
+        signals: usize,
+    },
+    Priority(Priority<usize>),
+    Fair(Fair<usize>),
+}
+
+/// What became of a message.
+pub(crate) enum Offered<P> {
+    In,
+    /// It is in, and this one, the oldest, was thrown away for it.
+    InsteadOf(P),
+    Full(P),
+    Closed(P),
+}
+
+impl<P: Protocol> LockedMailbox<P> {
+    /// The mailbox of this kind, if it is one with a lock.
+    pub(crate) fn new(kind: MailboxKind) -> Option<Self> {
+        let (order, capacity) = match kind {
+            MailboxKind::Unbounded => return None,
+            MailboxKind::Bounded { overflow, capacity } => match overflow {
+                Overflow::Backpressure | Overflow::Reject | Overflow::DropNewest => return None,
+                Overflow::DropOldest => {
+                    let (queue, signals) = (Marked::new(), 0);
+                    (Order::DropOldest { queue, signals }, Some(capacity))
+                }
+            },
+            MailboxKind::Priority { capacity, stable } => {
+                (Order::Priority(Priority::new(stable)), capacity)
+            }
+            MailboxKind::Fair { capacity } => (Order::Fair(Fair::new()), capacity),
+        };
+        let inner = Inner {
+            messages: Slab::new(),
+            order,
+            passing: 0,
+            capacity: capacity.map_or(usize::MAX, |capacity| capacity.max(1)),
+            held: BTreeMap::new(),
+            sealed: false,
+            closed: false,
+        };
+        Some(Self {
+            inner: Mutex::new(inner),
+            length: AtomicUsize::new(0),
+        })
+    }
+
+    /// How many messages wait, with signals.
+    pub(crate) fn len(&self) -> usize {
+        self.length.load(Ordering::Acquire)
+    }
+
+    /// Takes a message of `sender` in, if there is room. With `None` in any case: it is one that a predecessor of the
+    /// actor had taken, and comes before all others of whoever has sent it.
+    pub(crate) fn offer(&self, message: P, sender: Option<u64>) -> Offered<P> {
+        let mut inner = self.inner.lock();
+        if inner.sealed {
+            return Offered::Closed(message);
+        }
+        let capacity = sender.map_or(usize::MAX, |_| inner.capacity);
+        let passes = usize::from(passes(&message));
+        let mut thrown = None;
+        let Inner {
+            messages,
+            order,
+            held,
+            passing,
+            ..
+        } = &mut *inner;
+        match order {
+            Order::DropOldest { queue, signals } => {
+                let held = held_by_all(held);
+                if queue.len() - *signals + held >= capacity {
+                    // Signals are few, and stay.
+                    let oldest = queue.iter().position(|(_, is_signal)| !is_signal);
+                    let oldest = oldest.and_then(|oldest| queue.remove(oldest));
+                    thrown = oldest.and_then(|(oldest, _)| messages.try_remove(oldest));
+                    if thrown.is_none() && held > 0 {
+                        // All that waits is with the actor.
+                        return Offered::InsteadOf(message);
+                    }
+                }
+                queue.push_back((messages.insert(message), false));
+            }
+            Order::Priority(queue) => {
+                if queue.len() + held_by_all(held) >= capacity {
+                    return Offered::Full(message);
+                }
+                queue.push(message.manner().priority, messages.insert(message));
+            }
+            Order::Fair(queue) => match sender {
+                None => queue.push_first(messages.insert(message)),
+                Some(sender)
+                    if queue.len_of(sender) + held.get(&sender).copied().unwrap_or_default()
+                        >= capacity =>
+                {
+                    return Offered::Full(message);
+                }
+                Some(sender) => queue.push(sender, messages.insert(message)),
+            },
+        }
+        *passing += passes;
+        match &thrown {
+            None => _ = self.length.fetch_add(1, Ordering::Release),
+            Some(thrown) => *passing -= usize::from(self::passes(thrown)),
+        }
+        drop(inner);
+        match thrown {
+            None => Offered::In,
+            Some(thrown) => Offered::InsteadOf(thrown),
+        }
+    }
+
+    /// Takes a signal in; gives it back when the actor has ended. `me` is the actor itself.
+    pub(crate) fn signal(&self, signal: Signal, me: u64) -> Result<(), Signal> {
+        let mut inner = self.inner.lock();
+        if inner.closed {
+            return Err(signal);
+        }
+        let (sender, priority) = place_of(&signal, me);
+        let Inner {
+            messages,
+            order,
+            passing,
+            ..
+        } = &mut *inner;
+        let message = P::from_signal(signal);
+        *passing += usize::from(passes(&message));
+        let message = messages.insert(message);
+        match order {
+            Order::DropOldest { queue, signals } => {
+                queue.push_back((message, true));
+                *signals += 1;
+            }
+            Order::Priority(queue) => queue.push_mark(priority, message),
+            Order::Fair(queue) => queue.push_mark(sender, message),
+        }
+        self.length.fetch_add(1, Ordering::Release);
+        Ok(())
+    }
+
+    /// The next message. With `keep` it still holds its room, until that is [given back](Self::give_room) by its sender,
+    /// who is told then.
+    pub(crate) fn pop(&self, keep: bool) -> Option<(P, Option<u64>)> {
+        let mut inner = self.inner.lock();
+        let (sender, place) = match &mut inner.order {
+            Order::DropOldest { queue, signals } => {
+                let (place, is_signal) = queue.pop_front()?;
+                *signals -= usize::from(is_signal);
+                (0, place)
+            }
+            Order::Priority(queue) => (0, queue.pop()?),
+            Order::Fair(queue) => queue.pop()?,
+        };
+        let next = inner.messages.try_remove(place)?;
+        inner.passing -= usize::from(passes(&next));
+        give_memory_back(&mut inner.messages);
+        self.length.fetch_sub(1, Ordering::Release);
+        let room = (keep && next.signal().is_none()).then_some(sender);
+        if let Some(sender) = room {
+            *inner.held.entry(sender).or_default() += 1;
+        }
+        Some((next, room))
+    }
+
+    /// Whether something waits that may be handled while an exclusive request is in flight. If not, nothing is to be taken out
+    /// only to be given back after it.
+    pub(crate) fn has_passing(&self) -> bool {
+        self.inner.lock().passing > 0
+    }
+
+    /// Takes back what the actor `me` has taken out and could not handle, in the order in which it was given out, each with
+    /// the sender whose room it holds: it is in its place again, before what came later and behind what is more urgent.
+    /// A mailbox that takes nothing new takes it all the same.
+    pub(crate) fn take_back(&self, taken: Vec<(P, u64)>, me: u64) {
+        let count = taken.len();
+        let mut inner = self.inner.lock();
+        let mut returned = Vec::with_capacity(count);
+        for (message, room) in taken {
+            let mark = message.signal().map(|signal| place_of(signal, me));
+            if mark.is_none() {
+                inner.give_room(room);
+            }
+            let (sender, priority) = mark.unwrap_or_else(|| (room, message.manner().priority));
+            inner.passing += usize::from(passes(&message));
+            returned.push(Returned {
+                value: inner.messages.insert(message),
+                is_mark: mark.is_some(),
+                priority,
+                sender,
+            });
+        }
+        match &mut inner.order {
+            Order::DropOldest { queue, signals } => {
+                for back in returned.into_iter().rev() {
+                    *signals += usize::from(back.is_mark);
+                    queue.push_front((back.value, back.is_mark));
+                }
+            }
+            Order::Priority(queue) => queue.take_back(returned),
+            Order::Fair(queue) => queue.take_back(returned),
+        }
+        self.length.fetch_add(count, Ordering::Release);
+    }
+
+    /// A message of `sender` that the actor has taken out needs no room any more.
+    pub(crate) fn give_room(&self, sender: u64) {
+        self.inner.lock().give_room(sender);
+    }
+
+    /// Refuses messages from now on; signals are taken until it is closed.
+    pub(crate) fn seal(&self) {
+        self.inner.lock().sealed = true;
+    }
+
+    /// Refuses everything from now on.
+    pub(crate) fn close(&self) {
+        let mut inner = self.inner.lock();
+        inner.sealed = true;
+        inner.closed = true;
+    }
+}
+
+impl<P> Inner<P> {
+    fn give_room(&mut self, sender: u64) {
+        if let Some(held) = self.held.get_mut(&sender) {
+            *held -= 1;
+            if *held == 0 {
+                self.held.remove(&sender);
+            }
+        }
+    }
+}
+
+/// Whether a message may be handled, or refused, while an exclusive request is in flight. Of a call from another node and of one
+/// that has a context that is known when it is looked at.
+fn passes<P: Protocol>(message: &P) -> bool {
+    match message.signal() {
+        Some(Signal::Terminated(_)) => false,
+        Some(Signal::Timer(_)) => true,
+        None => {
+            let manner = message.manner();
+            manner.reentrant || manner.states != u64::MAX || message.is_special()
+        }
+    }
+}
+
+/// The sender and the urgency that give a signal its place: the end of an actor comes after everything that it has sent.
+fn place_of(signal: &Signal, me: u64) -> (u64, u8) {
+    match signal {
+        Signal::Terminated(terminated) => (terminated.uid, 0),
+        Signal::Timer(_) => (me, u8::MAX),
+    }
+}
+
+/// How many messages are held; all are under one sender where senders are not told from each other.
+fn held_by_all(held: &BTreeMap<u64, usize>) -> usize {
+    held.values().sum()
+}
+
+/// A side mailbox whose protocol is not known.
+pub(crate) type AnySide = Box<dyn Any + Send + Sync>;

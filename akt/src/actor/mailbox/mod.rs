@@ -1,0 +1,5 @@
+//! Mailbox kinds other than the default unbounded queue.
+
+pub(super) mod kind;
+pub(super) mod locked;
+pub(super) mod policy;

@@ -1,0 +1,283 @@
+//! The facets of an actor: all that it is, and each protocol that it implements, for those who do not know its type.
+//!
+//! What an actor implements is a constant of its messages, [`WireProtocol::PROTOCOLS`], which its cell knows without any type. By
+//! that a reference is found that has the methods of a protocol, whoever asks for it: by a name, or by an address that came from
+//! another node. Between nodes a call by a protocol has the ids and the types that the protocol declares, so that caller and
+//! actor agree whatever the actor calls its arguments.
+
+use std::any::{Any, TypeId, type_name};
+use std::fmt;
+
+use crate::actor::call::timeouts::Timeouts;
+use crate::actor::protocol::narrow::{Contract, Implements, narrowed_to, widened};
+use crate::actor::refs::actor_ref::ActorRef;
+use crate::actor::refs::any::AnyRef;
+use crate::actor::remoting::codec::{MethodInfo, RejectedCall, Remoting, WireProtocol};
+use crate::actor::remoting::name::WireName;
+use crate::actor::remoting::transport::InboundCall;
+use crate::actor::report::Report;
+use crate::actor::spawn::naming::Declared;
+use crate::actor::traits::{Actor, Crosses, TypedRef};
+use crate::wire::{Method, MethodId};
+
+/// What an actor can be called as: `Account`, which is all of it, or `dyn Ledger`, a protocol that it implements.
+///
+/// Where a function takes a facet, whoever calls it needs the type of the actor, or only the crate with the protocol. What comes
+/// back has the methods of the facet and no others.
+///
+/// ```
+/// use akt::prelude::*;
+///
+/// #[protocol]
+/// pub trait Ledger {
+///     fn total(&self) -> u64;
+/// }
+///
+/// #[protocol]
+/// pub trait Till {
+///     fn pay(&self, amount: u64);
+/// }
+///
+/// #[actor]
+/// struct Account(u64);
+///
+/// #[handlers(Ledger, Till)]
+/// impl Account {
+///     #[handler]
+///     pub fn total(&self) -> u64 {
+///         self.0
+///     }
+///
+///     #[handler]
+///     pub fn pay(&mut self, amount: u64) {
+///         self.0 += amount;
+///     }
+/// }
+///
+/// # #[akt::main]
+/// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
+/// let system = ActorSystem::new("bank")?;
+/// system.spawn(Account(5)).name("account").await?;
+/// // Nobody who finds it so has to know of `Account`, and nobody can do more than what the facet says.
+/// let till: TillRef = system.find::<dyn Till>("account").ok_or("no account")?;
+/// let ledger: LedgerRef = system.find::<dyn Ledger>("account").ok_or("no account")?;
+/// till.pay(2).await?;
+/// assert_eq!(ledger.total().await?, 7);
+/// # Ok(()) }
+/// ```
+#[diagnostic::on_unimplemented(
+    message = "`{Self}` is neither an actor nor a protocol",
+    label = "name the actor or `dyn` and the protocol, not a reference",
+    note = "write `Account` for `AccountRef`, and `dyn Ledger` for `LedgerRef`",
+    note = "an actor has `#[actor]` on the struct and `#[handlers]` on its `impl` block"
+)]
+pub trait Facet {
+    /// The messages that it takes.
+    type Protocol: WireProtocol;
+    /// The reference with its methods.
+    type Ref: Clone + Send + Sync + 'static;
+
+    /// Gives a reference the methods.
+    fn reference(actor: ActorRef<Self::Protocol>) -> Self::Ref;
+
+    /// What the compiler made of it: [`report()`](crate::report()).
+    #[doc(hidden)]
+    fn report() -> Report {
+        Report::of::<Self>()
+    }
+}
+
+#[diagnostic::do_not_recommend]
+impl<A: Actor> Facet for A {
+    type Protocol = A::Protocol;
+    type Ref = A::Ref;
+
+    fn reference(actor: ActorRef<A::Protocol>) -> A::Ref {
+        A::Ref::from_actor_ref(actor)
+    }
+
+    fn report() -> Report {
+        Report::of_actor::<A>()
+    }
+}
+
+/// A facet by which other nodes can call: an actor that is `remote`, a grain, or a protocol that is `remote`.
+#[diagnostic::on_unimplemented(
+    message = "other nodes cannot call `{Self}`, so it cannot be looked up there",
+    label = "stays in its process",
+    note = "write `#[actor(remote)]` on the struct of the actor, or `#[protocol(remote)]` on the trait"
+)]
+pub trait RemoteFacet: Facet {}
+
+#[diagnostic::do_not_recommend]
+impl<F> RemoteFacet for F
+where
+    F: Facet + ?Sized,
+    <F::Protocol as WireProtocol>::Remoting: for<'a> Crosses<'a>,
+{
+}
+
+/// A protocol that the actor with the messages `P` implements. Written by `#[handlers(Ledger)]`.
+pub struct Implemented<P> {
+    info: ProtocolInfo,
+    /// What other nodes can call; nothing if the protocol is not remote.
+    methods: &'static [&'static Method],
+    open: fn(InboundCall) -> Result<P, RejectedCall>,
+    narrow: fn(&ActorRef<P>) -> Box<dyn Any + Send>,
+}
+
+impl<P: WireProtocol + Send> Implemented<P> {
+    /// The protocol `C`.
+    #[must_use]
+    pub const fn of<C: Contract + ?Sized>() -> Self
+    where
+        P: Implements<C>,
+    {
+        Self {
+            info: ProtocolInfo {
+                name: <C::Messages as WireProtocol>::NAME,
+                remote: <<C::Messages as WireProtocol>::Remoting as Remoting>::REMOTE,
+                messages: TypeId::of::<C::Messages>,
+                ty: type_name::<C>,
+                methods: <C::Messages as WireProtocol>::methods,
+                timeouts: || Timeouts::declared(P::TIMEOUTS, C::METHODS),
+            },
+            methods: C::METHODS,
+            open: |call| C::Messages::decode(call).map(widened::<P, C>),
+            narrow: |actor| Box::new(narrowed_to::<P, C>(actor)),
+        }
+    }
+}
+
+impl<P> fmt::Debug for Implemented<P> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("Implemented").field(&self.info.name).finish()
+    }
+}
+
+/// A protocol as it is known without types.
+#[cfg_attr(
+    not(feature = "remote"),
+    allow(dead_code, reason = "only other nodes ask for all of it")
+)]
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct ProtocolInfo {
+    /// What its messages are called between nodes.
+    pub(crate) name: &'static str,
+    /// Whether other nodes can call by it.
+    pub(crate) remote: bool,
+    /// The type of its messages.
+    pub(crate) messages: fn() -> TypeId,
+    /// `dyn bank::Ledger`, as the compiler writes it.
+    pub(crate) ty: fn() -> &'static str,
+    /// What can be called from other nodes.
+    pub(crate) methods: fn() -> Vec<MethodInfo>,
+    /// How long who calls by it waits for them, unless it says so.
+    pub(crate) timeouts: fn() -> Timeouts,
+}
+
+/// The protocols of an actor, as its cell knows them.
+#[cfg_attr(
+    not(feature = "remote"),
+    allow(dead_code, reason = "only other nodes ask for all of it")
+)]
+#[derive(Clone, Copy)]
+pub(crate) struct Facets {
+    remote: fn() -> Vec<ProtocolInfo>,
+    narrow: fn(&AnyRef, TypeId) -> Option<Box<dyn Any + Send>>,
+}
+
+impl Facets {
+    /// Those of an actor with the messages `P`; `None` if it implements no protocol.
+    pub(crate) const fn of<P: WireProtocol>() -> Option<Self> {
+        if P::PROTOCOLS.is_empty() {
+            return None;
+        }
+        Some(Self {
+            remote: remote_protocols::<P>,
+            narrow: |actor, messages| by_messages(&actor.downcast::<P>()?, messages),
+        })
+    }
+}
+
+impl AnyRef {
+    /// The protocols by which other nodes can call the actor, whether or not it is remote itself.
+    #[cfg(feature = "remote")]
+    pub(crate) fn remote_protocols(&self) -> Vec<ProtocolInfo> {
+        let facets = self.base().vtable().facets;
+        facets.map_or_else(Vec::new, |facets| (facets.remote)())
+    }
+
+    /// The actor by messages of type `P`: its own, or those of a protocol that it implements.
+    pub(crate) fn facet<P: WireProtocol>(&self) -> Option<ActorRef<P>> {
+        if let Some(actor) = self.downcast() {
+            return Some(actor);
+        }
+        let found = (self.base().vtable().facets?.narrow)(self, TypeId::of::<P>())?;
+        Some(*found.downcast().ok()?)
+    }
+}
+
+/// The protocols that an actor with the messages `P` implements.
+pub(crate) fn implemented<P: WireProtocol>() -> impl Iterator<Item = ProtocolInfo> {
+    all::<P>().map(|protocol| protocol.info)
+}
+
+/// The protocols by which other nodes can call an actor with the messages `P`.
+pub(crate) fn remote_protocols<P: WireProtocol>() -> Vec<ProtocolInfo> {
+    let infos = implemented::<P>();
+    infos.filter(|protocol| protocol.remote).collect()
+}
+
+fn all<P: WireProtocol>() -> impl Iterator<Item = &'static Implemented<P>> {
+    P::PROTOCOLS.iter().flatten()
+}
+
+/// A reference to the same actor by messages of that type, as an `ActorRef` of theirs.
+pub(crate) fn by_messages<P: WireProtocol>(
+    actor: &ActorRef<P>,
+    messages: TypeId,
+) -> Option<Box<dyn Any + Send>> {
+    if messages == TypeId::of::<P>() {
+        return Some(Box::new(actor.clone()));
+    }
+    let protocol = all::<P>().find(|protocol| (protocol.info.messages)() == messages)?;
+    Some((protocol.narrow)(actor))
+}
+
+/// The protocols by which other nodes can call an actor with the messages `P`, as their names are taken.
+pub(in crate::actor) fn declared<P: WireProtocol>() -> impl Iterator<Item = Declared> {
+    implemented::<P>()
+        .filter(|protocol| protocol.remote)
+        .map(|protocol| Declared {
+            name: WireName::new(protocol.name),
+            messages: (protocol.messages)(),
+            ty: (protocol.ty)(),
+        })
+}
+
+fn declaring<P: WireProtocol>(method: MethodId) -> Option<(&'static Implemented<P>, &'static str)> {
+    all::<P>().find_map(|protocol| {
+        let mut methods = protocol.methods.iter();
+        let declared = methods.find(|declared| declared.answers(method))?;
+        Some((protocol, declared.name))
+    })
+}
+
+/// Reads a call that is for none of the handlers by their own names: one by a protocol, or of another build.
+///
+/// # Errors
+/// Gives the call back with what to answer.
+pub fn decode_implemented<P: WireProtocol>(call: InboundCall) -> Result<P, RejectedCall> {
+    match declaring::<P>(call.method()) {
+        Some((protocol, _)) => (protocol.open)(call),
+        None => Err(call.unknown_method()),
+    }
+}
+
+/// What a method is called that others call by this id: one of the actor, or of a protocol that it implements.
+pub(crate) fn method_name<P: WireProtocol>(method: MethodId) -> Option<&'static str> {
+    let own = P::methods().into_iter().find(|own| own.id == method);
+    let own = own.map(|own| own.name);
+    own.or_else(|| Some(declaring::<P>(method)?.1))
+}

@@ -1,0 +1,4 @@
+//! Protocols: references that expose a subset of an actor's handlers.
+
+pub(crate) mod facet;
+pub(super) mod narrow;

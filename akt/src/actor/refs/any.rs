@@ -1,0 +1,288 @@
+//! References to actors of this process whose type is not known, and the counted pointer in all references.
+//!
+//! They do not keep an actor running, only its memory.
+//!
+//! # Soundness
+//!
+//! A reference holds one count of the cell (see `actor::cell`), so the pointer is valid as long as it lives. It does only what
+//! is in the cell's own vtable.
+
+use std::ptr::NonNull;
+
+use crate::actor::cell::{Base, CellVTable, SystemMessage, Watcher, notify};
+use crate::actor::error::SendFault;
+use crate::actor::message::Signal;
+use crate::actor::metrics::ActorStats;
+use crate::actor::path::ActorPath;
+use crate::actor::refs::actor_ref::ActorRef;
+use crate::actor::refs::target::StopKind;
+use crate::actor::remoting::transport::InboundCall;
+use crate::actor::traits::Protocol;
+
+/// A counted pointer to a cell.
+pub(in crate::actor) struct Counted(pub(in crate::actor) NonNull<Base>);
+
+// SAFETY: what is shared of a cell is thread-safe; what is not belongs to the owner of a turn.
+#[allow(unsafe_code)]
+unsafe impl Send for Counted {}
+// SAFETY: as above.
+#[allow(unsafe_code)]
+unsafe impl Sync for Counted {}
+
+impl Counted {
+    #[inline]
+    #[allow(unsafe_code)]
+    pub(in crate::actor) fn base(&self) -> &Base {
+        // SAFETY: our count keeps the cell alive.
+        unsafe { self.0.as_ref() }
+    }
+
+    #[allow(unsafe_code)]
+    pub(in crate::actor) fn system(&self, message: SystemMessage) -> Result<(), SystemMessage> {
+        // SAFETY: our count keeps the cell alive.
+        unsafe { Base::system(self.0, message) }
+    }
+
+    pub(in crate::actor) fn watch(&self, watcher: Watcher) {
+        if let Err(SystemMessage::Watch(watcher)) = self.system(SystemMessage::Watch(watcher)) {
+            notify(watcher, self.base().terminated());
+        }
+    }
+}
+
+impl Clone for Counted {
+    fn clone(&self) -> Self {
+        self.base().retain();
+        Self(self.0)
+    }
+}
+
+impl Drop for Counted {
+    #[allow(unsafe_code)]
+    fn drop(&mut self) {
+        // SAFETY: our count, which nobody uses after this.
+        unsafe { Base::release(self.0) };
+    }
+}
+
+/// A reference to an actor of this process whose type is not known.
+#[derive(Clone)]
+pub struct AnyRef(pub(in crate::actor) Counted);
+
+#[allow(unsafe_code)]
+impl AnyRef {
+    /// A new reference to a cell that the caller knows to be alive.
+    pub(crate) fn borrow(base: NonNull<Base>) -> Self {
+        // SAFETY: only the engine and references call this, for cells that they keep alive.
+        unsafe { base.as_ref() }.retain();
+        Self(Counted(base))
+    }
+
+    /// A reference that takes over a count.
+    ///
+    /// # Safety
+    /// The caller owns a count of the live cell at `base`, and gives it up.
+    pub(crate) unsafe fn from_base(base: NonNull<Base>) -> Self {
+        Self(Counted(base))
+    }
+
+    /// The base itself, with the count of this reference.
+    pub(crate) fn into_base(self) -> NonNull<Base> {
+        std::mem::ManuallyDrop::new(self).0.0
+    }
+
+    pub(crate) fn base(&self) -> &Base {
+        self.0.base()
+    }
+
+    /// The incarnation: no other actor of this process has it or had it.
+    #[must_use]
+    pub fn uid(&self) -> u64 {
+        self.0.base().uid
+    }
+
+    /// Where the actor is.
+    #[must_use]
+    pub fn path(&self) -> ActorPath {
+        self.0.base().path()
+    }
+
+    /// Whether the actor has ended.
+    #[must_use]
+    pub fn is_stopped(&self) -> bool {
+        self.0.base().gate.is_dead()
+    }
+
+    /// Whether the actor handles nothing now and has no message waiting.
+    pub(crate) fn is_idle(&self) -> bool {
+        self.0.base().gate.is_idle()
+    }
+
+    /// Whether the actor has something in work; `None` if it is queued or runs, of which more is not known.
+    pub(crate) fn is_busy(&self) -> Option<bool> {
+        self.0.base().gate.is_busy()
+    }
+
+    /// What the actor is called between nodes, if it can be reached from there: its declared name, and its type parameters if it has
+    /// some.
+    #[must_use]
+    pub fn remote_name(&self) -> Option<&'static str> {
+        let vtable: &CellVTable = self.0.base().vtable();
+        vtable.remote.then(|| (vtable.name)().text)
+    }
+
+    /// The methods that can be called from other nodes, if any can; made anew for each call.
+    #[must_use]
+    pub fn methods(&self) -> Vec<crate::actor::MethodInfo> {
+        (self.0.base().vtable().methods)()
+    }
+
+    /// Its system, for the floors that know that type.
+    #[cfg(feature = "remote")]
+    pub(crate) fn services(&self) -> &(dyn std::any::Any + Send + Sync) {
+        self.0.base().services().as_any()
+    }
+
+    /// What tells its protocol from others.
+    pub(crate) fn protocol(&self) -> std::any::TypeId {
+        (self.0.base().vtable().protocol)()
+    }
+
+    /// Asks the actor to end.
+    pub fn stop(&self, how: StopKind) {
+        // An actor that has ended needs no stop.
+        let _ = self.0.system(SystemMessage::Stop(how));
+    }
+
+    /// Where the actor lies: for comparing.
+    pub(crate) fn address(&self) -> usize {
+        self.0.0.as_ptr().addr()
+    }
+
+    /// How many messages the actor has taken from its mailbox so far.
+    #[must_use]
+    pub fn processed(&self) -> u64 {
+        self.0.base().processed()
+    }
+
+    /// How often the actor was restarted.
+    #[must_use]
+    pub fn restarts(&self) -> u32 {
+        self.0.base().restarts()
+    }
+
+    /// How often the actor has failed.
+    #[must_use]
+    pub fn failures(&self) -> u32 {
+        self.0.base().failures()
+    }
+
+    /// The children of the actor that have not ended, in the order in which they were spawned.
+    #[must_use]
+    pub fn children(&self) -> Vec<Self> {
+        self.0.base().children()
+    }
+
+    /// The numbers of the actor at this moment: see [`ActorRef::stats`].
+    #[must_use]
+    pub fn stats(&self) -> ActorStats {
+        // SAFETY: our count keeps the cell alive.
+        unsafe { Base::stats(self.0.0) }
+    }
+
+    /// How many messages wait in the mailbox: see [`ActorStats::mailbox`].
+    pub(crate) fn mailbox_len(&self) -> usize {
+        // SAFETY: our count keeps the cell alive.
+        unsafe { Base::mailbox_len(self.0.0) }
+    }
+
+    /// Suspends the actor: see [`ActorRef::suspend`].
+    pub fn suspend(&self) {
+        self.send_system(SystemMessage::Suspend);
+    }
+
+    /// Whether the actor is suspended: see [`ActorRef::suspend`].
+    #[must_use]
+    pub fn is_suspended(&self) -> bool {
+        self.0.base().is_suspended()
+    }
+
+    /// Restarts the actor: see [`ActorRef::restart`].
+    pub fn restart(&self) {
+        self.send_system(SystemMessage::Restart);
+    }
+
+    /// Lets a suspended actor go on: see [`ActorRef::reinstate`].
+    pub fn reinstate(&self) {
+        self.send_system(SystemMessage::Reinstate);
+    }
+
+    /// Delivers a call from another node.
+    ///
+    /// # Errors
+    /// Gives the call back with the reason.
+    pub fn deliver_inbound(&self, call: InboundCall) -> Result<(), (SendFault, InboundCall)> {
+        // SAFETY: our count keeps the cell alive.
+        unsafe { Base::deliver_inbound(self.0.0, call) }
+    }
+
+    /// The typed reference, if the actor's protocol is `P`.
+    #[must_use]
+    pub fn downcast<P: Protocol>(&self) -> Option<ActorRef<P>> {
+        let is = self.protocol() == std::any::TypeId::of::<P>();
+        is.then(|| {
+            let head = self.clone().into_base().cast();
+            // SAFETY: the base is the start of the cell, whose protocol this is, and the clone's count is given up.
+            unsafe { ActorRef::from_head(head) }
+        })
+    }
+
+    pub(crate) fn signal(&self, signal: Signal) -> bool {
+        // SAFETY: our count keeps the cell alive.
+        unsafe { Base::deliver_signal(self.0.0, signal) }
+    }
+
+    /// Notes that a child has ended.
+    pub(crate) fn child_ended(&self, uid: u64) {
+        if self.0.base().child_ended(uid) {
+            self.wake();
+        }
+    }
+
+    /// Wakes the actor, to look whether there is something to do.
+    pub(crate) fn wake(&self) {
+        // SAFETY: our count keeps the cell alive.
+        unsafe { Base::wake(self.0.0) };
+    }
+
+    /// Sends a system message, unless the actor has ended.
+    pub(crate) fn send_system(&self, message: SystemMessage) {
+        let _ = self.0.system(message);
+    }
+
+    pub(crate) fn watch(&self, watcher: Self) {
+        self.0.watch(Watcher::Actor(watcher));
+    }
+
+    pub(crate) fn unwatch(&self, watcher: u64) {
+        let _ = self.0.system(SystemMessage::Unwatch { watcher });
+    }
+
+    pub(crate) fn set_place(&self, place: u32) {
+        self.0.base().set_place(place);
+    }
+}
+
+impl AnyRef {
+    /// How many children of the actor have not ended.
+    #[must_use]
+    pub fn child_count(&self) -> usize {
+        self.base().child_count()
+    }
+
+    /// The declared name of the actor's type.
+    #[must_use]
+    pub fn type_name(&self) -> &'static str {
+        (self.base().vtable().name)().text
+    }
+}

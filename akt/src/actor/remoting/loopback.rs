@@ -1,0 +1,178 @@
+//! A message that is put onto the wire and taken off it again although it stays in its process, so that tests find what
+//! does not survive the way. Only systems of tests ask for it, and only the mailboxes of remote actors have it.
+
+use std::any::Any;
+use std::cell::RefCell;
+use std::sync::Arc;
+
+use crate::actor::error::{AskFault, SendFault, Unsent};
+use crate::actor::remoting::codec::WireProtocol;
+use crate::actor::remoting::transport::{Encode, InboundCall, Outbound, PendingReply, ReplySink};
+use crate::wire::{AlignedBuffer, EncodeError, Encoding, Method, MethodId, Wire};
+
+/// What became of a message on the way.
+pub(crate) enum Travelled<P> {
+    /// It is as another process would get it. Its answer will travel as well.
+    Here(P),
+    /// It could not be written.
+    NotSent(Unsent<P>),
+    /// It was written and could not be read, which its asker was told. This is its method.
+    Lost(&'static str),
+}
+
+/// Sends a message around.
+pub(crate) type Travel<P> = fn(P) -> Travelled<P>;
+
+thread_local! {
+    /// References that the message on its way holds, which are no bytes.
+    static KEPT: RefCell<Option<Vec<Box<dyn Any + Send>>>> = const { RefCell::new(None) };
+}
+
+/// Writes something that this thread reads again at once.
+fn around<R>(work: impl FnOnce() -> R) -> R {
+    struct Before(Option<Vec<Box<dyn Any + Send>>>);
+    impl Drop for Before {
+        fn drop(&mut self) {
+            KEPT.set(self.0.take());
+        }
+    }
+    let _before = Before(KEPT.replace(Some(Vec::new())));
+    work()
+}
+
+/// Keeps a reference of a message that does not leave this thread; its place, if that is so.
+pub(crate) fn keep<R: Clone + Send + 'static>(reference: &R) -> Option<usize> {
+    KEPT.with_borrow_mut(|kept| {
+        let kept = kept.as_mut()?;
+        kept.push(Box::new(reference.clone()));
+        Some(kept.len() - 1)
+    })
+}
+
+/// What is [kept](keep) at that place.
+pub(crate) fn kept<R: Clone + 'static>(place: usize) -> Option<R> {
+    KEPT.with_borrow(|kept| kept.as_ref()?.get(place)?.downcast_ref().cloned())
+}
+
+/// Writes a value by itself and reads it again.
+pub(crate) fn value<T: Wire>(value: &T) -> Result<T, Arc<str>> {
+    around(|| {
+        let mut buffer = AlignedBuffer::new();
+        value
+            .encode(&mut buffer)
+            .map_err(|error| error.to_string())?;
+        T::decode(buffer.as_slice()).map_err(|error| error.to_string().into())
+    })
+}
+
+/// Writes a message and reads it again. One that never leaves its process is not touched.
+pub(crate) fn travel<P: WireProtocol>(message: P) -> Travelled<P> {
+    around(|| travel_around(message))
+}
+
+fn travel_around<P: WireProtocol>(message: P) -> Travelled<P> {
+    let (message, context) = match message.uncarry() {
+        Ok((message, context)) => (message, Some(context)),
+        Err(message) => (message, None),
+    };
+    let around = |message: P| match context {
+        Some(context) => message.carry(context),
+        None => message,
+    };
+    let method = message.method();
+    let mut way = Way::new(Encoding::Archived);
+    if let Err(Unsent { fault, message }) = message.encode(&mut way) {
+        let message = around(message);
+        return match fault {
+            SendFault::LocalOnly => Travelled::Here(message),
+            fault => Travelled::NotSent(Unsent { fault, message }),
+        };
+    }
+    match P::decode(way.into_call()) {
+        Ok(message) => Travelled::Here(around(message)),
+        Err(rejected) => {
+            rejected.reject();
+            Travelled::Lost(method)
+        }
+    }
+}
+
+/// The wire that ends where it begins.
+pub(crate) struct Way {
+    form: Encoding,
+    method: MethodId,
+    fingerprint: u32,
+    body: AlignedBuffer,
+    sink: Option<Box<dyn ReplySink>>,
+}
+
+impl Way {
+    pub(crate) fn new(form: Encoding) -> Self {
+        Self {
+            form,
+            method: MethodId(0),
+            fingerprint: 0,
+            body: AlignedBuffer::new(),
+            sink: None,
+        }
+    }
+
+    /// What was written, as a call that has come in.
+    pub(crate) fn into_call(self) -> InboundCall {
+        InboundCall {
+            method: self.method,
+            fingerprint: self.fingerprint,
+            body: self.body.into_bytes(),
+            form: self.form,
+            hops: 0,
+            sink: self.sink,
+            deadline: None,
+        }
+    }
+}
+
+impl Outbound for Way {
+    fn body(
+        &mut self,
+        method: &Method,
+        fingerprint: u32,
+        encode: Encode<'_>,
+    ) -> Result<(), SendFault> {
+        (self.method, self.fingerprint) = (method.id, fingerprint);
+        encode(&mut self.body, self.form).map_err(fault)
+    }
+
+    fn commit(&mut self, pending: Option<Box<dyn PendingReply>>) {
+        self.sink = pending.map(|pending| Box::new(Back(pending)) as Box<dyn ReplySink>);
+    }
+}
+
+fn fault(error: EncodeError) -> SendFault {
+    match error {
+        EncodeError::TooLarge { bytes, limit } => SendFault::TooLarge { bytes, limit },
+        other => SendFault::Encode(other),
+    }
+}
+
+/// The way of an answer.
+struct Back(Box<dyn PendingReply>);
+
+impl ReplySink for Back {
+    fn reply(
+        self: Box<Self>,
+        encode: &mut dyn FnMut(&mut AlignedBuffer) -> Result<(), EncodeError>,
+    ) {
+        around(|| {
+            let mut buffer = AlignedBuffer::new();
+            let outcome = match encode(&mut buffer) {
+                Ok(()) => Ok(buffer.as_slice()),
+                Err(error) => Err(AskFault::from(fault(error))),
+            };
+            self.0.complete(outcome);
+        });
+    }
+
+    fn fault(self: Box<Self>, fault: AskFault) {
+        self.0.complete(Err(fault));
+    }
+}

@@ -1,0 +1,106 @@
+//! What an actor is called between nodes: by its declared name, and one with type parameters by these as well, since a
+//! `Shelf<u8>` does not understand what is said to a `Shelf<String>`.
+
+use std::any::{TypeId, type_name};
+use std::collections::BTreeMap;
+
+use parking_lot::RwLock;
+
+use crate::actor::traits::ActorSpec;
+use crate::wire::stable_id;
+
+/// A name between nodes, with the number that stands for it there.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct WireName {
+    pub(crate) text: &'static str,
+    pub(crate) id: u64,
+}
+
+/// The names of types with parameters that were asked for. One for each type of the program, so they are kept for ever.
+static CONCRETE: RwLock<BTreeMap<TypeId, WireName>> = RwLock::new(BTreeMap::new());
+
+impl WireName {
+    /// That of an actor without type parameters.
+    #[must_use]
+    pub const fn new(text: &'static str) -> Self {
+        Self {
+            text,
+            id: stable_id(text),
+        }
+    }
+
+    /// That of an actor with type parameters: `bank.Shelf<Vec<u8>>`.
+    #[must_use]
+    pub fn of_concrete<A: ActorSpec>() -> Self {
+        let ty = TypeId::of::<A>();
+        if let Some(known) = CONCRETE.read().get(&ty) {
+            return *known;
+        }
+        let name = || format!("{}{}", A::NAME, type_arguments(type_name::<A>()));
+        *CONCRETE
+            .write()
+            .entry(ty)
+            .or_insert_with(|| Self::new(name().leak()))
+    }
+}
+
+/// What stands between `<` and `>` at the end of a type, each path without its modules: these are no part of a name.
+pub(crate) fn type_arguments(ty: &str) -> String {
+    let Some(inner) = ty.strip_suffix('>') else {
+        return String::new();
+    };
+    let mut depth = 1_usize;
+    // The arrow of a function is no bracket.
+    let brackets = inner.rmatch_indices(['<', '>']);
+    let mut brackets =
+        brackets.filter(|(at, _)| !inner.get(..*at).is_some_and(|before| before.ends_with('-')));
+    let opens = brackets.find(|(_, bracket)| {
+        depth = if *bracket == "<" {
+            depth - 1
+        } else {
+            depth + 1
+        };
+        depth == 0
+    });
+    let arguments = opens.and_then(|(at, _)| ty.get(at..)).unwrap_or_default();
+    let mut short = String::new();
+    let mut path = 0;
+    for letter in arguments.chars() {
+        if letter == ':' {
+            short.truncate(path);
+        } else {
+            short.push(letter);
+            if !letter.is_alphanumeric() && letter != '_' {
+                path = short.len();
+            }
+        }
+    }
+    short
+}
+
+#[cfg(test)]
+mod tests {
+    use super::type_arguments;
+
+    #[test]
+    fn arguments_have_no_modules() {
+        for (ty, short) in [
+            ("bank::Account", ""),
+            ("bank::Shelf<u8>", "<u8>"),
+            (
+                "bank::Shelf<alloc::vec::Vec<alloc::string::String>, 3>",
+                "<Vec<String>, 3>",
+            ),
+            (
+                "<impl bank::Open for bank::Door<u8>>::open::Shelf<(u8, [bank::Item; 4])>",
+                "<(u8, [Item; 4])>",
+            ),
+            (
+                "bank::Shelf<fn(a::b::C) -> core::option::Option<d::E>>",
+                "<fn(C) -> Option<E>>",
+            ),
+        ] {
+            assert_eq!(type_arguments(ty), short, "{ty}");
+        }
+    }
+}

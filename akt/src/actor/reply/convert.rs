@@ -1,0 +1,43 @@
+//! Answers of a type that cannot travel, by way of one that can.
+
+use crate::actor::error::AskError;
+use crate::actor::reply::{Handover, Reply, ReplyPort};
+
+/// Makes what an asker waits for of what comes.
+struct Through<T, E, U> {
+    reply: Reply<T, E>,
+    turn: fn(U) -> T,
+}
+
+impl<T: Send, E: Send, U> ReplyPort<U, E> for Through<T, E, U> {
+    fn complete(self: Box<Self>, outcome: Result<U, AskError<E>>) {
+        let Self { reply, turn } = *self;
+        reply.complete(outcome.map(turn));
+    }
+
+    fn is_abandoned(&self) -> bool {
+        self.reply.is_abandoned()
+    }
+
+    fn is_refused(&self) -> bool {
+        self.reply.is_refused()
+    }
+
+    #[allow(private_interfaces, reason = "as the trait")]
+    fn passes(&self, handover: Handover) {
+        self.reply.passes(handover);
+    }
+}
+
+impl<T: Send + 'static, E: Send + 'static> Reply<T, E> {
+    /// A reply to the same asker, for whoever has a `U` and not a `T`.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn through<U: 'static>(self, turn: fn(U) -> T) -> Reply<U, E> {
+        if self.is_some() {
+            Reply::to_port(Box::new(Through { reply: self, turn }))
+        } else {
+            Reply::none()
+        }
+    }
+}

@@ -1,0 +1,83 @@
+//! Streams in messages: on the way, a stream is what its reader finds it by. What that is says the codec of the nodes; here is the
+//! way of one that stays in its process, whose values are then written and read like the messages around it.
+
+use std::sync::Arc;
+use std::task::{Context, Poll, ready};
+
+use parking_lot::Mutex;
+use rkyv::rancor::{Fallible, Source};
+use rkyv::ser::{Allocator, Writer};
+use rkyv::{Archive, Place, Serialize};
+
+use crate::actor::remoting::loopback;
+use crate::actor::stream::{StreamError, Streaming, Values};
+use crate::wire::{
+    ArchivedCoded, Coded, CodedResolver, NamedError, NamedReader, NamedWriter, Schema,
+    SchemaWriter, put_coded, resolve_coded, serialize_coded, take_coded,
+};
+
+impl<T: Schema> Archive for Streaming<T> {
+    type Archived = ArchivedCoded;
+    type Resolver = CodedResolver;
+
+    fn resolve(&self, resolver: CodedResolver, out: Place<ArchivedCoded>) {
+        resolve_coded(resolver, out);
+    }
+}
+
+impl<T: Schema, S> Serialize<S> for Streaming<T>
+where
+    Self: Coded,
+    S: Fallible<Error: Source> + Writer + Allocator + ?Sized,
+{
+    fn serialize(&self, out: &mut S) -> Result<CodedResolver, S::Error> {
+        serialize_coded(self, out)
+    }
+}
+
+impl<T: Schema> Schema for Streaming<T> {
+    fn describe(schema: &mut SchemaWriter) {
+        schema.generic("stream");
+        schema.visit::<T>();
+        schema.end();
+    }
+
+    fn put(&self, out: &mut NamedWriter<'_>) {
+        put_coded(self, out);
+    }
+
+    fn take(input: &mut NamedReader<'_>) -> Result<Self, NamedError> {
+        take_coded(input)
+    }
+}
+
+/// A stream while its message is written and read again.
+type Kept<T> = Arc<Mutex<Option<Streaming<T>>>>;
+
+/// Keeps the stream of a message that does not leave this thread; its place, if that is so.
+pub(crate) fn keep<T: Schema>(stream: &Streaming<T>) -> Option<usize> {
+    let kept = Kept::<T>::default();
+    let place = loopback::keep(&kept)?;
+    *kept.lock() = Some(stream.take());
+    Some(place)
+}
+
+/// What is [kept](keep) at that place.
+pub(crate) fn kept<T: Schema>(place: usize) -> Option<Streaming<T>> {
+    let stream = loopback::kept::<Kept<T>>(place)?.lock().take()?;
+    Some(Streaming::elsewhere(Around(stream)))
+}
+
+/// A stream each value of which is written and read again.
+struct Around<T>(Streaming<T>);
+
+impl<T: Schema> Values<T> for Around<T> {
+    fn poll_take(&mut self, cx: &mut Context<'_>) -> Poll<Option<Result<T, StreamError>>> {
+        let next = ready!(self.0.poll_take(cx));
+        Poll::Ready(next.map(|value| loopback::value(&value?).map_err(StreamError::Transfer)))
+    }
+
+    fn give_back(&mut self, count: usize) {
+        self.0.give_back(count);
+    }
+}

@@ -1,0 +1,109 @@
+//! How much of its stack a thread has left: an asker runs another actor's handler on top of its own frames only if that has room.
+//!
+//! # Soundness
+//!
+//! The calls describe the thread that makes them, and write into variables of the function that makes them. The instruction reads a
+//! register.
+
+#[cfg(not(all(target_os = "linux", not(akt_shuttle))))]
+pub(in crate::dispatch) use common::left;
+#[cfg(all(target_os = "linux", not(akt_shuttle)))]
+pub(in crate::dispatch) use linux::left;
+
+#[cfg(all(target_os = "linux", not(akt_shuttle)))]
+mod linux {
+    use std::cell::Cell;
+    use std::mem::MaybeUninit;
+    use std::ptr;
+
+    /// Where a stack ends that nobody knows.
+    const UNKNOWN: usize = 1;
+
+    thread_local! {
+        /// The lowest address of this thread's stack; 0 before it was asked for.
+        static LOWEST: Cell<usize> = const { Cell::new(0) };
+    }
+
+    /// Bytes that this thread can still put on its stack; very many if the system does not say it.
+    #[inline]
+    pub(in crate::dispatch) fn left() -> usize {
+        let mut lowest = LOWEST.get();
+        if lowest == 0 {
+            lowest = ask();
+            LOWEST.set(lowest);
+        }
+        pointer().checked_sub(lowest).unwrap_or(usize::MAX)
+    }
+
+    /// Where the stack is now: its register says it. Variables do so as well, but for those that the address sanitizer keeps
+    /// elsewhere.
+    #[cfg(target_arch = "x86_64")]
+    #[inline(always)]
+    #[allow(unsafe_code)]
+    fn pointer() -> usize {
+        let pointer;
+        // SAFETY: it reads a register.
+        unsafe {
+            std::arch::asm!("mov {}, rsp", out(reg) pointer, options(nomem, nostack, preserves_flags));
+        }
+        pointer
+    }
+
+    /// The same, by a variable.
+    #[cfg(not(target_arch = "x86_64"))]
+    #[inline(always)]
+    fn pointer() -> usize {
+        let here = 0_u8;
+        ptr::from_ref(&here).addr()
+    }
+
+    #[cold]
+    #[allow(unsafe_code)]
+    fn ask() -> usize {
+        let mut attributes = MaybeUninit::<libc::pthread_attr_t>::uninit();
+        // SAFETY: it has no conditions.
+        let own = unsafe { libc::pthread_self() };
+        // SAFETY: the thread is the one that calls, and is alive; there is room for its attributes.
+        if unsafe { libc::pthread_getattr_np(own, attributes.as_mut_ptr()) } != 0 {
+            return UNKNOWN;
+        }
+        let (mut lowest, mut size) = (ptr::null_mut(), 0);
+        // SAFETY: the call above has written the attributes.
+        let failed =
+            unsafe { libc::pthread_attr_getstack(attributes.as_ptr(), &mut lowest, &mut size) };
+        // SAFETY: as above, and nobody uses them after this.
+        unsafe { libc::pthread_attr_destroy(attributes.as_mut_ptr()) };
+        if failed == 0 { lowest.addr() } else { UNKNOWN }
+    }
+}
+
+#[cfg(not(all(target_os = "linux", not(akt_shuttle))))]
+mod common {
+    /// Nobody says it here.
+    pub(in crate::dispatch) fn left() -> usize {
+        usize::MAX
+    }
+}
+
+#[cfg(all(test, target_os = "linux", not(any(akt_shuttle, akt_loom))))]
+mod tests {
+    use super::left;
+    use crate::dispatch::task;
+
+    #[test]
+    fn a_thread_knows_how_much_of_its_stack_is_left() {
+        // Threads of tests have 2 MB unless somebody says another size.
+        let (above, below) = task::spawn_thread("stack", || {
+            let above = left();
+            let used = std::hint::black_box([1_u8; 100_000]);
+            let below = left();
+            std::hint::black_box(&used);
+            (above, below)
+        })
+        .unwrap()
+        .join()
+        .unwrap();
+        assert!((100_000..usize::MAX / 2).contains(&above), "{above}");
+        assert!(below <= above, "{below} of {above}");
+    }
+}

@@ -1,0 +1,170 @@
+//! The deques that the run queues stand on: those of `crossbeam-deque`, or a stand-in for them under `--cfg akt_loom`.
+//!
+//! Loom does not see into crossbeam, whose own code is trusted. The stand-in has the same interface and promises less than the
+//! real ones keep: whoever takes something sees what was done before it was pushed, and nothing else is ordered; who looks may
+//! see what was there a while ago; a thief that is disturbed is told to try again.
+
+#[cfg(not(akt_loom))]
+pub(in crate::dispatch) use crossbeam_deque::{Injector, Steal, Stealer, Worker};
+#[cfg(akt_loom)]
+pub(in crate::dispatch) use stand_in::{Injector, Steal, Stealer, Worker};
+
+#[cfg(akt_loom)]
+mod stand_in {
+    use std::collections::BTreeMap;
+    use std::sync::{Arc, Mutex};
+
+    pub(in crate::dispatch) use crossbeam_deque::Steal;
+
+    use crate::base::sync::{AtomicUsize, Ordering};
+
+    /// One step of the first end, in the word of both.
+    const FIRST: usize = 1 << 16;
+
+    /// Which end is taken from.
+    #[derive(Clone, Copy)]
+    enum End {
+        Oldest,
+        Youngest,
+    }
+
+    struct Items<T> {
+        /// The number of the oldest item, and that after the youngest: one word, so that each change is one step.
+        ends: AtomicUsize,
+        /// The items by their numbers. Loom does not see this, and lets nobody else go on between a step on `ends` and what
+        /// follows it here.
+        lying: Mutex<BTreeMap<usize, T>>,
+    }
+
+    impl<T> Items<T> {
+        fn new() -> Self {
+            Self {
+                ends: AtomicUsize::new(0),
+                lying: Mutex::default(),
+            }
+        }
+
+        fn len(&self) -> usize {
+            let ends = self.ends.load(Ordering::Relaxed);
+            ends % FIRST - ends / FIRST
+        }
+
+        fn push(&self, item: T) {
+            let number = self.ends.fetch_add(1, Ordering::Release) % FIRST;
+            self.lying.lock().unwrap().insert(number, item);
+        }
+
+        fn take(&self, end: End) -> Steal<T> {
+            let ends = self.ends.load(Ordering::Relaxed);
+            let (first, after) = (ends / FIRST, ends % FIRST);
+            if first == after {
+                return Steal::Empty;
+            }
+            let (number, left) = match end {
+                End::Oldest => (first, ends + FIRST),
+                End::Youngest => (after - 1, ends - 1),
+            };
+            let (success, failure) = (Ordering::Acquire, Ordering::Relaxed);
+            match self.ends.compare_exchange(ends, left, success, failure) {
+                Ok(_) => Steal::Success(self.lying.lock().unwrap().remove(&number).unwrap()),
+                Err(_) => Steal::Retry,
+            }
+        }
+
+        /// Takes the oldest, and moves up to half of what lies here, with that one, to `to`.
+        fn take_half(&self, to: &Worker<T>) -> Steal<T> {
+            let half = self.len().div_ceil(2);
+            let oldest = self.take(End::Oldest);
+            if oldest.is_success() {
+                let more = (1..half).map_while(|_| self.take(End::Oldest).success());
+                more.for_each(|item| to.push(item));
+            }
+            oldest
+        }
+    }
+
+    pub(in crate::dispatch) struct Worker<T> {
+        items: Arc<Items<T>>,
+        next: End,
+    }
+
+    pub(in crate::dispatch) struct Stealer<T>(Arc<Items<T>>);
+
+    pub(in crate::dispatch) struct Injector<T>(Items<T>);
+
+    impl<T> Worker<T> {
+        fn new(next: End) -> Self {
+            let items = Arc::new(Items::new());
+            Self { items, next }
+        }
+
+        pub(in crate::dispatch) fn new_fifo() -> Self {
+            Self::new(End::Oldest)
+        }
+
+        pub(in crate::dispatch) fn new_lifo() -> Self {
+            Self::new(End::Youngest)
+        }
+
+        pub(in crate::dispatch) fn stealer(&self) -> Stealer<T> {
+            Stealer(Arc::clone(&self.items))
+        }
+
+        pub(in crate::dispatch) fn len(&self) -> usize {
+            self.items.len()
+        }
+
+        pub(in crate::dispatch) fn is_empty(&self) -> bool {
+            self.len() == 0
+        }
+
+        pub(in crate::dispatch) fn push(&self, item: T) {
+            self.items.push(item);
+        }
+
+        pub(in crate::dispatch) fn pop(&self) -> Option<T> {
+            loop {
+                match self.items.take(self.next) {
+                    Steal::Retry => {}
+                    settled => return settled.success(),
+                }
+            }
+        }
+    }
+
+    impl<T> Stealer<T> {
+        pub(in crate::dispatch) fn is_empty(&self) -> bool {
+            self.0.len() == 0
+        }
+
+        pub(in crate::dispatch) fn steal(&self) -> Steal<T> {
+            self.0.take(End::Oldest)
+        }
+
+        pub(in crate::dispatch) fn steal_batch_and_pop(&self, to: &Worker<T>) -> Steal<T> {
+            self.0.take_half(to)
+        }
+    }
+
+    impl<T> Injector<T> {
+        pub(in crate::dispatch) fn new() -> Self {
+            Self(Items::new())
+        }
+
+        pub(in crate::dispatch) fn is_empty(&self) -> bool {
+            self.0.len() == 0
+        }
+
+        pub(in crate::dispatch) fn push(&self, item: T) {
+            self.0.push(item);
+        }
+
+        pub(in crate::dispatch) fn steal(&self) -> Steal<T> {
+            self.0.take(End::Oldest)
+        }
+
+        pub(in crate::dispatch) fn steal_batch_and_pop(&self, to: &Worker<T>) -> Steal<T> {
+            self.0.take_half(to)
+        }
+    }
+}

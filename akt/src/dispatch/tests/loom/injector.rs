@@ -1,0 +1,57 @@
+//! Models of [trays](crate::dispatch::run_queue::injector): a thread lays claims on its own and leaves, while a worker takes from there and falls
+//! asleep, and while another thread comes.
+//!
+//! All threads of loom are one to variables of a thread, so only one in each model has its home there.
+
+use loom::thread;
+
+use super::{check, check_within, claim, while_another_falls_asleep};
+use crate::dispatch::inline::{Home, lay, stay};
+use crate::dispatch::pool::Handle;
+
+/// Makes this a thread of the runtime, which lays so many claims on its tray.
+fn come_and_lay(handle: &Handle, count: usize) {
+    stay(Home::new(&handle.0));
+    for number in 1..=count {
+        assert!(lay(handle, claim(number)).is_ok(), "it has a tray");
+    }
+}
+
+#[test]
+fn loom_who_is_laid_on_a_tray_and_a_worker_that_falls_asleep_do_not_miss_each_other() {
+    check(|| {
+        while_another_falls_asleep(true, 2, |handle, _| {
+            come_and_lay(handle, 2);
+            0
+        });
+        stay(None);
+    });
+}
+
+#[test]
+fn loom_who_lies_on_a_tray_when_its_thread_leaves_is_taken_once() {
+    check_within(2, || {
+        while_another_falls_asleep(true, 1, |handle, _| {
+            come_and_lay(handle, 1);
+            stay(None);
+            0
+        });
+    });
+}
+
+#[test]
+fn loom_the_next_thread_has_the_hand_with_its_tray() {
+    check(|| {
+        let (handle, _workers) = Handle::with_two(true);
+        let come_and_go = |handle: &Handle| {
+            let home = Home::new(&handle.0).expect("there are four");
+            assert!(home.local_injector.is_some(), "the one before has it still");
+        };
+        let other = {
+            let handle = handle.clone();
+            thread::spawn(move || come_and_go(&handle))
+        };
+        come_and_go(&handle);
+        other.join().unwrap();
+    });
+}

@@ -1,0 +1,552 @@
+//! Models of parking, of seats and of run queues: every interleaving of schedulers and workers that fall asleep, of a worker and
+//! who saves what waits behind its turn, and of a worker and a thief, checked by loom.
+//!
+//! Those of trays stand in `loom_tests/local_injectors.rs`.
+//!
+//! Where only the dormitory is looked at, the run queue is a counter that is touched with `Relaxed` only, so that the order which
+//! keeps wake-ups from being lost must come from the dormitory itself.
+
+mod injector;
+
+use std::task::{Context, Poll, Wake, Waker};
+
+use loom::sync::Arc;
+use loom::sync::atomic::{AtomicUsize, Ordering};
+use loom::thread;
+
+use crate::base::sync::UnsafeCell;
+use crate::dispatch::inline::InlineSlots;
+use crate::dispatch::pool::Handle;
+use crate::dispatch::run_queue::Queues;
+use crate::dispatch::runnable::{Runnable, claim};
+use crate::dispatch::worker::Worker;
+use crate::dispatch::worker::idle::IdleWorkers;
+use crate::dispatch::worker::slot::WorkerSlot;
+
+/// A dispatcher without actors.
+struct Model {
+    idle_workers: IdleWorkers,
+    queued: AtomicUsize,
+}
+
+impl Model {
+    fn new(workers: usize) -> Arc<Self> {
+        Arc::new(Self {
+            idle_workers: IdleWorkers::new(workers),
+            queued: AtomicUsize::new(0),
+        })
+    }
+
+    fn schedule(&self) {
+        self.queued.fetch_add(1, Ordering::Relaxed);
+        self.idle_workers.notify();
+    }
+
+    fn take(&self) -> bool {
+        self.queued
+            .fetch_update(Ordering::Relaxed, Ordering::Relaxed, |count| {
+                count.checked_sub(1)
+            })
+            .is_ok()
+    }
+}
+
+/// The waker of a worker's task: counts, as tokio would note that the task is to be polled.
+struct Task(AtomicUsize);
+
+impl Wake for Task {
+    fn wake(self: std::sync::Arc<Self>) {
+        self.0.fetch_add(1, Ordering::AcqRel);
+    }
+}
+
+/// A worker as a task that is polled by hand.
+struct Sleeper {
+    index: usize,
+    asleep: bool,
+    task: std::sync::Arc<Task>,
+    waker: Waker,
+}
+
+impl Sleeper {
+    fn new(index: usize) -> Self {
+        let task = std::sync::Arc::new(Task(AtomicUsize::new(0)));
+        Self {
+            index,
+            asleep: false,
+            waker: Waker::from(std::sync::Arc::clone(&task)),
+            task,
+        }
+    }
+
+    fn poll(&mut self, model: &Model) -> Poll<()> {
+        let cx = Context::from_waker(&self.waker);
+        let is_due = || model.queued.load(Ordering::Relaxed) > 0;
+        model
+            .idle_workers
+            .poll_park(self.index, &mut self.asleep, &cx, is_due)
+    }
+
+    /// Takes work until there is none; sleeps. Returns how much it did.
+    fn work(&mut self, model: &Model) -> usize {
+        let mut done = 0;
+        loop {
+            while model.take() {
+                done += 1;
+            }
+            if self.poll(model).is_pending() {
+                return done;
+            }
+        }
+    }
+
+    fn was_woken(&self) -> bool {
+        self.task.0.load(Ordering::Acquire) > 0
+    }
+}
+
+#[test]
+fn loom_work_that_comes_while_a_worker_falls_asleep_is_seen() {
+    loom::model(|| {
+        let model = Model::new(1);
+        let scheduler = {
+            let model = Arc::clone(&model);
+            thread::spawn(move || model.schedule())
+        };
+        let mut worker = Sleeper::new(0);
+        let mut done = worker.work(&model);
+        scheduler.join().unwrap();
+        if done == 0 {
+            assert!(worker.was_woken(), "the worker sleeps beside work");
+            done += worker.work(&model);
+        }
+        assert_eq!(done, 1);
+    });
+}
+
+#[test]
+fn loom_a_worker_that_is_awake_takes_no_wake_up_from_one_that_sleeps() {
+    loom::model(|| {
+        let model = Model::new(2);
+        let (mut sleeper, mut awake) = (Sleeper::new(0), Sleeper::new(1));
+        assert!(sleeper.poll(&model).is_pending());
+        model.queued.store(1, Ordering::Relaxed);
+        assert!(awake.poll(&model).is_ready(), "there is work");
+        assert!(model.take());
+        let scheduler = {
+            let model = Arc::clone(&model);
+            thread::spawn(move || model.schedule())
+        };
+        scheduler.join().unwrap();
+        assert!(sleeper.was_woken() && !awake.was_woken());
+    });
+}
+
+#[test]
+fn loom_two_schedulers_wake_two_workers() {
+    let mut builder = loom::model::Builder::new();
+    builder.preemption_bound = Some(3);
+    builder.check(|| {
+        let model = Model::new(2);
+        let (mut first, mut second) = (Sleeper::new(0), Sleeper::new(1));
+        assert_eq!(first.work(&model) + second.work(&model), 0, "both sleep");
+        let schedulers: Vec<_> = (0..2)
+            .map(|_| {
+                let model = Arc::clone(&model);
+                thread::spawn(move || model.schedule())
+            })
+            .collect();
+        for scheduler in schedulers {
+            scheduler.join().unwrap();
+        }
+        assert!(first.was_woken() && second.was_woken(), "one wake-up each");
+        assert_eq!(first.work(&model) + second.work(&model), 2);
+    });
+}
+
+#[test]
+fn loom_a_wake_up_that_finds_nothing_is_not_the_last() {
+    let mut builder = loom::model::Builder::new();
+    builder.preemption_bound = Some(3);
+    builder.check(|| {
+        let model = Model::new(2);
+        // The first scheduler's wake-up may be used up by a worker whose work the other one takes.
+        let thief = {
+            let model = Arc::clone(&model);
+            thread::spawn(move || {
+                let mut thief = Sleeper::new(1);
+                let done = thief.work(&model);
+                (done, thief)
+            })
+        };
+        let mut worker = Sleeper::new(0);
+        model.schedule();
+        let mut done = worker.work(&model);
+        model.schedule();
+        let (taken, mut thief) = thief.join().unwrap();
+        done += taken;
+        if done < 2 {
+            assert!(
+                worker.was_woken() || thief.was_woken(),
+                "both sleep beside work"
+            );
+            if thief.was_woken() {
+                done += thief.work(&model);
+            }
+            if worker.was_woken() {
+                done += worker.work(&model);
+            }
+        }
+        assert_eq!(done, 2, "work was left behind");
+    });
+}
+
+#[test]
+fn loom_the_end_wakes_a_worker_that_falls_asleep() {
+    loom::model(|| {
+        let model = Model::new(1);
+        let stopper = {
+            let model = Arc::clone(&model);
+            thread::spawn(move || {
+                model.queued.store(1, Ordering::Relaxed);
+                model.idle_workers.wake_all();
+            })
+        };
+        let mut worker = Sleeper::new(0);
+        let slept = worker.poll(&model).is_pending();
+        stopper.join().unwrap();
+        assert!(!slept || worker.was_woken(), "the worker slept on");
+    });
+}
+
+/// What belongs to claims, by their numbers: whoever has a claim touches it, as the actor's turn touches its state. Loom finds who
+/// does so without having seen what the one before did.
+#[derive(Default)]
+struct States([UnsafeCell<usize>; 3]);
+
+// SAFETY: a state is touched by the owner of its claim alone, or loom says that it is not.
+#[allow(unsafe_code)]
+unsafe impl Sync for States {}
+
+impl States {
+    /// A turn of the actor; its number.
+    #[allow(unsafe_code)]
+    fn touch(&self, number: usize) -> usize {
+        // SAFETY: as above.
+        self.0[number].with_mut(|state| unsafe { *state += 1 });
+        number
+    }
+
+    /// A claim that was scheduled by a turn of its actor.
+    fn claim(&self, number: usize) -> Runnable {
+        claim(self.touch(number))
+    }
+
+    fn run(&self, claim: Runnable) -> usize {
+        self.touch(claim.address() / 64)
+    }
+}
+
+#[test]
+fn loom_who_waits_behind_a_long_turn_is_saved_or_runs_there_and_never_both() {
+    check(|| {
+        let (worker_slot, states) = (Arc::new(WorkerSlot::default()), Arc::new(States::default()));
+        let watchdog = {
+            let (worker_slot, states) = (Arc::clone(&worker_slot), Arc::clone(&states));
+            thread::spawn(move || {
+                let (turn, _) = worker_slot.now();
+                let saved = (turn != 0).then(|| worker_slot.save(turn)).flatten();
+                saved.map(|claim| states.run(claim))
+            })
+        };
+        let mut had = Vec::new();
+        let mut note = |claim: Option<Runnable>| had.extend(claim.map(|claim| states.run(claim)));
+        for turn in 1..=2 {
+            worker_slot.begin(turn, 0);
+            note(worker_slot.put(states.claim(turn)));
+            worker_slot.rest();
+            note(worker_slot.take());
+        }
+        had.extend(watchdog.join().unwrap());
+        had.sort_unstable();
+        assert_eq!(had, [1, 2]);
+    });
+}
+
+#[test]
+fn loom_a_claim_that_displaces_another_is_not_lost_to_the_watchdog() {
+    loom::model(|| {
+        let (worker_slot, states) = (Arc::new(WorkerSlot::default()), Arc::new(States::default()));
+        worker_slot.begin(1, 0);
+        assert!(worker_slot.put(states.claim(1)).is_none());
+        let watchdog = {
+            let (worker_slot, states) = (Arc::clone(&worker_slot), Arc::clone(&states));
+            thread::spawn(move || worker_slot.save(1).map(|claim| states.run(claim)))
+        };
+        let displaced = worker_slot.put(states.claim(2));
+        let mut had: Vec<usize> = displaced
+            .map(|claim| states.run(claim))
+            .into_iter()
+            .collect();
+        worker_slot.rest();
+        had.extend(worker_slot.take().map(|claim| states.run(claim)));
+        had.extend(watchdog.join().unwrap());
+        had.sort_unstable();
+        assert_eq!(had, [1, 2]);
+    });
+}
+
+#[test]
+fn loom_work_for_which_nobody_was_woken_is_seen_by_whoever_was_coming() {
+    loom::model(|| {
+        let model = Model::new(1);
+        let mut worker = Sleeper::new(0);
+        assert!(worker.poll(&model).is_pending());
+        model.schedule();
+        let asker = {
+            let model = Arc::clone(&model);
+            thread::spawn(move || {
+                model.queued.fetch_add(1, Ordering::Relaxed);
+                model.idle_workers.notify_unless_coming();
+            })
+        };
+        let mut done = worker.work(&model);
+        asker.join().unwrap();
+        if done < 2 {
+            let woken = worker.task.0.load(Ordering::Acquire);
+            assert_eq!(woken, 2, "the worker sleeps beside work");
+            done += worker.work(&model);
+        }
+        assert_eq!(done, 2);
+    });
+}
+
+#[test]
+fn loom_work_that_counts_on_a_worker_that_turns_back_is_seen() {
+    check(|| {
+        let model = Model::new(1);
+        let scheduler = {
+            let model = Arc::clone(&model);
+            thread::spawn(move || {
+                model.schedule();
+                model.queued.fetch_add(1, Ordering::Relaxed);
+                model.idle_workers.notify_unless_coming();
+            })
+        };
+        let mut worker = Sleeper::new(0);
+        let mut done = worker.work(&model);
+        scheduler.join().unwrap();
+        if done < 2 {
+            assert!(worker.was_woken(), "the worker sleeps beside work");
+            done += worker.work(&model);
+        }
+        assert_eq!(done, 2);
+    });
+}
+
+/// It takes whom an asker has left lying, while that one may change its mind.
+#[test]
+fn loom_whom_the_watchdog_takes_out_of_a_hand_has_its_whole_state() {
+    loom::model(|| {
+        let (slot_index, states) = (Arc::new(WorkerSlot::default()), Arc::new(States::default()));
+        let watchdog = {
+            let (slot_index, states) = (Arc::clone(&slot_index), Arc::clone(&states));
+            thread::spawn(move || {
+                let seen = slot_index.next();
+                let taken = (seen != 0).then(|| slot_index.take_back(seen)).flatten();
+                taken.map(|claim| states.run(claim))
+            })
+        };
+        assert!(slot_index.put_shared(states.claim(1)).is_none());
+        let mut had: Vec<usize> = slot_index
+            .take_back(claim(1).address())
+            .map(|claim| states.run(claim))
+            .into_iter()
+            .collect();
+        had.extend(watchdog.join().unwrap());
+        assert_eq!(had, [1]);
+    });
+}
+
+#[test]
+fn loom_who_is_lent_to_an_asker_is_run_once() {
+    loom::model(|| {
+        let (slot_index, states) = (Arc::new(WorkerSlot::default()), Arc::new(States::default()));
+        let worker = {
+            let (slot_index, states) = (Arc::clone(&slot_index), Arc::clone(&states));
+            thread::spawn(move || slot_index.take_shared().map(|claim| states.run(claim)))
+        };
+        let mut had = Vec::new();
+        let mut note = |claim: Option<Runnable>| had.extend(claim.map(|claim| states.run(claim)));
+        note(slot_index.put_shared(states.claim(1)));
+        note(slot_index.put_shared(states.claim(2)));
+        note(slot_index.take_back(claim(2).address()));
+        note(slot_index.take_shared());
+        had.extend(worker.join().unwrap());
+        had.sort_unstable();
+        assert_eq!(had, [1, 2]);
+    });
+}
+
+#[test]
+fn loom_no_two_threads_have_the_same_hand() {
+    check(|| {
+        let (inline_slots, states) = (Arc::new(InlineSlots::new(2)), Arc::new(States::default()));
+        let have = |inline_slots: &InlineSlots, states: &States| {
+            let slot_index = inline_slots.own().expect("there are four");
+            states.touch(slot_index);
+            inline_slots.disown(slot_index);
+        };
+        let others = [0, 1].map(|_| {
+            let (inline_slots, states) = (Arc::clone(&inline_slots), Arc::clone(&states));
+            thread::spawn(move || have(&inline_slots, &states))
+        });
+        have(&inline_slots, &states);
+        others.into_iter().for_each(|other| other.join().unwrap());
+    });
+}
+
+fn check(model: impl Fn() + Sync + Send + 'static) {
+    check_within(4, model);
+}
+
+/// Up to so many preemptions, unless the environment says otherwise.
+fn check_within(preemptions: usize, model: impl Fn() + Sync + Send + 'static) {
+    let mut builder = loom::model::Builder::new();
+    builder.preemption_bound.get_or_insert(preemptions);
+    builder.check(model);
+}
+
+/// Takes until there is nobody left.
+fn drain(take: impl FnMut() -> Option<Runnable>) -> impl Iterator<Item = usize> {
+    std::iter::from_fn(take).map(|claim| claim.address() / 64)
+}
+
+#[test]
+fn loom_an_owner_and_a_thief_take_everybody_once() {
+    check(|| {
+        let queues = Queues::new();
+        let stealers = queues.stealers();
+        queues.push_newborn(claim(1));
+        queues.push_newborn(claim(2));
+        // The oldest newborn, which the owner takes as a thief does, is next at the fourth time.
+        assert!((1..4).all(|_| queues.pop_oldest().is_none()));
+        let thief = thread::spawn(move || {
+            let own = Queues::new();
+            let first = stealers.steal_half(&own).map(|claim| claim.address() / 64);
+            let more = drain(|| own.pop());
+            first.into_iter().chain(more).collect::<Vec<_>>()
+        });
+        let mut had = Vec::new();
+        let mut note =
+            |claim: Option<Runnable>| had.extend(claim.map(|claim| claim.address() / 64));
+        note(queues.pop_oldest());
+        queues.ready.push(claim(3));
+        queues.push_newborn(claim(4));
+        note(queues.pop_newborn());
+        note(queues.pop());
+        had.extend(thief.join().unwrap());
+        had.extend(drain(|| queues.pop()));
+        had.sort_unstable();
+        assert_eq!(had, [1, 2, 3, 4]);
+    });
+}
+
+#[test]
+fn loom_a_thief_that_is_disturbed_does_not_go_away_empty() {
+    check(|| {
+        let queues = Queues::new();
+        let stealers = queues.stealers();
+        (1..4).for_each(|number| queues.ready.push(claim(number)));
+        let thief = thread::spawn(move || stealers.steal().map(|claim| claim.address() / 64));
+        let mut had: Vec<_> = drain(|| queues.pop_oldest()).take(2).collect();
+        let stolen = thief.join().unwrap();
+        assert!(stolen.is_some(), "there was one for each");
+        had.extend(stolen);
+        had.sort_unstable();
+        assert_eq!(had, [1, 2, 3]);
+    });
+}
+
+/// A real worker that is moved by hand.
+struct Idler {
+    worker: Worker,
+    handle: Handle,
+    sleeper: Sleeper,
+}
+
+impl Idler {
+    /// Takes what it finds until it sleeps. Returns how much that was.
+    fn work(&mut self) -> usize {
+        let Sleeper {
+            index,
+            asleep,
+            waker,
+            ..
+        } = &mut self.sleeper;
+        let cx = Context::from_waker(waker);
+        let mut done = 0;
+        loop {
+            done += drain(|| self.worker.pick()).count();
+            if self.handle.0.poll_park(*index, asleep, &cx).is_pending() {
+                return done;
+            }
+        }
+    }
+}
+
+/// The second of two workers falls asleep, while `share` schedules actors beside it, and says how many of them it has run
+/// itself. So many are `due` to be run, by one of them.
+fn while_another_falls_asleep(
+    are_tasks: bool,
+    due: usize,
+    share: impl FnOnce(&Handle, &Worker) -> usize,
+) {
+    let (handle, [busy, idle]) = Handle::with_two(are_tasks);
+    let mut idler = Idler {
+        worker: idle,
+        handle: handle.clone(),
+        sleeper: Sleeper::new(1),
+    };
+    let other = thread::spawn(move || {
+        let done = idler.work();
+        (idler, done)
+    });
+    let mut done = share(&handle, &busy);
+    let (mut idler, taken) = other.join().unwrap();
+    done += taken;
+    if done < due {
+        assert!(idler.sleeper.was_woken(), "it sleeps beside work");
+        done += idler.work();
+    }
+    assert_eq!(done, due);
+}
+
+/// Has a worker schedule two actors.
+fn push_two(busy: &Worker) {
+    busy.push_lifo(claim(1));
+    busy.push_lifo(claim(2));
+}
+
+#[test]
+fn loom_a_worker_that_has_too_much_and_one_that_falls_asleep_do_not_miss_each_other() {
+    check(|| {
+        while_another_falls_asleep(true, 2, |_, busy| {
+            push_two(busy);
+            // Its slice ends, and the first turn of the next one takes long.
+            busy.call_for_help(1);
+            usize::from(busy.pick().is_some())
+        });
+    });
+}
+
+#[test]
+fn loom_a_worker_in_a_long_turn_and_one_that_falls_asleep_do_not_miss_each_other() {
+    check(|| {
+        // Who was scheduled last stays in the seat, from where the watchdog saves it.
+        while_another_falls_asleep(false, 1, |_, busy| {
+            push_two(busy);
+            0
+        });
+    });
+}

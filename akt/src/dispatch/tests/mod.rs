@@ -1,0 +1,4 @@
+//! Loom models of the dispatcher.
+
+#[cfg(akt_loom)]
+mod loom;

@@ -1,0 +1,261 @@
+//! References in messages: an address on the way, and a reference again where they arrive.
+//!
+//! An actor of this node is exported when a reference to it is sent: whoever gets it may call the actor, as if it had been
+//! looked up. While a message is written or an answer read, the thread knows for which node; a call is read in the turn of
+//! its actor, whose system knows.
+
+use std::cell::{Cell, RefCell};
+use std::io::Write;
+use std::marker::PhantomData;
+use std::net::SocketAddr;
+use std::str;
+use std::sync::{Arc, Weak};
+
+use crate::actor::call::timeouts::Told;
+use crate::actor::refs::address::Address;
+use crate::actor::remoting::loopback;
+use crate::actor::{
+    ActorPath, ActorRef, Contract, ContractRef, RefTarget, SendFault, StopKind, TypedRef, Unsent,
+    WireProtocol,
+};
+use crate::remote::NodeId;
+use crate::remote::call::outbound::RemoteActor;
+use crate::remote::core::Core;
+use crate::remote::refs::grain::UntypedGrain;
+use crate::system::ActorSystem;
+use crate::wire::{CodecError, MessageCodec};
+
+thread_local! {
+    static NODE: RefCell<Weak<Core>> = const { RefCell::new(Weak::new()) };
+    /// Whether `NODE` counts.
+    static WORKS: Cell<bool> = const { Cell::new(false) };
+}
+
+/// Sets what was there before.
+struct Before {
+    node: Option<Weak<Core>>,
+    works: bool,
+}
+
+impl Drop for Before {
+    fn drop(&mut self) {
+        WORKS.set(self.works);
+        if let Some(node) = self.node.take().filter(|_| self.works) {
+            NODE.set(node);
+        }
+    }
+}
+
+/// Writes or reads something for a node. Most threads do so for one only: then nothing is counted.
+pub(in crate::remote) fn within<R>(core: &Weak<Core>, work: impl FnOnce() -> R) -> R {
+    let node = NODE.with_borrow_mut(|node| {
+        (!node.ptr_eq(core)).then(|| std::mem::replace(node, Weak::clone(core)))
+    });
+    let _before = Before {
+        node,
+        works: WORKS.replace(true),
+    };
+    work()
+}
+
+/// The node of a system, for those who read its messages.
+pub(in crate::remote) struct Door(pub(in crate::remote) Weak<Core>);
+
+/// The node for which this thread works.
+pub(in crate::remote) fn node() -> Option<Arc<Core>> {
+    if WORKS.get() {
+        return NODE.with_borrow(Weak::upgrade);
+    }
+    ActorSystem::of_turn()?.extension::<Door>()?.0.upgrade()
+}
+
+/// The system for whose node this thread works.
+#[cfg(feature = "cluster")]
+pub(crate) fn system() -> Option<ActorSystem> {
+    match node() {
+        Some(core) => Some(core.system().clone()),
+        None => ActorSystem::of_turn(),
+    }
+}
+
+/// `Coded::Codec` of the references to remote actors.
+#[derive(Debug)]
+pub struct Reference;
+
+impl<R: TypedRef<Protocol: WireProtocol>> MessageCodec<R> for Reference {
+    const NAME: &'static str = "reference";
+
+    fn encode(reference: &R, out: &mut Vec<u8>) -> Result<(), CodecError> {
+        write_reference(reference, out)
+    }
+
+    fn decode(bytes: &[u8]) -> Result<R, CodecError> {
+        match str::from_utf8(bytes)?.parse()? {
+            Address::Here(place) => loopback::kept(place).ok_or_else(|| "it is not here".into()),
+            Address::Actor {
+                node,
+                run,
+                uid,
+                path,
+            } => find(node, run, uid, path, Told::default()).map(R::from_actor_ref),
+            Address::Grain { .. } => Err("it leads to a grain, and not to an actor".into()),
+        }
+    }
+}
+
+/// `Coded::Codec` of the references to actors by a protocol that other nodes can call. What it leads to may be a grain.
+#[derive(Debug)]
+pub struct NarrowReference;
+
+impl<R: ContractRef> MessageCodec<R> for NarrowReference {
+    const NAME: &'static str = "protocol";
+
+    fn encode(reference: &R, out: &mut Vec<u8>) -> Result<(), CodecError> {
+        write(reference, reference.as_narrow_ref().as_actor_ref(), out)
+    }
+
+    fn decode(bytes: &[u8]) -> Result<R, CodecError> {
+        let (told, address) = Told::split(str::from_utf8(bytes)?)?;
+        let actor = match address.parse()? {
+            Address::Here(place) => {
+                return loopback::kept(place).ok_or_else(|| "it is not here".into());
+            }
+            Address::Actor {
+                node,
+                run,
+                uid,
+                path,
+            } => find(node, run, uid, path, told)?,
+            Address::Grain { kind, key } => ActorRef::from_target(Arc::new(UntypedGrain {
+                node: Arc::downgrade(&reading()?),
+                kind,
+                key,
+                timeouts: told.of(<R::Contract as Contract>::Messages::methods),
+                protocol: PhantomData,
+            })),
+        };
+        Ok(R::from_narrow_ref(actor.into()))
+    }
+}
+
+/// Writes the address of whatever a reference leads to.
+pub(crate) fn write_reference<R>(reference: &R, out: &mut Vec<u8>) -> Result<(), CodecError>
+where
+    R: TypedRef<Protocol: WireProtocol>,
+{
+    write(reference, reference.as_actor_ref(), out)
+}
+
+fn write<R, P>(reference: &R, actor: &ActorRef<P>, out: &mut Vec<u8>) -> Result<(), CodecError>
+where
+    R: Clone + Send + 'static,
+    P: WireProtocol,
+{
+    let address = match loopback::keep(reference) {
+        Some(place) => Address::Here(place),
+        None => address(actor)?,
+    };
+    let told = match address {
+        Address::Here(_) => Told::default(),
+        Address::Actor { .. } | Address::Grain { .. } => actor.timeouts().told(),
+    };
+    Ok(write!(out, "{told}{address}")?)
+}
+
+fn address<P: WireProtocol>(actor: &ActorRef<P>) -> Result<Address, CodecError> {
+    if let Some(address) = actor.address() {
+        return Ok(address);
+    }
+    let Some(local) = actor.local() else {
+        return Err("it leads to several actors, or to one of another protocol: send one to an actor itself".into());
+    };
+    let core = node().ok_or("a reference can only be written by a system with `Remote`")?;
+    let address = Address::Actor {
+        node: core.id.addr,
+        run: core.id.incarnation,
+        uid: local.uid(),
+        path: local.path().to_string(),
+    };
+    core.add_export(local);
+    Ok(address)
+}
+
+/// The node that reads a reference.
+fn reading() -> Result<Arc<Core>, CodecError> {
+    node().ok_or_else(|| "a reference can only be read by a system with `Remote`".into())
+}
+
+/// The actor with that incarnation on that run of a node: one of this node itself, or the way to it, with what was told of it.
+fn find<P: WireProtocol>(
+    addr: SocketAddr,
+    run: u64,
+    uid: u64,
+    path: String,
+    told: Told,
+) -> Result<ActorRef<P>, CodecError> {
+    let (core, path) = (reading()?, ActorPath::new(path));
+    let node = NodeId {
+        addr,
+        incarnation: run,
+    };
+    if node.addr == core.id.addr {
+        let known = core.export(uid).filter(|_| node == core.id);
+        let Some(actor) = known else {
+            return Ok(ActorRef::from_target(Arc::new(Gone::<P> {
+                node,
+                path,
+                uid,
+                protocol: PhantomData,
+            })));
+        };
+        let actor = actor.facet::<P>();
+        return actor.ok_or_else(|| "the actor is one of another type here".into());
+    }
+    let peer = core
+        .admitted(node.addr)
+        .ok_or("this node knows too many others")?;
+    let method_map = core.announced::<P>(&peer);
+    Ok(ActorRef::from_target(Arc::new(RemoteActor {
+        peer,
+        node,
+        uid,
+        path,
+        method_map,
+        timeouts: told.of(P::methods),
+        protocol: PhantomData,
+    })))
+}
+
+/// An actor of this node that has ended before somebody sent a reference to it back, or one of an earlier run.
+struct Gone<P> {
+    node: NodeId,
+    path: ActorPath,
+    uid: u64,
+    protocol: PhantomData<fn(P)>,
+}
+
+impl<P: WireProtocol> RefTarget<P> for Gone<P> {
+    fn deliver(&self, message: P) -> Result<(), Unsent<P>> {
+        let fault = SendFault::Stopped;
+        Err(Unsent { fault, message })
+    }
+
+    fn path(&self) -> ActorPath {
+        self.path.clone()
+    }
+
+    fn identity(&self) -> u64 {
+        self.uid
+    }
+
+    fn address(&self) -> Option<Address> {
+        Some(Address::Actor {
+            node: self.node.addr,
+            run: self.node.incarnation,
+            uid: self.uid,
+            path: self.path.to_string(),
+        })
+    }
+
+    fn stop(&self, _: StopKind) {}
+}

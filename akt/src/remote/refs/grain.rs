@@ -1,0 +1,97 @@
+//! References to grains of which only the kind and the key are known: those that came in a message as a protocol of the grain.
+//!
+//! A call is written here and goes the way of one that another node has sent, so that the service of grains finds the owner. It is
+//! written by names, since nobody knows which version of the protocol the owner has.
+
+use std::any::Any;
+use std::fmt;
+use std::marker::PhantomData;
+use std::sync::{Arc, Weak};
+
+use xxhash_rust::const_xxh3::xxh3_64_with_seed;
+
+use crate::actor::call::timeouts::Timeouts;
+use crate::actor::refs::address::Address;
+use crate::actor::refs::target::OptionsSource;
+use crate::actor::remoting::loopback::Way;
+use crate::actor::{ActorPath, RefTarget, SendFault, StopKind, Unsent, WireProtocol};
+use crate::remote::core::Core;
+use crate::remote::refs::actor::within;
+use crate::wire::Encoding;
+
+/// Bytes of a key that are shown when it cannot be read.
+const SHOWN_KEY_BYTES: usize = 32;
+
+/// The hash of a grain's kind and key bytes: equal on every node and in every version.
+#[must_use]
+pub(crate) fn hash_of(kind: u64, key: &[u8]) -> u64 {
+    xxh3_64_with_seed(key, kind)
+}
+
+/// Where people find a grain whose key cannot be read; the key may be anything that another node sent.
+pub(crate) fn unread_path(kind: &dyn fmt::Display, key: &[u8]) -> ActorPath {
+    let mut path = format!("/grain/{kind}/0x");
+    for byte in key.iter().take(SHOWN_KEY_BYTES) {
+        path.push_str(&format!("{byte:02x}"));
+    }
+    if key.len() > SHOWN_KEY_BYTES {
+        path.push('…');
+    }
+    ActorPath::new(path)
+}
+
+/// A grain whose type this node may not have.
+pub(in crate::remote) struct UntypedGrain<P> {
+    pub(in crate::remote) node: Weak<Core>,
+    pub(in crate::remote) kind: u64,
+    pub(in crate::remote) key: Vec<u8>,
+    pub(in crate::remote) timeouts: Timeouts,
+    pub(in crate::remote) protocol: PhantomData<fn(P)>,
+}
+
+impl<P: WireProtocol> RefTarget<P> for UntypedGrain<P> {
+    fn deliver(&self, message: P) -> Result<(), Unsent<P>> {
+        let core = self.node.upgrade();
+        let Some((core, grains)) = core
+            .as_ref()
+            .and_then(|core| Some((core, core.grain_handler()?)))
+        else {
+            let fault = SendFault::NoGrains;
+            return Err(Unsent { fault, message });
+        };
+        let mut way = Way::new(Encoding::Named);
+        within(&self.node, || message.encode(&mut way))?;
+        grains.call(core.id, self.kind, &self.key, way.into_call());
+        Ok(())
+    }
+
+    fn path(&self) -> ActorPath {
+        unread_path(&format_args!("{:016x}", self.kind), &self.key)
+    }
+
+    fn identity(&self) -> u64 {
+        hash_of(self.kind, &self.key)
+    }
+
+    fn address(&self) -> Option<Address> {
+        Some(Address::Grain {
+            kind: self.kind,
+            key: self.key.clone(),
+        })
+    }
+
+    fn manners(&self) -> OptionsSource<'_, P> {
+        OptionsSource::Within(&self.timeouts)
+    }
+
+    fn timeouts(&self) -> Timeouts {
+        self.timeouts.clone()
+    }
+
+    fn home(&self) -> Option<Arc<dyn Any + Send + Sync>> {
+        Some(self.node.upgrade()?.system().home())
+    }
+
+    /// Whoever has a protocol cannot end the grain.
+    fn stop(&self, _: StopKind) {}
+}

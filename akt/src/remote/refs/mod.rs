@@ -1,0 +1,4 @@
+//! Serialization of actor and grain references.
+
+pub(super) mod actor;
+pub(super) mod grain;

@@ -1,0 +1,358 @@
+//! Runs of the whole local runtime, in which shuttle chooses at every atomic access and every lock which thread goes on.
+//!
+//! What is real: actors, mailboxes, the system lane, replies, supervision, names, the shutdown, and the dispatcher with its
+//! workers, its watchdog and askers that help. What stands for tokio's runtime is [`base::shuttle`](crate::base::shuttle).
+//! Each scenario runs under a random scheduler, and under one that preempts seldom, at the worst moments. Besides what it
+//! asserts, nobody may wait for ever: shuttle takes that for a deadlock. Memory orders are not looked at; loom does that.
+//!
+//! `.ci/shuttle` runs them. A failure prints its schedule: `AKT_SHUTTLE_REPLAY=SCHEDULE .ci/shuttle NAME` runs that one again.
+
+#![expect(unreachable_pub, reason = "handlers are `pub` by their meaning")]
+
+use std::future::{Future, IntoFuture as _};
+use std::sync::{Arc, Mutex};
+
+use futures_util::future::join;
+use shuttle::rand::Rng as _;
+use shuttle::scheduler::{PctScheduler, RandomScheduler, ReplayScheduler, Scheduler};
+use shuttle::{Config, Runner};
+use tokio::sync::Notify;
+
+use crate::base::shuttle::runtime::Runtime;
+use crate::base::shuttle::time;
+use crate::dispatch::task;
+use crate::prelude::*;
+
+/// Runs of each scenario under each scheduler, unless `AKT_SHUTTLE_ITERATIONS` says otherwise.
+const ITERATIONS: usize = 2000;
+/// How often the second scheduler preempts.
+const PREEMPTIONS: usize = 3;
+/// Threads of the runtime, each with a worker.
+const THREADS: usize = 3;
+
+fn run<F: Future<Output = ()>>(scenario: fn(ActorSystem) -> F) {
+    time::begin();
+    let runtime = Runtime::new(THREADS);
+    runtime.block_on(async {
+        let system = ActorSystem::builder("runs").workers(THREADS).seed(7);
+        // Half of the runs are without the watchdog, which helps where somebody was not woken.
+        let system = if either() {
+            system
+        } else {
+            system.watchdog(None)
+        };
+        let system = system.start().expect("a system");
+        scenario(system.clone()).await;
+        system.shutdown().await;
+        assert_eq!(system.top_level_actors(), 0);
+    });
+}
+
+fn under<F: Future<Output = ()> + 'static>(
+    scheduler: impl Scheduler + 'static,
+    scenario: fn(ActorSystem) -> F,
+) {
+    let mut config = Config::new();
+    config.silence_warnings = true;
+    Runner::new(scheduler, config).run(move || run(scenario));
+}
+
+/// Runs the scenario under both schedulers, or once as it ran before.
+pub(in crate::system) fn check<F: Future<Output = ()> + 'static>(scenario: fn(ActorSystem) -> F) {
+    // What the process finds out once is known in all runs that count, so that each can be repeated alone.
+    under(RandomScheduler::new_from_seed(0, 1), scenario);
+    if let Ok(schedule) = std::env::var("AKT_SHUTTLE_REPLAY") {
+        return under(ReplayScheduler::new_from_encoded(&schedule), scenario);
+    }
+    let iterations = std::env::var("AKT_SHUTTLE_ITERATIONS");
+    let iterations = iterations.map_or(ITERATIONS, |number| number.parse().expect("a number"));
+    under(RandomScheduler::new(iterations), scenario);
+    under(PctScheduler::new(PREEMPTIONS, iterations), scenario);
+}
+
+/// Chosen by shuttle too, so that a repeated run chooses the same.
+pub(in crate::system) fn either() -> bool {
+    shuttle::rand::thread_rng().gen_bool(0.5)
+}
+
+/// What actors have handled, in their order: who sent it, and its number.
+#[derive(Clone, Default)]
+pub(in crate::system) struct Log(pub(in crate::system) Arc<(Mutex<Vec<(u64, u64)>>, Notify)>);
+
+impl Log {
+    pub(in crate::system) fn add(&self, sender: u64, number: u64) {
+        self.0.0.lock().unwrap().push((sender, number));
+        self.0.1.notify_one();
+    }
+
+    /// Waits until there is so much.
+    pub(in crate::system) async fn reaches(&self, length: u64) {
+        while self.len() < length {
+            self.0.1.notified().await;
+        }
+    }
+
+    pub(in crate::system) fn of(&self, sender: u64) -> Vec<u64> {
+        let log = self.0.0.lock().unwrap();
+        let own = log.iter().filter(|(other, _)| *other == sender);
+        own.map(|(_, number)| *number).collect()
+    }
+
+    pub(in crate::system) fn len(&self) -> u64 {
+        self.0.0.lock().unwrap().len() as u64
+    }
+}
+
+/// Does what it is asked for, and notes what it hears.
+#[actor]
+pub(in crate::system) struct Clerk {
+    log: Log,
+    asked: u64,
+}
+
+impl Clerk {
+    pub(in crate::system) fn new(log: &Log) -> Self {
+        Self {
+            log: log.clone(),
+            asked: 0,
+        }
+    }
+}
+
+#[handlers]
+impl Clerk {
+    #[handler]
+    pub fn note(&mut self, sender: u64, number: u64) {
+        self.log.add(sender, number);
+    }
+
+    /// How often it was asked.
+    #[handler]
+    pub fn count(&mut self) -> u64 {
+        self.asked += 1;
+        self.asked
+    }
+
+    /// As `count`, by another one, while this one waits.
+    #[handler]
+    pub async fn count_of(&mut self, other: ClerkRef) -> Option<u64> {
+        other.count().await.ok()
+    }
+
+    /// On a thread that may block.
+    #[handler(blocking)]
+    pub fn compute(&mut self) -> u64 {
+        self.asked += 1;
+        self.asked
+    }
+
+    /// Panics without the report of a panic, which would print the schedule each time.
+    #[handler]
+    pub fn burst(&mut self) {
+        std::panic::resume_unwind(Box::new("planned"));
+    }
+
+    #[handler]
+    pub fn watch(&mut self, target: ClerkRef, ctx: &mut Ctx) {
+        ctx.watch(&target).expect("of this process");
+    }
+
+    #[handler]
+    pub fn child(&mut self, ctx: &mut Ctx) -> Option<ClerkRef> {
+        ctx.spawn(Self::new(&self.log)).start().ok()
+    }
+
+    /// Starts several that have something to do first, and does not wait for them.
+    #[handler]
+    pub fn train(&mut self, ctx: &mut Ctx) -> Vec<TraineeRef> {
+        let trainees = (0..3).map(|_| ctx.spawn(Trainee(self.log.clone())).start());
+        trainees.flatten().collect()
+    }
+
+    #[on(terminated)]
+    fn terminated(&mut self, terminated: Terminated) {
+        self.log.add(terminated.uid, 0);
+    }
+}
+
+/// Has a start hook, which may fail.
+#[actor]
+pub(in crate::system) struct Trainee(Log);
+
+#[handlers]
+impl Trainee {
+    #[on(start)]
+    fn start(&mut self, ctx: &Ctx<Self>) -> Result<(), StartError> {
+        self.0.add(ctx.this().uid(), 0);
+        either()
+            .then_some(())
+            .ok_or(StartError::new(std::fmt::Error))
+    }
+
+    #[handler]
+    pub fn greet(&self, ctx: &Ctx<Self>) -> u64 {
+        ctx.this().uid()
+    }
+}
+
+#[test]
+fn shuttle_what_is_sent_is_handled_in_order_or_told_of() {
+    check(|system| async move {
+        const NOTES: u64 = 4;
+        let logs = [Log::default(), Log::default()];
+        let letters = system.dead_letters(64);
+        let first = system.spawn(Clerk::new(&logs[0])).await.unwrap();
+        let second = system.spawn(Clerk::new(&logs[1]));
+        // With a worker on a thread of its own.
+        let second = if either() { second.pinned() } else { second };
+        let second = second.await.unwrap();
+        let senders = [0, 1].map(|sender| {
+            let clerks = [first.clone(), second.clone()];
+            task::spawn(async move {
+                for number in 0..NOTES {
+                    for clerk in &clerks {
+                        // One that is refused is a dead letter as well.
+                        let _ = clerk.note(sender, number).tell();
+                    }
+                    if number == sender {
+                        let [first, second] = &clerks;
+                        let _ = first.count().await;
+                        second.count().await.expect("nobody stops it");
+                    }
+                }
+            })
+        });
+        if either() {
+            first.kill();
+        } else {
+            first.stop();
+        }
+        for sender in senders {
+            sender.await.unwrap();
+        }
+        second.count().await.expect("nobody stops it");
+        first.stopped().await;
+        for sender in [0, 1] {
+            let handled = logs[0].of(sender);
+            let in_order: Vec<_> = (0..handled.len() as u64).collect();
+            assert_eq!(handled, in_order, "a part from the beginning");
+            assert_eq!(logs[1].of(sender), [0, 1, 2, 3]);
+        }
+        let letters = std::iter::from_fn(|| letters.try_recv());
+        let lost = letters.filter(|letter| letter.method == "note").count();
+        assert_eq!(logs[0].len() + lost as u64, 2 * NOTES, "none disappears");
+    });
+}
+
+#[test]
+fn shuttle_an_asker_may_run_the_actor_itself() {
+    check(|system| async move {
+        const ASKS: u64 = 6;
+        let clerks = [Log::default(), Log::default()].map(|log| system.spawn(Clerk::new(&log)));
+        let [first, second] = clerks;
+        let (first, second) = (first.await.unwrap(), second.await.unwrap());
+        let askers = [0, 1].map(|asker| {
+            let (first, second) = (first.clone(), second.clone());
+            task::spawn(async move {
+                let mut last = 0;
+                for _ in 0..ASKS {
+                    // From a task, and from inside of a handler.
+                    let count = if asker == 0 {
+                        first.count().await.unwrap()
+                    } else {
+                        second.count_of(first.clone()).await.unwrap().unwrap()
+                    };
+                    assert!(count > last, "handled once, and in order");
+                    last = count;
+                }
+            })
+        });
+        for asker in askers {
+            asker.await.unwrap();
+        }
+        assert_eq!(first.count().await, Ok(2 * ASKS + 1));
+    });
+}
+
+#[test]
+fn shuttle_what_is_asked_side_by_side_is_answered() {
+    check(|system| async move {
+        let clerks = [0, 1].map(|_| system.spawn(Clerk::new(&Log::default())));
+        let [first, second] = clerks;
+        let (first, second) = (first.await.unwrap(), second.await.unwrap());
+        let askers = [0, 1].map(|_| {
+            let (first, second) = (first.clone(), second.clone());
+            task::spawn(async move {
+                for _ in 0..3 {
+                    // The second ask displaces the first actor from where this thread would run it.
+                    let (one, other) =
+                        join(first.count().into_future(), second.count().into_future()).await;
+                    assert!(one.is_ok() && other.is_ok());
+                }
+            })
+        });
+        for asker in askers {
+            asker.await.unwrap();
+        }
+    });
+}
+
+#[test]
+fn shuttle_an_actor_has_its_turn_although_its_asker_looks_late() {
+    check(|system| async move {
+        let askers = [0, 1].map(|_| {
+            let system = system.clone();
+            task::spawn(async move {
+                let log = Log::default();
+                let clerk = system.spawn(Clerk::new(&log)).await.unwrap();
+                // Until this thread takes the answers for quick ones.
+                for number in 1..=4 {
+                    clerk.note(0, number).await.unwrap();
+                }
+                for number in 5..=8 {
+                    let mut answer = clerk.note(0, number).into_future();
+                    answer.sent().await;
+                    log.reaches(number).await;
+                    answer.await.unwrap();
+                }
+            })
+        });
+        for asker in askers {
+            asker.await.unwrap();
+        }
+    });
+}
+
+#[test]
+fn shuttle_who_waits_for_room_gets_it_or_is_told() {
+    check(|system| async move {
+        let log = Log::default();
+        let clerk = system.spawn(Clerk::new(&log));
+        let clerk = clerk.mailbox(MailboxKind::bounded(1)).await.unwrap();
+        let letters = system.dead_letters(64);
+        let senders = [0, 1].map(|sender| {
+            let clerk = clerk.clone();
+            task::spawn(async move {
+                for number in 0..3 {
+                    let _ = clerk.note(sender, number).send().await;
+                }
+            })
+        });
+        let ends = either();
+        if ends {
+            clerk.stop();
+        }
+        for sender in senders {
+            sender.await.unwrap();
+        }
+        clerk.drain();
+        clerk.stopped().await;
+        let lost = std::iter::from_fn(|| letters.try_recv()).count() as u64;
+        assert_eq!(log.len() + lost, 6);
+        assert!(ends || lost == 0, "there was room for all");
+        for sender in [0, 1] {
+            let handled = log.of(sender);
+            assert!(handled.is_sorted_by(|one, next| one < next), "{handled:?}");
+        }
+    });
+}

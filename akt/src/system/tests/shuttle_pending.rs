@@ -1,0 +1,368 @@
+//! Runs of what actors do beside handling one message after the other, as [`shuttle_tests`](crate::system::tests::shuttle) runs them: they
+//! leave memory and come back, keep messages back, wait for answers, block a thread, and stand behind a router.
+
+#![expect(unreachable_pub, reason = "handlers are `pub` by their meaning")]
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::actor::{DeadLetterReason, Passivation, StopReason};
+use crate::base::shuttle::runtime::Runtime;
+use crate::base::shuttle::time;
+use crate::dispatch::task;
+use crate::pattern::router::Router;
+use crate::prelude::*;
+use crate::system::tests::shuttle::{Clerk, ClerkRef, Log, check, either};
+use crate::system::{DeadLetters, Eviction};
+
+const NOTES: u64 = 3;
+const ALL: [u64; 3] = [0, 1, 2];
+
+/// Two tasks that send notes, and ask in between; whether they were answered each time.
+fn senders(clerk: &ClerkRef) -> [task::JoinHandle<bool>; 2] {
+    [0, 1].map(|sender| {
+        let clerk = clerk.clone();
+        task::spawn(async move {
+            let mut is_answered = true;
+            for number in 0..NOTES {
+                // One that is refused is a dead letter as well.
+                let _ = clerk.note(sender, number).tell();
+                if number == sender {
+                    is_answered &= clerk.count().await.is_ok();
+                }
+            }
+            is_answered
+        })
+    })
+}
+
+fn lost(letters: &DeadLetters) -> u64 {
+    let letters = std::iter::from_fn(|| letters.try_recv());
+    letters.filter(|letter| letter.method == "note").count() as u64
+}
+
+/// After a few messages, or when a time is over.
+fn soon() -> Passivation {
+    if either() {
+        Passivation::Messages(2)
+    } else {
+        Passivation::Idle(Duration::from_millis(5))
+    }
+}
+
+#[test]
+fn shuttle_who_leaves_memory_has_handled_what_came_or_it_is_told_of() {
+    check(|system| async move {
+        let (log, letters) = (Log::default(), system.dead_letters(64));
+        let made = log.clone();
+        let clerk = system.spawn_with(move || Clerk::new(&made));
+        let clerk = clerk.with(log.clone()).passivate(soon()).await.unwrap();
+        for sender in senders(&clerk) {
+            sender.await.unwrap();
+        }
+        assert_eq!(clerk.stopped().await.reason, StopReason::Passivated);
+        let left = Arc::strong_count(&log.0) - 1;
+        assert_eq!(left, 0, "it has given back what it was given");
+        for sender in [0, 1] {
+            let handled = log.of(sender);
+            assert!(ALL.starts_with(&handled), "{handled:?}");
+        }
+        assert_eq!(log.len() + lost(&letters), 2 * NOTES, "none disappears");
+    });
+}
+
+#[test]
+fn shuttle_who_comes_back_handles_every_message_once_and_in_order() {
+    check(|system| async move {
+        let (log, letters) = (Log::default(), system.dead_letters(64));
+        let made = log.clone();
+        let clerk = system.spawn_with(move || Clerk::new(&made)).name("clerk");
+        let clerk = clerk.passivate(soon()).reactivate().await.unwrap();
+        for sender in senders(&clerk) {
+            assert!(sender.await.unwrap(), "it comes back for each ask");
+        }
+        log.reaches(2 * NOTES).await;
+        assert_eq!([log.of(0), log.of(1)], [ALL, ALL]);
+        if either() {
+            clerk.stop();
+        }
+        system.shutdown().await;
+        assert_eq!(lost(&letters), 0);
+        assert_eq!(Arc::strong_count(&log.0), 1, "every state was dropped");
+    });
+}
+
+#[test]
+fn shuttle_what_waits_for_who_may_not_come_back_is_told_of() {
+    check(|system| async move {
+        let (log, letters) = (Log::default(), system.dead_letters(64));
+        let made = log.clone();
+        let clerk = system.spawn_with(move || Clerk::new(&made)).name("clerk");
+        let clerk = clerk.passivate(soon()).reactivate().await.unwrap();
+        let senders = [0, 1].map(|sender| {
+            let clerk = clerk.clone();
+            let taken = (0..NOTES).map(move |number| clerk.note(sender, number).tell().is_ok());
+            task::spawn(async move { taken.filter(|taken| *taken).count() as u64 })
+        });
+        if either() {
+            clerk.stop();
+        }
+        system.shutdown().await;
+        let mut taken = 0;
+        for sender in senders {
+            taken += sender.await.unwrap();
+        }
+        let letters = std::iter::from_fn(|| letters.try_recv());
+        let left = letters.filter(|letter| letter.reason == DeadLetterReason::LeftInMailbox);
+        assert_eq!(log.len() + left.count() as u64, taken, "none disappears");
+        assert_eq!(Arc::strong_count(&log.0), 1, "every state was dropped");
+    });
+}
+
+#[test]
+fn shuttle_who_is_evicted_comes_back_for_what_is_sent_meanwhile() {
+    check(|_| async move {
+        let eviction = Eviction::lru(0).every(Duration::from_millis(10));
+        let system = ActorSystem::builder("evicts").workers(2).seed(7);
+        let system = system.eviction(eviction).start().unwrap();
+        let log = Log::default();
+        let made = log.clone();
+        let clerk = system.spawn_with(move || Clerk::new(&made)).name("clerk");
+        let clerk = clerk.evictable().reactivate().await.unwrap();
+        for sender in senders(&clerk) {
+            assert!(sender.await.unwrap(), "it comes back for each ask");
+        }
+        log.reaches(2 * NOTES).await;
+        assert_eq!([log.of(0), log.of(1)], [ALL, ALL]);
+        system.shutdown().await;
+        assert_eq!(Arc::strong_count(&log.0), 1, "every state was dropped");
+    });
+}
+
+/// Keeps notes back while it is closed, and handles none while it waits for an answer.
+#[actor(reentrancy = exclusive)]
+struct Porter {
+    log: Log,
+    is_open: bool,
+    waits: bool,
+}
+
+/// Who is noted as the sender of an answer, and of what must not be.
+const ANSWER: u64 = 8;
+const FAULT: u64 = 9;
+
+impl Porter {
+    fn new(log: &Log, is_open: bool) -> Self {
+        Self {
+            log: log.clone(),
+            is_open,
+            waits: false,
+        }
+    }
+}
+
+#[handlers]
+impl Porter {
+    #[handler]
+    pub fn note(&mut self, sender: u64, number: u64, ctx: &mut Ctx<Self>) {
+        if self.waits {
+            self.log.add(FAULT, number);
+        }
+        if self.is_open {
+            self.log.add(sender, number);
+        } else if ctx.stash(ctx.this().note(sender, number)).is_err() {
+            self.log.add(FAULT, number);
+        }
+    }
+
+    #[handler]
+    pub fn open(&mut self, is_open: bool, ctx: &mut Ctx<Self>) {
+        self.is_open = is_open;
+        if is_open {
+            ctx.unstash_all();
+        }
+    }
+
+    #[handler]
+    pub fn is_open(&self) -> bool {
+        self.is_open
+    }
+
+    /// Asks another one, and lets others wait for the answer.
+    #[handler]
+    pub fn ask(&mut self, other: PorterRef, ctx: &mut Ctx<Self>) {
+        self.waits = true;
+        let asked = ctx.request(other.is_open());
+        let sent = asked.then(|this: &mut Self, _, answer| {
+            this.waits = false;
+            let is_expected = matches!(answer, Ok(true) | Err(AskError::Deadlock(_)));
+            this.log.add(if is_expected { ANSWER } else { FAULT }, 0);
+        });
+        if sent.is_err() {
+            self.log.add(FAULT, 0);
+        }
+    }
+
+    #[handler]
+    pub fn burst(&mut self) {
+        std::panic::resume_unwind(Box::new("planned"));
+    }
+}
+
+/// Two tasks that tell each of them.
+fn visitors(porters: &[PorterRef]) -> [task::JoinHandle<()>; 2] {
+    [0, 1].map(|sender| {
+        let porters = porters.to_vec();
+        task::spawn(async move {
+            for number in 0..NOTES {
+                for porter in &porters {
+                    let _ = porter.note(sender, number).tell();
+                }
+            }
+        })
+    })
+}
+
+#[test]
+fn shuttle_what_is_kept_back_comes_in_its_order_or_is_told_of() {
+    check(|system| async move {
+        let (log, letters) = (Log::default(), system.dead_letters(64));
+        let made = log.clone();
+        let porter = system.spawn_with(move || Porter::new(&made, false));
+        let porter = porter.await.unwrap();
+        let visitors = visitors(&[porter.clone()]);
+        porter.open(true).tell().unwrap();
+        if either() {
+            // What is kept back survives it.
+            porter.burst().tell().unwrap();
+        } else {
+            porter.open(false).tell().unwrap();
+        }
+        let stays = either();
+        if stays {
+            for visitor in visitors {
+                visitor.await.unwrap();
+            }
+            porter.open(true).tell().unwrap();
+            log.reaches(2 * NOTES).await;
+        } else {
+            porter.stop();
+            porter.stopped().await;
+            for visitor in visitors {
+                visitor.await.unwrap();
+            }
+        }
+        for sender in [0, 1] {
+            let handled = log.of(sender);
+            assert!(ALL.starts_with(&handled), "{handled:?}");
+        }
+        let lost = lost(&letters);
+        assert_eq!(log.len() + lost, 2 * NOTES, "none disappears");
+        assert!(!stays || lost == 0);
+    });
+}
+
+#[test]
+fn shuttle_others_wait_for_an_answer_and_nobody_for_ever() {
+    check(|system| async move {
+        let logs = [Log::default(), Log::default()];
+        let porters = logs
+            .each_ref()
+            .map(|log| system.spawn(Porter::new(log, true)));
+        let [first, second] = porters;
+        let porters = [first.await.unwrap(), second.await.unwrap()];
+        let visitors = visitors(&porters);
+        let [first, second] = &porters;
+        // Of each other: one of them is told at least, if they do so at the same time.
+        first.ask(second.clone()).tell().unwrap();
+        second.ask(first.clone()).tell().unwrap();
+        for visitor in visitors {
+            visitor.await.unwrap();
+        }
+        for log in &logs {
+            log.reaches(2 * NOTES + 1).await;
+            assert_eq!([log.of(0), log.of(1)], [ALL, ALL]);
+            assert_eq!((log.of(ANSWER).len(), log.of(FAULT).len()), (1, 0));
+        }
+    });
+}
+
+#[test]
+fn shuttle_a_turn_on_a_thread_that_may_block_is_one_of_the_actor() {
+    check(|system| async move {
+        const ASKS: u64 = 3;
+        let log = Log::default();
+        let clerk = system.spawn(Clerk::new(&log)).await.unwrap();
+        let askers = [0, 1].map(|asker| {
+            let clerk = clerk.clone();
+            task::spawn(async move {
+                let mut last = 0;
+                for number in 0..ASKS {
+                    clerk.note(asker, number).tell().unwrap();
+                    let asked = if number % 2 == asker {
+                        clerk.compute().await
+                    } else {
+                        clerk.count().await
+                    };
+                    let count = asked.expect("nobody stops it");
+                    assert!(count > last, "handled once, and in order");
+                    last = count;
+                }
+            })
+        });
+        for asker in askers {
+            asker.await.unwrap();
+        }
+        assert_eq!(clerk.count().await, Ok(2 * ASKS + 1));
+        assert_eq!([log.of(0), log.of(1)], [ALL, ALL]);
+    });
+}
+
+#[test]
+fn shuttle_a_task_that_keeps_its_thread_keeps_no_actor_from_another_one() {
+    check(|_| async move {
+        time::watch_on();
+        let island = Runtime::new(2);
+        let task = island.spawn(async {
+            let system = ActorSystem::builder("kept").workers(2).seed(7);
+            let system = system.start().unwrap();
+            let log = Log::default();
+            let clerk = system.spawn(Clerk::new(&log)).await.unwrap();
+            for number in 1..=2 {
+                // The worker that answers gives way to this task, on its thread.
+                clerk.count().await.unwrap();
+                clerk.note(0, number).tell().unwrap();
+                while log.len() < number {
+                    shuttle::thread::yield_now();
+                }
+            }
+            system.shutdown().await;
+        });
+        task.await.unwrap();
+    });
+}
+
+#[test]
+fn shuttle_a_router_loses_nothing_while_its_routees_change() {
+    check(|system| async move {
+        let (log, letters) = (Log::default(), system.dead_letters(64));
+        let made = log.clone();
+        let pool = Router::<Clerk>::pool(&system).size(2);
+        let router = pool.spawn_with(move || Clerk::new(&made)).await.unwrap();
+        let senders = senders(&router);
+        let kills = either();
+        if kills {
+            router.routees()[0].kill();
+        } else {
+            router.resize(1).await.unwrap();
+        }
+        for sender in senders {
+            assert!(sender.await.unwrap() || kills);
+        }
+        router.drain();
+        router.stopped().await;
+        let lost = lost(&letters);
+        assert_eq!(log.len() + lost, 2 * NOTES, "none disappears");
+        assert!(kills || lost == 0);
+    });
+}

@@ -1,0 +1,24 @@
+//! Layer 2: messages as CBOR (RFC 8949), `#[message(codec = cbor)]`, for types that have serde's traits.
+
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
+use crate::wire::{Cbor, CodecError, MessageCodec};
+
+impl<T: Serialize + DeserializeOwned> MessageCodec<T> for Cbor {
+    const NAME: &'static str = "cbor";
+
+    fn encode(value: &T, out: &mut Vec<u8>) -> Result<(), CodecError> {
+        Ok(ciborium::into_writer(value, out)?)
+    }
+
+    fn decode(bytes: &[u8]) -> Result<T, CodecError> {
+        let mut rest = bytes;
+        let value = ciborium::from_reader(&mut rest)?;
+        if rest.is_empty() {
+            Ok(value)
+        } else {
+            Err("bytes are left behind the value".into())
+        }
+    }
+}

@@ -1,0 +1,18 @@
+//! Layer 2: messages as JSON, `#[message(codec = json)]`, for types that have serde's traits.
+
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
+use crate::wire::{CodecError, Json, MessageCodec};
+
+impl<T: Serialize + DeserializeOwned> MessageCodec<T> for Json {
+    const NAME: &'static str = "json";
+
+    fn encode(value: &T, out: &mut Vec<u8>) -> Result<(), CodecError> {
+        Ok(serde_json::to_writer(out, value)?)
+    }
+
+    fn decode(bytes: &[u8]) -> Result<T, CodecError> {
+        Ok(serde_json::from_slice(bytes)?)
+    }
+}

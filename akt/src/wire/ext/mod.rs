@@ -1,0 +1,8 @@
+//! Support for third-party formats and types, each behind a feature.
+
+#[cfg(feature = "cbor")]
+mod cbor;
+#[cfg(feature = "json")]
+mod json;
+#[cfg(feature = "uuid")]
+mod uuid;

@@ -1,0 +1,10 @@
+//! States, stash, timers, pipes and requests.
+
+mod attributes;
+mod deferred;
+mod exclusive;
+mod in_flight;
+mod ordering;
+mod pending;
+mod requests;
+mod states;

@@ -1,0 +1,4 @@
+//! Membership and grains across nodes, over QUIC.
+
+mod grains;
+mod membership;

@@ -1,0 +1,260 @@
+//! What one actor may take from others: nobody waits for the end of somebody else's handler, and a flood next door costs
+//! microseconds.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use akt::actor::MailboxKind;
+use akt::prelude::*;
+use akt_tests::support::{one_thread, soon, task, threads};
+use tokio::time::Instant;
+
+/// Hands on a flag, or waits for one without giving way.
+#[actor]
+struct Member;
+
+#[handlers]
+impl Member {
+    #[handler]
+    pub fn raise(&mut self, flag: Arc<AtomicBool>) {
+        flag.store(true, Ordering::Release);
+    }
+
+    /// Returns at once.
+    #[handler]
+    pub fn tell_on(&mut self, other: MemberRef, flag: Arc<AtomicBool>) {
+        let _ = other.raise(flag).tell();
+    }
+
+    /// Does not return before the other one has had its turn.
+    #[handler]
+    pub fn tell_and_compute(&mut self, other: MemberRef, flag: Arc<AtomicBool>) {
+        let _ = other.raise(Arc::clone(&flag)).tell();
+        while !flag.load(Ordering::Acquire) {
+            std::thread::yield_now();
+        }
+    }
+
+    /// Tells several others, and does not return before the first one has had its turn.
+    #[handler]
+    pub fn tell_all_and_compute(&mut self, others: Vec<MemberRef>, flags: Vec<Arc<AtomicBool>>) {
+        for (other, flag) in others.iter().zip(&flags) {
+            let _ = other.raise(Arc::clone(flag)).tell();
+        }
+        while !flags.iter().all(|flag| flag.load(Ordering::Acquire)) {
+            std::thread::yield_now();
+        }
+    }
+
+    /// Keeps its thread until the flag is raised.
+    #[handler]
+    pub fn wait_for(&mut self, flag: Arc<AtomicBool>) {
+        while !flag.load(Ordering::Acquire) {
+            std::thread::yield_now();
+        }
+    }
+
+    /// The same, but for not much longer than tests have patience. Whether it was raised.
+    #[handler]
+    pub fn is_raised_soon(&mut self, flag: Arc<AtomicBool>) -> bool {
+        let since = std::time::Instant::now();
+        while !flag.load(Ordering::Acquire) {
+            if since.elapsed() > Duration::from_secs(20) {
+                return false;
+            }
+            std::hint::spin_loop();
+        }
+        true
+    }
+
+    #[handler]
+    pub fn again(&mut self, ctx: &Ctx<Self>) {
+        let _ = ctx.this().again().tell();
+    }
+
+    #[handler]
+    pub fn get(&self) -> u64 {
+        7
+    }
+
+    #[handler]
+    pub fn write(&mut self, line: &'static str, log: Arc<Mutex<Vec<&'static str>>>) {
+        log.lock().unwrap().push(line);
+    }
+}
+
+/// Before a worker knows that handlers are quick it expects them to be slow.
+#[test]
+fn who_was_answered_goes_on_before_the_next_message_where_handlers_may_be_slow() {
+    let mailboxes = [
+        MailboxKind::Unbounded,
+        MailboxKind::Fair { capacity: None },
+        MailboxKind::bounded(8),
+    ];
+    for mailbox in mailboxes {
+        who_was_answered_goes_on(mailbox);
+    }
+}
+
+fn who_was_answered_goes_on(mailbox: MailboxKind) {
+    let log = Arc::new(Mutex::new(Vec::new()));
+    one_thread().block_on(async {
+        let system = ActorSystem::new("answered").unwrap();
+        let member = system.spawn(Member).mailbox(mailbox).await.unwrap();
+        let answer = member.get().into_future();
+        member
+            .write("the next message", Arc::clone(&log))
+            .tell()
+            .unwrap();
+        soon(answer).await.unwrap();
+        log.lock().unwrap().push("who asked");
+        soon(system.shutdown()).await;
+    });
+    let log = log.lock().unwrap();
+    assert_eq!(*log, ["who asked", "the next message"], "{mailbox:?}");
+}
+
+#[test]
+fn who_was_told_by_a_handler_that_computes_has_its_turn_elsewhere() {
+    threads(2).block_on(async {
+        let system = ActorSystem::new("long").unwrap();
+        let busy = system.spawn(Member).await.unwrap();
+        let other = system.spawn(Member).await.unwrap();
+        for _ in 0..5 {
+            let flag = Arc::new(AtomicBool::new(false));
+            // It would never return if the other one had to wait for its end.
+            soon(busy.tell_and_compute(other.clone(), flag).into_future())
+                .await
+                .unwrap();
+        }
+        let mut others = Vec::new();
+        for _ in 0..3 {
+            others.push(system.spawn(Member).await.unwrap());
+        }
+        let flags = others.iter().map(|_| Arc::default()).collect();
+        soon(busy.tell_all_and_compute(others, flags).into_future())
+            .await
+            .unwrap();
+        soon(system.shutdown()).await;
+    });
+}
+
+/// Who was answered may keep its thread, where the worker was that answered.
+#[test]
+fn what_a_handler_left_does_not_wait_for_the_one_who_was_answered() {
+    threads(2).block_on(async {
+        let system = ActorSystem::new("kept").unwrap();
+        let (member, other) = (
+            system.spawn(Member).await.unwrap(),
+            system.spawn(Member).await.unwrap(),
+        );
+        let asker = task(async move {
+            for _ in 0..2_000 {
+                let flag = Arc::new(AtomicBool::new(false));
+                let raised = Arc::clone(&flag);
+                member.tell_on(other.clone(), raised).await.unwrap();
+                // Without giving way.
+                let since = std::time::Instant::now();
+                while !flag.load(Ordering::Acquire) {
+                    assert!(since.elapsed() < Duration::from_secs(30), "it waits");
+                    std::thread::yield_now();
+                }
+            }
+        });
+        soon(asker).await;
+        soon(system.shutdown()).await;
+    });
+}
+
+/// One thread at a time looks for timers. It runs the task that was woken by one, and the actor which that tells.
+#[test]
+fn timers_fire_while_a_handler_computes_on_the_thread_that_looks_for_them() {
+    const MOMENT: Duration = Duration::from_millis(20);
+    threads(4).block_on(async {
+        let system = ActorSystem::new("timers").unwrap();
+        let member = system.spawn(Member).await.unwrap();
+        for _ in 0..5 {
+            let rang = Arc::new(AtomicBool::new(false));
+            let (member, waits) = (member.clone(), Arc::clone(&rang));
+            let start = Instant::now();
+            let computes = task(async move {
+                tokio::time::interval_at(start + MOMENT, MOMENT)
+                    .tick()
+                    .await;
+                member.is_raised_soon(waits).await
+            });
+            let rings = task(async move {
+                tokio::time::interval_at(start + 3 * MOMENT, MOMENT)
+                    .tick()
+                    .await;
+                rang.store(true, Ordering::Release);
+            });
+            assert_eq!(computes.await, Ok(true), "no timer fired meanwhile");
+            rings.await;
+        }
+        soon(system.shutdown()).await;
+    });
+}
+
+#[test]
+fn when_all_workers_are_kept_others_go_on() {
+    threads(2).block_on(async {
+        let system = ActorSystem::new("kept").unwrap();
+        let flag = Arc::new(AtomicBool::new(false));
+        let mut kept = Vec::new();
+        for _ in 0..4 {
+            let busy = system.spawn(Member).await.unwrap();
+            kept.push(busy.wait_for(Arc::clone(&flag)).into_future());
+        }
+        let other = system.spawn(Member).await.unwrap();
+        // The first one waits until somebody stands in, and the others do not.
+        assert_eq!(soon(other.get().into_future()).await, Ok(7));
+        let asks = async {
+            for _ in 0..10_000 {
+                assert_eq!(other.get().await, Ok(7));
+            }
+        };
+        soon(asks).await;
+        soon(other.raise(flag).into_future()).await.unwrap();
+        for kept in kept {
+            soon(kept).await.unwrap();
+        }
+        soon(system.shutdown()).await;
+    });
+}
+
+/// Within which time three of four asks are answered. Others use this machine as well, and what takes a core away for
+/// milliseconds delays a few of the rest.
+async fn usual(member: &MemberRef, asks: usize) -> Duration {
+    let mut took = Vec::with_capacity(asks);
+    for _ in 0..asks {
+        let asked = Instant::now();
+        assert_eq!(member.get().await, Ok(7));
+        took.push(asked.elapsed());
+    }
+    took.sort_unstable();
+    took[asks * 3 / 4]
+}
+
+#[test]
+fn beside_a_flooded_actor_others_answer_within_a_millisecond() {
+    // Sanitizers slow everything down.
+    let limit = Duration::from_millis(if cfg!(akt_sanitize) { 100 } else { 1 });
+    threads(2).block_on(async {
+        let system = ActorSystem::new("flood").unwrap();
+        // One for each worker.
+        let flooded = [
+            system.spawn(Member).await.unwrap(),
+            system.spawn(Member).await.unwrap(),
+        ];
+        for _ in 0..1000 {
+            flooded.iter().for_each(|one| one.again().tell().unwrap());
+        }
+        let quiet = system.spawn(Member).await.unwrap();
+        // This is no thread of the runtime, so that it runs no actor itself.
+        soon(async { while usual(&quiet, 2000).await >= limit {} }).await;
+        flooded.iter().for_each(|one| one.kill());
+        soon(system.shutdown()).await;
+    });
+}

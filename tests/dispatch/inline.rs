@@ -1,0 +1,538 @@
+//! Who asks an idle actor whose answers come quickly runs it: what that changes, and what it must not.
+
+use std::cell::Cell;
+use std::future::poll_fn;
+use std::hint::black_box;
+use std::pin::pin;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, Barrier};
+use std::thread::{self, ThreadId};
+use std::time::{Duration, Instant};
+
+use akt::actor::{ActorPath, ActorRef, RefTarget, StopKind, Unsent};
+use akt::prelude::*;
+use akt_tests::support::{outside, soon, task, threads};
+use tokio::sync::oneshot;
+
+/// Asks until an answer is quick, several times over.
+const LEARNED: u32 = 1000;
+
+thread_local! {
+    /// Whether this thread looks for an answer.
+    static LOOKS: Cell<bool> = const { Cell::new(false) };
+}
+
+#[actor]
+#[derive(Default)]
+struct Quick {
+    handled: u64,
+    inside: u64,
+}
+
+#[handlers]
+impl Quick {
+    /// On which thread the handler runs.
+    #[handler]
+    pub fn place(&mut self) -> ThreadId {
+        thread::current().id()
+    }
+
+    /// Waits for others without giving way, if there are some.
+    #[handler]
+    pub fn meet(&mut self, others: Option<Arc<Barrier>>) {
+        if let Some(others) = others {
+            others.wait();
+        }
+    }
+
+    #[handler]
+    pub fn signal(&mut self, done: Option<oneshot::Sender<()>>) {
+        if let Some(done) = done {
+            done.send(()).unwrap();
+        }
+    }
+
+    #[handler]
+    pub fn count(&mut self) -> u64 {
+        self.handled += 1;
+        self.handled
+    }
+
+    #[handler]
+    pub fn raise(&mut self, flag: Arc<AtomicBool>) {
+        flag.store(true, Ordering::Release);
+    }
+
+    /// Asks another one until the flag is raised, which somebody else does in his own turn.
+    #[handler]
+    pub async fn ask_until(&mut self, other: QuickRef, flag: Arc<AtomicBool>) -> u64 {
+        let mut asked = 0;
+        while !flag.load(Ordering::Acquire) {
+            asked = other.count().await.unwrap();
+        }
+        asked
+    }
+
+    #[handler]
+    pub async fn count_of(&mut self, other: QuickRef) -> u64 {
+        other.count().await.unwrap()
+    }
+
+    /// As [`ask_until`](Self::ask_until), by way of somebody who asks as well.
+    #[handler]
+    pub async fn ask_until_by(&mut self, middle: QuickRef, other: QuickRef, flag: Arc<AtomicBool>) {
+        while !flag.load(Ordering::Acquire) {
+            middle.count_of(other.clone()).await.unwrap();
+        }
+    }
+
+    /// Whether it runs while its thread looks for an answer.
+    #[handler]
+    pub fn is_inside(&mut self) -> bool {
+        LOOKS.get()
+    }
+
+    /// Counts how often that is so.
+    #[handler]
+    pub fn note_inside(&mut self) {
+        self.inside += u64::from(LOOKS.get());
+    }
+
+    #[handler]
+    pub fn inside(&mut self) -> u64 {
+        self.inside
+    }
+
+    #[handler]
+    pub fn runtime(&mut self) -> tokio::runtime::Id {
+        tokio::runtime::Handle::current().id()
+    }
+
+    /// Asks on a runtime of its own, inside of this handler.
+    #[handler]
+    pub fn runtime_from_within(&mut self, other: QuickRef) -> tokio::runtime::Id {
+        tokio::task::block_in_place(|| outside(other.runtime())).unwrap()
+    }
+
+    #[handler]
+    pub async fn place_of(&mut self, other: QuickRef) -> bool {
+        other.place().await.unwrap() == thread::current().id()
+    }
+
+    /// Computes, and asks, and so on: the most steps between two turns of somebody else, who counts his own.
+    #[handler]
+    pub async fn steps(&mut self, other: QuickRef, turns: Arc<AtomicU64>) -> u32 {
+        let (mut seen, mut steps, mut most) = (0, 0, 0);
+        for _ in 0..1_000 {
+            let now = turns.load(Ordering::Relaxed);
+            steps = if now == seen { steps + 1 } else { 0 };
+            (seen, most) = (now, most.max(steps));
+            let end = Instant::now() + Duration::from_micros(100);
+            while Instant::now() < end {}
+            other.count().await.unwrap();
+        }
+        most
+    }
+
+    /// Needs a quarter of the stack that a thread of tokio has, and asks the next one.
+    #[handler]
+    pub async fn deep(&mut self, mut others: Vec<QuickRef>) -> u32 {
+        black_box(&std::mem::MaybeUninit::<[u8; 500_000]>::uninit());
+        match others.pop() {
+            Some(next) => 1 + next.deep(others).await.unwrap(),
+            None => 1,
+        }
+    }
+
+    /// Blocks until the other one has answered.
+    #[handler]
+    pub fn count_blocking(&mut self, other: QuickRef) -> u64 {
+        tokio::task::block_in_place(|| outside(other.count())).unwrap()
+    }
+}
+
+/// Whether the flag is raised within half a minute.
+fn spin_until(flag: &AtomicBool) -> bool {
+    let deadline = Instant::now() + Duration::from_secs(30);
+    while !flag.load(Ordering::Acquire) && Instant::now() < deadline {
+        std::hint::spin_loop();
+    }
+    flag.load(Ordering::Acquire)
+}
+
+async fn spawn(system: &ActorSystem) -> QuickRef {
+    system.spawn(Quick::default()).await.unwrap()
+}
+
+#[test]
+fn an_asker_runs_an_idle_actor_that_answers_quickly() {
+    threads(2).block_on(async {
+        let system = ActorSystem::new("helping").unwrap();
+        let actor = spawn(&system).await;
+        let asks = task(async move {
+            // Others use this machine as well: it is learned as soon as some answers in a row were quick.
+            loop {
+                let here = thread::current().id();
+                if actor.place().await.unwrap() == here && actor.place().await.unwrap() == here {
+                    return;
+                }
+            }
+        });
+        soon(asks).await;
+        let (asker, other) = (spawn(&system).await, spawn(&system).await);
+        let asks = async { while !asker.place_of(other.clone()).await.unwrap() {} };
+        soon(asks).await;
+        soon(system.shutdown()).await;
+    });
+}
+
+#[test]
+fn what_is_asked_side_by_side_runs_side_by_side() {
+    threads(3).block_on(async {
+        let system = ActorSystem::new("beside").unwrap();
+        let (one, two) = (spawn(&system).await, spawn(&system).await);
+        let asks = task(async move {
+            for _ in 0..LEARNED {
+                one.meet(None).await.unwrap();
+            }
+            for _ in 0..20 {
+                let both = Arc::new(Barrier::new(2));
+                // Neither returns before the other one runs.
+                let answers = tokio::join!(
+                    one.meet(Some(Arc::clone(&both))).into_future(),
+                    two.meet(Some(both)).into_future()
+                );
+                assert_eq!(answers, (Ok(()), Ok(())));
+            }
+        });
+        soon(asks).await;
+        soon(system.shutdown()).await;
+    });
+}
+
+#[test]
+fn an_asker_that_does_something_else_first_keeps_nobody_waiting() {
+    threads(2).block_on(async {
+        let system = ActorSystem::new("first").unwrap();
+        let actor = spawn(&system).await;
+        let asks = task(async move {
+            for _ in 0..LEARNED {
+                actor.signal(None).await.unwrap();
+                actor.count().await.unwrap();
+            }
+            for _ in 0..100 {
+                let (done, signalled) = oneshot::channel();
+                let ask = actor.signal(Some(done)).into_future();
+                // Nobody has looked for the answer, and the message is handled all the same.
+                signalled.await.unwrap();
+                let before = actor.count().into_future();
+                let after = actor.count().await.unwrap();
+                assert_eq!(
+                    before.await.unwrap() + 1,
+                    after,
+                    "in the order in which they were sent"
+                );
+                ask.await.unwrap();
+                let left = actor.count().into_future();
+                drop(left);
+                assert_eq!(actor.count().await.unwrap(), after + 2, "it was sent");
+            }
+        });
+        soon(asks).await;
+        soon(system.shutdown()).await;
+    });
+}
+
+#[test]
+fn an_asker_without_end_lets_others_have_their_turn() {
+    // One thread: whoever does not give way is the only one who runs.
+    threads(1).block_on(async {
+        let system = ActorSystem::new("endless").unwrap();
+        let (actor, asker, third) = (
+            spawn(&system).await,
+            spawn(&system).await,
+            spawn(&system).await,
+        );
+        let middle = spawn(&system).await;
+        let turns = Arc::new(AtomicU64::new(0));
+        let seen = Arc::clone(&turns);
+        let other = task(async move {
+            while seen.fetch_add(1, Ordering::Relaxed) < 100 {
+                tokio::task::yield_now().await;
+            }
+        });
+        let same = actor.clone();
+        let asks = task(async move {
+            while turns.load(Ordering::Relaxed) < 100 {
+                same.count().await.unwrap();
+            }
+        });
+        soon(asks).await;
+        soon(other).await;
+        for _ in 0..10 {
+            let flag = Arc::new(AtomicBool::new(false));
+            let endless = asker
+                .ask_until(actor.clone(), Arc::clone(&flag))
+                .into_future();
+            third.raise(flag).tell().unwrap();
+            soon(endless).await.unwrap();
+            let flag = Arc::new(AtomicBool::new(false));
+            let endless = asker.ask_until_by(middle.clone(), actor.clone(), Arc::clone(&flag));
+            let endless = endless.into_future();
+            third.raise(flag).tell().unwrap();
+            soon(endless).await.unwrap();
+        }
+        soon(system.shutdown()).await;
+    });
+}
+
+/// Without a watchdog, which would see it in the end.
+#[test]
+fn a_task_that_floods_an_actor_without_giving_way_does_not_keep_it_from_running() {
+    threads(2).block_on(async {
+        let system = ActorSystem::builder("flood").watchdog(None);
+        let system = system.start().unwrap();
+        let actor = spawn(&system).await;
+        let told = task(async move {
+            let flag = Arc::new(AtomicBool::new(false));
+            for _ in 0..10_000 {
+                actor.raise(Arc::clone(&flag)).tell().unwrap();
+            }
+            assert!(spin_until(&flag), "the actor never had its turn");
+        });
+        soon(told).await;
+        soon(system.shutdown()).await;
+    });
+}
+
+#[test]
+fn a_task_that_tells_an_actor_and_computes_does_not_keep_it_from_running() {
+    threads(3).block_on(async {
+        let system = ActorSystem::new("computes").unwrap();
+        let actor = spawn(&system).await;
+        for _ in 0..5 {
+            let actor = actor.clone();
+            let told = task(async move {
+                let flag = Arc::new(AtomicBool::new(false));
+                actor.raise(Arc::clone(&flag)).tell().unwrap();
+                assert!(spin_until(&flag), "the actor never had its turn");
+            });
+            soon(told).await;
+        }
+        soon(system.shutdown()).await;
+    });
+}
+
+#[test]
+fn an_asker_runs_nothing_but_what_it_has_asked_for() {
+    threads(2).block_on(async {
+        let system = ActorSystem::new("own").unwrap();
+        let actor = spawn(&system).await;
+        let asks = task(async move {
+            for _ in 0..LEARNED {
+                let mut ask = pin!(actor.count().into_future());
+                let behind = actor.is_inside().into_future();
+                let looked = poll_fn(|cx| {
+                    LOOKS.set(true);
+                    let polled = ask.as_mut().poll(cx);
+                    LOOKS.set(false);
+                    polled
+                });
+                looked.await.unwrap();
+                assert_eq!(behind.await, Ok(false));
+            }
+        });
+        soon(asks).await;
+        soon(system.shutdown()).await;
+    });
+}
+
+/// Tells somebody else of each message before it delivers it.
+struct Audited {
+    audit: QuickRef,
+    inner: ActorRef<<Quick as Actor>::Protocol>,
+}
+
+impl RefTarget<<Quick as Actor>::Protocol> for Audited {
+    fn deliver(
+        &self,
+        message: <Quick as Actor>::Protocol,
+    ) -> Result<(), Unsent<<Quick as Actor>::Protocol>> {
+        self.audit.note_inside().tell().unwrap();
+        self.inner.deliver(message)
+    }
+
+    fn path(&self) -> ActorPath {
+        self.inner.path()
+    }
+
+    fn identity(&self) -> u64 {
+        7
+    }
+
+    fn stop(&self, _: StopKind) {
+        self.inner.stop();
+    }
+}
+
+#[test]
+fn an_asker_does_not_run_whom_its_message_meets_on_the_way() {
+    threads(2).block_on(async {
+        let system = ActorSystem::new("audit").unwrap();
+        let (actor, audit) = (spawn(&system).await, spawn(&system).await);
+        let inner = actor.as_actor_ref().clone();
+        let target = Audited {
+            audit: audit.clone(),
+            inner,
+        };
+        let through = QuickRef::from_actor_ref(ActorRef::from_target(Arc::new(target)));
+        let asks = task(async move {
+            for _ in 0..LEARNED {
+                let mut ask = pin!(through.count().into_future());
+                let looked = poll_fn(|cx| {
+                    LOOKS.set(true);
+                    let polled = ask.as_mut().poll(cx);
+                    LOOKS.set(false);
+                    polled
+                });
+                looked.await.unwrap();
+            }
+        });
+        soon(asks).await;
+        assert_eq!(audit.inside().await, Ok(0));
+        soon(system.shutdown()).await;
+    });
+}
+
+#[test]
+fn who_computes_between_its_asks_gives_way_to_others() {
+    threads(1).block_on(async {
+        let system = ActorSystem::new("steps").unwrap();
+        let (asker, other) = (spawn(&system).await, spawn(&system).await);
+        let turns = Arc::new(AtomicU64::new(0));
+        let seen = Arc::clone(&turns);
+        let foreign = task(async move {
+            // As long as the asker has the other one of them.
+            while Arc::strong_count(&seen) > 1 {
+                seen.fetch_add(1, Ordering::Relaxed);
+                tokio::task::yield_now().await;
+            }
+        });
+        let steps = soon(asker.steps(other, turns).into_future()).await.unwrap();
+        // What was learned of quick askers before may hold for 32 more.
+        assert!(steps < 40, "{steps} steps in a row");
+        soon(foreign).await;
+        soon(system.shutdown()).await;
+    });
+}
+
+#[test]
+fn askers_that_run_each_other_leave_room_on_the_stack() {
+    threads(1).block_on(async {
+        let system = ActorSystem::new("deep").unwrap();
+        let mut all = Vec::new();
+        for _ in 0..8 {
+            all.push(spawn(&system).await);
+        }
+        let first = all.pop().unwrap();
+        for _ in 0..50 {
+            for _ in 0..20 {
+                assert_eq!(first.deep(all[..1].to_vec()).await, Ok(2));
+            }
+            assert_eq!(first.deep(all.clone()).await, Ok(8));
+        }
+        soon(system.shutdown()).await;
+    });
+}
+
+/// Puts much on the stack, and asks the next one.
+#[actor]
+struct Link(Option<LinkRef>);
+
+#[handlers]
+impl Link {
+    #[handler]
+    pub async fn sum(&mut self) -> u64 {
+        let own = u64::from(black_box([1_u8; 200_000])[black_box(7)]);
+        match &self.0 {
+            Some(next) => own + next.sum().await.unwrap(),
+            None => own,
+        }
+    }
+}
+
+/// They would need more than there is if they ran each other.
+#[test]
+fn on_threads_with_a_small_stack_askers_do_not_run_each_other() {
+    let mut builder = tokio::runtime::Builder::new_multi_thread();
+    let runtime = builder.worker_threads(2).thread_stack_size(1 << 20);
+    let runtime = runtime.enable_all().build().unwrap();
+    runtime.block_on(async {
+        let system = ActorSystem::new("small").unwrap();
+        let mut first = system.spawn(Link(None)).await.unwrap();
+        for _ in 0..5 {
+            first = system.spawn(Link(Some(first))).await.unwrap();
+        }
+        let asks = task(async move {
+            for _ in 0..2_000 {
+                assert_eq!(first.sum().await, Ok(6));
+            }
+        });
+        soon(asks).await;
+        soon(system.shutdown()).await;
+    });
+}
+
+/// Without a watchdog, which would free the one who is asked.
+#[test]
+fn a_handler_that_blocks_on_an_ask_does_not_keep_the_other_one_behind_itself() {
+    threads(2).block_on(async {
+        let system = ActorSystem::builder("blocks").watchdog(None);
+        let system = system.start().unwrap();
+        let (asker, other) = (spawn(&system).await, spawn(&system).await);
+        for count in 1..=100 {
+            let asked = asker.count_blocking(other.clone()).into_future();
+            assert_eq!(soon(asked).await, Ok(count));
+        }
+        soon(system.shutdown()).await;
+    });
+}
+
+#[test]
+fn handlers_have_the_runtime_of_their_system_wherever_they_are_asked() {
+    threads(2).block_on(async {
+        let own = tokio::runtime::Handle::current().id();
+        let system = ActorSystem::new("runtime").unwrap();
+        let (actor, asker) = (spawn(&system).await, spawn(&system).await);
+        let asks = task(async move {
+            for _ in 0..LEARNED {
+                assert_eq!(actor.runtime().await, Ok(own));
+            }
+            for _ in 0..10 {
+                let there = actor.clone();
+                let asked = tokio::task::block_in_place(|| outside(there.runtime()));
+                assert_eq!(asked, Ok(own));
+                assert_eq!(asker.runtime_from_within(actor.clone()).await, Ok(own));
+            }
+        });
+        soon(asks).await;
+        soon(system.shutdown()).await;
+    });
+}
+
+#[test]
+fn who_asks_from_another_runtime_runs_nobody() {
+    let runtime = threads(2);
+    let (system, actor) = runtime.block_on(async {
+        let system = ActorSystem::new("outside").unwrap();
+        let actor = spawn(&system).await;
+        (system, actor)
+    });
+    outside(async {
+        for _ in 0..LEARNED {
+            // A handler may need the timers and sockets of its own runtime.
+            assert_ne!(actor.place().await, Ok(thread::current().id()));
+        }
+    });
+    runtime.block_on(soon(system.shutdown()));
+}

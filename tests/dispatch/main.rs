@@ -1,0 +1,10 @@
+//! Mailboxes, dispatchers and fairness.
+
+mod bounded;
+mod dispatcher;
+mod fairness;
+mod inline;
+mod mailboxes;
+mod spawn_order;
+mod stress;
+mod threads;

@@ -1,0 +1,115 @@
+//! The youngest of the newborn is run first, and still nobody waits for long.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+
+use akt::prelude::*;
+use akt_tests::support::{threads, until};
+
+/// Has one child after the other, each when the one before has started.
+#[actor]
+struct Link {
+    over: Arc<AtomicBool>,
+}
+
+#[handlers]
+impl Link {
+    #[on(start)]
+    fn start(&mut self, ctx: &mut Ctx) -> Result<(), StartError> {
+        if !self.over.load(Ordering::Acquire) {
+            let over = Arc::clone(&self.over);
+            ctx.spawn(Self { over }).start()?;
+        }
+        Ok(())
+    }
+}
+
+/// Counts those who have started.
+#[actor]
+struct Newborn(Arc<AtomicUsize>);
+
+#[handlers]
+impl Newborn {
+    #[on(start)]
+    fn start(&mut self) -> Result<(), StartError> {
+        self.0.fetch_add(1, Ordering::AcqRel);
+        Ok(())
+    }
+}
+
+/// Starts children without end.
+#[actor]
+struct Parent {
+    started: Arc<AtomicUsize>,
+    over: Arc<AtomicBool>,
+}
+
+const LITTER: usize = 50;
+const ALL: usize = 400 * LITTER;
+/// Children that are born in one turn, of 32 messages.
+const TURN: usize = 32 * LITTER;
+
+#[handlers]
+impl Parent {
+    /// Starts one child, and a chain of others behind it.
+    #[handler]
+    pub fn begin_chain(&mut self, ctx: &mut Ctx) {
+        ctx.spawn(Newborn(self.started.clone())).start().unwrap();
+        let over = self.over.clone();
+        ctx.spawn(Link { over }).start().unwrap();
+    }
+
+    /// Starts some, and does so again; counts the most that waited for their start.
+    #[handler]
+    pub fn bear(&mut self, born: usize, most: usize, ctx: &mut Ctx<Self>) {
+        let waiting = born - self.started.load(Ordering::Acquire);
+        let most = most.max(waiting);
+        if born == ALL {
+            assert!(most <= 4 * TURN, "{most} newborn actors waited");
+            self.over.store(true, Ordering::Release);
+            return;
+        }
+        for _ in 0..LITTER {
+            ctx.spawn(Newborn(self.started.clone())).start().unwrap();
+        }
+        ctx.this().bear(born + LITTER, most).tell().unwrap();
+    }
+}
+
+async fn parent(system: &ActorSystem) -> (ParentRef, Arc<AtomicUsize>, Arc<AtomicBool>) {
+    let (started, over) = (Arc::default(), Arc::default());
+    let parent = Parent {
+        started: Arc::clone(&started),
+        over: Arc::clone(&over),
+    };
+    (system.spawn(parent).await.unwrap(), started, over)
+}
+
+#[test]
+fn births_without_end_keep_no_newborn_waiting() {
+    threads(2).block_on(async {
+        let system = ActorSystem::builder("chain").workers(1).start().unwrap();
+        let (parent, started, over) = parent(&system).await;
+        parent.begin_chain().tell().unwrap();
+        until("the first child started", || {
+            started.load(Ordering::Acquire) == 1
+        })
+        .await;
+        over.store(true, Ordering::Release);
+        system.shutdown().await;
+    });
+}
+
+#[test]
+fn who_has_many_children_is_held_up_by_their_starts() {
+    threads(2).block_on(async {
+        let system = ActorSystem::builder("births").workers(1).start().unwrap();
+        let (parent, started, over) = parent(&system).await;
+        parent.bear(0, 0).tell().unwrap();
+        until("all children started", || {
+            over.load(Ordering::Acquire) && started.load(Ordering::Acquire) == ALL
+        })
+        .await;
+        system.shutdown().await;
+    });
+}

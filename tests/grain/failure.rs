@@ -1,0 +1,96 @@
+//! A grain that fails is supervised as an actor is.
+
+use akt::actor::SendFault;
+use akt::prelude::*;
+use akt_tests::nodes::PATIENCE;
+use akt_tests::support::{quiet_planned_panics, soon};
+
+use crate::activation::single_node;
+
+/// Counts, and fails on demand.
+#[grain(key = u64, name = "it.Brittle")]
+#[derive(Default)]
+struct Brittle {
+    count: u32,
+}
+
+#[handlers]
+impl Brittle {
+    #[handler]
+    pub fn add(&mut self) -> u32 {
+        self.count += 1;
+        self.count
+    }
+
+    #[handler]
+    pub fn burst(&mut self) {
+        panic!("planned: burst");
+    }
+}
+
+/// Panics before it is there.
+#[grain(key = u64, name = "it.Stillborn")]
+struct Stillborn;
+
+impl Default for Stillborn {
+    fn default() -> Self {
+        panic!("planned: no default")
+    }
+}
+
+#[handlers]
+impl Stillborn {
+    #[handler]
+    pub fn answer(&self) -> u32 {
+        42
+    }
+}
+
+/// Panics in its start hook.
+#[grain(key = u64, name = "it.Fainter")]
+#[derive(Default)]
+struct Fainter;
+
+#[handlers]
+impl Fainter {
+    #[on(start)]
+    async fn start(&mut self) {
+        tokio::task::yield_now().await;
+        panic!("planned: at the start")
+    }
+
+    #[handler]
+    pub fn answer(&self) -> u32 {
+        42
+    }
+}
+
+#[tokio::test]
+async fn a_grain_that_panics_goes_on_with_fresh_state() {
+    quiet_planned_panics();
+    let (system, _grains) = single_node(|grains| grains.register::<Brittle>());
+    let brittle = system.grain::<Brittle>(1);
+    assert_eq!(soon(brittle.add()).await, Ok(1));
+    assert_eq!(soon(brittle.add()).await, Ok(2));
+    assert_eq!(soon(brittle.burst()).await, Err(AskError::Panicked));
+    assert_eq!(soon(brittle.add()).await, Ok(1), "fresh state");
+    soon(system.shutdown()).await;
+}
+
+#[tokio::test]
+async fn a_panic_before_a_grain_has_started_is_told_to_its_callers() {
+    quiet_planned_panics();
+    let (system, grains) =
+        single_node(|grains| grains.register::<Stillborn>().register::<Fainter>());
+    let outcomes = [
+        system.grain::<Stillborn>(1).answer().await,
+        system.grain::<Fainter>(1).answer().await,
+    ];
+    for outcome in outcomes {
+        let Err(AskError::NotSent(SendFault::GrainNotStarted(why))) = outcome else {
+            panic!("{outcome:?}")
+        };
+        assert!(why.contains("planned"), "{why}");
+    }
+    assert_eq!(grains.drained(PATIENCE).await, 0);
+}

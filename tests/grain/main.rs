@@ -1,0 +1,6 @@
+//! Grains in a single process.
+
+mod activation;
+mod backpressure;
+mod failure;
+mod options;

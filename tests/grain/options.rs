@@ -1,0 +1,117 @@
+//! What an activation of a grain is given, how long its start may take and itself stay, and calls by the clock.
+
+use std::time::Duration;
+
+use akt::actor::SendFault;
+use akt::base::limits::START_TIMEOUT;
+use akt::cluster::Cluster;
+use akt::grain::Grains;
+use akt::prelude::*;
+use akt_tests::support::{in_virtual_time, pass, settle, soon, virtual_time};
+
+/// Needs to know a currency, and stays for long.
+#[grain(key = u64, name = "it.Biller", idle = "100h")]
+#[derive(Default)]
+struct Biller {
+    currency: String,
+    bills: u32,
+}
+
+#[handlers]
+impl Biller {
+    #[on(start)]
+    fn start(&mut self, ctx: &mut Ctx) -> Result<(), StartError> {
+        let currency = ctx.extension::<String>();
+        let currency = currency.ok_or_else(|| StartError::new("planned: no currency"))?;
+        self.currency = (*currency).clone();
+        Ok(())
+    }
+
+    #[handler]
+    pub fn bill(&mut self) -> String {
+        self.bills += 1;
+        format!("{} {}", self.currency, self.bills)
+    }
+}
+
+/// Never comes to the end of its start hook.
+#[grain(key = u64, name = "it.Dawdler")]
+#[derive(Default)]
+struct Dawdler;
+
+#[handlers]
+impl Dawdler {
+    #[on(start)]
+    async fn start(&mut self) {
+        std::future::pending::<()>().await;
+    }
+
+    #[handler]
+    pub fn answer(&self) -> u32 {
+        42
+    }
+}
+
+fn grains(system: &ActorSystem) -> Grains {
+    let grains = Grains::builder(&Cluster::single_node(system));
+    let grains = grains.register::<Biller>().register::<Dawdler>();
+    grains.start().expect("grains start")
+}
+
+#[test]
+fn an_activation_finds_what_it_needs_in_its_system_and_stays_as_long_as_it_says() {
+    virtual_time().block_on(async {
+        let system = ActorSystem::builder("test").extension("EUR".to_owned());
+        let system = system.start().unwrap();
+        let grains = grains(&system);
+        let biller = system.grain::<Biller>(1);
+        assert_eq!(soon(biller.bill()).await.as_deref(), Ok("EUR 1"));
+        settle().await;
+        // In steps, since it leaves when it was found unused several times.
+        for _ in 0..20 {
+            pass(Duration::from_secs(4 * 3600)).await;
+        }
+        assert_eq!(grains.count(), 1);
+        assert_eq!(soon(biller.bill()).await.as_deref(), Ok("EUR 2"));
+        soon(system.shutdown()).await;
+    });
+}
+
+#[test]
+fn an_activation_that_does_not_start_in_time_fails_its_calls() {
+    in_virtual_time(|system| async move {
+        let _grains = grains(&system);
+        let before = tokio::time::Instant::now();
+        let error = soon(system.grain::<Dawdler>(1).answer()).await.unwrap_err();
+        let AskError::NotSent(SendFault::GrainNotStarted(why)) = error else {
+            panic!("{error}");
+        };
+        assert!(why.contains("30s"), "{why}");
+        let took = before.elapsed();
+        assert!(
+            took >= START_TIMEOUT && took < START_TIMEOUT * 2,
+            "{took:?}"
+        );
+    });
+}
+
+#[test]
+fn a_grain_is_called_by_the_clock_wherever_it_is() {
+    in_virtual_time(|system| async move {
+        system.insert_extension(std::sync::Arc::new("EUR".to_owned()));
+        let grains = grains(&system);
+        let biller = system.grain::<Biller>(1);
+        let every_second = system
+            .scheduler()
+            .cron("* * * * * *", &biller, |biller| biller.bill());
+        let schedule = every_second.start().unwrap();
+        assert_eq!(grains.count(), 0, "a schedule activates nothing");
+        settle().await;
+        for _ in 0..3 {
+            pass(Duration::from_secs(1)).await;
+        }
+        assert!(schedule.cancel());
+        assert_eq!(schedule.fired(), 3);
+        assert_eq!(soon(biller.bill()).await.as_deref(), Ok("EUR 4"));
+    });
+}

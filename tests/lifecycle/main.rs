@@ -1,0 +1,16 @@
+//! Spawning, supervision, death watch and passivation.
+
+mod eviction;
+mod panic_isolation;
+mod panics;
+mod passivation;
+mod phases;
+mod policy;
+mod reactivation;
+mod reactivation_inside;
+mod starting;
+mod stopping;
+mod supervision;
+mod suspension;
+mod tree;
+mod watch;

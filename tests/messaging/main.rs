@@ -1,0 +1,13 @@
+//! Asks, tells, replies, protocols and context propagation.
+
+mod ask;
+mod basics;
+mod context;
+mod deadlock;
+mod delayed;
+mod dependencies;
+mod environment;
+mod error_texts;
+mod expiry;
+mod protocols;
+mod replies;

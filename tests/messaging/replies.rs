@@ -1,0 +1,353 @@
+//! Replies that leave the actor that was asked, and handlers that see whether somebody waits for them.
+
+use std::future::Future;
+use std::time::Duration;
+
+use akt::prelude::*;
+use akt_tests::support::{Latch, Log, in_virtual_time, on_every_runtime, settle, soon, task};
+
+/// Gives its replies away in every way.
+#[actor]
+#[derive(Default)]
+struct Clerk {
+    kept: Vec<Reply<String>>,
+    latch: Latch,
+}
+
+#[handlers]
+impl Clerk {
+    /// Answers when somebody calls.
+    #[handler]
+    pub fn keep(&mut self, reply: Reply<String>) {
+        self.kept.push(reply);
+    }
+
+    /// The same, and is not through at once.
+    #[handler]
+    pub async fn keep_slowly(&mut self, reply: Reply<String>) {
+        self.kept.push(reply);
+        tokio::task::yield_now().await;
+    }
+
+    /// Leaves the answer to `other`.
+    #[handler]
+    pub fn pass_on(&mut self, other: ClerkRef, reply: Reply<String>) {
+        other.keep().reply_to(reply).tell().expect("alive");
+    }
+
+    /// Leaves the answer to `other`, whole or in `parts`, and asks `friend` before it is through.
+    #[handler]
+    pub async fn pass_on_and_ask(
+        &mut self,
+        other: ClerkRef,
+        friend: FriendRef,
+        parts: usize,
+        mut reply: Reply<String>,
+    ) {
+        for _ in 1..parts {
+            let part = reply.split();
+            other.keep().reply_to(part).tell().expect("alive");
+        }
+        other.keep().reply_to(reply).tell().expect("alive");
+        let answer = friend.hello().await;
+        other.call(format!("{answer:?}")).tell().expect("alive");
+    }
+
+    /// Answers behind its mailbox.
+    #[handler]
+    pub fn later(&mut self) -> impl Future<Output = String> + Send + use<> {
+        let latch = self.latch.clone();
+        async move {
+            latch.wait().await;
+            "later".into()
+        }
+    }
+
+    /// Keeps the message back until it is called.
+    #[handler]
+    pub fn stashed(&mut self, reply: Reply<String>, ctx: &mut Ctx<Self>) {
+        let me = ctx.this();
+        ctx.stash(me.keep().reply_to(reply)).expect("room");
+    }
+
+    /// Asks `friend` with the reply in its hands.
+    #[handler]
+    pub async fn ask_first(&mut self, friend: FriendRef, reply: Reply<String>) {
+        reply.ok(format!("{:?}", friend.hello().await));
+    }
+
+    #[handler]
+    pub async fn ask(&mut self, friend: FriendRef) -> String {
+        format!("{:?}", friend.hello().await)
+    }
+
+    #[handler]
+    pub fn call(&mut self, answer: String) {
+        for reply in self.kept.drain(..) {
+            reply.ok(answer.clone());
+        }
+    }
+
+    #[handler]
+    pub fn kept(&self) -> usize {
+        self.kept.len()
+    }
+}
+
+/// Waits for the answer of a clerk.
+#[actor(reentrancy = exclusive)]
+struct Friend {
+    log: Log,
+}
+
+/// How a friend asks a clerk.
+#[derive(Clone, Copy, Debug)]
+enum How {
+    Kept,
+    KeptSlowly,
+    PassedOn,
+    Later,
+    Stashed,
+}
+
+#[handlers]
+impl Friend {
+    #[handler]
+    pub async fn wait(&mut self, how: How, clerk: ClerkRef, other: ClerkRef) -> String {
+        let answer = match how {
+            How::Kept => clerk.keep().await,
+            How::KeptSlowly => clerk.keep_slowly().await,
+            How::PassedOn => clerk.pass_on(other).await,
+            How::Later => clerk.later().await,
+            How::Stashed => clerk.stashed().await,
+        };
+        format!("{answer:?}")
+    }
+
+    #[handler]
+    pub async fn wait_for_both(
+        &mut self,
+        clerk: ClerkRef,
+        other: ClerkRef,
+        parts: usize,
+        ctx: &mut Ctx<Self>,
+    ) -> String {
+        let answer = clerk.pass_on_and_ask(other, ctx.this(), parts).await;
+        format!("{answer:?}")
+    }
+
+    #[handler]
+    pub async fn wait_for_first(&mut self, clerk: ClerkRef, ctx: &mut Ctx<Self>) -> String {
+        format!("{:?}", clerk.ask_first(ctx.this()).await)
+    }
+
+    /// Does not wait, and handles nothing else meanwhile.
+    #[handler]
+    pub fn request(&mut self, clerk: ClerkRef, ctx: &mut Ctx<Self>) {
+        let sent = ctx.request(clerk.keep());
+        let sent = sent.then(|this: &mut Self, _, answer| this.log.add(format!("{answer:?}")));
+        sent.expect("room");
+    }
+
+    #[handler]
+    pub fn hello(&mut self) -> String {
+        "hello".into()
+    }
+}
+
+async fn people(system: &ActorSystem) -> (FriendRef, ClerkRef, ClerkRef, Latch, Log) {
+    let (latch, log) = (Latch::default(), Log::default());
+    let clerk = Clerk {
+        latch: latch.clone(),
+        ..Clerk::default()
+    };
+    let friend = Friend { log: log.clone() };
+    (
+        system.spawn(friend).await.unwrap(),
+        system.spawn(clerk).await.unwrap(),
+        system.spawn(Clerk::default()).await.unwrap(),
+        latch,
+        log,
+    )
+}
+
+#[test]
+fn a_drain_waits_for_the_answers_that_are_still_made() {
+    on_every_runtime(|system| async move {
+        let (friend, clerk, other, latch, log) = people(&system).await;
+        let asks = task(clerk.later().into_future());
+        latch.reached().await;
+        clerk.drain();
+        settle().await;
+        assert!(!clerk.is_stopped());
+        latch.open(1);
+        assert_eq!(soon(asks).await, Ok("later".into()));
+        soon(clerk.stopped()).await;
+        // And for those that it is to hear itself.
+        soon(friend.request(other.clone())).await.unwrap();
+        friend.drain();
+        settle().await;
+        while soon(other.kept()).await != Ok(1) {}
+        soon(other.call("heard".into())).await.unwrap();
+        soon(friend.stopped()).await;
+        assert_eq!(log.all(), [r#"Ok("heard")"#]);
+    });
+}
+
+#[test]
+fn who_has_given_a_reply_away_may_ask_the_one_who_waits_for_it() {
+    on_every_runtime(|system| async move {
+        for how in [How::Kept, How::KeptSlowly, How::PassedOn, How::Later] {
+            let (friend, clerk, other, latch, _) = people(&system).await;
+            let waits = task(friend.wait(how, clerk.clone(), other.clone()).into_future());
+            match how {
+                How::Later => latch.reached().await,
+                How::PassedOn => while soon(other.kept()).await != Ok(1) {},
+                _ => while soon(clerk.kept()).await != Ok(1) {},
+            }
+            // It waits until the friend has its answer, which somebody else can give.
+            let asks = task(clerk.ask(friend.clone()).into_future());
+            settle().await;
+            if matches!(how, How::Kept | How::KeptSlowly) {
+                // The clerk alone has the reply: this is a real deadlock, which is not told.
+                friend.kill();
+                assert_eq!(soon(asks).await, Ok("Err(Stopped)".into()), "{how:?}");
+                continue;
+            }
+            latch.open(1);
+            other.call("called".into()).tell().unwrap();
+            assert!(soon(waits).await.unwrap().starts_with("Ok("), "{how:?}");
+            assert_eq!(soon(asks).await, Ok(r#"Ok("hello")"#.into()), "{how:?}");
+        }
+    });
+}
+
+#[test]
+fn a_handler_that_has_passed_its_reply_on_may_ask_the_one_who_waits_for_it() {
+    on_every_runtime(|system| async move {
+        for parts in 1..=2 {
+            let (friend, clerk, other, _, _) = people(&system).await;
+            let waits = friend.wait_for_both(clerk, other.clone(), parts);
+            let waits = task(waits.into_future());
+            while soon(other.kept()).await != Ok(parts) {}
+            settle().await;
+            other.call("called".into()).tell().unwrap();
+            assert_eq!(soon(waits).await, Ok(r#"Ok("called")"#.into()), "{parts}");
+        }
+    });
+}
+
+#[test]
+fn an_actor_that_has_a_reply_in_its_hands_or_its_stash_closes_a_circle() {
+    on_every_runtime(|system| async move {
+        let (friend, clerk, other, _, _) = people(&system).await;
+        let told = soon(friend.wait_for_first(clerk.clone())).await.unwrap();
+        assert!(told.contains("Deadlock"), "{told}");
+        let waits = friend.wait(How::Stashed, clerk.clone(), other);
+        let waits = task(waits.into_future());
+        while !clerk.stats().is_ok_and(|stats| stats.stashed == 1) {
+            tokio::task::yield_now().await;
+        }
+        settle().await;
+        let told = soon(clerk.ask(friend)).await.unwrap();
+        assert!(told.contains("Deadlock"), "{told}");
+        clerk.stop();
+        assert_eq!(soon(waits).await, Ok("Err(Stopped)".into()));
+    });
+}
+
+#[test]
+fn who_keeps_the_reply_of_an_exclusive_request_may_ask_as_well() {
+    on_every_runtime(|system| async move {
+        let (friend, clerk, _, _, log) = people(&system).await;
+        soon(friend.request(clerk.clone())).await.unwrap();
+        while soon(clerk.kept()).await != Ok(1) {}
+        let asks = task(clerk.ask(friend.clone()).into_future());
+        settle().await;
+        friend.kill();
+        assert_eq!(soon(asks).await, Ok("Err(Stopped)".into()));
+        assert!(log.all().is_empty());
+    });
+}
+
+/// Looks whether somebody waits.
+#[actor]
+struct Diligent {
+    latch: Latch,
+    log: Log,
+}
+
+#[handlers]
+impl Diligent {
+    #[handler]
+    pub async fn work(&mut self, ctx: &mut Ctx) -> Result<(), String> {
+        for _ in 0..2 {
+            self.log.add(format!("{}", ctx.is_abandoned()));
+            self.latch.wait().await;
+        }
+        self.log.add(format!("{}", ctx.is_abandoned()));
+        Ok(())
+    }
+
+    #[handler]
+    pub fn at_once(&mut self, ctx: &Ctx<Self>) -> bool {
+        ctx.is_abandoned()
+    }
+}
+
+async fn diligent(system: &ActorSystem) -> (DiligentRef, Latch, Log) {
+    let (latch, log) = (Latch::default(), Log::default());
+    let actor = Diligent {
+        latch: latch.clone(),
+        log: log.clone(),
+    };
+    (system.spawn(actor).await.unwrap(), latch, log)
+}
+
+#[test]
+fn a_handler_sees_that_its_asker_has_gone() {
+    on_every_runtime(|system| async move {
+        let (actor, latch, log) = diligent(&system).await;
+        let mut ask = Box::pin(actor.work().into_future());
+        tokio::select! {
+            biased;
+            _ = &mut ask => panic!("nobody opened the latch"),
+            () = latch.reached() => {}
+        }
+        latch.open(1);
+        latch.reached().await;
+        drop(ask);
+        latch.open(1);
+        assert_eq!(soon(actor.at_once()).await, Ok(false), "another message");
+        assert_eq!(log.all(), ["false", "false", "true"]);
+        // One that was given up before it began sees it at once.
+        let blocks = task(actor.work().into_future());
+        latch.reached().await;
+        drop(actor.work().into_future());
+        latch.open(4);
+        soon(blocks).await.unwrap();
+        soon(actor.at_once()).await.unwrap();
+        assert_eq!(
+            log.all()[3..],
+            ["false", "false", "false", "true", "true", "true"]
+        );
+    });
+}
+
+#[test]
+fn a_handler_that_nobody_asked_is_not_abandoned_and_one_whose_time_is_over_is() {
+    in_virtual_time(|system| async move {
+        let (actor, latch, log) = diligent(&system).await;
+        actor.work().tell().unwrap();
+        latch.open(2);
+        soon(actor.at_once()).await.unwrap();
+        assert_eq!(log.all(), ["false"; 3]);
+        let limit = Duration::from_secs(1);
+        let mut asked = std::pin::pin!(actor.work().timeout(limit).into_future());
+        // It is kept, and waits no more all the same.
+        assert_eq!(soon(asked.as_mut()).await, Err(AskError::Timeout));
+        latch.open(2);
+        soon(actor.at_once()).await.unwrap();
+        assert_eq!(log.all()[3..], ["false", "true", "true"]);
+    });
+}

@@ -1,0 +1,13 @@
+//! Names, events, schedules and shutdown.
+
+mod dead_letters;
+mod events;
+mod extensions;
+mod inspect;
+mod names;
+mod runtime_drop;
+mod scheduler;
+mod shutdown;
+mod shutdown_faults;
+mod shutdown_phases;
+mod signals;
