@@ -1,7 +1,7 @@
-//! Layer 5: schedules by cron expressions, in any time zone.
+//! Cron schedules with time zone support. Requires the `cron` feature.
 //!
-//! An expression and a zone give the times of a schedule of `system::scheduler`, which keeps the time. The names of this
-//! module stand behind the feature `cron`.
+//! This module computes tick times from an expression and a time zone. The system's scheduler runs
+//! the schedule.
 
 use std::fmt;
 use std::time::{Duration, SystemTime};
@@ -15,7 +15,7 @@ use crate::system::scheduler::{
     MissedTickPolicy, Options, Plan, ScheduleError, ScheduleKind, Scheduler, Scheduling, Timetable,
 };
 
-/// The times that a cron expression names in a time zone.
+/// A parsed cron expression and its time zone.
 ///
 /// ```
 /// use std::time::{Duration, UNIX_EPOCH};
@@ -29,16 +29,21 @@ use crate::system::scheduler::{
 /// ```
 ///
 /// # Expressions
-/// Six fields: second, minute, hour, day of the month, month, day of the week. With five fields the second is 0. Each is
-/// a number, a range `1-5`, a list `1,3`, a step `*/5` or `*`; months and days also have names (`JAN`, `MON`), Sunday is 0
-/// or 7. `L` is the last day, `15W` the working day next to the 15th, `5#2` the second Friday. When both days are given,
-/// one that fits is enough. `@hourly`, `@daily`, `@weekly`, `@monthly` and `@yearly` are short for what they say.
+/// An expression has six fields: second, minute, hour, day of month, month and day of week. With
+/// five fields, the second is 0.
+///
+/// Each field is a number, a range (`1-5`), a list (`1,3`), a step (`*/5`) or `*`. Months and
+/// weekdays also accept names (`JAN`, `MON`), and Sunday is 0 or 7. `L` is the last day, `15W` the
+/// weekday nearest the 15th, and `5#2` the second Friday. If both day fields are restricted, either
+/// may match. The aliases `@hourly`, `@daily`, `@weekly`, `@monthly` and `@yearly` are supported.
 ///
 /// # Daylight saving
-/// An expression with one hour, one minute and one second comes once a day, whatever the clocks do: a time that is left
-/// out in spring comes at the first moment after the gap, and of one that there is twice in autumn the first counts. Any
-/// other expression goes by the clock on the wall: what is in the gap does not come, and what is in the hour that there
-/// is twice comes twice; so `*/10` stays ten minutes apart.
+/// An expression with a single hour, minute and second fires once per matching day. If that time is
+/// skipped in spring, it fires at the first instant after the gap. If it occurs twice in the fall,
+/// it fires on the first occurrence.
+///
+/// Any other expression follows local time: skipped times do not fire and repeated times fire
+/// twice, so ticks of `*/10` minutes stay ten minutes apart.
 #[derive(Clone)]
 pub struct Cron {
     expression: String,
@@ -48,12 +53,12 @@ pub struct Cron {
 }
 
 impl Cron {
-    /// Reads an expression, for the clocks of the IANA time zone `zone`, such as `UTC` or `Europe/Berlin`.
+    /// Parses an expression for the IANA time zone `zone`, such as `UTC` or `Europe/Berlin`.
     ///
-    /// The rules of zones are those of the machine, or those built in if it has none.
+    /// Uses the system's time zone database, or a bundled one if there is none.
     ///
     /// # Errors
-    /// When the expression or the name of the zone is not valid.
+    /// Fails if the expression is invalid or the time zone is unknown.
     pub fn parse(expression: &str, zone: &str) -> Result<Self, ScheduleError> {
         let parser = CronParser::builder()
             .seconds(Seconds::Optional)
@@ -74,7 +79,8 @@ impl Cron {
         })
     }
 
-    /// The first time after `after`; `None` if there is none before the year 5000.
+    /// Returns the first matching time after `after`, or `None` if there is none before the year
+    /// 5000.
     #[must_use]
     pub fn next(&self, after: SystemTime) -> Option<SystemTime> {
         let after = Timestamp::try_from(after).ok()?;
@@ -83,13 +89,13 @@ impl Cron {
         Some(SystemTime::from(next.timestamp()))
     }
 
-    /// The expression.
+    /// Returns the expression.
     #[must_use]
     pub fn expression(&self) -> &str {
         &self.expression
     }
 
-    /// The name of the time zone.
+    /// Returns the name of the time zone.
     #[must_use]
     pub fn zone(&self) -> &str {
         &self.zone_name
@@ -111,7 +117,7 @@ impl Timetable for Cron {
     }
 }
 
-/// A schedule by a cron expression, which is read when the schedule starts.
+/// The timing of a cron schedule. The expression is parsed when the schedule starts.
 #[derive(Debug)]
 pub struct Clock {
     expression: String,
@@ -119,8 +125,10 @@ pub struct Clock {
 }
 
 impl Scheduler {
-    /// Sends the message of the call that `make` makes, at the times that the cron expression names; see [`Cron`] for what
-    /// it may be and what happens when clocks change. The zone is UTC unless [`zone`](Scheduling::zone) names another.
+    /// Sends the message built by `make` whenever the cron expression matches.
+    ///
+    /// See [`Cron`] for the syntax and daylight saving rules. The time zone is UTC unless set with
+    /// [`zone`](Scheduling::zone).
     ///
     /// ```
     /// # use akt::prelude::*;
@@ -142,11 +150,12 @@ impl Scheduler {
     /// # Ok(()) }
     /// ```
     ///
-    /// The clock of the machine counts: it is looked at once a minute at least. When it was put forward, or the machine
-    /// was suspended, the times that have passed are treated as [`MissedTickPolicy`] says. When it was put back by up to an hour,
-    /// what was done is not done again; when it was put back by more, the schedule goes by the new time at once.
+    /// The schedule follows the system clock, which it polls at least once a minute. If the clock
+    /// jumps forward or the machine is suspended, [`MissedTickPolicy`] applies to the overdue
+    /// ticks. If the clock is set back by up to an hour, ticks are not repeated. After a larger
+    /// backward jump, the schedule follows the new time immediately.
     ///
-    /// Everything else is as with [`every`](Scheduler::every).
+    /// In all other respects this behaves like [`every`](Scheduler::every).
     pub fn cron<R, F, T, E>(&self, expression: &str, actor: &R, make: F) -> Scheduling<Clock>
     where
         R: TypedRef,
@@ -164,19 +173,19 @@ impl Scheduler {
 }
 
 impl Scheduling<Clock> {
-    /// Reads the expression by the clocks of an IANA time zone, such as `Europe/Berlin`; by default of `UTC`.
+    /// Sets the IANA time zone, such as `Europe/Berlin`. Defaults to `UTC`.
     pub fn zone(mut self, name: impl Into<String>) -> Self {
         self.when.zone = name.into();
         self
     }
 
-    /// Leaves out the times until `delay` has passed.
+    /// Skips all ticks until `delay` has elapsed.
     pub fn starting_after(mut self, delay: Duration) -> Self {
         self.options.starting_after = Some(delay);
         self
     }
 
-    /// What to do about times that have passed; by default [`MissedTickPolicy::Skip`].
+    /// Sets how missed ticks are handled. Defaults to [`MissedTickPolicy::Skip`].
     pub fn catch_up(mut self, catch_up: MissedTickPolicy) -> Self {
         self.options.catch_up = catch_up;
         self

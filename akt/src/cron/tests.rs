@@ -1,4 +1,4 @@
-//! The times of cron expressions, over the changes of clocks.
+//! Tests for cron expressions, including daylight saving transitions.
 
 use std::time::SystemTime;
 
@@ -126,7 +126,7 @@ fn one_time_in_the_gap_of_spring_comes_once_right_after_it() {
 
 #[test]
 fn one_time_in_the_overlap_of_autumn_comes_once_the_first_time() {
-    // Berlin: 02:30 is there twice on 2026-10-25, at 00:30 and 01:30 UTC.
+    // Berlin: 02:30 occurs twice on 2026-10-25, at 00:30 and 01:30 UTC.
     check(
         "0 30 2 * * *",
         BERLIN,
@@ -137,7 +137,7 @@ fn one_time_in_the_overlap_of_autumn_comes_once_the_first_time() {
             "2026-10-26T01:30:00Z",
         ],
     );
-    // New York: 01:30 is there twice on 2026-11-01, at 05:30 and 06:30 UTC.
+    // New York: 01:30 occurs twice on 2026-11-01, at 05:30 and 06:30 UTC.
     check(
         "0 30 1 * * *",
         NEW_YORK,

@@ -1,3 +1,3 @@
-//! Layer 10: third parties by name.
+//! Integrations with third-party crates.
 
 pub mod redb;

@@ -1,4 +1,4 @@
-//! What went wrong in an actor.
+//! Actor failures.
 
 use std::any::Any;
 use std::convert::Infallible;
@@ -9,12 +9,13 @@ use std::time::Duration;
 
 use crate::base::panic::discard;
 
-/// Why an actor failed, as its supervision sees it.
+/// The cause of an actor failure, as passed to supervision.
 ///
-/// `E` is the actor's own error type, `#[actor(fails = E)]`; an actor without one has [`Infallible`]. A decider that
-/// matches on it is checked by the compiler: a new way to fail is a compile error until somebody decides about it.
+/// `E` is the error type declared with `#[actor(fails = E)]`, or [`Infallible`] if there is none.
+/// If a decider matches on `E` exhaustively, adding a variant is a compile error until the decider
+/// handles it.
 ///
-/// Cheap to clone: all clones share what the actor failed with.
+/// Cheap to clone; all clones share the underlying error or panic payload.
 #[derive(Debug)]
 pub enum Failure<E = Infallible> {
     /// A handler, hook, timer or callback panicked.
@@ -23,38 +24,38 @@ pub enum Failure<E = Infallible> {
     Error(Arc<E>),
     /// The actor called `ctx.fail(error)` with an error of another type.
     Other(Arc<dyn Error + Send + Sync>),
-    /// The start hook returned an error or took too long, when the actor was restarted.
+    /// The start hook returned an error or timed out during a restart.
     Start(Arc<dyn Error + Send + Sync>),
     /// A child escalated its failure to this actor.
     Child(Arc<ChildFailure>),
 }
 
-/// The failure of a child, which its supervision did not want to decide about.
+/// A failure that a child escalated to its parent.
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct ChildFailure {
     /// The path of the child.
     pub path: Arc<str>,
-    /// Its incarnation.
+    /// The child's incarnation.
     pub uid: u64,
-    /// What happened to it.
+    /// The child's failure.
     pub failure: Failure,
 }
 
-/// A caught panic: its text, and its payload as it was thrown.
+/// A caught panic, with its message and original payload.
 #[derive(Clone)]
 pub struct Panic {
     text: Arc<str>,
     payload: Arc<Payload>,
 }
 
-/// A payload may be any value; a lock makes it shareable.
+/// A panic payload is only `Send`; the mutex makes it `Sync`.
 struct Payload(Mutex<Option<Box<dyn Any + Send>>>);
 
 impl Drop for Payload {
     fn drop(&mut self) {
         let payload = self.0.get_mut().unwrap_or_else(PoisonError::into_inner);
-        // A payload is a value of a user: its drop may panic.
+        // The payload is a user value whose `Drop` may panic.
         if let Some(payload) = payload.take() {
             discard(payload);
         }
@@ -62,13 +63,13 @@ impl Drop for Payload {
 }
 
 impl Panic {
-    /// The text of the panic, if it had one.
+    /// Returns the panic message, or a placeholder if the payload is not a string.
     #[must_use]
     pub fn text(&self) -> &str {
         &self.text
     }
 
-    /// A copy of the payload, if it is a `T`: what was given to [`std::panic::panic_any`].
+    /// Returns a clone of the value passed to [`std::panic::panic_any`], if it is a `T`.
     #[must_use]
     pub fn payload<T: Any + Clone>(&self) -> Option<T> {
         let payload = self.payload.0.lock();
@@ -83,19 +84,19 @@ impl fmt::Debug for Panic {
     }
 }
 
-/// The failure of a start hook that was not through in time.
+/// The error reported when a start hook times out.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("the hook was not through after {0:?}; give it more time, or do the slow part later")]
+#[error("hook timed out after {0:?}; increase its timeout or defer the slow work")]
 pub struct HookTimeout(pub Duration);
 
 impl<E> Failure<E> {
-    /// The failure of a caught panic.
+    /// Creates a failure from a panic payload.
     pub(crate) fn from_panic(payload: Box<dyn Any + Send>) -> Self {
         let text = payload
             .downcast_ref::<&'static str>()
             .copied()
             .or_else(|| payload.downcast_ref::<String>().map(String::as_str))
-            .unwrap_or("a panic without text")
+            .unwrap_or("non-string panic payload")
             .into();
         Self::Panic(Panic {
             text,
@@ -103,7 +104,7 @@ impl<E> Failure<E> {
         })
     }
 
-    /// The actor's own error, if it failed with one.
+    /// Returns the error if the actor failed with its own error type.
     #[must_use]
     pub fn error(&self) -> Option<&E> {
         match self {
@@ -114,7 +115,7 @@ impl<E> Failure<E> {
 }
 
 impl<E: Error + Send + Sync + 'static> Failure<E> {
-    /// The failure of `ctx.fail(error)`.
+    /// Creates a failure from the argument of `ctx.fail(error)`.
     pub(crate) fn from_error(error: Box<dyn Error + Send + Sync>) -> Self {
         match error.downcast::<E>() {
             Ok(own) => Self::Error(Arc::from(own)),
@@ -122,7 +123,7 @@ impl<E: Error + Send + Sync + 'static> Failure<E> {
         }
     }
 
-    /// The same failure without the actor's own type.
+    /// Returns this failure with the actor's error type erased.
     #[must_use]
     pub fn erased(&self) -> Failure {
         match self {
@@ -156,7 +157,7 @@ impl<E: fmt::Display> fmt::Display for Failure<E> {
             Self::Panic(panic) => write!(f, "panicked: {}", panic.text),
             Self::Error(error) => write!(f, "failed: {error}"),
             Self::Other(error) => write!(f, "failed: {error}"),
-            Self::Start(error) => write!(f, "could not start again: {error}"),
+            Self::Start(error) => write!(f, "failed to restart: {error}"),
             Self::Child(child) => write!(f, "its child {} {}", child.path, child.failure),
         }
     }
@@ -194,7 +195,7 @@ mod tests {
         };
         assert_eq!(panic.payload::<u64>(), Some(42));
         assert_eq!(panic.payload::<u32>(), None);
-        assert_eq!(panic.text(), "a panic without text");
+        assert_eq!(panic.text(), "non-string panic payload");
     }
 
     #[test]

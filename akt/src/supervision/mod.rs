@@ -1,15 +1,17 @@
-//! Layer 2: what to do on failure, as pure policy.
+//! Supervision policies, which decide what happens when an actor fails.
 //!
-//! The mechanism (catching, stopping, starting anew) is in `actor::cell`; it reports a [`Failure`] here and does
-//! what it is told. Only panics, `ctx.fail(…)`, a failed start hook and what children escalate are failures: an error
-//! that a handler returns is a reply.
+//! An actor fails when it panics, calls `ctx.fail(…)`, fails in its start hook, or receives an
+//! escalation from a child. An error returned by a handler is a reply, not a failure.
 //!
-//! | question | answered by |
+//! | Type | Purpose |
 //! |---|---|
-//! | what happened? | [`Failure`], typed by the actor's own error |
-//! | what is done? | [`Directive`], by a decider: of the actor, or of the system ([`Supervision`]) |
-//! | how often and how soon? | [`Restart`]: a budget within a window, and pauses |
-//! | to whom else? | [`Strategy`] of the parent |
+//! | [`Failure`] | The cause, typed by the actor's error type |
+//! | [`Directive`] | The action chosen by the actor's or the system's decider |
+//! | [`Supervision`] | The system-wide default decider and restart policy |
+//! | [`Restart`] | The restart limit per time window, and the backoff |
+//! | [`Strategy`] | Which siblings are affected; set by the parent |
+//!
+//! This module contains only policy. `actor::cell` catches failures and applies the decisions.
 
 mod failure;
 mod strategy;

@@ -1,4 +1,4 @@
-//! What is done about a failure: to whom, what, how often, and how soon.
+//! Supervision directives, strategies, restart limits and backoff.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,30 +9,31 @@ use crate::base::limits::{RESTART_BACKOFF_FIRST, RESTART_BACKOFF_LAST, RESTART_W
 use crate::base::time::Instant;
 use crate::base::window::Window;
 
-/// What to do with an actor that failed.
+/// The action to take when an actor fails.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Directive {
-    /// Keep the state, and go on with the next message. The message that failed is lost. An actor that has no state to
-    /// keep, because it failed while it started or was restarted, is stopped; if the failure was escalated and it is an
-    /// actor above that says so, it starts anew: at once, and when that happens again and again, after pauses that grow up to
-    /// a second.
+    /// Keep the state and continue with the next message. The failed message is lost.
+    ///
+    /// An actor that failed while starting or restarting has no state to keep, so it is stopped. If
+    /// that failure was escalated and an ancestor chooses to resume, the actor restarts instead:
+    /// immediately at first, then with a backoff of up to one second if it keeps failing.
     Resume,
-    /// Build fresh state from the factory, and go on with the same mailbox.
+    /// Create new state from the factory and continue with the same mailbox.
     Restart,
     /// Stop the actor.
     Stop,
-    /// Suspend the actor, and let its parent fail by it: the supervision of the parent decides about both.
+    /// Suspend the actor and fail its parent. The parent's supervision decides for both.
     Escalate,
 }
 
-/// What to do with an actor that failed and has no factory, so that it cannot be restarted.
+/// The action to take when an actor without a factory fails. Such an actor cannot be restarted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum DirectiveOnce {
-    /// As [`Directive::Resume`].
+    /// See [`Directive::Resume`].
     Resume,
-    /// As [`Directive::Stop`].
+    /// See [`Directive::Stop`].
     Stop,
-    /// As [`Directive::Escalate`].
+    /// See [`Directive::Escalate`].
     Escalate,
 }
 
@@ -46,41 +47,42 @@ impl From<DirectiveOnce> for Directive {
     }
 }
 
-/// Whom else a failure of one child concerns, when it is restarted or stopped for it. Set by `ctx.strategy(…)` for the
-/// children of an actor; actors at the top have no siblings in this sense.
+/// Determines which siblings are restarted or stopped along with a failed child.
 ///
-/// Siblings are restarted after the same pause as the child that failed, so that they come back together: until then
-/// their messages wait, as those of the failed one do. Which of them starts first is not said. One that has no factory
-/// is stopped instead. A restart that is made for a sibling does not count against an actor's own [`Restart`] limit.
+/// A parent sets it with `ctx.strategy(…)`. It does not apply to top-level actors.
+///
+/// Siblings restart after the same backoff as the failed child, in unspecified order, and their
+/// messages stay queued until then. A sibling without a factory is stopped instead. A restart
+/// caused by a sibling does not count toward an actor's own [`Restart`] limit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]
 pub enum Strategy {
-    /// Nobody: the others go on.
+    /// Only the failed child is affected.
     #[default]
     OneForOne,
-    /// All other children of the same parent: they are restarted or stopped as well.
+    /// All children of the same parent are restarted or stopped.
     OneForAll,
-    /// Those that were spawned after it.
+    /// The failed child and the siblings spawned after it are restarted or stopped.
     RestForOne,
 }
 
-/// What is done when an actor fails once more than its [`Restart`] allows.
+/// The action to take when an actor exceeds its [`Restart`] limit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]
 pub enum Exhausted {
-    /// It is stopped.
+    /// Stop the actor.
     #[default]
     Stop,
-    /// As [`Directive::Escalate`].
+    /// See [`Directive::Escalate`].
     Escalate,
-    /// It is suspended: it keeps its mailbox and handles nothing, until it is reinstated, which restarts it, or
-    /// stopped.
+    /// Suspend the actor until it is reinstated or stopped. It keeps its mailbox but handles no
+    /// messages. Reinstating it restarts it.
     Suspend,
 }
 
-/// How often an actor may be restarted, how soon, and what comes then.
+/// A restart policy: the restart limit, the backoff, and the action when the limit is exceeded.
 ///
-/// The default allows 5 restarts within any 10 seconds; the first one is made at once, each further one in that window
-/// after a pause that doubles from 10 ms up to 1 s, with up to a quarter of it taken off at random. The next failure in
-/// the window stops the actor.
+/// The default allows 5 restarts within any 10 seconds. The first is immediate. Later ones in the
+/// window use exponential backoff from 10 ms to 1 s, reduced by up to 25% of random jitter. A
+/// further failure in the window stops the actor.
 ///
 /// ```
 /// use std::time::Duration;
@@ -97,12 +99,12 @@ pub struct Restart {
     exhausted: Exhausted,
 }
 
-/// The pauses of a [`Restart`] that does not say otherwise.
+/// The default backoff of a [`Restart`].
 const BACKOFF: Backoff =
     Backoff::exponential(RESTART_BACKOFF_FIRST, RESTART_BACKOFF_LAST).jitter(0.25);
 
 impl Restart {
-    /// Allows `restarts` restarts within any `window`. With 0 the first failure is one too many.
+    /// Allows `restarts` restarts within any `window`. With 0, the first failure exceeds the limit.
     #[must_use]
     pub const fn limit(restarts: u32, window: Duration) -> Self {
         Self {
@@ -119,14 +121,15 @@ impl Restart {
         Self::limit(0, RESTART_WINDOW)
     }
 
-    /// The pauses before the second and further restarts within the window. Messages wait meanwhile.
+    /// Sets the backoff before the second and later restarts within the window. Messages stay
+    /// queued during the delay.
     #[must_use]
     pub fn backoff(mut self, backoff: Backoff) -> Self {
         self.backoff = backoff;
         self
     }
 
-    /// What is done when the actor fails once more than it may be restarted; by default it is stopped.
+    /// Sets the action to take when the restart limit is exceeded. By default the actor is stopped.
     #[must_use]
     pub fn then(mut self, exhausted: Exhausted) -> Self {
         self.exhausted = exhausted;
@@ -140,12 +143,14 @@ impl Default for Restart {
     }
 }
 
-/// Decides about the failures of any actor.
+/// A decider for type-erased failures.
 type DecideAny = Arc<dyn Fn(&Failure) -> Directive + Send + Sync>;
 
-/// The supervision of actors that were spawned without one of their own; set for a whole system by its builder.
+/// The default supervision for actors that do not configure their own. Set it on the system
+/// builder.
 ///
-/// By default an actor with a factory is restarted as [`Restart::default`] says, and one without is stopped.
+/// By default, an actor with a factory is restarted according to [`Restart::default`], and an actor
+/// without one is stopped.
 ///
 /// ```
 /// use akt::supervision::{Directive, Failure, Restart, Supervision};
@@ -165,21 +170,23 @@ pub struct Supervision {
 }
 
 impl Supervision {
-    /// The default.
+    /// Creates the default supervision.
     #[must_use]
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// How often actors may be restarted.
+    /// Sets the restart policy.
     #[must_use]
     pub fn restart(mut self, restart: Restart) -> Self {
         self.restart = restart;
         self
     }
 
-    /// What to do about a failure. An actor that has no factory is stopped where this says `Restart`. A decider that
-    /// panics stops the actor.
+    /// Sets the decider, which maps a failure to a directive.
+    ///
+    /// The actor is stopped if the decider panics, or returns `Restart` for an actor without a
+    /// factory.
     #[must_use]
     pub fn decide(
         mut self,
@@ -199,27 +206,27 @@ impl std::fmt::Debug for Supervision {
     }
 }
 
-/// What is done at last, with the budget counted.
+/// The final action, after applying the restart limit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Verdict {
     Resume,
-    /// After this pause.
+    /// Restart after this delay.
     Restart(Duration),
     Stop,
     Escalate,
     Suspend,
 }
 
-/// What one actor has used up of its budget.
+/// Tracks one actor's restarts against its limit.
 #[derive(Debug, Default)]
 pub(crate) struct Budget {
     used: Option<Window>,
-    /// When it was renewed lately.
+    /// Recent calls to `renew`.
     renewed: Option<Box<Window>>,
 }
 
 impl Budget {
-    /// Turns a directive into what is done at `now`; `random` decides about the jitter of the pause.
+    /// Applies the restart limit at `now` to a directive. `random` determines the backoff jitter.
     pub(crate) fn verdict(
         &mut self,
         directive: Directive,
@@ -247,8 +254,8 @@ impl Budget {
         }
     }
 
-    /// Forgets what was used up: the actor starts anew because somebody reinstates it, or an actor above it says that it goes
-    /// on. After the pause that this returns: whoever says so whenever it fails is obeyed, but not in a loop without a rest.
+    /// Resets the budget when the actor is reinstated, or resumed by an ancestor. Returns the delay
+    /// before the restart, which prevents a busy loop if this happens after every failure.
     pub(crate) fn renew(&mut self, now: Instant, random: u64) -> Duration {
         self.used = None;
         let renewed = self
@@ -259,8 +266,8 @@ impl Budget {
     }
 }
 
-/// The pause before the last restart that was counted. The first one of a window is made at once: most failures are single
-/// ones.
+/// Returns the delay before the most recently counted restart. The first in a window is immediate,
+/// because most failures are isolated.
 fn pause(counted: &Window, backoff: &Backoff, random: u64) -> Duration {
     match counted.count().checked_sub(2) {
         None => Duration::ZERO,

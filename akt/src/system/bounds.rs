@@ -1,15 +1,15 @@
-//! How much there may be in one system of what a program makes without end when something goes wrong.
+//! Per-system limits on resources that a faulty program could create without bound.
 
 use crate::base::limits::{SCHEDULES_MAX, TOPIC_PATTERNS, TOPIC_SUBSCRIBERS, TOPICS};
 
-/// The bounds that a system is started with; each is at least 1.
+/// The resource limits of a system. Each is at least 1.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Bounds {
-    /// Topics of one message type.
+    /// Maximum topics per message type.
     pub(crate) topics: usize,
-    /// Subscribers of one topic or pattern.
+    /// Maximum subscribers per topic or pattern.
     pub(crate) topic_subscribers: usize,
-    /// Patterns of one message type that are subscribed to.
+    /// Maximum subscribed patterns per message type.
     pub(crate) topic_patterns: usize,
     pub(crate) schedules: usize,
 }

@@ -1,4 +1,4 @@
-//! Options of a system, and its start.
+//! Actor system configuration and startup.
 
 use std::fmt;
 use std::sync::Arc;
@@ -16,34 +16,34 @@ use crate::system::eviction::{Eviction, Sweeper};
 use crate::system::shutdown::{Phase, PhaseError, PhaseSpec, Phases};
 use crate::system::{ActorSystem, DispatcherConfig};
 
-/// A system could not be started.
+/// An error returned when an actor system fails to start.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum SystemError {
-    /// There is no tokio runtime around the call.
+    /// The system was started outside a tokio runtime.
     #[error(
-        "a system needs a tokio runtime: start it inside `#[akt::main]`, `#[tokio::main]` or `Runtime::block_on`"
+        "no tokio runtime; start inside `#[akt::main]`, `#[tokio::main]` or `Runtime::block_on`"
     )]
     NoRuntime,
-    /// The name is empty or too long.
+    /// The name is empty, too long, or contains `/`, `$` or a control character.
     #[error(
-        "`{0}` is no name for a system: it must be 1 to 256 bytes without `/`, `$` and control characters"
+        "invalid system name `{0}`: must be 1 to 256 bytes without `/`, `$` or control characters"
     )]
     NameInvalid(String),
-    /// The operating system refused a thread.
-    #[error("a thread could not be started; allow the process more threads, or ask for fewer: {0}")]
+    /// The operating system failed to spawn a thread.
+    #[error("failed to spawn a thread: {0}; raise the thread limit or use fewer threads")]
     Threads(String),
-    /// The phases of the shutdown do not fit together.
-    #[error("the shutdown cannot be put in order: {0}")]
+    /// The shutdown phase configuration is invalid.
+    #[error("invalid shutdown phases: {0}")]
     Phases(#[from] PhaseError),
 }
 
-/// Puts one extension into a system.
+/// Installs one extension in a system.
 type Extend = Arc<dyn Fn(&ActorSystem) + Send + Sync>;
 
-/// Options of a system; made by [`ActorSystem::builder`].
+/// Configures and starts an actor system. Created by [`ActorSystem::builder`].
 #[derive(Clone)]
-#[must_use = "nothing is started until `.start()`"]
+#[must_use = "the system does not start until `.start()` is called"]
 pub struct ActorSystemBuilder {
     name: String,
     workers: Option<usize>,
@@ -54,7 +54,7 @@ pub struct ActorSystemBuilder {
     eviction: Option<Eviction>,
 }
 
-/// What the builder passes on.
+/// The settings that the builder passes to `Core`.
 #[derive(Debug, Clone)]
 pub(super) struct Settings {
     pub(super) shutdown_timeout: Duration,
@@ -62,25 +62,25 @@ pub(super) struct Settings {
     pub(super) dead_letter_log: DeadLetterLog,
     pub(super) supervision: Supervision,
     pub(super) top_failure: RootFailurePolicy,
-    /// What is observed of messages.
+    /// Per-message metrics and tracing settings.
     pub(super) observation: Observation,
     pub(super) fairness: Fairness,
     pub(super) bounds: Bounds,
-    /// How long a handler may keep a worker before that is told.
+    /// How long a handler may block a worker before it is reported.
     pub(super) watchdog: Option<Duration>,
     pub(super) dispatchers: Vec<(String, DispatcherConfig)>,
-    /// What the time of day is when the system starts; the machine's if not given.
+    /// The wall-clock time at startup. `None` uses the system clock.
     pub(super) wall_start: Option<SystemTime>,
-    /// What all random choices come from; the operating system's randomness if not given.
+    /// The seed for all random choices. `None` uses operating system entropy.
     pub(super) seed: Option<u64>,
-    /// Whether actors run only when somebody says so.
+    /// Whether actors run only when a test steps them.
     manual_stepping: bool,
-    /// Whether messages of remote actors travel although they stay in the process.
+    /// Whether messages to `remote` actors are serialized even within the process.
     pub(super) always_serialize: bool,
 }
 
 impl Settings {
-    /// The order in which actors run, if it is to be drawn.
+    /// Returns the seeded scheduling order, if a seed is set.
     pub(super) fn order(&self) -> Option<Arc<Order>> {
         self.seed.map(|seed| Order::new(seed, self.manual_stepping))
     }
@@ -114,69 +114,81 @@ impl ActorSystemBuilder {
         }
     }
 
-    /// How many workers run actors; by default one for each worker thread of the tokio runtime. 1 to 64.
+    /// Sets the number of workers that run actors, from 1 to 64. Defaults to one per worker thread
+    /// of the tokio runtime.
     pub fn workers(mut self, workers: usize) -> Self {
         self.workers = Some(workers);
         self
     }
 
-    /// How long a shutdown waits for the actors before it kills what is left; by default 10 seconds. Also how long a hook
-    /// of the shutdown may take unless it says otherwise.
+    /// Sets how long shutdown waits for actors to stop before killing them. Defaults to 10 seconds.
+    ///
+    /// This is also the default timeout of each shutdown hook.
     pub fn shutdown_timeout(mut self, timeout: Duration) -> Self {
         self.settings.shutdown_timeout = timeout;
         self
     }
 
-    /// The supervision of actors that are spawned without one of their own.
+    /// Sets the default supervision, used by actors that do not configure their own.
     pub fn supervision(mut self, supervision: Supervision) -> Self {
         self.settings.supervision = supervision;
         self
     }
 
-    /// What is done when a failure is escalated by an actor at the top; by default that actor is stopped.
+    /// Sets what happens when a top-level actor escalates a failure. By default the actor is
+    /// stopped.
     pub fn on_top_failure(mut self, what: RootFailurePolicy) -> Self {
         self.settings.top_failure = what;
         self
     }
 
-    /// Takes idle actors out of memory when there are too many; by default none.
+    /// Enables eviction, which passivates idle actors when too many are in memory. Disabled by
+    /// default.
     pub fn eviction(mut self, eviction: Eviction) -> Self {
         self.eviction = Some(eviction);
         self
     }
 
-    /// What is measured of each actor beside its counters, unless its spawn says otherwise; by default nothing.
+    /// Sets which metrics actors record in addition to their counters. Defaults to none. Spawn
+    /// options can override this per actor.
     pub fn metrics(mut self, metrics: MetricsLevel) -> Self {
         self.settings.observation.metrics = metrics;
         self
     }
 
-    /// Whether each handler runs in a `tracing` span: `akt.message`, at the level `info`, with the fields `actor.path`,
-    /// `method` and `uid`. It is entered whenever the handler is polled, and closed when that is through. It has no parent,
-    /// since who sent the message may have ended or be on another node: what belongs together is told by a
-    /// [context](crate::actor::MessageContext), which travels with it. By default there are none, and nothing is spent on them.
+    /// Runs each handler in a `tracing` span. Disabled by default, in which case it has no cost.
+    ///
+    /// The span is named `akt.message`, has level `info`, and has the fields `actor.path`, `method`
+    /// and `uid`. It is entered on every poll of the handler and closed when the handler completes.
+    /// It has no parent, because the sender may have terminated or be on another node. To correlate
+    /// messages, use a [context](crate::actor::MessageContext), which propagates with them.
     pub fn message_spans(mut self, on: bool) -> Self {
         self.settings.observation.spans = on;
         self
     }
 
-    /// How many messages an actor handles before the next one has its turn; by default
-    /// [32](crate::base::limits::THROUGHPUT), at least 1. More is faster, less is fairer.
+    /// Sets the maximum number of messages an actor handles per turn. Defaults to
+    /// [32](crate::base::limits::THROUGHPUT); the minimum is 1.
+    ///
+    /// Higher values improve throughput at the expense of fairness.
     pub fn throughput(mut self, messages: u32) -> Self {
         self.settings.fairness.throughput = messages.max(1);
         self
     }
 
-    /// How long a worker runs actors before it gives its thread back to tokio, whose sockets, timers and tasks wait as long;
-    /// by default [50 µs](crate::base::limits::SLICE). An actor whose messages take long gives way after that time as well,
-    /// whatever its [`throughput`](Self::throughput) is. A handler is not interrupted.
+    /// Sets how long a worker runs actors before yielding to tokio. Defaults to
+    /// [50 µs](crate::base::limits::SLICE).
+    ///
+    /// I/O, timers and tasks on the same thread are delayed for that long. An actor with slow
+    /// handlers also yields after this time, regardless of [`throughput`](Self::throughput). A
+    /// running handler is never preempted.
     pub fn slice(mut self, time: Duration) -> Self {
         self.settings.fairness.slice = time;
         self
     }
 
-    /// How many topics of one message type there may be; by default [65536](crate::base::limits::TOPICS), at least 1. A
-    /// topic beyond is refused.
+    /// Sets the maximum number of topics per message type. Further topics are rejected. Defaults to
+    /// [65536](crate::base::limits::TOPICS); the minimum is 1.
     pub fn max_topics(mut self, topics: usize) -> Self {
         self.settings.bounds.topics = topics.max(1);
         self
@@ -187,8 +199,8 @@ impl ActorSystemBuilder {
         self.max_topics(topics)
     }
 
-    /// How many subscribers one topic or pattern may have; by default
-    /// [65536](crate::base::limits::TOPIC_SUBSCRIBERS), at least 1. A subscriber beyond is refused.
+    /// Sets the maximum number of subscribers per topic or pattern. Further subscribers are
+    /// rejected. Defaults to [65536](crate::base::limits::TOPIC_SUBSCRIBERS); the minimum is 1.
     pub fn max_topic_subscribers(mut self, subscribers: usize) -> Self {
         self.settings.bounds.topic_subscribers = subscribers.max(1);
         self
@@ -199,8 +211,10 @@ impl ActorSystemBuilder {
         self.max_topic_subscribers(subscribers)
     }
 
-    /// How many patterns of topics may be subscribed to, for each message type; by default
-    /// [1024](crate::base::limits::TOPIC_PATTERNS), at least 1. One beyond is refused. A new topic is compared with all.
+    /// Sets the maximum number of subscribed topic patterns per message type. Further patterns are
+    /// rejected. Defaults to [1024](crate::base::limits::TOPIC_PATTERNS); the minimum is 1.
+    ///
+    /// Each new topic is matched against every pattern.
     pub fn max_topic_patterns(mut self, patterns: usize) -> Self {
         self.settings.bounds.topic_patterns = patterns.max(1);
         self
@@ -211,8 +225,8 @@ impl ActorSystemBuilder {
         self.max_topic_patterns(patterns)
     }
 
-    /// How many schedules there may be at once; by default [a million](crate::base::limits::SCHEDULES_MAX), at least 1.
-    /// One beyond is refused.
+    /// Sets the maximum number of active schedules. Further schedules are rejected. Defaults to
+    /// [one million](crate::base::limits::SCHEDULES_MAX); the minimum is 1.
     pub fn max_schedules(mut self, schedules: usize) -> Self {
         self.settings.bounds.schedules = schedules.max(1);
         self
@@ -223,24 +237,28 @@ impl ActorSystemBuilder {
         self.max_schedules(schedules)
     }
 
-    /// Adds a dispatcher with threads of its own, for the actors that are [spawned](crate::actor::Spawn::dispatcher) on it.
-    /// The last one of a name counts.
+    /// Adds a named dispatcher with dedicated threads for the actors
+    /// [spawned](crate::actor::Spawn::dispatcher) on it. Replaces any earlier dispatcher with the
+    /// same name.
     pub fn dispatcher(mut self, name: impl Into<String>, threads: DispatcherConfig) -> Self {
         self.settings.dispatchers.push((name.into(), threads));
         self
     }
 
-    /// Tells when a handler keeps a worker for longer than `limit`, by a warning in the log and an event
-    /// ([`WorkerBlocked`](crate::system::WorkerBlocked)); by default after [a second](crate::base::limits::BLOCKED_AFTER).
+    /// Sets how long a handler may block a worker before the watchdog reports it. Defaults to
+    /// [one second](crate::base::limits::BLOCKED_AFTER). `None` disables the watchdog.
     ///
-    /// Where there are several workers, the watchdog also sees to it that nobody waits for such a handler: what lies behind it
-    /// goes to other workers after [10 ms](crate::base::limits::LONG_TURN) or little more, and when all of them are kept, to
-    /// threads that may block, of which there are at most 64 and each comes later than the one before. That is for accidents:
-    /// when handlers block all threads of the tokio runtime, its timers and sockets wait for them whatever is done here.
-    /// While one thread is free, they go on after as long.
+    /// The watchdog logs a warning and publishes a [`WorkerBlocked`](crate::system::WorkerBlocked)
+    /// event.
     ///
-    /// It is a thread that wakes every 10 ms while there are actors at work, and twice in `limit` else. With `None` there is no
-    /// watchdog.
+    /// With multiple workers, it also moves actors queued behind a blocked handler to other workers
+    /// after about [10 ms](crate::base::limits::LONG_TURN). If all workers are blocked, it starts
+    /// up to 64 backup workers on blocking threads, at increasing intervals. This only mitigates
+    /// accidental blocking: if handlers block every thread of the tokio runtime, its timers and I/O
+    /// stall regardless. If one thread is free, they resume after the same delay.
+    ///
+    /// The watchdog thread wakes every 10 ms while actors are running, and twice per `limit`
+    /// otherwise.
     pub fn watchdog(mut self, limit: impl Into<Option<Duration>>) -> Self {
         self.settings.watchdog = limit
             .into()
@@ -248,43 +266,47 @@ impl ActorSystemBuilder {
         self
     }
 
-    /// Lets the system take it that the time of day is `start` now, and that it goes on with tokio's clock: for tests, where
-    /// that one stands and jumps. By default the time of day is the machine's, and goes on with a paused clock as well.
+    /// Starts the system's wall clock at `start` and advances it with tokio's clock. Intended for
+    /// tests that pause and advance time.
+    ///
+    /// By default the wall clock is the system clock, and also advances with a paused tokio clock.
     pub fn wall_clock_from(mut self, start: SystemTime) -> Self {
         self.settings.wall_start = Some(start);
         self
     }
 
-    /// Makes the system's choices come from `seed`. For tests, and for runs that are to be repeated; not for production,
-    /// since it is slower.
+    /// Seeds the system's random choices and scheduling order, for tests and reproducible runs.
+    /// Seeded scheduling is slower, so do not use it in production.
     ///
-    /// These are its random choices, such as the jitter of pauses and random routers, and the order in which actors run:
-    /// who is next, and how many messages it handles in its turn, is drawn anew for each turn. On a runtime with one thread
-    /// the same seed then gives the same order, as long as the program takes no other source of chance: tokio's `select!`
-    /// without `biased`, the hash maps of the standard library, the time of the machine, and threads are such sources.
+    /// The seed determines backoff jitter, random routing, which actor runs next, and how many
+    /// messages it handles in each turn. On a single-threaded runtime the same seed produces the
+    /// same order, provided the program has no other source of nondeterminism, such as tokio's
+    /// `select!` without `biased`, the standard library's hash maps, the system clock, or threads.
     ///
-    /// The order is drawn by one worker, which is the default here. With several [`workers`](Self::workers) only the random
-    /// choices come from the seed. Dispatchers with threads of their own are not part of it.
+    /// Seeded scheduling requires a single worker, which is the default when a seed is set. With
+    /// multiple [`workers`](Self::workers), the seed determines only the random choices. It does
+    /// not affect scheduling on dispatchers with dedicated threads.
     pub fn seed(mut self, seed: u64) -> Self {
         self.settings.seed = Some(seed);
         self
     }
 
-    /// Puts each message of a remote actor, and its answer, onto the wire and takes it off again.
+    /// Serializes and deserializes every message to a `remote` actor, and its reply.
     #[cfg(feature = "testkit")]
     pub(crate) fn always_serialize(mut self) -> Self {
         self.settings.always_serialize = true;
         self
     }
 
-    /// With a seed and one worker, lets actors run only when somebody says so.
+    /// Runs actors only when a test steps them. Requires a seed and a single worker.
     #[cfg(feature = "testkit")]
     pub(crate) fn manual_stepping(mut self) -> Self {
         self.settings.manual_stepping = true;
         self
     }
 
-    /// Adds a phase to the shutdown. Phases may name each other, in whatever order they are added.
+    /// Adds a shutdown phase. Phases may refer to each other regardless of the order in which they
+    /// are added.
     ///
     /// ```
     /// use akt::system::{ActorSystem, Phase, PhaseSpec};
@@ -306,22 +328,27 @@ impl ActorSystemBuilder {
         self
     }
 
-    /// How long a phase of the shutdown may take, its hooks together; by default three times the shutdown timeout. For
-    /// [`Phase::ACTORS`] it is how long actors may take to stop, by default the shutdown timeout itself.
+    /// Sets the total timeout for the hooks of a shutdown phase. Defaults to three times the
+    /// shutdown timeout.
+    ///
+    /// For [`Phase::ACTORS`], this is how long actors may take to stop, and defaults to the
+    /// shutdown timeout.
     pub fn phase_deadline(mut self, phase: Phase, deadline: Duration) -> Self {
         self.deadlines.push((phase, deadline));
         self
     }
 
-    /// Whether and how dead letters are logged; by default at `warn`, at most 10 a second.
+    /// Configures dead letter logging. By default, up to 10 per second are logged at `warn`.
     pub fn dead_letter_log(mut self, log: DeadLetterLog) -> Self {
         self.settings.dead_letter_log = log;
         self
     }
 
-    /// Keeps a value in the system by its type, before the first actor can start. Another of the same type replaces it.
+    /// Adds an extension: a system-wide value that is looked up by type. Replaces any earlier value
+    /// of the same type.
     ///
-    /// Systems that are started from clones of the builder share the value.
+    /// The value is available before the first actor starts. Systems started from clones of this
+    /// builder share it.
     ///
     /// ```
     /// use akt::system::ActorSystem;
@@ -343,10 +370,10 @@ impl ActorSystemBuilder {
         self
     }
 
-    /// As [`extension`](Self::extension), for a value that needs the system: `make` is called when the system starts,
-    /// after the extensions before it, so that it finds them. It may add hooks to the shutdown and subscribe to events.
+    /// Like [`extension`](Self::extension), but builds the value from the system.
     ///
-    /// When it panics, so does [`start`](Self::start).
+    /// `make` is called at startup and can use the extensions added before it. It may add shutdown
+    /// hooks and subscribe to events. If it panics, [`start`](Self::start) panics.
     pub fn extension_with<T: Send + Sync + 'static>(
         mut self,
         make: impl Fn(&ActorSystem) -> T + Send + Sync + 'static,
@@ -360,8 +387,8 @@ impl ActorSystemBuilder {
     /// Starts the system on the current tokio runtime.
     ///
     /// # Errors
-    /// When there is no runtime, the name is not valid, the phases of the shutdown do not fit together, or the operating
-    /// system refuses a thread for the watchdog or a dispatcher.
+    /// Fails if there is no runtime, the name or the shutdown phases are invalid, or a watchdog or
+    /// dispatcher thread cannot be spawned.
     pub fn start(self) -> Result<ActorSystem, SystemError> {
         if !crate::actor::ActorPath::is_valid_name(&self.name) {
             return Err(SystemError::NameInvalid(self.name));

@@ -1,4 +1,4 @@
-//! What all handles of a system share. Implements the port `Services`, by which cells reach it.
+//! State shared by all handles of a system. Cells access it through the `Services` trait.
 
 use std::any::Any;
 use std::future::Future;
@@ -37,7 +37,7 @@ use crate::system::wire_names::WireNames;
 /// The shared state of a system.
 pub(super) struct Core {
     pub(super) name: String,
-    /// The tokio runtime that it was started on.
+    /// The tokio runtime that the system was started on.
     pub(super) runtime: task::Handle,
     pub(super) dispatcher: Dispatcher,
     pub(super) alarms: Alarms<Alarm>,
@@ -45,7 +45,7 @@ pub(super) struct Core {
     pub(super) roots: RootActors,
     pub(super) tallies: Tallies,
     observation: Observation,
-    /// Rung when the last top-level actor has ended.
+    /// Notified when the last top-level actor terminates.
     pub(super) empty: Notify,
     pub(super) names: Names,
     wire_names: WireNames,
@@ -60,7 +60,8 @@ pub(super) struct Core {
     pub(super) dispatchers: Dispatchers,
     pub(super) fairness: Fairness,
     pub(super) bounds: Bounds,
-    /// Where actors live that say nothing else. Weak, since a home keeps its system.
+    /// The default `Home` for actors. Weak, because a `Home` holds a strong reference to its
+    /// system.
     home: Mutex<Weak<Home>>,
     always_serialize: bool,
     rng: Mutex<Rng>,
@@ -113,7 +114,7 @@ impl Core {
         })
     }
 
-    /// Where actors live that say nothing else.
+    /// Returns the default `Home` for actors.
     pub(super) fn home(self: &Arc<Self>) -> Arc<Home> {
         let mut known = self.home.lock();
         known.upgrade().unwrap_or_else(|| {
@@ -132,7 +133,7 @@ impl Drop for Core {
     }
 }
 
-/// The time of day of a system.
+/// Creates the wall clock of a system.
 fn wall(start: Option<SystemTime>) -> WallClock {
     start.map_or_else(WallClock::of_machine, WallClock::starting_at)
 }
@@ -145,15 +146,15 @@ impl Owner for Core {
         if !actors.is_empty() {
             tracing::debug!(
                 actors = actors.len(),
-                "the tokio runtime ended before its system; the actors are killed"
+                "tokio runtime shut down before the actor system; killing actors"
             );
         }
         for actor in actors {
             actor.stop(StopKind::Kill);
         }
-        // Both may hold the system, which would keep itself for ever.
+        // Shutdown hooks and activation slots may hold the system; break those reference cycles.
         self.shutdown.abandon();
-        // Nobody waits here: the runtime has gone.
+        // The runtime is gone, so do not wait for the slots to settle.
         for activation_slot in self.names.forget_residents() {
             contain(|| drop(activation_slot));
         }
@@ -241,7 +242,7 @@ impl Services for Core {
         let Some(alarm) = self.alarms.cancel(id) else {
             return false;
         };
-        // It may hold values of users.
+        // The timer may own user values whose `Drop` panics.
         contain(|| drop(alarm));
         true
     }

@@ -1,4 +1,4 @@
-//! Dispatchers with names and threads of their own, for groups of actors, and what is told of handlers that block.
+//! Named dispatchers with dedicated threads, and reporting of blocked workers.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
@@ -13,11 +13,11 @@ use crate::base::limits::WORKERS_MAX;
 use crate::dispatch::{Dispatcher, Fairness, Home, Owner, Pinned, task};
 use crate::system::core::Core;
 
-/// A dispatcher for a group of actors: threads of its own, and how many messages an actor handles in a turn.
+/// Configuration for a dispatcher that runs a group of actors on dedicated threads.
 ///
-/// What runs there neither waits for the other actors of the system nor keeps them waiting. Its handlers use the tokio
-/// runtime of the system, for sockets and timers. Its threads do not know virtual time: a paused clock goes on while they
-/// work.
+/// These actors do not compete for workers with the rest of the system. Their handlers still use
+/// the system's tokio runtime for I/O and timers. The threads are not aware of virtual time: a
+/// paused clock can auto-advance while they are busy.
 ///
 /// ```
 /// use akt::prelude::*;
@@ -52,7 +52,7 @@ pub struct DispatcherConfig {
 }
 
 impl DispatcherConfig {
-    /// So many threads, 1 to 64.
+    /// Creates a configuration with the given number of threads, from 1 to 64.
     #[must_use]
     pub const fn new(threads: usize) -> Self {
         Self {
@@ -61,17 +61,18 @@ impl DispatcherConfig {
         }
     }
 
-    /// How many messages an actor handles before the next one has its turn; by default
-    /// [32](crate::base::limits::THROUGHPUT), at least 1. With 1 the actors take turns at every message, which is fair and
-    /// slow.
+    /// Sets the maximum number of messages an actor handles per turn. Defaults to
+    /// [32](crate::base::limits::THROUGHPUT); the minimum is 1, which is the fairest and slowest
+    /// setting.
     #[must_use]
     pub const fn throughput(mut self, messages: u32) -> Self {
         self.fairness.throughput = if messages == 0 { 1 } else { messages };
         self
     }
 
-    /// As [`ActorSystemBuilder::slice`](crate::system::ActorSystemBuilder::slice), for these threads; by default
-    /// [50 µs](crate::base::limits::SLICE). More is faster where no handler waits for sockets or timers.
+    /// Like [`ActorSystemBuilder::slice`](crate::system::ActorSystemBuilder::slice), but for this
+    /// dispatcher. Defaults to [50 µs](crate::base::limits::SLICE). A longer slice improves
+    /// throughput if no handler waits for I/O or timers.
     #[must_use]
     pub const fn slice(mut self, time: Duration) -> Self {
         self.fairness.slice = time;
@@ -79,24 +80,27 @@ impl DispatcherConfig {
     }
 }
 
-/// A handler keeps a worker: it computes, or it blocks. Published on the event stream, once for each such handler.
+/// An event published once for each handler that blocks a worker, by a blocking call or a long
+/// computation.
 ///
-/// Others are slowed down by that, and wait for its end in a system with one worker. Handlers that block belong on threads that
-/// may: `#[handler(blocking)]`, or a dispatcher of their own.
+/// Such a handler delays other actors, and stalls them entirely in a system with one worker. Use
+/// `#[handler(blocking)]` or a dedicated dispatcher for blocking work.
 ///
-/// It names the actor and not the method. A message is gone into its handler when this is noticed, so every message would have
-/// to leave its name behind, at a cost to all for the few that are asked after. With
-/// [`message_spans`](crate::system::ActorSystemBuilder::message_spans) a subscriber of `tracing` sees which method it is in.
+/// The event identifies the actor but not the method: the handler has already consumed the message,
+/// and recording the method in advance would slow down every message. Enable
+/// [`message_spans`](crate::system::ActorSystemBuilder::message_spans) to see the method in a
+/// `tracing` subscriber.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct WorkerBlocked {
-    /// The actor; none if it has ended meanwhile, or stands too deep in the tree to be found.
+    /// The actor's path, or `None` if it has terminated or the bounded search of the actor tree did
+    /// not find it.
     pub path: Option<ActorPath>,
-    /// Its incarnation; 0 if it is not known.
+    /// The actor's incarnation, or 0 if unknown.
     pub uid: u64,
-    /// Which worker of its dispatcher it keeps.
+    /// The index of the blocked worker within its dispatcher.
     pub worker: usize,
-    /// For how long at least, when it was noticed.
+    /// A lower bound on how long the worker had been blocked when this was detected.
     pub since: Duration,
 }
 
@@ -106,11 +110,11 @@ impl fmt::Display for WorkerBlocked {
             Some(path) => write!(f, "a handler of {path} ")?,
             None => f.write_str("a handler ")?,
         }
-        write!(f, "keeps worker {} for {:?}", self.worker, self.since)
+        write!(f, "has blocked worker {} for {:?}", self.worker, self.since)
     }
 }
 
-/// The dispatchers of one system that have names.
+/// The named dispatchers of one system.
 #[derive(Default)]
 pub(super) struct Dispatchers {
     named: Mutex<BTreeMap<String, Named>>,
@@ -119,7 +123,8 @@ pub(super) struct Dispatchers {
 struct Named {
     dispatcher: Dispatcher,
     fairness: Fairness,
-    /// Shared by the actors that live there. Weak, since a home keeps its system.
+    /// Shared by this dispatcher's actors. Weak, because a `Home` holds a strong reference to its
+    /// system.
     home: Weak<Home>,
 }
 
@@ -148,7 +153,7 @@ impl Dispatchers {
         Ok(())
     }
 
-    /// Where the actors of the dispatcher `name` live.
+    /// Returns the `Home` for actors on the dispatcher `name`.
     pub(super) fn home(&self, name: &str, services: Arc<dyn Services>) -> Option<Arc<Home>> {
         let mut named = self.named.lock();
         let named = named.get_mut(name)?;
@@ -166,7 +171,7 @@ impl Dispatchers {
     }
 }
 
-/// A home for one actor, on a thread of its own. Its children live `around`.
+/// Creates a `Home` that runs one actor on a dedicated thread. Its children use `around`.
 pub(super) fn pinned(
     around: Arc<Home>,
     runtime: &task::Handle,
@@ -180,7 +185,7 @@ pub(super) fn pinned(
 }
 
 impl Core {
-    /// Starts what the builder asked for.
+    /// Starts the watchdog and the named dispatchers.
     pub(super) fn start_dispatchers(
         &self,
         watchdog: Option<Duration>,
@@ -197,9 +202,9 @@ impl Core {
         Ok(())
     }
 
-    /// The actor that lies at `address`, if it has not ended. Looks at each until it is found.
+    /// Finds the live actor whose cell is at `address`, by linear search.
     fn at(&self, address: usize) -> Option<AnyRef> {
-        /// More than this are not looked at: it is for a line in a log.
+        /// Bounds the search, since the result is only used for diagnostics.
         const LOOKS: usize = 1_000_000;
         let mut waiting = self.roots.all();
         for _ in 0..LOOKS {
@@ -212,7 +217,7 @@ impl Core {
         None
     }
 
-    /// Tells that a handler keeps a worker.
+    /// Logs and publishes a `WorkerBlocked` event.
     pub(super) fn handler_blocks(&self, address: usize, worker: usize, since: Duration) {
         let actor = self.at(address);
         let event = WorkerBlocked {
@@ -221,7 +226,7 @@ impl Core {
             worker,
             since,
         };
-        tracing::warn!("{event}; let it run on a thread that may block, or give way");
+        tracing::warn!("{event}; use `#[handler(blocking)]` or yield periodically");
         self.events.publish(event);
     }
 }

@@ -1,8 +1,7 @@
-//! Taking idle actors out of memory when there are too many of them.
+//! Eviction: passivates idle actors when too many are in memory.
 //!
-//! A sweep looks at all actors now and then; between two sweeps nothing is noted, so a message costs nothing for this. What
-//! a sweep can see is how many messages each actor has handled in all. So "last used" means the sweep in which that number
-//! was last found to have grown, and "often used" by how much.
+//! A periodic sweep reads each actor's count of processed messages, so eviction adds no per-message
+//! cost. Recency is the last sweep in which the count grew, and frequency is how much it grew.
 
 use std::collections::HashMap;
 use std::fmt;
@@ -17,10 +16,10 @@ use crate::dispatch::task;
 use crate::system::core::Core;
 use crate::system::inspect::{Walk, Walker};
 
-/// Actors that a sweep looks at before it lets other tasks have the thread.
+/// The number of actors a sweep visits before yielding.
 const SLICE: usize = 1024;
 
-/// Which actors are taken first.
+/// Which actors are evicted first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Order {
     LeastRecent,
@@ -28,23 +27,24 @@ enum Order {
     LeastFrequent,
 }
 
-/// When and which idle actors are taken out of memory. Set by
+/// A policy for passivating idle actors when too many are in memory. Passed to
 /// [`ActorSystemBuilder::eviction`](crate::system::ActorSystemBuilder::eviction).
 ///
-/// It concerns actors that leave memory anyway, by their [passivation](crate::actor::Spawn::passivate), and those that were
-/// spawned [evictable](crate::actor::Spawn::evictable). Such an actor is taken only if nothing
-/// [holds it back](crate::actor::Spawn::passivate): it has no children, is not suspended, and has nothing to do at that
-/// moment. It ends as if its idle time were over, with the reason
+/// It applies to actors spawned with [passivation](crate::actor::Spawn::passivate) or as
+/// [evictable](crate::actor::Spawn::evictable). An actor is evicted only if it
+/// [can be passivated](crate::actor::Spawn::passivate): it is idle, has no children and is not
+/// suspended. It stops as if its idle timeout had elapsed, with the reason
 /// [`Passivated`](crate::actor::StopReason::Passivated).
 ///
-/// # How many
-/// As long as no more than `limit` of these actors are in memory, none is taken. When there are more, those above the limit
-/// are, or the given [fraction](Self::fraction) of all of them if that is more: so that not each sweep has to take some. If
-/// a chosen one is in use, it stays, and no other is taken for it before the next sweep.
+/// # Number of actors evicted
+/// Nothing is evicted while at most `limit` such actors are in memory. Above that, a sweep evicts
+/// the excess or the configured [fraction](Self::fraction) of them, whichever is larger, so that
+/// not every sweep has to evict. If a selected actor is busy, it is skipped and no replacement is
+/// chosen until the next sweep.
 ///
-/// # How exact
-/// Actors are looked at [once in a while](Self::every), and what happens in between is one moment: two actors that were last
-/// used between the same two sweeps were used equally recently. Of equal ones the older actor goes first.
+/// # Precision
+/// Usage is sampled [once per sweep](Self::every), so actors last used between the same two sweeps
+/// count as equally recent. On a tie, the older actor is evicted first.
 ///
 /// ```
 /// use std::time::Duration;
@@ -77,23 +77,25 @@ impl Eviction {
         }
     }
 
-    /// Those that were not used for longest go first.
+    /// Evicts the least recently used actors first.
     pub fn lru(limit: usize) -> Self {
         Self::new(Order::LeastRecent, limit)
     }
 
-    /// Those that were used last go first: for actors that are seldom needed again soon.
+    /// Evicts the most recently used actors first. Suits actors that are rarely needed again soon
+    /// after use.
     pub fn mru(limit: usize) -> Self {
         Self::new(Order::MostRecent, limit)
     }
 
-    /// Those that were used least go first. The messages of earlier times count less: half with each sweep.
+    /// Evicts the least frequently used actors first. The weight of past messages halves with each
+    /// sweep.
     pub fn lfu(limit: usize) -> Self {
         Self::new(Order::LeastFrequent, limit)
     }
 
-    /// How much of all these actors is taken at once at least, from 0 to 1; by default
-    /// [a tenth](crate::base::limits::EVICTION_FRACTION). What is not in between counts as the nearer end.
+    /// Sets the minimum fraction of evictable actors to evict when the limit is exceeded, clamped
+    /// to between 0 and 1. Defaults to [0.1](crate::base::limits::EVICTION_FRACTION).
     pub fn fraction(mut self, fraction: f64) -> Self {
         self.fraction = if fraction.is_nan() {
             0.0
@@ -103,20 +105,22 @@ impl Eviction {
         self
     }
 
-    /// How often the actors are looked at; by default every [10 seconds](crate::base::limits::EVICTION_EVERY), at least a
-    /// millisecond. A sweep takes time in proportion to the actors of the system, on a task of its own that lets others run
-    /// in between.
+    /// Sets the interval between sweeps. Defaults to
+    /// [10 seconds](crate::base::limits::EVICTION_EVERY); the minimum is 1 ms.
+    ///
+    /// A sweep takes time proportional to the number of actors in the system. It runs in its own
+    /// task and yields periodically.
     pub fn every(mut self, every: Duration) -> Self {
         self.every = every.max(Duration::from_millis(1));
         self
     }
 
-    /// How many of so many actors are to go.
+    /// Returns how many of `actors` to evict.
     #[allow(
         clippy::cast_precision_loss,
         clippy::cast_possible_truncation,
         clippy::cast_sign_loss,
-        reason = "a part of a number of actors, which is exact enough"
+        reason = "an approximate fraction of the actor count is sufficient"
     )]
     fn excess(&self, actors: usize) -> usize {
         if actors <= self.limit {
@@ -127,18 +131,18 @@ impl Eviction {
     }
 }
 
-/// What is known about one actor.
+/// The usage record of one actor.
 #[derive(Debug, Clone, Copy)]
 struct Mark {
     processed: u64,
-    /// The sweep that last found it used.
+    /// The last sweep in which its message count grew.
     used: u64,
-    /// How many messages it had, the older ones counted less.
+    /// Its message count, with exponential decay.
     frequency: u64,
     seen: u64,
 }
 
-/// What sweeps remember.
+/// Usage records retained between sweeps.
 #[derive(Default)]
 struct Ledger {
     sweep: u64,
@@ -150,12 +154,12 @@ impl Ledger {
         self.sweep += 1;
     }
 
-    /// Notes how many messages an actor has handled in all.
+    /// Records an actor's total number of processed messages.
     fn note(&mut self, uid: u64, processed: u64) {
         let sweep = self.sweep;
         let mark = self.marks.entry(uid).or_insert(Mark {
             processed: 0,
-            // A new one is used by its birth.
+            // Spawning counts as a use.
             used: sweep,
             frequency: 0,
             seen: sweep,
@@ -175,7 +179,7 @@ impl Ledger {
         self.marks.retain(|_, mark| mark.seen == sweep);
     }
 
-    /// In which place an actor goes: the least first.
+    /// Returns an actor's sort key. The lowest is evicted first.
     fn rank(&self, order: Order, uid: u64) -> (u64, u64) {
         let rank = self.marks.get(&uid).map_or(0, |mark| match order {
             Order::LeastRecent => mark.used,
@@ -186,7 +190,7 @@ impl Ledger {
     }
 }
 
-/// The sweeps of one system.
+/// Runs the eviction sweeps of one system.
 pub(super) struct Sweeper {
     eviction: Eviction,
     ledger: Ledger,
@@ -194,7 +198,7 @@ pub(super) struct Sweeper {
 }
 
 impl Sweeper {
-    /// Begins to sweep. It ends with the alarms of the system.
+    /// Starts periodic sweeps, which continue until the system's timers are closed.
     pub(super) fn start(eviction: Eviction, core: &Arc<Core>) {
         let sweeper = Self {
             eviction,
@@ -208,7 +212,7 @@ impl Sweeper {
         let due = time::later(time::now(), self.eviction.every);
         let job = move || {
             if let Some(core) = self.core.upgrade() {
-                // A task of its own: a sweep over very many actors would hold up other alarms.
+                // Use a separate task, because a long sweep would delay other timers.
                 let runtime = core.runtime.clone();
                 drop(task::spawn_on(&runtime, self.sweep()));
             }
@@ -217,13 +221,13 @@ impl Sweeper {
     }
 
     async fn sweep(mut self) {
-        // Those that nothing holds back, with their places among those who go.
+        // Eviction candidates and their ranks.
         let mut free: Vec<((u64, u64), AnyRef)> = Vec::new();
         let mut actors = 0;
         self.ledger.begin();
         let mut walker = Walker::new(Walk::ALL);
         'walk: loop {
-            // Not kept from slice to slice: the system may end in between.
+            // Do not hold the system across a yield, so that it can be dropped mid-sweep.
             let Some(core) = self.core.upgrade() else {
                 return;
             };
@@ -255,7 +259,7 @@ impl Sweeper {
             }
             actor.evict();
         }
-        // What is dropped here may be the last reference.
+        // This may drop the last reference to an actor.
         drop(free);
         if let Some(core) = self.core.upgrade() {
             self.arm(&core);

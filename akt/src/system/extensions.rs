@@ -1,4 +1,4 @@
-//! Values of the whole system, by type: what services and programs hang on it.
+//! Extensions: system-wide values that are looked up by type.
 
 use std::any::{Any, TypeId};
 use std::sync::Arc;
@@ -12,7 +12,7 @@ use crate::system::ActorSystem;
 pub(super) struct Extensions(DashMap<TypeId, Arc<dyn Any + Send + Sync>>);
 
 impl Extensions {
-    /// Keeps a value by its type; gives back the one that was there.
+    /// Stores a value and returns the previous value of that type.
     pub(super) fn insert<T: Send + Sync + 'static>(&self, value: Arc<T>) -> Option<Arc<T>> {
         self.0
             .insert(TypeId::of::<T>(), value)
@@ -27,22 +27,23 @@ impl Extensions {
 }
 
 impl ActorSystem {
-    /// Keeps a value of the whole system by its type; gives back the one that it replaces.
+    /// Stores a system-wide value and returns the previous value of that type.
     ///
-    /// What actors need from their start on is better given to the builder: see
+    /// For values that actors need at startup, prefer
     /// [`ActorSystemBuilder::extension`](crate::system::ActorSystemBuilder::extension).
     pub fn insert_extension<T: Send + Sync + 'static>(&self, value: Arc<T>) -> Option<Arc<T>> {
         self.core.extensions.insert(value)
     }
 
-    /// The value of type `T` that the builder or [`ActorSystem::insert_extension`] keeps in this system. Actors get it
-    /// by `ctx.extension::<T>()`.
+    /// Returns the extension of type `T`, added by the builder or by
+    /// [`ActorSystem::insert_extension`]. In an actor, use `ctx.extension::<T>()`.
     #[must_use]
     pub fn extension<T: Send + Sync + 'static>(&self) -> Option<Arc<T>> {
         self.core.extensions.get()
     }
 
-    /// The value of type `T`, which is made if there is none yet. `make` runs under a lock, so it must be short and ours.
+    /// Returns the extension of type `T`, creating it if necessary. `make` runs under a lock, so it
+    /// must be fast and must not call user code.
     pub(crate) fn extension_or<T: Send + Sync + 'static>(
         &self,
         make: impl FnOnce() -> T,
@@ -54,7 +55,7 @@ impl ActorSystem {
         };
         match found.downcast() {
             Ok(value) => value,
-            Err(_) => unreachable!("invariant: an extension stands under its own type"),
+            Err(_) => unreachable!("invariant: extensions are keyed by their type"),
         }
     }
 }

@@ -1,4 +1,4 @@
-//! [`ActorSystem`]: the handle by which a program reaches its actors.
+//! The [`ActorSystem`] handle.
 
 use std::any::{Any, TypeId};
 use std::fmt;
@@ -18,9 +18,10 @@ use crate::system::events::EventStream;
 use crate::system::names::NameObserver;
 use crate::system::scheduler::Scheduler;
 
-/// The actors of one process. Cheap to clone; all clones are the same system.
+/// A handle to an actor system, used to spawn and find actors. Cheap to clone; all clones refer to
+/// the same system.
 ///
-/// Dropping the handles does not stop the actors; [`ActorSystem::shutdown`] does.
+/// Dropping the handles does not stop the actors. Call [`ActorSystem::shutdown`] to do so.
 ///
 /// ```
 /// use akt::prelude::*;
@@ -36,7 +37,7 @@ use crate::system::scheduler::Scheduler;
 #[derive(Clone)]
 pub struct ActorSystem {
     pub(super) core: Arc<Core>,
-    /// Where its actors live unless they say otherwise.
+    /// The default `Home` for actors.
     home: Arc<Home>,
 }
 
@@ -44,12 +45,12 @@ impl ActorSystem {
     /// Starts a system with the default options on the current tokio runtime.
     ///
     /// # Errors
-    /// When there is no runtime, the name is not valid, or the operating system refuses a thread for the watchdog.
+    /// Fails if there is no runtime, the name is invalid, or the watchdog thread cannot be spawned.
     pub fn new(name: impl Into<String>) -> Result<Self, SystemError> {
         Self::builder(name).start()
     }
 
-    /// Options of a new system.
+    /// Returns a builder for configuring a new system.
     pub fn builder(name: impl Into<String>) -> ActorSystemBuilder {
         ActorSystemBuilder::new(name.into())
     }
@@ -59,29 +60,31 @@ impl ActorSystem {
         Self { core, home }
     }
 
-    /// The system's name.
+    /// Returns the system's name.
     #[must_use]
     pub fn name(&self) -> &str {
         &self.core.name
     }
 
-    /// How many workers run actors.
+    /// Returns the number of workers that run actors.
     #[must_use]
     pub fn workers(&self) -> usize {
         self.core.dispatcher.workers()
     }
 
-    /// The tokio runtime that the system was started on: what belongs to the system runs there, whoever starts it.
+    /// Returns the tokio runtime that the system was started on. All system tasks run there,
+    /// regardless of the caller's runtime.
     pub(crate) fn runtime(&self) -> &task::Handle {
         &self.core.runtime
     }
 
-    /// How much there may be here.
+    /// Returns the system's resource limits.
     pub(crate) fn bounds(&self) -> Bounds {
         self.core.bounds
     }
 
-    /// Where its actors live, as [`RefTarget::home`](crate::actor::RefTarget::home) gives it.
+    /// Returns the default `Home`, type-erased as in
+    /// [`RefTarget::home`](crate::actor::RefTarget::home).
     pub(crate) fn home(&self) -> Arc<dyn Any + Send + Sync> {
         Arc::clone(&self.home) as _
     }
@@ -91,14 +94,16 @@ impl ActorSystem {
         self.core.random()
     }
 
-    /// A top-level actor, ready to be spawned: await it.
+    /// Returns a builder that spawns `actor` as a top-level actor when awaited.
     ///
-    /// Without a factory it cannot be restarted: the first failure stops it. See [`ActorSystem::spawn_with`].
+    /// An actor without a factory cannot be restarted, so by default its first failure stops it.
+    /// See [`ActorSystem::spawn_with`].
     pub fn spawn<A: Actor>(&self, actor: A) -> SpawnOf<'static, A, Once<A>> {
         Spawn::top(Arc::clone(&self.home), Once(actor))
     }
 
-    /// A top-level actor that is built by `factory`, now and for each restart.
+    /// Returns a builder that spawns a restartable top-level actor when awaited. `factory` creates
+    /// the initial state and the state after each restart.
     pub fn spawn_with<A: Actor, F>(&self, factory: F) -> SpawnOf<'static, A, Factory<A>>
     where
         F: Fn() -> A + Send + Sync + 'static,
@@ -106,9 +111,12 @@ impl ActorSystem {
         Spawn::top(Arc::clone(&self.home), Factory(Box::new(factory)))
     }
 
-    /// The actor of that name or path, if it has started, has not ended, and is an `A`: `find::<Account>(…)`, or
-    /// `find::<dyn Ledger>(…)` for any that implements the protocol. A bare name is looked up under `/user`. One that
-    /// [comes back](crate::actor::Spawn::reactivate) is found also while it is not in memory.
+    /// Looks up a running actor by name or path. Returns `None` if there is none or it is not an
+    /// `A`.
+    ///
+    /// Use `find::<Account>(…)` for an actor type, or `find::<dyn Ledger>(…)` for any actor that
+    /// implements a protocol. A bare name is resolved under `/user`. An actor with
+    /// [reactivation](crate::actor::Spawn::reactivate) is found even while passivated.
     #[must_use]
     pub fn find<A: Facet + ?Sized>(&self, name: &str) -> Option<A::Ref> {
         let actor = match self.core.names.activation_slot(&ActorPath::resolve(name)) {
@@ -121,88 +129,89 @@ impl ActorSystem {
         Some(A::reference(actor))
     }
 
-    /// The actor of that name or path, whatever its type.
+    /// Looks up an actor of any type by name or path.
     #[must_use]
     pub fn find_any(&self, name: &str) -> Option<AnyRef> {
         self.core.names.find(&ActorPath::resolve(name))
     }
 
-    /// Lets the actor of that name or path go on, if it is suspended: see
-    /// [`ActorRef::reinstate`](crate::actor::ActorRef::reinstate). False if there is no such actor.
+    /// Reinstates the actor with this name or path if it is suspended. Returns `false` if there is
+    /// no such actor. See [`ActorRef::reinstate`](crate::actor::ActorRef::reinstate).
     pub fn reinstate(&self, name: &str) -> bool {
         let actor = self.find_any(name);
         actor.inspect(AnyRef::reinstate).is_some()
     }
 
-    /// Restarts the actor of that name or path: see [`ActorRef::restart`](crate::actor::ActorRef::restart). False if there is
-    /// no such actor.
+    /// Restarts the actor with this name or path. Returns `false` if there is no such actor. See
+    /// [`ActorRef::restart`](crate::actor::ActorRef::restart).
     pub fn restart(&self, name: &str) -> bool {
         let actor = self.find_any(name);
         actor.inspect(AnyRef::restart).is_some()
     }
 
-    /// Suspends the actor of that name or path: see [`ActorRef::suspend`](crate::actor::ActorRef::suspend). False if there
-    /// is no such actor.
+    /// Suspends the actor with this name or path. Returns `false` if there is no such actor. See
+    /// [`ActorRef::suspend`](crate::actor::ActorRef::suspend).
     pub fn suspend(&self, name: &str) -> bool {
         let actor = self.find_any(name);
         actor.inspect(AnyRef::suspend).is_some()
     }
 
-    /// How many top-level actors there are.
+    /// Returns the number of top-level actors.
     #[must_use]
     pub fn top_level_actors(&self) -> usize {
         self.core.roots.count()
     }
 
-    /// The event stream: what the system and the program publish for whoever listens.
+    /// Returns the event stream, which carries both system and application events.
     #[must_use]
     pub fn events(&self) -> EventStream {
         self.core.events.clone()
     }
 
-    /// Subscribes to the messages that reach no handler. The newest `capacity` wait unread; older ones are counted.
+    /// Subscribes to dead letters: messages that never reached a handler. The newest `capacity` are
+    /// buffered; older ones are dropped and counted.
     #[must_use]
     pub fn dead_letters(&self, capacity: usize) -> DeadLetters {
         DeadLetters::new(&self.core.events, capacity)
     }
 
-    /// How many messages have reached no handler so far.
+    /// Returns the total number of dead letters so far.
     #[must_use]
     pub fn dead_letter_count(&self) -> u64 {
         self.core.office.total()
     }
 
-    /// The top-level actors that have not ended.
+    /// Returns the live top-level actors.
     #[cfg(feature = "testkit")]
     pub(crate) fn roots(&self) -> Vec<AnyRef> {
         self.core.roots.all()
     }
 
-    /// The workers, for who gives them their order.
+    /// Returns the default dispatcher, for manual stepping.
     #[cfg(feature = "testkit")]
     pub(crate) fn dispatcher(&self) -> &crate::dispatch::Dispatcher {
         &self.core.dispatcher
     }
 
-    /// Notes a message that reached no handler.
+    /// Records a dead letter.
     pub(crate) fn note_dead_letter(&self, letter: DeadLetter) {
         self.core.dead_letter(letter);
     }
 
-    /// Messages that are sent at a later time, or again and again.
+    /// Returns the scheduler, which sends delayed and periodic messages.
     #[must_use]
     pub fn scheduler(&self) -> Scheduler {
         Scheduler::new(Arc::clone(&self.core))
     }
 
-    /// Takes the names between nodes of a type that is not spawned by one: a grain.
-    #[allow(dead_code, reason = "only grains are called by their type")]
+    /// Registers the wire names of a grain type, which is not spawned by name.
+    #[allow(dead_code, reason = "only used by grains")]
     pub(crate) fn declare<A: Actor>(&self) -> Result<(), Box<WireNameTaken>> {
         declare::<A>(&*self.core)
     }
 
-    /// Lets `observer` see every actor that is or becomes visible under a name, as long as it lives.
-    #[allow(dead_code, reason = "only remoting tells others what there is")]
+    /// Notifies `observer` of every current and future named actor, until the observer is dropped.
+    #[allow(dead_code, reason = "only used by remoting")]
     pub(crate) fn on_published(&self, observer: &Arc<impl NameObserver>) {
         self.core.names.observe(observer);
     }
@@ -217,7 +226,7 @@ impl fmt::Debug for ActorSystem {
 }
 
 impl ActorSystem {
-    /// The system of the actor whose turn runs on this thread.
+    /// Returns the system of the actor currently running on this thread.
     #[cfg(feature = "remote")]
     pub(crate) fn of_turn() -> Option<Self> {
         let actor = crate::actor::cell::current::actor()?;
@@ -226,12 +235,12 @@ impl ActorSystem {
     }
 }
 
-/// The system of a context. In the prelude.
+/// Gives an actor's context access to its system. Included in the prelude.
 pub trait SystemExt {
-    /// The system that this actor lives in.
+    /// Returns the system that this actor belongs to.
     fn system(&self) -> ActorSystem;
 
-    /// The value of type `T` that the system keeps: see
+    /// Returns the system's extension of type `T`. See
     /// [`ActorSystemBuilder::extension`](crate::system::ActorSystemBuilder::extension).
     fn extension<T: Send + Sync + 'static>(&self) -> Option<Arc<T>> {
         self.system().extension()

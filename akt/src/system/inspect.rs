@@ -1,9 +1,10 @@
-//! Looking at a system: totals, and a snapshot of the whole tree. Nothing is sent to any actor, and none is stopped.
+//! System-wide metrics and snapshots of the actor tree. Reading them neither messages nor pauses
+//! any actor.
 //!
-//! What is counted when it happens rarely, a birth or an end, is counted in shards, so that threads do not meet there.
-//! So totals cost the same however many actors there are. Messages are counted by each actor for itself, since anything else
-//! would cost each message; their sum is taken when somebody asks for that, and an actor that ends adds its count to those of
-//! the ended.
+//! Infrequent events such as spawns and terminations use sharded counters, which avoid contention
+//! and can be read in constant time. Each actor counts its own messages, because a shared counter
+//! would slow down every message. Those counts are summed on demand, and a terminating actor adds
+//! its count to a shard.
 
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -18,11 +19,11 @@ use crate::system::ActorSystem;
 use crate::system::core::Core;
 use crate::system::roots::{Cursor, RootActors, SHARDS, shard_of};
 
-/// The counters of one shard, on cache lines of its own.
+/// The counters of one shard, aligned to avoid false sharing.
 #[derive(Default)]
 #[repr(align(128))]
 struct Shard {
-    /// Children only: who keeps the others counts them.
+    /// Counts children only. `RootActors` counts top-level actors.
     spawned: AtomicU64,
     ended: AtomicU64,
     failed_for_good: AtomicU64,
@@ -32,7 +33,7 @@ struct Shard {
     processed: AtomicU64,
 }
 
-/// What has happened to the actors of one system.
+/// The lifecycle counters of one system.
 pub(super) struct Tallies {
     shards: [Shard; SHARDS],
     born: Instant,
@@ -70,13 +71,14 @@ impl Tallies {
                     StopReason::Passivated => one(&shard.passivated),
                     StopReason::Stopped | StopReason::Killed | StopReason::AlreadyStopped => {}
                 }
-                // Last, and read first: nobody is counted as ended whose messages are not.
+                // Written last and read first, so an actor counted as terminated also has its
+                // messages counted.
                 shard.ended.fetch_add(1, Ordering::Release);
             }
         }
     }
 
-    /// The messages of the actors that have ended.
+    /// Returns the number of messages processed by terminated actors.
     fn of_ended(&self) -> u64 {
         self.sum(|shard| &shard.processed)
     }
@@ -90,31 +92,31 @@ impl Tallies {
     }
 }
 
-/// Numbers about a whole system at one moment: see [`ActorSystem::stats`].
+/// System-wide metrics, returned by [`ActorSystem::stats`].
 ///
-/// They are read one after the other while actors come and go; two need not fit together.
+/// The counters are not read atomically, so they may be inconsistent with each other.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct SystemStats {
-    /// Actors that have not ended.
+    /// The number of live actors.
     pub alive: u64,
-    /// Actors that were spawned, children included.
+    /// The number of actors spawned, including children.
     pub spawned: u64,
-    /// Actors that have ended, for whatever reason.
+    /// The number of actors that have terminated for any reason.
     pub ended: u64,
-    /// Those of them that ended because they failed.
+    /// The number of actors that terminated because of a failure.
     pub ended_by_failure: u64,
-    /// Those of them that left memory by themselves, or by an eviction.
+    /// The number of actors that terminated by passivation or eviction.
     pub passivated: u64,
-    /// Restarts of actors.
+    /// The number of actor restarts.
     pub restarts: u64,
-    /// Failures of actors, restarted afterwards or not.
+    /// The number of actor failures, whether or not a restart followed.
     pub failures: u64,
-    /// Messages that reached no handler.
+    /// The number of messages that never reached a handler.
     pub dead_letters: u64,
-    /// Timers, schedules and timeouts that wait for their time.
+    /// The number of pending timers, schedules and timeouts.
     pub alarms: usize,
-    /// How long ago the system was started.
+    /// The time since the system started.
     pub uptime: Duration,
 }
 
@@ -122,21 +124,21 @@ pub struct SystemStats {
 #[derive(Debug, Clone, PartialEq)]
 #[non_exhaustive]
 pub struct ActorSnapshot {
-    /// Where it is.
+    /// The actor's path.
     pub path: ActorPath,
-    /// Its incarnation.
+    /// The actor's incarnation.
     pub uid: u64,
-    /// The incarnation of its parent; `None` at the top.
+    /// The parent's incarnation, or `None` for a top-level actor.
     pub parent: Option<u64>,
-    /// How many actors are above it.
+    /// The number of ancestors.
     pub depth: usize,
-    /// The declared name of its type.
+    /// The declared name of the actor's type.
     pub actor: &'static str,
-    /// Its numbers.
+    /// The actor's metrics.
     pub stats: ActorStats,
 }
 
-/// How much a snapshot takes in.
+/// Limits the size and depth of a snapshot.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[must_use]
 pub struct SnapshotLimit(Walk);
@@ -149,7 +151,7 @@ impl Default for SnapshotLimit {
 }
 
 impl SnapshotLimit {
-    /// At most so many actors, those nearest to the top first.
+    /// Includes at most `actors` actors, in breadth-first order.
     pub fn actors(actors: usize) -> Self {
         Self(Walk {
             actors,
@@ -157,38 +159,37 @@ impl SnapshotLimit {
         })
     }
 
-    /// Only actors with fewer than `levels` levels of the tree above them, the top being level 0: 1 for top-level actors
-    /// alone.
+    /// Includes only the first `levels` levels of the tree. Use 1 for top-level actors only.
     pub fn levels(mut self, levels: usize) -> Self {
         self.0.depth = levels;
         self
     }
 }
 
-/// The actors of a system at one moment, as plain data: see [`ActorSystem::snapshot`].
+/// A snapshot of the actor tree, returned by [`ActorSystem::snapshot`].
 #[derive(Debug, Clone, PartialEq)]
 #[non_exhaustive]
 pub struct Snapshot {
-    /// The totals.
+    /// The system-wide metrics.
     pub system: SystemStats,
-    /// Messages that actors have taken to handle, as [`ActorSystem::processed`] says; without those of actors that were left
-    /// out.
+    /// The number of processed messages, as in [`ActorSystem::processed`], excluding those of live
+    /// actors omitted from the snapshot.
     pub processed: u64,
-    /// The actors: each after its parent, and those near the top before those below.
+    /// The actors in breadth-first order, so parents precede their children.
     pub actors: Vec<ActorSnapshot>,
-    /// Whether no actor was left out because of a [limit](SnapshotLimit).
+    /// `true` if no actor was omitted because of a [limit](SnapshotLimit).
     pub is_complete: bool,
 }
 
 impl Snapshot {
-    /// The actor at this path, or with this name at the top.
+    /// Returns the actor with this path or top-level name.
     #[must_use]
     pub fn find(&self, name: &str) -> Option<&ActorSnapshot> {
         let path = ActorPath::resolve(name);
         self.actors.iter().find(|actor| actor.path.as_str() == path)
     }
 
-    /// The children of the actor with this incarnation.
+    /// Returns the children of the actor with this incarnation.
     pub fn children(&self, uid: u64) -> impl Iterator<Item = &ActorSnapshot> + '_ {
         self.actors
             .iter()
@@ -196,7 +197,7 @@ impl Snapshot {
     }
 }
 
-/// How far a walk over the tree goes.
+/// The limits of a tree traversal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Walk {
     actors: usize,
@@ -210,18 +211,18 @@ impl Walk {
     };
 }
 
-/// A walk over the tree that goes on, step by step, however long it takes: those near the top come first. Of the top some
-/// are copied at a time, and of those below, the children of one; nothing is locked between two steps.
+/// A resumable breadth-first traversal of the actor tree. It copies one page of top-level actors or
+/// one list of children at a time, and holds no lock between steps.
 pub(super) struct Walker {
     limit: Walk,
     place: Cursor,
     top: vec::IntoIter<AnyRef>,
     below: VecDeque<Step>,
-    /// Whether there is nobody of whom it is known that he was left out.
+    /// `false` once an actor is known to have been omitted.
     is_complete: bool,
 }
 
-/// An actor, its parent and how many are above it.
+/// An actor, its parent's incarnation, and its depth.
 type Step = (AnyRef, Option<u64>, usize);
 
 impl Walker {
@@ -269,7 +270,7 @@ impl Walker {
 }
 
 impl Core {
-    /// Lets `see` look at the actors, those near the top first; whether it saw all.
+    /// Calls `see` for each actor, breadth first. Returns `true` if none was omitted.
     fn walk(&self, limit: Walk, mut see: impl FnMut(&AnyRef, Option<u64>, usize)) -> bool {
         let mut walker = Walker::new(limit);
         while let Some((actor, parent, depth)) = walker.next(&self.roots) {
@@ -279,7 +280,7 @@ impl Core {
     }
 }
 
-/// The messages of an actor that are not counted among those of the ended.
+/// Returns an actor's message count, or 0 if it belongs in the total for terminated actors.
 fn counted(actor: &AnyRef) -> u64 {
     if actor.is_stopped() {
         0
@@ -289,8 +290,7 @@ fn counted(actor: &AnyRef) -> u64 {
 }
 
 impl ActorSystem {
-    /// Numbers about this system as a whole. It reads some counters, however many actors there are; so it may be asked for
-    /// as often as one likes.
+    /// Returns system-wide metrics. This takes constant time, so it is cheap to call frequently.
     #[must_use]
     pub fn stats(&self) -> SystemStats {
         let tallies = &self.core.tallies;
@@ -310,12 +310,12 @@ impl ActorSystem {
         }
     }
 
-    /// How many messages actors have taken to handle, those that have ended included. While actors come and go it may lack
-    /// the messages of some of them.
+    /// Returns the number of messages that actors have started handling, including terminated
+    /// actors. May undercount while actors are spawning or terminating.
     ///
-    /// It looks at each actor once, without a message to it, since each counts its messages by itself. That takes time in
-    /// proportion to their number, on the thread of the caller: about a tenth of a second for a million. Whoever has that
-    /// many and asks often does it on a thread that may block.
+    /// This reads every actor's counter on the calling thread, without sending messages. It takes
+    /// linear time, about 100 ms per million actors. At that scale, make frequent calls from a
+    /// blocking thread.
     #[must_use]
     pub fn processed(&self) -> u64 {
         let mut processed = 0;
@@ -324,8 +324,9 @@ impl ActorSystem {
         processed + self.core.tallies.of_ended()
     }
 
-    /// The whole tree with the numbers of each actor: at most
-    /// [`SNAPSHOT_ACTORS`](crate::base::limits::SNAPSHOT_ACTORS). See [`snapshot_with`](Self::snapshot_with).
+    /// Returns a snapshot of the actor tree with per-actor metrics, limited to
+    /// [`SNAPSHOT_ACTORS`](crate::base::limits::SNAPSHOT_ACTORS) actors. See
+    /// [`snapshot_with`](Self::snapshot_with).
     ///
     /// ```
     /// # use akt::prelude::*;
@@ -351,14 +352,15 @@ impl ActorSystem {
         self.snapshot_with(SnapshotLimit::default())
     }
 
-    /// The tree, as far as `limit` goes, with the numbers of each actor.
+    /// Returns a snapshot of the actor tree with per-actor metrics, up to `limit`.
     ///
-    /// Nothing is sent to any actor. It takes time in proportion to the actors that it takes in, on the thread of the
-    /// caller, as [`processed`](Self::processed) does; nobody else waits for that.
+    /// Like [`processed`](Self::processed), this runs on the calling thread and takes time
+    /// proportional to the number of actors included. It sends no messages and does not pause
+    /// actors.
     ///
-    /// The tree is walked while it lives: lists of children, and parts of the list of the top, are copied one after the
-    /// other, and only the one that is copied is locked. So each actor is as it was at some moment of the walk; one that was born or
-    /// ended meanwhile may be in it or not, and a child may be in it whose parent's numbers are older.
+    /// The snapshot is not atomic: lists of actors are locked and copied one at a time. Each entry
+    /// reflects some instant during the traversal. An actor that spawns or terminates meanwhile may
+    /// or may not appear, and a child's metrics may be newer than its parent's.
     #[must_use]
     pub fn snapshot_with(&self, limit: SnapshotLimit) -> Snapshot {
         let (mut actors, mut processed) = (Vec::new(), 0);

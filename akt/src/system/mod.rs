@@ -1,21 +1,8 @@
-//! Layer 4: the actors of one process: their tree, their names, their end.
+//! The actor system: spawning, lookup, events, scheduling and shutdown.
 //!
-//! | file | holds |
-//! |---|---|
-//! | `handle.rs` | [`ActorSystem`]: spawn, find |
-//! | `builder.rs`, `bounds.rs` | options, and the start |
-//! | `core.rs` | what all handles share; implements the port `actor::port::Services` |
-//! | `names.rs`, `wire_names.rs` | who has which name here, and which type between nodes |
-//! | `roots.rs` | the top-level actors, kept in shards |
-//! | `eviction.rs` | taking idle actors out of memory when there are too many |
-//! | `inspect.rs` | totals of a system, and snapshots of its tree |
-//! | `extensions.rs` | values of the whole system, by type |
-//! | `events/` | the event stream: publish and subscribe by type |
-//! | `dead_letters/` | messages that reached no handler |
-//! | `ends.rs` | doing something when an actor has ended |
-//! | `scheduler/` | [`Scheduler`]: messages at a later time, again and again, by the time of day |
-//! | `shutdown/` | the phases of the end, and the signals that ask for it |
-//! | `runtime.rs` | the tokio runtime of `#[akt::main]` |
+//! Start with [`ActorSystem`], which owns the top-level actors and the name registry. It also
+//! provides the event stream, dead letters, extensions, metrics, and the [`Scheduler`] for delayed
+//! and periodic messages.
 
 mod bounds;
 mod builder;
@@ -47,7 +34,7 @@ pub use events::{
 pub use eviction::Eviction;
 pub use handle::{ActorSystem, SystemExt};
 pub use inspect::{ActorSnapshot, Snapshot, SnapshotLimit, SystemStats};
-#[allow(unused_imports, reason = "only remoting looks on")]
+#[allow(unused_imports, reason = "only used by remoting")]
 pub(crate) use names::NameObserver;
 pub use runtime::block_on;
 pub use scheduler::{

@@ -1,4 +1,4 @@
-//! The names of one system: who has which, and what a lookup finds.
+//! The registry of named actors.
 
 use std::mem;
 use std::sync::{Arc, Weak};
@@ -10,19 +10,19 @@ use crate::actor::cell::services::AnyActivationSlot;
 use crate::actor::{ActorPath, AnyRef};
 use crate::base::panic::contain;
 
-/// Who has a name. There may be as many as actors, so this is two words.
+/// A registry entry. Kept to two words, because there may be one per actor.
 enum Name {
-    /// The incarnation that reserved it, and is not visible yet.
+    /// Reserved by this incarnation, but not yet visible to lookups.
     Starting(u64),
     Actor(AnyRef),
     SlotEntry(Box<SlotEntry>),
 }
 
-/// An actor that comes back.
+/// The entry of an actor that can be reactivated.
 struct SlotEntry {
     /// The incarnation that reserved the name.
     uid: u64,
-    /// What finds the actor.
+    /// Reaches the actor across passivations.
     activation_slot: Arc<dyn AnyActivationSlot>,
     /// Its activation, if there is one.
     active: Option<AnyRef>,
@@ -37,8 +37,8 @@ impl Name {
         }
     }
 
-    /// The actor whom a lookup finds. One whose mailbox is closed is not found any more, though it keeps its name until its
-    /// state is dropped.
+    /// Returns the actor visible to lookups. An actor is hidden once its mailbox closes, but holds
+    /// its name until its state is dropped.
     fn alive(&self) -> Option<&AnyRef> {
         let actor = match self {
             Self::Starting(_) => None,
@@ -49,9 +49,9 @@ impl Name {
     }
 }
 
-/// Sees every actor that is or becomes visible under a name.
+/// Observes actors as they become visible in the registry.
 pub(crate) trait NameObserver: Send + Sync + 'static {
-    /// It may be told of one twice. Must be quick and must not call back.
+    /// May be called twice for the same actor. Must be fast and must not reenter the registry.
     fn published(&self, actor: &AnyRef);
 }
 
@@ -67,12 +67,12 @@ fn show(actor: &AnyRef, onlookers: &Onlookers) {
 #[derive(Default)]
 pub(super) struct Names {
     all: DashMap<ActorPath, Name>,
-    /// Those who see what becomes visible. One list is put in the place of another, so that nobody waits.
+    /// The observers. Copy-on-write, so readers never wait.
     onlookers: ArcSwap<Onlookers>,
 }
 
 impl Names {
-    /// Takes a name for the actor `uid`, which is about to start. False if it is taken.
+    /// Reserves a name for the starting actor `uid`. Returns `false` if it is taken.
     pub(super) fn reserve(&self, path: &ActorPath, uid: u64) -> bool {
         match self.all.entry(path.clone()) {
             Entry::Occupied(_) => false,
@@ -88,11 +88,11 @@ impl Names {
         let onlookers = self.onlookers.load();
         show(&actor, &onlookers);
         let mut unseen = None;
-        // An actor that has ended meanwhile has released its name, which another may have taken since.
+        // The actor may have terminated and released its name, which another actor may now hold.
         if let Some(mut name) = self.all.get_mut(path)
             && name.uid() == actor.uid()
         {
-            // Looked at under the lock: an onlooker that comes later than this finds the actor here.
+            // Reload under the lock: any observer added after this finds the actor in the map.
             let now = self.onlookers.load();
             if !Arc::ptr_eq(&onlookers, &now) {
                 unseen = Some((actor.clone(), now));
@@ -104,8 +104,8 @@ impl Names {
         }
     }
 
-    /// Lets `observer` see every actor that is or becomes visible, as long as it lives.
-    #[allow(dead_code, reason = "only remoting tells others what there is")]
+    /// Notifies `observer` of every current and future named actor, until the observer is dropped.
+    #[allow(dead_code, reason = "only used by remoting")]
     pub(super) fn observe(&self, observer: &Arc<impl NameObserver>) {
         let new: Weak<dyn NameObserver> = Arc::downgrade(observer) as _;
         self.onlookers.rcu(|known| -> Onlookers {
@@ -117,7 +117,7 @@ impl Names {
         }
     }
 
-    /// Keeps what finds an actor that comes back, under the name that `uid` reserved.
+    /// Registers an activation slot under the name that `uid` reserved.
     pub(super) fn reside(
         &self,
         path: &ActorPath,
@@ -138,7 +138,7 @@ impl Names {
         }
     }
 
-    /// Notes the activation of an actor that comes back.
+    /// Updates the current activation of a reactivatable actor.
     pub(super) fn lodge(&self, path: &ActorPath, uid: u64, active: Option<AnyRef>) {
         let before = match self.all.get_mut(path).as_deref_mut() {
             Some(Name::SlotEntry(resident)) if resident.uid == uid => {
@@ -146,14 +146,14 @@ impl Names {
             }
             Some(_) | None => active,
         };
-        // Outside the map: it may be the last reference.
+        // Drop outside the map's lock: this may be the last reference.
         drop(before);
     }
 
     /// Frees the name of the actor `uid`.
     pub(super) fn release(&self, path: &ActorPath, uid: u64) {
         let released = self.all.remove_if(path, |_, name| name.uid() == uid);
-        // Outside the map: it may be the last reference.
+        // Drop outside the map's lock: this may be the last reference.
         drop(released);
     }
 
@@ -162,7 +162,7 @@ impl Names {
         self.all.get(&ActorPath::new(path))?.alive().cloned()
     }
 
-    /// What finds the actor of that path, if it is one that comes back.
+    /// Returns the activation slot at `path`, if the actor can be reactivated.
     pub(super) fn activation_slot(&self, path: &str) -> Option<Arc<dyn AnyActivationSlot>> {
         match self.all.get(&ActorPath::new(path))?.value() {
             Name::SlotEntry(resident) => Some(Arc::clone(&resident.activation_slot)),
@@ -170,8 +170,8 @@ impl Names {
         }
     }
 
-    /// Forgets the actors that come back: there will be no activation any more. Gives out those that may have something to tell of
-    /// still, since one was about to be made.
+    /// Removes all activation slots, preventing further activations. Returns the slots with a
+    /// pending activation, which may still have dead letters to report.
     pub(super) fn forget_residents(&self) -> Vec<Arc<dyn AnyActivationSlot>> {
         let mut forgotten = Vec::new();
         self.all.retain(|_, name| {
@@ -181,7 +181,7 @@ impl Names {
             }
             !is_resident
         });
-        // Outside the map: they hold values of users.
+        // Drop outside the map's lock: the entries own user values.
         let mut unsettled = Vec::new();
         for name in forgotten {
             if let Name::SlotEntry(resident) = name {

@@ -1,4 +1,4 @@
-//! The top-level actors, kept in shards so that spawning from many threads does not meet at one lock.
+//! The set of top-level actors, sharded to reduce lock contention between spawning threads.
 
 use crate::actor::AnyRef;
 use crate::base::id::UIDS_IN_A_ROW;
@@ -7,37 +7,38 @@ use crate::base::sync::{AtomicU64, AtomicUsize, Mutex, Ordering, fence};
 const SHARD_BITS: u32 = 4;
 pub(super) const SHARDS: usize = 1 << SHARD_BITS;
 
-/// The shard of an actor. Those that one thread spawns one after the other have the same, and they are often ended by one
-/// thread as well: so it finds the lock and its neighbours where it left them.
+/// Returns an actor's shard. Actors spawned consecutively by one thread share a shard. They often
+/// terminate on one thread too, so this improves cache locality.
 pub(super) fn shard_of(uid: u64) -> usize {
     usize::try_from(uid / UIDS_IN_A_ROW).unwrap_or_default() % SHARDS
 }
 
-/// Places that are looked at under one lock: those who spawn meanwhile wait for no more.
+/// The number of slots scanned per lock acquisition. Bounds the delay for concurrent spawns.
 const PAGE: usize = 1024;
 
-/// How far somebody has looked through the top.
+/// A position in an iteration over the top-level actors.
 #[derive(Debug, Default)]
 pub(super) struct Cursor {
     shard: usize,
     index: usize,
 }
 
-/// One shard, on cache lines of its own.
+/// One shard, aligned to avoid false sharing.
 ///
-/// Its numbers are changed under its lock only, and so by a load and a store; who reads them takes no lock.
+/// The counters are written only under the lock, so a load and a store suffice. Readers do not
+/// lock.
 #[derive(Default)]
 #[repr(align(128))]
 struct Shard {
     places: Mutex<Places>,
-    /// Places that are taken.
+    /// The number of occupied slots.
     living: AtomicUsize,
-    /// Actors that were ever kept here, or would have been if the system were not stopping.
+    /// The number of actors ever added, including those rejected during shutdown.
     spawned: AtomicU64,
 }
 
 impl Shard {
-    /// One has ended; how many are left. Called under the lock.
+    /// Decrements the live count and returns the new value. The caller must hold the lock.
     fn one_less(&self) -> usize {
         let living = self.living.load(Ordering::Relaxed).saturating_sub(1);
         self.living.store(living, Ordering::Relaxed);
@@ -45,7 +46,7 @@ impl Shard {
     }
 }
 
-/// Places that are taken or free.
+/// A slab of actor slots.
 #[derive(Default)]
 struct Places {
     places: Vec<Option<AnyRef>>,
@@ -54,7 +55,7 @@ struct Places {
 }
 
 impl Places {
-    /// The index of a place that nobody has; `None` when there are more actors than numbers.
+    /// Returns the index of a free slot, or `None` if the index space is exhausted.
     fn free_place(&mut self) -> Option<u32> {
         if let Some(index) = self.free.pop() {
             return Some(index);
@@ -67,14 +68,14 @@ impl Places {
     }
 }
 
-/// All top-level actors that have not ended.
+/// All live top-level actors.
 #[derive(Default)]
 pub(super) struct RootActors {
     shards: [Shard; SHARDS],
 }
 
 impl RootActors {
-    /// Keeps an actor and tells it its place; false if the system is stopping.
+    /// Adds an actor and assigns its slot. Returns `false` if the system is stopping.
     pub(super) fn adopt(&self, actor: AnyRef) -> bool {
         let number = shard_of(actor.uid());
         let Some(shard) = self.shards.get(number) else {
@@ -90,7 +91,7 @@ impl RootActors {
             return false;
         };
         let place = index << SHARD_BITS | u32::try_from(number).unwrap_or_default();
-        // Before anyone can find it here: the end of an actor needs its place.
+        // Set the slot before the actor becomes visible, because termination needs it.
         actor.set_place(place);
         let index = usize::try_from(index).unwrap_or_default();
         if let Some(free) = places.places.get_mut(index) {
@@ -101,7 +102,8 @@ impl RootActors {
         true
     }
 
-    /// Lets go of the actor at a place; true if it was the last one of all, or one of the last.
+    /// Removes the actor in slot `place`. Returns `true` if none remain; concurrent callers may
+    /// each get `true`.
     pub(super) fn orphan(&self, place: u32) -> bool {
         let number = usize::try_from(place).unwrap_or_default() % SHARDS;
         let index = place >> SHARD_BITS;
@@ -114,38 +116,39 @@ impl RootActors {
             places.free.push(index);
             Some((taken, shard.one_less()))
         });
-        // The actor is dropped outside the lock: it may be the last reference, whose drop runs code of users.
+        // Drop the actor outside the lock: dropping the last reference runs user code.
         taken.is_some_and(|(_actor, living)| living == 0 && self.are_gone())
     }
 
-    /// Whether there is none left, asked by whoever was the last one of its shard. When the last ones of two shards end at the
-    /// same time, one of them at least sees it.
+    /// Returns `true` if all shards are empty. Called after emptying a shard. If the last two
+    /// shards are emptied concurrently, the fence ensures that at least one caller sees it.
     fn are_gone(&self) -> bool {
         fence(Ordering::SeqCst);
         self.count() == 0
     }
 
-    /// How many there are. While actors come and go this is an estimate; once [closed](Self::close), 0 means none.
+    /// Returns the number of actors. Approximate under concurrent changes, but once
+    /// [closed](Self::close), 0 is exact.
     pub(super) fn count(&self) -> usize {
         let living = |shard: &Shard| shard.living.load(Ordering::Acquire);
         self.shards.iter().map(living).sum()
     }
 
-    /// How many there ever were.
+    /// Returns the number of top-level actors ever spawned.
     pub(super) fn spawned(&self) -> u64 {
         let spawned = |shard: &Shard| shard.spawned.load(Ordering::Relaxed);
         self.shards.iter().map(spawned).sum()
     }
 
-    /// Takes in no more actors.
+    /// Rejects further actors.
     pub(super) fn close(&self) {
         for shard in &self.shards {
             shard.places.lock().closed = true;
         }
     }
 
-    /// The next actors from `place` on: some, as long as there are any, in no order. Nothing is
-    /// locked in between.
+    /// Returns the next page of actors, unordered, and advances the cursor. Only the final page is
+    /// empty. No lock is held between calls.
     pub(super) fn page(&self, place: &mut Cursor) -> Vec<AnyRef> {
         while let Some(shard) = self.shards.get(place.shard) {
             let held = shard.places.lock();
@@ -166,13 +169,13 @@ impl RootActors {
         Vec::new()
     }
 
-    /// Every actor that has not ended; those that one thread has spawned in the order of their birth: where they are kept depends
-    /// on what else was spawned in this process, and the order of a seed must not.
+    /// Returns all live actors, in spawn order per spawning thread. They are sorted because shard
+    /// placement depends on other spawns in the process, which must not affect a seeded run.
     pub(super) fn all(&self) -> Vec<AnyRef> {
         let mut all = Vec::with_capacity(self.count());
         for shard in &self.shards {
             let held = shard.places.lock();
-            // Their numbers are read here, one beside the other, and not while they are sorted.
+            // Read the IDs in one pass instead of during the sort.
             all.extend(
                 held.places
                     .iter()
@@ -180,7 +183,7 @@ impl RootActors {
                     .map(|actor| (actor.uid(), actor.clone())),
             );
         }
-        // Most lie in their order within a shard already, which a stable sort makes use of.
+        // Each shard is already mostly sorted, which the stable sort exploits.
         all.sort_by_key(|(uid, _)| *uid);
         all.into_iter().map(|(_, actor)| actor).collect()
     }

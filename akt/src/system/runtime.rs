@@ -2,13 +2,14 @@
 
 use std::future::Future;
 
-/// Runs `main` on a new multi-threaded tokio runtime, one worker thread a core, with I/O and timers.
+/// Runs `main` on a new multi-threaded tokio runtime with one worker thread per core and I/O and
+/// timers enabled.
 ///
 /// # Panics
-/// When the operating system refuses the threads or the poll of a runtime.
+/// Panics if the runtime's threads or I/O driver cannot be created.
 #[allow(
     clippy::panic,
-    reason = "a main function without a runtime has nobody to return an error to"
+    reason = "`main` cannot run or return an error without a runtime"
 )]
 pub fn block_on<F: Future>(main: F) -> F::Output {
     match tokio::runtime::Builder::new_multi_thread()
@@ -16,6 +17,6 @@ pub fn block_on<F: Future>(main: F) -> F::Output {
         .build()
     {
         Ok(runtime) => runtime.block_on(main),
-        Err(error) => panic!("the tokio runtime could not start: {error}"),
+        Err(error) => panic!("failed to start the tokio runtime: {error}"),
     }
 }

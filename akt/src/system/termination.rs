@@ -1,4 +1,4 @@
-//! Doing something when an actor has ended, for services that hold something for it.
+//! Termination callbacks, for services that hold resources on behalf of an actor.
 
 use crate::actor::Ended;
 use crate::dispatch::task;
@@ -15,7 +15,7 @@ impl<F: FnOnce()> Drop for Finally<F> {
     }
 }
 
-/// Runs `act` once when the actor has ended, or when the runtime ends before that.
+/// Runs `act` once, when the actor terminates or the runtime shuts down.
 pub(super) fn when_ended(
     runtime: &task::Handle,
     ended: Ended,
@@ -30,8 +30,8 @@ pub(super) fn when_ended(
 }
 
 impl ActorSystem {
-    /// Runs `act` once when the actor has ended, or when the runtime of the system ends before that. Aborting the task
-    /// runs it as well.
+    /// Runs `act` once, when the actor terminates, the system's runtime shuts down, or the task is
+    /// aborted.
     pub(crate) fn when_ended(
         &self,
         ended: Ended,

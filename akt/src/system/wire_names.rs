@@ -1,4 +1,4 @@
-//! The names by which other nodes know the types of a system, each with its one type.
+//! The registry of wire names, which ensures that each name identifies one type.
 
 use std::collections::BTreeMap;
 
@@ -6,16 +6,16 @@ use parking_lot::RwLock;
 
 use crate::actor::Declared;
 
-/// By the numbers that stand for the names on the wire, so that two names of one number are found as well. It only grows, by
-/// one for each type.
+/// Keyed by wire ID, so that ID collisions between names are also detected. Grows by one entry per
+/// type and never shrinks.
 #[derive(Default)]
 pub(super) struct WireNames(RwLock<BTreeMap<u64, Declared>>);
 
 impl WireNames {
-    /// Takes a name for a type, which may have it already.
+    /// Registers a wire name for a type. Idempotent.
     ///
     /// # Errors
-    /// The type that has it.
+    /// Returns the name of the conflicting type.
     pub(super) fn declare(&self, newcomer: Declared) -> Result<(), &'static str> {
         let id = newcomer.name.id;
         let known = self.0.read().get(&id).copied();

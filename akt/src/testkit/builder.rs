@@ -1,4 +1,4 @@
-//! Options of a test, and the runtime around it.
+//! Test configuration and the runtime that runs a test.
 
 use std::any::Any;
 use std::ops::Range;
@@ -23,7 +23,7 @@ use crate::testkit::watchdog::{Horizon, guarded};
 /// Changes the options of the test's system.
 type Configure = Arc<dyn Fn(ActorSystemBuilder) -> ActorSystemBuilder>;
 
-/// Options of a test; made by [`TestKit::builder`].
+/// Configures and runs a test. Created by [`TestKit::builder`].
 ///
 /// ```
 /// use std::time::Duration;
@@ -42,7 +42,7 @@ type Configure = Arc<dyn Fn(ActorSystemBuilder) -> ActorSystemBuilder>;
 /// assert_eq!(elapsed, Duration::from_secs(3600));
 /// ```
 #[derive(Clone)]
-#[must_use = "nothing is run until `.run(…)`"]
+#[must_use = "the test does not run until `.run(…)` is called"]
 pub struct TestKitBuilder {
     name: String,
     seed: Option<u64>,
@@ -72,27 +72,29 @@ impl TestKitBuilder {
         }
     }
 
-    /// The name of the system; by default `test`.
+    /// Sets the name of the system. Defaults to `test`.
     pub fn name(mut self, name: impl Into<String>) -> Self {
         self.name = name.into();
         self
     }
 
-    /// What the random choices come from. By default the value of the environment variable `AKT_SEED`, or a new one for
-    /// each run; a test that fails prints it.
+    /// Sets the seed for random choices. Defaults to the `AKT_SEED` environment variable, or a new
+    /// random seed for each run. A failing test prints its seed.
     pub fn seed(mut self, seed: u64) -> Self {
         self.seed = Some(seed);
         self
     }
 
-    /// How many workers run actors, all on the one thread of the test; by default 1. With more than one, the order in which
-    /// actors run is that of production, and not drawn from the seed.
+    /// Sets the number of workers, which all share the test's thread. Defaults to 1.
+    ///
+    /// With more than one, actors are scheduled as in production instead of by the seed.
     pub fn workers(mut self, workers: usize) -> Self {
         self.workers = workers;
         self
     }
 
-    /// Lets actors run only when the test says so, one turn at a time: see [`TestKit::step`]. There is one worker then.
+    /// Runs actors only when the test steps them, one turn at a time. Implies a single worker. See
+    /// [`TestKit::step`].
     pub fn manual_stepping(mut self) -> Self {
         self.manual_stepping = true;
         self
@@ -103,9 +105,11 @@ impl TestKitBuilder {
         self.manual_stepping()
     }
 
-    /// Lets each message of a `remote` actor or a grain be written as for another node and read again before it is handled,
-    /// and its answer likewise, although both stay in the process: so a field that does not survive the way is found. What
-    /// never leaves a process is not touched: messages of other actors, and those of private handlers.
+    /// Serializes and deserializes every message to a `remote` actor or grain, and its reply, as if
+    /// it were sent to another node.
+    ///
+    /// Use this to find fields that do not survive serialization. Messages to other actors and to
+    /// private handlers never leave the process and are unaffected.
     pub fn always_serialize(mut self) -> Self {
         self.always_serialize = true;
         self
@@ -116,20 +120,20 @@ impl TestKitBuilder {
         self.always_serialize()
     }
 
-    /// Lets the test run by the machine's clock: for what waits for sockets, processes or threads. A test that is stuck then
-    /// ends at the limit only.
+    /// Uses the real clock instead of virtual time, for tests that wait for sockets, processes or
+    /// threads. A stuck test then fails only when it reaches its time limit.
     pub fn real_time(mut self) -> Self {
         self.real_time = true;
         self
     }
 
-    /// How long the test may take in real time; by default a [minute](TEST_LIMIT).
+    /// Sets the test's timeout in real time. Defaults to [one minute](TEST_LIMIT).
     pub fn limit(mut self, limit: Duration) -> Self {
         self.limit = limit;
         self
     }
 
-    /// How long an expectation waits for what is to come, by the clock of the test; by default
+    /// Sets the timeout of expectations, measured on the test's clock. Defaults to
     /// [3 seconds](TEST_EXPECT_TIMEOUT).
     pub fn expect_timeout(mut self, expect_timeout: Duration) -> Self {
         self.expect_timeout = expect_timeout;
@@ -141,13 +145,14 @@ impl TestKitBuilder {
         self.expect_timeout(expect_timeout)
     }
 
-    /// Keeps what is logged on the thread of the test, for [`TestKit::expect_log`]. It is logged nowhere else then.
+    /// Captures logs from the test's thread for [`TestKit::expect_log`]. Captured logs do not reach
+    /// other subscribers.
     pub fn capture_logs(mut self) -> Self {
         self.capture_logs = true;
         self
     }
 
-    /// Options of the test's system. By default it has a seed, and no watchdog.
+    /// Configures the test's actor system. By default it is seeded and has no watchdog.
     pub fn system(
         mut self,
         configure: impl Fn(ActorSystemBuilder) -> ActorSystemBuilder + 'static,
@@ -156,20 +161,20 @@ impl TestKitBuilder {
         self
     }
 
-    /// Runs a test to its end, and shuts its system down.
+    /// Runs a test to completion, then shuts down its system.
     ///
     /// # Panics
-    /// When the test does, is stuck, takes longer than the limit, or leaves an actor that does not end. The text names the
-    /// seed.
+    /// Panics if the test panics, gets stuck, times out, or leaves an actor that cannot be killed.
+    /// The message includes the seed.
     pub fn run<R>(&self, test: impl AsyncFnOnce(TestKit) -> R) -> R {
         let seed = self.seed.or_else(given_seed);
         self.run_seeded(seed.unwrap_or_else(|| Rng::from_os().next_u64()), test)
     }
 
-    /// Runs a test once for each seed, or once with the value of `AKT_SEED` if that is set.
+    /// Runs a test once per seed, or only with `AKT_SEED` if that is set.
     ///
     /// # Panics
-    /// As [`run`](Self::run), with the first seed with which the test fails; the others are not run then.
+    /// Panics like [`run`](Self::run) on the first failing seed, skipping the remaining seeds.
     pub fn explore(&self, seeds: Range<u64>, test: impl AsyncFn(TestKit)) {
         let seeds = given_seed().map_or(seeds, |seed| seed..seed.saturating_add(1));
         for seed in seeds {
@@ -187,7 +192,7 @@ impl TestKitBuilder {
         match catch_unwind(run) {
             Ok(output) => output,
             Err(payload) => {
-                // A thread that a test left blocked must not hold its failure up.
+                // Do not let a blocked thread delay reporting the failure.
                 runtime.shutdown_background();
                 tell_seed(seed);
                 resume_unwind(with_seed(payload, seed))
@@ -205,7 +210,7 @@ impl TestKitBuilder {
             .build();
         match runtime {
             Ok(runtime) => runtime,
-            Err(error) => panic!("the runtime of the test could not start: {error}"),
+            Err(error) => panic!("failed to start the test runtime: {error}"),
         }
     }
 
@@ -237,7 +242,7 @@ impl TestKitBuilder {
             .fold(builder, |builder, configure| configure(builder));
         let system = match configured.start() {
             Ok(system) => system,
-            Err(error) => panic!("the system of the test could not start: {error}"),
+            Err(error) => panic!("failed to start the test system: {error}"),
         };
         let kit = TestKit {
             shared: Arc::new(Shared {
@@ -258,7 +263,7 @@ impl TestKitBuilder {
             let report = system.shutdown().await;
             assert!(
                 report.stuck == 0,
-                "an actor did not react to the kill at the end of the test: {report:?}"
+                "an actor could not be killed at the end of the test: {report:?}"
             );
             output
         };
@@ -285,13 +290,13 @@ impl fmt::Debug for TestKitBuilder {
     }
 }
 
-/// The seed that the environment gives.
+/// Reads the seed from `AKT_SEED`.
 #[allow(clippy::panic, reason = "this is how a test fails")]
 fn given_seed() -> Option<u64> {
     let text = std::env::var("AKT_SEED").ok()?;
     match text.parse() {
         Ok(seed) => Some(seed),
-        Err(error) => panic!("AKT_SEED={text} is no seed, which is a number: {error}"),
+        Err(error) => panic!("invalid AKT_SEED={text}, expected an unsigned integer: {error}"),
     }
 }
 
@@ -300,10 +305,10 @@ fn given_seed() -> Option<u64> {
     reason = "the harness shows it with the failure of the test"
 )]
 fn tell_seed(seed: u64) {
-    eprintln!("this run can be repeated with AKT_SEED={seed}");
+    eprintln!("reproduce this run with AKT_SEED={seed}");
 }
 
-/// The payload of a failure, with the seed behind its text.
+/// Appends the seed to a panic message.
 fn with_seed(payload: Box<dyn Any + Send>, seed: u64) -> Box<dyn Any + Send> {
     let text = payload
         .downcast_ref::<&'static str>()

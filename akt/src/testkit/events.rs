@@ -1,7 +1,7 @@
-//! Expectations of dead letters and events.
+//! Expectations for dead letters and events.
 //!
-//! Events are taken at the moment at which they are published, by a filter that lets none through: so they are kept in
-//! the order in which they happened, and nobody has to read them in time.
+//! A subscription filter records each event as it is published and then rejects it. This preserves
+//! the order of events and needs no task to drain the subscription.
 
 use std::any::{Any, TypeId, type_name};
 use std::collections::HashMap;
@@ -19,17 +19,17 @@ use crate::system::{ActorSystem, Subscribe, Subscription};
 use crate::testkit::inbox::Inbox;
 use crate::testkit::kit::TestKit;
 
-/// The events of one type, and the subscription that keeps them coming.
+/// The recorded events of one type and the subscription that records them.
 struct Kept<E: Send + Sync + 'static> {
     inbox: Arc<Inbox<E>>,
     _subscription: Subscription<E>,
 }
 
-/// The events of each type that is kept.
+/// The recorded events, by type.
 pub(super) struct Events(Mutex<HashMap<TypeId, Box<dyn Any + Send + Sync>>>);
 
 impl Events {
-    /// Keeps what every system publishes by itself.
+    /// Starts recording dead letters and lifecycle events.
     pub(super) fn new(system: &ActorSystem) -> Self {
         let events = Self(Mutex::default());
         events.keep(system, |letter: &DeadLetter| {
@@ -45,7 +45,7 @@ impl Events {
         events
     }
 
-    /// The events of type `E`, from the first call on.
+    /// Returns the inbox for events of type `E`. Recording starts with the first call.
     fn keep<E: Clone + Send + Sync + 'static>(
         &self,
         system: &ActorSystem,
@@ -67,20 +67,21 @@ impl Events {
         });
         match known.downcast_ref::<Kept<E>>() {
             Some(kept) => Arc::clone(&kept.inbox),
-            None => unreachable!("invariant: events stand under their own type"),
+            None => unreachable!("invariant: events are keyed by their type"),
         }
     }
 }
 
 impl TestKit {
-    /// Keeps the events of type `E` from now on, for [`expect_event`](Self::expect_event). Those that the system publishes
-    /// itself, [`Lifecycle`] and [`DeadLetter`], are kept from the start of the test.
+    /// Starts recording events of type `E` for [`expect_event`](Self::expect_event).
+    ///
+    /// [`Lifecycle`] and [`DeadLetter`] events are always recorded from the start of the test.
     pub fn keep_events<E: Clone + fmt::Debug + Send + Sync + 'static>(&self) {
         self.kept::<E>();
     }
 
-    /// Expects an event for which `matches` says true: one that was kept and was not expected before, or one to come. The
-    /// first one is taken out and returned; others stay.
+    /// Removes and returns the first recorded event for which `matches` returns `true`, waiting for
+    /// one if necessary. Other events remain available.
     ///
     /// ```
     /// use akt::actor::Lifecycle;
@@ -101,7 +102,7 @@ impl TestKit {
     /// ```
     ///
     /// # Panics
-    /// When none comes.
+    /// Panics if no matching event arrives before the timeout.
     #[track_caller]
     pub fn expect_event<E: Clone + fmt::Debug + Send + Sync + 'static>(
         &self,
@@ -117,7 +118,8 @@ impl TestKit {
         }
     }
 
-    /// Expects a dead letter: one that came and was not expected before, or one to come. Await it; by default any will do.
+    /// Returns an expectation that, when awaited, consumes a recorded dead letter or waits for one.
+    /// By default it matches any dead letter.
     ///
     /// ```
     /// use akt::actor::DeadLetterReason;
@@ -143,10 +145,10 @@ impl TestKit {
         }
     }
 
-    /// Runs `future`, settles, and expects that no dead letter came meanwhile.
+    /// Runs `future`, waits for the system to settle, and asserts that no dead letters occurred.
     ///
     /// # Panics
-    /// When one came.
+    /// Panics if a dead letter occurred.
     #[track_caller]
     pub fn expect_no_dead_letters<F: IntoFuture>(
         &self,
@@ -173,10 +175,10 @@ impl TestKit {
     }
 }
 
-/// A dead letter that a test expects: await it. Made by [`TestKit::expect_dead_letter`].
+/// An awaitable expectation of a dead letter. Created by [`TestKit::expect_dead_letter`].
 ///
 /// # Panics
-/// When awaited and none comes that fits.
+/// Panics when awaited if no matching dead letter arrives before the timeout.
 #[derive(Debug)]
 #[must_use = "an expectation does nothing until it is awaited"]
 pub struct DeadLetterExpectation<'a> {
@@ -190,25 +192,25 @@ pub struct DeadLetterExpectation<'a> {
 }
 
 impl DeadLetterExpectation<'_> {
-    /// It called this method.
+    /// Matches only calls to this method.
     pub fn method(mut self, method: impl Into<String>) -> Self {
         self.method = Some(method.into());
         self
     }
 
-    /// It was not handled for this reason.
+    /// Matches only dead letters with this reason.
     pub fn reason(mut self, reason: DeadLetterReason) -> Self {
         self.reason = Some(reason);
         self
     }
 
-    /// It was for this actor, and this incarnation of it.
+    /// Matches only messages sent to this incarnation of the actor.
     pub fn to<P: Protocol>(mut self, target: &ActorRef<P>) -> Self {
         self.target = Some((target.path(), target.uid()));
         self
     }
 
-    /// How long to wait for it; by default as long as every expectation waits.
+    /// Sets the timeout. Defaults to the test's `expect_timeout`.
     pub fn within(mut self, limit: Duration) -> Self {
         self.limit = limit;
         self

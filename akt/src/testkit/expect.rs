@@ -1,4 +1,4 @@
-//! Expectations that need no probe: of replies and of ends.
+//! Expectations for replies and termination that need no probe.
 
 use std::fmt;
 use std::future::{Future, IntoFuture};
@@ -9,10 +9,10 @@ use crate::base::time;
 use crate::testkit::kit::TestKit;
 
 impl TestKit {
-    /// Expects that an ask is answered with `expected`.
+    /// Asserts that the reply to an ask equals `expected`.
     ///
     /// # Panics
-    /// When it is answered with something else, fails, or is not answered.
+    /// Panics if the reply differs, or the ask fails or times out.
     #[track_caller]
     #[allow(clippy::panic, reason = "this is how a test fails")]
     pub fn expect_reply<T, E>(
@@ -36,10 +36,10 @@ impl TestKit {
         }
     }
 
-    /// Expects that an actor ends, or has ended.
+    /// Waits for an actor to terminate, if it has not already.
     ///
     /// # Panics
-    /// When it does not.
+    /// Panics if the actor does not terminate before the timeout.
     #[track_caller]
     #[allow(clippy::panic, reason = "this is how a test fails")]
     pub fn expect_terminated<P: Protocol>(
@@ -51,7 +51,7 @@ impl TestKit {
             match time::within(expect_timeout, target.stopped()).await {
                 Some(end) => end,
                 None => panic!(
-                    "expected the end of {}, got nothing within {expect_timeout:?}\n  at {at}",
+                    "expected termination of {}, got nothing within {expect_timeout:?}\n  at {at}",
                     target.path()
                 ),
             }

@@ -1,26 +1,26 @@
-//! The moment at which nothing can run: rung by the runtime just before its thread would wait.
+//! Idle detection, driven by the runtime's park callback.
 //!
-//! The runtime of a test has one thread. It comes to the point where it would wait for time or the outside only when no
-//! task can be run and none has yielded; so what is rung here is exact, and nothing is guessed from a number of yields.
+//! A test runtime has one thread, which parks only when no task is runnable and none has yielded.
+//! Detection is therefore exact and does not rely on yielding a fixed number of times.
 
 use std::future::poll_fn;
 use std::task::{Poll, Waker};
 
 use parking_lot::Mutex;
 
-/// Who waits for the runtime to have nothing to run.
+/// Notifies waiters when the runtime becomes idle.
 #[derive(Debug, Default)]
 pub(super) struct IdleBell(Mutex<State>);
 
 #[derive(Debug, Default)]
 struct State {
-    /// How often it was rung.
+    /// The number of times the runtime has become idle.
     rung: u64,
     waiting: Vec<Waker>,
 }
 
 impl IdleBell {
-    /// Nothing can run.
+    /// Signals that no task is runnable.
     pub(super) fn ring(&self) {
         let waiting = {
             let mut state = self.0.lock();
@@ -30,10 +30,10 @@ impl IdleBell {
         waiting.into_iter().for_each(Waker::wake);
     }
 
-    /// Waits until nothing can run without virtual time going on.
+    /// Waits until nothing can run without advancing virtual time.
     pub(super) async fn settled(&self) {
-        // What wakes this one lets the runtime look at its timers first. Those that are due now let others run, so there is
-        // a second wait; timers that these set are in the future, or have rung already.
+        // The first wakeup lets the runtime process its timers. Those that are due may wake other
+        // tasks, so wait again. Any timers those tasks set are in the future or have already fired.
         self.rung().await;
         self.rung().await;
     }

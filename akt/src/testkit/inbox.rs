@@ -1,7 +1,7 @@
-//! What has come and was not looked at yet, and the text of a failed expectation.
+//! A queue of received values, and the failure messages of expectations.
 //!
-//! Probes, mocks and the kit's own subscriptions all are such an inbox, so that they wait in the same way and fail with
-//! the same kind of text: what was expected, what came, what had come before, and what is left.
+//! Probes, mocks and event recorders all use an inbox, so they wait the same way and report
+//! failures in one format: the expected value, the actual value, earlier values and unread values.
 
 use std::collections::VecDeque;
 use std::fmt::Write as _;
@@ -17,12 +17,12 @@ use crate::base::limits::{TEST_KEPT, TEST_LISTED};
 use crate::base::time;
 use crate::dispatch::woke_foreign;
 
-/// Which values a test leaves out. It is code of the test, which may come back to where it was called from.
+/// A predicate for values to ignore. It is test code and may reenter the inbox.
 type Ignored<T> = Arc<ReentrantMutex<dyn Fn(&T) -> bool + Send>>;
 
-/// What has come for a test.
+/// The values received for a test.
 pub(super) struct Inbox<T> {
-    /// Whose it is, for people.
+    /// The owner's name in failure messages.
     name: String,
     describe: fn(&T) -> String,
     state: Mutex<State<T>>,
@@ -30,13 +30,13 @@ pub(super) struct Inbox<T> {
 
 struct State<T> {
     unread: VecDeque<T>,
-    /// What was looked at last, as text.
+    /// Descriptions of the most recently read values.
     read: VecDeque<String>,
     ignored: Vec<Ignored<T>>,
     wakers: Vec<Waker>,
-    /// How often somebody has looked for a value.
+    /// The number of searches started, used to detect concurrent ones.
     looks: u64,
-    /// How many came when there was no room.
+    /// The number of values dropped because the inbox was full.
     lost: u64,
 }
 
@@ -66,7 +66,7 @@ impl<T> Inbox<T> {
             if state.unread.len() == TEST_KEPT {
                 state.lost += 1;
                 drop(state);
-                // A value of a user.
+                // Dropping runs user code, so unlock first.
                 drop(value);
                 return;
             }
@@ -76,7 +76,7 @@ impl<T> Inbox<T> {
         wake(wakers);
     }
 
-    /// Leaves out what `ignored` says true for: what is there, and what comes.
+    /// Discards current and future values for which `ignored` returns `true`.
     pub(super) fn ignore(&self, ignored: impl Fn(&T) -> bool + Send + 'static) {
         let ignored: Ignored<T> = Arc::new(ReentrantMutex::new(ignored));
         let mut unread = {
@@ -91,7 +91,7 @@ impl<T> Inbox<T> {
             state.unread = unread;
             std::mem::take(&mut state.wakers)
         };
-        // Somebody may have looked meanwhile.
+        // A concurrent search may have missed the values while they were removed.
         wake(wakers);
     }
 
@@ -99,7 +99,7 @@ impl<T> Inbox<T> {
         self.state.lock().unread.len()
     }
 
-    /// Everything that was not looked at yet.
+    /// Removes and returns all unread values.
     pub(super) fn take_all(&self) -> Vec<T> {
         let all: Vec<T> = self.state.lock().unread.drain(..).collect();
         for value in &all {
@@ -108,7 +108,7 @@ impl<T> Inbox<T> {
         all
     }
 
-    /// The first value for which `wanted` says true, wherever it stands, if there is one within `limit`.
+    /// Removes the first value that matches `wanted`, waiting up to `limit` for one.
     pub(super) async fn find(&self, limit: Duration, wanted: impl FnMut(&T) -> bool) -> Option<T> {
         let mut wanted = wanted;
         let found = poll_fn(|cx| match self.look(cx.waker(), &mut wanted) {
@@ -121,10 +121,11 @@ impl<T> Inbox<T> {
         time::within(limit, found).await.flatten()
     }
 
-    /// Takes out the first value for which `wanted` says true; if there is none, wakes `waker` when another look is worth it.
+    /// Removes the first value that matches `wanted`. If there is none, `waker` is woken when the
+    /// caller should retry.
     ///
-    /// `wanted` is code of the test, which may publish what comes here: so it runs without the lock, on values that are not
-    /// here meanwhile.
+    /// `wanted` is test code and may push to this inbox, so the values are moved out and searched
+    /// without the lock.
     fn look(&self, waker: &Waker, wanted: &mut impl FnMut(&T) -> bool) -> Option<T> {
         let (mut unread, mine) = {
             let mut state = self.state.lock();
@@ -138,7 +139,7 @@ impl<T> Inbox<T> {
             let mut state = self.state.lock();
             unread.append(&mut state.unread);
             state.unread = unread;
-            // Somebody else has looked meanwhile, and has not seen them.
+            // A concurrent search missed the values while they were removed.
             let missed = state.looks != mine;
             missed.then(|| std::mem::take(&mut state.wakers))
         };
@@ -151,7 +152,7 @@ impl<T> Inbox<T> {
         self.find(limit, |_| true).await
     }
 
-    /// Keeps the text of a value that was looked at, for failures.
+    /// Records the description of a value that was read, for failure messages.
     fn note(&self, value: &T) {
         let text = (self.describe)(value);
         let mut state = self.state.lock();
@@ -165,7 +166,7 @@ impl<T> Inbox<T> {
         (self.describe)(value)
     }
 
-    /// Fails the test: `expected` did not come, but `got` or nothing.
+    /// Fails the test with a message that compares `expected` and `got`.
     #[allow(clippy::panic, reason = "this is how a test fails")]
     pub(super) fn fail(&self, at: &Location<'_>, expected: &str, got: &str) -> ! {
         let state = self.state.lock();
@@ -173,7 +174,7 @@ impl<T> Inbox<T> {
         // Writing to a string does not fail.
         if !state.read.is_empty() {
             let read: Vec<&str> = state.read.iter().map(String::as_str).collect();
-            let _ = write!(text, "\n  came so far: {}", read.join(", "));
+            let _ = write!(text, "\n  received so far: {}", read.join(", "));
         }
         if !state.unread.is_empty() {
             let unread: Vec<String> = state
@@ -182,16 +183,20 @@ impl<T> Inbox<T> {
                 .take(TEST_LISTED)
                 .map(self.describe)
                 .collect();
-            let _ = write!(text, "\n  not looked at: {}", unread.join(", "));
+            let _ = write!(text, "\n  unread: {}", unread.join(", "));
         }
         if state.lost > 0 {
-            let _ = write!(text, "\n  and {} for which there was no room", state.lost);
+            let _ = write!(
+                text,
+                "\n  and {} dropped because the inbox was full",
+                state.lost
+            );
         }
         drop(state);
         panic!("{text}");
     }
 
-    /// What a failure says of nothing.
+    /// Describes a timeout in a failure message.
     pub(super) fn nothing(limit: Duration) -> String {
         format!("nothing within {limit:?}")
     }

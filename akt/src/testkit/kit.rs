@@ -1,4 +1,4 @@
-//! [`TestKit`]: what a test holds in its hand.
+//! The [`TestKit`] handle and its virtual clock.
 
 use std::fmt;
 use std::sync::Arc;
@@ -14,7 +14,8 @@ use crate::testkit::inbox::Inbox;
 use crate::testkit::logs::Line;
 use crate::testkit::watchdog::Horizon;
 
-/// A test's system, its clock and its expectations; given to the test by [`run`](crate::testkit::run). Cheap to clone.
+/// Provides a test's actor system, clock and expectations. Passed to the test by
+/// [`run`](crate::testkit::run). Cheap to clone.
 #[derive(Clone)]
 pub struct TestKit {
     pub(super) shared: Arc<Shared>,
@@ -35,32 +36,32 @@ pub(super) struct Shared {
 }
 
 impl TestKit {
-    /// Options of a test.
+    /// Returns a builder for configuring a test.
     pub fn builder() -> TestKitBuilder {
         TestKitBuilder::new()
     }
 
-    /// Runs a test with the default options: see [`run`](crate::testkit::run).
+    /// Runs a test with the default options. See [`run`](crate::testkit::run).
     ///
     /// # Panics
-    /// When the test does, is stuck, or takes too long.
+    /// Panics if the test panics, gets stuck or times out.
     pub fn run<R>(test: impl AsyncFnOnce(Self) -> R) -> R {
         Self::builder().run(test)
     }
 
-    /// The system of the test. It is shut down when the test is through.
+    /// Returns the test's actor system, which is shut down when the test completes.
     #[must_use]
     pub fn system(&self) -> &ActorSystem {
         &self.shared.system
     }
 
-    /// What the random choices of this run come from.
+    /// Returns the seed of this run.
     #[must_use]
     pub fn seed(&self) -> u64 {
         self.shared.seed
     }
 
-    /// How long an expectation waits for what is to come.
+    /// Returns the default timeout of expectations.
     #[must_use]
     pub fn expect_timeout(&self) -> Duration {
         self.shared.expect_timeout
@@ -71,12 +72,12 @@ impl TestKit {
         self.expect_timeout()
     }
 
-    /// As [`ActorSystem::spawn`].
+    /// Spawns an actor in the test's system. See [`ActorSystem::spawn`].
     pub fn spawn<A: Actor>(&self, actor: A) -> SpawnOf<'static, A, Once<A>> {
         self.system().spawn(actor)
     }
 
-    /// As [`ActorSystem::spawn_with`].
+    /// Spawns a restartable actor in the test's system. See [`ActorSystem::spawn_with`].
     pub fn spawn_with<A: Actor, F>(&self, factory: F) -> SpawnOf<'static, A, Factory<A>>
     where
         F: Fn() -> A + Send + Sync + 'static,
@@ -84,30 +85,30 @@ impl TestKit {
         self.system().spawn_with(factory)
     }
 
-    /// Waits until nothing can run without time going on: every actor is idle or waits for a timer, for the outside or for
-    /// something that will not come, and so does every task of the runtime.
+    /// Waits until no actor or task can make progress without time advancing or an external event.
     ///
-    /// It is exact: the runtime itself says so. Work on other threads, also of `spawn_blocking`, is not waited for.
+    /// This is exact, because the runtime reports when it is idle. It does not wait for work on
+    /// other threads, including `spawn_blocking`.
     pub async fn settle(&self) {
         self.shared.idle.settled().await;
     }
 
-    /// What time it is on the clock of the test.
+    /// Returns the current time on the test's clock.
     #[must_use]
     pub fn now(&self) -> Instant {
         time::now()
     }
 
-    /// The clock of the test.
+    /// Returns the test's virtual clock.
     ///
     /// # Panics
-    /// In a test that runs in real time.
+    /// Panics if the test runs in real time.
     #[must_use]
     #[allow(clippy::panic, reason = "this is how a test fails")]
     pub fn time(&self) -> VirtualTime<'_> {
         match &self.shared.horizon {
             Some(horizon) => VirtualTime { kit: self, horizon },
-            None => panic!("a test in real time cannot move the clock: take `real_time` off"),
+            None => panic!("virtual time is unavailable in a real-time test; remove `real_time`"),
         }
     }
 }
@@ -121,10 +122,10 @@ impl fmt::Debug for TestKit {
     }
 }
 
-/// The virtual clock of a test; made by [`TestKit::time`].
+/// The virtual clock of a test. Returned by [`TestKit::time`].
 ///
-/// It stands while anything can run. When nothing can, and the test waits, it jumps to the next timer; so most tests need
-/// not touch it.
+/// The clock is paused while any task is runnable. When none is, it auto-advances to the next
+/// timer, so most tests do not need to advance it manually.
 #[derive(Debug)]
 pub struct VirtualTime<'a> {
     kit: &'a TestKit,
@@ -132,8 +133,8 @@ pub struct VirtualTime<'a> {
 }
 
 impl VirtualTime<'_> {
-    /// Lets time go on by `duration`, and everything run that is due until then: each at its own time, one after the other,
-    /// and what is due at the end as well. The clock has steps of a millisecond, as timers have.
+    /// Advances the clock by `duration`, firing each timer at its own deadline, including those due
+    /// exactly at the end. Timers have a resolution of one millisecond.
     pub async fn advance(&self, duration: Duration) {
         let target = time::later(time::now(), duration);
         self.horizon.move_on(target);
@@ -150,8 +151,8 @@ impl VirtualTime<'_> {
         self.kit.settle().await;
     }
 
-    /// Puts the clock forward by `duration` at once, as when the machine was busy with something else: what was due meanwhile
-    /// is late, and runs now.
+    /// Advances the clock by `duration` in one step, as if the process had stalled. Timers that
+    /// were due in the meantime fire late.
     pub async fn jump(&self, duration: Duration) {
         self.horizon.move_on(time::later(time::now(), duration));
         self.kit.settle().await;
@@ -159,7 +160,7 @@ impl VirtualTime<'_> {
         self.kit.settle().await;
     }
 
-    /// How long the test has run, by its own clock.
+    /// Returns the virtual time elapsed since the test started.
     #[must_use]
     pub fn elapsed(&self) -> Duration {
         time::now().saturating_duration_since(self.kit.shared.origin)

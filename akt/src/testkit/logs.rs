@@ -1,5 +1,5 @@
-//! What is logged on the thread of a test, for expectations. Only when a test asks for it: a subscriber of the test's own
-//! would get nothing otherwise.
+//! Captures logs from the test's thread. Opt-in, because it overrides any `tracing` subscriber that
+//! the test has installed.
 
 use std::fmt::{self, Write as _};
 use std::future::Future;
@@ -19,7 +19,7 @@ pub(super) struct Line {
     text: String,
 }
 
-/// Takes what is logged.
+/// A `tracing` subscriber that records events in an inbox.
 pub(super) struct Capture(Arc<Inbox<Line>>);
 
 impl Capture {
@@ -57,7 +57,7 @@ impl Subscriber for Capture {
     fn exit(&self, _: &Id) {}
 }
 
-/// The message and the fields as one text.
+/// Formats an event's message and fields as one string.
 struct Text(String);
 
 impl Visit for Text {
@@ -76,25 +76,24 @@ impl Visit for Text {
 }
 
 impl TestKit {
-    /// Expects a line of the log with this level whose text, message and fields as `name=value`, contains `part`: one that
-    /// was not expected before, or one to come. Needs
+    /// Consumes a log line at `level` that contains `part`, waiting for one if necessary.
+    ///
+    /// A line consists of the message and its fields, formatted as `name=value`. Requires
     /// [`capture_logs`](crate::testkit::TestKitBuilder::capture_logs).
     ///
     /// # Panics
-    /// When none comes, or logs are not captured.
+    /// Panics if logs are not captured or no matching line arrives before the timeout.
     #[track_caller]
     #[allow(clippy::panic, reason = "this is how a test fails")]
     pub fn expect_log(&self, level: Level, part: &str) -> impl Future<Output = ()> {
         let (at, limit, part) = (Location::caller(), self.expect_timeout(), part.to_owned());
         async move {
             let Some(inbox) = &self.shared.logs else {
-                panic!(
-                    "logs are not captured: add `capture_logs` to the options of the test\n  at {at}"
-                );
+                panic!("logs are not captured: call `capture_logs` on the test builder\n  at {at}");
             };
             let fits = |line: &Line| line.level == level && line.text.contains(&part);
             if inbox.find(limit, fits).await.is_none() {
-                let expected = format!("a line of {level} with `{part}`");
+                let expected = format!("a line at {level} containing `{part}`");
                 inbox.fail(at, &expected, &Inbox::<Line>::nothing(limit));
             }
         }

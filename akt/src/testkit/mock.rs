@@ -1,4 +1,4 @@
-//! Mocks: an actor of any declared type, or of any protocol, whose messages go to the test.
+//! Mocks, which replace any actor type or protocol and forward its messages to the test.
 
 use std::any::Any;
 use std::convert::Infallible;
@@ -17,13 +17,13 @@ use crate::actor::{
 use crate::testkit::inbox::Inbox;
 use crate::testkit::kit::TestKit;
 
-/// Where the reply of a message is.
+/// Accesses the reply handle of a message.
 type Place<P, T, E> = fn(&mut P) -> Option<&mut Reply<T, E>>;
 
-/// Answers a message by itself.
+/// A stub that replies to a message automatically.
 type Answerer<P> = Box<dyn FnMut(P) + Send>;
 
-/// A method, and what answers it.
+/// A method name and its stub.
 type Answered<P> = (&'static str, Arc<Mutex<Answerer<P>>>);
 
 struct Shared<P> {
@@ -31,12 +31,14 @@ struct Shared<P> {
     answers: Mutex<Vec<Answered<P>>>,
 }
 
-/// An actor that takes the messages of `A` and hands them to the test; made by [`TestKit::mock`]. Cheap to clone.
+/// A mock actor that accepts the messages of `A` and forwards them to the test. Created by
+/// [`TestKit::mock`]. Cheap to clone.
 ///
-/// `A` is the type of an actor, or `dyn Ledger` for a protocol: then no actor has to implement it.
+/// `A` is an actor type, or a protocol such as `dyn Ledger`, which needs no implementation.
 ///
-/// What is expected is named by a call of the actor's own reference: it says which method is meant and what it answers; its
-/// arguments do not matter. Those of the message that came are asked for by their names.
+/// Specify an expected method by calling it on the actor's reference. That call selects the method
+/// and its reply type; its arguments are ignored. Read the arguments of the received message by
+/// name.
 ///
 /// ```
 /// use akt::prelude::*;
@@ -75,10 +77,11 @@ pub struct Mock<A: Facet + ?Sized> {
 }
 
 impl TestKit {
-    /// A reference of the actor's own type, and the mock behind it. No `A` is made.
+    /// Spawns a mock and returns it along with a reference of `A`'s own reference type. No `A` is
+    /// constructed.
     ///
     /// # Panics
-    /// When the system is shutting down.
+    /// Panics if the system is shutting down.
     #[must_use]
     pub fn mock<A>(&self) -> (A::Ref, Mock<A>)
     where
@@ -87,10 +90,10 @@ impl TestKit {
         self.start_mock(None)
     }
 
-    /// As [`mock`](Self::mock), under a name: `system.find::<A>(name)` finds it.
+    /// Like [`mock`](Self::mock), but names the mock so that `system.find::<A>(name)` finds it.
     ///
     /// # Panics
-    /// When the name is taken or not valid, or the system is shutting down.
+    /// Panics if the name is taken or invalid, or the system is shutting down.
     #[must_use]
     pub fn mock_named<A>(&self, name: &str) -> (A::Ref, Mock<A>)
     where
@@ -132,13 +135,13 @@ impl TestKit {
 }
 
 impl<A: Facet + ?Sized> Mock<A> {
-    /// The reference that is answered by this mock.
+    /// Returns an actor reference to this mock.
     #[must_use]
     pub fn reference(&self) -> A::Ref {
         self.reference.clone()
     }
 
-    /// The same mock, whose expectations wait for `limit`.
+    /// Returns a handle to the same mock whose expectations time out after `limit`.
     #[must_use]
     pub fn within(&self, limit: Duration) -> Self {
         Self {
@@ -147,10 +150,10 @@ impl<A: Facet + ?Sized> Mock<A> {
         }
     }
 
-    /// Expects that the next message calls the method that `pattern` calls.
+    /// Asserts that the next message calls the same method as `pattern`, and returns it.
     ///
     /// # Panics
-    /// When another comes, or none.
+    /// Panics on timeout or if a different message arrives.
     #[track_caller]
     pub fn expect<T: Send + 'static, E: Send + 'static>(
         &self,
@@ -165,10 +168,10 @@ impl<A: Facet + ?Sized> Mock<A> {
         }
     }
 
-    /// Expects that the next message calls `method`, whatever that is.
+    /// Asserts that the next message calls the method named `method`, and returns it.
     ///
     /// # Panics
-    /// When another comes, or none.
+    /// Panics on timeout or if a different message arrives.
     #[track_caller]
     pub fn expect_method(&self, method: &str) -> impl Future<Output = MockCall<A::Protocol>> {
         let (at, method) = (Location::caller(), method.to_owned());
@@ -179,10 +182,10 @@ impl<A: Facet + ?Sized> Mock<A> {
         }
     }
 
-    /// Expects that no message comes while `duration` passes, and none is there now.
+    /// Asserts that no message is pending and that none arrives within `duration`.
     ///
     /// # Panics
-    /// When one comes.
+    /// Panics if a message is received.
     #[track_caller]
     pub fn expect_none_within(&self, duration: Duration) -> impl Future<Output = ()> {
         let at = Location::caller();
@@ -200,9 +203,11 @@ impl<A: Facet + ?Sized> Mock<A> {
         }
     }
 
-    /// Answers each message that calls the method of `pattern` by `answer`, from now on; such messages are expected no more.
-    /// A later answer for the same method takes the place of an earlier one. A panic of `answer` is one of the mock, which
-    /// ends then.
+    /// Stubs the method that `pattern` calls, replying to all further calls with the result of
+    /// `answer`.
+    ///
+    /// Stubbed calls are not visible to expectations. A later stub for the same method replaces
+    /// this one. If `answer` panics, the mock actor fails and stops.
     pub fn reply_with<T: Send + 'static, E: Send + 'static>(
         &self,
         pattern: impl FnOnce(&A::Ref) -> Call<'_, A::Protocol, T, E>,
@@ -220,8 +225,8 @@ impl<A: Facet + ?Sized> Mock<A> {
         answers.push((method, Arc::new(Mutex::new(Box::new(answerer)))));
     }
 
-    /// The methods of the messages that have come and were not looked at yet; the messages are dropped, and asks among them
-    /// fail with `NoReply`.
+    /// Drains the unread messages and returns their method names. Any asks among them fail with
+    /// `NoReply`.
     #[must_use]
     pub fn received(&self) -> Vec<&'static str> {
         let all = self.shared.inbox.take_all();
@@ -276,42 +281,42 @@ fn typed<'a, V: Any>(method: &str, name: &str, found: Option<&'a dyn Any>) -> &'
     let wanted = std::any::type_name::<V>();
     match found.map(|argument| argument.downcast_ref()) {
         Some(Some(argument)) => argument,
-        Some(None) => panic!("the argument `{name}` of `{method}` is no `{wanted}`"),
+        Some(None) => panic!("the argument `{name}` of `{method}` is not of type `{wanted}`"),
         None => panic!("`{method}` has no argument `{name}`"),
     }
 }
 
-/// A message that a mock got, and whose answer is known by its type; made by [`Mock::expect`].
+/// A message received by a mock, with a typed reply handle. Returned by [`Mock::expect`].
 ///
-/// Dropping it without an answer fails the ask with `NoReply`.
-#[must_use = "an ask waits for its answer: `reply` or `fail`"]
+/// Dropping it without replying fails the ask with `NoReply`.
+#[must_use = "call `reply` or `fail` to complete the ask"]
 pub struct Expected<P, T, E> {
     message: P,
     place: Place<P, T, E>,
 }
 
 impl<P: Protocol, T, E> Expected<P, T, E> {
-    /// The argument of that name, as its handler takes it.
+    /// Returns the argument `name`. `V` is the type of the handler's parameter.
     ///
     /// # Panics
-    /// When the method has no argument of that name and type.
+    /// Panics if the method has no argument with this name and type.
     #[must_use]
     pub fn argument<V: Any>(&self, name: &str) -> &V {
         typed(self.message.method(), name, self.message.argument(name))
     }
 
-    /// Whether somebody waits for an answer: it was asked, and not told.
+    /// Returns `true` if the message was sent as an ask rather than a tell.
     #[must_use]
     pub fn is_ask(&mut self) -> bool {
         (self.place)(&mut self.message).is_some_and(|reply| reply.is_some())
     }
 
-    /// Answers with a value. An answer to a tell goes nowhere.
+    /// Replies with a value. The reply to a tell is discarded.
     pub fn reply(mut self, value: T) {
         take_reply(&mut self.message, self.place).send(Ok(value));
     }
 
-    /// Answers with the handler's own error.
+    /// Replies with an error of the handler's error type.
     pub fn fail(mut self, error: E) {
         take_reply(&mut self.message, self.place).send(Err(error));
     }
@@ -328,7 +333,7 @@ impl<P: Protocol, T, E> fmt::Debug for Expected<P, T, E> {
 /// Finds an argument by its name.
 type Getter<'a> = Box<dyn Fn(&str) -> Option<&'a dyn Any> + 'a>;
 
-/// The arguments of a message that a mock answers by itself.
+/// The arguments of a call to a stubbed method.
 pub struct Arguments<'a> {
     method: &'static str,
     get: Getter<'a>,
@@ -342,10 +347,10 @@ impl<'a> Arguments<'a> {
         }
     }
 
-    /// The argument of that name, as its handler takes it.
+    /// Returns the argument `name`. `V` is the type of the handler's parameter.
     ///
     /// # Panics
-    /// When the method has no argument of that name and type.
+    /// Panics if the method has no argument with this name and type.
     #[must_use]
     pub fn get<V: Any>(&self, name: &str) -> &'a V {
         typed(self.method, name, (self.get)(name))
@@ -358,29 +363,29 @@ impl fmt::Debug for Arguments<'_> {
     }
 }
 
-/// A message that a mock got; made by [`Mock::expect_method`].
-#[must_use = "an ask in it fails when it is dropped"]
+/// A message received by a mock. Returned by [`Mock::expect_method`].
+#[must_use = "dropping the call fails a pending ask"]
 pub struct MockCall<P> {
     message: P,
 }
 
 impl<P: Protocol> MockCall<P> {
-    /// The method that is called.
+    /// Returns the name of the called method.
     #[must_use]
     pub fn method(&self) -> &'static str {
         self.message.method()
     }
 
-    /// The argument of that name, as its handler takes it.
+    /// Returns the argument `name`. `V` is the type of the handler's parameter.
     ///
     /// # Panics
-    /// When the method has no argument of that name and type.
+    /// Panics if the method has no argument with this name and type.
     #[must_use]
     pub fn argument<V: Any>(&self, name: &str) -> &V {
         typed(self.message.method(), name, self.message.argument(name))
     }
 
-    /// The message itself, with its arguments and its reply.
+    /// Returns the message, including its arguments and reply handle.
     #[must_use]
     pub fn into_message(self) -> P {
         self.message
@@ -414,7 +419,7 @@ impl<P: Protocol> TypedRef for MockRef<P> {
     }
 }
 
-/// Stands in for an actor: takes its messages, and is found by them.
+/// The actor behind a mock. It accepts the mocked protocol, so lookups by that protocol find it.
 struct MockActor<P>(Arc<Shared<P>>);
 
 impl<P: WireProtocol> ActorSpec for MockActor<P> {
@@ -447,7 +452,7 @@ impl<P: WireProtocol + Send> Actor for MockActor<P> {
             let known = answers.iter().find(|(known, _)| *known == method);
             known.map(|(_, answer)| Arc::clone(answer))
         };
-        // Outside of the lock: an answer may set others.
+        // Call the stub outside the lock, because it may register other stubs.
         match known {
             Some(answer) => (*answer.lock())(message),
             None => self.0.inbox.push(message),

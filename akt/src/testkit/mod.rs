@@ -1,7 +1,7 @@
-//! Layer 11: tests of actors. Feature `testkit`, meant for `[dev-dependencies]`.
+//! Utilities for testing actors. Enable the `testkit` feature in `[dev-dependencies]`.
 //!
-//! A test is an ordinary `#[test]` whose body is a future. It gets a system of its own on a runtime of its own, with virtual
-//! time: nothing sleeps, and a timer of an hour rings as soon as nobody has anything else to do.
+//! A test is an ordinary `#[test]` with an async body. It gets its own actor system and runtime,
+//! with virtual time: a one-hour timer fires as soon as all tasks are idle.
 //!
 //! ```
 //! use std::time::Duration;
@@ -32,34 +32,39 @@
 //! # a_greeter_takes_its_time();
 //! ```
 //!
-//! | to | see |
+//! | Task | API |
 //! |---|---|
-//! | run a test, or choose how | [`run`], [`TestKit::builder`] |
-//! | let time go on, or wait until nothing can run | [`TestKit::time`], [`TestKit::settle`] |
-//! | see what an actor sends to others | [`TestKit::probe`]: an actor whose messages the test expects |
-//! | stand in for an actor that another one asks | [`TestKit::mock`]: a reference of its own type, or of a protocol, answered by the test |
-//! | expect an answer, an end, a dead letter, an event, a line of the log | [`TestKit::expect_reply`], [`expect_terminated`](TestKit::expect_terminated), [`expect_dead_letter`](TestKit::expect_dead_letter), [`expect_event`](TestKit::expect_event), [`expect_log`](TestKit::expect_log) |
-//! | find races: run a test in many orders | [`explore`] |
-//! | choose the order, one turn at a time | [`TestKitBuilder::manual_stepping`], [`TestKit::step`] |
-//! | find what does not survive the wire | [`TestKitBuilder::always_serialize`] |
+//! | Run or configure a test | [`run`], [`TestKit::builder`] |
+//! | Advance time, or wait until idle | [`TestKit::time`], [`TestKit::settle`] |
+//! | Check the messages an actor sends | [`TestKit::probe`] |
+//! | Mock an actor or protocol | [`TestKit::mock`] |
+//! | Expect a reply | [`TestKit::expect_reply`] |
+//! | Expect termination | [`expect_terminated`](TestKit::expect_terminated) |
+//! | Expect a dead letter | [`expect_dead_letter`](TestKit::expect_dead_letter) |
+//! | Expect an event | [`expect_event`](TestKit::expect_event) |
+//! | Expect a log line | [`expect_log`](TestKit::expect_log) |
+//! | Find races by trying many interleavings | [`explore`] |
+//! | Run one turn at a time | [`TestKitBuilder::manual_stepping`], [`TestKit::step`] |
+//! | Find serialization bugs | [`TestKitBuilder::always_serialize`] |
 //!
-//! # The order of actors
+//! # Scheduling order
 //!
-//! Which actor runs next, and how many messages it handles in its turn, is drawn from a seed: a new one for each run, so
-//! that what works in one order only does not pass for long. The order of one sender's messages to one actor is always
-//! kept. The same seed gives the same order; see
-//! [`ActorSystemBuilder::seed`](crate::system::ActorSystemBuilder::seed) for what must not be in the way.
+//! A seed determines which actor runs next and how many messages it handles in its turn. Each run
+//! uses a new seed, which exposes code that depends on one particular order. Messages from one
+//! sender to one actor always stay in order. The same seed reproduces the same order, subject to
+//! the conditions in [`ActorSystemBuilder::seed`](crate::system::ActorSystemBuilder::seed).
 //!
-//! # How a test ends
+//! # Stuck tests
 //!
-//! By its last statement, or by a panic. A test that waits for something that cannot come fails at once, with the actors
-//! that are not idle: nothing can run, and no timer is set. One that goes round in circles fails when it has taken a minute
-//! of real time. Either way the text names the seed: with `AKT_SEED` set to it, the run is repeated.
+//! If no task is runnable and no timer is set, the test fails immediately and lists the actors that
+//! are not idle. A test that loops forever fails after one minute of real time. Failure messages
+//! include the seed; set `AKT_SEED` to it to reproduce the run.
 //!
-//! # What is not covered
+//! # Limitations
 //!
-//! The runtime has one thread, and time goes on when that one has nothing to do. It does not wait for other threads, for
-//! sockets or for processes: a test with such things runs in [real time](TestKitBuilder::real_time).
+//! The runtime has one thread, and virtual time advances whenever that thread is idle. It does not
+//! wait for other threads, sockets or processes. Run tests that use them in
+//! [real time](TestKitBuilder::real_time).
 
 mod builder;
 mod events;
@@ -82,8 +87,8 @@ pub use kit::{TestKit, VirtualTime};
 pub use mock::{Arguments, Expected, Mock, MockCall};
 pub use probe::Probe;
 
-/// Runs a test in a system of its own, in virtual time, and returns what it returns; so `?` works in a test that returns a
-/// `Result`.
+/// Runs a test in its own actor system with virtual time and returns its output. A test that
+/// returns a `Result` can use `?`.
 ///
 /// ```
 /// use akt::testkit;
@@ -93,12 +98,13 @@ pub use probe::Probe;
 /// ```
 ///
 /// # Panics
-/// When the test does, is stuck, or takes longer than [a minute](crate::base::limits::TEST_LIMIT).
+/// Panics if the test panics, gets stuck, or takes longer than
+/// [one minute](crate::base::limits::TEST_LIMIT).
 pub fn run<R>(test: impl AsyncFnOnce(TestKit) -> R) -> R {
     TestKit::builder().run(test)
 }
 
-/// Runs a test once for each seed: each time in a new system, whose actors run in another order.
+/// Runs a test once per seed, each time in a new system, to try different scheduling orders.
 ///
 /// ```
 /// use akt::testkit;
@@ -109,7 +115,7 @@ pub fn run<R>(test: impl AsyncFnOnce(TestKit) -> R) -> R {
 /// ```
 ///
 /// # Panics
-/// With the first seed with which the test fails.
+/// Panics on the first seed for which the test fails.
 pub fn explore(seeds: Range<u64>, test: impl AsyncFn(TestKit)) {
     TestKit::builder().explore(seeds, test);
 }

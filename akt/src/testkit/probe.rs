@@ -1,4 +1,4 @@
-//! Probes: actors that hand what they get to the test.
+//! Probes: actors that record their messages for a test to check.
 
 use std::fmt;
 use std::future::Future;
@@ -12,7 +12,7 @@ use crate::testkit::inbox::Inbox;
 use crate::testkit::kit::TestKit;
 use crate::testkit::probe_actor::{ProbeActor, ProbeProtocol};
 
-/// What a probe gets.
+/// A message or termination notice received by a probe.
 pub(super) enum Item<M> {
     Message(M),
     Ended(Terminated),
@@ -22,17 +22,21 @@ impl<M: fmt::Debug> Item<M> {
     pub(super) fn describe(&self) -> String {
         match self {
             Self::Message(message) => format!("{message:?}"),
-            Self::Ended(Terminated { path, reason, .. }) => format!("the end of {path} ({reason})"),
+            Self::Ended(Terminated { path, reason, .. }) => {
+                format!("termination of {path} ({reason})")
+            }
         }
     }
 }
 
-/// An actor of a test that takes messages of type `M` and does nothing with them: the test says what it expects.
-/// Made by [`TestKit::probe`]. Cheap to clone; all clones share what has come. When the last of them is dropped, the actor
-/// stops, and its name is free.
+/// A test actor that records messages of type `M` for assertions. Created by [`TestKit::probe`].
 ///
-/// Each expectation looks at the next message, waits for it if there is none, and panics with what came instead. It waits
-/// for [3 seconds](crate::base::limits::TEST_EXPECT_TIMEOUT) by the clock of the test, which in virtual time takes no time.
+/// Cheap to clone; all clones share the received messages. Dropping the last clone stops the actor
+/// and releases its name.
+///
+/// Each expectation consumes the next message, waiting if necessary, and panics if it does not
+/// match. The default timeout is [3 seconds](crate::base::limits::TEST_EXPECT_TIMEOUT) on the
+/// test's clock, which elapses instantly in virtual time.
 ///
 /// ```
 /// use std::time::Duration;
@@ -60,7 +64,7 @@ pub struct Probe<M: Send + 'static> {
     expect_timeout: Duration,
 }
 
-/// The actor of a probe, which stops with it.
+/// Stops the probe's actor on drop.
 struct Life<M: Send + 'static>(ActorRef<ProbeProtocol<M>>);
 
 impl<M: Send + 'static> Drop for Life<M> {
@@ -70,19 +74,19 @@ impl<M: Send + 'static> Drop for Life<M> {
 }
 
 impl TestKit {
-    /// A new probe for messages of type `M`.
+    /// Spawns a probe for messages of type `M`.
     ///
     /// # Panics
-    /// When the system is shutting down.
+    /// Panics if the system is shutting down.
     #[must_use]
     pub fn probe<M: fmt::Debug + Send + 'static>(&self) -> Probe<M> {
         Probe::start(self, None)
     }
 
-    /// A new probe under a name.
+    /// Spawns a named probe.
     ///
     /// # Panics
-    /// When the name is taken or not valid, or the system is shutting down.
+    /// Panics if the name is taken or invalid, or the system is shutting down.
     #[must_use]
     pub fn probe_named<M: fmt::Debug + Send + 'static>(&self, name: &str) -> Probe<M> {
         Probe::start(self, Some(name))
@@ -110,24 +114,24 @@ impl<M: fmt::Debug + Send + 'static> Probe<M> {
         }
     }
 
-    /// The probe for what sends messages of type `M`.
+    /// Returns a recipient that sends to this probe.
     #[must_use]
     pub fn recipient(&self) -> Recipient<M> {
         self.life.0.recipient()
     }
 
-    /// Where the probe is.
+    /// Returns the probe's path.
     #[must_use]
     pub fn path(&self) -> ActorPath {
         self.life.0.path()
     }
 
-    /// Ends the probe: what is sent to it from now on goes to the dead letters.
+    /// Stops the probe. Further messages to it become dead letters.
     pub fn stop(&self) {
         self.life.0.stop();
     }
 
-    /// The same probe, whose expectations wait for `limit`.
+    /// Returns a handle to the same probe whose expectations time out after `limit`.
     #[must_use]
     pub fn within(&self, limit: Duration) -> Self {
         Self {
@@ -136,7 +140,7 @@ impl<M: fmt::Debug + Send + 'static> Probe<M> {
         }
     }
 
-    /// Leaves out the messages for which `ignored` says true: those that have come, and those that will.
+    /// Discards unread and future messages for which `ignored` returns `true`.
     pub fn ignore(&self, ignored: impl Fn(&M) -> bool + Send + 'static) {
         self.inbox.ignore(move |item| match item {
             Item::Message(message) => ignored(message),
@@ -144,7 +148,7 @@ impl<M: fmt::Debug + Send + 'static> Probe<M> {
         });
     }
 
-    /// The messages that have come and were not looked at yet, without waiting for more.
+    /// Removes and returns all unread messages without waiting.
     #[must_use]
     pub fn received(&self) -> Vec<M> {
         let all = self.inbox.take_all().into_iter();
@@ -155,9 +159,10 @@ impl<M: fmt::Debug + Send + 'static> Probe<M> {
         .collect()
     }
 
-    /// Lets the probe watch an actor: see [`expect_terminated`](Self::expect_terminated). It watches when this is through.
+    /// Makes the probe watch an actor. The watch is active when the future completes. See
+    /// [`expect_terminated`](Self::expect_terminated).
     pub async fn watch<P: Protocol + Send>(&self, target: &ActorRef<P>) {
-        // A probe that has stopped watches nobody, and the expectation will say so.
+        // A stopped probe cannot watch. The later expectation reports the failure.
         let _ = self
             .life
             .0
@@ -165,19 +170,19 @@ impl<M: fmt::Debug + Send + 'static> Probe<M> {
         self.kit.settle().await;
     }
 
-    /// Expects that the next message is there, and returns it.
+    /// Waits for the next message and returns it.
     ///
     /// # Panics
-    /// When none comes.
+    /// Panics if no message arrives before the timeout.
     #[track_caller]
     pub fn expect_any(&self) -> impl Future<Output = M> {
         self.next_that(Location::caller(), "a message".into(), |_| true)
     }
 
-    /// Expects that the next message is this one.
+    /// Asserts that the next message equals `expected`, and returns it.
     ///
     /// # Panics
-    /// When another comes, or none.
+    /// Panics on timeout or if a different message arrives.
     #[track_caller]
     pub fn expect_message(&self, expected: M) -> impl Future<Output = M>
     where
@@ -189,10 +194,11 @@ impl<M: fmt::Debug + Send + 'static> Probe<M> {
         })
     }
 
-    /// Expects that `matches` says true for the next message; `what` names it if not.
+    /// Asserts that the next message satisfies `matches`, and returns it. `what` describes the
+    /// expected message on failure.
     ///
     /// # Panics
-    /// When another comes, or none.
+    /// Panics on timeout or if a different message arrives.
     #[track_caller]
     pub fn expect_matching(
         &self,
@@ -202,10 +208,10 @@ impl<M: fmt::Debug + Send + 'static> Probe<M> {
         self.next_that(Location::caller(), what.to_owned(), matches)
     }
 
-    /// Expects that the next message is one of these.
+    /// Asserts that the next message is one of `expected`, and returns it.
     ///
     /// # Panics
-    /// When another comes, or none.
+    /// Panics on timeout or if a different message arrives.
     #[track_caller]
     pub fn expect_any_of(&self, expected: impl IntoIterator<Item = M>) -> impl Future<Output = M>
     where
@@ -218,10 +224,10 @@ impl<M: fmt::Debug + Send + 'static> Probe<M> {
         })
     }
 
-    /// Expects that the next messages are these, in this order.
+    /// Asserts that the next messages equal `expected`, in order.
     ///
     /// # Panics
-    /// When another comes in between, or one does not come.
+    /// Panics on timeout or if a different message arrives.
     #[track_caller]
     pub fn expect_in_order(&self, expected: impl IntoIterator<Item = M>) -> impl Future<Output = ()>
     where
@@ -237,10 +243,10 @@ impl<M: fmt::Debug + Send + 'static> Probe<M> {
         }
     }
 
-    /// Expects that the next messages are these, in any order.
+    /// Asserts that the next messages equal `expected`, in any order.
     ///
     /// # Panics
-    /// When another comes in between, or one does not come.
+    /// Panics on timeout or if a different message arrives.
     #[track_caller]
     pub fn expect_all_of(&self, expected: impl IntoIterator<Item = M>) -> impl Future<Output = ()>
     where
@@ -261,10 +267,11 @@ impl<M: fmt::Debug + Send + 'static> Probe<M> {
         }
     }
 
-    /// Passes over messages until `matches` says true for one, and returns that; `what` names it if none comes.
+    /// Discards messages until one satisfies `matches`, and returns it. `what` describes the
+    /// expected message on failure.
     ///
     /// # Panics
-    /// When none comes.
+    /// Panics if no matching message arrives before the timeout.
     #[track_caller]
     pub fn fish_for(&self, what: &str, matches: impl FnMut(&M) -> bool) -> impl Future<Output = M> {
         let at = Location::caller();
@@ -285,17 +292,17 @@ impl<M: fmt::Debug + Send + 'static> Probe<M> {
         }
     }
 
-    /// Expects that nothing comes while `duration` passes, and nothing is there now.
+    /// Asserts that nothing is pending and that nothing arrives within `duration`.
     ///
     /// # Panics
-    /// When a message comes, or a watched actor ends.
+    /// Panics if a message is received or a watched actor terminates.
     #[track_caller]
     pub fn expect_none_within(&self, duration: Duration) -> impl Future<Output = ()> {
         let at = Location::caller();
         async move {
             let mut next = self.inbox.next(duration).await;
             if next.is_none() {
-                // What was due at the end of the time may still be on its way.
+                // A message sent exactly at the deadline may still be in flight.
                 self.kit.settle().await;
                 next = self.inbox.next(Duration::ZERO).await;
             }
@@ -306,11 +313,11 @@ impl<M: fmt::Debug + Send + 'static> Probe<M> {
         }
     }
 
-    /// Expects that the next thing that this probe gets is the end of an actor that it [watches](Self::watch). So all that
-    /// the actor sent to the probe before must have been looked at.
+    /// Asserts that the next item received is the termination of `target`, which the probe must
+    /// [watch](Self::watch). Consume any earlier messages first.
     ///
     /// # Panics
-    /// When a message comes, another actor ends, or nothing happens.
+    /// Panics on timeout, if a message arrives first, or if a different actor terminates.
     #[track_caller]
     pub fn expect_terminated<P: Protocol>(
         &self,
@@ -319,7 +326,7 @@ impl<M: fmt::Debug + Send + 'static> Probe<M> {
         let at = Location::caller();
         let target = target.clone();
         async move {
-            let expected = format!("the end of {}, which it must watch", target.path());
+            let expected = format!("termination of {} (requires `watch`)", target.path());
             match self.inbox.next(self.expect_timeout).await {
                 Some(Item::Ended(end)) if end.is(&target) => end,
                 Some(item) => self.inbox.fail(at, &expected, &item.describe()),

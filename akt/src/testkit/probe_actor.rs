@@ -1,4 +1,5 @@
-//! The actor behind a probe, with its protocol, written by hand: it is generic in a way that the macros do not know.
+//! The actor and protocol behind a probe. They are implemented without the macros, which do not
+//! support this form of generics.
 
 use std::convert::Infallible;
 use std::fmt;
@@ -12,7 +13,7 @@ use crate::actor::{
 use crate::testkit::inbox::Inbox;
 use crate::testkit::probe::Item;
 
-/// Lets the actor of a probe do something.
+/// A command that runs in the probe actor's context.
 type Order<M> = Box<dyn FnOnce(&mut Ctx<ProbeActor<M>>) + Send>;
 
 /// The messages of a probe.
@@ -24,10 +25,10 @@ pub(super) enum ProbeProtocol<M: Send + 'static> {
 }
 
 impl<M: Send + 'static> ProbeProtocol<M> {
-    /// The order to watch an actor.
+    /// Creates a command to watch an actor.
     pub(super) fn watch<P: Protocol + Send>(target: ActorRef<P>) -> Self {
         Self::Order(Box::new(move |ctx| {
-            // One of another process cannot be watched: no end of it will come.
+            // Watching a remote actor fails, in which case no termination notice arrives.
             let _ = ctx.watch(&target);
         }))
     }

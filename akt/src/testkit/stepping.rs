@@ -1,14 +1,14 @@
-//! Turns by hand: actors that run only when the test says so, one turn at a time.
+//! Manual stepping: the test runs actors one turn at a time.
 
 use crate::actor::{ActorPath, ActorRef, AnyRef, Protocol};
 use crate::testkit::kit::TestKit;
 use crate::testkit::watchdog::all_actors;
 
-/// Turns by hand, in a test with [`manual_stepping`](crate::testkit::TestKitBuilder::manual_stepping).
+/// Methods for tests that use [`manual_stepping`](crate::testkit::TestKitBuilder::manual_stepping).
 ///
-/// A turn handles what the runtime has to tell the actor, such as a stop, and then one message at most. The actors of
-/// probes and mocks have turns like all others. Something that waits for an actor, such as the answer to an ask or the end
-/// of a start hook, needs the turns that lead there; a test that awaits it without them is stuck.
+/// A turn handles pending system messages, such as a stop, and then at most one user message.
+/// Probes and mocks need turns like any other actor. A test that awaits a reply or a start hook
+/// without first running the necessary turns gets stuck.
 ///
 /// ```
 /// use akt::prelude::*;
@@ -40,19 +40,21 @@ use crate::testkit::watchdog::all_actors;
 /// });
 /// ```
 impl TestKit {
-    /// The actors that can be run, in the order in which they became so. It settles first.
+    /// Waits for the system to settle, then returns the runnable actors in the order they became
+    /// runnable.
     ///
     /// # Panics
-    /// In a test that does not run by hand.
+    /// Panics if manual stepping is not enabled.
     pub async fn runnable(&self) -> Vec<ActorPath> {
         let ready = self.ready().await;
         ready.iter().map(|(_, actor)| actor.path()).collect()
     }
 
-    /// Runs one turn of the actor that can be run the longest, and settles; `None` if there is none.
+    /// Runs one turn of the actor that has been runnable the longest, then waits for the system to
+    /// settle. Returns the actor's path, or `None` if no actor is runnable.
     ///
     /// # Panics
-    /// In a test that does not run by hand.
+    /// Panics if manual stepping is not enabled.
     pub async fn step(&self) -> Option<ActorPath> {
         let ready = self.ready().await;
         let (address, actor) = ready.first()?;
@@ -61,10 +63,11 @@ impl TestKit {
         Some(path)
     }
 
-    /// Runs one turn of this actor, and settles; false if it cannot be run.
+    /// Runs one turn of `target`, then waits for the system to settle. Returns `false` if it is not
+    /// runnable.
     ///
     /// # Panics
-    /// In a test that does not run by hand.
+    /// Panics if manual stepping is not enabled.
     pub async fn step_of<P: Protocol>(&self, target: &ActorRef<P>) -> bool {
         let ready = self.ready().await;
         let found = ready
@@ -77,7 +80,7 @@ impl TestKit {
         true
     }
 
-    /// From now on actors run by themselves.
+    /// Ends manual stepping and resumes automatic scheduling.
     pub fn resume(&self) {
         self.system().dispatcher().resume();
     }
@@ -95,7 +98,7 @@ impl TestKit {
     async fn ready(&self) -> Vec<(usize, AnyRef)> {
         assert!(
             self.shared.manual_stepping,
-            "actors run by themselves here: add `by_hand` to the options of the test"
+            "manual stepping is not enabled: call `manual_stepping` on the test builder"
         );
         self.settle().await;
         let actors = all_actors(self.system());

@@ -1,7 +1,8 @@
-//! What ends a test that would never end: a look ahead in virtual time, and a limit in real time.
+//! Detects hung tests with a sentinel timer in virtual time and a timeout in real time.
 //!
-//! In virtual time a test is stuck when nothing can run and no timer is set. The runtime would then wait for ever. So
-//! there is always one timer more, far ahead: when no other is left the clock jumps to it at once, and it says so.
+//! In virtual time, a test is stuck if no task is runnable and no timer is set. The runtime would
+//! wait forever, so a sentinel timer is set far in the future. When no other timer remains, the
+//! clock jumps to the sentinel and the test fails.
 
 use std::fmt::Write as _;
 use std::future::{Future, poll_fn};
@@ -19,7 +20,7 @@ use crate::base::time::{self, Instant};
 use crate::dispatch::task;
 use crate::system::ActorSystem;
 
-/// Where virtual time must not get to.
+/// The virtual time at which a test is considered stuck.
 #[derive(Debug)]
 pub(super) struct Horizon(Mutex<Instant>);
 
@@ -28,13 +29,13 @@ impl Horizon {
         Self(Mutex::new(time::later(time::now(), TEST_HORIZON)))
     }
 
-    /// The test itself lets time go on to `target`.
+    /// Extends the horizon when the test explicitly advances time to `target`.
     pub(super) fn move_on(&self, target: Instant) {
         let mut at = self.0.lock();
         *at = (*at).max(time::later(target, TEST_HORIZON));
     }
 
-    /// Ready when time has got there.
+    /// Completes when virtual time reaches the horizon.
     async fn reached(&self) {
         loop {
             let left = self.0.lock().saturating_duration_since(time::now());
@@ -46,7 +47,7 @@ impl Horizon {
     }
 }
 
-/// The limit in real time: a thread that wakes the test when it has passed.
+/// The real-time timeout: a thread that wakes the test when it elapses.
 struct Limit {
     passed: Arc<Mutex<(bool, Option<Waker>)>>,
     /// Dropped with the test, which ends the thread.
@@ -74,7 +75,7 @@ impl Limit {
                 tell_blocked(limit, seed);
             }
         };
-        // Without the thread there is no limit; everything else goes on.
+        // If the thread cannot be spawned, the test runs without a timeout.
         let _ = task::spawn_thread("akt-testkit-limit", watch);
         Self {
             passed,
@@ -94,12 +95,10 @@ impl Limit {
     reason = "the thread of the test is blocked and cannot fail by itself"
 )]
 fn tell_blocked(limit: Duration, seed: u64) {
-    eprintln!(
-        "a test takes more than {limit:?}, and code of its own blocks the thread (AKT_SEED={seed})"
-    );
+    eprintln!("test timed out after {limit:?} and is blocking its thread (AKT_SEED={seed})");
 }
 
-/// Runs a test to its end, or panics when it would have none.
+/// Runs a test to completion. Panics if it gets stuck or times out.
 #[allow(clippy::panic, reason = "this is how a test fails")]
 pub(super) async fn guarded<F: Future>(
     test: F,
@@ -121,7 +120,7 @@ pub(super) async fn guarded<F: Future>(
             return Poll::Ready(output);
         }
         if watch.has_passed(cx.waker()) {
-            panic!("the test takes longer than {limit:?}{}", waiting(system));
+            panic!("the test timed out after {limit:?}{}", waiting(system));
         }
         if reached.as_mut().poll(cx).is_ready() {
             panic!(
@@ -134,7 +133,7 @@ pub(super) async fn guarded<F: Future>(
     .await
 }
 
-/// The actors that are not idle, for people.
+/// Lists the actors that are not idle, for a failure message.
 fn waiting(system: &ActorSystem) -> String {
     let mut text = String::new();
     let busy: Vec<AnyRef> = all_actors(system)
@@ -149,7 +148,7 @@ fn waiting(system: &ActorSystem) -> String {
         let state = if actor.is_suspended() {
             "is suspended"
         } else {
-            "waits in a handler or hook, or is to be run"
+            "is waiting in a handler or hook, or is runnable"
         };
         // Writing to a string does not fail.
         let _ = write!(text, "\n  {} {state}", actor.path());
@@ -160,7 +159,7 @@ fn waiting(system: &ActorSystem) -> String {
     text
 }
 
-/// Every actor that has not ended, parents before their children.
+/// Returns all live actors, parents before their children.
 pub(super) fn all_actors(system: &ActorSystem) -> Vec<AnyRef> {
     let mut actors = system.roots();
     let mut next = 0;

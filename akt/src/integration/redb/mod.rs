@@ -1,25 +1,31 @@
-//! Durable queues of [reliable delivery](crate::pattern::delivery) in one file, by the embedded database redb.
+//! Durable queues for [reliable delivery](crate::pattern::delivery), stored in one file by the
+//! embedded database redb.
 //!
-//! Nothing else is to be installed. A write is one transaction that is on disk when it returns; while it runs, what comes
-//! gathers for the next one. All reads and writes are done on the runtime's threads for blocking work, never on a worker;
-//! only closing the file, when the last handle of it is dropped, happens where that is done.
+//! No external service is needed. Each write is a transaction that is on disk when it returns.
+//! Messages that arrive during a write are batched into the next one. Reads and writes run on the
+//! runtime's blocking pool, never on a worker. The file is closed on the thread that drops its last
+//! handle.
 //!
-//! # What is safe
+//! # Guarantees
 //!
-//! - A crash of the process or the machine at any moment leaves the file as after its last write. The next opening
-//!   repairs what has to be repaired.
-//! - Every message has a checksum of its own, over its queue, its number and its bytes. A file that is damaged, cut off or
-//!   no store at all gives [`QueueError::Damaged`](crate::pattern::delivery::QueueError::Damaged), never a panic and never
-//!   another message.
-//! - A message that can be encoded and not be read, as one that nests too deeply, is given back to its sender. One that is
-//!   stored already is left out of the delivery, is logged, and stays in the file.
-//! - A file is open once at a time; another opening gets [`QueueError::InUse`](crate::pattern::delivery::QueueError::InUse).
-//! - Messages are stored as their wire bytes with the fingerprint of their type. A program with another version of the type
-//!   gets [`QueueError::Incompatible`](crate::pattern::delivery::QueueError::Incompatible) as long as messages of the old
-//!   one are left.
+//! - After a process or machine crash, the file reflects the last completed write. Any necessary
+//!   repair happens when it is next opened.
+//! - Each message has a checksum over its queue name, sequence number and bytes. A file that is
+//!   corrupt, truncated or not a store yields
+//!   [`QueueError::Damaged`](crate::pattern::delivery::QueueError::Damaged), never a panic or a
+//!   wrong message.
+//! - A message that could not be deserialized again, such as one nested too deeply, is returned to
+//!   its sender. If it is already stored, it is logged, skipped and left in the file.
+//! - A file can be open only once at a time. Opening it again fails with
+//!   [`QueueError::InUse`](crate::pattern::delivery::QueueError::InUse).
+//! - Messages are stored in their wire format, with the fingerprint of their type. A program with a
+//!   different version of the type gets
+//!   [`QueueError::Incompatible`](crate::pattern::delivery::QueueError::Incompatible) while
+//!   messages of the old version remain.
 //!
-//! A file of length zero counts as new. Where the newest write alone is damaged, the file may open as it was before that
-//! write: a consumer that has confirmed more than the queue knows then ends the delivery with
+//! An empty file is treated as a new store. If only the latest write is corrupt, the file may open
+//! in its state before that write. If the consumer has then confirmed more messages than the queue
+//! has recorded, delivery ends with
 //! [`DeliveryFault::QueueBehind`](crate::pattern::delivery::DeliveryFault::QueueBehind).
 
 mod queue;

@@ -1,4 +1,4 @@
-//! One queue of a file: heads and messages in two tables, one transaction for each load and each write.
+//! A queue stored in two redb tables: heads and messages. Each load or write is one transaction.
 
 use std::fmt;
 use std::marker::PhantomData;
@@ -12,17 +12,18 @@ use crate::integration::redb::store::{blocking, failed};
 use crate::pattern::delivery::{Batch, DurableQueue, Loaded, QueueError};
 use crate::wire::{AlignedBuffer, EncodeError, Wire, fingerprint};
 
-/// By name: log, epoch, next number, fingerprint of the messages.
+/// Maps a queue name to its log ID, epoch, next sequence number and message fingerprint.
 const HEADS: TableDefinition<'_, &str, (u64, u64, u64, u64)> =
     TableDefinition::new("akt.delivery.1.heads");
 
-/// By name and number: a checksum in 8 bytes, little-endian, and the wire bytes of the message.
+/// Maps a queue name and sequence number to an 8-byte little-endian checksum followed by the
+/// serialized message.
 const MESSAGES: TableDefinition<'_, (&str, u64), &[u8]> =
     TableDefinition::new("akt.delivery.1.messages");
 
 const SUM_BYTES: usize = 8;
 
-/// A durable queue in a file; made by [`DeliveryStore::queue`](super::DeliveryStore::queue).
+/// A file-backed durable queue. Created by [`DeliveryStore::queue`](super::DeliveryStore::queue).
 pub struct FileQueue<M> {
     pub(super) database: Arc<Database>,
     pub(super) name: Arc<str>,
@@ -43,7 +44,8 @@ impl<M: Wire + Sync> DurableQueue<M> for FileQueue<M> {
         blocking(move || load(&database, &name, at_least)).await
     }
 
-    /// Encodes it, once more than storing it does: a message that others cannot read is found before it has a number.
+    /// Serializes the message an extra time, so that an unreadable message is rejected before it
+    /// gets a sequence number.
     fn storable(message: &M) -> Result<(), EncodeError> {
         message.encode(&mut AlignedBuffer::new())
     }
@@ -86,10 +88,10 @@ fn head(heads: &Heads<'_>, name: &str) -> Result<Option<(u64, u64, u64, u64)>, Q
     Ok(heads.get(name).map_err(failed)?.map(|head| head.value()))
 }
 
-/// Messages by their numbers, and those that cannot be read.
+/// The decoded messages and the decoding errors, each with its sequence number.
 type Messages<M> = (Vec<(u64, Arc<M>)>, Vec<(u64, Arc<str>)>);
 
-/// The messages of a queue, each checked.
+/// Reads the messages of a queue and verifies their checksums.
 fn messages<M: Wire + Sync>(
     transaction: &WriteTransaction,
     name: &str,
@@ -101,13 +103,13 @@ fn messages<M: Wire + Sync>(
     for entry in table.range((name, 0)..=(name, u64::MAX)).map_err(failed)? {
         let (key, value) = entry.map_err(failed)?;
         let (_, seq) = key.value();
-        // Of another type, they cannot be read; and only then does it matter.
+        // A fingerprint mismatch matters only if the queue contains messages.
         if ours != theirs {
             return Err(QueueError::Incompatible { ours, theirs });
         }
         let bytes = whole(name, seq, value.value())
             .map_err(|why| QueueError::Damaged(Arc::from(format!("message {seq}: {why}"))))?;
-        // As it was stored: the file is whole, and the other messages are wanted.
+        // The checksum matched, so a decoding error is not corruption. Keep loading the rest.
         match M::decode(bytes) {
             Ok(message) => found.push((seq, Arc::new(message))),
             Err(error) => unreadable.push((seq, Arc::from(error.to_string()))),
@@ -126,7 +128,7 @@ fn write<M: Wire + Sync>(
     {
         let mut heads = transaction.open_table(HEADS).map_err(failed)?;
         let Some((log, by, mut next, kind)) = head(&heads, name)? else {
-            let text = "it has no head: it was not loaded before it was written to";
+            let text = "missing queue head: load the queue before writing to it";
             return Err(QueueError::Damaged(Arc::from(text)));
         };
         if by != epoch {
@@ -135,7 +137,7 @@ fn write<M: Wire + Sync>(
         let mut table = transaction.open_table(MESSAGES).map_err(failed)?;
         let mut bytes = AlignedBuffer::new();
         for (seq, message) in &batch.stored {
-            // A number that was stored before keeps its first message.
+            // Never overwrite a sequence number that was already stored.
             if *seq < next {
                 continue;
             }
@@ -158,18 +160,19 @@ fn write<M: Wire + Sync>(
     transaction.commit().map_err(failed)
 }
 
-/// The bytes of a message, if they are those that were stored.
+/// Verifies the checksum and returns the message bytes.
 fn whole<'a>(name: &str, seq: u64, stored: &'a [u8]) -> Result<&'a [u8], &'static str> {
     let (known, bytes) = stored
         .split_first_chunk::<SUM_BYTES>()
-        .ok_or("it is shorter than its checksum")?;
+        .ok_or("record too short to contain a checksum")?;
     if u64::from_le_bytes(*known) != sum(name, seq, bytes) {
-        return Err("its checksum is wrong");
+        return Err("checksum mismatch");
     }
     Ok(bytes)
 }
 
-/// Over the place as well: bytes of one message must not pass for another.
+/// Computes a message's checksum. It also covers the key, so that one message cannot be mistaken
+/// for another.
 pub(super) fn sum(name: &str, seq: u64, bytes: &[u8]) -> u64 {
     let mut hash = Xxh3::new();
     hash.update(name.as_bytes());

@@ -1,4 +1,4 @@
-//! The file: opened once, shared by its queues, reached from threads for blocking work.
+//! The database file, shared by its queues and accessed from the blocking pool.
 
 use std::fmt;
 use std::marker::PhantomData;
@@ -14,7 +14,8 @@ use crate::integration::redb::FileQueue;
 use crate::pattern::delivery::QueueError;
 use crate::wire::Wire;
 
-/// A file of durable queues. Cheap to clone; the file is closed when the last clone, and the last of its queues, is gone.
+/// A file that stores durable queues. Cheap to clone. The file is closed when all clones and all of
+/// its queues have been dropped.
 ///
 /// ```
 /// # #[cfg(feature = "macros")] {
@@ -60,11 +61,12 @@ pub struct DeliveryStore {
 }
 
 impl DeliveryStore {
-    /// Opens a file, or makes it.
+    /// Opens the file, creating it if necessary.
     ///
     /// # Errors
-    /// [`QueueError::InUse`] when it stays open elsewhere over a few tries, [`QueueError::Damaged`] when it is no store or
-    /// cannot be repaired, [`QueueError::Failed`] when the file system says no.
+    /// Returns [`QueueError::InUse`] if the file is still open elsewhere after a few retries,
+    /// [`QueueError::Damaged`] if it is not a store or cannot be repaired, and
+    /// [`QueueError::Failed`] for other I/O errors.
     pub async fn open(path: impl AsRef<Path>) -> Result<Self, QueueError> {
         let path = Arc::new(path.as_ref().to_owned());
         let mut waits = DELIVERY_QUEUE_BACKOFF.delays();
@@ -82,9 +84,10 @@ impl DeliveryStore {
         }
     }
 
-    /// A queue of this file. Two with the same name are the same queue: whoever loads it last may write.
+    /// Returns the queue with this name. Use each name with only one message type.
     ///
-    /// One name is for one type of messages.
+    /// Handles with the same name refer to the same queue, and only the one loaded most recently
+    /// may write.
     #[must_use]
     pub fn queue<M: Wire + Sync>(&self, name: impl AsRef<str>) -> FileQueue<M> {
         FileQueue {
@@ -94,7 +97,7 @@ impl DeliveryStore {
         }
     }
 
-    /// Where the file is.
+    /// Returns the path of the file.
     #[must_use]
     pub fn path(&self) -> &Path {
         &self.path
@@ -113,12 +116,12 @@ fn open(path: &Path) -> Result<Database, QueueError> {
     Database::create(path).map_err(|error| match error {
         DatabaseError::DatabaseAlreadyOpen => QueueError::InUse,
         DatabaseError::Storage(error) => failed(error),
-        // Repairs that are given up, formats of other versions: trying again does not help.
+        // Retrying cannot fix an aborted repair or an unsupported format version.
         other => QueueError::Damaged(Arc::from(other.to_string())),
     })
 }
 
-/// What an error of redb means.
+/// Converts a redb error to a `QueueError`.
 pub(super) fn failed(error: impl Into<::redb::Error>) -> QueueError {
     use ::redb::Error;
     let error = error.into();
@@ -135,25 +138,25 @@ pub(super) fn failed(error: impl Into<::redb::Error>) -> QueueError {
     }
 }
 
-/// Whether the file system says that the file is not what it should be.
+/// Returns `true` if the I/O error indicates a corrupt file.
 fn is_damage(error: &std::io::Error) -> bool {
     use std::io::ErrorKind::{InvalidData, UnexpectedEof};
     matches!(error.kind(), InvalidData | UnexpectedEof)
 }
 
-/// Runs `body` on a thread for blocking work. A panic of the database means that the file is not as it should be.
+/// Runs `body` on the blocking pool. A database panic is treated as file corruption.
 pub(super) async fn blocking<T: Send + 'static>(
     body: impl FnOnce() -> Result<T, QueueError> + Send + 'static,
 ) -> Result<T, QueueError> {
     let caught = task::spawn_blocking(move || {
         panic::catch(body).unwrap_or_else(|payload| {
             panic::discard(payload);
-            let text = "the database panicked over it; the log says where";
+            let text = "the database panicked; see the log for details";
             Err(QueueError::Damaged(Arc::from(text)))
         })
     });
     caught.await.unwrap_or_else(|error| {
-        let text = format!("the runtime has ended: {error}");
+        let text = format!("the runtime has shut down: {error}");
         Err(QueueError::Failed(Arc::from(text)))
     })
 }

@@ -1,4 +1,4 @@
-//! Queues in files: their rules, crashes, damage, fencing.
+//! Tests for file-backed queues: the queue contract, crashes, corruption and fencing.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -13,7 +13,7 @@ use crate::base::id::next_uid;
 use crate::base::rng::Rng;
 use crate::pattern::delivery::{Batch, DurableQueue, QueueError, check_queue};
 
-/// A folder that is removed in the end.
+/// A temporary directory that is removed on drop.
 struct Folder(PathBuf);
 
 impl Folder {
@@ -93,7 +93,7 @@ fn queues_of_one_file_do_not_see_each_other() {
     });
 }
 
-/// What a crash leaves is the file as it is at that moment, with the store still open.
+/// Simulates a crash by using the contents of the file while the store is still open.
 #[test]
 fn a_file_without_a_clean_close_holds_what_was_written() {
     let folder = Folder::new();
@@ -148,7 +148,7 @@ fn another_type_is_refused_as_long_as_messages_are_left() {
     });
 }
 
-/// As it was stored, and no message: one by an older program, which asked for less.
+/// The checksum is valid but decoding fails, as for a message from an older, less strict program.
 #[test]
 fn a_message_that_cannot_be_read_is_left_out_and_stays() {
     let folder = Folder::new();
@@ -179,7 +179,7 @@ fn a_message_that_cannot_be_read_is_left_out_and_stays() {
 const MESSAGES: TableDefinition<'_, (&str, u64), &[u8]> =
     TableDefinition::new("akt.delivery.1.messages");
 
-/// Bytes of a message are changed by somebody who keeps the database's own checksums right.
+/// Modifies a message while keeping redb's own checksums valid.
 #[test]
 fn a_message_that_was_changed_is_found_by_its_own_checksum() {
     let folder = Folder::new();
@@ -196,12 +196,13 @@ fn a_message_that_was_changed_is_found_by_its_own_checksum() {
         drop(database);
         let store = DeliveryStore::open(folder.file("a")).await.unwrap();
         let loaded = store.queue::<String>("q").load(0).await;
-        let expected = "message 3: its checksum is wrong";
+        let expected = "message 3: checksum mismatch";
         assert_eq!(loaded.err(), Some(QueueError::Damaged(Arc::from(expected))));
     });
 }
 
-/// Cuts and flips: what opens and loads has the right messages or says that it is damaged; nothing panics.
+/// After truncation or bit flips, loading returns the right messages or reports corruption. It
+/// never panics.
 #[test]
 fn a_damaged_file_is_an_error_and_never_another_message() {
     let folder = Folder::new();

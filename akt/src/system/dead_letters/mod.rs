@@ -1,4 +1,5 @@
-//! Messages that reached no handler: counted, logged at a bounded rate, and published on the event stream.
+//! Dead letters: messages that never reached a handler. They are counted, logged with a rate limit,
+//! and published on the event stream.
 
 use std::cell::Cell;
 use std::sync::Arc;
@@ -16,14 +17,15 @@ use crate::base::window::Window;
 use crate::dispatch::task;
 use crate::system::events::{EventStream, Publisher, Subscribe, Subscription};
 
-/// The time in which dead letters are counted for the log.
+/// The window of the log rate limit.
 const SECOND: Duration = Duration::from_secs(1);
 
-/// Whether and how dead letters are logged; an option of `ActorSystemBuilder::dead_letter_log`.
+/// Dead letter logging options, passed to `ActorSystemBuilder::dead_letter_log`.
 ///
-/// By default at `warn`, since each is a message that somebody sent and nobody handled; the first 10 of a second one by
-/// one, then, a second later, how many more there were. While the actors of a shutdown stop, their left-over messages
-/// are expected, and what would be logged is logged at `debug`.
+/// The default level is `warn`, because each dead letter is a message that was sent but never
+/// handled. The first 10 per second are logged individually, and the number suppressed is logged a
+/// second later. Dead letters are expected while actors stop during shutdown, so they are then
+/// logged at `debug`.
 ///
 /// ```
 /// use akt::system::{ActorSystem, DeadLetterLog};
@@ -41,7 +43,7 @@ pub struct DeadLetterLog {
 }
 
 impl DeadLetterLog {
-    /// Logs at `level`, the first 10 of a second one by one.
+    /// Logs up to 10 dead letters per second at `level`.
     #[must_use]
     pub const fn at(level: Level) -> Self {
         Self {
@@ -59,7 +61,8 @@ impl DeadLetterLog {
         }
     }
 
-    /// How many are logged one by one in any second; the others are only counted. With 0, counts are all that is logged.
+    /// Sets how many dead letters are logged individually per second. The rest are only counted.
+    /// With 0, only the counts are logged.
     #[must_use]
     pub const fn per_second(mut self, count: u32) -> Self {
         self.per_second = count;
@@ -73,7 +76,7 @@ impl Default for DeadLetterLog {
     }
 }
 
-/// Logs at a level that is known only now. The fields are those of the macros of `tracing`.
+/// Logs at a level chosen at run time. Takes the same fields as the `tracing` macros.
 macro_rules! log_at {
     ($level:expr, $($fields:tt)+) => {
         match $level {
@@ -86,17 +89,17 @@ macro_rules! log_at {
     };
 }
 
-/// What becomes of a dead letter in the log.
+/// The rate limiter's decision for one dead letter.
 #[derive(Debug, PartialEq, Eq)]
 enum Verdict {
     Logged,
-    /// Only counted; the first such one since the last summary asks for the next.
+    /// Counted but not logged. The first one after a summary schedules the next summary.
     Suppressed {
         first: bool,
     },
 }
 
-/// How many are logged, and how many were not.
+/// The log rate limiter.
 struct Limit {
     window: Window,
     suppressed: u64,
@@ -113,7 +116,7 @@ impl Limit {
         }
     }
 
-    /// How many were only counted since the last time.
+    /// Returns and resets the number of suppressed dead letters.
     fn summary(&mut self) -> u64 {
         std::mem::take(&mut self.suppressed)
     }
@@ -122,7 +125,7 @@ impl Limit {
 struct Log {
     level: Level,
     limit: Mutex<Limit>,
-    /// Whether dead letters are expected, since the system stops its actors.
+    /// Whether dead letters are expected because the system is stopping its actors.
     expected: AtomicBool,
 }
 
@@ -144,11 +147,11 @@ impl Log {
 }
 
 thread_local! {
-    /// Whether a letter is being published on this thread.
+    /// Whether this thread is publishing a dead letter.
     static POSTING: Cell<bool> = const { Cell::new(false) };
 }
 
-/// A letter is being published, until this is dropped.
+/// Clears `POSTING` on drop.
 struct Posting;
 
 impl Drop for Posting {
@@ -157,7 +160,7 @@ impl Drop for Posting {
     }
 }
 
-/// The office of one system.
+/// Counts, logs and publishes the dead letters of one system.
 pub(super) struct DeadLetterSink {
     total: AtomicU64,
     log: Option<Arc<Log>>,
@@ -191,10 +194,12 @@ impl DeadLetterSink {
     pub(super) fn post(&self, letter: DeadLetter) {
         self.total.fetch_add(1, Ordering::Relaxed);
         if let Some(log) = &self.log {
-            // Who writes the log is code of others, and may find its variables gone on a thread that ends.
+            // The `tracing` subscriber may panic, for example if its thread-locals have been
+            // destroyed on an exiting thread.
             contain(|| self.log(log, &letter));
         }
-        // One that is made while another is published, by a filter of a user, is not: there would be no end of it.
+        // A user's filter can cause a dead letter while another is being published. Skip the nested
+        // one to avoid infinite recursion.
         if POSTING.replace(true) {
             return;
         }
@@ -215,7 +220,8 @@ impl DeadLetterSink {
             ),
             Verdict::Suppressed { first: true } => {
                 let log = Arc::clone(log);
-                // The only one of its kind until it has run. So a flood that is over is told of as well.
+                // At most one summary task is pending. Using a task ensures that the count is
+                // logged even if no more dead letters arrive.
                 task::spawn_on(&self.runtime, async move {
                     time::sleep(SECOND).await;
                     log.summarise();
@@ -225,7 +231,7 @@ impl DeadLetterSink {
         }
     }
 
-    /// From now on dead letters are what an orderly end leaves over.
+    /// Treats further dead letters as an expected result of shutdown.
     pub(super) fn expect(&self) {
         if let Some(log) = &self.log {
             log.summarise();
@@ -233,7 +239,7 @@ impl DeadLetterSink {
         }
     }
 
-    /// Logs what is still to be logged, at the end.
+    /// Logs the pending summary at the end of shutdown.
     pub(super) fn finish(&self) {
         if let Some(log) = &self.log {
             log.summarise();
@@ -241,10 +247,11 @@ impl DeadLetterSink {
     }
 }
 
-/// A subscription to the dead letters of a system; made by `ActorSystem::dead_letters`.
+/// A subscription to a system's dead letters. Created by `ActorSystem::dead_letters`.
 ///
-/// The short form of `system.events().subscribe(Subscribe::<DeadLetter>::lagging(capacity))`. Bounded: when it is full,
-/// a new one takes the place of the oldest, which is counted in [`DeadLetters::missed`]. Dropping it ends it.
+/// Shorthand for `system.events().subscribe(Subscribe::<DeadLetter>::lagging(capacity))`. When the
+/// buffer is full, the oldest dead letter is dropped and counted in [`DeadLetters::missed`]. Drop
+/// this value to unsubscribe.
 #[derive(Debug)]
 pub struct DeadLetters(Subscription<DeadLetter>);
 
@@ -253,21 +260,22 @@ impl DeadLetters {
         Self(events.subscribe(Subscribe::lagging(capacity)))
     }
 
-    /// Waits for the next dead letter; `None` when the system has shut down or is gone, and all were read.
+    /// Waits for the next dead letter. Returns `None` once the buffer is empty and the system has
+    /// shut down or been dropped.
     ///
     /// # Cancellation
-    /// Dropping the future loses nothing.
+    /// This method is cancel safe.
     pub async fn recv(&self) -> Option<DeadLetter> {
         self.0.recv().await.ok()
     }
 
-    /// The next dead letter, if there is one now.
+    /// Returns the next dead letter, if any, without waiting.
     #[must_use]
     pub fn try_recv(&self) -> Option<DeadLetter> {
         self.0.try_recv().ok().flatten()
     }
 
-    /// How many were dropped unread because too many came.
+    /// Returns the number of dead letters dropped because the buffer was full.
     #[must_use]
     pub fn missed(&self) -> u64 {
         self.0.missed()

@@ -1,4 +1,4 @@
-//! What of a flood of dead letters is logged.
+//! Tests for rate-limited dead letter logging.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,7 +16,7 @@ use crate::system::events::EventStream;
 
 type Lines = Arc<Mutex<Vec<(Level, String)>>>;
 
-/// Notes the events of the thread.
+/// Records the `tracing` events of the current thread.
 struct Capture(Lines);
 
 struct Text(String);
@@ -52,7 +52,7 @@ fn letter() -> DeadLetter {
     DeadLetter::new(path, 1, "method", DeadLetterReason::Stopped)
 }
 
-/// Runs `body` with an office, under virtual time, and gives what was logged.
+/// Runs `body` with a sink in virtual time and returns the logged lines.
 fn logged(options: DeadLetterLog, body: impl AsyncFnOnce(&DeadLetterSink)) -> Vec<(Level, String)> {
     let lines = Lines::default();
     let capture = Capture(Arc::clone(&lines));
@@ -72,7 +72,7 @@ fn logged(options: DeadLetterLog, body: impl AsyncFnOnce(&DeadLetterSink)) -> Ve
     lines.clone()
 }
 
-/// Virtual time goes on.
+/// Advances virtual time.
 async fn passes(time: Duration) {
     time::within(time, std::future::pending::<()>()).await;
 }

@@ -1,35 +1,38 @@
-//! What one reader has not read yet: a bounded queue that never hides a loss. No locks and no wakers in here.
+//! The bounded event buffer of one subscriber. Every lost event is reported. Locking and waking are
+//! left to the caller.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-/// Why a subscription gives no more events.
+/// The reason a subscription ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum SubscriptionError {
-    /// The system has shut down, or is gone.
-    #[error("the system has shut down, so no more events come")]
+    /// The system has shut down or been dropped.
+    #[error("subscription closed: the system has shut down")]
     Closed,
-    /// A lossless subscription was full when one more event came. Everything before that event has been read.
+    /// An event arrived while a lossless subscription was full. All earlier events have been
+    /// received.
     #[error(
-        "more than {capacity} events waited unread, so the subscription ended; read faster, keep more, or subscribe with \
+        "subscription overflowed (capacity {capacity}); read faster, raise the capacity, or use \
          `Subscribe::lagging`"
     )]
     Overflowed {
-        /// How many it kept.
+        /// The capacity of the subscription.
         capacity: usize,
     },
-    /// The filter of a lossless subscription panicked, so an event was lost. Everything before it has been read.
-    #[error("the filter of the subscription panicked, so an event was lost; mend the filter")]
+    /// The filter of a lossless subscription panicked, so an event was lost. All earlier events
+    /// have been received.
+    #[error("subscription filter panicked and an event was lost; fix the filter")]
     FilterPanicked,
 }
 
-/// What happens to an event for which there is no room.
+/// What to do when an event arrives at a full buffer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Overflow {
-    /// It takes the place of the oldest, which is counted.
+    /// Drop the oldest event and count it as missed.
     DropOldest,
-    /// It is lost, and the subscription ends.
+    /// Drop the new event and end the subscription.
     End,
 }
 
@@ -54,7 +57,8 @@ impl<E> Kept<E> {
         }
     }
 
-    /// Takes in an event. What it displaces is given back, to be dropped where that cannot harm.
+    /// Appends an event. Returns any evicted or rejected event, so that the caller can drop it
+    /// outside the lock.
     pub(super) fn push(&mut self, event: Arc<E>) -> Option<Arc<E>> {
         if self.end.is_some() {
             return Some(event);
@@ -79,7 +83,7 @@ impl<E> Kept<E> {
         }
     }
 
-    /// An event was lost before it came here.
+    /// Records an event that was lost before reaching the buffer.
     pub(super) fn lose(&mut self) {
         match self.overflow {
             Overflow::DropOldest => self.missed = self.missed.saturating_add(1),
@@ -89,12 +93,12 @@ impl<E> Kept<E> {
         }
     }
 
-    /// No more events come. An end by a loss stays what it was.
+    /// Closes the buffer, preserving any earlier error.
     pub(super) fn close(&mut self) {
         self.end.get_or_insert(SubscriptionError::Closed);
     }
 
-    /// The oldest event; when there is none, `None` or why none will come.
+    /// Pops the oldest event. If the buffer is empty and has ended, returns the reason.
     pub(super) fn take(&mut self) -> Result<Option<Arc<E>>, SubscriptionError> {
         match (self.events.pop_front(), self.end) {
             (Some(event), _) => Ok(Some(event)),

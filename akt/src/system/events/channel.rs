@@ -1,4 +1,4 @@
-//! The subscriptions of one type of event, and publishing to them.
+//! The subscriber list of one event type, and event delivery.
 
 use std::any::type_name;
 use std::fmt;
@@ -14,10 +14,10 @@ use crate::dispatch::task;
 use crate::system::events::subscription::{Inbox, Subscribe, Subscription};
 use crate::system::termination;
 
-/// Which events a subscription takes.
+/// Selects the events that a subscription receives.
 pub(super) type Filter<E> = Box<dyn Fn(&E) -> bool + Send + Sync>;
 
-/// Gives an event to an actor; false when the actor is gone for good.
+/// Sends an event to an actor.
 type Deliver<E> = Box<dyn Fn(&E) -> Delivery + Send + Sync>;
 
 enum Delivery {
@@ -31,7 +31,7 @@ struct Entry<E> {
     id: u64,
     filter: Option<Filter<E>>,
     sink: Sink<E>,
-    /// Waits for the end of the actor, as long as the subscription lasts.
+    /// The task that unsubscribes when the actor terminates. Aborted on drop.
     watch: OnceLock<task::AbortHandle>,
 }
 
@@ -52,7 +52,7 @@ enum Sink<E> {
 }
 
 impl<E> Entry<E> {
-    /// Gives it the event if it wants it. False when the subscription is over.
+    /// Delivers the event if it passes the filter. Returns `false` if the subscription has ended.
     fn offer(&self, event: &Arc<E>) -> bool {
         if let Some(filter) = &self.filter {
             match catch(|| filter(event)) {
@@ -62,7 +62,7 @@ impl<E> Entry<E> {
                     discard(payload);
                     tracing::error!(
                         event = type_name::<E>(),
-                        "the filter of a subscription panicked, and an event was lost"
+                        "subscription filter panicked; event lost"
                     );
                     return self.lose();
                 }
@@ -78,7 +78,7 @@ impl<E> Entry<E> {
                     discard(payload);
                     tracing::error!(
                         event = type_name::<E>(),
-                        "the clone of an event panicked, and it was lost"
+                        "panic while cloning an event; event lost"
                     );
                     self.lose()
                 }
@@ -103,14 +103,14 @@ impl<E> Entry<E> {
     }
 }
 
-/// The list as publishers see it: never changed, only replaced.
+/// The copy-on-write subscriber list.
 type Entries<E> = Arc<Vec<Arc<Entry<E>>>>;
 
 /// The subscriptions of one type of event.
 pub(super) struct Channel<E> {
     /// The length of the list, readable without the lock.
     count: AtomicUsize,
-    /// The subscriptions of all types.
+    /// The number of subscriptions across all event types.
     total: Arc<AtomicUsize>,
     next: AtomicU64,
     /// `None` once the stream is closed.
@@ -127,7 +127,7 @@ impl<E: Send + Sync + 'static> Channel<E> {
         }
     }
 
-    /// Whether anybody listens: one atomic load.
+    /// Returns `true` if there are subscribers. Costs one atomic load.
     pub(super) fn is_observed(&self) -> bool {
         self.count.load(Ordering::Relaxed) != 0
     }
@@ -136,7 +136,7 @@ impl<E: Send + Sync + 'static> Channel<E> {
         self.count.load(Ordering::Relaxed)
     }
 
-    /// Gives the event to everyone who wants it.
+    /// Delivers the event to all matching subscriptions.
     pub(super) fn publish(&self, event: E) {
         let Some(entries) = self.entries.lock().clone() else {
             return;
@@ -148,7 +148,7 @@ impl<E: Send + Sync + 'static> Channel<E> {
             }
         }
         contain(|| drop(event));
-        // It may be the last of a subscription that ended meanwhile, whose filter is a value of users.
+        // This may drop the last reference to a removed subscription, and with it a user's filter.
         contain(|| drop(entries));
     }
 
@@ -183,7 +183,7 @@ impl<E: Send + Sync + 'static> Channel<E> {
         entry
     }
 
-    /// Ends a subscription; nothing if it has ended.
+    /// Removes a subscription, if it is still present.
     pub(super) fn remove(&self, id: u64) {
         self.replace(|entries| {
             let rest = entries.iter().filter(|entry| entry.id != id);
@@ -192,7 +192,7 @@ impl<E: Send + Sync + 'static> Channel<E> {
         });
     }
 
-    /// Replaces the list by what `change` makes of it; false if the stream is closed.
+    /// Replaces the list with the result of `change`. Returns `false` if the stream is closed.
     fn replace(&self, change: impl FnOnce(&[Arc<Entry<E>>]) -> Option<Vec<Arc<Entry<E>>>>) -> bool {
         let mut place = self.entries.lock();
         let Some(entries) = place.as_ref() else {
@@ -204,7 +204,7 @@ impl<E: Send + Sync + 'static> Channel<E> {
             place.replace(Arc::new(new))
         });
         drop(place);
-        // Outside the lock: filters and recipients are values of users.
+        // Drop outside the lock: dropping filters and recipients runs user code.
         contain(|| drop(old));
         true
     }
@@ -215,7 +215,7 @@ impl<E: Send + Sync + 'static> Channel<E> {
         self.total.fetch_sub(old, Ordering::Relaxed);
     }
 
-    /// Ends every subscription, now and later.
+    /// Closes all current and future subscriptions.
     pub(super) fn close(&self) {
         let mut place = self.entries.lock();
         let entries = place.take().unwrap_or_default();
@@ -243,7 +243,7 @@ impl<E: Clone + Send + Sync + 'static> Channel<E> {
             let event = event.clone();
             match without_letters(|| recipient.offer(event)) {
                 (Ok(()), 0) => Delivery::Taken,
-                // A mailbox that drops what is too much has taken this one, or not.
+                // The mailbox overflowed and dropped a message, either this one or an older one.
                 (Ok(()), _) => Delivery::Missed,
                 (Err(unsent), _) => match unsent.fault {
                     SendFault::Stopped | SendFault::NoSuchActor => Delivery::Gone,
@@ -265,7 +265,7 @@ impl<E: Clone + Send + Sync + 'static> Channel<E> {
         };
         if let Some(ended) = ended {
             let watch = termination::when_ended(runtime, ended, remove.clone());
-            // A fresh entry has none.
+            // Cannot fail: the entry is new.
             let _ = entry.watch.set(watch);
         }
         ActorSubscription {
@@ -275,18 +275,18 @@ impl<E: Clone + Send + Sync + 'static> Channel<E> {
     }
 }
 
-/// Events that go straight into the mailbox of an actor; made by
+/// A subscription that delivers events to an actor's mailbox. Created by
 /// [`EventStream::subscribe_actor`](crate::system::EventStream::subscribe_actor).
 ///
-/// It lasts until the actor has ended, the system has shut down, or [`cancel`](Self::cancel) is called; dropping it ends
-/// nothing.
+/// It lasts until the actor terminates, the system shuts down, or [`cancel`](Self::cancel) is
+/// called. Dropping this handle does not unsubscribe.
 pub struct ActorSubscription {
     remove: Mutex<Option<Box<dyn FnOnce() + Send>>>,
     missed: Arc<AtomicU64>,
 }
 
 impl ActorSubscription {
-    /// Ends the subscription. Events that are in the mailbox already are still handled.
+    /// Cancels the subscription. Events already in the mailbox are still handled.
     pub fn cancel(&self) {
         let remove = self.remove.lock().take();
         if let Some(remove) = remove {
@@ -294,7 +294,7 @@ impl ActorSubscription {
         }
     }
 
-    /// How many events the actor did not get: its bounded mailbox was full, or the filter panicked.
+    /// Returns the number of events lost because the mailbox was full or the filter panicked.
     #[must_use]
     pub fn missed(&self) -> u64 {
         self.missed.load(Ordering::Relaxed)

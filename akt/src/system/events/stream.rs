@@ -1,4 +1,4 @@
-//! The handles of the event stream: for whoever subscribes, and for whoever publishes often.
+//! Handles for publishing and subscribing to events.
 
 use std::any::{Any, TypeId, type_name};
 use std::fmt;
@@ -12,14 +12,15 @@ use crate::dispatch::task;
 use crate::system::events::channel::{ActorSubscription, Channel};
 use crate::system::events::subscription::{Subscribe, Subscription};
 
-/// The events of one system, by type; made by `ActorSystem::events`. Cheap to clone.
+/// A system's publish-subscribe bus, keyed by event type. Returned by `ActorSystem::events`. Cheap
+/// to clone.
 ///
-/// Any type that is `Clone + Send + Sync + 'static` is an event. The system itself publishes
+/// Any `Clone + Send + Sync + 'static` type can be an event. The system itself publishes
 /// [`Lifecycle`](crate::actor::Lifecycle) and [`DeadLetter`](crate::actor::DeadLetter).
 ///
-/// Publishing never waits. Each subscription has its bound and says what happens beyond it, see [`Subscribe`]. A
-/// subscription gets the events that are published after [`subscribe`](Self::subscribe) has returned; those of one
-/// publisher in their order. Events that are published when the system has shut down go nowhere.
+/// Publishing never waits. Each subscription has its own capacity and overflow policy; see
+/// [`Subscribe`]. It receives the events published after [`subscribe`](Self::subscribe) returns, in
+/// order per publisher. Events published after shutdown are discarded.
 ///
 /// ```
 /// use akt::prelude::*;
@@ -47,7 +48,7 @@ pub struct EventStream {
     shared: Arc<Shared>,
 }
 
-/// The channel of some type.
+/// A type-erased channel.
 trait AnyChannel: Any + Send + Sync {
     fn close(&self);
     fn into_any(self: Arc<Self>) -> Arc<dyn Any + Send + Sync>;
@@ -64,7 +65,8 @@ impl<E: Send + Sync + 'static> AnyChannel for Channel<E> {
 }
 
 struct Shared {
-    /// One for each type that was ever subscribed to, so no more than the program has types.
+    /// One channel per event type. Never shrinks, but is bounded by the number of types in the
+    /// program.
     channels: DashMap<TypeId, Arc<dyn AnyChannel>>,
     total: Arc<AtomicUsize>,
     closed: AtomicBool,
@@ -83,7 +85,7 @@ impl EventStream {
         }
     }
 
-    /// Subscribes to the events of type `E`, for a reader of its own.
+    /// Subscribes to events of type `E`.
     #[must_use = "dropping a subscription ends it"]
     pub fn subscribe<E: Clone + Send + Sync + 'static>(
         &self,
@@ -92,8 +94,10 @@ impl EventStream {
         self.channel().subscribe(options)
     }
 
-    /// Sends the events of type `E` to an actor, from now until it has ended. An event for which its bounded mailbox has
-    /// no room is counted, see [`ActorSubscription::missed`], and does not become a dead letter.
+    /// Sends events of type `E` to an actor until it terminates.
+    ///
+    /// An event that does not fit in a bounded mailbox is counted in [`ActorSubscription::missed`]
+    /// and does not become a dead letter.
     pub fn subscribe_actor<E: Clone + Send + Sync + 'static>(
         &self,
         recipient: Recipient<E>,
@@ -102,8 +106,8 @@ impl EventStream {
             .subscribe_actor(&self.shared.runtime, recipient, None)
     }
 
-    /// As [`subscribe_actor`](Self::subscribe_actor), for the events for which `wanted` says true; see
-    /// [`Subscribe::filter`] for how it is run.
+    /// Like [`subscribe_actor`](Self::subscribe_actor), but sends only events for which `wanted`
+    /// returns `true`. See [`Subscribe::filter`] for how the filter runs.
     pub fn subscribe_actor_if<E: Clone + Send + Sync + 'static>(
         &self,
         recipient: Recipient<E>,
@@ -114,28 +118,31 @@ impl EventStream {
             .subscribe_actor(&self.shared.runtime, recipient, Some(wanted))
     }
 
-    /// Gives an event to everyone who has subscribed to its type. One atomic load when nobody has subscribed to
-    /// anything, and a look into a map when others have; a [`Publisher`] spares that too.
+    /// Publishes an event to all subscribers of its type.
+    ///
+    /// Costs one atomic load if the stream has no subscribers at all, and a map lookup otherwise. A
+    /// [`Publisher`] avoids the lookup.
     pub fn publish<E: Clone + Send + Sync + 'static>(&self, event: E) {
         if let Some(channel) = self.known::<E>() {
             channel.publish(event);
         }
     }
 
-    /// Whether anybody has subscribed to events of type `E`.
+    /// Returns `true` if events of type `E` have any subscribers.
     #[must_use]
     pub fn has_subscribers<E: Clone + Send + Sync + 'static>(&self) -> bool {
         self.known::<E>()
             .is_some_and(|channel| channel.is_observed())
     }
 
-    /// How many subscriptions to events of type `E` there are, those of actors included.
+    /// Returns the number of subscriptions to events of type `E`, including actor subscriptions.
     #[must_use]
     pub fn subscribers<E: Clone + Send + Sync + 'static>(&self) -> usize {
         self.known::<E>().map_or(0, |channel| channel.count())
     }
 
-    /// A handle for publishing events of one type often: it costs one atomic load when nobody listens to that type.
+    /// Returns a handle for frequent publishing of one event type. Publishing through it costs one
+    /// atomic load if that type has no subscribers.
     #[must_use]
     pub fn publisher<E: Clone + Send + Sync + 'static>(&self) -> Publisher<E> {
         Publisher {
@@ -143,21 +150,21 @@ impl EventStream {
         }
     }
 
-    /// Ends every subscription, now and later.
+    /// Closes all current and future subscriptions.
     pub(in crate::system) fn close(&self) {
         self.shared.closed.store(true, Ordering::SeqCst);
         let channels = self.shared.channels.iter();
         let mut channels: Vec<_> = channels
             .map(|entry| (*entry.key(), Arc::clone(entry.value())))
             .collect();
-        // In the same order each time: whoever waits for events is woken by this.
+        // Closing wakes subscribers, so use a deterministic order.
         channels.sort_unstable_by_key(|(of, _)| *of);
         for (_, channel) in channels {
             channel.close();
         }
     }
 
-    /// The channel of a type, if anybody has subscribed to it.
+    /// Returns the existing channel for `E`. Skips the lookup if the stream has no subscribers.
     fn known<E: Clone + Send + Sync + 'static>(&self) -> Option<Arc<Channel<E>>> {
         if self.shared.total.load(Ordering::Relaxed) == 0 {
             return None;
@@ -174,13 +181,13 @@ impl EventStream {
         };
         let place = self.shared.channels.entry(TypeId::of::<E>());
         let channel = Arc::clone(place.or_insert_with(make).value());
-        // After it is in the map: of this look and the one of `close` at least one sees the other.
+        // Check after inserting: either this load sees the flag, or `close` sees the channel.
         if self.shared.closed.load(Ordering::SeqCst) {
             channel.close();
         }
         match channel.into_any().downcast() {
             Ok(channel) => channel,
-            Err(_) => unreachable!("invariant: a channel stands under its own type"),
+            Err(_) => unreachable!("invariant: channels are keyed by their event type"),
         }
     }
 }
@@ -193,27 +200,27 @@ impl fmt::Debug for EventStream {
     }
 }
 
-/// Publishes events of one type; made by [`EventStream::publisher`]. Cheap to clone.
+/// Publishes events of one type. Created by [`EventStream::publisher`]. Cheap to clone.
 pub struct Publisher<E> {
     channel: Arc<Channel<E>>,
 }
 
 impl<E: Clone + Send + Sync + 'static> Publisher<E> {
-    /// Whether anybody listens: one atomic load.
+    /// Returns `true` if there are subscribers. Costs one atomic load.
     #[must_use]
     #[inline]
     pub fn is_observed(&self) -> bool {
         self.channel.is_observed()
     }
 
-    /// Gives an event to everyone who has subscribed to its type. Never waits.
+    /// Publishes an event to all subscribers of its type. Never waits.
     pub fn publish(&self, event: E) {
         if self.is_observed() {
             self.channel.publish(event);
         }
     }
 
-    /// As [`publish`](Self::publish), and makes the event only if anybody listens.
+    /// Like [`publish`](Self::publish), but constructs the event only if there are subscribers.
     pub fn publish_with(&self, event: impl FnOnce() -> E) {
         if self.is_observed() {
             self.channel.publish(event());

@@ -1,4 +1,4 @@
-//! A reader of events: the options that it is made with, its queue, and the futures that wait at it.
+//! Subscription options and the receiving side of the event stream.
 
 use std::any::type_name;
 use std::fmt;
@@ -17,11 +17,11 @@ use crate::dispatch::woke_foreign;
 use crate::system::events::buffer::{Kept, Overflow, SubscriptionError};
 use crate::system::events::channel::{Channel, Filter};
 
-/// How to subscribe: how much to keep, what to do when that is too much, and which events to take.
+/// Subscription options: capacity, overflow policy and filter.
 ///
-/// Made by [`Subscribe::lagging`] or [`Subscribe::lossless`], used by
+/// Create them with [`Subscribe::lagging`] or [`Subscribe::lossless`] and pass them to
 /// [`EventStream::subscribe`](crate::system::EventStream::subscribe).
-#[must_use = "hand it to `EventStream::subscribe`"]
+#[must_use = "pass it to `EventStream::subscribe`"]
 pub struct Subscribe<E> {
     pub(super) capacity: usize,
     pub(super) overflow: Overflow,
@@ -29,18 +29,22 @@ pub struct Subscribe<E> {
 }
 
 impl<E> Subscribe<E> {
-    /// Keeps the newest `capacity` unread events: one more takes the place of the oldest, which is counted in
-    /// [`Subscription::missed`]. So whatever was missed was missed just before the event that is read next.
+    /// Buffers the newest `capacity` events, dropping the oldest on overflow.
     ///
-    /// At least 1 and at most [`EVENTS_KEPT_MAX`] are kept. Memory is taken as events come.
+    /// Dropped events are counted in [`Subscription::missed`]. The gap is always just before the
+    /// next event received.
+    ///
+    /// `capacity` is clamped to between 1 and [`EVENTS_KEPT_MAX`]. Memory is allocated on demand.
     pub fn lagging(capacity: usize) -> Self {
         Self::new(capacity, Overflow::DropOldest)
     }
 
-    /// Keeps `capacity` unread events, and never loses one silently: when there is no room for one more, the
-    /// subscription ends. The reader gets what was kept, then [`SubscriptionError::Overflowed`].
+    /// Buffers up to `capacity` events and ends the subscription on overflow, so that no event is
+    /// lost silently.
     ///
-    /// At least 1 and at most [`EVENTS_KEPT_MAX`] are kept. Memory is taken as events come.
+    /// The subscriber receives the buffered events, then [`SubscriptionError::Overflowed`].
+    ///
+    /// `capacity` is clamped to between 1 and [`EVENTS_KEPT_MAX`]. Memory is allocated on demand.
     pub fn lossless(capacity: usize) -> Self {
         Self::new(capacity, Overflow::End)
     }
@@ -53,10 +57,12 @@ impl<E> Subscribe<E> {
         }
     }
 
-    /// Takes only the events for which `wanted` says true; after an earlier filter, only those that both want.
+    /// Receives only events for which `wanted` returns `true`. With multiple filters, an event must
+    /// pass all of them.
     ///
-    /// It runs at publish, on the thread of the publisher, and under no lock; it should be quick. When it panics, the
-    /// event is lost: a lagging subscription counts it as missed, a lossless one ends.
+    /// The filter runs on the publisher's thread with no lock held, and should be fast. If it
+    /// panics, the event is lost: a lagging subscription counts it as missed, and a lossless one
+    /// ends.
     pub fn filter(mut self, wanted: impl Fn(&E) -> bool + Send + Sync + 'static) -> Self
     where
         E: 'static,
@@ -81,13 +87,13 @@ impl<E> fmt::Debug for Subscribe<E> {
 
 type Wakers = SmallVec<[(u64, Waker); 1]>;
 
-/// The queue of one reader, and who waits at it.
+/// The buffer of one subscription and the tasks waiting on it.
 pub(super) struct Inbox<E>(Mutex<State<E>>);
 
 struct State<E> {
     kept: Kept<E>,
     wakers: Wakers,
-    /// The number of the next one who waits; 0 is the one who reads it as a stream.
+    /// The counter for waiter keys. Key 0 is reserved for the `Stream` implementation.
     next: u64,
 }
 
@@ -100,9 +106,10 @@ impl<E> Inbox<E> {
         }))
     }
 
-    /// Changes the queue and wakes those who wait. False when the subscription has ended.
+    /// Updates the buffer and wakes the waiters. Returns `false` if the subscription has ended.
     ///
-    /// What `change` gives back is dropped, and wakers run, after the lock: both are code of users.
+    /// Dropping the result of `change` and waking both run user code, so they happen after
+    /// unlocking.
     pub(super) fn change<R>(&self, change: impl FnOnce(&mut Kept<E>) -> R) -> bool {
         let (rest, wakers, ended) = {
             let mut state = self.0.lock();
@@ -124,7 +131,7 @@ impl<E> Inbox<E> {
         self.0.lock().kept.take()
     }
 
-    /// Takes the oldest event, or waits under the number `key`, which is given out when it is `None`.
+    /// Pops the oldest event, or registers the waker under `key`, allocating a key if needed.
     fn poll_take(
         &self,
         key: &mut Option<u64>,
@@ -153,7 +160,7 @@ impl<E> Inbox<E> {
         Poll::Pending
     }
 
-    /// Nobody waits under that number any more.
+    /// Removes the waker registered under `key`.
     fn forget(&self, key: u64) {
         let mut state = self.0.lock();
         let at = state.wakers.iter().position(|(known, _)| *known == key);
@@ -186,27 +193,31 @@ impl<E> Drop for Recv<'_, E> {
     }
 }
 
-/// The unread events of one subscriber; made by [`EventStream::subscribe`](crate::system::EventStream::subscribe).
+/// Receives events of one type. Created by
+/// [`EventStream::subscribe`](crate::system::EventStream::subscribe).
 ///
-/// Events of one publisher come in the order in which it published them. Dropping the subscription ends it. When the
-/// system has shut down it ends too, after what it holds has been read. Read it by [`recv`](Self::recv) or as a
-/// [`Stream`], whose items are events; the stream gives an `Err` once if the subscription ended by a loss.
+/// Events from one publisher arrive in order. Drop the subscription to unsubscribe. After system
+/// shutdown, it yields the buffered events and then ends.
+///
+/// Read it with [`recv`](Self::recv) or as a [`Stream`]. The stream yields one `Err` if the
+/// subscription ended because an event was lost.
 pub struct Subscription<E: Send + Sync + 'static> {
     pub(super) inbox: Arc<Inbox<E>>,
     pub(super) channel: Arc<Channel<E>>,
     pub(super) id: u64,
-    /// Whether the end was told to who reads it as a stream.
+    /// Whether the `Stream` implementation has yielded the final error.
     pub(super) told: bool,
 }
 
 impl<E: Clone + Send + Sync + 'static> Subscription<E> {
-    /// Waits for the next event. Several may wait at once; each event goes to one of them.
+    /// Waits for the next event. If several tasks wait concurrently, each event goes to one of
+    /// them.
     ///
     /// # Errors
-    /// Why no more events come, once everything that was kept has been read.
+    /// Fails once the subscription has ended and its buffer is empty.
     ///
     /// # Cancellation
-    /// Dropping the future loses nothing.
+    /// This method is cancel safe.
     pub async fn recv(&self) -> Result<E, SubscriptionError> {
         let recv = Recv {
             inbox: &self.inbox,
@@ -215,24 +226,24 @@ impl<E: Clone + Send + Sync + 'static> Subscription<E> {
         recv.await.map(Arc::unwrap_or_clone)
     }
 
-    /// The next event, if there is one now.
+    /// Returns the next event, if any, without waiting.
     ///
     /// # Errors
-    /// Why no more events come, once everything that was kept has been read.
+    /// Fails once the subscription has ended and its buffer is empty.
     pub fn try_recv(&self) -> Result<Option<E>, SubscriptionError> {
         Ok(self.inbox.take()?.map(Arc::unwrap_or_clone))
     }
 }
 
 impl<E: Send + Sync + 'static> Subscription<E> {
-    /// How many events were dropped so far, because this lagging subscription was full or its filter panicked. Always
-    /// 0 for a lossless one, which ends instead.
+    /// Returns the number of events dropped because the buffer was full or the filter panicked.
+    /// Always 0 for a lossless subscription, which ends instead.
     #[must_use]
     pub fn missed(&self) -> u64 {
         self.inbox.0.lock().kept.missed()
     }
 
-    /// How many events wait unread.
+    /// Returns the number of buffered events.
     #[must_use]
     pub fn waiting(&self) -> usize {
         self.inbox.0.lock().kept.len()

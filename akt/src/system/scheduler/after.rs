@@ -1,4 +1,4 @@
-//! [`Call::after`]: a message that is sent later, without a look for the scheduler.
+//! [`Call::after`], a shorthand for scheduling a delayed message.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,15 +9,15 @@ use crate::actor::{ActorRef, Call, Protocol};
 use crate::system::core::Core;
 
 impl<P: Protocol + Send, T, E> Call<'_, P, T, E> {
-    /// Sends the message after `delay`, without waiting for an answer: what [`Scheduler::once`] does, by the scheduler of
-    /// the system that the reference belongs to.
+    /// Sends the message after `delay` without waiting for a reply. Shorthand for
+    /// [`Scheduler::once`] on the reference's system.
     ///
-    /// The message is never sent early, and is not sent if the schedule is cancelled before. It is sent also when the
-    /// schedule is dropped. When there is no room for it then, or its actor has stopped, it becomes a dead letter. What was
-    /// not sent when the system shuts down is dropped.
+    /// The message is never sent early. Canceling the returned schedule prevents the send; dropping
+    /// it does not. If the mailbox is full or the actor has stopped when the delay elapses, the
+    /// message becomes a dead letter. Messages still pending at shutdown are dropped.
     ///
     /// # Errors
-    /// When there are too many schedules, or the system is shutting down. Nothing is sent then.
+    /// Fails without sending if there are too many schedules or the system is shutting down.
     ///
     /// ```
     /// # use std::time::Duration;
@@ -42,7 +42,7 @@ impl<P: Protocol + Send, T, E> Call<'_, P, T, E> {
     /// # Ok(()) }) }
     /// ```
     pub fn after(self, delay: Duration) -> Result<Schedule, ScheduleError> {
-        // Of a reference that outlives its system nothing is there any more.
+        // The reference may have outlived its system.
         let core = system_of(self.target()).ok_or(ScheduleError::Stopping)?;
         Scheduler::new(core).once(delay, self).start()
     }

@@ -1,4 +1,4 @@
-//! Options of a schedule, and its start.
+//! The schedule builder.
 
 use std::fmt;
 use std::future::{IntoFuture, Ready, ready};
@@ -15,15 +15,15 @@ use crate::system::core::Core;
 use crate::system::scheduler::ScheduleError;
 use crate::system::scheduler::timing::{Course, Plan};
 
-/// A schedule that sends one message, after this time.
+/// The timing of a one-shot schedule.
 #[derive(Debug)]
 pub struct Delay(pub(super) Duration);
 
-/// A schedule that sends a message in each interval.
+/// The timing of a fixed-rate schedule.
 #[derive(Debug)]
 pub struct Interval(pub(super) Duration);
 
-/// What users may choose.
+/// User-configurable schedule options.
 #[derive(Debug, Default)]
 pub(crate) struct Options {
     pub(crate) name: Option<String>,
@@ -32,16 +32,16 @@ pub(crate) struct Options {
     pub(crate) jitter: Duration,
 }
 
-/// Makes a plan of what was asked for, or says what is wrong with it.
+/// Validates the timing and options and converts them to a plan.
 pub(crate) type Read<W> = fn(W, &Options) -> Result<(Plan, ScheduleKind), ScheduleError>;
 
-/// What a schedule does when its time has come.
+/// The target of a schedule and the job to run on each tick.
 pub(super) struct What {
     pub(super) callee: Callee,
     pub(super) job: Job,
 }
 
-/// A schedule that is not started yet: await it, or [`start`](Self::start) it.
+/// A builder for a schedule. Await it or call [`start`](Self::start) to start the schedule.
 #[must_use = "a schedule does nothing until it is awaited or started with `.start()`"]
 pub struct Scheduling<W> {
     pub(crate) when: W,
@@ -62,25 +62,25 @@ impl<W> Scheduling<W> {
         }
     }
 
-    /// Gives it a name by which it can be [found](super::Scheduler::find) and which no other schedule of the system
-    /// may have at the same time. By default it has none.
+    /// Names the schedule so that it can be [looked up](super::Scheduler::find). The name must be
+    /// unique among the system's active schedules. Schedules are unnamed by default.
     pub fn named(mut self, name: impl Into<String>) -> Self {
         self.options.name = Some(name.into());
         self
     }
 
-    /// Sends each message later than its time by a part of `most` that is drawn anew each time, so that many schedules
-    /// do not meet. The times themselves stay where they are. By default there is none.
+    /// Delays each message by a random duration of up to `most`, to spread out schedules that are
+    /// due together. Jitter does not accumulate across ticks. Defaults to zero.
     pub fn jitter(mut self, most: Duration) -> Self {
         self.options.jitter = most;
         self
     }
 
-    /// Starts it.
+    /// Starts the schedule.
     ///
     /// # Errors
-    /// When its name is taken or not valid, its time is not valid or never comes, there are too many schedules, or the
-    /// system is shutting down.
+    /// Fails if the name is taken or invalid, the timing is invalid or never matches, there are too
+    /// many schedules, or the system is shutting down.
     pub fn start(self) -> Result<Schedule, ScheduleError> {
         let name = self.options.name.as_deref();
         if let Some(name) = name.filter(|name| !ActorPath::is_valid_name(name)) {
@@ -111,7 +111,7 @@ impl<W> Scheduling<W> {
         let entry = Entry::new(&core, parts);
         core.schedules.insert(Arc::clone(&entry));
         entry.begin(&core);
-        // The shutdown may have ended all that it saw just before this one could be seen.
+        // Shutdown may have canceled all schedules just before this one was inserted.
         if core.schedules.is_closed() {
             entry.end();
             return Err(ScheduleError::Stopping);
@@ -121,25 +121,26 @@ impl<W> Scheduling<W> {
 }
 
 impl Scheduling<Interval> {
-    /// Sends the first message after `delay`; by default that is after one interval. The further times count from there.
+    /// Sends the first message after `delay` instead of after one interval. Later ticks are
+    /// measured from that point.
     pub fn starting_after(mut self, delay: Duration) -> Self {
         self.options.starting_after = Some(delay);
         self
     }
 
-    /// What to do about times that have passed; by default [`MissedTickPolicy::Skip`].
+    /// Sets how missed ticks are handled. Defaults to [`MissedTickPolicy::Skip`].
     pub fn catch_up(mut self, catch_up: MissedTickPolicy) -> Self {
         self.options.catch_up = catch_up;
         self
     }
 }
 
-/// The plan of a schedule that sends once.
+/// Builds the plan of a one-shot schedule.
 pub(super) fn once(when: Delay, _: &Options) -> Result<(Plan, ScheduleKind), ScheduleError> {
     Ok((Plan::Once { delay: when.0 }, ScheduleKind::Once))
 }
 
-/// The plan of a schedule that sends in each interval.
+/// Builds the plan of a fixed-rate schedule.
 pub(super) fn every(
     when: Interval,
     options: &Options,
@@ -159,7 +160,7 @@ impl<W> IntoFuture for Scheduling<W> {
     type Output = Result<Schedule, ScheduleError>;
     type IntoFuture = Ready<Self::Output>;
 
-    /// Starts it; there is nothing to wait for.
+    /// Starts the schedule. The future is ready immediately.
     fn into_future(self) -> Self::IntoFuture {
         ready(self.start())
     }

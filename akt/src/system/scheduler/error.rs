@@ -1,43 +1,43 @@
-//! Why a schedule did not start.
+//! Scheduler errors.
 
 use std::time::Duration;
 
 use crate::base::limits::SCHEDULE_INTERVAL_MIN;
 
-/// A schedule that was not started.
+/// An error returned when a schedule cannot be started.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum ScheduleError {
-    /// The name is that of a schedule that has not ended.
-    #[error("the name `{0}` is taken; cancel its schedule first, or choose another")]
+    /// An active schedule already has this name.
+    #[error("schedule name `{0}` is taken; cancel that schedule or choose another name")]
     NameTaken(String),
-    /// The name is empty, too long, or holds `/`, `$` or a control character.
+    /// The name is empty, too long, or contains `/`, `$` or a control character.
     #[error(
-        "`{0}` is no valid name: it must be 1 to 256 bytes without `/`, `$` and control characters"
+        "invalid schedule name `{0}`: must be 1 to 256 bytes without `/`, `$` or control characters"
     )]
     NameInvalid(String),
     /// The interval is too short.
-    #[error("an interval of {0:?} is too short; take {SCHEDULE_INTERVAL_MIN:?} or more")]
+    #[error("interval {0:?} is too short; use at least {SCHEDULE_INTERVAL_MIN:?}")]
     IntervalTooShort(Duration),
-    /// The expression is no cron expression.
-    #[error("`{expression}` is no cron expression with five or six fields: {reason}")]
+    /// The cron expression is invalid.
+    #[error("invalid cron expression `{expression}` (expected five or six fields): {reason}")]
     Expression {
         /// The expression.
         expression: String,
-        /// What is wrong with it.
+        /// The reason it is invalid.
         reason: String,
     },
-    /// There is no time zone of that name.
-    #[error("there is no time zone `{0}`; take a name such as `Europe/Berlin` or `UTC`")]
+    /// The time zone is unknown.
+    #[error("unknown time zone `{0}`; use an IANA name such as `Europe/Berlin` or `UTC`")]
     Zone(String),
-    /// The time of the schedule never comes.
-    #[error("`{0}` names a time that never comes; choose a date that exists")]
+    /// The schedule would never fire.
+    #[error("schedule `{0}` would never fire; choose a date that exists")]
     Never(String),
-    /// There are as many schedules as there may be: see
+    /// The schedule limit has been reached. See
     /// [`ActorSystemBuilder::max_schedules`](crate::system::ActorSystemBuilder::max_schedules).
-    #[error("there are {0} schedules already; cancel some, or let actors keep time themselves")]
+    #[error("too many schedules (limit {0}); cancel some, raise `max_schedules` or use timers")]
     TooMany(usize),
     /// The system is shutting down.
-    #[error("the system is shutting down and starts no schedules; start them before it does")]
+    #[error("the system is shutting down; start schedules before shutdown")]
     Stopping,
 }

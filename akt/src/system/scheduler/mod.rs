@@ -1,23 +1,14 @@
-//! Messages that are sent when their time has come: once, in each interval, or by the time of day.
+//! Scheduled messages: one-shot, fixed-rate and cron.
 //!
 //! ```text
-//!  Scheduler ── once, every, cron ─▶ Scheduling ── start ─▶ Schedule ── alarm ─▶ course ─▶ tell
+//!  Scheduler ── once, every, cron ─▶ Scheduling ── start ─▶ Schedule ── timer ─▶ timing ─▶ tell
 //!                                     options                  ▲                    │
-//!                                                              └──── next alarm ────┘
+//!                                                              └──── next timer ────┘
 //! ```
 //!
-//! A schedule belongs to the system and not to an actor: it goes on when the handle on it is dropped, and ends when it
-//! is cancelled, when its actor has stopped, or when the system tells its actors to stop. It lives in memory: what has
-//! not been sent when the process ends is lost.
-//!
-//! | file | holds |
-//! |---|---|
-//! | `builder.rs` | [`Scheduling`]: options, and the start |
-//! | `after.rs` | [`Call::after`], the short way |
-//! | `course/` | when a schedule is due, as plain data |
-//! | `schedule.rs` | [`Schedule`]: its state, its turns, the handle on it |
-//! | `registry.rs` | all schedules of a system, by number and name |
-//! | `error.rs` | why a schedule did not start |
+//! A schedule belongs to the system, not to an actor, and keeps running when its handle is dropped.
+//! It ends when it is canceled, its target stops, or shutdown begins stopping actors. Schedules are
+//! not persisted, so pending messages are lost when the process exits.
 
 mod after;
 mod builder;
@@ -41,7 +32,7 @@ pub use crate::base::catch_up::MissedTickPolicy;
 pub use builder::{Delay, Interval, Scheduling};
 #[cfg_attr(
     not(feature = "cron"),
-    allow(unused_imports, reason = "only cron expressions go by the time of day")
+    allow(unused_imports, reason = "only cron schedules use the wall clock")
 )]
 pub(crate) use builder::{Options, Read};
 pub use error::ScheduleError;
@@ -49,12 +40,12 @@ pub(in crate::system) use registry::Schedules;
 pub use schedule::{Schedule, ScheduleInfo, ScheduleKind};
 #[cfg_attr(
     not(feature = "cron"),
-    allow(unused_imports, reason = "only cron expressions go by the time of day")
+    allow(unused_imports, reason = "only cron schedules use the wall clock")
 )]
 pub(crate) use timing::{Plan, Timetable};
 
-/// Sends messages later, or again and again; made by [`ActorSystem::scheduler`](crate::system::ActorSystem::scheduler).
-/// Cheap to clone.
+/// Sends delayed and periodic messages. Returned by
+/// [`ActorSystem::scheduler`](crate::system::ActorSystem::scheduler). Cheap to clone.
 ///
 /// ```
 /// use std::time::Duration;
@@ -95,19 +86,21 @@ pub(crate) use timing::{Plan, Timetable};
 /// # Ok(()) }) }
 /// ```
 ///
-/// # Time
-/// A message is never sent early. It is sent late by about two milliseconds, and by the time until the runtime has a
-/// thread free for the task that sends all of them.
+/// # Timing
+/// A message is never sent early. It is sent about two milliseconds late, plus however long the
+/// timer task waits for a runtime thread.
 ///
-/// # What is not taken
-/// Messages are told: nobody waits for an answer, nor for room. When there is no room, or the actor cannot be reached,
-/// the message becomes a dead letter and its time counts as missed; the schedule goes on.
+/// # Delivery
+/// Messages are sent as tells, without waiting for a reply or for mailbox capacity. If the mailbox
+/// is full or the actor is unreachable, the message becomes a dead letter, the tick counts as
+/// missed, and the schedule continues.
 ///
 /// # Runtime
-/// The tokio runtime of the system must have its timers enabled, as those of `#[akt::main]` and `#[tokio::main]` have.
+/// The system's tokio runtime must have timers enabled, as it does with `#[akt::main]` and
+/// `#[tokio::main]`.
 ///
-/// # The end
-/// Schedules end before the actors are told to stop. What was to be sent once and was not is dropped.
+/// # Shutdown
+/// Schedules are canceled before actors are stopped. Pending one-shot messages are dropped.
 #[derive(Clone)]
 pub struct Scheduler {
     core: Arc<Core>,
@@ -118,10 +111,11 @@ impl Scheduler {
         Self { core }
     }
 
-    /// Sends the message of `call` after `delay`, unless the schedule is cancelled before. It leaves nothing behind.
+    /// Sends the message of `call` after `delay`, unless the schedule is canceled first. The
+    /// schedule is then removed.
     ///
-    /// To an actor that has stopped by then it is sent all the same, and becomes a dead letter. It carries the
-    /// [`MessageContext`] in which this is called. [`Call::after`] is the same in short.
+    /// If the actor has stopped by then, the message becomes a dead letter. The message carries the
+    /// caller's current [`MessageContext`]. [`Call::after`] is a shorthand for this method.
     pub fn once<P, T, E>(&self, delay: Duration, call: Call<'_, P, T, E>) -> Scheduling<Delay>
     where
         P: Protocol + Send,
@@ -144,17 +138,17 @@ impl Scheduler {
         Scheduling::new(Arc::clone(&self.core), Delay(delay), builder::once, what)
     }
 
-    /// Sends the message of the call that `make` makes, in each interval, the first one after one interval.
+    /// Sends the message built by `make` every `interval`, starting after one interval.
     ///
-    /// The rate is fixed: the times are multiples of the interval after the start, however long the actor takes with a
-    /// message. An actor that is to pause after its work sets a timer at the end of its handler instead. Times that have
-    /// passed unnoticed are treated as [`MissedTickPolicy`] says.
+    /// The rate is fixed: ticks fall on multiples of the interval, however long the actor takes to
+    /// handle a message. For a fixed delay between runs, set a timer at the end of the handler
+    /// instead. [`MissedTickPolicy`] controls how missed ticks are handled.
     ///
-    /// The schedule ends when the actor, if it is one of this process, has stopped: at the next time, or when it is looked
-    /// at. An actor that restarts does not stop.
+    /// If the actor is local and has stopped, the schedule ends on its next tick or lookup. A
+    /// restart does not end it.
     ///
-    /// `make` is called on the task that rings all timers of the system: it must not block. When it panics, the time
-    /// counts as missed.
+    /// `make` runs on the system's timer task and must not block. If it panics, the tick counts as
+    /// missed.
     pub fn every<R, F, T, E>(&self, interval: Duration, actor: &R, make: F) -> Scheduling<Interval>
     where
         R: TypedRef,
@@ -166,7 +160,7 @@ impl Scheduler {
         self.repeat(Interval(interval), builder::every, actor, make)
     }
 
-    /// A schedule that sends again and again, when `read` makes a plan of `when`.
+    /// Creates a repeating schedule whose plan `read` builds from `when`.
     pub(crate) fn repeat<W, R, F, T, E>(
         &self,
         when: W,
@@ -194,14 +188,14 @@ impl Scheduler {
         Scheduling::new(Arc::clone(&self.core), when, read, what)
     }
 
-    /// The schedule of that name, if it has not ended.
+    /// Returns the active schedule with this name.
     #[must_use]
     pub fn find(&self, name: &str) -> Option<Schedule> {
         let entry = self.core.schedules.find(name)?;
         (!entry.end_if_stopped()).then_some(Schedule { entry })
     }
 
-    /// Every schedule that has not ended, in the order of their start.
+    /// Returns all active schedules in the order they were started.
     #[must_use]
     pub fn list(&self) -> Vec<ScheduleInfo> {
         let all = self.core.schedules.every().into_iter();
@@ -210,7 +204,7 @@ impl Scheduler {
             .collect()
     }
 
-    /// Ends every schedule; how many that were.
+    /// Cancels all schedules and returns how many were canceled.
     pub fn cancel_all(&self) -> usize {
         let all = self.core.schedules.every();
         all.iter().filter(|entry| entry.end()).count()
@@ -232,14 +226,14 @@ fn callee<P: Protocol>(target: &ActorRef<P>) -> Callee {
     }
 }
 
-/// Sends on behalf of the actor that set the schedule, if it was one.
+/// Sends on behalf of the actor that created the schedule, if any.
 fn send<P: Protocol>(target: &ActorRef<P>, message: P, sender: Option<&Sender>) -> Fired {
     let _acting = sender.cloned().map(Sender::act);
     let Err(error) = target.deliver_or_note(message) else {
         return Fired::Sent;
     };
     let reason = match error.fault() {
-        // The tell has noted it.
+        // The tell has already recorded the dead letter.
         SendFault::Stopped if target.is_local() => return Fired::Missed(None),
         SendFault::Stopped => DeadLetterReason::Stopped,
         fault if fault.is_full() => DeadLetterReason::NoRoom,

@@ -1,4 +1,4 @@
-//! The schedules of a system that have not ended, by number and by name.
+//! The registry of active schedules, indexed by ID and name.
 
 use std::sync::Arc;
 
@@ -14,7 +14,7 @@ use crate::system::scheduler::timing::Moment;
 /// The schedules of one system.
 pub(in crate::system) struct Schedules {
     wall: WallClock,
-    /// How many there may be.
+    /// The maximum number of schedules.
     most: usize,
     next: AtomicU64,
     count: AtomicUsize,
@@ -36,7 +36,7 @@ impl Schedules {
         }
     }
 
-    /// Ends every schedule, and starts no other.
+    /// Cancels all schedules and rejects new ones.
     pub(in crate::system) fn close(&self) {
         self.closed.store(true, Ordering::Release);
         for entry in self.every() {
@@ -48,7 +48,7 @@ impl Schedules {
         self.closed.load(Ordering::Acquire)
     }
 
-    /// Now, by both clocks.
+    /// Reads the monotonic and wall clocks.
     pub(super) fn moment(&self) -> Moment {
         Moment {
             now: time::now(),
@@ -56,7 +56,7 @@ impl Schedules {
         }
     }
 
-    /// A place for one more schedule: its number.
+    /// Reserves capacity and the name for a new schedule, and returns its ID.
     pub(super) fn reserve(&self, name: Option<&str>) -> Result<u64, ScheduleError> {
         if self.is_closed() {
             return Err(ScheduleError::Stopping);
@@ -69,7 +69,7 @@ impl Schedules {
         let Some(name) = name else {
             return Ok(id);
         };
-        // One whose actor has stopped has not noticed that yet.
+        // The name may be held by a schedule that has not yet detected that its target stopped.
         if let Some(owner) = self.find(name) {
             owner.end_if_stopped();
         }
@@ -89,14 +89,14 @@ impl Schedules {
         self.all.insert(entry.id, entry);
     }
 
-    /// Lets go of a schedule that was reserved and perhaps inserted; called once for each.
+    /// Removes a reserved schedule, whether or not it was inserted. Called once per schedule.
     pub(super) fn remove(&self, id: u64, name: Option<&str>) {
         if let Some(name) = name {
             self.names.remove_if(name, |_, owner| *owner == id);
         }
         self.count.fetch_sub(1, Ordering::Relaxed);
         let removed = self.all.remove(&id);
-        // Dropped outside the map.
+        // Drop outside the map's lock.
         drop(removed);
     }
 
@@ -105,7 +105,8 @@ impl Schedules {
         self.all.get(&id).map(|entry| Arc::clone(entry.value()))
     }
 
-    /// All of them, in the order of their start. Collected, so that no lock of the map is held while they end.
+    /// Returns all schedules in start order, collected so that callers can end them without holding
+    /// a map lock.
     pub(super) fn every(&self) -> Vec<Arc<Entry>> {
         let mut all: Vec<_> = self
             .all

@@ -1,8 +1,8 @@
-//! One schedule: its state, its turns, and the handle on it.
+//! The state and handle of a running schedule.
 //!
-//! Its alarm holds a weak reference and the number of the arming, so an alarm that rings although it was taken back
-//! does nothing. The lock of the state is never held while code of users runs; that of the job is, and only the task
-//! that rings alarms waits for it.
+//! Its timer holds a weak reference and a generation number, so a timer that fires after
+//! cancellation does nothing. The state lock is never held while user code runs. The job lock is,
+//! but only the timer task waits for it.
 
 use std::fmt;
 use std::sync::{Arc, Weak};
@@ -18,17 +18,17 @@ use crate::dispatch::AlarmId;
 use crate::system::core::Core;
 use crate::system::scheduler::timing::Course;
 
-/// What became of one sending.
+/// The outcome of one send.
 pub(super) enum Fired {
     Sent,
-    /// The message was not taken; with the letter that nobody has written yet.
+    /// The message was rejected. Holds the dead letter if it has yet to be recorded.
     Missed(Option<DeadLetter>),
 }
 
 /// Sends the message of a schedule.
 pub(super) type Job = Box<dyn FnMut() -> Fired + Send>;
 
-/// Whom a schedule calls.
+/// The target of a schedule.
 pub(super) enum Callee {
     Local(AnyRef),
     Elsewhere(ActorPath),
@@ -50,50 +50,50 @@ impl Callee {
     }
 }
 
-/// What kind of schedule it is.
+/// The kind of a schedule.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum ScheduleKind {
     /// Sends one message.
     Once,
-    /// Sends a message in each interval.
+    /// Sends messages at a fixed rate.
     Every {
         /// The interval.
         interval: Duration,
     },
-    /// Sends a message at the times that a cron expression names.
+    /// Sends a message whenever a cron expression matches.
     Cron {
         /// The expression.
         expression: String,
-        /// The name of the time zone that it is read in.
+        /// The time zone in which the expression is evaluated.
         zone: String,
     },
 }
 
-/// A schedule as plain data; made by [`Scheduler::list`](super::Scheduler::list).
+/// A snapshot of a schedule, returned by [`Scheduler::list`](super::Scheduler::list).
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct ScheduleInfo {
-    /// Its name, if it has one.
+    /// The schedule's name, if any.
     pub name: Option<String>,
-    /// Whom it calls.
+    /// The path of the target actor.
     pub target: ActorPath,
-    /// What kind it is.
+    /// The kind of schedule.
     pub kind: ScheduleKind,
-    /// When it sends next; `None` while it is paused.
+    /// The time of the next tick, or `None` while paused.
     pub next: Option<SystemTime>,
-    /// Messages that it has sent.
+    /// The number of messages sent.
     pub fired: u64,
-    /// Times at which it sent nothing, or at which its message was not taken.
+    /// The number of ticks that were skipped or whose message was rejected.
     pub missed: u64,
-    /// Whether it is paused.
+    /// Whether the schedule is paused.
     pub paused: bool,
 }
 
 struct State {
     course: Course,
     alarm: Option<AlarmId>,
-    /// The number of the arming.
+    /// The timer generation, used to ignore stale timers.
     armed: u64,
     fired: u64,
     missed: u64,
@@ -101,11 +101,11 @@ struct State {
     ended: bool,
 }
 
-/// What all handles of a schedule share.
+/// The state shared by all handles of a schedule.
 pub(in crate::system) struct Entry {
     pub(super) id: u64,
     name: Option<Box<str>>,
-    /// None for [`ScheduleKind::Once`], of which there may be a million.
+    /// `None` for [`ScheduleKind::Once`], to save memory: there may be a million of those.
     repeating: Option<Box<ScheduleKind>>,
     callee: Callee,
     core: Weak<Core>,
@@ -114,7 +114,7 @@ pub(in crate::system) struct Entry {
     job: Mutex<Option<Job>>,
 }
 
-/// What an entry is made of.
+/// The arguments of `Entry::new`.
 pub(super) struct Parts {
     pub(super) id: u64,
     pub(super) name: Option<String>,
@@ -145,7 +145,7 @@ impl Entry {
         })
     }
 
-    /// Sets the first alarm.
+    /// Sets the first timer.
     pub(super) fn begin(self: &Arc<Self>, core: &Core) {
         let mut state = self.state.lock();
         if !state.ended {
@@ -154,7 +154,8 @@ impl Entry {
         }
     }
 
-    /// Sets the next alarm. The lock of the state is held, so that the alarm cannot ring before its id is kept.
+    /// Sets the next timer. The state lock is held, so the callback cannot proceed before the timer
+    /// ID is stored.
     fn arm(self: &Arc<Self>, core: &Core, state: &mut State, at: Instant) {
         state.armed += 1;
         let (me, armed) = (Arc::downgrade(self), state.armed);
@@ -203,7 +204,7 @@ impl Entry {
         }
     }
 
-    /// Sends the message, several times if some are made up for.
+    /// Sends the message `times` times, which is more than once when catching up.
     fn send(&self, core: &Core, times: u32) {
         let (mut fired, mut missed) = (0, 0);
         {
@@ -226,7 +227,7 @@ impl Entry {
                         tracing::error!(
                             schedule = self.name.as_deref().unwrap_or_default(),
                             actor.path = %self.callee.path(),
-                            "the closure of a schedule panicked; the schedule goes on"
+                            "schedule closure panicked; skipping this tick"
                         );
                     }
                 }
@@ -239,13 +240,14 @@ impl Entry {
             state.ended
         };
         if ended {
-            // Whoever ended it meanwhile could not.
+            // The schedule ended while the job was locked, so `end` could not drop it.
             self.drop_job();
         }
     }
 
-    /// Ends the schedule if its actor has ended; true if so. One that has a single message keeps it: that becomes a dead
-    /// letter in its time, and is not lost in silence.
+    /// Ends a repeating schedule whose target has stopped, and returns `true` if so. A one-shot
+    /// schedule continues, so that its message becomes a dead letter instead of being lost
+    /// silently.
     pub(super) fn end_if_stopped(&self) -> bool {
         let stopped = self.repeating.is_some() && self.callee.is_stopped();
         if stopped {
@@ -254,7 +256,8 @@ impl Entry {
         stopped
     }
 
-    /// Nothing is sent any more, but for what is being sent at this moment. False if it had ended.
+    /// Ends the schedule. A send in progress still completes. Returns `false` if it had already
+    /// ended.
     pub(in crate::system) fn end(&self) -> bool {
         let core = self.core.upgrade();
         {
@@ -273,7 +276,7 @@ impl Entry {
         true
     }
 
-    /// Drops the job, unless it runs: then that is done after it.
+    /// Drops the job unless it is running, in which case `send` drops it afterward.
     fn drop_job(&self) {
         let job = self.job.try_lock().and_then(|mut job| job.take());
         contain(|| drop(job));
@@ -307,28 +310,29 @@ impl Entry {
     }
 }
 
-/// A schedule that was started. Cheap to clone; dropping it does not cancel the schedule.
+/// A handle to a started schedule. Cheap to clone; dropping it does not cancel the schedule.
 #[derive(Clone)]
 pub struct Schedule {
     pub(super) entry: Arc<Entry>,
 }
 
 impl Schedule {
-    /// Its name, if it has one.
+    /// Returns the schedule's name, if any.
     #[must_use]
     pub fn name(&self) -> Option<&str> {
         self.entry.name.as_deref()
     }
 
-    /// Whom it calls.
+    /// Returns the path of the target actor.
     #[must_use]
     pub fn target(&self) -> ActorPath {
         self.entry.callee.path()
     }
 
-    /// Sends nothing until [`resume`](Self::resume). False if it was paused or has ended.
+    /// Pauses the schedule until [`resume`](Self::resume) is called. Returns `false` if it is
+    /// already paused or has ended.
     ///
-    /// What is being sent at this moment is sent.
+    /// A send in progress still completes.
     pub fn pause(&self) -> bool {
         let Some(core) = self.entry.core.upgrade() else {
             return false;
@@ -342,10 +346,11 @@ impl Schedule {
         pauses
     }
 
-    /// Goes on after a [`pause`](Self::pause). False if it was not paused or has ended.
+    /// Resumes the schedule after a [`pause`](Self::pause). Returns `false` if it is not paused or
+    /// has ended.
     ///
-    /// The times of the pause are left out, and do not count as missed; the next one is where it would be without the
-    /// pause. The one message of a schedule by [`once`](super::Scheduler::once) whose time has passed is sent now.
+    /// Ticks during the pause are skipped and do not count as missed. Later ticks keep their
+    /// original times. An overdue [`once`](super::Scheduler::once) schedule fires immediately.
     pub fn resume(&self) -> bool {
         let Some(core) = self.entry.core.upgrade() else {
             return false;
@@ -368,42 +373,44 @@ impl Schedule {
         true
     }
 
-    /// Ends it. False if it had ended.
+    /// Cancels the schedule. Returns `false` if it has already ended.
     ///
-    /// What is being sent at this moment is sent.
+    /// A send in progress still completes.
     pub fn cancel(&self) -> bool {
         self.entry.end()
     }
 
-    /// When it sends next, by the time of day; `None` if it is paused or has ended.
+    /// Returns the wall-clock time of the next tick, or `None` if the schedule is paused or has
+    /// ended.
     #[must_use]
     pub fn next_due(&self) -> Option<SystemTime> {
         self.entry.next_due()
     }
 
-    /// How many messages it has sent.
+    /// Returns the number of messages sent.
     #[must_use]
     pub fn fired(&self) -> u64 {
         self.entry.state.lock().fired
     }
 
-    /// At how many times it sent nothing because they had passed, or its message was not taken.
+    /// Returns the number of ticks that were skipped as overdue or whose message was rejected.
     ///
-    /// When more than [`SCHEDULE_CATCH_UP_MAX`](crate::base::limits::SCHEDULE_CATCH_UP_MAX) times of a cron expression
-    /// have passed at once, only that many of them are counted.
+    /// A cron schedule counts at most
+    /// [`SCHEDULE_CATCH_UP_MAX`](crate::base::limits::SCHEDULE_CATCH_UP_MAX) overdue ticks at a
+    /// time.
     #[must_use]
     pub fn missed(&self) -> u64 {
         self.entry.state.lock().missed
     }
 
-    /// Whether it is paused.
+    /// Returns `true` if the schedule is paused.
     #[must_use]
     pub fn is_paused(&self) -> bool {
         self.entry.state.lock().paused
     }
 
-    /// Whether it has ended: it was cancelled, has sent its one message, its actor has stopped, or the system has shut
-    /// down.
+    /// Returns `true` if the schedule has ended: it was canceled, it sent its only message, its
+    /// target stopped, or the system shut down.
     #[must_use]
     pub fn is_ended(&self) -> bool {
         self.entry.state.lock().ended

@@ -1,4 +1,4 @@
-//! One hook of a shutdown: what it does, how often it is tried, how long it may take, and what its failure means.
+//! Shutdown hooks, with their retries, timeouts and failure policy.
 
 use std::any::Any;
 use std::borrow::Cow;
@@ -17,21 +17,21 @@ use crate::base::time;
 use crate::dispatch::task;
 use crate::system::shutdown::report::HookOutcome;
 
-/// What follows when a hook fails, panics or takes too long, after its last repetition.
+/// What happens when a shutdown hook times out, or fails or panics on its last attempt.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 #[non_exhaustive]
 pub enum OnFailure {
-    /// The next hook runs, as if nothing had happened. The report and the log say what did.
+    /// Continue with the next hook. The failure is logged and included in the report.
     #[default]
     Skip,
-    /// The hooks that are left in the program's own phases, in `before-stop` and in `drain` are not run. The others
-    /// are: actors still stop, the node still leaves its cluster, connections still close.
+    /// Skip the remaining hooks in custom phases, `before-stop` and `drain`. The other phases still
+    /// run: the node leaves its cluster, actors stop and connections close.
     Fail,
 }
 
 type Running = Pin<Box<dyn Future<Output = Result<(), StartError>> + Send>>;
 
-/// What a hook does. Whatever the closure has captured is dropped with it, wherever that is, and its panic goes no further.
+/// The closure of a hook. Catches any panic from dropping its captured values.
 struct Act(Option<Box<dyn FnMut() -> Running + Send>>);
 
 impl Drop for Act {
@@ -41,11 +41,12 @@ impl Drop for Act {
     }
 }
 
-/// Something that is done when the system shuts down; added by
+/// An action that runs during system shutdown. Register it with
 /// [`ActorSystem::add_shutdown_hook`](crate::system::ActorSystem::add_shutdown_hook).
 ///
-/// It runs in a task of its own: its panic is its own, and when it takes too long it is dropped where it waits.
-#[must_use = "hand it to `ActorSystem::add_shutdown_hook`"]
+/// Each hook runs in its own task, which isolates panics. On timeout it is canceled at its current
+/// await point.
+#[must_use = "pass it to `ActorSystem::add_shutdown_hook`"]
 pub struct ShutdownHook {
     pub(super) name: Cow<'static, str>,
     pub(super) on_failure: OnFailure,
@@ -53,15 +54,16 @@ pub struct ShutdownHook {
     retries: u32,
     backoff: Duration,
     act: Act,
-    /// Whether it belongs to akt, of whose hooks there are few: it does not count as one of the program's.
+    /// Whether this is one of akt's few built-in hooks, which do not count toward the hook limit.
     pub(super) is_own: bool,
 }
 
 impl ShutdownHook {
-    /// A hook that calls `act` and awaits what it returns: nothing, or a `Result<(), E>` with any error type.
+    /// Creates a hook that calls `act` and awaits the future, whose output is `()` or a
+    /// `Result<(), E>` with any error type.
     ///
-    /// Unless told otherwise it is tried once, may take as long as the shutdown timeout says, and its failure is
-    /// [skipped](OnFailure::Skip).
+    /// By default the hook is attempted once, is limited by the shutdown timeout, and is
+    /// [skipped](OnFailure::Skip) on failure.
     pub fn new<F>(
         name: impl Into<Cow<'static, str>>,
         mut act: impl FnMut() -> F + Send + 'static,
@@ -83,27 +85,27 @@ impl ShutdownHook {
         }
     }
 
-    /// What follows when it fails.
+    /// Sets what happens if the hook fails.
     pub fn on_failure(mut self, on_failure: OnFailure) -> Self {
         self.on_failure = on_failure;
         self
     }
 
-    /// Tries it again when it fails or panics, up to `times` times (at most
-    /// [`SHUTDOWN_RETRIES`]). The first pause is `backoff`; it doubles each time, up to [`SHUTDOWN_BACKOFF_MAX`].
+    /// Retries the hook up to `times` times (at most [`SHUTDOWN_RETRIES`]) if it fails or panics.
+    /// The delay starts at `backoff` and doubles up to [`SHUTDOWN_BACKOFF_MAX`].
     pub fn retry(mut self, times: u32, backoff: Duration) -> Self {
         self.retries = times.min(SHUTDOWN_RETRIES);
         self.backoff = backoff;
         self
     }
 
-    /// How long it may take, repetitions and pauses included; by default as long as the shutdown timeout.
+    /// Sets the hook's timeout, including retries and backoff. Defaults to the shutdown timeout.
     pub fn deadline(mut self, deadline: Duration) -> Self {
         self.deadline = Some(deadline);
         self
     }
 
-    /// Runs it, again and again as it says; `attempts` counts how often it was begun.
+    /// Runs the hook with retries, incrementing `attempts` as each one starts.
     pub(super) async fn run(self, attempts: &mut u32) -> HookOutcome {
         let act = Arc::new(Mutex::new(self.act));
         let mut backoff = self.backoff.min(SHUTDOWN_BACKOFF_MAX);
@@ -139,9 +141,9 @@ impl<T> Drop for Aborting<T> {
 }
 
 async fn attempt(act: Arc<Mutex<Act>>) -> HookOutcome {
-    // A task, so that a panic, or a call that blocks, is the hook's own.
+    // A separate task isolates panics and blocking calls in the hook.
     let mut task = Aborting(task::spawn(async move {
-        // The lock guards the call only: nobody else has it, and the next attempt comes after this one.
+        // The lock covers only the call. It is uncontended, because attempts are sequential.
         let running = act.lock().0.as_mut().map(|act| act());
         let Some(running) = running else {
             return HookOutcome::Done;
@@ -157,7 +159,7 @@ async fn attempt(act: Arc<Mutex<Act>>) -> HookOutcome {
     }
 }
 
-/// What an error says, by code of a user, which may panic, as its drop may.
+/// Converts an error to an outcome. Its `Display` and `Drop` are user code and may panic.
 fn failed(error: StartError) -> HookOutcome {
     let outcome = match catch(|| error.to_string()) {
         Ok(text) => HookOutcome::Failed(text),
@@ -167,12 +169,12 @@ fn failed(error: StartError) -> HookOutcome {
     outcome
 }
 
-/// What a panic said, if it said anything.
+/// Extracts the message from a panic payload.
 fn text(payload: Box<dyn Any + Send>) -> String {
     let text = payload
         .downcast_ref::<&'static str>()
         .map(|text| (*text).to_owned())
         .or_else(|| payload.downcast_ref::<String>().cloned());
     discard(payload);
-    text.unwrap_or_else(|| "no text".to_owned())
+    text.unwrap_or_else(|| "non-string panic payload".to_owned())
 }

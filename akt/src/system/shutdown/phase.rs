@@ -1,39 +1,39 @@
-//! The phases of a shutdown: their names, what they come before and after, and why one is refused.
+//! Shutdown phases, their ordering constraints, and configuration errors.
 
 use std::borrow::Cow;
 use std::fmt;
 use std::time::Duration;
 
-/// The name of a phase of the shutdown.
+/// The name of a shutdown phase.
 ///
 /// The predefined phases run in this order:
 ///
-/// | phase | what the system does in it | what hooks of it are for |
+/// | Phase | Built-in action | Typical hooks |
 /// |---|---|---|
-/// | [`BEFORE_STOP`](Self::BEFORE_STOP) | | telling load balancers, failing readiness |
-/// | [`LEAVE`](Self::LEAVE) | grains move away, the node leaves its cluster | leaving whatever else the node is part of |
-/// | [`DRAIN`](Self::DRAIN) | | taking no more work, finishing what was taken |
-/// | [`ACTORS`](Self::ACTORS) | stops all actors, kills those that do not stop in time | none: it takes no hooks |
-/// | [`CLOSE`](Self::CLOSE) | closes the connections to other nodes | closing connections and files |
-/// | [`FLUSH`](Self::FLUSH) | | flushing logs, metrics and traces |
+/// | [`BEFORE_STOP`](Self::BEFORE_STOP) | | Notify load balancers, fail readiness checks |
+/// | [`LEAVE`](Self::LEAVE) | Hands off grains, leaves the cluster | Deregister elsewhere |
+/// | [`DRAIN`](Self::DRAIN) | | Stop accepting work, finish work in progress |
+/// | [`ACTORS`](Self::ACTORS) | Stops all actors, kills them on timeout | Not allowed |
+/// | [`CLOSE`](Self::CLOSE) | Closes connections to other nodes | Close connections and files |
+/// | [`FLUSH`](Self::FLUSH) | | Flush logs, metrics and traces |
 ///
-/// Until `ACTORS` begins, everything works as ever: hooks may spawn actors and send messages. Programs add phases of
-/// their own by [`PhaseSpec`].
+/// The system works normally until `ACTORS` begins, so earlier hooks may spawn actors and send
+/// messages. Add custom phases with [`PhaseSpec`].
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Phase(Cow<'static, str>);
 
 impl Phase {
-    /// The first: before anything is taken down.
+    /// The first phase, before anything is stopped.
     pub const BEFORE_STOP: Self = Self::named("before-stop");
-    /// The node leaves its cluster, with messaging alive.
+    /// The node leaves its cluster. Messaging still works.
     pub const LEAVE: Self = Self::named("leave");
-    /// Work that was taken is finished, and no more is taken.
+    /// The application stops accepting work and finishes work in progress.
     pub const DRAIN: Self = Self::named("drain");
     /// The actors stop.
     pub const ACTORS: Self = Self::named("actors");
     /// Connections close.
     pub const CLOSE: Self = Self::named("close");
-    /// The last: what was written is flushed.
+    /// The last phase, for flushing buffered output.
     pub const FLUSH: Self = Self::named("flush");
 
     pub(super) const PREDEFINED: [Self; 6] = [
@@ -45,26 +45,26 @@ impl Phase {
         Self::FLUSH,
     ];
 
-    /// The name of a phase, as a constant.
+    /// Creates a phase name in a `const` context.
     #[must_use]
     pub const fn named(name: &'static str) -> Self {
         Self(Cow::Borrowed(name))
     }
 
-    /// The name of a phase.
+    /// Creates a phase name.
     #[must_use]
     pub fn new(name: impl Into<Cow<'static, str>>) -> Self {
         Self(name.into())
     }
 
-    /// The name as text.
+    /// Returns the name as a string.
     #[must_use]
     pub fn name(&self) -> &str {
         &self.0
     }
 
-    /// Whether hooks of the phase run although one with `OnFailure::Fail` has failed: those that take down what other
-    /// parts of the system rely on.
+    /// Returns `true` if the phase runs even after an `OnFailure::Fail` hook has failed. These
+    /// phases release resources that other parts of the system depend on.
     pub(super) fn runs_after_failure(&self) -> bool {
         [Self::LEAVE, Self::ACTORS, Self::CLOSE, Self::FLUSH].contains(self)
     }
@@ -82,14 +82,14 @@ impl fmt::Debug for Phase {
     }
 }
 
-/// A phase of the program's own: its place among the others, and its deadline.
+/// The ordering and timeout of a custom shutdown phase.
 ///
-/// Given to `ActorSystemBuilder::shutdown_phase` or `ActorSystem::add_shutdown_phase`. One phase runs at a time. A phase
-/// runs as early as what it comes after allows: without [`after`](Self::after) at the very beginning, and in any case
-/// before the predefined phase that is due at the same time. Phases that could run at the same time run in the order in
-/// which they were added.
+/// Pass it to `ActorSystemBuilder::shutdown_phase` or `ActorSystem::add_shutdown_phase`. Phases run
+/// one at a time, each as early as its constraints allow, so a phase without [`after`](Self::after)
+/// runs first. When several phases are ready, custom phases run in the order they were added,
+/// before the predefined one.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[must_use = "hand it to the builder or to the system"]
+#[must_use = "pass it to the builder or to the system"]
 pub struct PhaseSpec {
     pub(super) phase: Phase,
     pub(super) after: Vec<Phase>,
@@ -99,7 +99,7 @@ pub struct PhaseSpec {
 }
 
 impl PhaseSpec {
-    /// A phase of that name.
+    /// Creates a phase with no ordering constraints.
     pub fn new(phase: Phase) -> Self {
         Self {
             phase,
@@ -110,54 +110,54 @@ impl PhaseSpec {
         }
     }
 
-    /// It runs after `phase`.
+    /// Runs this phase after `phase`.
     pub fn after(mut self, phase: Phase) -> Self {
         self.after.push(phase);
         self
     }
 
-    /// It runs before `phase`.
+    /// Runs this phase before `phase`.
     pub fn before(mut self, phase: Phase) -> Self {
         self.before.push(phase);
         self
     }
 
-    /// How long all its hooks together may take; by default three times the shutdown timeout. Hooks that have not begun
-    /// by then are not run, one that runs is dropped.
+    /// Sets the total timeout for the phase's hooks. Defaults to three times the shutdown timeout.
+    /// On timeout, running hooks are canceled and the rest are skipped.
     pub fn deadline(mut self, deadline: Duration) -> Self {
         self.deadline = Some(deadline);
         self
     }
 
-    /// Its hooks run all at once. By default they run one after another, in the reverse of the order in which they were
-    /// added: what was built last is taken down first.
+    /// Runs the phase's hooks concurrently. By default they run sequentially in reverse order of
+    /// registration, so that the resource created last is released first.
     pub fn concurrent(mut self) -> Self {
         self.concurrent = true;
         self
     }
 }
 
-/// A phase or a hook of the shutdown was refused.
+/// An error returned when a shutdown phase or hook is rejected.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum PhaseError {
-    /// There is a phase of that name.
-    #[error("there is a shutdown phase `{0}` already; choose another name")]
+    /// A phase with this name already exists.
+    #[error("shutdown phase `{0}` already exists; choose another name")]
     Duplicate(Phase),
-    /// A phase was named that there is not.
-    #[error("there is no shutdown phase `{0}`; add it first, or mend the name")]
+    /// The phase does not exist.
+    #[error("unknown shutdown phase `{0}`; add it first or check the name")]
     Unknown(Phase),
-    /// Phases come before each other in a circle.
-    #[error("the shutdown phases {} come before each other in a circle; take one `after` or `before` away", Cycle(.0))]
+    /// The ordering constraints form a cycle.
+    #[error("shutdown phases form a cycle: {}; remove an `after` or `before`", Cycle(.0))]
     Cycle(Vec<Phase>),
-    /// The shutdown has begun, or the phase has: nothing can be added to it.
-    #[error("the shutdown is past the phase `{0}`; add to it before the shutdown begins")]
+    /// A phase was added after shutdown began, or a hook after its phase began.
+    #[error("too late to configure shutdown phase `{0}`; do so before shutdown begins")]
     TooLate(Phase),
-    /// The phase `actors` takes no hooks.
-    #[error("the shutdown phase `{0}` takes no hooks; use `drain` before it or `close` after it")]
+    /// The `actors` phase does not accept hooks.
+    #[error("shutdown phase `{0}` does not accept hooks; use `drain` or `close`")]
     NoHooks(Phase),
-    /// There are as many phases or hooks as there may be.
-    #[error("a shutdown has at most {0} of these; let one do the work of several")]
+    /// The limit on phases or hooks has been reached.
+    #[error("too many shutdown phases or hooks (limit {0}); combine some of them")]
     TooMany(usize),
 }
 

@@ -1,4 +1,4 @@
-//! What a shutdown did: plain data, and a table for people.
+//! The shutdown report and its table format.
 
 use std::fmt;
 use std::time::Duration;
@@ -6,81 +6,84 @@ use std::time::Duration;
 use crate::actor::ActorPath;
 use crate::system::shutdown::phase::Phase;
 
-/// What a shutdown did. Its `Display` is a table of several lines.
+/// The result of a shutdown. `Display` formats it as a multi-line table.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 #[non_exhaustive]
 pub struct ShutdownReport {
     /// The phases in the order in which they ran.
     pub phases: Vec<PhaseReport>,
-    /// Top-level actors that did not stop in time and were killed.
+    /// The number of top-level actors killed because they did not stop in time.
     pub killed: usize,
-    /// Top-level actors that did not even react to the kill: a handler of theirs computes without end.
+    /// The number of top-level actors still running after being killed, because a handler never
+    /// yields.
     pub stuck: usize,
-    /// The actors that had not stopped in time: top-level ones, and all with a name, in the order of their paths. At most
+    /// The top-level and named actors that did not stop in time, sorted by path. At most
     /// [`SHUTDOWN_LISTED`](crate::base::limits::SHUTDOWN_LISTED) are listed.
     pub not_stopped: Vec<ActorPath>,
-    /// How long it took.
+    /// The elapsed time of the shutdown.
     pub took: Duration,
-    /// Whether all phases were gone through to their ends. They are not when the tokio runtime ends in the middle of them.
+    /// Whether all phases ran to completion. `false` if, for example, the tokio runtime shut down
+    /// first.
     pub is_complete: bool,
 }
 
 impl ShutdownReport {
-    /// Whether all phases were gone through, every hook that there was is done, and every actor stopped in time.
+    /// Returns `true` if all phases completed, every hook succeeded, and every actor stopped in
+    /// time.
     #[must_use]
     pub fn is_clean(&self) -> bool {
         let mut hooks = self.phases.iter().flat_map(|phase| &phase.hooks);
         self.is_complete && self.killed == 0 && hooks.all(|hook| hook.outcome == HookOutcome::Done)
     }
 
-    /// What happened in a phase, if there was one of that name.
+    /// Returns the report for `phase`, if there is one.
     #[must_use]
     pub fn phase(&self, phase: &Phase) -> Option<&PhaseReport> {
         self.phases.iter().find(|report| report.phase == *phase)
     }
 }
 
-/// What one phase of a shutdown did.
+/// The result of one shutdown phase.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct PhaseReport {
     /// The phase.
     pub phase: Phase,
-    /// Its hooks, in the order in which they were to run.
+    /// The phase's hooks, in planned execution order.
     pub hooks: Vec<HookReport>,
-    /// How long the phase took.
+    /// The elapsed time of the phase.
     pub took: Duration,
 }
 
-/// What became of one hook of a shutdown.
+/// The result of one shutdown hook.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct HookReport {
-    /// Its name.
+    /// The hook's name.
     pub name: String,
-    /// How it ended.
+    /// The hook's outcome.
     pub outcome: HookOutcome,
-    /// How often it was begun.
+    /// The number of attempts started.
     pub attempts: u32,
-    /// How long it took, with repetitions and pauses.
+    /// The elapsed time, including retries and backoff.
     pub took: Duration,
 }
 
-/// How a hook of a shutdown ended.
+/// The outcome of a shutdown hook.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum HookOutcome {
-    /// It did what it was there for.
+    /// The hook succeeded.
     Done,
-    /// Its last attempt failed, with this text.
+    /// The last attempt failed with this error message.
     Failed(String),
-    /// Its last attempt panicked, with this text.
+    /// The last attempt panicked with this message.
     Panicked(String),
-    /// It took longer than it or its phase may, and was dropped.
+    /// The hook was canceled because it or its phase timed out.
     TimedOut,
-    /// It was dropped because the shutdown was hurried.
+    /// The hook was canceled by a forced shutdown.
     Abandoned,
-    /// It was not begun: an earlier hook failed, the time of its phase was over, or the shutdown was hurried.
+    /// The hook never started: an earlier hook failed, its phase timed out, or shutdown was forced.
     NotRun,
 }
 
@@ -90,14 +93,14 @@ impl fmt::Display for HookOutcome {
             Self::Done => f.write_str("done"),
             Self::Failed(text) => write!(f, "failed: {text}"),
             Self::Panicked(text) => write!(f, "panicked: {text}"),
-            Self::TimedOut => f.write_str("took too long"),
+            Self::TimedOut => f.write_str("timed out"),
             Self::Abandoned => f.write_str("abandoned"),
             Self::NotRun => f.write_str("not run"),
         }
     }
 }
 
-/// Seconds with milliseconds, as wide as the column.
+/// Formats a duration as fixed-width seconds with millisecond precision.
 struct Seconds(Duration);
 
 impl fmt::Display for Seconds {
@@ -136,7 +139,7 @@ impl fmt::Display for ShutdownReport {
             write!(f, "\nnot stopped in time: {path}")?;
         }
         if !self.is_complete {
-            f.write_str("\nnot all of it was done: see the log")?;
+            f.write_str("\nshutdown incomplete: see the log")?;
         }
         Ok(())
     }
@@ -189,7 +192,7 @@ not stopped in time: /user/slow";
         assert_eq!(report.to_string(), table);
         assert!(!ShutdownReport::default().is_clean(), "nothing was done");
         report.is_complete = false;
-        let table = format!("{table}\nnot all of it was done: see the log");
+        let table = format!("{table}\nshutdown incomplete: see the log");
         assert_eq!(report.to_string(), table);
     }
 }

@@ -1,4 +1,4 @@
-//! The one run of a shutdown: phase by phase, each within its time.
+//! Runs the shutdown phases in order and enforces their timeouts.
 
 use std::collections::BTreeSet;
 use std::future::{Future, poll_fn};
@@ -22,11 +22,11 @@ use crate::system::shutdown::phase::{Phase, PhaseError, PhaseSpec};
 use crate::system::shutdown::plan::{Phases, Plan};
 use crate::system::shutdown::report::{HookOutcome, HookReport, PhaseReport, ShutdownReport};
 
-/// What is to be done, whether it is being done, and what was done.
+/// The shutdown plan, progress and result of one system.
 pub(in crate::system) struct Shutdown {
     plan: Mutex<Plan>,
     begun: Mutex<bool>,
-    /// Whether there is no time left for anybody.
+    /// Whether shutdown has been forced.
     hurry: watch::Sender<bool>,
     report: watch::Sender<Option<Arc<ShutdownReport>>>,
 }
@@ -47,23 +47,23 @@ impl Shutdown {
 
     pub(super) fn add_hook(&self, phase: Phase, hook: ShutdownHook) -> Result<(), PhaseError> {
         let refused = self.plan.lock().add_hook(phase, hook);
-        // A hook that is refused is dropped here, outside of the lock: it is a value of users.
+        // Drop a rejected hook outside the lock, since that runs user code.
         refused.map_err(|(error, _)| error)
     }
 
-    /// Lets go of all hooks, and takes no more: there is nobody left to run them.
+    /// Drops all hooks and rejects new ones, because no runtime is left to run them.
     pub(in crate::system) fn abandon(&self) {
         let hooks = self.plan.lock().abandon();
-        // Outside of the lock: they are values of users.
+        // Drop outside the lock, since this runs user code.
         drop(hooks);
     }
 
-    /// From now on nothing is waited for.
+    /// Forces the shutdown: stops waiting for hooks and for actors to stop gracefully.
     pub(super) fn hurry(&self) {
         self.hurry.send_replace(true);
     }
 
-    /// Waits until the shutdown is over, whoever begins it.
+    /// Waits for shutdown to complete, without initiating it.
     pub(super) async fn over(&self) -> ShutdownReport {
         let mut report = self.report.subscribe();
         let report = report.wait_for(Option::is_some).await;
@@ -75,7 +75,7 @@ impl Shutdown {
         !std::mem::replace(&mut *self.begun.lock(), true)
     }
 
-    /// The future's output, or `None` when the shutdown is hurried before.
+    /// Returns the future's output, or `None` if shutdown is forced first.
     async fn unless_hurried<F: Future>(&self, future: F) -> Option<F::Output> {
         let mut hurry = self.hurry.subscribe();
         let mut hurried = pin!(hurry.wait_for(|hurry| *hurry));
@@ -92,12 +92,12 @@ impl Shutdown {
     }
 }
 
-/// Begins the shutdown, unless it has begun.
+/// Starts the shutdown, unless it has already started.
 pub(in crate::system) fn begin(core: &Arc<Core>) {
     if core.shutdown.begin() {
         let finish = Finish(Arc::clone(core));
-        // A task of its own, so that a caller who gives up does not leave the shutdown half done; on the system's
-        // runtime, so that the caller needs none.
+        // Use a separate task so that canceling the caller cannot interrupt the shutdown. Spawn it
+        // on the system's runtime so that the caller does not need one.
         task::spawn_on(&core.runtime, async move {
             let report = phases(&finish.0).await;
             finish.with(report);
@@ -105,7 +105,8 @@ pub(in crate::system) fn begin(core: &Arc<Core>) {
     }
 }
 
-/// Tells the report to those who wait; one that is not complete if the runtime ends in the middle of the shutdown.
+/// Publishes the report to waiters. If the runtime shuts down first, publishes an incomplete report
+/// on drop.
 struct Finish(Arc<Core>);
 
 impl Finish {
@@ -160,8 +161,8 @@ async fn phases(core: &Arc<Core>) -> ShutdownReport {
     report
 }
 
-/// The future's output; `None` if it panicked. Whatever goes wrong in one phase, the actors of the system must stop in
-/// another, and its connections close.
+/// Returns the future's output, or `None` if it panics. A panic in one phase must not prevent later
+/// phases from stopping actors and closing connections.
 async fn unpanicked<F: Future>(future: F) -> Option<F::Output> {
     let mut future = pin!(future);
     poll_fn(|cx| match catch(|| future.as_mut().poll(cx)) {
@@ -183,7 +184,8 @@ fn not_run(hook: ShutdownHook) -> HookReport {
     }
 }
 
-/// Runs the hooks of a phase, all at once or one after another. `failed` becomes true when one fails that stops others.
+/// Runs the hooks of a phase, concurrently or sequentially. Sets `failed` if an `OnFailure::Fail`
+/// hook fails.
 async fn run_hooks(
     core: &Arc<Core>,
     spec: &PhaseSpec,
@@ -197,7 +199,8 @@ async fn run_hooks(
         let run = |hook| task::spawn(run_hook(Arc::clone(core), hook, end));
         let running: Vec<_> = hooks.into_iter().map(run).collect();
         for hook in running {
-            // A task that runs a hook does not panic: the hook has one of its own, and what it leaves is dropped with care.
+            // This task cannot panic: the hook runs in a nested task, and panics on drop are
+            // caught.
             if let Ok((report, stops)) = hook.await {
                 *failed |= stops;
                 reports.push(report);
@@ -217,11 +220,11 @@ async fn run_hooks(
     reports
 }
 
-/// Runs one hook; also whether its failure stops others.
+/// Runs one hook. Returns its report and whether later hooks should be skipped.
 async fn run_hook(core: Arc<Core>, hook: ShutdownHook, end: Instant) -> (HookReport, bool) {
     let left = end.saturating_duration_since(time::now());
     if left.is_zero() || core.shutdown.is_hurried() {
-        tracing::error!(hook = %hook.name, "there was no time left for a shutdown hook");
+        tracing::error!(hook = %hook.name, "shutdown hook skipped: no time left");
         let fails = hook.on_failure == OnFailure::Fail;
         return (not_run(hook), fails);
     }
@@ -237,7 +240,7 @@ async fn run_hook(core: Arc<Core>, hook: ShutdownHook, end: Instant) -> (HookRep
     };
     let fails = outcome != HookOutcome::Done;
     if fails {
-        tracing::error!(hook = %name, %outcome, attempts, "a shutdown hook did not do its work");
+        tracing::error!(hook = %name, %outcome, attempts, "shutdown hook failed");
     }
     let report = HookReport {
         name: name.into_owned(),
@@ -264,7 +267,7 @@ async fn actors(core: &Core, spec: &PhaseSpec, report: &mut ShutdownReport) {
         report.not_stopped = left(core);
         tracing::warn!(
             actors = report.killed,
-            "actors did not stop in time and are killed"
+            "actors did not stop in time; killing them"
         );
         stop_all(core, StopKind::Kill);
         empty_within(core, SHUTDOWN_KILL_GRACE).await;
@@ -272,7 +275,7 @@ async fn actors(core: &Core, spec: &PhaseSpec, report: &mut ShutdownReport) {
     report.stuck = core.roots.count();
     let unsettled = core.names.forget_residents();
     if report.stuck == 0 {
-        // What was sent to one that had left is told of before the end.
+        // Report messages sent to passivated actors as dead letters before shutdown completes.
         let settled = unsettled
             .iter()
             .map(|activation_slot| activation_slot.settled());
@@ -284,7 +287,8 @@ async fn actors(core: &Core, spec: &PhaseSpec, report: &mut ShutdownReport) {
     core.alarms.close();
 }
 
-/// The actors that are still there: a parent waits for its children, so named children are listed beside it.
+/// Lists the actors still running. Includes named children, because a parent waits for its children
+/// to stop.
 fn left(core: &Core) -> Vec<ActorPath> {
     let roots = core.roots.all();
     let named = core.names.actors();
@@ -302,13 +306,13 @@ fn stop_all(core: &Core, how: StopKind) {
     }
 }
 
-/// Waits until the last top-level actor has ended.
+/// Waits up to `limit` for all top-level actors to terminate.
 async fn empty_within(core: &Core, limit: Duration) -> bool {
     let empty = async {
         loop {
             let rung = core.empty.notified();
             tokio::pin!(rung);
-            // Registered before the count is read, so that the bell cannot ring in between.
+            // Register before reading the count, to avoid a lost wakeup.
             rung.as_mut().enable();
             if core.roots.count() == 0 {
                 return;

@@ -1,4 +1,4 @@
-//! The signals by which a terminal, a service manager or an orchestrator asks a process to end.
+//! Shutdown on termination signals from a terminal, service manager or orchestrator.
 
 use std::fmt;
 use std::future::Future;
@@ -13,7 +13,7 @@ use crate::system::core::Core;
 use crate::system::shutdown::report::ShutdownReport;
 use crate::system::shutdown::run;
 
-/// Waits for the end of a system whose shutdown is wired to signals; made by
+/// A future that completes when the system has shut down. Returned by
 /// [`ActorSystem::shutdown_on_signals`](crate::system::ActorSystem::shutdown_on_signals).
 #[must_use = "await it before `main` returns"]
 pub struct SignalShutdown(Pin<Box<dyn Future<Output = ShutdownReport> + Send>>);
@@ -32,10 +32,10 @@ impl fmt::Debug for SignalShutdown {
     }
 }
 
-/// Wires the signals of the process to the shutdown of a system.
+/// Installs signal handlers that shut the system down.
 pub(super) fn wire(core: Arc<Core>) -> io::Result<SignalShutdown> {
     let runtime = core.runtime.clone();
-    // tokio panics when its runtime has no I/O.
+    // tokio panics if the runtime's I/O driver is disabled.
     let listening = catch(|| {
         let _inside = runtime.enter();
         Signals::listen()
@@ -43,10 +43,10 @@ pub(super) fn wire(core: Arc<Core>) -> io::Result<SignalShutdown> {
     let mut signals = listening.unwrap_or_else(|payload| {
         discard(payload);
         Err(io::Error::other(
-            "the tokio runtime has no I/O, which signals need; build it with `enable_all`",
+            "signal handling requires tokio's I/O driver; build the runtime with `enable_all`",
         ))
     })?;
-    // Not a count of its own: a system whose last handle is dropped goes as ever.
+    // The signal task must not keep the system alive after its last handle is dropped.
     let weak = Arc::downgrade(&core);
     task::spawn_on(&runtime, async move {
         let mut hurry = false;
@@ -58,11 +58,11 @@ pub(super) fn wire(core: Arc<Core>) -> io::Result<SignalShutdown> {
             if hurry {
                 tracing::warn!(
                     signal,
-                    "the process is asked to end again; the actors are killed"
+                    "received another termination signal; killing actors"
                 );
                 core.shutdown.hurry();
             } else {
-                tracing::info!(signal, "the process is asked to end; the system shuts down");
+                tracing::info!(signal, "received termination signal; shutting down");
                 run::begin(&core);
             }
             hurry = true;
@@ -89,7 +89,7 @@ impl Signals {
         })
     }
 
-    /// Waits for the next signal, and gives its name.
+    /// Waits for the next signal and returns its name.
     async fn next(&mut self) -> &'static str {
         std::future::poll_fn(|cx| {
             if self.terminate.poll_recv(cx).is_ready() {
@@ -119,18 +119,16 @@ impl Signals {
         })
     }
 
-    /// Waits for the next signal, and gives its name.
+    /// Waits for the next signal and returns its name.
     async fn next(&mut self) -> &'static str {
         std::future::poll_fn(|cx| {
             if self.interrupt.poll_recv(cx).is_ready() {
                 return Poll::Ready("Ctrl-C");
             }
             if self.close.poll_recv(cx).is_ready() {
-                return Poll::Ready("close of the console");
+                return Poll::Ready("console close");
             }
-            self.shutdown
-                .poll_recv(cx)
-                .map(|_| "shutdown of the machine")
+            self.shutdown.poll_recv(cx).map(|_| "system shutdown")
         })
         .await
     }

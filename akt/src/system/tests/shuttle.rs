@@ -1,11 +1,14 @@
-//! Runs of the whole local runtime, in which shuttle chooses at every atomic access and every lock which thread goes on.
+//! Shuttle tests of the whole local runtime. Shuttle picks the next thread at every atomic access
+//! and lock.
 //!
-//! What is real: actors, mailboxes, the system lane, replies, supervision, names, the shutdown, and the dispatcher with its
-//! workers, its watchdog and askers that help. What stands for tokio's runtime is [`base::shuttle`](crate::base::shuttle).
-//! Each scenario runs under a random scheduler, and under one that preempts seldom, at the worst moments. Besides what it
-//! asserts, nobody may wait for ever: shuttle takes that for a deadlock. Memory orders are not looked at; loom does that.
+//! The tests use the real actors, mailboxes, system queue, replies, supervision, registry, shutdown
+//! and dispatcher, including the watchdog and inline execution.
+//! [`base::shuttle`](crate::base::shuttle) replaces the tokio runtime. Each scenario runs under a
+//! random scheduler and under one with few, adversarial preemptions. Shuttle also reports any
+//! indefinite wait as a deadlock. It does not check memory orderings; loom does.
 //!
-//! `.ci/shuttle` runs them. A failure prints its schedule: `AKT_SHUTTLE_REPLAY=SCHEDULE .ci/shuttle NAME` runs that one again.
+//! Run the tests with `.ci/shuttle`. A failure prints its schedule, which
+//! `AKT_SHUTTLE_REPLAY=SCHEDULE .ci/shuttle NAME` replays.
 
 #![expect(unreachable_pub, reason = "handlers are `pub` by their meaning")]
 
@@ -23,7 +26,7 @@ use crate::base::shuttle::time;
 use crate::dispatch::task;
 use crate::prelude::*;
 
-/// Runs of each scenario under each scheduler, unless `AKT_SHUTTLE_ITERATIONS` says otherwise.
+/// Iterations per scenario and scheduler. `AKT_SHUTTLE_ITERATIONS` overrides it.
 const ITERATIONS: usize = 2000;
 /// How often the second scheduler preempts.
 const PREEMPTIONS: usize = 3;
@@ -35,7 +38,7 @@ fn run<F: Future<Output = ()>>(scenario: fn(ActorSystem) -> F) {
     let runtime = Runtime::new(THREADS);
     runtime.block_on(async {
         let system = ActorSystem::builder("runs").workers(THREADS).seed(7);
-        // Half of the runs are without the watchdog, which helps where somebody was not woken.
+        // Disable the watchdog in half of the runs, because it can mask lost wakeups.
         let system = if either() {
             system
         } else {
@@ -57,9 +60,10 @@ fn under<F: Future<Output = ()> + 'static>(
     Runner::new(scheduler, config).run(move || run(scenario));
 }
 
-/// Runs the scenario under both schedulers, or once as it ran before.
+/// Runs the scenario under both schedulers, or replays one schedule.
 pub(in crate::system) fn check<F: Future<Output = ()> + 'static>(scenario: fn(ActorSystem) -> F) {
-    // What the process finds out once is known in all runs that count, so that each can be repeated alone.
+    // Do process-wide lazy initialization in a warm-up run, so that each later run can be replayed
+    // alone.
     under(RandomScheduler::new_from_seed(0, 1), scenario);
     if let Ok(schedule) = std::env::var("AKT_SHUTTLE_REPLAY") {
         return under(ReplayScheduler::new_from_encoded(&schedule), scenario);
@@ -70,12 +74,12 @@ pub(in crate::system) fn check<F: Future<Output = ()> + 'static>(scenario: fn(Ac
     under(PctScheduler::new(PREEMPTIONS, iterations), scenario);
 }
 
-/// Chosen by shuttle too, so that a repeated run chooses the same.
+/// Returns a random boolean from shuttle, so that replays get the same value.
 pub(in crate::system) fn either() -> bool {
     shuttle::rand::thread_rng().gen_bool(0.5)
 }
 
-/// What actors have handled, in their order: who sent it, and its number.
+/// The sender and sequence number of each handled message, in order.
 #[derive(Clone, Default)]
 pub(in crate::system) struct Log(pub(in crate::system) Arc<(Mutex<Vec<(u64, u64)>>, Notify)>);
 
@@ -85,7 +89,7 @@ impl Log {
         self.0.1.notify_one();
     }
 
-    /// Waits until there is so much.
+    /// Waits until the log has `length` entries.
     pub(in crate::system) async fn reaches(&self, length: u64) {
         while self.len() < length {
             self.0.1.notified().await;
@@ -103,7 +107,7 @@ impl Log {
     }
 }
 
-/// Does what it is asked for, and notes what it hears.
+/// A test actor that logs the messages it receives.
 #[actor]
 pub(in crate::system) struct Clerk {
     log: Log,
@@ -126,27 +130,27 @@ impl Clerk {
         self.log.add(sender, number);
     }
 
-    /// How often it was asked.
+    /// Increments and returns the call count.
     #[handler]
     pub fn count(&mut self) -> u64 {
         self.asked += 1;
         self.asked
     }
 
-    /// As `count`, by another one, while this one waits.
+    /// Asks `other` for its count and awaits the reply in the handler.
     #[handler]
     pub async fn count_of(&mut self, other: ClerkRef) -> Option<u64> {
         other.count().await.ok()
     }
 
-    /// On a thread that may block.
+    /// Like `count`, but on a blocking thread.
     #[handler(blocking)]
     pub fn compute(&mut self) -> u64 {
         self.asked += 1;
         self.asked
     }
 
-    /// Panics without the report of a panic, which would print the schedule each time.
+    /// Panics without invoking the panic hook, which would print the schedule each time.
     #[handler]
     pub fn burst(&mut self) {
         std::panic::resume_unwind(Box::new("planned"));
@@ -162,7 +166,7 @@ impl Clerk {
         ctx.spawn(Self::new(&self.log)).start().ok()
     }
 
-    /// Starts several that have something to do first, and does not wait for them.
+    /// Spawns children that have start hooks, without waiting for them to start.
     #[handler]
     pub fn train(&mut self, ctx: &mut Ctx) -> Vec<TraineeRef> {
         let trainees = (0..3).map(|_| ctx.spawn(Trainee(self.log.clone())).start());
@@ -203,7 +207,7 @@ fn shuttle_what_is_sent_is_handled_in_order_or_told_of() {
         let letters = system.dead_letters(64);
         let first = system.spawn(Clerk::new(&logs[0])).await.unwrap();
         let second = system.spawn(Clerk::new(&logs[1]));
-        // With a worker on a thread of its own.
+        // Sometimes use a dedicated thread.
         let second = if either() { second.pinned() } else { second };
         let second = second.await.unwrap();
         let senders = [0, 1].map(|sender| {
@@ -211,7 +215,7 @@ fn shuttle_what_is_sent_is_handled_in_order_or_told_of() {
             task::spawn(async move {
                 for number in 0..NOTES {
                     for clerk in &clerks {
-                        // One that is refused is a dead letter as well.
+                        // A rejected message also becomes a dead letter.
                         let _ = clerk.note(sender, number).tell();
                     }
                     if number == sender {
@@ -284,7 +288,7 @@ fn shuttle_what_is_asked_side_by_side_is_answered() {
             let (first, second) = (first.clone(), second.clone());
             task::spawn(async move {
                 for _ in 0..3 {
-                    // The second ask displaces the first actor from where this thread would run it.
+                    // The second ask displaces the first actor from this thread's inline slot.
                     let (one, other) =
                         join(first.count().into_future(), second.count().into_future()).await;
                     assert!(one.is_ok() && other.is_ok());
@@ -305,7 +309,7 @@ fn shuttle_an_actor_has_its_turn_although_its_asker_looks_late() {
             task::spawn(async move {
                 let log = Log::default();
                 let clerk = system.spawn(Clerk::new(&log)).await.unwrap();
-                // Until this thread takes the answers for quick ones.
+                // Repeat until this thread's latency estimate treats the replies as fast.
                 for number in 1..=4 {
                     clerk.note(0, number).await.unwrap();
                 }

@@ -1,4 +1,5 @@
-//! Runs of whole lives: starts, restarts, watches and ends, as [`shuttle_tests`](crate::system::tests::shuttle) runs them.
+//! Lifecycle scenarios for the [shuttle harness](crate::system::tests::shuttle): start, restart,
+//! watch and termination.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -75,7 +76,7 @@ fn shuttle_messages_wait_while_a_restart_pauses_and_limits_end_asks() {
     check(|system| async move {
         let clerk = system.spawn_with(|| Clerk::new(&Log::default()));
         let clerk = clerk.await.unwrap();
-        // The second restart in a row comes after a pause.
+        // The second consecutive restart is delayed by backoff.
         clerk.burst().tell().unwrap();
         clerk.burst().tell().unwrap();
         let limited = task::spawn({
@@ -102,7 +103,7 @@ fn shuttle_children_end_before_their_parent_whenever_they_come() {
                     child.stop();
                 }
                 let _ = child.count().await;
-                // It may be refused, when the child has ended.
+                // This may fail if the child has terminated.
                 let _ = child.child().await;
                 Some(child)
             })
@@ -273,7 +274,7 @@ fn shuttle_no_alarm_is_overslept() {
         let log = Log::default();
         let clerk = system.spawn(Clerk::new(&log)).await.unwrap();
         let scheduler = system.scheduler();
-        // Whoever waits for this one waits for ever.
+        // This timer never fires during the test, so waiting for it would hang.
         let far = scheduler.once(Duration::from_secs(60), clerk.note(9, 0));
         let far = far.start().unwrap();
         let setters = [0, 1].map(|setter| {
@@ -301,7 +302,7 @@ fn shuttle_who_looks_on_hears_of_a_birth_before_the_end() {
         let killer = task::spawn({
             let system = system.clone();
             async move {
-                // It is there for others before the one who spawns it has it.
+                // Lookups can find the actor before its spawn returns.
                 for _ in 0..20 {
                     if let Some(clerk) = system.find::<Clerk>("clerk") {
                         clerk.kill();

@@ -1,5 +1,5 @@
-//! Runs of what actors do beside handling one message after the other, as [`shuttle_tests`](crate::system::tests::shuttle) runs them: they
-//! leave memory and come back, keep messages back, wait for answers, block a thread, and stand behind a router.
+//! Scenarios for the [shuttle harness](crate::system::tests::shuttle) that cover passivation,
+//! reactivation, stashing, pending requests, blocking handlers and routers.
 
 #![expect(unreachable_pub, reason = "handlers are `pub` by their meaning")]
 
@@ -18,14 +18,14 @@ use crate::system::{DeadLetters, Eviction};
 const NOTES: u64 = 3;
 const ALL: [u64; 3] = [0, 1, 2];
 
-/// Two tasks that send notes, and ask in between; whether they were answered each time.
+/// Spawns two tasks that mix tells and asks. Each returns whether all its asks got a reply.
 fn senders(clerk: &ClerkRef) -> [task::JoinHandle<bool>; 2] {
     [0, 1].map(|sender| {
         let clerk = clerk.clone();
         task::spawn(async move {
             let mut is_answered = true;
             for number in 0..NOTES {
-                // One that is refused is a dead letter as well.
+                // A rejected message also becomes a dead letter.
                 let _ = clerk.note(sender, number).tell();
                 if number == sender {
                     is_answered &= clerk.count().await.is_ok();
@@ -41,7 +41,7 @@ fn lost(letters: &DeadLetters) -> u64 {
     letters.filter(|letter| letter.method == "note").count() as u64
 }
 
-/// After a few messages, or when a time is over.
+/// Passivates after a few messages or after a timeout.
 fn soon() -> Passivation {
     if either() {
         Passivation::Messages(2)
@@ -139,7 +139,7 @@ fn shuttle_who_is_evicted_comes_back_for_what_is_sent_meanwhile() {
     });
 }
 
-/// Keeps notes back while it is closed, and handles none while it waits for an answer.
+/// Stashes notes while closed, and handles none while waiting for a reply.
 #[actor(reentrancy = exclusive)]
 struct Porter {
     log: Log,
@@ -147,7 +147,7 @@ struct Porter {
     waits: bool,
 }
 
-/// Who is noted as the sender of an answer, and of what must not be.
+/// The sender IDs logged for a reply and for an invariant violation.
 const ANSWER: u64 = 8;
 const FAULT: u64 = 9;
 
@@ -188,7 +188,7 @@ impl Porter {
         self.is_open
     }
 
-    /// Asks another one, and lets others wait for the answer.
+    /// Asks `other`, deferring further messages until the reply arrives.
     #[handler]
     pub fn ask(&mut self, other: PorterRef, ctx: &mut Ctx<Self>) {
         self.waits = true;
@@ -209,7 +209,7 @@ impl Porter {
     }
 }
 
-/// Two tasks that tell each of them.
+/// Spawns two tasks that send to every porter.
 fn visitors(porters: &[PorterRef]) -> [task::JoinHandle<()>; 2] {
     [0, 1].map(|sender| {
         let porters = porters.to_vec();
@@ -233,7 +233,7 @@ fn shuttle_what_is_kept_back_comes_in_its_order_or_is_told_of() {
         let visitors = visitors(&[porter.clone()]);
         porter.open(true).tell().unwrap();
         if either() {
-            // What is kept back survives it.
+            // The stash survives the restart.
             porter.burst().tell().unwrap();
         } else {
             porter.open(false).tell().unwrap();
@@ -273,7 +273,7 @@ fn shuttle_others_wait_for_an_answer_and_nobody_for_ever() {
         let porters = [first.await.unwrap(), second.await.unwrap()];
         let visitors = visitors(&porters);
         let [first, second] = &porters;
-        // Of each other: one of them is told at least, if they do so at the same time.
+        // If the two asks overlap, at least one must detect the deadlock.
         first.ask(second.clone()).tell().unwrap();
         second.ask(first.clone()).tell().unwrap();
         for visitor in visitors {
@@ -329,7 +329,7 @@ fn shuttle_a_task_that_keeps_its_thread_keeps_no_actor_from_another_one() {
             let log = Log::default();
             let clerk = system.spawn(Clerk::new(&log)).await.unwrap();
             for number in 1..=2 {
-                // The worker that answers gives way to this task, on its thread.
+                // The replying worker yields its thread to this task.
                 clerk.count().await.unwrap();
                 clerk.note(0, number).tell().unwrap();
                 while log.len() < number {

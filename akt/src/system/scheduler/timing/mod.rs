@@ -1,4 +1,4 @@
-//! When a schedule is due, as plain data: the time comes in, what to do about it goes out.
+//! Schedule timing as a pure state machine: it takes the current time and returns what to do.
 
 use std::time::{Duration, SystemTime};
 
@@ -7,13 +7,13 @@ use crate::base::limits::{CRON_POLL_INTERVAL, CRON_SET_BACK, SCHEDULE_CATCH_UP_M
 use crate::base::rng::Rng;
 use crate::base::time::{Instant, later};
 
-/// Times by the time of day.
+/// A sequence of wall-clock times.
 pub(crate) trait Timetable: Send {
     /// The first time after `after`; `None` if there is none.
     fn next(&self, after: SystemTime) -> Option<SystemTime>;
 }
 
-/// What a schedule was asked to do.
+/// The requested timing of a schedule.
 pub(crate) enum Plan {
     Once {
         delay: Duration,
@@ -24,56 +24,56 @@ pub(crate) enum Plan {
     },
     #[cfg_attr(
         not(feature = "cron"),
-        allow(dead_code, reason = "only cron expressions go by the time of day")
+        allow(dead_code, reason = "only cron schedules use the wall clock")
     )]
     Calendar {
-        /// How long nothing happens, whatever the table says.
+        /// The initial delay, during which the timetable is ignored.
         after: Duration,
         table: Box<dyn Timetable>,
     },
 }
 
-/// One moment by both clocks.
+/// A reading of both the monotonic and the wall clock.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Moment {
     pub(super) now: Instant,
     pub(super) wall: SystemTime,
 }
 
-/// What to do when an alarm has rung.
+/// What to do after the timer fires.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Turn {
-    /// How often to send the message; 0 if it is not yet time.
+    /// How many messages to send; 0 if no tick is due yet.
     pub(super) times: u32,
-    /// Times that have passed and are not made up for.
+    /// The number of overdue ticks skipped.
     pub(super) missed: u64,
-    /// When to ring again; `None` if that was all.
+    /// When to fire next, or `None` if the schedule is complete.
     pub(super) next: Option<Instant>,
 }
 
 enum Beat {
     Once { due: Instant },
     Every { due: Instant, interval: Duration },
-    // Boxed, as what else is rare: there may be a million that are sent once.
+    // Boxed to keep the enum small: there may be a million one-shot schedules.
     Calendar(Box<Calendar>),
 }
 
 struct Calendar {
     due: SystemTime,
-    /// The latest time of day that was seen since `due` was found.
+    /// The last wall-clock time observed since `due` was computed.
     seen: SystemTime,
     table: Box<dyn Timetable>,
 }
 
 struct Jitter {
-    /// How far a time is moved at most.
+    /// The maximum jitter.
     most: Duration,
     rng: Rng,
-    /// How far the next time is moved.
+    /// The jitter of the next tick.
     moved: Duration,
 }
 
-/// The times of one schedule.
+/// The timing state of one schedule.
 pub(super) struct Course {
     beat: Beat,
     catch_up: MissedTickPolicy,
@@ -81,7 +81,7 @@ pub(super) struct Course {
 }
 
 impl Course {
-    /// `None` if no time ever comes.
+    /// Returns `None` if the schedule would never fire.
     pub(super) fn begin(
         plan: Plan,
         catch_up: MissedTickPolicy,
@@ -114,7 +114,7 @@ impl Course {
         Some(course)
     }
 
-    /// When to ring for the next time, or to look at the clock.
+    /// Returns when the timer should fire, either for the next tick or to poll the wall clock.
     pub(super) fn alarm(&self, at: Moment) -> Instant {
         match &self.beat {
             Beat::Once { due } | Beat::Every { due, .. } => later(*due, self.moved()),
@@ -128,7 +128,7 @@ impl Course {
         }
     }
 
-    /// The next time by the time of day.
+    /// Returns the wall-clock time of the next tick.
     pub(super) fn due(&self, at: Moment) -> Option<SystemTime> {
         match &self.beat {
             Beat::Once { due } | Beat::Every { due, .. } => {
@@ -139,7 +139,7 @@ impl Course {
         }
     }
 
-    /// An alarm has rung.
+    /// Advances the state after the timer fires.
     pub(super) fn turn(&mut self, at: Moment) -> Turn {
         let moved = self.moved();
         let passed = match &mut self.beat {
@@ -195,8 +195,8 @@ impl Course {
         }
     }
 
-    /// Leaves out what has passed while the schedule paused, but for the one time of a schedule that has only one.
-    /// When to ring next; `None` if nothing is left.
+    /// Skips the ticks that fell within a pause, except that of a one-shot schedule. Returns when
+    /// to fire next, or `None` if no ticks remain.
     pub(super) fn resume(&mut self, at: Moment) -> Option<Instant> {
         match &mut self.beat {
             Beat::Once { .. } => {}
@@ -224,7 +224,7 @@ impl Course {
         }
     }
 
-    /// The clock was put back by much: what is due is found again from there.
+    /// Recomputes the next tick after a large backward jump of the wall clock.
     fn anew(&mut self, at: Moment) -> Turn {
         let mut found = true;
         if let Beat::Calendar(calendar) = &mut self.beat {
@@ -240,14 +240,14 @@ impl Course {
         }
     }
 
-    /// How far the next time is moved.
+    /// Returns the jitter of the next tick.
     fn moved(&self) -> Duration {
         self.jitter
             .as_ref()
             .map_or(Duration::ZERO, |jitter| jitter.moved)
     }
 
-    /// Draws how far the next time is moved.
+    /// Picks a random jitter for the next tick.
     fn move_on(&mut self) {
         if let Some(jitter) = &mut self.jitter {
             let most = u64::try_from(jitter.most.as_nanos()).unwrap_or(u64::MAX);
@@ -258,8 +258,7 @@ impl Course {
 }
 
 impl MissedTickPolicy {
-    /// How often to send, and how many times are missed, when `passed` further times have passed with the one that is
-    /// due.
+    /// Splits the due tick and `passed` further overdue ticks into the numbers to send and to skip.
     fn share(self, passed: u64) -> (u32, u64) {
         let all = passed.saturating_add(1);
         let most = match self {
@@ -271,7 +270,8 @@ impl MissedTickPolicy {
     }
 }
 
-/// How many times after `due` have passed by `now`, and the first that has not. Counts a bounded number of them.
+/// Returns the number of ticks after `due` that have elapsed by `now`, up to a limit, and the first
+/// future tick.
 fn skip(table: &dyn Timetable, due: SystemTime, now: SystemTime) -> (u64, Option<SystemTime>) {
     let mut next = table.next(due);
     for passed in 0..u64::from(SCHEDULE_CATCH_UP_MAX) {

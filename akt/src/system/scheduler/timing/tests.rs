@@ -1,4 +1,4 @@
-//! When schedules are due, by hand-made times.
+//! Tests for schedule timing, using synthetic clocks.
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -8,7 +8,7 @@ use crate::base::limits::{CRON_POLL_INTERVAL, SCHEDULE_CATCH_UP_MAX};
 use crate::base::rng::Rng;
 use crate::base::time::{Instant, now};
 
-/// Comes at every multiple of so many seconds, up to an end.
+/// Ticks at every multiple of a number of seconds, up to a limit.
 struct Multiples(u64, u64);
 
 impl Timetable for Multiples {
@@ -37,7 +37,7 @@ impl Clocks {
         Self { start: now() }
     }
 
-    /// So many seconds after the start, when the time of day is `day`.
+    /// Returns the instant `seconds` after the start, with the wall clock at `day`.
     fn at(&self, seconds: u64, day: u64) -> Moment {
         Moment {
             now: self.start + secs(seconds),
@@ -94,7 +94,7 @@ fn an_interval_keeps_its_rate_and_skips_what_has_passed() {
     let clocks = Clocks::new();
     let mut course = begin(every(10), MissedTickPolicy::Skip, clocks.same(0));
     assert_eq!(course.turn(clocks.same(10)), clocks.turn(1, 0, Some(20)));
-    // Late by less than an interval: the next one is not later for it.
+    // Being late by less than an interval does not delay the next tick.
     assert_eq!(course.turn(clocks.same(27)), clocks.turn(1, 0, Some(30)));
     assert_eq!(course.turn(clocks.same(65)), clocks.turn(1, 3, Some(70)));
     assert_eq!(course.due(clocks.at(66, 1000)), Some(wall(1004)));
@@ -194,7 +194,7 @@ fn a_calendar_looks_at_the_clock_now_and_then() {
         clocks.turn(0, 0, Some(2 * look))
     );
     assert_eq!(course.turn(clocks.at(7, 3590)), clocks.turn(0, 0, Some(17)));
-    // A clock that runs slower than the timer: it is not yet time, by the clock that counts.
+    // The wall clock runs slower than the timer, so the tick is not due yet.
     assert_eq!(
         course.turn(clocks.at(17, 3599)),
         clocks.turn(0, 0, Some(18))
@@ -214,7 +214,7 @@ fn a_clock_that_is_put_forward_skips_or_makes_up_for_what_has_passed() {
         MissedTickPolicy::Skip,
         clocks.at(0, 0),
     );
-    // Four times in between, and the next one in 50 seconds.
+    // Four ticks have elapsed, and the next is in 50 seconds.
     assert_eq!(
         course.turn(clocks.at(60, 450)),
         clocks.turn(1, 3, Some(110))
@@ -251,11 +251,11 @@ fn a_clock_that_is_put_back_does_nothing_twice_or_begins_anew() {
         clocks.at(0, 99_990),
     );
     assert_eq!(course.turn(clocks.at(10, 100_000)).times, 1);
-    // By half an hour: the time that was done comes again, and is left out.
+    // Set back by half an hour: the tick that already fired is not repeated.
     assert_eq!(course.turn(clocks.at(70, 98_200)).times, 0);
     assert_eq!(course.turn(clocks.at(1870, 100_000)).times, 0);
     assert_eq!(course.turn(clocks.at(2870, 101_000)).times, 1);
-    // By a day: what was due tomorrow is due today.
+    // Set back by a day: the next tick is recomputed from the new time.
     assert_eq!(course.turn(clocks.at(2880, 14_610)).times, 0);
     assert_eq!(course.due(clocks.at(2880, 14_610)), Some(wall(15_000)));
     assert_eq!(course.turn(clocks.at(3270, 15_000)).times, 1);

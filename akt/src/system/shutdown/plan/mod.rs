@@ -1,10 +1,10 @@
-//! What will be done at the end: the phases in their order, and the hooks of each. No waiting in here.
+//! The shutdown plan: the phase order and the hooks of each phase. Contains no async code.
 
 use crate::base::limits::{SHUTDOWN_HOOKS, SHUTDOWN_PHASES};
 use crate::system::shutdown::hook::ShutdownHook;
 use crate::system::shutdown::phase::{Phase, PhaseError, PhaseSpec};
 
-/// The phases, in an order that always exists: what would make a circle is refused.
+/// The shutdown phases. A valid order always exists, because cycles are rejected.
 #[derive(Debug, Clone)]
 pub(in crate::system) struct Phases {
     /// The predefined ones first.
@@ -24,7 +24,7 @@ impl Phases {
         Self { specs }
     }
 
-    /// Adds phases, which may name each other; all of them or none.
+    /// Adds phases, which may refer to each other. On error, none are added.
     pub(in crate::system) fn add(
         &mut self,
         specs: impl IntoIterator<Item = PhaseSpec>,
@@ -44,7 +44,7 @@ impl Phases {
         Ok(())
     }
 
-    /// Bounds the time of a phase.
+    /// Sets the timeout of a phase.
     pub(in crate::system) fn set_deadline(
         &mut self,
         phase: &Phase,
@@ -71,14 +71,14 @@ impl Phases {
     }
 }
 
-/// The indices of the phases in the order in which they run: what is due at the same time in the order of the list, the
-/// predefined ones last.
+/// Sorts the phases topologically and returns their indices. Ties are broken by list order, with
+/// predefined phases last.
 fn sorted(specs: &[PhaseSpec]) -> Result<Vec<usize>, PhaseError> {
     let index = |phase: &Phase| {
         let found = specs.iter().position(|spec| spec.phase == *phase);
         found.ok_or_else(|| PhaseError::Unknown(phase.clone()))
     };
-    // What each phase comes after, by index.
+    // The predecessors of each phase, by index.
     let mut needs: Vec<Vec<usize>> = vec![Vec::new(); specs.len()];
     let mut need = |later: usize, earlier: usize| {
         if let Some(needs) = needs.get_mut(later) {
@@ -109,8 +109,8 @@ fn sorted(specs: &[PhaseSpec]) -> Result<Vec<usize>, PhaseError> {
     Ok(order)
 }
 
-/// A circle among the phases that are left: each has one that it comes after and that is left as well, so going back
-/// from one to the next ends where it has been.
+/// Finds a cycle among the unsorted phases. Each has an unsorted predecessor, so following
+/// predecessors must revisit a phase.
 fn cycle(specs: &[PhaseSpec], needs: &[Vec<usize>], order: &[usize]) -> Vec<Phase> {
     let left = |at: &usize| !order.contains(at);
     let mut path: Vec<usize> = (0..specs.len()).find(left).into_iter().collect();
@@ -129,7 +129,7 @@ fn cycle(specs: &[PhaseSpec], needs: &[Vec<usize>], order: &[usize]) -> Vec<Phas
     phases.map(|spec| spec.phase.clone()).collect()
 }
 
-/// The phases and hooks of one system, before the shutdown and while it goes on.
+/// The phases and hooks of one system, before and during shutdown.
 pub(super) struct Plan {
     phases: Phases,
     hooks: Vec<(Phase, ShutdownHook)>,
@@ -156,7 +156,8 @@ impl Plan {
         self.phases.add([spec])
     }
 
-    /// Adds a hook to a phase that has not begun. When it is refused, it is given back, to be dropped outside of locks.
+    /// Adds a hook to a phase that has not begun. A rejected hook is returned so that the caller
+    /// can drop it outside the lock.
     pub(super) fn add_hook(
         &mut self,
         phase: Phase,
@@ -181,13 +182,13 @@ impl Plan {
         self.hooks.iter().filter(|(_, hook)| !hook.is_own).count()
     }
 
-    /// The shutdown begins: no more phases. They are given in their order.
+    /// Returns the phases in execution order and rejects further phases.
     pub(super) fn begin(&mut self) -> Vec<PhaseSpec> {
         self.begun = true;
         self.phases.order()
     }
 
-    /// A phase begins: no more hooks for it. They are given in the order in which they run.
+    /// Returns a phase's hooks in execution order and rejects further hooks for it.
     pub(super) fn begin_phase(&mut self, phase: &Phase) -> Vec<ShutdownHook> {
         self.past.push(phase.clone());
         let (mine, others) = std::mem::take(&mut self.hooks)
@@ -197,7 +198,7 @@ impl Plan {
         mine.into_iter().rev().map(|(_, hook)| hook).collect()
     }
 
-    /// No phase will begin any more. Gives out the hooks that are left.
+    /// Marks all phases as begun and returns the remaining hooks.
     pub(super) fn abandon(&mut self) -> Vec<(Phase, ShutdownHook)> {
         self.begun = true;
         let phases = self.phases.specs.iter();

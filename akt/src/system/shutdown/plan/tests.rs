@@ -1,4 +1,4 @@
-//! The order of phases, and what is refused.
+//! Tests for phase ordering and validation.
 
 use super::{Phases, Plan};
 use crate::base::limits::{SHUTDOWN_HOOKS, SHUTDOWN_PHASES};
