@@ -1,7 +1,7 @@
-//! The lock file of what travels between nodes: a test that fails when a type or a name changes without anybody having meant it.
+//! Schema lock files, which detect unintended changes to wire types and names.
 //!
-//! The file holds the names, ids and fingerprints of the actors, protocols and messages that the test names. It is committed; a change of it
-//! shows in the review what older nodes will see.
+//! A lock file records the names, IDs and fingerprints of the actors, protocols and messages that a
+//! test lists. Commit the file, so that changes that affect older nodes show up in code review.
 //!
 //! ```
 //! # use akt::prelude::*;
@@ -22,7 +22,7 @@
 //! }
 //! ```
 //!
-//! `AKT_LOCK=write cargo test` writes the file.
+//! Run `AKT_LOCK=write cargo test` to create or update the file.
 
 use std::any::type_name;
 use std::collections::BTreeMap;
@@ -34,34 +34,34 @@ use std::{env, fs, io};
 use crate::actor::{Actor, Contract, Crosses, Message, MethodInfo, WireProtocol, type_arguments};
 use crate::wire::{Wire, fingerprint};
 
-/// The variable that has the file written instead of compared.
+/// The environment variable that switches from checking the file to writing it.
 const VARIABLE: &str = "AKT_LOCK";
 
-/// What travels, as text; compared with a file by [`check`](Self::check).
+/// A snapshot of wire schemas, which [`check`](Self::check) compares with a lock file.
 #[derive(Debug, Clone, Default)]
 #[must_use = "nothing is compared before `check`"]
 pub struct SchemaLock {
-    /// By what it is and its name.
+    /// Keyed by kind and name.
     entries: BTreeMap<(&'static str, String), String>,
-    /// Names that two types have.
+    /// Names used by two different types.
     twice: Vec<String>,
 }
 
 impl SchemaLock {
-    /// A lock of nothing.
+    /// Creates an empty snapshot.
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// Adds an actor or a grain: its name, its methods, and the types of each.
+    /// Adds the name, methods and method fingerprints of an actor or grain.
     pub fn actor<A: Actor>(self) -> Self {
         let methods = <A::Protocol as WireProtocol>::methods();
         let name = <A::Protocol as WireProtocol>::name().text;
         self.methods("actor", name.to_owned(), methods)
     }
 
-    /// Adds a protocol that other nodes can call by, `protocol::<dyn Ledger>()`: its name, its methods, and the types of each.
-    /// No actor is needed that implements it.
+    /// Adds the name, methods and method fingerprints of a remote protocol, as in
+    /// `protocol::<dyn Ledger>()`. No actor needs to implement the protocol.
     pub fn protocol<C>(self) -> Self
     where
         C: Contract + ?Sized,
@@ -75,7 +75,7 @@ impl SchemaLock {
         methods.sort_by_key(|method| method.name);
         let mut text = String::new();
         for method in methods {
-            // Writing to a text does not fail.
+            // Writing to a `String` cannot fail.
             let _ = write!(
                 text,
                 "\n  {} id {:08x} types {:08x}",
@@ -88,8 +88,9 @@ impl SchemaLock {
         self.add(kind, name, text)
     }
 
-    /// Adds a message: its name, and what it looks like with all that is in it. Of one with type parameters each concrete type has
-    /// an entry of its own: `message::<Page<u8>>()`.
+    /// Adds the name and fingerprint of a message, which covers all nested types.
+    ///
+    /// Each instantiation of a generic message has its own entry, as in `message::<Page<u8>>()`.
     pub fn message<M: Message + Wire>(self) -> Self {
         let text = format!(" types {:016x}", fingerprint::<M>());
         let name = format!("{}{}", M::NAME, type_arguments(type_name::<M>()));
@@ -109,7 +110,7 @@ impl SchemaLock {
         self
     }
 
-    /// The text of the file.
+    /// Renders the snapshot in the lock file format.
     #[must_use]
     pub fn text(&self) -> String {
         let mut text =
@@ -120,10 +121,12 @@ impl SchemaLock {
         text
     }
 
-    /// Compares with the file, or writes it if the variable `AKT_LOCK` is `write`.
+    /// Compares the snapshot with the file at `path`, or writes the file if the environment
+    /// variable `AKT_LOCK` is `write`.
     ///
     /// # Errors
-    /// [`LockError`], whose text says what differs and what to do.
+    ///
+    /// Returns a [`LockError`] on a mismatch, a duplicate name or an I/O error.
     pub fn check(&self, path: impl AsRef<Path>) -> Result<(), LockError> {
         let path = path.as_ref();
         if let Some(name) = self.twice.first() {
@@ -150,7 +153,7 @@ impl SchemaLock {
     }
 }
 
-/// The lines that only one of the two has, each behind the head of its entry.
+/// Returns the removed and added lines, each prefixed with the header of its entry.
 fn differences(agreed: &str, now: &str) -> String {
     let (agreed, now) = (lines(agreed), lines(now));
     let mut differences = String::new();
@@ -177,32 +180,32 @@ fn lines(text: &str) -> Vec<String> {
     lines
 }
 
-/// Why what travels is not as agreed.
+/// An error from checking or writing a schema lock file.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum LockError {
-    /// It has changed.
+    /// The schemas do not match the lock file.
     #[error(
-        "what travels between nodes has changed since {path} was written:\n{differences}\
-         Nodes of both versions understand each other if what is new has a `#[default]` and what was renamed its \
-         `rename_from` or `name`. If the change is meant, run `AKT_LOCK=write cargo test` and commit the file.",
+        "the wire schema has changed since {path} was written:\n{differences}\
+         The versions stay compatible if new fields have a `#[default]` and renamed items have \
+         `rename_from` or `name`. If this is intended, run `AKT_LOCK=write cargo test` and commit the file.",
         path = path.display()
     )]
     Differs {
-        /// The file.
+        /// The path of the lock file.
         path: PathBuf,
-        /// `-` what it says, `+` what is.
+        /// A diff, with `-` for lines of the file and `+` for the current schemas.
         differences: String,
     },
-    /// Two types have one name, and look differently.
-    #[error("two types are called `{0}` between nodes; give one of them another `name`")]
+    /// Duplicate name: two types with different schemas have the same wire name.
+    #[error("duplicate wire name `{0}`; give one of the two types a different `name`")]
     Twice(String),
     /// The file cannot be read or written.
-    #[error("{path}: {source}; `AKT_LOCK=write cargo test` writes the file", path = path.display())]
+    #[error("{path}: {source}; run `AKT_LOCK=write cargo test` to write it", path = path.display())]
     File {
-        /// The file.
+        /// The path of the lock file.
         path: PathBuf,
-        /// Why.
+        /// The underlying I/O error.
         source: io::Error,
     },
 }

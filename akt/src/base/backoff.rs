@@ -1,21 +1,20 @@
-//! How long to wait before trying again: a pure function of the attempt and of a random number.
+//! Exponential backoff with jitter, for retries and restarts.
 //!
-//! Who fails and tries again at once keeps a resource in trouble from recovering. So the wait grows by a factor with
-//! every attempt, up to a bound. And when many failed at the same moment they must not come back at the same moment, so
-//! a part of each wait is drawn by lot: *jitter*, as in Marc Brooker, "Exponential Backoff And Jitter", AWS
-//! Architecture Blog, 2015. Its "full jitter" and "equal jitter" are the fractions 1 and 0.5 here.
+//! Immediate retries can keep a failing resource from recovering, so the delay grows with each
+//! attempt up to a maximum. *Jitter* randomizes part of each delay, so that callers that failed
+//! together do not retry together. The fractions 1 and 0.5 correspond to "full jitter" and "equal
+//! jitter" in Marc Brooker, "Exponential Backoff And Jitter", AWS Architecture Blog, 2015.
 //!
-//! It is used by retries, by restarts, and by everything else that comes back later.
+//! A delay is a pure function of the attempt number and a random value.
 
 use std::time::Duration;
 
 use crate::base::rng::Rng;
 
-/// How the waits between attempts grow, and how much of each is drawn by lot.
+/// A policy for the delays between attempts.
 ///
-/// Without [`jitter`](Self::jitter) there is none, and without [`factor`](Self::factor) an exponential one doubles.
-/// Every value that makes no sense is brought to the nearest one that does, as each method says: a `Backoff` is never
-/// invalid.
+/// By default there is no [`jitter`](Self::jitter), and the growth [`factor`](Self::factor) is 2.
+/// Out-of-range settings are clamped, so a `Backoff` is always valid.
 ///
 /// ```
 /// use std::time::Duration;
@@ -44,9 +43,9 @@ pub struct Backoff {
 impl Eq for Backoff {}
 
 impl Backoff {
-    /// Waits `first` after the first failure and twice as long after each further one, but never longer than `max`.
+    /// Creates a backoff that starts at `first` and doubles after each failure, up to `max`.
     ///
-    /// A `first` above `max` counts as `max`.
+    /// `first` is clamped to `max`.
     pub const fn exponential(first: Duration, max: Duration) -> Self {
         Self {
             first,
@@ -56,29 +55,29 @@ impl Backoff {
         }
     }
 
-    /// Waits as long after each failure.
+    /// Creates a backoff with a constant delay.
     pub const fn fixed(delay: Duration) -> Self {
         Self::exponential(delay, delay)
     }
 
-    /// Does not wait.
+    /// Creates a backoff with no delay.
     pub const fn none() -> Self {
         Self::fixed(Duration::ZERO)
     }
 
-    /// What each wait is multiplied by for the next one; 2 unless set.
+    /// Sets the multiplier from one delay to the next. The default is 2.
     ///
-    /// What is below 1, or no number, counts as 1: waits never shrink.
+    /// NaN and values below 1 are treated as 1, so delays never shrink.
     pub const fn factor(mut self, factor: f64) -> Self {
         self.factor = if factor > 1.0 { factor } else { 1.0 };
         self
     }
 
-    /// The fraction of each wait that is drawn by lot, from 0 (none, unless set) to 1.
+    /// Sets the fraction of each delay that is randomized, from 0 (the default) to 1.
     ///
-    /// A wait that would be `d` is drawn evenly from `d * (1 - fraction)` to `d`: 1 is full jitter, which spreads
-    /// callers best; 0.5 is equal jitter, which keeps half of the wait for certain. What is below 0, or no number,
-    /// counts as 0, and what is above 1 as 1.
+    /// A delay `d` becomes uniformly distributed between `d * (1 - fraction)` and `d`. Full jitter
+    /// (1) spreads callers best, and equal jitter (0.5) guarantees half of the delay. The fraction
+    /// is clamped to its range, and NaN is treated as 0.
     pub const fn jitter(mut self, fraction: f64) -> Self {
         self.jitter = if fraction >= 1.0 {
             1.0
@@ -90,7 +89,7 @@ impl Backoff {
         self
     }
 
-    /// The longest wait that this can give.
+    /// Returns the maximum delay.
     #[must_use]
     pub const fn max_delay(&self) -> Duration {
         self.max
@@ -101,10 +100,10 @@ impl Backoff {
         self.max_delay()
     }
 
-    /// How long to wait after failure number `attempt`, counted from 0. `random` is 64 random bits; equal bits give
-    /// equal waits.
+    /// Returns the delay after failure number `attempt`, counted from 0. `random` supplies 64
+    /// random bits for the jitter; equal inputs give equal delays.
     ///
-    /// Never longer than the maximum, whatever the attempt; nothing overflows.
+    /// The result never overflows or exceeds the maximum.
     #[must_use]
     pub fn delay(&self, attempt: u32, random: u64) -> Duration {
         let full = self.full(attempt);
@@ -113,13 +112,13 @@ impl Backoff {
         }
         #[allow(clippy::cast_precision_loss, reason = "the upper 53 bits fit")]
         let share = (random >> 11) as f64 / (1_u64 << 53) as f64;
-        // From 0 to below 1, twice, so it is less than the whole.
+        // The product is in `0.0..1.0`, so the multiplication cannot overflow.
         full.saturating_sub(full.mul_f64(self.jitter * share))
     }
 
-    /// The wait without its lot.
+    /// Returns the delay without jitter.
     fn full(&self, attempt: u32) -> Duration {
-        // Nothing stays nothing, also when it is multiplied by infinity.
+        // A zero delay stays zero, even if the growth is infinite.
         if attempt == 0 || self.first >= self.max || self.first.is_zero() {
             return self.first.min(self.max);
         }
@@ -140,14 +139,14 @@ impl Backoff {
         }
     }
 
-    /// The waits one after another, without an end; the lots are seeded by the operating system, and in a test of the test
-    /// kit by the seed of the test.
+    /// Returns an infinite iterator of delays. The jitter is seeded by the operating system or,
+    /// under the test kit, from the test's seed.
     #[must_use]
     pub fn delays(&self) -> Delays {
         self.delays_from(Rng::fresh().next_u64())
     }
 
-    /// The waits one after another, without an end; equal seeds give equal waits.
+    /// Returns an infinite iterator of delays that is determined by `seed`.
     #[must_use]
     pub fn delays_from(&self, seed: u64) -> Delays {
         Delays {
@@ -158,7 +157,7 @@ impl Backoff {
     }
 }
 
-/// The waits of a [`Backoff`], one after another. Never ends; counts the attempts.
+/// An infinite iterator over the delays of a [`Backoff`].
 #[derive(Debug, Clone)]
 pub struct Delays {
     backoff: Backoff,
@@ -167,19 +166,19 @@ pub struct Delays {
 }
 
 impl Delays {
-    /// How many waits were given since the start or the last [`reset`](Self::reset); stays at the largest number there
-    /// is.
+    /// Returns the number of delays produced since creation or the last [`reset`](Self::reset).
+    /// Saturates at `u32::MAX`.
     #[must_use]
     pub fn attempts(&self) -> u32 {
         self.attempt
     }
 
-    /// Begins with the shortest wait again: after a success.
+    /// Restarts from the shortest delay, typically after a success.
     pub fn reset(&mut self) {
         self.attempt = 0;
     }
 
-    /// The next wait.
+    /// Returns the next delay.
     pub fn advance(&mut self) -> Duration {
         let delay = self.backoff.delay(self.attempt, self.rng.next_u64());
         self.attempt = self.attempt.saturating_add(1);
@@ -301,7 +300,7 @@ mod tests {
             prop_assert!(drawn <= full);
             let kept = full.as_secs_f64() * (1.0 - jitter.clamp(0.0, 1.0));
             let kept = Duration::try_from_secs_f64(kept).unwrap_or(full);
-            // What a float cannot tell apart, a part in 2^50, and a nanosecond.
+            // Allow for rounding: one part in 2^50, plus a nanosecond.
             let slack = full / (1 << 30) / (1 << 20) + Duration::from_nanos(1);
             prop_assert!(drawn.saturating_add(slack) >= kept);
             prop_assert_eq!(plain.jitter(jitter).delay(attempt, random), drawn);

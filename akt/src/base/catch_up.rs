@@ -1,16 +1,16 @@
-//! What becomes of the moments of an interval that were missed.
+//! The policy for missed interval ticks.
 
-/// What becomes of the moments of an interval that were missed, because the machine slept or a handler took longer than
-/// the interval.
+/// Determines how an interval handles ticks that it missed, for example because the machine was
+/// suspended or a handler ran longer than the period.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]
 pub enum MissedTickPolicy {
-    /// One for all of them; then the interval goes on in its old rhythm.
+    /// Fires once for all missed ticks, then continues on the original schedule.
     #[default]
     Skip,
-    /// One for each of them, one right after the other, but for no more than `max` together.
+    /// Fires once for each missed tick, in a burst of at most `max`.
     Each {
-        /// 1 to [`SCHEDULE_CATCH_UP_MAX`](crate::base::limits::SCHEDULE_CATCH_UP_MAX); what is outside is taken for the
-        /// nearest.
+        /// The maximum burst size, clamped between 1 and
+        /// [`SCHEDULE_CATCH_UP_MAX`](crate::base::limits::SCHEDULE_CATCH_UP_MAX).
         max: u32,
     },
 }

@@ -1,26 +1,25 @@
-//! Identities that are unique within this process.
+//! IDs that are unique within the process.
 
 use std::cell::Cell;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// So many numbers a thread takes at once, since those who spawn would meet at one counter otherwise.
+/// The number of IDs that a thread reserves at once, to avoid contention on the global counter.
 pub(crate) const UIDS_IN_A_ROW: u64 = 64;
 
-/// Where the next row begins.
+/// The start of the next unreserved range.
 static NEXT_ROW: AtomicU64 = AtomicU64::new(0);
 
 thread_local! {
-    /// The next number of this thread; a multiple of a row's length when there is none left.
+    /// This thread's next ID. A multiple of the range length means that the range is exhausted.
     static NEXT_UID: Cell<u64> = const { Cell::new(0) };
 }
 
-/// A number that no other actor of this process has or had: the incarnation of an actor. Later ones of the same thread are
-/// larger.
+/// Returns a process-wide unique ID for an actor incarnation. IDs increase on each thread.
 #[inline]
 pub(crate) fn next_uid() -> u64 {
     let mut uid = NEXT_UID.get();
     if uid.is_multiple_of(UIDS_IN_A_ROW) {
-        // 0 is nobody's.
+        // 0 is reserved.
         uid = NEXT_ROW.fetch_add(UIDS_IN_A_ROW, Ordering::Relaxed).max(1);
     }
     NEXT_UID.set(uid + 1);

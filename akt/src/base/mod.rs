@@ -1,4 +1,4 @@
-//! Layer 0: time, randomness, backoff, ids, limits: nothing about actors.
+//! Utilities that do not depend on actors: time, randomness, backoff, IDs and limits.
 
 // First, so that its `thread_local!` shadows the one of `std` in the modules below.
 #[cfg(akt_shuttle)]

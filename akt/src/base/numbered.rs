@@ -1,13 +1,13 @@
-//! A map from numbers to values of any type, of which the compiler makes little code for each type.
+//! A map with `u64` keys that generates little code per value type.
 //!
-//! Every actor has several of them, and a program has many actors. What finds a number knows nothing of the values, and is
-//! compiled once; a map of the standard library would be compiled anew for each actor, and is a third of its code then.
+//! Every actor type instantiates several maps. Here the key index is not generic, so it is compiled
+//! once. Standard maps would be monomorphized for each actor and make up a third of its code.
 
 use std::collections::BTreeMap;
 
 use slab::Slab;
 
-/// Values by their numbers.
+/// A map from `u64` to `T`.
 pub(crate) struct Numbered<T> {
     places: Places,
     values: Slab<T>,
@@ -35,7 +35,7 @@ impl<T> Numbered<T> {
         self.places.of(number).is_some()
     }
 
-    /// Takes a value in; whoever had its number is dropped.
+    /// Inserts a value, dropping any previous value with that key.
     pub(crate) fn insert(&mut self, number: u64, value: T) {
         let place = self.values.insert(value);
         if let Some(before) = self.places.insert(number, place) {
@@ -73,17 +73,17 @@ impl<T> Numbered<T> {
     }
 }
 
-/// Room for values that is kept in any case.
+/// The capacity that is always retained.
 const KEPT: usize = 64;
 
-/// Frees what a flood has left, once nothing is in it.
+/// Frees a large slab once it is empty.
 pub(crate) fn give_memory_back<T>(values: &mut Slab<T>) {
     if values.capacity() > KEPT && values.is_empty() {
         *values = Slab::new();
     }
 }
 
-/// Where the values lie.
+/// Maps keys to slab indices.
 #[derive(Default)]
 struct Places(BTreeMap<u64, usize>);
 

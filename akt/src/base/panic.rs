@@ -1,8 +1,7 @@
-//! Panics of users' code: caught, and made harmless.
+//! Containment of panics in user code.
 //!
-//! Whatever a program hands to an actor is a value of its own, and so is what it panics with: dropping either may
-//! panic again. A worker that unwinds takes every actor with it, so each place that runs or drops such a value
-//! goes through here.
+//! Dropping a user value can panic, and so can dropping a panic payload. A worker that unwinds
+//! takes all its actors down, so all code that runs or drops user values uses this module.
 
 use std::any::Any;
 use std::fmt;
@@ -13,7 +12,7 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::task::{Context, Wake, Waker};
 
-/// Runs `body`. A panic in it goes no further; its payload is given back, to be [`discard`]ed.
+/// Runs `body` and catches any panic. Pass the payload to [`discard`].
 pub(crate) fn catch<R>(body: impl FnOnce() -> R) -> Result<R, Box<dyn Any + Send>> {
     catch_unwind(AssertUnwindSafe(body))
 }
@@ -39,10 +38,10 @@ fn contained(body: &mut dyn FnMut()) -> bool {
     }
 }
 
-/// Payloads whose drop panics with another payload, in a row, before one is leaked: an endless chain must end.
+/// The maximum chain of payloads that panic on drop. The next one is leaked to end the chain.
 const CHAIN_MAX: u32 = 16;
 
-/// Drops the payload of a panic, and the payload of the panic in that, and so on.
+/// Drops a panic payload, and the payloads of any panics that this causes.
 pub(crate) fn discard(mut payload: Box<dyn Any + Send>) {
     for _ in 0..CHAIN_MAX {
         match catch(|| drop(payload)) {
@@ -53,7 +52,7 @@ pub(crate) fn discard(mut payload: Box<dyn Any + Send>) {
     std::mem::forget(payload);
 }
 
-/// A waker whose panics go no further.
+/// A waker that catches panics of the waker it wraps.
 struct Calm(Waker);
 
 impl Wake for Calm {
@@ -66,8 +65,8 @@ impl Wake for Calm {
     }
 }
 
-/// Awaits a future that stands in a line with those of others: who moves the line on does not fail by the waker of a user, and
-/// neither do those who are woken after it.
+/// Awaits a future that shares a wait queue with others. A panic in the user's waker then affects
+/// neither the notifier nor later waiters.
 pub(crate) async fn in_line<F: Future>(future: F) -> F::Output {
     let mut future = pin!(future);
     let mut known: Option<(Waker, Waker)> = None;
@@ -82,8 +81,10 @@ pub(crate) async fn in_line<F: Future>(future: F) -> F::Output {
     .await
 }
 
-/// A value of a user, among others: if it panics when it is dropped, that goes no further. A second panic while a thread
-/// unwinds would end the process, and so would one in the drop of a collection that has met one before.
+/// Wraps a user value and catches any panic from its destructor.
+///
+/// A second panic during unwinding, such as from another element of a collection being dropped,
+/// would abort the process.
 #[derive(Clone)]
 pub(crate) struct Contained<T>(Option<T>);
 
@@ -92,7 +93,7 @@ impl<T> Contained<T> {
         Self(Some(value))
     }
 
-    /// The value itself, whose drop is the matter of the caller.
+    /// Unwraps the value. The caller becomes responsible for dropping it safely.
     pub(crate) fn into_inner(mut self) -> T {
         match self.0.take() {
             Some(value) => value,

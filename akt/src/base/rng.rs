@@ -1,10 +1,10 @@
-//! Randomness: the only source of it.
+//! The crate's only source of randomness.
 
 use std::cell::RefCell;
 use std::hash::{BuildHasher, Hasher, RandomState};
 
 thread_local! {
-    /// What the choices on this thread come from that belong to no system, while a test says so.
+    /// A test's seed source for random choices on this thread that are not tied to a system.
     static GIVEN: RefCell<Option<Rng>> = const { RefCell::new(None) };
 }
 
@@ -31,7 +31,8 @@ impl Drop for Given {
     }
 }
 
-/// A small seeded generator (SplitMix64, Steele, Lea and Flood 2014): fast, and equal for equal seeds.
+/// A small seeded generator (SplitMix64, Steele, Lea and Flood 2014): fast, and equal for equal
+/// seeds.
 #[derive(Debug, Clone)]
 pub(crate) struct Rng {
     state: u64,
@@ -48,10 +49,10 @@ impl Rng {
         Self::seeded(RandomState::new().build_hasher().finish())
     }
 
-    /// A generator for choices that belong to no system: seeded by the operating system, and in a test of the test kit by
-    /// the seed of the test.
+    /// Creates a generator for choices that are not tied to a system. It is seeded by the operating
+    /// system or, under the test kit, from the test's seed.
     pub(crate) fn fresh() -> Self {
-        // A thread that ends has dropped it, perhaps, and may still send something.
+        // An exiting thread may send messages after this thread-local is destroyed.
         let seed = GIVEN.try_with(|given| given.borrow_mut().as_mut().map(Self::next_u64));
         if let Ok(Some(seed)) = seed {
             return Self::seeded(seed);

@@ -1,10 +1,9 @@
-//! The atomics of the lock-free parts: the ones of `std`, loom's under `--cfg akt_loom`, or shuttle's under
-//! `--cfg akt_shuttle`.
+//! Synchronization primitives from `std`, loom (`--cfg akt_loom`) or shuttle (`--cfg akt_shuttle`).
 //!
-//! Nobody else in the lock-free files names `std::sync::atomic`, so that a loom run sees every step. The cfg is
-//! our own, since `cfg(loom)` would switch tokio and crossbeam as well. What decides something elsewhere takes its atomics
-//! from [`wide`]: models would grow by them, while runs of shuttle interleave them too. Counters that nobody acts on are those
-//! of `std` everywhere.
+//! Lock-free code must take its atomics from here, so that loom sees every step. The cfg is
+//! specific to akt because `cfg(loom)` would also affect tokio and crossbeam. Other atomics that
+//! affect control flow come from [`wide`], which shuttle interleaves but loom ignores to keep
+//! models small. Purely informational counters always use `std`.
 
 use std::sync::atomic::AtomicUsize as Plain;
 use std::sync::atomic::Ordering::Relaxed;
@@ -24,7 +23,7 @@ pub(crate) use shuttle::sync::atomic::{
     AtomicBool, AtomicPtr, AtomicU8, AtomicU32, AtomicU64, AtomicUsize, Ordering, fence,
 };
 
-/// The atomics beside the lock-free parts.
+/// Atomics for code outside the lock-free core.
 pub(crate) mod wide {
     #[cfg(akt_shuttle)]
     pub(crate) use shuttle::sync::atomic::{
@@ -43,10 +42,11 @@ pub(crate) use shuttle::thread::Thread;
 #[cfg(not(akt_shuttle))]
 pub(crate) use std::thread::{LocalKey, Thread, park_timeout};
 
-/// A number that one owner at a time writes and that others read as a hint.
+/// A value that one owner at a time writes and other threads read as a hint.
 ///
-/// It is none of the modelled atomics, so that models do not grow by it: the owner reads what it wrote, or what the owner
-/// before it did, since ownership passes by an atomic that is modelled; and nothing may depend on what others read.
+/// It is not modeled, which keeps models small. The owner always sees the latest write, because
+/// ownership is transferred through a modeled atomic. Correctness must not depend on what other
+/// threads read.
 pub(crate) struct Gauge(Plain);
 
 impl Gauge {
@@ -93,11 +93,11 @@ impl<T> Mutex<T> {
     }
 }
 
-/// A place for what is made by whoever needs it first: a [`OnceBox`](once_cell::race::OnceBox) that models look into.
+/// A lazily initialized [`OnceBox`](once_cell::race::OnceBox) that loom can model.
 #[cfg(not(akt_loom))]
 pub(crate) use once_cell::race::OnceBox as LazyBox;
 
-/// The real one, with its order of memory accesses in an atomic of loom, so that who looks may miss what was just made.
+/// Mirrors the memory ordering of `OnceBox` in a loom atomic, so a reader can miss a recent write.
 #[cfg(akt_loom)]
 pub(crate) struct LazyBox<T> {
     is_made: AtomicBool,
@@ -127,13 +127,13 @@ impl<T> LazyBox<T> {
         }
         let value = self.value.get_or_init(make);
         let (success, failure) = (Ordering::AcqRel, Ordering::Acquire);
-        // Somebody else may have been first.
+        // Another thread may have won the race.
         let _ = self.is_made.compare_exchange(false, true, success, failure);
         value
     }
 }
 
-/// One step of waiting for another thread that is between two instructions.
+/// Performs one step of a spin wait for a thread that is about to finish an operation.
 pub(crate) fn spin(step: &mut u32) {
     #[cfg(akt_loom)]
     loom::thread::yield_now();
@@ -141,7 +141,8 @@ pub(crate) fn spin(step: &mut u32) {
     shuttle::hint::spin_loop();
     #[cfg(not(any(akt_loom, akt_shuttle)))]
     {
-        // The other thread is a few instructions from done unless it was preempted: then give it the core.
+        // The other thread is a few instructions from done unless it was preempted: then give it
+        // the core.
         if *step < 64 {
             std::hint::spin_loop();
         } else {
@@ -166,7 +167,7 @@ impl<T> UnsafeCell<T> {
         self.0.into_inner()
     }
 
-    /// Passes a pointer to the value; what is done with it is the caller's argument to make.
+    /// Passes a raw pointer to `access`. The caller is responsible for using it soundly.
     #[cfg_attr(not(debug_assertions), inline(always))]
     pub(crate) fn with_mut<R>(&self, access: impl FnOnce(*mut T) -> R) -> R {
         access(self.0.get())

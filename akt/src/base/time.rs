@@ -1,7 +1,6 @@
-//! The clock: the only place that reads it.
+//! The crate's only access to clocks.
 //!
-//! Everything else asks here, and here asks tokio's clock, so that a paused tokio runtime gives virtual time to
-//! the whole system.
+//! It uses tokio's clock, so pausing the runtime gives the whole system virtual time.
 
 use std::future::Future;
 use std::num::NonZeroI64;
@@ -24,7 +23,7 @@ pub(crate) fn now() -> Instant {
     Instant::now()
 }
 
-/// The machine's monotonic clock, virtual in runs of shuttle only: for slicing the processor among actors.
+/// Reads the real monotonic clock, for time slicing. It is virtual only under shuttle.
 #[allow(
     clippy::disallowed_methods,
     reason = "this is the one place that reads the clock"
@@ -36,7 +35,7 @@ pub(crate) fn cpu_now() -> std::time::Instant {
     std::time::Instant::now()
 }
 
-/// How long ago a moment of [`cpu_now`] was.
+/// Returns the time elapsed since a reading of [`cpu_now`].
 pub(crate) fn cpu_since(start: std::time::Instant) -> Duration {
     cpu_now().saturating_duration_since(start)
 }
@@ -46,7 +45,7 @@ pub(crate) fn cpu_since(start: std::time::Instant) -> Duration {
     clippy::disallowed_methods,
     reason = "this is the one place that reads the clock"
 )]
-#[allow(dead_code, reason = "only the floors of the network meet other clocks")]
+#[allow(dead_code, reason = "only the network layers use it")]
 pub(crate) fn unix_millis() -> u64 {
     let since = SystemTime::now()
         .duration_since(UNIX_EPOCH)
@@ -54,7 +53,7 @@ pub(crate) fn unix_millis() -> u64 {
     u64::try_from(since.as_millis()).unwrap_or(u64::MAX)
 }
 
-/// The moment `duration` after `start`; decades after it if it is further away than a clock can say.
+/// Returns `start + duration`, or an instant decades away on overflow.
 pub(crate) fn later(start: Instant, duration: Duration) -> Instant {
     const DECADES: Duration = Duration::from_secs(30 * 365 * 24 * 3600);
     start
@@ -62,8 +61,8 @@ pub(crate) fn later(start: Instant, duration: Duration) -> Instant {
         .unwrap_or_else(|| start + DECADES)
 }
 
-/// An instant in one word, for where there are many of them: its distance from the first one that the process noted, in
-/// nanoseconds, with the sign turned around so that none is zero; which reaches 292 years.
+/// A compact instant: nanoseconds from the first stamp in the process, with a range of 292 years.
+/// The sign bit is flipped so that the value is never zero.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Stamp(NonZeroI64);
 
@@ -72,7 +71,7 @@ impl Stamp {
         Self::of(now())
     }
 
-    /// Clocks of tests may be behind that of the first note.
+    /// The offset can be negative, since a test's clock may be behind the first stamp.
     fn of(moment: Instant) -> Self {
         static FIRST: OnceLock<Instant> = OnceLock::new();
         let first = *FIRST.get_or_init(|| moment);
@@ -88,30 +87,30 @@ impl Stamp {
         self.0.get() ^ i64::MIN
     }
 
-    /// How long before `moment` it was; zero if it was later.
+    /// Returns the time from this stamp to `moment`, saturating at zero.
     pub(crate) fn until(self, moment: Instant) -> Duration {
         let distance = Self::of(moment).distance().saturating_sub(self.distance());
         Duration::from_nanos(u64::try_from(distance).unwrap_or_default())
     }
 }
 
-/// The time of day, which follows virtual time.
+/// A wall clock that follows virtual time.
 ///
-/// While tokio's clock is the machine's, the time of day is what the machine says: corrections of its clock and the time
-/// for which it was suspended are in it, so it may jump. When tokio's clock stands or has been put forward, which shows
-/// in its distance from the machine's, the time of day goes on with tokio's clock from where it was last read before.
+/// While tokio's clock matches the real one, this returns the system time, which can jump after a
+/// correction or a suspend. Once tokio's clock diverges because it was paused or advanced, this
+/// follows it from the last reading.
 pub(crate) struct WallClock {
-    /// The time of day at a moment of tokio's clock.
+    /// A wall-clock time and the corresponding tokio instant.
     anchor: Mutex<(SystemTime, Instant)>,
     follows_machine: bool,
 }
 
 impl WallClock {
-    /// Two readings of one clock, one after the other, are less apart than this unless the thread was suspended in
-    /// between; and then the time since the last reading is as good.
+    /// Consecutive readings of the same clock differ by less than this, unless the thread was
+    /// preempted. Extrapolating from the anchor is accurate enough in that case.
     const APART: Duration = Duration::from_millis(1);
 
-    /// The machine's.
+    /// Creates a clock that follows the system time.
     pub(crate) fn of_machine() -> Self {
         Self {
             anchor: Mutex::new((machine_wall(), now())),
@@ -119,7 +118,7 @@ impl WallClock {
         }
     }
 
-    /// One that says `start` now, and goes on with tokio's clock alone.
+    /// Creates a clock that starts at `start` and follows only tokio's clock.
     pub(crate) fn starting_at(start: SystemTime) -> Self {
         Self {
             anchor: Mutex::new((start, now())),
@@ -161,13 +160,13 @@ pub(crate) fn sleep(duration: Duration) -> Sleep {
     tokio::time::sleep(duration)
 }
 
-/// Puts the paused clock of this runtime forward, and rings what is due then.
+/// Advances the runtime's paused clock and fires the timers that become due.
 #[cfg(feature = "testkit")]
 pub(crate) async fn put_forward(duration: Duration) {
     tokio::time::advance(duration).await;
 }
 
-/// Runs `future` for at most `limit`; `None` when the limit came first and the future was dropped.
+/// Runs `future` with a timeout. Drops it and returns `None` if `limit` elapses first.
 pub(crate) async fn within<F: Future>(limit: Duration, future: F) -> Option<F::Output> {
     tokio::time::timeout(limit, future).await.ok()
 }

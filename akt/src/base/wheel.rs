@@ -1,41 +1,43 @@
-//! A hierarchical timer wheel: many values, each with the tick at which it is due; whoever owns it passes the time in.
+//! A hierarchical timer wheel. The owner supplies the time, in ticks.
 //!
-//! Level 0 has one slot for each of the next 64 ticks, level 1 one for each 64 ticks of the next 4096, and so on up to
-//! level 10, which ends where `u64` does. A value lies on the level of the highest group of six bits in which its due
-//! tick differs from the present one, in the slot of that group. It moves down when the present reaches its slot: ten
-//! times at most, however long it waits.
+//! Level 0 has a slot for each of 64 ticks, level 1 a slot for every 64 of 4096 ticks, and so on up
+//! to level 10, which covers the rest of `u64`. The highest six-bit group in which an entry's due
+//! tick differs from the current tick selects its level, and the value of that group selects its
+//! slot. An entry cascades down when the current tick reaches its slot, at most ten times in total.
 //!
 //! ```text
 //!   present tick  0b…000001_000011      due 0b…000001_001010   level 0, slot 10
 //!                                       due 0b…000101_000000   level 1, slot  5
 //! ```
 //!
-//! Hence two facts that the code leans on. All that lies on a level is due before everything on the levels above, and
-//! its slots are due in the order of their numbers: the next slot is the first bit of the first level in use. And the
-//! place of a value follows from its due tick and the present one, so that it is found again for a removal without
-//! being kept.
+//! The code relies on two consequences:
 //!
-//! Values lie in one vector, linked by their indices: 24 bytes beside each. A slot is a ring, so that its first entry
-//! leads to its last one.
+//! - Lower levels are due before higher ones, and slots are due in index order. The next slot is
+//!   therefore the first occupied slot of the first occupied level.
+//! - An entry's position follows from its due tick and the current tick, so it need not be stored
+//!   for removal.
+//!
+//! Entries are stored in one vector and linked by index, with 24 bytes of overhead each. A slot is
+//! a circular list, so its first entry links to its last.
 
 use std::num::NonZeroU64;
 
-/// Bits of a tick that one level tells apart.
+/// The number of tick bits per level.
 const BITS: u32 = 6;
 const SLOTS: usize = 1 << BITS;
 /// Enough for 64 bits; the last level needs only 16 of its slots.
 const LEVELS: usize = 64usize.div_ceil(BITS as usize);
 /// No entry.
 const NIL: u32 = u32::MAX;
-/// Entries whose memory an empty wheel keeps, so that one timer that comes and goes does not allocate each time.
+/// The capacity that an empty wheel retains, so that a recurring timer does not allocate each time.
 const KEPT: usize = 64;
 
-/// What removes a value again. Never equal to that of another value of the same wheel, also not of a later one.
+/// A handle for canceling an entry. A wheel never reuses a key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) struct Key {
     /// The number of the insertion.
     pub(crate) stamp: NonZeroU64,
-    /// Where the value lies.
+    /// The index of the entry.
     pub(crate) index: u32,
 }
 
@@ -56,7 +58,7 @@ struct Level {
     first: [u32; SLOTS],
 }
 
-/// A place on the wheel.
+/// A level and slot of the wheel.
 #[derive(Clone, Copy)]
 struct Place {
     level: usize,
@@ -90,15 +92,16 @@ impl<T> Wheel<T> {
         }
     }
 
-    /// How many values wait.
+    /// Returns the number of pending entries.
     pub(crate) fn len(&self) -> usize {
         self.len
     }
 
-    /// Keeps `value` until the tick `due`; what is due in the past is due now.
+    /// Inserts `value` for the tick `due`. A past tick is due immediately.
     ///
     /// # Panics
-    /// With more than four billion values.
+    ///
+    /// Panics if there are more than four billion entries.
     pub(crate) fn insert(&mut self, due: u64, value: T) -> Key {
         self.stamps += 1;
         let stamp = NonZeroU64::new(self.stamps).expect("invariant: counted from 1");
@@ -129,7 +132,7 @@ impl<T> Wheel<T> {
         Key { stamp, index }
     }
 
-    /// Removes a value before it is due; `None` if it has been given out or removed.
+    /// Removes an entry. Returns `None` if it has already fired or been removed.
     pub(crate) fn cancel(&mut self, key: Key) -> Option<T> {
         let entry = self.entries.get(usize::try_from(key.index).ok()?)?;
         if entry.stamp != key.stamp.get() {
@@ -139,15 +142,15 @@ impl<T> Wheel<T> {
         self.release(key.index)
     }
 
-    /// A tick before which nothing is due; `None` when there is nothing.
+    /// Returns a lower bound for the next due tick, or `None` if the wheel is empty.
     ///
-    /// It is exact for what is due within 64 ticks, and the begin of a slot for what is further away.
+    /// The bound is exact on level 0, and is the start of the slot on higher levels.
     pub(crate) fn next_due(&self) -> Option<u64> {
         self.next_slot().map(|(_, start)| start)
     }
 
-    /// Goes on to the tick `now`, and gives out what is due, with its tick: in the order of the ticks, and for equal
-    /// ones in that of their insertion. What is not taken out stays for the next time.
+    /// Advances to `now` and yields due entries, ordered by tick and then by insertion. Entries
+    /// that are not consumed remain for the next call.
     pub(crate) fn advance(&mut self, now: u64) -> impl Iterator<Item = (u64, T)> + '_ {
         std::iter::from_fn(move || self.pop(now))
     }
@@ -173,7 +176,7 @@ impl<T> Wheel<T> {
         loop {
             let next = self.next_slot().filter(|(_, start)| *start <= now);
             let Some((place, start)) = next else {
-                // No slot begins between the two ticks, so every entry is where it belongs by the later one too.
+                // No slot starts between the two ticks, so every entry's position stays valid.
                 self.now = self.now.max(now);
                 return None;
             };
@@ -200,7 +203,7 @@ impl<T> Wheel<T> {
             .occupied
             .trailing_zeros();
         let shift = level * BITS;
-        // What is above the level is the same for the present and for everything on the level.
+        // All entries on this level share their higher bits with the current tick.
         let above = u64::MAX.checked_shl(shift + BITS).unwrap_or(0);
         let start = (self.now & above) | (u64::from(slot) << shift);
         let place = Place {
@@ -210,7 +213,7 @@ impl<T> Wheel<T> {
         Some((place, start))
     }
 
-    /// Spreads a slot whose first tick has come over the levels below; `first` is its first entry.
+    /// Cascades a slot that has been reached to the lower levels. `first` is its first entry.
     fn lower(&mut self, place: Place, first: u32) {
         *self.first(place) = NIL;
         self.mark_empty(place);
@@ -422,7 +425,7 @@ mod tests {
     }
 
     fn span() -> impl Strategy<Value = u64> {
-        // Any number of bits is as likely as any other, so that all levels and their borders are met.
+        // Pick the bit length uniformly, to cover all levels and their boundaries.
         (any::<u64>(), 0u32..64).prop_map(|(bits, zeros)| bits >> zeros)
     }
 

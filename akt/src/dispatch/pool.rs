@@ -1,13 +1,14 @@
-//! The workers' shared state: injector, stealing, sleepers.
+//! The worker pool and its shared state: the injector, stealers and idle workers.
 //!
-//! # When the runtime goes
+//! # Runtime shutdown
 //!
-//! Workers are tasks, and a tokio runtime that is dropped drops its tasks, whatever actors there are. Nobody would
-//! run these again, and whoever waits for one of them on another runtime would wait for ever. So the last worker
-//! to go tells the [`Owner`] to end every actor, and runs them to their end on the thread that drops the runtime.
+//! Dropping a tokio runtime drops the worker tasks, even if actors are alive. Those actors would
+//! never run again, and callers on other runtimes would wait forever. The last worker therefore
+//! tells the [`Owner`] to terminate all actors, and runs them to completion on the thread that
+//! drops the runtime.
 //!
-//! That holds for the workers that are tasks. Workers on threads of their own go when they are told to, or because the
-//! operating system refuses one of their threads before any actor lives there: neither concerns other actors.
+//! This does not apply to workers on dedicated threads. They exit only when stopped, or when a
+//! thread fails to spawn before any actor uses them. Neither case affects other actors.
 
 use std::sync::{Arc, OnceLock, Weak};
 use std::task::{Context, Poll, Waker};
@@ -29,56 +30,56 @@ use crate::dispatch::worker::idle::IdleWorkers;
 use crate::dispatch::worker::seeded::{Order, SeededWorker};
 use crate::dispatch::worker::slot::WorkerSlot;
 
-/// How long the last worker waits for an actor that somebody is about to schedule: that takes nanoseconds, unless
-/// a thread was stopped in the midst of it.
+/// How long the last worker waits for an actor that another thread is scheduling. Scheduling takes
+/// nanoseconds unless that thread is preempted.
 const STRAGGLER_GRACE: Duration = Duration::from_secs(1);
 
-/// Whose actors a dispatcher runs.
+/// The owner of the actors that a dispatcher runs.
 pub(crate) trait Owner: Send + Sync {
-    /// Tells every actor to end at once, and lets in no other.
+    /// Tells all actors to terminate immediately and rejects new ones.
     fn abandon(&self);
 
-    /// Whether every actor has ended.
+    /// Returns `true` if all actors have terminated.
     fn is_deserted(&self) -> bool;
 
-    /// An actor has kept a worker for so long. `address` is where it lies, and may not be followed.
+    /// Reports that an actor has blocked a worker for `since`. `address` must not be dereferenced.
     fn blocked(&self, address: usize, worker: usize, since: Duration);
 }
 
-/// What all workers of a dispatcher share.
+/// The state shared by a dispatcher's workers.
 pub(super) struct Shared {
     pub(super) owner: Weak<dyn Owner>,
-    /// Whether the end of the workers is that of every actor of the owner.
+    /// Whether all of the owner's actors must terminate when these workers exit.
     pub(super) is_last: bool,
-    /// What askers have in their hands.
+    /// Claims that callers may run inline.
     pub(super) inline_slots: InlineSlots,
-    /// The runtime whose tasks the workers are, unless somebody watches their order.
+    /// The runtime that runs the workers as tasks. Not set for a seeded dispatcher.
     pub(super) runtime: OnceLock<task::Runtime>,
-    /// By what the workers that are tasks are woken, wherever they wait.
+    /// The wakers of the worker tasks, usable whether they are parked or have yielded.
     pub(super) tasks: Box<[OnceLock<Waker>]>,
-    /// Workers that live.
+    /// The number of live workers.
     workers: AtomicUsize,
     pub(super) injector: Injector<Runnable>,
-    /// What the workers have to run.
+    /// The stealing ends of the workers' run queues.
     pub(super) stealers: Box<[Stealers]>,
     pub(super) idle_workers: IdleWorkers,
     stopped: AtomicUsize,
     /// How long a worker runs actors before it gives its thread back.
     pub(super) slice: Duration,
-    /// What each worker does now, and who is next there.
+    /// Each worker's current turn and LIFO slot.
     pub(super) worker_slots: Box<[Arc<WorkerSlot>]>,
     pub(super) watchdog: OnceLock<Thread>,
-    /// Whether the watchdog looks seldom now.
+    /// Whether the watchdog is polling at its slow rate.
     pub(super) dozes: AtomicBool,
-    /// Whether no worker moves although there is work.
+    /// Whether no worker is making progress although there is work.
     pub(super) stuck: AtomicBool,
-    /// How many stand in for the workers.
+    /// The number of active backup workers.
     pub(super) standing: AtomicUsize,
-    /// Turns that those have ended.
+    /// The number of turns that backup workers have completed.
     pub(super) stood: AtomicUsize,
 }
 
-/// A way to schedule on a dispatcher.
+/// A handle for scheduling actors on a dispatcher.
 #[derive(Clone)]
 pub(crate) struct Handle(pub(super) Arc<Shared>);
 
@@ -86,7 +87,7 @@ pub(crate) struct Handle(pub(super) Arc<Shared>);
 pub(crate) struct Dispatcher {
     handle: Handle,
     count: usize,
-    /// What the one worker draws its order from, if it does.
+    /// The scheduling order, if the dispatcher is seeded.
     #[cfg_attr(
         not(feature = "testkit"),
         allow(dead_code, reason = "only the test kit looks into it")
@@ -99,7 +100,7 @@ impl Dispatcher {
     pub(crate) fn start(workers: usize, slice: Duration, owner: Weak<dyn Owner>) -> Self {
         let (handle, workers) = Self::hire(workers, slice, owner, true);
         let count = workers.len();
-        // Nobody else sets it.
+        // This is the only place that sets it.
         let _ = handle.0.runtime.set(task::Runtime::current());
         for worker in workers {
             task::spawn(worker.work());
@@ -111,9 +112,10 @@ impl Dispatcher {
         }
     }
 
-    /// Starts one worker on the current tokio runtime, which runs the actors of `owner` in this order.
+    /// Starts one worker on the current tokio runtime, which runs the actors of `owner` in this
+    /// order.
     pub(crate) fn start_seeded(order: Arc<Order>, owner: Weak<dyn Owner>) -> Self {
-        // Its own queue stays empty: all lies in the order.
+        // The worker's run queue stays empty, since `order` holds all claims.
         let handle = Handle(Shared::without_workers(owner));
         let worker = SeededWorker::new(Arc::clone(&handle.0), Arc::clone(&order));
         task::spawn(worker.work());
@@ -124,10 +126,11 @@ impl Dispatcher {
         }
     }
 
-    /// Starts `workers` workers on threads of their own, whose handlers may use the tokio runtime.
+    /// Starts `workers` workers on dedicated threads. Handlers can still use `runtime`.
     ///
     /// # Errors
-    /// When the operating system refuses a thread.
+    ///
+    /// Fails if a thread cannot be spawned.
     pub(crate) fn start_threads(
         name: &str,
         workers: usize,
@@ -149,7 +152,7 @@ impl Dispatcher {
         start: impl FnMut(Worker) -> io::Result<()>,
     ) -> io::Result<Self> {
         let (handle, workers) = Self::hire(workers, slice, owner, false);
-        // If one is refused, those before it stop when this is dropped.
+        // If a thread fails to spawn, dropping this stops the earlier ones.
         let started = Self {
             handle,
             count: workers.len(),
@@ -178,7 +181,7 @@ impl Dispatcher {
         (handle, workers)
     }
 
-    /// Lets the workers go when their turns are over.
+    /// Stops the workers once their turns complete.
     pub(crate) fn stop(&self) {
         self.handle.0.stop();
     }
@@ -213,9 +216,9 @@ impl fmt::Debug for Dispatcher {
 }
 
 impl Handle {
-    /// An actor has a backlog. If that comes from a task which does not give way, then the worker that was woken for the actor
-    /// may lie behind the task, on the same thread, where tokio lets nobody take it from. To wake another one displaces it to
-    /// where other threads look.
+    /// Responds to a mailbox backlog. If the sending task never yields, the worker woken for the
+    /// actor may be stuck in that thread's tokio LIFO slot, which cannot be stolen from. Waking
+    /// another worker displaces it to a queue that can.
     #[cold]
     pub(crate) fn press(&self) {
         if worker::next().is_none() {
@@ -245,7 +248,8 @@ impl Handle {
         Self(Arc::new(Shared::new(&[], slice, Self::nobody(), true)))
     }
 
-    /// A dispatcher with two workers that a test moves by hand: tasks, or threads of their own.
+    /// Creates a dispatcher with two manually driven workers, configured as tasks or dedicated
+    /// threads.
     pub(super) fn with_two(are_tasks: bool) -> (Self, [Worker; 2]) {
         let slice = Fairness::DEFAULT.slice;
         let (handle, workers) = Dispatcher::hire(2, slice, Self::nobody(), are_tasks);
@@ -286,7 +290,7 @@ impl Shared {
         }
     }
 
-    /// What one worker shares with nobody, which does not take its claims from here.
+    /// Creates the state for a single worker that keeps its own run queue.
     pub(super) fn without_workers(owner: Weak<dyn Owner>) -> Arc<Self> {
         let slice = Fairness::DEFAULT.slice;
         Arc::new(Self::new(&[Queues::new()], slice, owner, true))
@@ -299,7 +303,7 @@ impl Shared {
         self.rouse_watchdog();
     }
 
-    /// Queues a claim that comes from a thread beside the workers, which may have gone meanwhile.
+    /// Queues a claim from a non-worker thread, even if all workers have exited.
     pub(super) fn give_back(&self, runnable: Runnable) {
         self.inject(runnable);
         if self.workers.load(Ordering::Acquire) == 0 && !self.is_stopped() {
@@ -312,8 +316,8 @@ impl Shared {
         self.idle_workers.notify()
     }
 
-    /// Wakes a sleeping worker in the midst of a turn, if that is of use: a task that is woken on a thread of its runtime
-    /// waits there for the end of the slice, and only workers with threads of their own begin at once.
+    /// Wakes an idle worker during a turn if workers have dedicated threads. A worker task woken
+    /// from its own runtime would only wait on this thread until the slice ends.
     #[inline]
     pub(super) fn notify_from_turn(&self) {
         if !self.is_last {
@@ -321,18 +325,18 @@ impl Shared {
         }
     }
 
-    /// One claim that came from outside.
+    /// Takes one externally scheduled claim.
     pub(super) fn take_one(&self) -> Option<Runnable> {
         until_settled(|| self.injector.steal())
             .or_else(|| self.inline_slots.take_laid())
             .or_else(|| self.inline_slots.take())
     }
 
-    /// Work for a worker from outside; some of it goes to its queues.
+    /// Takes an externally scheduled claim and moves a batch of others to `queues`.
     pub(super) fn take_injected(&self, queues: &Queues) -> Option<Runnable> {
         let injected = || until_settled(|| self.injector.steal_batch_and_pop(&queues.ready));
         let laid = |first| self.inline_slots.take_many_laid(first, queues);
-        // Each is the first one now and then: a flood of one keeps nobody waiting in the others.
+        // Rotate the first source, so that a busy one cannot starve the others.
         let look = queues.next_look();
         let found = match look % 3 {
             0 => injected().or_else(|| laid(None)),
@@ -342,7 +346,7 @@ impl Shared {
         found.or_else(|| self.inline_slots.take())
     }
 
-    /// Whether something that came from outside waits for any worker.
+    /// Returns `true` if any injector holds a claim.
     pub(super) fn has_injected(&self) -> bool {
         !self.injector.is_empty() || self.inline_slots.has_laid()
     }
@@ -355,7 +359,7 @@ impl Shared {
             .find_map(|victim| victim.steal_half(queues))
     }
 
-    /// One claim from wherever there is one, for somebody who is no worker.
+    /// Takes a claim from any queue, for a thread that is not a worker.
     pub(super) fn take_any(&self) -> Option<Runnable> {
         self.take_one()
             .or_else(|| self.stealers.iter().find_map(Stealers::steal))
@@ -368,12 +372,13 @@ impl Shared {
             || self.inline_slots.has_any()
     }
 
-    /// Whether somebody sees to what lies about for long.
+    /// Returns `true` if the dispatcher has a watchdog.
     pub(super) fn is_watched(&self) -> bool {
         self.watchdog.get().is_some()
     }
 
-    /// Whether the workers are tasks of a runtime that has threads of its own. Those of others may belong to another one next.
+    /// Returns `true` if the workers are tasks of a multi-thread runtime. The thread of a
+    /// current-thread runtime may later run a different one.
     #[inline]
     pub(super) fn has_threads(&self) -> bool {
         let runtime = self.runtime.get();
@@ -397,21 +402,21 @@ impl Shared {
         }
     }
 
-    /// Worker `index` is going, and leaves `claims` behind.
+    /// Deregisters worker `index` and requeues its `claims`.
     pub(super) fn leave(&self, index: usize, claims: impl Iterator<Item = Runnable>) {
         self.idle_workers.leave(index);
         for claim in claims {
             self.injector.push(claim);
         }
         if self.workers.fetch_sub(1, Ordering::AcqRel) > 1 {
-            // Another one may have been woken by the work that is handed on here, or by what this one was woken for.
+            // Pass on the wake-up for these claims, or for the work that this worker was woken for.
             self.notify();
         } else if !self.is_stopped() {
             self.bury();
         }
     }
 
-    /// Runs every actor to its end, if there is nobody left to do so.
+    /// Terminates all actors on this thread after the last worker has exited.
     fn bury(&self) {
         if !self.is_last {
             return;
@@ -431,14 +436,16 @@ impl Shared {
                 }
                 None if cpu_since(since) < STRAGGLER_GRACE => spin(&mut step),
                 None => {
-                    tracing::error!("actors were left behind when their tokio runtime ended");
+                    tracing::error!(
+                        "some actors did not terminate when their tokio runtime shut down"
+                    );
                     return;
                 }
             }
         }
     }
 
-    /// Sleeps until there may be work. `asleep` is the worker's memory of whether it is in the list.
+    /// Parks until there may be work. `asleep` tracks whether the worker is in the idle list.
     pub(super) fn poll_park(&self, index: usize, asleep: &mut bool, cx: &Context<'_>) -> Poll<()> {
         self.poll_park_unless(index, asleep, cx, || false)
     }

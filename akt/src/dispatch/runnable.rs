@@ -1,10 +1,11 @@
-//! What a run queue holds: a type-erased, unowned pointer to an actor.
+//! Run queue entries: type-erased actor pointers without a reference count.
 //!
 //! # Soundness
 //!
-//! A [`Runnable`] is a claim: it exists at most once per actor (the gate hands it out when it says "schedule"),
-//! and whoever holds it owns the actor. It holds no reference count: an actor that is not dead keeps itself
-//! alive, and only its owner, in a turn, can make it dead. So the pointer is valid as long as the claim exists.
+//! A [`Runnable`] is a *claim*: its holder owns the actor. At most one exists per actor, because
+//! the state word tells only one thread to schedule it. A live actor keeps itself allocated, and
+//! only its owner can terminate it, during a turn. The pointer is therefore valid as long as the
+//! claim exists.
 
 use std::any::Any;
 use std::ptr::NonNull;
@@ -17,14 +18,15 @@ use crate::base::limits::{SLICE, THROUGHPUT};
 use crate::base::panic::{catch, discard};
 use crate::base::time::cpu_now;
 
-/// What a turn left behind.
+/// The outcome of a turn.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum After {
     /// The actor is idle, suspended or dead: the claim is used up.
     Released,
     /// The budget is spent: the claim goes to the back of the queue.
     Again,
-    /// The mailbox is empty after many messages, and more are likely to come: as `Again`, but there is no hurry.
+    /// The mailbox is empty after many messages, and more are likely to come: as `Again`, but there
+    /// is no hurry.
     Lull,
     /// The next message is handled on a thread that may block.
     Blocking,
@@ -35,7 +37,7 @@ pub(crate) enum After {
 pub(crate) enum Pace {
     /// On a worker, up to the budget of messages.
     Budget,
-    /// On a worker that says itself up to how many messages.
+    /// On a worker, up to the given number of messages.
     Messages(u32),
     /// On a worker whose last turns were long: also up to a budget of time.
     Timed,
@@ -51,15 +53,15 @@ impl Pace {
             Self::Budget => (fairness.throughput, None),
             Self::Timed => (fairness.throughput, Some(cpu_now() + fairness.slice)),
             Self::Messages(messages) => (messages, None),
-            // After a handler that may block for long, a stop is looked for.
+            // Check for a stop request after each handler, since it may block for a long time.
             Self::Blocking => (1, None),
         }
     }
 }
 
-/// What is left of a claim after a turn.
+/// The outcome of a turn, with the claim if the actor must run again.
 pub(crate) enum Rest {
-    /// Nothing: see [`After::Released`].
+    /// See [`After::Released`].
     Released,
     /// The actor wants another turn.
     Again(Runnable),
@@ -84,22 +86,23 @@ pub(crate) struct RunVTable {
     /// Runs one turn.
     ///
     /// # Safety
-    /// The caller holds the claim, and passes it on: to the actor, if the answer is [`After::Released`].
+    ///
+    /// The caller must hold the claim, which is consumed if the result is [`After::Released`].
     pub(crate) run: unsafe fn(NonNull<TaskHead>, Pace) -> After,
 }
 
-/// Where actors live: who runs them, and whose they are. All actors of one dispatcher share one, so that each of them
-/// needs a single word for both.
+/// An actor's dispatcher and system. All actors of a dispatcher share one, so each needs only one
+/// pointer for both.
 pub(crate) struct Home {
     pub(crate) dispatcher: Handle,
     pub(crate) fairness: Fairness,
-    /// The thread of the one actor that lives here and has it for itself, with where its children live.
+    /// Set if a single actor has a dedicated thread.
     pub(crate) pinned: Option<Pinned>,
-    /// What the floor of the actors keeps here; the dispatcher does not know it.
+    /// Data of the actor layer, opaque to the dispatcher.
     pub(crate) tenant: Box<dyn Any + Send + Sync>,
 }
 
-/// How long one goes on before others have their turn.
+/// Limits on how long actors and workers run before yielding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Fairness {
     /// Messages that an actor may handle in one turn.
@@ -115,25 +118,25 @@ impl Fairness {
     };
 }
 
-/// A home of one actor, on a thread of its own.
+/// A pinned actor's dedicated thread, and the `Home` that its children use.
 pub(crate) struct Pinned {
     pub(crate) thread: Dispatcher,
     pub(crate) around: Arc<Home>,
 }
 
-/// The first bytes of every actor: what the dispatcher must know of it.
+/// The header of every actor cell, with the fields that the dispatcher needs.
 #[repr(C)]
 pub(crate) struct TaskHead {
-    /// The table is the first part of a larger one, which others find by the same pointer: hence no reference.
+    /// A raw pointer, because it is also used to reach a larger vtable that starts with this one.
     pub(crate) vtable: NonNull<RunVTable>,
     pub(crate) home: Arc<Home>,
 }
 
-/// A turn unwound, which no code of users can bring about.
+/// Logs a panic that escaped a turn. User code cannot cause this.
 #[cold]
 pub(super) fn turn_lost(payload: Box<dyn Any + Send>) {
     tracing::error!(
-        "a turn of an actor ended by a panic outside of its code; that actor hangs, the others go on"
+        "internal panic during an actor's turn; this actor will hang, other actors keep running"
     );
     discard(payload);
 }
@@ -147,20 +150,22 @@ unsafe impl Send for Runnable {}
 
 #[allow(unsafe_code)]
 impl Runnable {
-    /// Takes the claim on the actor at `head`.
+    /// Creates the claim on the actor at `head`.
     ///
     /// # Safety
-    /// The gate of the actor said that the caller must schedule it (or the actor is new), and `head` is the
-    /// start of a live actor whose vtable fits it.
+    ///
+    /// The actor must be new, or its state word must have told the caller to schedule it. `head`
+    /// must point to a live actor with a matching vtable.
     pub(crate) unsafe fn claim(head: NonNull<TaskHead>) -> Self {
         Self(head)
     }
 
-    /// Hands the claim to the actor's dispatcher.
+    /// Passes the claim to the actor's dispatcher.
     ///
     /// # Safety
-    /// The actor is alive until this returns: as soon as the claim is in a queue, another thread may end the actor, with
-    /// which its dispatcher may go. So the caller has a count of it.
+    ///
+    /// The caller must hold a reference count on the actor until this returns. Once the claim is
+    /// queued, another thread could otherwise free the actor and its dispatcher.
     pub(crate) unsafe fn schedule(self) {
         // SAFETY: as the caller promises.
         let dispatcher = &unsafe { self.0.as_ref() }.home.dispatcher;
@@ -176,7 +181,8 @@ impl Runnable {
     /// [`Runnable::schedule`] for an actor that has never run.
     ///
     /// # Safety
-    /// As there.
+    ///
+    /// The requirements are those of `schedule`.
     pub(crate) unsafe fn schedule_newborn(self) {
         // SAFETY: as in `schedule`.
         let dispatcher = &unsafe { self.0.as_ref() }.home.dispatcher;
@@ -202,8 +208,8 @@ impl Runnable {
         }
     }
 
-    /// As [`Runnable::run`], for threads that nothing below would bring back. A turn contains every panic of users' code;
-    /// if one unwinds all the same, the claim is lost and its actor with it, and that is told.
+    /// Like [`Runnable::run`], for callers with no outer panic handler. A turn catches all panics
+    /// in user code. If it unwinds anyway, the claim and its actor are lost and an error is logged.
     pub(super) fn run_guarded(self, pace: Pace) -> Rest {
         catch(|| self.run(pace)).unwrap_or_else(|payload| {
             turn_lost(payload);
@@ -211,7 +217,7 @@ impl Runnable {
         })
     }
 
-    /// Where the actor lies: for comparing, not for reaching it.
+    /// Returns the actor's address, for comparison only.
     pub(super) fn address(&self) -> usize {
         self.0.as_ptr().addr()
     }
@@ -227,12 +233,12 @@ impl Runnable {
     }
 }
 
-/// A claim for tests that never run it, told by its address: this number of cache lines.
+/// Creates a fake claim with the address `number * 64`. It must never be run.
 #[cfg(test)]
 #[allow(unsafe_code)]
 pub(super) fn claim(number: usize) -> Runnable {
     let head = std::ptr::without_provenance_mut(number * 64);
-    // SAFETY: nobody follows the address.
+    // SAFETY: the pointer is never dereferenced.
     unsafe { Runnable::from_raw(head) }.expect("a number that is not 0")
 }
 
@@ -247,7 +253,7 @@ pub(super) mod dummy {
     use super::{After, Fairness, Home, Pace, RunVTable, Runnable, TaskHead};
     use crate::dispatch::pool::{Handle, Owner, Shared};
 
-    /// Counts how often it is told that nobody runs its actors any more.
+    /// Counts calls to `abandon`.
     #[derive(Default)]
     pub(in crate::dispatch) struct Witness {
         pub(in crate::dispatch) abandoned: AtomicU32,
@@ -281,7 +287,7 @@ pub(super) mod dummy {
         After::Released
     }
 
-    /// An actor without a gate: whoever has it may claim it, one at a time.
+    /// An actor without a state word. The test must hold at most one claim at a time.
     pub(in crate::dispatch) struct Dummy(Box<Cell>);
 
     impl Dummy {

@@ -1,4 +1,5 @@
-//! The only place that starts tokio tasks and threads, so that every one of them is named and can be found.
+//! The only place that starts tokio tasks and threads, so that every one of them is named and can
+//! be found.
 
 use std::future::Future;
 use std::io;
@@ -22,7 +23,7 @@ pub(super) fn current() -> Option<TaskId> {
     tokio::task::try_id()
 }
 
-/// A runtime, to be told from others.
+/// The identity of a tokio runtime.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Runtime {
     id: tokio::runtime::Id,
@@ -49,7 +50,7 @@ impl Runtime {
     }
 }
 
-/// A task that is dropped where it waits when this is dropped.
+/// A handle that aborts its task on drop.
 #[derive(Debug)]
 pub(crate) struct TaskHandle(Option<AbortHandle>);
 
@@ -59,12 +60,12 @@ impl TaskHandle {
         Self(Some(task.abort_handle()))
     }
 
-    /// Whether the task is over.
+    /// Returns `true` if the task has finished.
     pub(crate) fn is_over(&self) -> bool {
         self.0.as_ref().is_none_or(AbortHandle::is_finished)
     }
 
-    /// Lets the task go on by itself.
+    /// Lets the task keep running without the handle.
     pub(crate) fn detach(mut self) {
         self.0 = None;
     }

@@ -1,18 +1,20 @@
-//! The blocks of message slots that the lane is made of.
+//! The blocks of message slots that make up a mailbox queue.
 //!
 //! # Soundness
 //!
-//! A block is `next` and its number followed by slots; a slot is a `ready` flag and room for one value. Who may touch what:
+//! A block holds `next`, a sequence number and slots. A slot holds a `ready` flag and one value.
 //!
-//! - `next` and `ready` are atomics and may be read by the consumer at any time while the block is in a lane.
-//! - The value of a slot belongs to the one producer that claimed the slot, until it stores `ready`; then to the
-//!   consumer, which stores `ready = 0` again and moves the value out before it frees the block.
-//! - A block is freed by the consumer when every claimed slot is consumed and either `next` was seen (so the
-//!   producer that linked has done its last access) or no slot was left to claim and the word left the block.
+//! - `next` and `ready` are atomics. The consumer may read them at any time while the block is in a
+//!   queue.
+//! - The producer that claimed a slot owns its value until it stores `ready`. The consumer then
+//!   owns it, and clears `ready` and moves the value out before freeing the block.
+//! - The consumer frees a block once every claimed slot is consumed and either it has seen `next`
+//!   (the linking producer's last access) or the state word no longer points to the block, so that
+//!   no slot can be claimed.
 //!
-//! Hence a block that is freed has every flag 0. Pooled blocks keep that: the pool hands them out again without
-//! clearing. The pool is keyed by the stride of the slots, and in every pooled block the first slot lies at the same
-//! offset whatever the alignment of its values, so the flags of an old block lie where those of the new one are.
+//! All flags of a freed block are therefore 0, and the pool reuses blocks without clearing them.
+//! The pool is keyed by slot stride, and the first slot has the same offset in every pooled block
+//! regardless of alignment, so the flags stay at the same offsets when another type reuses a block.
 
 use std::marker::PhantomData;
 use std::ptr::NonNull;
@@ -22,7 +24,7 @@ use crate::base::sync::{AtomicPtr, AtomicU8, Gauge, Ordering};
 #[cfg(not(any(akt_loom, akt_shuttle)))]
 use crate::queue::state::{BLOCK_ALIGN, FILLED_MAX};
 
-/// One place for a value.
+/// Storage for one message.
 #[repr(C)]
 pub(super) struct Slot<T> {
     ready: AtomicU8,
@@ -42,11 +44,12 @@ impl<T> Slot<T> {
         self.ready.store(1, Ordering::Release);
     }
 
-    /// The place of the value if it was published: the value is the caller's now, and must be gone before the block
-    /// is freed. Clears the flag for the next life of the block.
+    /// Returns the value's location if it has been published, and clears the flag for reuse. The
+    /// caller then owns the value and must move it out before the block is freed.
     ///
     /// # Safety
-    /// The caller is the consumer, and has not consumed this slot yet.
+    ///
+    /// The caller must be the consumer and must not have consumed this slot yet.
     #[inline]
     #[allow(unsafe_code)]
     pub(super) unsafe fn take(&self) -> Option<NonNull<Place<T>>> {
@@ -63,7 +66,7 @@ impl<T> Slot<T> {
 #[repr(C)]
 pub(super) struct Block<T> {
     pub(super) next: AtomicPtr<Self>,
-    /// Which block of its lane it is; set by the producer that brings it, before anybody else sees it.
+    /// The sequence number within the queue. The producer sets it before publishing the block.
     pub(super) number: Gauge,
     _slots: PhantomData<Slot<T>>,
 }
@@ -76,9 +79,9 @@ mod raw {
     use crate::queue::pool;
     use std::alloc::Layout;
 
-    /// Slots closer together than this share a small block.
+    /// The largest stride that uses a small block.
     const SMALL_STRIDE_MAX: usize = 48;
-    /// Values aligned beyond this are in blocks of their own, not pooled. Enough for `u128`.
+    /// The largest alignment for pooled blocks. Sufficient for `u128`.
     const POOLED_ALIGN: usize = 16;
     const _: () = assert!(size_of::<Block<()>>() <= POOLED_ALIGN);
 
@@ -93,7 +96,8 @@ mod raw {
                 align
             }
         };
-        /// Bytes of a block: one pool page for small messages, two for middling ones, eight slots for large ones.
+        /// The block size: one pool page for small messages, two for medium ones, and eight slots
+        /// for large ones.
         const SIZE: usize = if Self::STRIDE <= SMALL_STRIDE_MAX {
             BLOCK_ALIGN
         } else if Self::STRIDE <= pool::STRIDE_MAX {
@@ -101,7 +105,7 @@ mod raw {
         } else {
             Self::FIRST + 8 * Self::STRIDE
         };
-        /// Slots of a block.
+        /// The number of slots per block.
         pub(in crate::queue) const CAPACITY: usize = {
             let fit = (Self::SIZE - Self::FIRST) / Self::STRIDE;
             if fit < FILLED_MAX { fit } else { FILLED_MAX }
@@ -136,17 +140,19 @@ mod raw {
             } else {
                 pool::alloc_zeroed(Self::layout()).cast::<Self>()
             };
-            // SAFETY: the memory is ours alone; fresh memory is zero, and a freed block has every flag 0.
+            // SAFETY: the memory is ours alone; fresh memory is zero, and a freed block has every
+            // flag 0.
             unsafe { block.as_ref() }
                 .next
                 .store(std::ptr::null_mut(), super::Ordering::Relaxed);
             block
         }
 
-        /// Gives the memory of a block back.
+        /// Frees a block.
         ///
         /// # Safety
-        /// The block came from `alloc`, nobody else will touch it, and every slot is empty.
+        ///
+        /// The block must come from `alloc`, have only empty slots and never be accessed again.
         #[inline]
         #[allow(unsafe_code)]
         pub(in crate::queue) unsafe fn free(block: NonNull<Self>) {
@@ -159,11 +165,12 @@ mod raw {
             }
         }
 
-        /// Takes the cache lines of a fresh block from the thread that used it last, all at once: the producer would
-        /// wait for one at every second message or so, since each claim waits for the writes before it.
+        /// Prefetches all cache lines of a new block for writing. The producer would otherwise
+        /// stall on about every second message, since each claim waits for earlier writes.
         ///
         /// # Safety
-        /// Nobody else has seen the block.
+        ///
+        /// The block must not have been published.
         #[inline]
         #[allow(unsafe_code)]
         pub(in crate::queue) unsafe fn claim_lines(block: NonNull<Self>) {
@@ -175,11 +182,12 @@ mod raw {
             }
         }
 
-        /// Fetches the cache lines of a block that other threads have filled, all at once: one by one, the consumer
-        /// would wait for each.
+        /// Prefetches all cache lines of a block that other threads have filled, so that the
+        /// consumer does not stall on each one.
         ///
         /// # Safety
-        /// The block is alive.
+        ///
+        /// The block must be alive.
         #[inline]
         #[allow(unsafe_code)]
         pub(in crate::queue) unsafe fn fetch_lines(block: NonNull<Self>) {
@@ -207,7 +215,8 @@ mod raw {
                     .cast::<u8>()
                     .byte_add(Self::FIRST + index * Self::STRIDE)
             };
-            // SAFETY: aligned by FIRST and STRIDE; zeroed memory is a valid empty slot; shared access only.
+            // SAFETY: aligned by FIRST and STRIDE; zeroed memory is a valid empty slot; shared
+            // access only.
             unsafe { slot.cast::<Slot<T>>().as_ref() }
         }
     }
@@ -215,7 +224,8 @@ mod raw {
 
 #[cfg(any(akt_loom, akt_shuttle))]
 mod modelled {
-    //! Blocks for loom and shuttle, whose atomics are more than a number: two slots, so that growth is reached within few steps.
+    //! Blocks for loom and shuttle, whose atomics cannot live in raw memory. They have two slots,
+    //! so that a queue grows within a few steps.
 
     use super::{AtomicPtr, AtomicU8, Block, Gauge, NonNull, PhantomData, Place, Slot};
 
@@ -279,7 +289,8 @@ mod modelled {
     }
 
     /// # Safety
-    /// `Block::<T>::alloc` made the block, which nobody uses or frees again.
+    ///
+    /// The block must come from `Block::<T>::alloc` and must not be used or freed again.
     #[allow(unsafe_code)]
     unsafe fn free<T>(block: NonNull<u8>) {
         // SAFETY: `alloc` leaked this box, and the caller gives it back once.
@@ -288,7 +299,7 @@ mod modelled {
 
     #[cfg(akt_loom)]
     mod used {
-        //! What the pool does, as far as a model can tell: a thread uses the blocks again that it has freed, as they are.
+        //! A model of the pool: each thread reuses the blocks it has freed, without clearing them.
 
         use std::cell::RefCell;
         use std::ptr::NonNull;
@@ -301,7 +312,7 @@ mod modelled {
         impl Drop for Used {
             #[allow(unsafe_code)]
             fn drop(&mut self) {
-                // SAFETY: whoever kept the block gave it up; `take` forgets the blocks that it hands out.
+                // SAFETY: `keep` took ownership of the block, and `take` skips this destructor.
                 unsafe { (self.1)(self.0) };
             }
         }
@@ -326,7 +337,7 @@ mod modelled {
 
         pub(super) fn keep(block: NonNull<u8>, free: Free) {
             let mut block = Some(Used(block, free));
-            // A thread that ends keeps nothing.
+            // An exiting thread frees the block instead.
             let _ = USED.try_with(|used| used.borrow_mut().extend(block.take()));
         }
     }

@@ -1,9 +1,9 @@
-//! How far ahead the end of a very long lane is.
+//! Length tracking for very long mailbox queues.
 //!
-//! A lane counts its blocks modulo 2^16, since its word has no room for more. That is enough to tell how many messages wait,
-//! unless there are millions. So every 2^15th block that a producer links is noted here, and forgotten when the consumer comes to
-//! it: with how many of these lie between the two, their distance is known again. Lanes that are not that long come here once in
-//! a million messages, and nobody else does.
+//! The state word numbers blocks modulo 2^16, which gives the queue length unless millions of
+//! messages are queued. Producers record every 2^15th linked block here, and the consumer removes
+//! the record when it reaches that block. The number of records resolves the wraparound. A shorter
+//! queue updates this table about once per million messages.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -12,15 +12,15 @@ use parking_lot::Mutex;
 
 use crate::queue::state::NUMBER_MAX;
 
-/// Blocks from one that is noted to the next: half of what can be counted.
+/// The number of blocks between records: half the range of block numbers.
 pub(super) const LAP: usize = NUMBER_MAX.div_ceil(2);
 
-/// By the address of a lane, how many of the noted blocks its consumer has before it. Lanes that have some do not move.
+/// The number of recorded blocks ahead of the consumer, by queue address. Such queues do not move.
 static AHEAD: Mutex<BTreeMap<usize, usize>> = Mutex::new(BTreeMap::new());
-/// How many lanes are in there.
+/// The number of queues in `AHEAD`.
 static LONG: AtomicUsize = AtomicUsize::new(0);
 
-/// A producer is about to link such a block to a lane.
+/// Records a block that a producer is about to link.
 #[cold]
 pub(super) fn begin(lane: usize) {
     let mut ahead = AHEAD.lock();
@@ -28,7 +28,7 @@ pub(super) fn begin(lane: usize) {
     LONG.store(ahead.len(), Ordering::Relaxed);
 }
 
-/// The consumer of a lane comes to such a block.
+/// Removes a record when the consumer reaches its block.
 #[cold]
 pub(super) fn end(lane: usize) {
     let mut ahead = AHEAD.lock();
@@ -41,20 +41,20 @@ pub(super) fn end(lane: usize) {
     LONG.store(ahead.len(), Ordering::Relaxed);
 }
 
-/// How many blocks the end of a lane is ahead of its consumer, if `apparent` is that modulo 2^16.
+/// Returns the number of blocks from the consumer to the tail, given that number modulo 2^16.
 pub(super) fn distance(lane: usize, apparent: usize) -> usize {
     let laps = match LONG.load(Ordering::Relaxed) {
         0 => 0,
         _ => AHEAD.lock().get(&lane).copied().unwrap_or_default(),
     };
     match laps.checked_sub(1) {
-        // It is more than that many laps, and less than two more.
+        // The distance is between `passed` and `passed + 2` laps.
         Some(passed) => {
             let least = passed * LAP;
             least + (apparent.wrapping_sub(least) & NUMBER_MAX)
         }
         None if apparent < LAP => apparent,
-        // Whoever reads the two one after the other may find the consumer ahead.
+        // The two positions are read separately, so the consumer can appear to be ahead.
         None => 0,
     }
 }

@@ -1,19 +1,11 @@
-//! Layer 1: the lock-free lane that is both mailbox and scheduler state, and the memory it lives in.
+//! The lock-free mailbox, which also holds the actor's scheduling state, and its memory pool.
 //!
-//! | file | holds |
-//! |---|---|
-//! | `gate.rs` | the word: tail of the lane and state of the actor in one atomic |
-//! | `lane.rs` | the unbounded multi-producer single-consumer queue behind the word |
-//! | `laps.rs` | how far ahead the end of a very long lane is |
-//! | `block.rs` | the blocks of message slots that the lane is made of |
-//! | `sorted.rs` | queues with another order than that of arrival, for mailboxes with a lock |
-//! | `place.rs` | room for one value that two threads hand over |
-//! | `stack.rs` | the closable list of rare messages: the system lane |
-//! | `pool.rs` | thread-cached memory for blocks, cells, futures and reply cells |
-//! | `region.rs` | where the pool gets much memory from |
+//! `state` packs the queue tail and the scheduling flags into one atomic, on which `mpsc` builds
+//! the mailbox queue. `stack` is the system queue, and `sorted` has the queues for priority and
+//! fair mailboxes.
 //!
-//! `unsafe` is fenced in here: each file opens with the argument of why it is sound, and the tests run under
-//! loom (`--cfg akt_loom`), the address sanitizer and the thread sanitizer.
+//! Each file that uses `unsafe` starts with a soundness argument. The tests run under loom
+//! (`--cfg akt_loom`), AddressSanitizer and ThreadSanitizer.
 
 mod block;
 mod laps;

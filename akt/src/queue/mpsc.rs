@@ -1,36 +1,38 @@
-//! The unbounded multi-producer single-consumer queue behind the word: an actor's mailbox.
+//! The mailbox queue: unbounded, multi-producer and single-consumer.
 //!
 //! # How it works
 //!
-//! Messages lie in a chain of blocks. The word of the [`AtomicState`] names the tail block and how many of its slots are
-//! claimed. A producer claims the next slot by a compare-exchange of the word, writes its value there and sets
-//! the slot's flag. When the tail block is full (or there is none) it brings a new block, puts the block into the
-//! word with its own value in slot 0, and links the predecessor. The consumer walks the chain and never touches
-//! the word, except to end a turn: while there is a backlog, producers and the consumer share no cache line but
-//! the ones of the messages.
+//! Messages are stored in a linked list of blocks. The [`AtomicState`] word holds the tail block
+//! and its number of claimed slots. A producer claims a slot with a compare-exchange on the word,
+//! writes its value and sets the slot's flag. If the tail is full or absent, the producer installs
+//! a new block, writes to slot 0 and links the predecessor. The consumer follows the list and
+//! accesses the word only to end a turn, so during a backlog it shares only the messages' cache
+//! lines with producers.
 //!
 //! # Length
 //!
-//! Blocks are numbered as they come, and the word has the number of the tail block. The consumer publishes its position,
-//! the number of its block and its place in it, in a word that nobody else writes. So the length is a subtraction: exact
-//! when nobody pushes or takes, an estimate else. A lane that was empty goes on with the number after the one where its
-//! consumer stands. Numbers are modulo 2^16; of the few lanes with more blocks, `laps.rs` knows how many more.
+//! Blocks are numbered sequentially, and the state word holds the tail's number. The consumer
+//! publishes its block number and slot index in a separate word. The length is the difference,
+//! which is exact unless a push or pop is in progress. After the queue has been empty, numbering
+//! continues from the consumer's position. Numbers wrap at 2^16; `laps.rs` accounts for longer
+//! queues.
 //!
 //! # Soundness
 //!
-//! - A slot is claimed exactly once per life of its block: the compare-exchange that claims slot *i* moves the
-//!   word from `(block, i)` to `(block, i + 1)`. If the block was freed and came back as this lane's tail between
-//!   a producer's load and its compare-exchange, the word is equal and so is its meaning: the producer has not
-//!   touched the block before, so nothing of its first life is used (no ABA hazard).
-//! - Order of one sender: its claims are ordered by the word, and the consumer walks the slots in claim order.
-//! - The consumer frees a block when it leaves it: after all slots were consumed and `next` was seen (the linking
-//!   producer's last access), or in [`MpscQueue::settle`], whose compare-exchange proves that no slot beyond the
-//!   consumed ones is claimed, and after which nobody can claim in that block.
-//! - The producer that brings the first block of an empty lane may have read the position too early. Then the number is
-//!   not the next one, which makes the length wrong until the consumer comes to that block. Nothing else depends on it: the
-//!   consumer takes the number from the block itself.
-//! - `head` is touched by the owner of the actor only, and `position` is written by it only; ownership passes from thread to thread through the word
-//!   (Release when it is given up, Acquire when it is taken) or through the run queue.
+//! - A slot is claimed exactly once per use of its block: claiming slot *i* changes the word from
+//!   `(block, i)` to `(block, i + 1)`. The block may be freed and become this queue's tail again
+//!   between a producer's load and its compare-exchange. This is not an ABA hazard, because an
+//!   equal word has the same meaning and the producer has not accessed the block yet.
+//! - Each sender's messages stay in order: the word orders its claims, and the consumer reads slots
+//!   in claim order.
+//! - The consumer frees a block after consuming all slots and seeing `next` (the linking producer's
+//!   last access), or in [`MpscQueue::settle`]. There the compare-exchange proves that all claimed
+//!   slots are consumed, and prevents further claims in the block.
+//! - A producer that installs the first block of an empty queue may have read a stale position and
+//!   misnumber the block. This affects only the length, and only until the consumer reaches the
+//!   block and adopts its number.
+//! - Only the actor's owner accesses `head` and writes `position`. Ownership moves between threads
+//!   through the state word (Release to give it up, Acquire to take it) or through a run queue.
 
 use std::ptr::{self, NonNull, with_exposed_provenance_mut};
 
@@ -41,9 +43,10 @@ use crate::queue::laps::LAP;
 use crate::queue::place::Place;
 use crate::queue::state::{AtomicState, DEAD, FILLED_ONE, FLAGS, NUDGE, NUMBER_MAX, OPEN, Word};
 
-/// A message that was taken off the lane and still lies where its producer put it, so that it is copied once: from
-/// there to whoever handles it. A second copy would wait for the stores of the first one, which costs more than all
-/// the rest of taking a message. Dropping this leaks the message.
+/// A dequeued message that is still in its slot. Dropping this leaks the message.
+///
+/// The message is copied only once, from the slot to the handler. A second copy would stall on the
+/// stores of the first, which costs more than the rest of the dequeue.
 #[must_use]
 pub(crate) struct Popped<T>(NonNull<Place<T>>);
 
@@ -52,12 +55,14 @@ impl<T> Popped<T> {
     /// The message.
     ///
     /// # Safety
-    /// The caller has owned the actor since this was popped, and has not popped, settled or closed since.
+    ///
+    /// The caller has owned the actor since this was popped, and has not popped, settled or closed
+    /// since.
     #[cfg_attr(not(debug_assertions), inline(always))]
     pub(crate) unsafe fn peek(&self) -> &T {
-        // SAFETY: the block of the place is freed by the owner's next step at the earliest.
+        // SAFETY: the block is not freed before the owner's next pop, settle or close.
         let place = unsafe { self.0.as_ref() };
-        // SAFETY: a popped place holds a value, which is only taken by value of `self`.
+        // SAFETY: a popped slot holds a value until `take` consumes `self`.
         unsafe { place.peek() }
     }
 
@@ -74,26 +79,27 @@ impl<T> Popped<T> {
     }
 }
 
-/// What a message met.
+/// The outcome of a successful push.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Push {
     /// The actor was idle, and the caller must schedule it.
     First,
-    /// Others wait before it.
+    /// The message was queued, and the caller need not schedule the actor.
     Queued,
-    /// As before, and there are so many that somebody may have to see to it that the actor runs at all. Said now and then.
+    /// Like `Queued`, but the backlog suggests that the actor may be stalled. Returned
+    /// periodically.
     Crowded,
 }
 
-/// Of so many blocks of a backlog, one is told of.
+/// A backlog is reported once per this many blocks.
 const CROWD: usize = 4;
 
-/// What became of a message for which the tail block had no room.
+/// The outcome of a push that needed a new block.
 enum Pushed<T> {
     In(Push),
-    /// The lane is closed.
+    /// The queue is closed.
     Closed(T),
-    /// Another producer brought a block meanwhile.
+    /// Another producer installed a block first.
     Again(T, Word),
 }
 
@@ -102,21 +108,21 @@ enum Pushed<T> {
 pub(crate) enum Settle {
     /// The actor is idle; the caller no longer owns it.
     Idle,
-    /// A nudge waits; the caller still owns the actor.
+    /// A system message or wake-up is pending; the caller still owns the actor.
     Nudged,
     /// There are messages, or one is about to appear; the caller still owns the actor.
     Busy,
 }
 
-/// A place in a lane: what was claimed before it was sent before it.
+/// A position in the queue that separates earlier messages from later ones.
 #[derive(Clone, Copy)]
 pub(crate) struct Mark {
     block: usize,
     filled: usize,
 }
 
-/// Where the consumer stands: the number of its block, and how many slots of it are consumed. While it has no block, all
-/// of the last one are.
+/// The consumer's block number and count of consumed slots. While the consumer has no block, this
+/// is the end of its previous one.
 #[derive(Clone, Copy)]
 struct Position(usize);
 
@@ -137,9 +143,9 @@ impl Position {
     }
 }
 
-/// The queue of one actor. Every method takes the actor's gate; it must always be the same one.
+/// An actor's mailbox queue. All calls must pass the same `AtomicState`.
 pub(crate) struct MpscQueue<T> {
-    /// The first block after the lane had none: a producer puts it here, the consumer takes it.
+    /// Passes the first block of a previously empty queue from a producer to the consumer.
     first: AtomicPtr<Block<T>>,
     /// The consumer's block, if it has one.
     head: UnsafeCell<*mut Block<T>>,
@@ -147,7 +153,8 @@ pub(crate) struct MpscQueue<T> {
     position: Gauge,
 }
 
-// SAFETY: values move from producers to the consumer, so `T: Send` is enough; `head` is guarded by ownership.
+// SAFETY: values move from producers to the consumer, so `T: Send` is enough; `head` is guarded by
+// ownership.
 #[allow(unsafe_code)]
 unsafe impl<T: Send> Send for MpscQueue<T> {}
 // SAFETY: as above.
@@ -170,14 +177,14 @@ impl<T> MpscQueue<T> {
         self.head.with_mut(|head| head)
     }
 
-    /// Where the consumer stands: for itself, or as a hint.
+    /// Returns the consumer's position. On other threads it is only a hint.
     #[cfg_attr(not(debug_assertions), inline(always))]
     fn position(&self) -> Position {
         Position(self.position.get())
     }
 
-    /// How many messages wait, those included whose producer is between its claim and its flag. Exact when nobody pushes
-    /// or takes.
+    /// Returns the number of queued messages, including claimed but unpublished slots. Exact unless
+    /// a push or pop is in progress.
     pub(crate) fn len(&self, gate: &AtomicState) -> usize {
         let word = Word(gate.word.load(Ordering::Acquire));
         if word.block() == 0 {
@@ -193,10 +200,11 @@ impl<T> MpscQueue<T> {
         ptr::from_ref(self).addr()
     }
 
-    /// Whether everything that the word names is consumed.
+    /// Returns `true` if every slot claimed in `word` has been consumed.
     ///
     /// # Safety
-    /// The caller owns the actor.
+    ///
+    /// The caller must own the actor.
     unsafe fn is_through(&self, word: Word) -> bool {
         // SAFETY: the owner alone touches the head.
         let head = unsafe { *self.head() };
@@ -204,9 +212,10 @@ impl<T> MpscQueue<T> {
             && (head.is_null() || word.filled() == self.position().index())
     }
 
-    /// Appends a message; gives it back if the lane is closed.
+    /// Appends a message, or returns it if the queue is closed.
     ///
-    /// The two cases that nearly every message meets come first, without a loop: an idle actor, and room in the tail block.
+    /// The two common cases, an idle actor and a free slot in the tail block, have loop-free fast
+    /// paths.
     #[cfg_attr(not(debug_assertions), inline(always))]
     pub(crate) fn push(&self, gate: &AtomicState, value: T) -> Result<Push, T> {
         let word = Word(gate.word.load(Ordering::Relaxed));
@@ -216,7 +225,7 @@ impl<T> MpscQueue<T> {
         if word.has(DEAD) || word.block() == 0 || word.filled() == Block::<T>::CAPACITY {
             return self.push_anyway(gate, value);
         }
-        // SAFETY: the word had a block with room.
+        // SAFETY: `word` has a block with a free slot.
         match unsafe { Self::claim(gate, word) } {
             Ok(slot) => {
                 // SAFETY: just claimed.
@@ -230,7 +239,9 @@ impl<T> MpscQueue<T> {
     /// Claims the next slot of the tail block.
     ///
     /// # Safety
-    /// `word` has a block with room, and is not dead. The slot is to be written once.
+    ///
+    /// `word` must have a block with a free slot and must not be dead. The caller must write the
+    /// slot exactly once.
     #[cfg_attr(not(debug_assertions), inline(always))]
     unsafe fn claim<'a>(gate: &AtomicState, word: Word) -> Result<&'a Slot<T>, Word>
     where
@@ -240,16 +251,17 @@ impl<T> MpscQueue<T> {
         gate.word
             .compare_exchange_weak(word.0, next, Ordering::AcqRel, Ordering::Relaxed)
             .map_err(Word)?;
-        // SAFETY: the claim keeps the block alive until the slot is consumed; the index is in range.
+        // SAFETY: the claim keeps the block alive until the slot is consumed; the index is in
+        // range.
         Ok(unsafe { Block::slot(block_of::<T>(word), word.filled()) })
     }
 
-    /// [`MpscQueue::push`] to an idle actor, most likely.
+    /// The fast path of [`MpscQueue::push`] for an actor that appears idle.
     #[cfg_attr(not(debug_assertions), inline(always))]
     fn push_first(&self, gate: &AtomicState, value: T) -> Result<Push, T> {
         let fresh = Block::<T>::alloc();
         let number = (self.position().number() + 1) & NUMBER_MAX;
-        // SAFETY: nobody else has seen this block.
+        // SAFETY: the block has not been published.
         unsafe { fresh.as_ref() }.number.set(number);
         let next = Word::new(number, fresh.as_ptr().expose_provenance(), 1, OPEN).0;
         let claimed = gate
@@ -264,12 +276,12 @@ impl<T> MpscQueue<T> {
         let slot = unsafe { Block::slot(fresh, 0) };
         // SAFETY: the compare-exchange claimed slot 0 for us.
         unsafe { slot.write(value) };
-        // Nobody looks here before the caller has scheduled the actor, which publishes this and the block.
+        // This is not read until the caller schedules the actor, which publishes it and the block.
         self.first.store(fresh.as_ptr(), Ordering::Relaxed);
         Ok(Push::First)
     }
 
-    /// [`MpscQueue::push`] whatever the lane looks like.
+    /// The general path of [`MpscQueue::push`].
     #[inline(never)]
     fn push_anyway(&self, gate: &AtomicState, mut value: T) -> Result<Push, T> {
         let mut word = Word(gate.word.load(Ordering::Relaxed));
@@ -285,7 +297,7 @@ impl<T> MpscQueue<T> {
                 }
                 continue;
             }
-            // SAFETY: the word has a block with room.
+            // SAFETY: `word` has a block with a free slot.
             match unsafe { Self::claim(gate, word) } {
                 Ok(slot) => {
                     // SAFETY: just claimed.
@@ -297,19 +309,19 @@ impl<T> MpscQueue<T> {
         }
     }
 
-    /// [`MpscQueue::push`] where the lane needs a new tail block.
+    /// The path of [`MpscQueue::push`] that installs a new tail block.
     fn push_block(&self, gate: &AtomicState, value: T, mut word: Word) -> Pushed<T> {
         let fresh = Block::<T>::alloc();
         if word.block() != 0 {
-            // There is a backlog, and the block most likely comes from the consumer's thread.
-            // SAFETY: nobody else has seen this block.
+            // There is a backlog, so the block probably comes from the consumer's thread.
+            // SAFETY: the block has not been published.
             unsafe { Block::claim_lines(fresh) };
         }
         let address = fresh.as_ptr().expose_provenance();
         let number = loop {
             let full = word.filled() == Block::<T>::CAPACITY;
             if word.has(DEAD) || (word.block() != 0 && !full) {
-                // SAFETY: nobody else has seen this block.
+                // SAFETY: the block has not been published.
                 unsafe { Block::free(fresh) };
                 return if word.has(DEAD) {
                     Pushed::Closed(value)
@@ -324,7 +336,7 @@ impl<T> MpscQueue<T> {
                 word.number()
             };
             let number = (last + 1) & NUMBER_MAX;
-            // SAFETY: nobody else has seen this block.
+            // SAFETY: the block has not been published.
             unsafe { fresh.as_ref() }.number.set(number);
             let next = Word::new(number, address, 1, flags).0;
             match gate
@@ -359,11 +371,12 @@ impl<T> MpscQueue<T> {
         })
     }
 
-    /// Takes the oldest message. `None` if none is readable now: the lane is empty, or a producer is between its
-    /// claim and its flag.
+    /// Dequeues the oldest message. Returns `None` if the queue is empty or the next slot is
+    /// claimed but unpublished.
     ///
     /// # Safety
-    /// The caller owns the actor.
+    ///
+    /// The caller must own the actor.
     #[inline]
     pub(crate) unsafe fn pop(&self) -> Option<Popped<T>> {
         // SAFETY: the owner alone touches the head.
@@ -391,12 +404,13 @@ impl<T> MpscQueue<T> {
             if next.is_null() {
                 return None;
             }
-            // SAFETY: every slot is consumed and the linking producer is done: nobody touches this block again.
+            // SAFETY: every slot is consumed and the linking producer is done, so no access
+            // follows.
             unsafe { Block::free(block) };
             // SAFETY: it was linked, and this owner alone frees it.
             let ahead = unsafe { &*next };
             if !ahead.next.load(Ordering::Relaxed).is_null() {
-                // Its producers are done with it, so nothing is taken from them.
+                // Producers have moved past this block, so prefetching does not contend with them.
                 // SAFETY: as above.
                 unsafe { Block::fetch_lines(NonNull::from(ahead)) };
             }
@@ -408,7 +422,7 @@ impl<T> MpscQueue<T> {
         }
     }
 
-    /// The consumer comes to the first slot of a block.
+    /// Moves the consumer to the first slot of `block`.
     #[cfg_attr(not(debug_assertions), inline(always))]
     fn stand_at(&self, block: &Block<T>) {
         self.position.set(Position::new(block.number.get(), 0).0);
@@ -425,11 +439,12 @@ impl<T> MpscQueue<T> {
         Some(unsafe { popped.take() })
     }
 
-    /// Ends a turn: makes the actor idle if nothing waits. Gives the last block back, so that an idle actor owns
-    /// none.
+    /// Ends a turn, making the actor idle if nothing is pending. Frees the last block, so an idle
+    /// actor holds none.
     ///
     /// # Safety
-    /// The caller owns the actor, and gives it up if the answer is [`Settle::Idle`].
+    ///
+    /// The caller must own the actor, and loses ownership if the result is [`Settle::Idle`].
     pub(crate) unsafe fn settle(&self, gate: &AtomicState) -> Settle {
         // SAFETY: the owner alone touches the head. The reference ends before the ownership does.
         let head = unsafe { &mut *self.head() };
@@ -440,7 +455,7 @@ impl<T> MpscQueue<T> {
             let address = block.expose_provenance();
             Word::new(position.number(), address, position.index(), OPEN)
         };
-        // The head must be clear before the word says idle: the next owner may start at once.
+        // Clear the head before the state becomes idle: the next owner may start immediately.
         *head = ptr::null_mut();
         self.leave_block(position);
         match gate
@@ -449,7 +464,8 @@ impl<T> MpscQueue<T> {
         {
             Ok(_) => {
                 if let Some(block) = NonNull::new(block) {
-                    // SAFETY: the word named exactly the consumed slots, and has left this block.
+                    // SAFETY: all claimed slots are consumed, and the state word no longer points
+                    // to this block.
                     unsafe { Block::free(block) };
                 }
                 Settle::Idle
@@ -466,10 +482,11 @@ impl<T> MpscQueue<T> {
         }
     }
 
-    /// Whether no message waits, and none is on its way in.
+    /// Returns `true` if no message is queued or being pushed.
     ///
     /// # Safety
-    /// The caller owns the actor.
+    ///
+    /// The caller must own the actor.
     pub(crate) unsafe fn is_empty(&self, gate: &AtomicState) -> bool {
         let word = Word(gate.word.load(Ordering::Acquire));
         // A block that was not taken yet holds a message.
@@ -483,7 +500,7 @@ impl<T> MpscQueue<T> {
         self.position.set(end.0);
     }
 
-    /// Where the lane ends now.
+    /// Returns the current end of the queue.
     pub(crate) fn end(&self, gate: &AtomicState) -> Mark {
         let word = Word(gate.word.load(Ordering::Acquire));
         Mark {
@@ -492,25 +509,28 @@ impl<T> MpscQueue<T> {
         }
     }
 
-    /// Whether everything before `mark` was taken. To be asked before each [`MpscQueue::pop`] from the moment of the
-    /// mark on, until it says so: the head stands at each place once, and what comes later may lie in a block that came
-    /// back. It need not be true again.
+    /// Returns `true` if all messages before `mark` have been dequeued.
+    ///
+    /// Call this before every [`MpscQueue::pop`] from taking the mark until it first returns
+    /// `true`. Later results are unreliable, because the head moves on and blocks are reused.
     ///
     /// # Safety
-    /// The caller owns the actor, and has not settled since the mark.
+    ///
+    /// The caller must own the actor and must not have settled since taking the mark.
     pub(crate) unsafe fn is_past(&self, mark: Mark) -> bool {
         // SAFETY: the owner alone touches the head.
         let head = unsafe { *self.head() };
         mark.block == 0 || (head.addr() == mark.block && self.position().index() >= mark.filled)
     }
 
-    /// Closes the lane for ever and hands every message that is still in it to `leftover`, oldest first.
-    /// Messages whose producer is between its claim and its flag are waited for. Later pushes fail.
+    /// Closes the queue permanently and passes the remaining messages to `leftover`, oldest first.
+    /// Waits for claimed slots to be published. Later pushes fail.
     ///
-    /// If `leftover` panics, the rest stays in the lane and is dropped with it.
+    /// If `leftover` panics, the remaining messages are dropped with the queue.
     ///
     /// # Safety
-    /// The caller owns the actor, and keeps it.
+    ///
+    /// The caller must own the actor, and retains ownership.
     pub(crate) unsafe fn close(&self, gate: &AtomicState, mut leftover: impl FnMut(T)) {
         let last = Word(gate.word.swap(DEAD, Ordering::AcqRel));
         let mut step = 0;
@@ -526,7 +546,8 @@ impl<T> MpscQueue<T> {
                         if let Some(block) = NonNull::new(*head) {
                             *head = ptr::null_mut();
                             self.leave_block(self.position());
-                            // SAFETY: every claimed slot is consumed, and DEAD forbids further claims.
+                            // SAFETY: every claimed slot is consumed, and DEAD forbids further
+                            // claims.
                             unsafe { Block::free(block) };
                         }
                         return;
@@ -541,8 +562,8 @@ impl<T> MpscQueue<T> {
 impl<T> Drop for MpscQueue<T> {
     #[allow(unsafe_code)]
     fn drop(&mut self) {
-        // Exclusive access: every producer is done. What is left is readable without waiting.
-        // SAFETY: `&mut self` is ownership.
+        // All producers are done, so the remaining messages are readable without waiting.
+        // SAFETY: `&mut self` implies ownership.
         while let Some(value) = unsafe { self.pop_value() } {
             drop(value);
         }

@@ -1,25 +1,26 @@
-//! Room for one value that two threads hand over by an atomic beside it.
+//! Storage for one value that is passed between threads under the control of a separate atomic.
 //!
 //! # Soundness
 //!
-//! A place knows nothing of who may touch it; its methods are unsafe, and the protocol of the atomic beside it
-//! is the argument. Under `--cfg akt_loom` loom checks every access.
+//! A `Place` does no synchronization. Its accessors are unsafe, and callers justify them by the
+//! protocol of that atomic. Under `--cfg akt_loom`, loom checks every access.
 
 use std::mem::MaybeUninit;
 
 use crate::base::sync::UnsafeCell;
 
-/// A value that may be there.
+/// A possibly uninitialized value.
 pub(crate) struct Place<T>(UnsafeCell<MaybeUninit<T>>);
 
 #[allow(unsafe_code)]
 impl<T> Place<T> {
     pub(crate) const VACANT: fn() -> Self = || Self(UnsafeCell::new(MaybeUninit::uninit()));
 
-    /// Puts a value here.
+    /// Stores a value.
     ///
     /// # Safety
-    /// Nobody else touches the place now, and no value is lost here that was to be dropped.
+    ///
+    /// The caller must have exclusive access and must not overwrite a value that needs dropping.
     #[cfg_attr(not(debug_assertions), inline(always))]
     pub(crate) unsafe fn put(&self, value: T) {
         self.0.with_mut(|place| {
@@ -29,16 +30,18 @@ impl<T> Place<T> {
         });
     }
 
-    /// Tells loom that the place is about to be freed: nobody may touch it at the same time, or later.
+    /// Tells loom that the storage is about to be freed, so concurrent or later accesses are
+    /// errors.
     #[cfg_attr(not(debug_assertions), inline(always))]
     pub(crate) fn retire(&self) {
         self.0.with_mut(|_| ());
     }
 
-    /// The value.
+    /// Borrows the value.
     ///
     /// # Safety
-    /// A value was put here, and nobody takes it or touches the place otherwise as long as the result is used.
+    ///
+    /// A value must be present, and must not be taken or otherwise accessed during the borrow.
     #[cfg_attr(not(debug_assertions), inline(always))]
     pub(crate) unsafe fn peek(&self) -> &T {
         self.0.with_mut(|place| {
@@ -49,10 +52,11 @@ impl<T> Place<T> {
         })
     }
 
-    /// Takes the value out.
+    /// Moves the value out.
     ///
     /// # Safety
-    /// A value was put here, was not taken since, and nobody else touches the place now.
+    ///
+    /// A value must be present, and the caller must have exclusive access.
     #[cfg_attr(not(debug_assertions), inline(always))]
     pub(crate) unsafe fn take(&self) -> T {
         self.0.with_mut(|place| {

@@ -1,22 +1,24 @@
-//! Thread-cached memory for blocks, cells, futures and reply cells.
+//! A thread-caching memory pool for blocks, cells, futures and reply cells.
 //!
-//! An allocation of the general allocator costs 15–20 ns and frees from another thread cost more; a message path
-//! with a budget of 25 ns has room for neither. Here a thread takes from and gives to its own magazine (an array
-//! of pointers, 2–4 ns), and exchanges 64 at a time with a depot under a lock, so the flow from a producer to a
-//! consumer thread costs one lock per 64 objects. Depots are filled with chunks of 64 objects, or of as many as fit into
-//! a [region](super::region) once a class is large, which are kept: memory that was needed once is used again, never returned to
-//! the operating system.
+//! The global allocator takes 15–20 ns per allocation and more for a cross-thread free, which is
+//! too slow for a message path with a 25 ns budget. Here each thread allocates from and frees to
+//! its own magazine, an array of pointers (2–4 ns). Magazines exchange batches of 64 with a locked
+//! depot, so a producer and a consumer lock once per 64 objects. Depots grow by 64 objects, or by a
+//! [region](super::region) once a class is large. Memory is reused but never returned to the
+//! operating system.
 //!
-//! Two families of sizes: *raw* memory in steps of 64 bytes, aligned to 64, and *lane blocks* by the stride of
-//! their slots, aligned to 512, which keep the invariant that the bytes between `next` and the end are as a
-//! consumer left them (see `block.rs`). Larger objects go to the general allocator.
+//! There are two kinds of size class. *Raw* classes are multiples of 64 bytes, aligned to 64.
+//! *Block* classes are keyed by slot stride and aligned to 512, and preserve all bytes after `next`
+//! as the consumer left them (see `block.rs`). Larger objects use the global allocator.
 //!
 //! # Soundness
 //!
-//! An object is in exactly one place: with its user, in one thread's magazine, or in the depot under its lock.
-//! Magazines are reached through a thread-local whose borrow never leaves this file. With `--cfg akt_sanitize`
-//! nothing is pooled, so that the address sanitizer sees each object's true lifetime; unless `AKT_POOLED` is set, with which the
-//! thread sanitizer sees the pool itself, and memory that changes threads by it.
+//! An object has exactly one owner: its user, one thread's magazine or the locked depot. Magazines
+//! are thread-local, and borrows of them never leave this file.
+//!
+//! `--cfg akt_sanitize` disables pooling, so that AddressSanitizer sees each object's real
+//! lifetime. Setting `AKT_POOLED` enables it again, so that ThreadSanitizer can check the pool and
+//! the memory it moves between threads.
 
 use std::alloc::{Layout, alloc, alloc_zeroed as std_alloc_zeroed, dealloc, handle_alloc_error};
 use std::cell::{Cell, UnsafeCell};
@@ -27,7 +29,7 @@ use parking_lot::Mutex;
 
 use super::region::{REGION, region};
 
-/// Objects that move between a thread and a depot at once, and objects of a chunk.
+/// The number of objects in a depot transfer and in a chunk.
 const BATCH: usize = 64;
 /// Objects of one class that a thread keeps at most.
 const FULL: usize = 2 * BATCH;
@@ -36,7 +38,7 @@ const RAW_STEP: usize = 64;
 /// Raw objects up to this size are pooled.
 const RAW_MAX: usize = 1024;
 const RAW_CLASSES: usize = RAW_MAX / RAW_STEP;
-/// Lane blocks whose slots are up to this far apart are pooled.
+/// The largest slot stride of a pooled block.
 pub(super) const STRIDE_MAX: usize = 128;
 const BLOCK_CLASSES: usize = STRIDE_MAX + 1;
 const CLASSES: usize = RAW_CLASSES + BLOCK_CLASSES;
@@ -56,8 +58,8 @@ fn is_pooled() -> bool {
     *POOLED
 }
 
-/// From so many bytes of a class on it grows by whole regions: by a quarter at most, then, for each thread that finds nothing
-/// left at the same moment.
+/// A class of at least this size grows by whole regions. That adds at most a quarter for each
+/// thread that finds the depot empty at the same time.
 const LARGE: usize = 4 * REGION;
 
 /// Batches of free objects of one class, shared by all threads.
@@ -69,7 +71,7 @@ struct Stock {
     bytes: usize,
 }
 
-// SAFETY: the pointers are free objects; whoever takes a batch out of the lock owns them.
+// SAFETY: the pointers are free objects, owned by the thread that removes them under the lock.
 #[allow(unsafe_code)]
 unsafe impl Sync for Depot {}
 
@@ -80,12 +82,12 @@ static DEPOTS: [Depot; CLASSES] = [const {
     }))
 }; CLASSES];
 
-/// One thread's free objects of one class: an array that is made when it is first needed. It has no destructor, so that to
-/// reach it is one access to the thread's memory; [`Closing`] empties it.
+/// A lazily allocated array of one thread's free objects of one class. It has no destructor, so
+/// reaching it takes a single thread-local access. [`Closing`] empties it.
 struct Magazine {
     objects: *mut NonNull<u8>,
     len: usize,
-    /// Objects that have room; 0 before the array is made, and for good when the thread ends.
+    /// The capacity: 0 before the array is allocated and after the thread starts to exit.
     room: usize,
 }
 
@@ -106,19 +108,19 @@ impl Magazine {
     fn pop(&mut self) -> Option<NonNull<u8>> {
         let len = self.len.checked_sub(1)?;
         self.len = len;
-        // SAFETY: the place lies in the array.
+        // SAFETY: the index is within the array.
         let place = unsafe { self.objects.add(len) };
-        // SAFETY: the first `len` places are filled, and the last of them is not one of these any more.
+        // SAFETY: this was the last initialized element, and `len` now excludes it.
         Some(unsafe { place.read() })
     }
 
-    /// False if there is no room.
+    /// Returns `false` if the magazine is full.
     #[cfg_attr(not(debug_assertions), inline(always))]
     fn push(&mut self, object: NonNull<u8>) -> bool {
         if self.len == self.room {
             return false;
         }
-        // SAFETY: the array has `room` places.
+        // SAFETY: the array has `room` elements.
         let place = unsafe { self.objects.add(self.len) };
         // SAFETY: as above; what is there was read before.
         unsafe { place.write(object) };
@@ -126,7 +128,7 @@ impl Magazine {
         true
     }
 
-    /// Makes the array.
+    /// Allocates the array.
     fn open(&mut self) {
         if self.objects.is_null() {
             let array: Box<[MaybeUninit<NonNull<u8>>; FULL]> =
@@ -136,7 +138,7 @@ impl Magazine {
         }
     }
 
-    /// Empties it for good.
+    /// Frees the array and returns its objects.
     fn close(&mut self) -> Vec<NonNull<u8>> {
         let left = std::iter::from_fn(|| self.pop()).collect();
         if !self.objects.is_null() {
@@ -149,7 +151,7 @@ impl Magazine {
     }
 }
 
-/// Gives everything back when the thread ends.
+/// Returns all cached objects when the thread exits.
 struct Closing;
 
 impl Drop for Closing {
@@ -159,7 +161,7 @@ impl Drop for Closing {
         for class in 0..CLASSES {
             // SAFETY: as in `magazine`.
             let left = unsafe { magazine(class) }.map_or_else(Vec::new, Magazine::close);
-            // What is no whole batch is filled up from the depot or stays behind: at most 63 objects a class.
+            // A partial batch, at most 63 objects per class, waits there until it is complete.
             strand(class, left);
         }
     }
@@ -167,26 +169,27 @@ impl Drop for Closing {
 
 thread_local! {
     static CACHE: UnsafeCell<Cache> = const { UnsafeCell::new(Cache { magazines: [Magazine::EMPTY; CLASSES] }) };
-    /// Whether the thread is ending: what is freed from then on goes to other threads.
+    /// Whether the thread is exiting. Objects freed after that go to other threads.
     static IS_CLOSED: Cell<bool> = const { Cell::new(false) };
     static CLOSING: Closing = const { Closing };
 }
 
-/// This thread's free objects of a class.
+/// Returns this thread's magazine for `class`.
 ///
 /// # Safety
-/// The result is used up before the next call, and nothing of another file is called meanwhile.
+///
+/// The borrow must end before the next call, and no code outside this file may run during it.
 #[cfg_attr(not(debug_assertions), inline(always))]
 #[allow(unsafe_code)]
 unsafe fn magazine<'a>(class: usize) -> Option<&'a mut Magazine> {
-    // SAFETY: the thread-local is this thread's and lives for as long as it, and no other borrow is alive, as the caller
-    // promises.
+    // SAFETY: the thread-local is this thread's and lives for as long as it, and no other borrow is
+    // alive, as the caller promises.
     unsafe { &mut *CACHE.with(UnsafeCell::get) }
         .magazines
         .get_mut(class)
 }
 
-/// Left-overs of threads that ended, smaller than a batch.
+/// Partial batches left by threads that have exited.
 static STRANDED: [Stranded; CLASSES] = [const { Stranded(Mutex::new(Vec::new())) }; CLASSES];
 
 struct Stranded(Mutex<Vec<NonNull<u8>>>);
@@ -234,18 +237,18 @@ fn refill(class: usize, size: usize, align: usize) -> Batch {
     }
 }
 
-/// Takes the first cache line of each object from the thread that used it last, all at once: whoever uses the objects one after
-/// the other would wait for each.
+/// Prefetches the first cache line of every object for writing, to avoid a stall on each later use.
 #[allow(unsafe_code)]
 fn claim_lines(batch: &Batch) {
     for object in batch {
-        // SAFETY: the batch is this thread's. The first byte of free memory means nothing: in a lane block it is part of `next`,
-        // which is written before anybody sees the block. Volatile, since nobody reads it.
+        // SAFETY: this thread owns the batch. The first byte of a free object is unused: in a block
+        // it belongs to `next`, which is written before the block is published. The write is
+        // volatile because it is never read.
         unsafe { object.as_ptr().write_volatile(0) };
     }
 }
 
-/// A batch of memory that was never used: zeroed for lane blocks, as it comes for the rest.
+/// Allocates a new batch. Queue blocks are zeroed; raw objects may be uninitialized.
 #[allow(unsafe_code)]
 fn fresh(class: usize, size: usize, align: usize) -> Batch {
     let chunk = size * BATCH;
@@ -257,7 +260,7 @@ fn fresh(class: usize, size: usize, align: usize) -> Batch {
     });
     if is_large && let Some(region) = region() {
         let mut batches = (0..REGION / chunk).map(|nth| {
-            // SAFETY: so many chunks lie in the region.
+            // SAFETY: the region holds this many chunks.
             cut(unsafe { region.byte_add(nth * chunk) }, size)
         });
         let first = batches.next();
@@ -287,8 +290,8 @@ fn cut(chunk: NonNull<u8>, size: usize) -> Batch {
     batch
 }
 
-/// An object from this thread's magazine. What is not there most often is a function of its own, so that callers, who know
-/// the class when they are compiled, have a few instructions of this.
+/// Allocates from this thread's magazine. The slow path is a separate function, so with a constant
+/// class this inlines to a few instructions.
 #[cfg_attr(not(debug_assertions), inline(always))]
 #[allow(unsafe_code)]
 fn class_alloc(class: usize, size: usize, align: usize) -> NonNull<u8> {
@@ -340,7 +343,7 @@ fn class_free_slow(class: usize, object: NonNull<u8>) {
     // SAFETY: nothing is called meanwhile.
     let full = unsafe { magazine(class) }.and_then(|magazine| {
         let batch = (magazine.len == FULL).then(|| {
-            // It is filled from there on.
+            // `object` is only a placeholder: every element is replaced.
             [object; BATCH].map(|other| magazine.pop().unwrap_or(other))
         });
         magazine.push(object);
@@ -351,14 +354,14 @@ fn class_free_slow(class: usize, object: NonNull<u8>) {
     }
 }
 
-/// Sees to it that this thread can keep objects of the class; false if it is ending.
+/// Prepares this thread's magazine for `class`. Returns `false` if the thread is exiting.
 #[allow(unsafe_code)]
 fn open(class: usize) -> bool {
-    // Asking for it has the thread call its destructor.
+    // Accessing `CLOSING` registers its destructor.
     if IS_CLOSED.get() || CLOSING.try_with(|_| ()).is_err() {
         return false;
     }
-    // SAFETY: nothing of another file is called meanwhile but the general allocator.
+    // SAFETY: the only external code that runs during the borrow is the global allocator.
     if let Some(magazine) = unsafe { magazine(class) } {
         magazine.open();
     }
@@ -374,7 +377,7 @@ fn layout(size: usize, align: usize) -> Layout {
     layout
 }
 
-/// Zeroed memory for lane blocks from the general allocator.
+/// Allocates zeroed memory for queue blocks from the global allocator.
 #[allow(unsafe_code)]
 pub(super) fn alloc_zeroed(layout: Layout) -> NonNull<u8> {
     debug_assert!(layout.size() > 0);
@@ -387,7 +390,7 @@ pub(super) fn alloc_zeroed(layout: Layout) -> NonNull<u8> {
     NonNull::new(memory).unwrap_or_else(|| handle_alloc_error(layout))
 }
 
-/// Memory from the general allocator, as it comes.
+/// Allocates uninitialized memory from the global allocator.
 #[allow(unsafe_code)]
 fn alloc_raw(layout: Layout) -> NonNull<u8> {
     debug_assert!(layout.size() > 0);
@@ -396,10 +399,10 @@ fn alloc_raw(layout: Layout) -> NonNull<u8> {
     NonNull::new(memory).unwrap_or_else(|| handle_alloc_error(layout))
 }
 
-/// Memory for a lane block whose slots are `stride` apart.
+/// Allocates a queue block with the given slot stride.
 #[cfg_attr(
     any(akt_loom, akt_shuttle),
-    allow(dead_code, reason = "blocks of a model are no raw memory")
+    allow(dead_code, reason = "model checkers do not use raw blocks")
 )]
 #[inline]
 pub(super) fn block_alloc(stride: usize, size: usize) -> NonNull<u8> {
@@ -410,13 +413,15 @@ pub(super) fn block_alloc(stride: usize, size: usize) -> NonNull<u8> {
     }
 }
 
-/// Gives a lane block back.
+/// Frees a queue block.
 ///
 /// # Safety
-/// `block` came from [`block_alloc`] with the same stride and size, nobody uses it, and its flags are all 0.
+///
+/// `block` must come from [`block_alloc`] with the same stride and size, be unused and have all
+/// flags cleared.
 #[cfg_attr(
     any(akt_loom, akt_shuttle),
-    allow(dead_code, reason = "blocks of a model are no raw memory")
+    allow(dead_code, reason = "model checkers do not use raw blocks")
 )]
 #[inline]
 #[allow(unsafe_code)]
@@ -442,7 +447,7 @@ fn raw_class(wanted: Layout) -> Option<usize> {
     Some((wanted.size() - 1) / RAW_STEP)
 }
 
-/// [`class_alloc`] for raw memory. A call, unlike for blocks: there is one for each ask, in functions that are better small.
+/// [`class_alloc`] for raw memory. Not inlined, to keep the code for each ask small.
 #[inline(never)]
 fn raw_class_alloc(class: usize) -> NonNull<u8> {
     class_alloc(class, (class + 1) * RAW_STEP, RAW_STEP)
@@ -453,7 +458,7 @@ fn raw_class_free(class: usize, object: NonNull<u8>) {
     class_free(class, object);
 }
 
-/// Uninitialised memory of `wanted` layout; its size must not be zero.
+/// Allocates uninitialized memory. The size of `wanted` must not be zero.
 #[inline]
 #[allow(unsafe_code)]
 pub(crate) fn raw_alloc(wanted: Layout) -> NonNull<u8> {
@@ -462,15 +467,16 @@ pub(crate) fn raw_alloc(wanted: Layout) -> NonNull<u8> {
     }
     assert!(
         wanted.size() > 0,
-        "invariant: the pool holds no objects without size"
+        "invariant: the pool holds no zero-sized objects"
     );
     alloc_raw(wanted)
 }
 
-/// Gives memory back.
+/// Frees raw memory.
 ///
 /// # Safety
-/// `object` came from [`raw_alloc`] with the same layout, and nobody uses it.
+///
+/// `object` must come from [`raw_alloc`] with the same layout and be unused.
 #[inline]
 #[allow(unsafe_code)]
 pub(crate) unsafe fn raw_free(object: NonNull<u8>, wanted: Layout) {

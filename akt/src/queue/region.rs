@@ -1,22 +1,22 @@
-//! Large pieces of memory from the operating system, in pages that are large as well.
+//! Memory regions backed by huge pages.
 //!
-//! The first access to each page of fresh memory is a fault, which the system answers by clearing the page. For pages of 4 KB
-//! that takes longer than to make the twenty actors that fit in; in a virtual machine, several times as long. Pages of 2 MB
-//! cost a sixth of that for the same memory. Most systems give them only to those who ask (`madvise(2)`), and small ones where
-//! there are no large ones left. The price is that whoever touches a piece first waits about 0.2 ms, once for 2 MB, instead of
-//! 2 µs for each 4 KB.
+//! The first access to a page faults, and the kernel zeroes it. For a 4 KB page this takes longer
+//! than spawning the twenty actors that fit in it, and several times longer in a virtual machine. 2
+//! MB pages cost a sixth as much per byte. Most systems provide them only on request
+//! (`madvise(2)`), and fall back to small pages. The trade-off is one stall of about 0.2 ms per 2
+//! MB instead of 2 µs per 4 KB.
 //!
 //! # Soundness
 //!
-//! What the system maps anonymously is zeroed, and belongs to nobody else. The ends that are given back are pages of the same
-//! mapping, which nobody has seen.
+//! An anonymous mapping is zeroed and unaliased. The ends that are unmapped belong to the same
+//! mapping and have never been handed out.
 
 use std::ptr::NonNull;
 
-/// Bytes of a piece, and its alignment: a large page.
+/// The size and alignment of a region: one huge page.
 pub(super) const REGION: usize = 2 << 20;
 
-/// A piece of zeroed memory, for good. None if there is none, or if this system has no such pages.
+/// Maps a zeroed region that is never freed. Returns `None` on failure or on unsupported platforms.
 #[cfg(target_os = "linux")]
 #[allow(unsafe_code)]
 pub(super) fn region() -> Option<NonNull<u8>> {
@@ -24,8 +24,8 @@ pub(super) fn region() -> Option<NonNull<u8>> {
         libc::PROT_READ | libc::PROT_WRITE,
         libc::MAP_PRIVATE | libc::MAP_ANONYMOUS,
     );
-    // Twice as much as is wanted holds an aligned piece, wherever it lies.
-    // SAFETY: a new mapping at an address that the system chooses touches no other memory.
+    // A mapping of twice the size always contains an aligned region.
+    // SAFETY: a new mapping at an address that the kernel chooses affects no other memory.
     let mapped = unsafe { libc::mmap(std::ptr::null_mut(), 2 * REGION, access, kind, -1, 0) };
     if mapped == libc::MAP_FAILED {
         return None;
@@ -63,7 +63,7 @@ mod tests {
         let (one, other) = (region().expect("memory"), region().expect("memory"));
         for piece in [one, other] {
             assert_eq!(piece.addr().get() % REGION, 0);
-            // SAFETY: the piece has so many zeroed bytes, and is this test's.
+            // SAFETY: the test owns the region, which has `REGION` zeroed bytes.
             let bytes = unsafe { std::slice::from_raw_parts_mut(piece.as_ptr(), REGION) };
             assert!(bytes.iter().all(|byte| *byte == 0));
             bytes.fill(1);

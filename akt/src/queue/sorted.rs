@@ -1,25 +1,24 @@
-//! Queues that do not give messages out in the order of their arrival. Plain data: whoever shares one puts a lock around
-//! it.
+//! Priority and fair queues. They are not synchronized, so sharing one requires a lock.
 //!
-//! | queue | order |
+//! | Queue | Order |
 //! |---|---|
-//! | [`Priority`] | the most urgent first; equally urgent ones in the order of their arrival, or in any |
-//! | [`Fair`] | one of each sender in turn; those of one sender in the order of their arrival |
+//! | [`Priority`] | Highest priority first; FIFO or unspecified within a priority |
+//! | [`Fair`] | Round-robin across senders; FIFO for each sender |
 //!
-//! Both may hold *marks* beside messages, which take no room: in their place, they come after what was pushed before
-//! them with the same priority, or by the same sender.
+//! Both can also hold *marks*, which do not count toward capacity. A mark is dequeued after all
+//! earlier entries with the same priority or sender.
 //!
-//! Who took something out and cannot use it yet gives it back: then it is in its place again, as if it had never left.
+//! An entry that was dequeued but cannot be handled yet can be returned to its original position.
 
 use std::cmp::Ordering;
 use std::collections::{BTreeSet, BinaryHeap, VecDeque};
 
 use crate::base::numbered::Numbered;
 
-/// A message with its place in the order.
+/// A message with its sort key.
 struct Ranked<T> {
     priority: u8,
-    /// Counts down for what comes, since a heap gives out the greatest, and up for what comes back.
+    /// Decreases for new entries, since this is a max-heap, and increases for returned ones.
     age: u64,
     is_mark: bool,
     value: T,
@@ -45,26 +44,26 @@ impl<T> Ord for Ranked<T> {
     }
 }
 
-/// A value that was given out and comes back.
+/// A dequeued value that is being returned to its queue.
 pub(crate) struct Returned<T> {
     pub(crate) value: T,
     pub(crate) is_mark: bool,
-    /// How urgent it is: for a queue by priority.
+    /// Used by the priority queue.
     pub(crate) priority: u8,
-    /// Who sent it: for a fair queue.
+    /// Used by the fair queue.
     pub(crate) sender: u64,
 }
 
-/// The age of the first message: there is more room on both sides than any queue needs.
+/// The age of the first message, which leaves ample range in both directions.
 const MIDDLE: u64 = u64::MAX / 2;
 
-/// The most urgent message first.
+/// A queue that yields the message with the highest priority first.
 pub(crate) struct Priority<T> {
     heap: BinaryHeap<Ranked<T>>,
-    /// Whether equally urgent messages keep their order.
+    /// Whether messages of equal priority keep their order.
     stable: bool,
     next_age: u64,
-    /// The age of what came back last: none is greater.
+    /// The greatest age, which belongs to the most recently returned entry.
     oldest: u64,
     marks: usize,
 }
@@ -87,14 +86,14 @@ impl<T> Priority<T> {
         }
     }
 
-    /// Messages that come later are younger than the mark, also if they have no order among each other.
+    /// Pushes a mark. Later messages of that priority follow it, even if the queue is not stable.
     pub(crate) fn push_mark(&mut self, priority: u8, value: T) {
         self.next_age -= 1;
         self.insert(priority, self.next_age, value, true);
         self.next_age -= 1;
     }
 
-    /// Takes back what was given out, in that order: each is before what waits with the same priority, as it was.
+    /// Returns dequeued entries, in order, ahead of queued entries of the same priority.
     pub(crate) fn take_back(&mut self, returned: Vec<Returned<T>>) {
         for back in returned.into_iter().rev() {
             self.oldest += 1;
@@ -121,29 +120,29 @@ impl<T> Priority<T> {
         Some(first.value)
     }
 
-    /// How many messages wait; marks are none.
+    /// Returns the number of messages, excluding marks.
     pub(crate) fn len(&self) -> usize {
         self.heap.len() - self.marks
     }
 }
 
-/// The sender of what came before all senders: no actor has this number.
+/// The pseudo-sender of entries that precede all senders. No actor has this ID.
 const FIRST: u64 = u64::MAX;
 
-/// One message of each sender in turn.
+/// A queue that serves senders round-robin.
 pub(crate) struct Fair<T> {
-    /// What comes before everything else, whoever sent it.
+    /// Entries that precede those of all senders.
     first: Marked<T>,
-    /// Only senders of which something waits: nobody is remembered for having sent once.
+    /// Holds only senders with queued entries, so past senders use no memory.
     senders: Numbered<Waiting<T>>,
-    /// The same senders, in the order in which they have their turn.
+    /// The same senders, in round-robin order.
     turns: VecDeque<u64>,
 }
 
 /// Messages in the order of their arrival, each with whether it is a mark.
 pub(crate) type Marked<T> = VecDeque<(T, bool)>;
 
-/// What waits of one sender.
+/// The queued entries of one sender.
 struct Waiting<T> {
     queue: Marked<T>,
     marks: usize,
@@ -167,7 +166,7 @@ impl<T> Fair<T> {
         }
     }
 
-    /// How many messages of `sender` wait; marks are none.
+    /// Returns the number of messages from `sender`, excluding marks.
     pub(crate) fn len_of(&self, sender: u64) -> usize {
         let waiting = self.senders.get(sender);
         waiting.map_or(0, |waiting| waiting.queue.len() - waiting.marks)
@@ -177,18 +176,18 @@ impl<T> Fair<T> {
         self.insert(sender, value, false);
     }
 
-    /// After everything that `sender` has sent.
+    /// Pushes a mark behind all entries from `sender`.
     pub(crate) fn push_mark(&mut self, sender: u64, value: T) {
         self.insert(sender, value, true);
     }
 
-    /// Before everything that has a sender, in the order of these calls.
+    /// Pushes an entry ahead of all senders. Such entries keep their order.
     pub(crate) fn push_first(&mut self, value: T) {
         self.first.push_back((value, false));
     }
 
-    /// Takes back what was given out, in that order: of each sender it is before what still waits, and the senders have
-    /// the turns again that they had.
+    /// Returns dequeued entries, in order, to the front of their senders' queues, and restores the
+    /// round-robin order.
     pub(crate) fn take_back(&mut self, returned: Vec<Returned<T>>) {
         let mut seen = BTreeSet::new();
         let senders = returned.iter().map(|back| back.sender);
@@ -220,7 +219,7 @@ impl<T> Fair<T> {
         }
     }
 
-    /// What waits of a sender, who is known from now on.
+    /// Returns the sender's queue, creating it if necessary.
     fn waiting(&mut self, sender: u64) -> Option<&mut Waiting<T>> {
         if !self.senders.contains(sender) {
             self.senders.insert(sender, Waiting::default());
@@ -232,7 +231,7 @@ impl<T> Fair<T> {
     pub(crate) fn pop(&mut self) -> Option<(u64, T)> {
         if let Some((first, _)) = self.first.pop_front() {
             if self.first.is_empty() {
-                // Such are few, and come once in a life.
+                // These entries are few and occur only once in an actor's lifetime.
                 self.first = VecDeque::new();
             }
             return Some((FIRST, first));
@@ -253,9 +252,9 @@ impl<T> Fair<T> {
     }
 }
 
-/// Shrinks a queue that a flood has left with far more room than it needs.
+/// Shrinks a queue that has far more capacity than it needs after a burst.
 fn give_memory_back(len: usize, capacity: usize, shrink: impl FnOnce(usize)) {
-    /// Room that is kept in any case.
+    /// The capacity that is always retained.
     const KEPT: usize = 64;
     if capacity > KEPT && len < capacity / 8 {
         shrink((len * 2).max(KEPT));

@@ -1,11 +1,13 @@
-//! The closable list of rare messages: the system lane (stop, watch, a child's end).
+//! The system queue: a closable list of infrequent messages such as stop, watch and child
+//! termination.
 //!
 //! # Soundness
 //!
-//! A Treiber stack whose consumer takes the whole list by one swap, so there is no pop and no ABA hazard. A node
-//! belongs to its producer until the compare-exchange publishes it, then to whoever swapped it out, which is a [`Taken`].
-//! `CLOSED` is a non-null address that no node has; once it is in `head` nothing can be pushed. Nodes are pooled: they are
-//! made by one thread and freed by another, which the general allocator is slow at.
+//! This is a Treiber stack whose consumer takes the whole list with one swap, so there is no pop
+//! and no ABA hazard. The producer owns a node until the compare-exchange publishes it. After the
+//! swap, a [`Taken`] owns it. The closed sentinel is a non-null address that no node can have; once
+//! it is in `head`, pushes fail. Nodes are pooled because the global allocator is slow at
+//! cross-thread frees.
 
 use std::alloc::Layout;
 use std::ptr::{self, NonNull};
@@ -31,10 +33,11 @@ impl<T> Node<T> {
         node
     }
 
-    /// Moves the node out of its place, which is freed.
+    /// Moves the node out and frees its memory.
     ///
     /// # Safety
-    /// `node` came from [`Node::alloc`], and is the caller's alone.
+    ///
+    /// `node` must come from [`Node::alloc`], and the caller must own it exclusively.
     unsafe fn take(node: NonNull<Self>) -> Self {
         // SAFETY: as the caller promises; the place is not read again.
         let taken = unsafe { node.read() };
@@ -92,7 +95,8 @@ impl<T> Stack<T> {
         }
     }
 
-    /// Takes everything that was pushed, oldest first. Only the thread that may close the list calls this.
+    /// Takes everything that was pushed, oldest first. Only the thread that may close the list
+    /// calls this.
     pub(crate) fn take(&self) -> Taken<T> {
         let head = self.head.load(Ordering::Acquire);
         if head.is_null() || head == Self::closed() {
@@ -117,12 +121,12 @@ impl<T> Drop for Stack<T> {
     }
 }
 
-/// What was in a list, oldest first.
+/// An iterator over the values taken from a stack, oldest first.
 pub(crate) struct Taken<T>(*mut Node<T>);
 
 #[allow(unsafe_code)]
 impl<T> Taken<T> {
-    /// The nodes from the newest one on, which are the caller's alone, turned round.
+    /// Reverses the list that starts at `newest`, which the caller must own exclusively.
     fn in_order(mut newest: *mut Node<T>) -> Self {
         let mut oldest = ptr::null_mut();
         while let Some(mut node) = NonNull::new(newest) {

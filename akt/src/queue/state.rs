@@ -1,33 +1,35 @@
-//! The word: tail of the lane and state of the actor in one atomic.
+//! The state word: the mailbox tail and the actor's scheduling state in one atomic.
 //!
 //! ```text
 //!  63       48 47                    9 8      4 3     0
-//! ┌───────────┬───────────────────────┬────────┬───────┐    blocks are aligned to 512, so the low 9 bits are free;
-//! │ number of │ address of tail block │ filled │ flags │    user memory ends below 2^48 on the supported targets,
-//! │ the block │                       │        │       │    so the high 16 are
+//! ┌───────────┬───────────────────────┬────────┬───────┐
+//! │ number of │ address of tail block │ filled │ flags │
+//! │ the block │                       │        │       │
 //! └───────────┴───────────────────────┴────────┴───────┘
 //! ```
 //!
-//! `filled` counts the slots of the tail block that producers have claimed. The number says which block of the lane it
-//! is, modulo 2^16: the length of the lane is computed from it. The flags:
+//! Blocks are aligned to 512 bytes, which frees the low 9 bits. User addresses are below 2^48 on
+//! supported targets, which frees the high 16. `filled` counts the claimed slots of the tail block.
+//! The block's sequence number, modulo 2^16, is used to compute the queue length.
 //!
-//! | flag | meaning |
+//! | Flag | Meaning |
 //! |---|---|
-//! | `OPEN` | the actor is scheduled or running: somebody owns it, or will |
-//! | `NUDGE` | system messages or a wake-up wait; set on an actor that is not open, it also means scheduled |
-//! | `SUSPENDED` | a future of the actor is pending and nobody owns the actor; messages only queue |
-//! | `DEAD` | closed for ever |
+//! | `OPEN` | The actor is scheduled or running, so a thread owns it or will |
+//! | `NUDGE` | A system message or wake-up is pending; without `OPEN`, it also means scheduled |
+//! | `SUSPENDED` | The actor awaits a future and has no owner; messages do not schedule it |
+//! | `DEAD` | The mailbox is permanently closed |
 //!
-//! The whole word is 0 when the actor is idle with an empty mailbox. Because tail and state share the word,
-//! sending to an idle actor and claiming the right to schedule it are one compare-exchange: a wake-up cannot be
-//! lost between the two.
+//! The word is 0 when the actor is idle with an empty mailbox. A single compare-exchange both
+//! enqueues to an idle actor and wins the right to schedule it, so no wake-up can be lost in
+//! between.
 //!
 //! ```text
 //!            push / nudge                 begin
 //!   idle(0) ─────────────▶ scheduled ─────────────▶ running ──┬── settle ─▶ idle
-//!                              ▲                              ├── suspend ▶ suspended ── nudge ─▶ scheduled
+//!                              ▲                              ├── suspend ▶ suspended
 //!                              └──────── budget spent ────────┤
 //!                                                             └── close ──▶ dead
+//!   suspended ── nudge ─▶ scheduled
 //! ```
 
 use crate::base::sync::{AtomicUsize, Ordering};
@@ -44,18 +46,18 @@ pub(super) const FLAGS: usize = 15;
 const FILLED_SHIFT: u32 = 4;
 /// One more slot claimed.
 pub(super) const FILLED_ONE: usize = 1 << FILLED_SHIFT;
-/// Slots of a block at most: what five bits can count.
+/// The maximum number of slots per block, limited by the five-bit counter.
 pub(super) const FILLED_MAX: usize = 31;
 /// Blocks are aligned to this, which leaves the low bits of their address to count and flags.
 pub(super) const BLOCK_ALIGN: usize = 512;
-/// Addresses of blocks are below two to the power of this, which leaves the high bits to the number of the block.
+/// The width of a block address. The bits above it hold the block number.
 pub(super) const ADDRESS_BITS: u32 = 48;
 /// The largest number of a block; the next one is 0.
 pub(super) const NUMBER_MAX: usize = usize::MAX >> ADDRESS_BITS;
-/// What of a word is an address.
+/// The mask for the address bits.
 const ADDRESS: usize = (1 << ADDRESS_BITS) - BLOCK_ALIGN;
 
-/// The word as a plain value.
+/// A snapshot of the state word.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) struct Word(pub(super) usize);
 
@@ -84,10 +86,11 @@ impl Word {
     }
 }
 
-/// The atomic word of one actor.
+/// An actor's state word.
 ///
-/// Its methods that end a turn ([`AtomicState::begin`], [`AtomicState::suspend`]) may be called only by the thread that owns
-/// the actor; nothing here is unsafe, since the word guards memory but does not touch it.
+/// Only the thread that owns the actor may call [`AtomicState::begin`] and
+/// [`AtomicState::suspend`]. The methods are safe because they do not access the memory that the
+/// word guards.
 pub(crate) struct AtomicState {
     pub(super) word: AtomicUsize,
 }
@@ -100,16 +103,18 @@ impl AtomicState {
         }
     }
 
-    /// A new actor that its creator will schedule: somebody owns it already, so that pushes only queue.
+    /// Creates the state of an actor that its spawner owns and will schedule, so pushes only
+    /// enqueue.
     pub(crate) fn new_open() -> Self {
         Self {
             word: AtomicUsize::new(OPEN),
         }
     }
 
-    /// Notes that system messages or a wake-up wait. True if the caller must schedule the actor.
+    /// Flags a pending system message or wake-up. Returns `true` if the caller must schedule the
+    /// actor.
     ///
-    /// Release: what the caller wrote before is visible to the owner after its [`AtomicState::begin`].
+    /// The caller's earlier writes are visible to the owner after [`AtomicState::begin`].
     #[must_use = "the actor must be scheduled when this says so, or it sleeps for ever"]
     pub(crate) fn nudge(&self) -> bool {
         let before = Word(self.word.fetch_or(NUDGE, Ordering::AcqRel));
@@ -121,19 +126,20 @@ impl AtomicState {
         self.word.load(Ordering::Acquire) == 0
     }
 
-    /// Whether the actor has something in work: for sure if a future of it is pending, surely not if it is idle or was only
-    /// woken; `None` if it is scheduled or runs, of which the word does not say more. A hint.
+    /// Returns a hint: `Some(true)` if the actor has a pending future, `Some(false)` if it is idle
+    /// or was only woken, and `None` if it is scheduled or running.
     pub(crate) fn is_busy(&self) -> Option<bool> {
         let word = Word(self.word.load(Ordering::Acquire));
         (!word.has(OPEN)).then(|| word.has(SUSPENDED))
     }
 
-    /// Whether the actor is closed for ever.
+    /// Returns `true` if the mailbox is permanently closed.
     pub(crate) fn is_dead(&self) -> bool {
         Word(self.word.load(Ordering::Acquire)).has(DEAD)
     }
 
-    /// Begins a turn: takes ownership, and takes the nudge off. True if there was one, or a suspension.
+    /// Begins a turn by taking ownership. Clears `NUDGE` and `SUSPENDED`, and returns `true` if
+    /// either was set.
     pub(crate) fn begin(&self) -> bool {
         let mut word = self.word.load(Ordering::Acquire);
         if !Word(word).has(NUDGE | SUSPENDED) {
@@ -155,8 +161,9 @@ impl AtomicState {
         }
     }
 
-    /// Gives up ownership until the next nudge; messages only queue meanwhile. False if a nudge came first: the
-    /// caller still owns the actor and must look again.
+    /// Releases ownership until the next nudge; messages do not schedule the actor meanwhile.
+    /// Returns `false` if a nudge is pending, in which case the caller still owns the actor and
+    /// must poll again.
     #[must_use = "false means that the caller still owns the actor"]
     pub(crate) fn suspend(&self) -> bool {
         let mut word = self.word.load(Ordering::Acquire);

@@ -1,4 +1,4 @@
-//! The bytes that are being read, for values that hold on to parts of them instead of copying.
+//! Tracks the buffer being deserialized, so that values can share it instead of copying.
 
 use core::cell::RefCell;
 
@@ -11,7 +11,7 @@ thread_local! {
     static BODY: RefCell<Option<Bytes>> = const { RefCell::new(None) };
 }
 
-/// Sets the one before again.
+/// Restores the previous buffer on drop.
 struct Back(Option<Bytes>);
 
 impl Drop for Back {
@@ -20,13 +20,13 @@ impl Drop for Back {
     }
 }
 
-/// Reads something from `body`, parts of which may be [shared](share).
+/// Runs `read` with `body` as the buffer that can be [shared](share).
 pub(super) fn within<R>(body: &Bytes, read: impl FnOnce() -> R) -> R {
     let _back = Back(BODY.replace(Some(body.clone())));
     read()
 }
 
-/// A part of what is being read, without a copy if its owner is known. What is aligned stays so.
+/// Returns `part` as a slice of the current buffer if possible, or as a copy. Preserves alignment.
 pub(super) fn share(part: &[u8]) -> Bytes {
     let shared = BODY.with_borrow(|body| {
         let body = body.as_ref()?;
@@ -37,7 +37,7 @@ pub(super) fn share(part: &[u8]) -> Bytes {
     shared.unwrap_or_else(|| copy(part))
 }
 
-/// Bytes of their own, aligned to [`WIRE_ALIGN`].
+/// Copies `part` into a new buffer aligned to [`WIRE_ALIGN`].
 pub(super) fn copy(part: &[u8]) -> Bytes {
     let mut copy = AlignedVec::<WIRE_ALIGN>::with_capacity(part.len());
     copy.extend_from_slice(part);

@@ -1,8 +1,9 @@
-//! What is lent to a handler that takes `&str` or `&[u8]`: the sender's text or bytes, or a part of the frame that they came
-//! in.
+//! Borrowed `&str` and `&[u8]` arguments, backed by the sender's data or by the received frame.
 //!
 //! # Soundness
-//! The bytes of a `Lent<str>` are UTF-8: they are those of a `str`, or of one that rkyv has checked, and never change.
+//!
+//! The bytes of a `Lent<str>` are valid UTF-8. They come from a `str` or from a string that rkyv
+//! has validated, and are immutable.
 
 use core::marker::PhantomData;
 use core::ops::Deref;
@@ -18,11 +19,11 @@ use rkyv::{Archive, Deserialize, Place, Serialize};
 use crate::wire::body;
 use crate::wire::{NamedError, NamedReader, NamedWriter, Schema, SchemaWriter};
 
-/// An argument that its handler borrows, `&str` or `&[u8]`, on its way there.
+/// Storage for an argument that the handler borrows as `&str` or `&[u8]`.
 ///
-/// Made by the methods of references, which take a `String` or a `Vec<u8>`, and a loan of whatever holds a text or bytes: `&str`,
-/// `&Arc<str>`, `&[u8]`, `&Bytes`. On the wire it is a `String` or a `Vec<u8>`; where it comes in, the handler reads it in the
-/// frame.
+/// Methods on actor references create it from a `String`, a `Vec<u8>`, or a reference such as
+/// `&str`, `&Arc<str>`, `&[u8]` or `&Bytes`. It is serialized as a `String` or `Vec<u8>`. On the
+/// receiving node, the handler reads it directly from the frame.
 pub struct Lent<T: ?Sized> {
     bytes: Bytes,
     kind: PhantomData<fn() -> Box<T>>,
@@ -48,7 +49,7 @@ impl Deref for Lent<str> {
 
     #[allow(unsafe_code)]
     fn deref(&self) -> &str {
-        // SAFETY: see the head of the file.
+        // SAFETY: the bytes are valid UTF-8; see the module docs.
         unsafe { str::from_utf8_unchecked(&self.bytes) }
     }
 }
@@ -100,15 +101,15 @@ impl From<Bytes> for Lent<[u8]> {
     }
 }
 
-/// What can be given for an argument that its handler borrows as `&str` or `&[u8]`: whatever a [`Lent`] is made of.
+/// A value that converts to a [`Lent`], and so can be passed for a `&str` or `&[u8]` argument.
 #[diagnostic::on_unimplemented(
-    message = "`{Self}` cannot be lent to a handler that borrows `{T}`",
-    label = "cannot be lent as `{T}`",
-    note = "a handler that borrows a text takes a `String`, or a loan of what holds one: `&name`",
-    note = "a handler that borrows bytes takes a `Vec<u8>` or `Bytes`, or a loan of what holds some: `&data`"
+    message = "`{Self}` cannot be passed to a handler that borrows `{T}`",
+    label = "cannot be borrowed as `{T}`",
+    note = "for `&str`, pass a `String` or a reference to a string, such as `&name`",
+    note = "for `&[u8]`, pass a `Vec<u8>`, `Bytes` or a reference to bytes, such as `&data`"
 )]
 pub trait Lends<T: ?Sized> {
-    /// As it goes to the handler.
+    /// Converts the value to the form stored in the message.
     fn lend(self) -> Lent<T>;
 }
 
@@ -168,7 +169,7 @@ impl<D: Fallible + ?Sized> Deserialize<Lent<[u8]>, D> for ArchivedVec<u8> {
     }
 }
 
-/// On the wire it is a `String`, so that a handler may come to borrow what it took, and the other way round.
+/// Serialized as a `String`, so switching a handler between `String` and `&str` is compatible.
 impl Schema for Lent<str> {
     const LENDS: bool = true;
 
@@ -185,7 +186,7 @@ impl Schema for Lent<str> {
     }
 }
 
-/// On the wire it is a `Vec<u8>`.
+/// Serialized as a `Vec<u8>`.
 impl Schema for Lent<[u8]> {
     const LENDS: bool = true;
 

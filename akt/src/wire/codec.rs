@@ -1,7 +1,7 @@
-//! Values to bytes and back: rkyv in its default format, in buffers aligned to 16 bytes, checked on the way in.
+//! Serialization in rkyv's default format, with 16-byte aligned buffers and validated input.
 //!
-//! The root of rkyv bytes stands at their end, so the bytes of a message are exactly `start..end` of what
-//! [`Wire::encode`] appended, without padding behind.
+//! rkyv stores the root object last, so a message is exactly the range `start..end` that
+//! [`Wire::encode`] appended, with no trailing padding.
 
 use core::{any::type_name, convert::Infallible, fmt, num::NonZeroUsize};
 
@@ -30,7 +30,7 @@ use crate::{
     },
 };
 
-/// Alignment of every message in bytes: the largest that rkyv's own archived types ask for.
+/// The alignment of every message in bytes, which is the largest that rkyv's own types require.
 pub const WIRE_ALIGN: usize = 16;
 
 /// The rkyv serializer of messages.
@@ -40,78 +40,83 @@ pub type WireDecoder = HighDeserializer<WireFailure>;
 /// The bytecheck context of messages.
 pub type WireValidator<'a> = HighValidator<'a, WireFailure>;
 
-/// How a value is written.
+/// The format in which a value is serialized.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Encoding {
-    /// As rkyv's bytes, which are read in place: both nodes know its types alike.
+    /// rkyv's zero-copy format. Used when both nodes have the same schema.
     #[default]
     Archived,
-    /// By the names of its parts: they know them in different versions, or it is not known whether they do.
+    /// A self-describing format with field names. Used when the schemas differ or might differ.
     Named,
 }
 
-/// A value that can travel between nodes.
+/// A value that can be serialized and sent between nodes.
 ///
-/// Implemented for every type with a [`Schema`], which `#[message]` writes, and for `Result<T, Infallible>`,
-/// which is what a handler without an error type answers.
+/// Implemented for every type with a [`Schema`], which `#[message]` generates, and for
+/// `Result<T, Infallible>`, the reply of a handler without an error type.
 #[diagnostic::on_unimplemented(
-    message = "`{Self}` cannot travel between nodes",
+    message = "`{Self}` cannot be sent between nodes",
     label = "not a wire type",
-    note = "put `#[message]` on the type if it is yours; if not, send what it is made of: `String` for `Arc<str>`, `u64` for `usize`, whose width differs between machines, `akt::wire::UnixTime` for a `SystemTime` in a map, in a tuple or under another name"
+    note = "add `#[message]` to the type, or use a serializable equivalent: `String` for `Arc<str>`, `u64` for the platform-dependent `usize`, `akt::wire::UnixTime` for a `SystemTime` in a map, in a tuple or behind an alias"
 )]
 pub trait Wire: Sized + Send + 'static {
     /// Describes the type, for its fingerprint.
     fn describe_wire(schema: &mut SchemaWriter);
 
-    /// Appends the bytes of the value to `out`, behind padding to a multiple of [`WIRE_ALIGN`].
+    /// Pads `out` to a multiple of [`WIRE_ALIGN`] and appends the serialized value.
     ///
     /// # Errors
     ///
-    /// [`EncodeError::TooLarge`] when `out` would grow beyond its limit, [`EncodeError::TooDeep`] when a receiver would
-    /// refuse it for its depth; `out` is then as it was before.
+    /// Returns [`EncodeError::TooLarge`] if `out` would exceed its limit, and
+    /// [`EncodeError::TooDeep`] if the value is nested more deeply than a receiver accepts. On
+    /// error, no part of the value remains in `out`.
     fn encode(&self, out: &mut AlignedBuffer) -> Result<(), EncodeError>;
 
-    /// Reads a value from exactly its bytes, after checking every one of them. Never panics, and never allocates more
-    /// than a small multiple of `bytes`. Bytes that are not aligned to [`WIRE_ALIGN`] are copied first.
+    /// Validates and deserializes `bytes`, which must hold exactly one value.
+    ///
+    /// Never panics, and allocates at most a small multiple of the input size. Input that is not
+    /// aligned to [`WIRE_ALIGN`] is copied first.
     ///
     /// # Errors
     ///
-    /// [`DecodeError`] when the bytes are too many, too deeply nested, or not a `Self`.
+    /// Returns a [`DecodeError`] if the input is too large, too deeply nested or invalid.
     fn decode(bytes: &[u8]) -> Result<Self, DecodeError>;
 
-    /// [`decode`](Self::decode) for bytes of which the value may keep a part.
+    /// Like [`decode`](Self::decode), but the value may share the input buffer.
     ///
     /// # Errors
     ///
-    /// As for [`decode`](Self::decode).
+    /// See [`decode`](Self::decode).
     fn decode_shared(bytes: &Bytes) -> Result<Self, DecodeError> {
         Self::decode(bytes)
     }
 
-    /// Appends the value in the form that other versions read, behind padding as [`encode`](Self::encode) does. `arguments`
-    /// says what the parts of the value are called, if it is the list of arguments of a handler.
+    /// Like [`encode`](Self::encode), but uses the named encoding, which other versions can read.
+    ///
+    /// If the value is a handler's argument tuple, `arguments` supplies the argument names.
     ///
     /// # Errors
     ///
-    /// As for [`encode`](Self::encode).
+    /// See [`encode`](Self::encode).
     fn encode_named(
         &self,
         arguments: Option<&'static Arguments>,
         out: &mut AlignedBuffer,
     ) -> Result<(), EncodeError>;
 
-    /// Reads a value from exactly the bytes that another version has written, as safely as [`decode`](Self::decode).
+    /// Deserializes exactly one value in the named encoding. Like [`decode`](Self::decode), it is
+    /// safe on untrusted input.
     ///
     /// # Errors
     ///
-    /// [`DecodeError::Version`] when they cannot be read as a `Self`.
+    /// Returns [`DecodeError::Version`] if the input cannot be read as a `Self`.
     fn decode_named(
         bytes: &[u8],
         arguments: Option<&'static Arguments>,
     ) -> Result<Self, DecodeError>;
 }
 
-/// Refuses bytes that are longer than any message.
+/// Rejects input that exceeds the maximum message size.
 fn check_size(bytes: &[u8]) -> Result<(), DecodeError> {
     let (bytes, limit) = (bytes.len(), limits::WIRE_MESSAGE_BYTES);
     if bytes > limit {
@@ -188,7 +193,7 @@ fn version<T>(error: &NamedError) -> DecodeError {
     }
 }
 
-/// A handler that cannot fail answers with the bytes of its value alone: the other arm does not exist.
+/// An infallible reply is serialized as the bare value, since there is no `Err` case.
 impl<T: Schema> Wire for Result<T, Infallible> {
     fn describe_wire(schema: &mut SchemaWriter) {
         schema.infallible::<T>();
@@ -216,7 +221,7 @@ impl<T: Schema> Wire for Result<T, Infallible> {
         }
     }
 
-    /// A handler of another version may fail, which this one has no words for.
+    /// Also accepts `Ok` from a fallible version of the handler. An `Err` fails to decode.
     fn decode_named(
         bytes: &[u8],
         arguments: Option<&'static Arguments>,
@@ -229,7 +234,7 @@ impl<T: Schema> Wire for Result<T, Infallible> {
                     .variant(RESULT, &RESULTS)?
                     .1
                     .part("0", None, part_of()),
-                Some("Err") => Err(NamedError::new("the handler failed there, and cannot here")),
+                Some("Err") => Err(NamedError::new("expected an infallible reply, found `Err`")),
                 _ => NamedReader::read(bytes, arguments),
             }
         };
@@ -238,13 +243,13 @@ impl<T: Schema> Wire for Result<T, Infallible> {
     }
 }
 
-/// No bytes, at an aligned address: the address of an empty slice is otherwise anything.
+/// An aligned empty buffer. An ordinary empty slice can have any address.
 pub(super) static EMPTY: Align<[u8; 0]> = Align([]);
 
-/// What is not longer is not too deep: each level is reached through a pointer of 4 bytes at least.
+/// A message up to this size cannot be too deep: each level needs a pointer of at least 4 bytes.
 const SHALLOW_BYTES: usize = limits::WIRE_DEPTH * 2;
 
-/// Appends the bytes of a value to `out`, which has `start` bytes, however deep it is.
+/// Appends `value` to `out`, whose length is `start`, without checking the depth.
 pub(super) fn write<T: Schema>(
     value: &T,
     out: &mut AlignedBuffer,
@@ -265,10 +270,10 @@ pub(super) fn write<T: Schema>(
     }
 }
 
-/// What rkyv says of bytes that nest too deeply. Its type has no name here.
+/// Part of rkyv's error message for excessive nesting. The error type cannot be named here.
 const DEPTH_EXCEEDED: &str = "maximum subtree depth";
 
-/// Looks at bytes as their receiver will.
+/// Validates `bytes` as the receiver will.
 pub(super) fn check<T: Schema>(bytes: &[u8]) -> Result<(), EncodeError> {
     let looked = access_with_context::<T::Archived, _, WireFailure>(bytes, &mut validator(bytes));
     looked.map(drop).map_err(|failure| {
@@ -304,10 +309,10 @@ pub(super) fn invalid<T>(failure: WireFailure) -> DecodeError {
     }
 }
 
-/// A growing buffer aligned to [`WIRE_ALIGN`] with a limit: what messages are encoded into.
+/// A growable, size-limited serialization buffer aligned to [`WIRE_ALIGN`].
 ///
-/// Beyond the limit nothing is stored any more, only counted, so an oversized message costs no memory and its exact
-/// size is known.
+/// Bytes past the limit are counted but not stored, so an oversized message uses no extra memory
+/// and its exact size can be reported.
 pub struct AlignedBuffer {
     bytes: AlignedVec<WIRE_ALIGN>,
     /// Bytes that were written beyond the limit and not stored.
@@ -331,13 +336,13 @@ impl fmt::Debug for AlignedBuffer {
 }
 
 impl AlignedBuffer {
-    /// An empty buffer that may grow to [`limits::WIRE_MESSAGE_BYTES`]. Allocates nothing.
+    /// Creates an empty buffer limited to [`limits::WIRE_MESSAGE_BYTES`]. Does not allocate.
     #[must_use]
     pub fn new() -> Self {
         Self::with_limit(limits::WIRE_MESSAGE_BYTES)
     }
 
-    /// An empty buffer that may grow to `limit` bytes. Allocates nothing.
+    /// Creates an empty buffer limited to `limit` bytes. Does not allocate.
     #[must_use]
     pub fn with_limit(limit: usize) -> Self {
         Self {
@@ -347,42 +352,42 @@ impl AlignedBuffer {
         }
     }
 
-    /// Bytes in the buffer.
+    /// Returns the number of bytes in the buffer.
     #[must_use]
     pub fn len(&self) -> usize {
         self.bytes.len()
     }
 
-    /// Whether the buffer holds nothing.
+    /// Returns `true` if the buffer is empty.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.bytes.is_empty()
     }
 
-    /// Bytes that the buffer can hold without allocating.
+    /// Returns the number of bytes the buffer can hold without reallocating.
     #[must_use]
     pub fn capacity(&self) -> usize {
         self.bytes.capacity()
     }
 
-    /// Most bytes that the buffer may hold.
+    /// Returns the size limit in bytes.
     #[must_use]
     pub fn limit(&self) -> usize {
         self.limit
     }
 
-    /// Sets the most bytes that the buffer may hold. What is in it stays.
+    /// Sets the size limit in bytes, leaving the contents unchanged.
     pub fn set_limit(&mut self, limit: usize) {
         self.limit = limit;
     }
 
-    /// The bytes in the buffer.
+    /// Returns the contents.
     #[must_use]
     pub fn as_slice(&self) -> &[u8] {
         self.bytes.as_slice()
     }
 
-    /// The bytes in the buffer, to patch what is known only later.
+    /// Returns the contents mutably, for example to fill in a length afterward.
     #[must_use]
     pub fn as_mut_slice(&mut self) -> &mut [u8] {
         self.bytes.as_mut_slice()
@@ -393,7 +398,7 @@ impl AlignedBuffer {
         self.rewind(0);
     }
 
-    /// Cuts the buffer to `len` bytes; does nothing when it is shorter.
+    /// Truncates the buffer to at most `len` bytes.
     pub fn rewind(&mut self, len: usize) {
         self.overflow = 0;
         if len < self.bytes.len() {
@@ -407,17 +412,17 @@ impl AlignedBuffer {
         self.bytes.resize(len, 0);
     }
 
-    /// Appends raw bytes, whatever the limit.
+    /// Appends raw bytes, ignoring the limit.
     pub fn extend_from_slice(&mut self, bytes: &[u8]) {
         self.bytes.extend_from_slice(bytes);
     }
 
-    /// Appends `count` zeros, whatever the limit.
+    /// Appends `count` zeros, ignoring the limit.
     pub fn extend_zeroed(&mut self, count: usize) {
         self.bytes.resize(self.bytes.len() + count, 0);
     }
 
-    /// The bytes as a shared buffer of the same alignment, without copying.
+    /// Converts the buffer to `Bytes` without copying, which preserves its alignment.
     #[must_use]
     pub fn into_bytes(self) -> Bytes {
         if self.bytes.is_empty() {

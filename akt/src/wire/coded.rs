@@ -1,7 +1,8 @@
-//! Messages that something else than rkyv writes: `#[message(codec = json)]`.
+//! Custom codecs, as in `#[message(codec = json)]`.
 //!
-//! In a message that rkyv writes, and by themselves, they are bytes. What a type looks like, and how it changes, is up to its
-//! codec: only their names are compared between nodes.
+//! A value with a custom codec is an opaque byte string, whether sent alone or nested in an rkyv
+//! message. The codec is responsible for the format and for schema evolution. Nodes compare only
+//! the names of the type and the codec.
 
 use core::error::Error;
 use core::fmt;
@@ -15,17 +16,17 @@ use rkyv::{Deserialize, Place, Portable};
 
 use crate::wire::{NamedError, NamedReader, NamedWriter, SchemaWriter};
 
-/// Why a codec cannot write or read a value.
+/// An error returned by a custom codec.
 pub type CodecError = Box<dyn Error + Send + Sync>;
 
-/// Writes and reads values of type `T` instead of rkyv: what `#[message(codec = …)]` names.
+/// A codec that serializes `T` in place of rkyv. Select it with `#[message(codec = …)]`.
 ///
 /// ```
 /// # #[cfg(feature = "macros")] {
 /// use akt::prelude::*;
 /// use akt::wire::{CodecError, MessageCodec};
 ///
-/// /// Writes a text as it is.
+/// /// Encodes a note as plain UTF-8.
 /// pub struct Plain;
 ///
 /// impl MessageCodec<Note> for Plain {
@@ -46,48 +47,51 @@ pub type CodecError = Box<dyn Error + Send + Sync>;
 /// # }
 /// ```
 #[diagnostic::on_unimplemented(
-    message = "`{Self}` does not write `{T}`",
+    message = "`{Self}` is not a codec for `{T}`",
     label = "no codec for this type",
-    note = "`codec = json` and `codec = cbor` need akt's feature of that name; a codec of yours has to implement `MessageCodec<{T}>`"
+    note = "`codec = json` and `codec = cbor` require the akt feature of the same name; a custom codec must implement `MessageCodec<{T}>`"
 )]
 pub trait MessageCodec<T> {
-    /// What nodes compare. A codec that can no longer read what it has written needs another one.
+    /// The codec name that nodes compare. Change it when the format changes incompatibly.
     const NAME: &'static str;
 
-    /// Appends the bytes of a value.
+    /// Appends the serialized value to `out`.
     ///
     /// # Errors
-    /// When the value cannot be written.
+    ///
+    /// Fails if the value cannot be serialized.
     fn encode(value: &T, out: &mut Vec<u8>) -> Result<(), CodecError>;
 
-    /// Reads a value from exactly its bytes, which may come from anybody.
+    /// Deserializes exactly one value from untrusted input.
     ///
     /// # Errors
-    /// When the bytes are no `T`.
+    ///
+    /// Fails if the input is not a valid `T`.
     fn decode(bytes: &[u8]) -> Result<T, CodecError>;
 }
 
-/// `#[message(codec = json)]`: a type with serde's traits travels as JSON. Needs the feature `json`.
+/// The JSON codec for serde types: `#[message(codec = json)]`. Requires the `json` feature.
 #[derive(Debug)]
 pub struct Json;
 
-/// `#[message(codec = cbor)]`: a type with serde's traits travels as CBOR (RFC 8949). Needs the feature `cbor`.
+/// The CBOR (RFC 8949) codec for serde types: `#[message(codec = cbor)]`. Requires the `cbor`
+/// feature.
 #[derive(Debug)]
 pub struct Cbor;
 
-/// A type with a codec of its own. Written by `#[message(codec = …)]`.
+/// A type with a custom codec. Implemented by `#[message(codec = …)]`.
 #[diagnostic::on_unimplemented(
-    message = "`{Self}` is not written by a codec of its own",
-    note = "write `#[message(codec = …)]`"
+    message = "`{Self}` has no custom codec",
+    note = "add `#[message(codec = …)]`"
 )]
 pub trait Coded: Sized + Send + 'static {
     /// The stable name of the type.
     const NAME: &'static str;
-    /// What writes it.
+    /// The codec that serializes the type.
     type Codec: MessageCodec<Self>;
 }
 
-/// The bytes of a value that a codec has written, in a message that rkyv writes.
+/// The output of a custom codec, embedded in an rkyv message.
 #[doc(hidden)]
 #[derive(Portable, CheckBytes)]
 #[bytecheck(crate = rkyv::bytecheck)]
@@ -103,7 +107,7 @@ impl fmt::Debug for ArchivedCoded {
     }
 }
 
-/// Where the bytes of a value were written.
+/// The position and length of a codec's output.
 pub struct CodedResolver {
     length: usize,
     bytes: VecResolver,
@@ -115,7 +119,7 @@ impl fmt::Debug for CodedResolver {
     }
 }
 
-/// The error of a codec, as those of rkyv are.
+/// Adapts a codec error to rkyv's error traits.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 struct CodecFailure(CodecError);
@@ -126,10 +130,11 @@ fn written<T: Coded>(value: &T) -> Result<Vec<u8>, CodecFailure> {
     Ok(bytes)
 }
 
-/// `Serialize::serialize` of a type with a codec.
+/// Implements `Serialize::serialize` for a type with a codec.
 ///
 /// # Errors
-/// What the codec says.
+///
+/// Returns the codec's error.
 pub fn serialize_coded<T: Coded, S>(value: &T, out: &mut S) -> Result<CodedResolver, S::Error>
 where
     S: Fallible<Error: Source> + Writer + Allocator + ?Sized,
@@ -166,10 +171,11 @@ pub fn put_coded<T: Coded>(value: &T, out: &mut NamedWriter<'_>) {
     }
 }
 
-/// `Schema::take` of a type with a codec.
+/// Implements `Schema::take` for a type with a codec.
 ///
 /// # Errors
-/// What the codec says.
+///
+/// Returns the codec's error.
 pub fn take_coded<T: Coded>(input: &mut NamedReader<'_>) -> Result<T, NamedError> {
     T::Codec::decode(&input.bytes()?).map_err(NamedError::new)
 }

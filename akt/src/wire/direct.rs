@@ -1,5 +1,8 @@
-//! Fields of messages as their own types write them. Whether a type can travel is asked once, and one that cannot has stand-ins of
-//! everything that rkyv's derives ask for: so rustc reports it in one sentence of ours, and not at each use that they make of it.
+//! Serializes message fields through their own trait impls.
+//!
+//! Each field type is checked once. A type that is not serializable gets placeholder impls for
+//! everything that rkyv's derives require, so rustc reports one akt diagnostic instead of an error
+//! for each use.
 
 use core::marker::PhantomData;
 
@@ -9,28 +12,29 @@ use rkyv::{Archive, Deserialize, Place, Serialize};
 
 use crate::wire::{Carries, NamedError, NamedReader, NamedWriter, Schema, SchemaWriter};
 
-/// Knows whether a `T` can travel: rustc prefers its own constant to that of [`NotTravelling`], if it has one.
+/// Detects whether `T` is serializable. If the inherent constant applies, rustc prefers it to the
+/// one from [`NotTravelling`].
 #[derive(Debug)]
 pub struct TravelProbe<T>(PhantomData<fn() -> T>);
 
 impl<T: Schema> TravelProbe<T> {
-    /// It can.
+    /// `T` is serializable.
     pub const TRAVELS: bool = true;
 }
 
-/// What [`TravelProbe`] says of all other types.
+/// The fallback of [`TravelProbe`] for all other types.
 pub trait NotTravelling {
-    /// It cannot.
+    /// The type is not serializable.
     const TRAVELS: bool = false;
 }
 
 impl<T> NotTravelling for TravelProbe<T> {}
 
-/// Writes a field as its type does, if it `TRAVELS`; if not, there is an error, and nothing is ever written.
+/// Delegates to the field's type if `TRAVELS` is `true`. Otherwise compilation fails elsewhere.
 #[derive(Debug)]
 pub struct Directly<const TRAVELS: bool>;
 
-/// rust-analyzer does not evaluate the question, and knows what is in an archived message all the same.
+/// Lets rust-analyzer, which does not evaluate the probe, resolve archived field types.
 #[cfg(rust_analyzer)]
 impl<T: Archive, const TRAVELS: bool> ArchiveWith<T> for Directly<TRAVELS> {
     type Archived = T::Archived;
@@ -118,5 +122,5 @@ impl<T> Carries<T> for Directly<false> {
 
 /// A program with such a field does not compile.
 fn never() -> ! {
-    unreachable!("a message with a field that cannot travel")
+    unreachable!("a message field is not serializable")
 }

@@ -1,17 +1,17 @@
-//! What can go wrong between a value and its bytes. Each text says what to do about it.
+//! Serialization and grain key errors.
 
 use core::{error::Error, fmt};
 use std::sync::Arc;
 
 use rkyv::rancor::{Source, Trace};
 
-/// Why a value could not be turned into bytes. Nothing was sent.
+/// An error from serializing a value. Nothing was sent.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum EncodeError {
     /// The encoded message is larger than the sender allows.
     #[error(
-        "the message takes {bytes} bytes, the limit is {limit}: send it in parts, or raise the limit on every node"
+        "message too large ({bytes} bytes, limit {limit}); split it or raise the limit on every node"
     )]
     TooLarge {
         /// Exact size of the message in bytes.
@@ -19,28 +19,25 @@ pub enum EncodeError {
         /// The limit in bytes.
         limit: usize,
     },
-    /// Boxes, lists or maps of the message nest deeper than any receiver takes; only types that hold themselves can.
-    #[error(
-        "the message nests deeper than {limit} levels: flatten it, or send its parts one by one"
-    )]
+    /// Boxes, lists or maps are nested more deeply than a receiver accepts, as can happen with
+    /// recursive types.
+    #[error("message nested too deeply (limit {limit} levels); flatten or split it")]
     TooDeep {
         /// The limit in levels.
         limit: usize,
     },
-    /// The value itself refused; only a hand-written serializer does that.
-    #[error(
-        "the message cannot be encoded: {0}; look at the hand-written parts of its serialization"
-    )]
+    /// The value's serializer, such as a custom codec, returned an error.
+    #[error("failed to serialize message: {0}; check the value and any custom serializer")]
     Failed(Arc<str>),
 }
 
-/// Why bytes were refused.
+/// An error from deserializing a value.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum DecodeError {
-    /// There are more bytes than any message may have.
+    /// The input exceeds the maximum message size.
     #[error(
-        "the message takes {bytes} bytes, the limit is {limit}: raise the limit on the receiving node, or send it in parts"
+        "message too large ({bytes} bytes, limit {limit}); split it or raise the limit on the receiving node"
     )]
     TooLarge {
         /// Size of the message in bytes.
@@ -48,48 +45,44 @@ pub enum DecodeError {
         /// The limit in bytes.
         limit: usize,
     },
-    /// The bytes are not a value of the type.
+    /// The input is not a valid value of the type.
     #[error(
-        "the bytes are not a valid {type_name}: {reason}; check that both nodes were built from the same message types"
+        "failed to deserialize {type_name}: {reason}; check that both nodes were built from the same message types"
     )]
     Invalid {
         /// The type that was expected.
         type_name: &'static str,
-        /// What the validation found.
+        /// The validation error.
         reason: Arc<str>,
     },
-    /// The value comes from a node that knows its type in another version, and cannot be read as one of this.
+    /// The sender uses an incompatible version of the type.
     #[error(
-        "another version of {type_name} cannot be read as this one: {reason}; \
-         `#[message]` says how versions understand each other"
+        "incompatible version of {type_name}: {reason}; \
+         see the `#[message]` docs for the schema evolution rules"
     )]
     Version {
         /// The type that was expected.
         type_name: &'static str,
-        /// What does not fit.
+        /// A description of the mismatch.
         reason: Arc<str>,
     },
 }
 
-/// Why bytes are not a key.
+/// An error from encoding or decoding a grain key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum KeyError {
-    /// The bytes end inside the key.
-    #[error("the key ends too early: the nodes disagree about the key type of this grain")]
+    /// The input is truncated.
+    #[error("grain key is truncated; check that all nodes use the same key type")]
     Short,
-    /// Bytes are left behind the key.
-    #[error(
-        "{0} bytes are left behind the key: the nodes disagree about the key type of this grain"
-    )]
+    /// The input has this many trailing bytes after the key.
+    #[error("grain key has {0} trailing bytes; check that all nodes use the same key type")]
     Trailing(usize),
-    /// The bytes have the right length and no meaning.
-    #[error("the key holds an invalid {0}: the nodes disagree about the key type of this grain")]
+    /// The input has the right length but is not a valid value of the named type.
+    #[error("grain key contains an invalid {0}; check that all nodes use the same key type")]
     Invalid(&'static str),
-    /// The key is longer than keys may be.
-    #[error(
-        "the key takes {bytes} bytes, the limit is {limit}: use a shorter key, such as a hash of this one"
-    )]
+    /// The key exceeds the size limit.
+    #[error("grain key too long ({bytes} bytes, limit {limit}); use a shorter key, such as a hash")]
     TooLong {
         /// Size of the key in bytes.
         bytes: usize,
@@ -98,12 +91,13 @@ pub enum KeyError {
     },
 }
 
-/// The error that rkyv's traits carry inside akt: a text, innermost cause last.
+/// The error type that akt uses with rkyv's traits. Its message lists the innermost cause last.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 pub struct WireFailure(Box<str>);
 
-/// Most bytes of the text of a [`WireFailure`]; hostile bytes would otherwise add a line per level.
+/// The length at which a [`WireFailure`] stops adding context. Malicious input could otherwise add
+/// an entry for every nesting level.
 const FAILURE_TEXT_BYTES: usize = 256;
 
 impl Trace for WireFailure {

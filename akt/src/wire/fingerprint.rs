@@ -1,5 +1,4 @@
-//! The description of a type as one number, and whether its values can nest too deeply: computed once per type and
-//! thread.
+//! Schema fingerprints and nesting analysis, cached per type and thread.
 
 use core::{
     any::TypeId,
@@ -12,21 +11,22 @@ use xxhash_rust::const_xxh3::xxh3_64;
 
 use crate::wire::{SchemaWriter, Wire};
 
-/// The fingerprint of a type: equal on two nodes exactly when the bytes of the one can be read by the other.
+/// Returns a hash of the type's schema. Nodes with equal fingerprints can read each other's
+/// archived values.
 ///
-/// It covers names and order of fields and variants and everything reachable from them, and nothing about the machine,
-/// the compiler or the place of the type in its crate.
+/// The hash covers the names and order of fields and variants, and all nested types. It does not
+/// depend on the platform, the compiler or the type's module path.
 #[must_use]
 pub fn fingerprint<T: Wire>() -> u64 {
     known::<T>().fingerprint
 }
 
-/// Whether values of the type can nest deeper than they may, because it holds itself.
+/// Returns `true` if values of the type can exceed the depth limit, as with recursive types.
 pub(crate) fn is_deep<T: Wire>() -> bool {
     known::<T>().deep
 }
 
-/// What a description says.
+/// The cached properties of a schema.
 #[derive(Clone, Copy)]
 struct Known {
     fingerprint: u64,
@@ -46,7 +46,7 @@ fn known<T: Wire>() -> Known {
     computed
 }
 
-/// A fingerprint in the 32 bits that frames have for it.
+/// Folds a fingerprint into the 32 bits that a frame carries.
 #[must_use]
 #[allow(clippy::cast_possible_truncation, reason = "both halves are folded in")]
 pub const fn fold_fingerprint(fingerprint: u64) -> u32 {

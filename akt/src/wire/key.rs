@@ -1,8 +1,10 @@
-//! Keys of grains as canonical bytes: one key, one sequence of bytes, on every machine and in every release. They are
-//! hashed for placement and compared for identity, so they are not rkyv bytes.
+//! The canonical encoding of grain keys.
 //!
-//! Numbers are big-endian with the sign bit turned, so the order of the bytes is the order of the numbers; text carries
-//! its length in front, so the parts of a compound key cannot run into each other.
+//! Encoded keys are hashed for placement and compared for identity, so a key must have exactly one
+//! encoding on all platforms and releases. They therefore do not use rkyv.
+//!
+//! Integers are big-endian with the sign bit flipped, so byte order matches numeric order. Strings
+//! are length-prefixed, so compound keys are unambiguous.
 
 use core::{fmt, hash::Hash};
 
@@ -10,7 +12,7 @@ use smallvec::SmallVec;
 
 use crate::{base::limits, wire::KeyError};
 
-/// A type that names grains.
+/// A type that can identify a grain.
 ///
 /// ```
 /// use akt::wire::{GrainKey, KeyBytes};
@@ -22,26 +24,27 @@ use crate::{base::limits, wire::KeyError};
 /// # Ok::<(), akt::wire::KeyError>(())
 /// ```
 #[diagnostic::on_unimplemented(
-    message = "`{Self}` cannot be the key of a grain",
+    message = "`{Self}` cannot be used as a grain key",
     label = "not a grain key",
     note = "use an integer, `String`, `char`, `bool` or a tuple of up to three of them, or put `#[derive(GrainKey)]` on a struct of these"
 )]
 pub trait GrainKey: Clone + Eq + Hash + Send + Sync + 'static {
-    /// Appends the canonical bytes of the key. Equal keys must give equal bytes, and no key's bytes may begin another's.
+    /// Appends the canonical encoding of the key. Equal keys must produce equal bytes, and no key's
+    /// encoding may be a prefix of another's.
     fn encode_key(&self, out: &mut KeyWriter);
 
-    /// Reads a key back from what [`encode_key`](Self::encode_key) wrote.
+    /// Decodes a key written by [`encode_key`](Self::encode_key).
     ///
     /// # Errors
     ///
-    /// [`KeyError`] when the bytes are not such a key.
+    /// Returns a [`KeyError`] if the input is not a valid key of this type.
     fn decode_key(input: &mut KeyReader<'_>) -> Result<Self, KeyError>;
 
-    /// Writes the key as people read it in logs and paths, such as `LH/400`.
+    /// Formats the key for logs and paths, for example as `LH/400`.
     ///
     /// # Errors
     ///
-    /// Only those of the formatter.
+    /// Fails only if the formatter does.
     fn fmt_key(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result;
 }
 
@@ -50,11 +53,11 @@ pub trait GrainKey: Clone + Eq + Hash + Send + Sync + 'static {
 pub struct KeyBytes(SmallVec<[u8; 24]>);
 
 impl KeyBytes {
-    /// The bytes of a key.
+    /// Encodes a key.
     ///
     /// # Errors
     ///
-    /// [`KeyError::TooLong`] beyond [`limits::GRAIN_KEY_BYTES`].
+    /// Returns [`KeyError::TooLong`] if the result exceeds [`limits::GRAIN_KEY_BYTES`].
     pub fn of<K: GrainKey>(key: &K) -> Result<Self, KeyError> {
         let mut out = KeyWriter {
             out: SmallVec::new(),
@@ -70,11 +73,11 @@ impl KeyBytes {
         Ok(Self(out.out))
     }
 
-    /// Reads a whole key from received bytes.
+    /// Decodes a key from a byte slice.
     ///
     /// # Errors
     ///
-    /// [`KeyError`] when the bytes are not exactly one `K`.
+    /// Returns a [`KeyError`] unless the input is exactly one `K`.
     pub fn decode<K: GrainKey>(bytes: &[u8]) -> Result<K, KeyError> {
         let mut input = KeyReader { rest: bytes };
         let key = K::decode_key(&mut input)?;
@@ -84,16 +87,16 @@ impl KeyBytes {
         }
     }
 
-    /// Reads the key.
+    /// Decodes the key.
     ///
     /// # Errors
     ///
-    /// [`KeyError`] when these are not the bytes of a `K`.
+    /// Returns a [`KeyError`] if the bytes are not a valid `K`.
     pub fn read<K: GrainKey>(&self) -> Result<K, KeyError> {
         Self::decode(&self.0)
     }
 
-    /// The bytes.
+    /// Returns the encoded key.
     #[must_use]
     pub fn as_slice(&self) -> &[u8] {
         &self.0
@@ -114,19 +117,19 @@ impl fmt::Debug for KeyBytes {
     }
 }
 
-/// Takes the bytes of a key.
+/// The output buffer for encoding a grain key.
 #[derive(Debug)]
 pub struct KeyWriter {
     out: SmallVec<[u8; 24]>,
 }
 
 impl KeyWriter {
-    /// Appends bytes whose number the type fixes.
+    /// Appends bytes whose length is fixed by the type.
     pub fn fixed(&mut self, bytes: &[u8]) {
         self.out.extend_from_slice(bytes);
     }
 
-    /// Appends bytes of any number, behind their length.
+    /// Appends bytes with a length prefix.
     pub fn sized(&mut self, bytes: &[u8]) {
         self.out
             .extend_from_slice(&(bytes.len() as u64).to_be_bytes());
@@ -134,29 +137,29 @@ impl KeyWriter {
     }
 }
 
-/// Gives the bytes of a key back.
+/// The input cursor for decoding a grain key.
 #[derive(Debug)]
 pub struct KeyReader<'a> {
     rest: &'a [u8],
 }
 
 impl<'a> KeyReader<'a> {
-    /// Takes what [`KeyWriter::fixed`] wrote.
+    /// Reads bytes written by [`KeyWriter::fixed`].
     ///
     /// # Errors
     ///
-    /// [`KeyError::Short`] when there are fewer bytes.
+    /// Returns [`KeyError::Short`] if the input is truncated.
     pub fn fixed<const N: usize>(&mut self) -> Result<[u8; N], KeyError> {
         let (bytes, rest) = self.rest.split_first_chunk::<N>().ok_or(KeyError::Short)?;
         self.rest = rest;
         Ok(*bytes)
     }
 
-    /// Takes what [`KeyWriter::sized`] wrote.
+    /// Reads bytes written by [`KeyWriter::sized`].
     ///
     /// # Errors
     ///
-    /// [`KeyError::Short`] when there are fewer bytes than the length says.
+    /// Returns [`KeyError::Short`] if the input is truncated.
     pub fn sized(&mut self) -> Result<&'a [u8], KeyError> {
         let len =
             usize::try_from(u64::from_be_bytes(self.fixed()?)).map_err(|_| KeyError::Short)?;

@@ -1,8 +1,10 @@
-//! Messages as keys of maps and members of sets. rkyv asks the archived form of such a type to be compared and hashed like the
-//! type itself, which nobody but the type knows how to do: so the archived form becomes a value for it.
+//! Messages as map keys and set elements.
 //!
-//! That is not on the way of a message. Maps are written and read by the hashes and the order of values; only who looks into a map
-//! that is still archived, with an archived key in hand, comes here.
+//! rkyv requires an archived key to compare and hash like the original. Only the original type
+//! defines those operations, so the archived key is deserialized for each one.
+//!
+//! This is not on the message path, where maps use the hashes and order of ordinary values. It is
+//! needed only to look up an archived key in an archived map.
 
 use core::cmp::Ordering;
 use core::hash::{Hash, Hasher};
@@ -11,10 +13,11 @@ use rkyv::{api::deserialize_using, de::Pool};
 
 use crate::wire::{Schema, WireFailure};
 
-/// A type that can be the key of a `HashMap` or the member of a `HashSet` in a message, as every `#[message]` with `Hash` and `Eq`
-/// can, unless a codec writes it.
+/// A type that can be a `HashMap` key or `HashSet` element in a message. Every `#[message]` type
+/// with `Hash` and `Eq` qualifies, unless it has a custom codec.
 ///
-/// It is written only as the bound of a type parameter that a message hands on to another one which has such a map.
+/// You need this bound only on a type parameter that one message passes to another message
+/// containing such a map.
 ///
 /// ```
 /// # #[cfg(feature = "macros")] {
@@ -47,31 +50,33 @@ use crate::wire::{Schema, WireFailure};
 /// # }
 /// ```
 #[diagnostic::on_unimplemented(
-    message = "`{Self}` cannot be a key in a `HashMap`, or a member of a `HashSet`, that travels between nodes",
-    label = "a key without `Eq`, `Hash` or `#[message]`",
-    note = "write `#[message]` and `#[derive(PartialEq, Eq, Hash)]` on the type if it is yours; of a type parameter, say `akt::wire::HashKey`"
+    message = "`{Self}` cannot be a `HashMap` key or `HashSet` element in a serialized message",
+    label = "missing `Eq`, `Hash` or `#[message]`",
+    note = "add `#[message]` and `#[derive(PartialEq, Eq, Hash)]` to the type; for a type parameter, add the bound `akt::wire::HashKey`"
 )]
 pub trait HashKey: Schema<Archived: Hash + Eq> + Hash + Eq {}
 
 #[diagnostic::do_not_recommend]
 impl<K: Schema<Archived: Hash + Eq> + Hash + Eq> HashKey for K {}
 
-/// A type that can be the key of a `BTreeMap` or the member of a `BTreeSet` in a message, as every `#[message]` with `Ord` can. See
-/// [`HashKey`].
+/// A type that can be a `BTreeMap` key or `BTreeSet` element in a message, such as a `#[message]`
+/// type with `Ord`. See [`HashKey`].
 #[diagnostic::on_unimplemented(
-    message = "`{Self}` cannot be a key in a `BTreeMap`, or a member of a `BTreeSet`, that travels between nodes",
-    label = "a key without `Ord` or `#[message]`",
-    note = "write `#[message]` and `#[derive(PartialEq, Eq, PartialOrd, Ord)]` on the type if it is yours; of a type parameter, say `akt::wire::OrdKey`"
+    message = "`{Self}` cannot be a `BTreeMap` key or `BTreeSet` element in a serialized message",
+    label = "missing `Ord` or `#[message]`",
+    note = "add `#[message]` and `#[derive(PartialEq, Eq, PartialOrd, Ord)]` to the type; for a type parameter, add the bound `akt::wire::OrdKey`"
 )]
 pub trait OrdKey: Schema<Archived: Ord> + Ord {}
 
 #[diagnostic::do_not_recommend]
 impl<K: Schema<Archived: Ord> + Ord> OrdKey for K {}
 
-/// Compares archived values of a type with `Eq`. A type may do without: rustc takes a bound of generated code that does not hold for
-/// an error, unless it speaks of a lifetime.
+/// Compares archived values of a type with `Eq`.
+///
+/// The lifetime keeps `Eq` optional: rustc rejects an unsatisfied bound in generated code unless it
+/// mentions a lifetime.
 pub trait ArchivedEq<'a, A: ?Sized> {
-    /// Whether both are the same value.
+    /// Returns `true` if the values are equal.
     fn same(one: &A, other: &A) -> bool;
 }
 
@@ -83,7 +88,7 @@ impl<K: Schema + Eq> ArchivedEq<'_, K::Archived> for K {
 
 /// Hashes archived values of a type with `Hash`.
 pub trait ArchivedHash<'a, A: ?Sized>: ArchivedEq<'a, A> {
-    /// Hashes it as the value itself.
+    /// Hashes the archived value like the original.
     fn feed(archived: &A, state: &mut impl Hasher);
 }
 
@@ -97,7 +102,7 @@ impl<K: Schema + Eq + Hash> ArchivedHash<'_, K::Archived> for K {
 
 /// Orders archived values of a type with `Ord`.
 pub trait ArchivedOrd<'a, A: ?Sized>: ArchivedEq<'a, A> {
-    /// Which one comes first.
+    /// Compares the two values.
     fn order(one: &A, other: &A) -> Ordering;
 }
 
@@ -107,7 +112,8 @@ impl<K: Schema + Ord> ArchivedOrd<'_, K::Archived> for K {
     }
 }
 
-/// Nothing if this machine cannot have it, as a moment beyond its clock: these are all alike, and come first.
+/// Returns `None` if the value is not representable on this platform, such as an out-of-range
+/// timestamp. All such values compare equal and sort first.
 fn value<K: Schema>(archived: &K::Archived) -> Option<K> {
     deserialize_using::<K, Pool, WireFailure>(archived, &mut Pool::new()).ok()
 }

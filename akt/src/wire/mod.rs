@@ -1,18 +1,8 @@
-//! Layer 1: what travels between nodes: rkyv bytes, schema fingerprints, canonical keys.
+//! Serialization, schema fingerprints and grain keys.
 //!
-//! | file | what lives there |
-//! |---|---|
-//! | `codec` | values to bytes and back, checked |
-//! | `schema`, `schema_std`, `fingerprint` | what a type looks like on the wire, as one number |
-//! | `direct` | fields of messages as their types write them |
-//! | `named` | values by the names of their parts, for nodes that know them in another version |
-//! | `coded` | messages that something else than rkyv writes |
-//! | `times` | moments and byte strings in messages |
-//! | `keys` | messages as keys of maps |
-//! | `lent`, `view`, `body` | what a handler borrows from the bytes of its message |
-//! | `id` | names as numbers that never change |
-//! | `key` | keys of grains as canonical bytes |
-//! | `error` | what can go wrong |
+//! Nodes with the same schema exchange values in rkyv's zero-copy format. When the schemas differ,
+//! as during a rolling upgrade, they use a self-describing encoding with field names. `#[message]`
+//! implements both, or delegates to a custom codec.
 
 mod body;
 mod borrowed;

@@ -1,8 +1,9 @@
-//! What a type looks like on the wire. rkyv bytes do not say what they are, so nodes compare fingerprints of these
-//! descriptions before they exchange a message.
+//! Schema descriptions. rkyv's format is not self-describing, so nodes compare fingerprints of
+//! these descriptions before they exchange messages.
 //!
-//! A description is a walk over the type graph. The first time a named type is met it is written out, each later time
-//! only the number of that first time, so recursive types end and the walk is linear in the number of types.
+//! A description is a traversal of the type graph. A named type is written in full on the first
+//! visit and as a back-reference afterward, so the traversal terminates on recursive types and is
+//! linear in the number of types.
 
 use core::any::TypeId;
 
@@ -13,14 +14,14 @@ use crate::wire::{
     NamedError, NamedReader, NamedWriter, Part, Wire, WireDecoder, WireEncoder, WireValidator,
 };
 
-/// A type whose layout on the wire is described, written by `#[message]`; and that can be taken apart by the names of its
-/// parts, for nodes that know it in another version.
+/// A type that describes its wire layout and supports the named encoding for schema evolution.
+/// Implemented by `#[message]`.
 ///
-/// `usize` and `isize` have none on purpose: they differ between machines.
+/// `usize` and `isize` do not implement it, because their width depends on the platform.
 #[diagnostic::on_unimplemented(
-    message = "`{Self}` cannot travel between nodes",
+    message = "`{Self}` cannot be sent between nodes",
     label = "not a wire type",
-    note = "put `#[message]` on the type if it is yours; if not, send what it is made of: `String` for `Arc<str>`, `u64` for `usize`, whose width differs between machines, `akt::wire::UnixTime` for a `SystemTime` in a map, in a tuple or under another name"
+    note = "add `#[message]` to the type, or use a serializable equivalent: `String` for `Arc<str>`, `u64` for the platform-dependent `usize`, `akt::wire::UnixTime` for a `SystemTime` in a map, in a tuple or behind an alias"
 )]
 pub trait Schema:
     Archive<
@@ -33,24 +34,25 @@ pub trait Schema:
     + Send
     + 'static
 {
-    /// Whether a value can hold on to the bytes that it was read from.
+    /// Whether a value can share the buffer that it was read from.
     #[doc(hidden)]
     const LENDS: bool = false;
 
-    /// In which version the type is.
+    /// The declared version of the type.
     #[doc(hidden)]
     const VERSION: u32 = 1;
 
     /// Describes the type.
     fn describe(schema: &mut SchemaWriter);
 
-    /// Writes the value by the names of its parts.
+    /// Serializes the value in the named encoding.
     fn put(&self, out: &mut NamedWriter<'_>);
 
-    /// Reads a value that was written by the names of its parts.
+    /// Deserializes a value in the named encoding.
     ///
     /// # Errors
-    /// When it cannot be read as one of this version of the type.
+    ///
+    /// Fails if the input is incompatible with this version of the type.
     fn take(input: &mut NamedReader<'_>) -> Result<Self, NamedError>;
 
     /// [`put`](Self::put) for a list of values.
@@ -65,7 +67,7 @@ pub trait Schema:
         input.list()
     }
 
-    /// What stands in for a value that an older version does not know, if the type says that by itself.
+    /// Returns the implicit default for a field that the sender omits, if the type has one.
     #[doc(hidden)]
     #[must_use]
     fn missing() -> Option<Self> {
@@ -73,11 +75,13 @@ pub trait Schema:
     }
 }
 
-/// A type that can travel, as generated code names each field of a message once, for the error at the user's type.
+/// Asserts that `T` is serializable. Generated code uses it once per field, so that the error
+/// points at the user's type.
 #[derive(Debug)]
 pub struct Travels<T: Schema>(core::marker::PhantomData<fn() -> T>);
 
-/// Kinds of entries of a description. The numbers are part of every fingerprint and never change.
+/// The kinds of description entries. The discriminants are part of every fingerprint and must never
+/// change.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Tag {
     Structure = 1,
@@ -97,13 +101,14 @@ pub(crate) enum Tag {
 #[derive(Debug, Default)]
 pub struct SchemaWriter {
     out: Vec<u8>,
-    /// Named types in the order in which they were met.
+    /// Named types, in the order of their first visit.
     seen: Vec<TypeId>,
-    /// The type that is being described, until it names itself.
+    /// The type being described, until its name is written.
     current: Option<TypeId>,
-    /// The types that are being described, each inside the one before.
+    /// The stack of types being described.
     open: Vec<TypeId>,
-    /// Whether values can nest deeper than they may: a type holds itself, or types are as deep as that.
+    /// Whether values can exceed the depth limit, because a type is recursive or nested that
+    /// deeply.
     deep: bool,
 }
 
@@ -122,7 +127,8 @@ impl SchemaWriter {
         self.tag(Tag::End);
     }
 
-    /// Says that what is described next means something else than in its first version, though it may look the same.
+    /// Records the version of the next type. This distinguishes versions that have the same layout
+    /// but different meanings.
     pub fn version(&mut self, version: u32) {
         if version > 1 {
             self.tag(Tag::Version);
@@ -136,14 +142,14 @@ impl SchemaWriter {
         self.text(codec);
     }
 
-    /// Describes a type without parts by its fixed name.
+    /// Describes a primitive type by its stable name.
     pub(crate) fn primitive(&mut self, name: &str) {
         self.tag(Tag::Primitive);
         self.text(name);
     }
 
-    /// Opens a container such as a list by its fixed name; its parts follow through [`visit`](Self::visit), then
-    /// [`end`](Self::end).
+    /// Opens a container such as a list by its fixed name; its parts follow through
+    /// [`visit`](Self::visit), then [`end`](Self::end).
     pub(crate) fn generic(&mut self, name: &str) {
         self.tag(Tag::Generic);
         self.text(name);
@@ -180,7 +186,7 @@ impl SchemaWriter {
         self.current = None;
     }
 
-    /// Whether values of what was described can nest deeper than they may.
+    /// Returns `true` if values of the described type can exceed the depth limit.
     pub(crate) fn is_deep(&self) -> bool {
         self.deep
     }

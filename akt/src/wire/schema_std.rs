@@ -1,7 +1,8 @@
-//! Descriptions of the types of the standard library that can travel. The names are part of every fingerprint and never
+//! Schemas for standard library types. Their names are part of every fingerprint and must never
 //! change.
 //!
-//! Lists of elements without size are refused at compile time: their length costs no bytes, so a peer could claim any.
+//! Lists of zero-sized elements are rejected at compile time. Such elements take no bytes, so a
+//! peer could claim any length.
 
 use core::{
     marker::PhantomData,
@@ -18,7 +19,7 @@ use crate::wire::{
     HashKey, NamedError, NamedReader, NamedWriter, OrdKey, Schema, SchemaWriter, part_of,
 };
 
-/// Types that are one value: what they are called, how they are written, and how they are read.
+/// Implements `Schema` for scalar types from a name, a writer and a reader.
 macro_rules! values {
     ($($type:ty => $name:literal, |$value:ident, $out:ident| $put:expr, |$input:ident| $take:expr;)*) => {$(
         impl Schema for $type {
@@ -118,13 +119,13 @@ impl Schema for u8 {
     }
 }
 
-/// Addresses are written as people do.
+/// The named encoding stores addresses in their `Display` form.
 macro_rules! addresses {
     ($($type:ty => $name:literal,)*) => {
         values! {$(
             $type => $name, |value, out| out.text(&value.to_string()), |input| {
                 let text = input.text()?;
-                text.parse().map_err(|_| NamedError::beyond::<Self>("the text"))
+                text.parse().map_err(|_| NamedError::beyond::<Self>("the string"))
             };
         )*}
     };
@@ -139,7 +140,7 @@ addresses! {
     SocketAddr => "socket",
 }
 
-/// Nothing travels, so `T` need not. A node that does not know of it leaves it out.
+/// Carries no data, so `T` need not be serializable and the sender may omit the field.
 impl<T: Send + Sync + 'static + ?Sized> Schema for PhantomData<T> {
     fn describe(schema: &mut SchemaWriter) {
         schema.primitive("phantom");
@@ -175,7 +176,7 @@ impl<T: Schema> Schema for Box<T> {
     }
 }
 
-/// What an older version does not know is missing.
+/// A field that the sender omits is read as `None`.
 impl<T: Schema> Schema for Option<T> {
     fn describe(schema: &mut SchemaWriter) {
         schema.generic("option");
@@ -199,14 +200,14 @@ impl<T: Schema> Schema for Option<T> {
     }
 }
 
-/// The version of a `Result`, which no enum of a message has: both may have a variant `Ok`.
+/// The version reserved for `Result`, to distinguish it from a user enum with an `Ok` variant.
 pub(super) const RESULT: u32 = 0;
 pub(super) const RESULTS: [&str; 2] = ["Ok", "Err"];
 
 /// The version of a list of arguments.
 const ARGUMENTS: u32 = 1;
 
-/// What cannot fail in one version may in the next one: a value that is no `Result` is a success.
+/// A bare value is read as `Ok`, so an infallible handler can become fallible in a later version.
 impl<T: Schema, E: Schema> Schema for Result<T, E> {
     fn describe(schema: &mut SchemaWriter) {
         schema.generic("result");
@@ -290,11 +291,11 @@ sets! {
     BTreeSet => "ordered set", OrdKey;
 }
 
-/// Refuses lists of what has no size, see the head of the file.
+/// Rejects zero-sized list elements; see the module docs.
 const fn assert_sized<T>() {
     assert!(
         size_of::<T>() > 0,
-        "a list of elements without size cannot travel: send its length as a u64"
+        "a list of zero-sized elements cannot be serialized; send its length as a u64"
     );
 }
 

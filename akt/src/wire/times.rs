@@ -1,7 +1,8 @@
-//! Moments by the clock on the wall, and the byte strings of the crate `bytes`, as parts of messages.
+//! Support for timestamps and `Bytes` in messages.
 //!
-//! A [`SystemTime`] is another type's on both sides of rkyv's traits, so it cannot have them itself: `#[message]` writes fields of
-//! that type, and lists and options of it, by way of [`UnixTime`]; so do `#[handlers]` with arguments and answers.
+//! The orphan rule prevents implementing rkyv's traits for [`SystemTime`]. `#[message]` therefore
+//! serializes such fields, and lists and options of them, through [`UnixTime`]. `#[handlers]` does
+//! the same for arguments and replies.
 
 use core::hash::{Hash, Hasher};
 use core::marker::PhantomData;
@@ -16,12 +17,14 @@ use rkyv::{Archive, Deserialize, Place, Serialize};
 
 use crate::wire::{EncodeError, NamedError, NamedReader, NamedWriter, Schema, SchemaWriter};
 
-/// A [`SystemTime`] as data: on the wire it is the time since 1970, without leap seconds. Earlier ones cannot be sent.
+/// A serializable [`SystemTime`].
 ///
-/// Fields of messages, arguments and answers can be a `SystemTime`, and an option or a list of it. Elsewhere this type stands for it: in
-/// a map or a tuple, and where the type goes by another name, as by `use std::time::SystemTime as Moment`. The attributes ask rustc
-/// only about types that are called `SystemTime`, so that one of yours may have that name; to ask about each field would cost every
-/// message of a program more time than it saves.
+/// It is sent as the time since the Unix epoch, without leap seconds. Earlier times cannot be sent.
+///
+/// Message fields, arguments and replies can use `SystemTime` directly, or in an `Option` or `Vec`.
+/// Use this wrapper in maps and tuples, and in place of an alias such as
+/// `use std::time::SystemTime as Moment`. To keep compile times low, the macros check only types
+/// that are spelled `SystemTime`. Your own type with that name still works.
 ///
 /// ```
 /// # #[cfg(feature = "macros")] {
@@ -57,7 +60,7 @@ impl From<UnixTime> for SystemTime {
     }
 }
 
-/// As its archived form, so that one finds the other in a map.
+/// Hashes like the archived form, so that lookups in archived maps work.
 impl Hash for UnixTime {
     fn hash<H: Hasher>(&self, state: &mut H) {
         written(&self.0).unwrap_or_default().hash(state);
@@ -68,7 +71,7 @@ impl Hash for UnixTime {
 enum TimeError {
     #[error("a time before 1970 cannot be sent")]
     Early,
-    #[error("{0} seconds after 1970 are beyond the clock of this machine")]
+    #[error("{0} seconds after 1970 is out of range for `SystemTime` on this platform")]
     Late(u64),
 }
 
@@ -77,14 +80,14 @@ fn written(time: &SystemTime) -> Result<Duration, TimeError> {
         .map_err(|_| TimeError::Early)
 }
 
-/// Peers say how long it is.
+/// Checks for overflow, since the duration comes from a peer.
 fn read(since: Duration) -> Result<SystemTime, TimeError> {
     UNIX_EPOCH
         .checked_add(since)
         .ok_or(TimeError::Late(since.as_secs()))
 }
 
-/// Fields of type `SystemTime` say `with = UnixTime` to rkyv, whose own `AsUnixTime` panics at times beyond the clock.
+/// `SystemTime` fields use `with = UnixTime`, because rkyv's `AsUnixTime` panics on overflow.
 impl ArchiveWith<SystemTime> for UnixTime {
     type Archived = ArchivedDuration;
     type Resolver = Duration;
@@ -144,36 +147,36 @@ impl Schema for UnixTime {
     }
 }
 
-/// Knows whether a `T` is a [`SystemTime`]: rustc prefers its own constant to that of [`NotTime`], if it has one. The attributes see
-/// a name, which any type may have.
+/// Detects whether `T` is [`SystemTime`], since macros see only its name. If the inherent constant
+/// applies, rustc prefers it to the one from [`NotTime`].
 #[derive(Debug)]
 pub struct TimeProbe<T>(PhantomData<fn() -> T>);
 
 impl TimeProbe<SystemTime> {
-    /// It is.
+    /// `T` is `SystemTime`.
     pub const IS_TIME: bool = true;
 }
 
-/// What [`TimeProbe`] says of all other types.
+/// The fallback of [`TimeProbe`] for all other types.
 pub trait NotTime {
-    /// It is not.
+    /// The type is not `SystemTime`.
     const IS_TIME: bool = false;
 }
 
 impl<T> NotTime for TimeProbe<T> {}
 
-/// What travels for a type with the name `SystemTime`, or an option or a list of it: [`UnixTime`] if that is a `TIME`, and the type
-/// itself if it is another one.
+/// Selects the wire type for a type spelled `SystemTime`, or an option or list of it: [`UnixTime`]
+/// if `TIME` is `true`, otherwise the type itself.
 pub trait StandIn<const TIME: bool>: Sized {
-    /// The type that travels.
+    /// The wire type.
     type Sent;
-    /// What writes a field of the type, of which `Own` writes types that travel by themselves.
+    /// The field adapter. `Own` is the adapter for types that need no conversion.
     type Writer<Own>;
 
-    /// On its way to another node.
+    /// Converts to the wire type.
     fn leave(self) -> Self::Sent;
 
-    /// Where it has come in.
+    /// Converts from the wire type.
     fn back(sent: Self::Sent) -> Self;
 }
 
@@ -229,7 +232,7 @@ impl<T: StandIn<true>> StandIn<true> for Vec<T> {
     }
 }
 
-/// Writes and reads fields of type `T` by the names of parts, of which `T` itself knows nothing.
+/// An adapter that implements the named encoding on behalf of `T`.
 pub trait Carries<T> {
     /// Describes the field, unless another type does.
     fn describe_as(_: &mut SchemaWriter) {}
@@ -237,10 +240,11 @@ pub trait Carries<T> {
     /// As [`Schema::put`].
     fn put_as(value: &T, out: &mut NamedWriter<'_>);
 
-    /// As [`Schema::take`].
+    /// See [`Schema::take`].
     ///
     /// # Errors
-    /// When it cannot be read.
+    ///
+    /// Fails if the input is not a valid `T`.
     fn take_as(input: &mut NamedReader<'_>) -> Result<T, NamedError>;
 
     /// As `Schema::missing`.
@@ -298,7 +302,7 @@ impl<T, W: Carries<T>> Carries<Vec<T>> for Map<W> {
     }
 }
 
-/// On the wire it is a `Vec<u8>`.
+/// Serialized as a `Vec<u8>`.
 impl Schema for Bytes {
     fn describe(schema: &mut SchemaWriter) {
         Vec::<u8>::describe(schema);

@@ -1,13 +1,14 @@
-//! Values that are read where they lie: rkyv's bytes with their owner.
+//! Zero-copy views of archived values.
 //!
-//! A value that is sent as a view is written once, by its sender, and is bytes from then on: in the mailbox, in the frame,
-//! and in the hands of the handler. In a message it lies as a block of whole chunks of 16 bytes, so that its parts keep their
-//! alignment wherever the message lies.
+//! The sender serializes the value once, and it stays serialized in the mailbox, the frame and the
+//! handler. A message embeds it as whole 16-byte chunks, which preserves its alignment.
 //!
 //! # Soundness
-//! The bytes of a `View<T>` were checked to be those of an archived `T`, also where this process wrote them: anybody can implement
-//! the traits that write, in safe code and wrongly. They never change and never move while there is a view, and begin at a multiple
-//! of [`WIRE_ALIGN`], which is enough for an archived `T`. The check is rkyv's, whose traits for it are `unsafe` to implement.
+//!
+//! The bytes of a `View<T>` have been validated as an archived `T`. This includes bytes written by
+//! this process, because safe code can implement the serialization traits incorrectly. The
+//! validation is rkyv's, whose traits are `unsafe` to implement. While a view exists, its bytes do
+//! not change or move. They are aligned to [`WIRE_ALIGN`], which is sufficient for an archived `T`.
 
 use core::marker::PhantomData;
 use core::ops::Deref;
@@ -30,13 +31,13 @@ use crate::wire::{
     SchemaWriter, WIRE_ALIGN, WireDecoder, WireEncoder, WireFailure, body,
 };
 
-/// A message of type `T` as it lies in its bytes, which a handler borrows: `rows: &Archived<Rows>`.
+/// The zero-copy form of a message `T`, which a handler can borrow: `rows: &Archived<Rows>`.
 ///
-/// Its fields have the names of the message's, and types that are read in place, such as
+/// It has the same field names as `T`, with archived types such as
 /// [`ArchivedString`](rkyv::string::ArchivedString) for `String`.
 pub type Archived<T> = <T as ReadInPlace>::Archived;
 
-/// What can be read where it lies: all that can travel.
+/// A type with a zero-copy form. Implemented for all serializable types.
 #[doc(hidden)]
 pub trait ReadInPlace {
     /// As [`Archive::Archived`].
@@ -47,10 +48,11 @@ impl<T: Schema> ReadInPlace for T {
     type Archived = <T as Archive>::Archived;
 }
 
-/// A value of type `T` in its archived form, with the bytes that it lies in: a handler takes it to keep it, or to give it to
-/// a task, without reading it as a whole.
+/// An archived `T` that owns its buffer. A handler can store it or pass it to a task without
+/// deserializing it.
 ///
-/// It derefs to [`Archived<T>`](Archived). Cheap to clone: clones share the bytes. Sending it on copies the bytes as they are.
+/// It dereferences to [`Archived<T>`](Archived). Clones are cheap and share the buffer. Forwarding
+/// a view copies the bytes without serializing them again.
 ///
 /// ```
 /// # #[cfg(feature = "macros")] {
@@ -67,21 +69,23 @@ impl<T: Schema> ReadInPlace for T {
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
 pub struct View<T> {
-    /// Whole chunks.
+    /// The value, padded to whole chunks.
     chunks: Bytes,
-    /// How many of these bytes are the value's.
+    /// The length without padding.
     length: usize,
     value: PhantomData<fn() -> T>,
 }
 
 impl<T: Schema> View<T> {
-    /// Writes a value.
+    /// Serializes `value` into a view.
     ///
     /// # Errors
-    /// [`EncodeError::TooLarge`] beyond [`WIRE_MESSAGE_BYTES`](crate::base::limits::WIRE_MESSAGE_BYTES),
-    /// [`EncodeError::TooDeep`] beyond [`WIRE_DEPTH`](crate::base::limits::WIRE_DEPTH), and [`EncodeError::Failed`] when a
-    /// hand-written serializer says so, or has written what is no `T`.
-    /// References to actors can only be written by an actor whose system has a `Remote`, and read there.
+    ///
+    /// Returns [`EncodeError::TooLarge`] if the value exceeds
+    /// [`WIRE_MESSAGE_BYTES`](crate::base::limits::WIRE_MESSAGE_BYTES), [`EncodeError::TooDeep`] if
+    /// it exceeds [`WIRE_DEPTH`](crate::base::limits::WIRE_DEPTH), and [`EncodeError::Failed`] if a
+    /// custom serializer fails or produces an invalid `T`. Actor references can be serialized and
+    /// deserialized only in an actor whose system has a `Remote`.
     pub fn new(value: &T) -> Result<Self, EncodeError> {
         let mut out = AlignedBuffer::new();
         write(value, &mut out, 0)?;
@@ -92,16 +96,16 @@ impl<T: Schema> View<T> {
         Ok(view)
     }
 
-    /// The bytes are checked, or will be before anybody reads them.
+    /// The caller must validate the bytes before the view is read.
     fn of(chunks: Bytes, length: usize) -> Self {
         const {
             assert!(
                 align_of::<T::Archived>() <= WIRE_ALIGN,
-                "the archived form of this type is aligned to more than 16 bytes, which no message is"
+                "the archived form of this type exceeds the maximum message alignment of 16 bytes"
             );
         }
         Self {
-            // The address of no bytes is otherwise anything.
+            // An empty buffer could otherwise be misaligned.
             chunks: if length == 0 {
                 Bytes::from_static(EMPTY.as_slice())
             } else {
@@ -112,10 +116,11 @@ impl<T: Schema> View<T> {
         }
     }
 
-    /// The value itself.
+    /// Deserializes the value.
     ///
     /// # Errors
-    /// What a hand-written deserializer says.
+    ///
+    /// Fails if a custom deserializer does.
     pub fn to_value(&self) -> Result<T, DecodeError> {
         deserialize_using::<T, Pool, WireFailure>(&**self, &mut Pool::new()).map_err(invalid::<T>)
     }
@@ -124,13 +129,13 @@ impl<T: Schema> View<T> {
         self.chunks.get(..self.length).unwrap_or_default()
     }
 
-    /// Bytes that the value takes.
+    /// Returns the size of the serialized value in bytes.
     #[must_use]
     pub fn bytes(&self) -> usize {
         self.length
     }
 
-    /// Checks that a block holds a `T`, and keeps its bytes as `keep` does.
+    /// Validates `block` as a `T`, and copies or shares its bytes with `keep`.
     fn read(block: &ArchivedBlock, keep: fn(&[u8]) -> Bytes) -> Result<Self, WireFailure> {
         let length = usize::try_from(block.length.to_native()).unwrap_or(usize::MAX);
         let chunks = block.as_bytes();
@@ -144,7 +149,7 @@ impl<T: Schema> View<T> {
 }
 
 #[derive(Debug, thiserror::Error)]
-#[error("a view is longer than its bytes")]
+#[error("view length exceeds its buffer")]
 struct BlockTooShort;
 
 impl<T: Schema> Deref for View<T> {
@@ -152,13 +157,13 @@ impl<T: Schema> Deref for View<T> {
 
     #[allow(unsafe_code)]
     fn deref(&self) -> &Archived<T> {
-        // SAFETY: see the head of the file.
+        // SAFETY: the bytes are a validated, aligned archive of `T`; see the module docs.
         unsafe { access_unchecked::<Archived<T>>(self.as_bytes()) }
     }
 }
 
 impl<T: Schema> View<T> {
-    /// As generated code lends it to the handler.
+    /// Borrows the archived value for the handler. Called by generated code.
     #[doc(hidden)]
     #[inline]
     pub fn lend(&self) -> &Archived<T> {
@@ -166,13 +171,13 @@ impl<T: Schema> View<T> {
     }
 }
 
-/// What generated code finds in place of [`View::lend`] for a type that is no message: rustc says so at the handler's argument, and then has
-/// nothing to add.
+/// The fallback for [`View::lend`] when `T` is not a message. It avoids follow-up errors after the
+/// one at the handler's argument.
 #[doc(hidden)]
 pub trait NotRead {
-    /// Never called: there is an error.
+    /// Never called, because compilation fails.
     fn lend<A: ?Sized>(&self) -> &A {
-        unreachable!("a view is of a message")
+        unreachable!("a view always holds a message type")
     }
 }
 
@@ -215,7 +220,7 @@ impl ArchivedBlock {
     #[allow(unsafe_code)]
     fn as_bytes(&self) -> &[u8] {
         let chunks = self.chunks.as_slice();
-        // SAFETY: a `u128_le` is 16 bytes, all of them initialised, and a byte has no alignment.
+        // SAFETY: a `u128_le` is 16 initialized bytes, and `u8` has no alignment requirement.
         unsafe { slice::from_raw_parts(chunks.as_ptr().cast(), size_of_val(chunks)) }
     }
 }
@@ -238,13 +243,13 @@ where
     S: Fallible<Error: Source> + Writer + Allocator + ?Sized,
 {
     fn serialize(&self, out: &mut S) -> Result<VecResolver, S::Error> {
-        // Where whole chunks lie, in one piece.
+        // Align as for chunks, then write all bytes at once.
         out.align_for::<u128_le>()?;
         ArchivedVec::<u8>::serialize_from_slice(&self.chunks, out)
     }
 }
 
-/// Whoever keeps a view would keep with it all the other messages that came in the same batch, so it is copied.
+/// Copies the bytes, so that a stored view does not keep its whole receive batch alive.
 impl<T: Schema, D: Fallible<Error: Source> + ?Sized> Deserialize<View<T>, D> for ArchivedBlock {
     fn deserialize(&self, _: &mut D) -> Result<View<T>, D::Error> {
         View::read(self, body::copy).map_err(D::Error::new)
@@ -270,16 +275,18 @@ impl<T: Schema> Schema for View<T> {
     }
 }
 
-/// An argument that its handler borrows as `&Archived<T>`, on its way there.
+/// Storage for an argument that the handler borrows as `&Archived<T>`.
 ///
-/// Made by the methods of references, which take a `&T` or a [`View<T>`]; one that cannot be written says so when it is sent.
+/// Methods on actor references create it from a `&T` or a [`View<T>`]. A serialization error is
+/// reported when the message is sent.
 pub struct Offered<T>(Result<View<T>, EncodeError>);
 
 impl<T> Offered<T> {
-    /// The view for the handler.
+    /// Returns the view for the handler.
     ///
     /// # Errors
-    /// Why the value could not be written.
+    ///
+    /// Fails if the value could not be serialized.
     pub fn open(self) -> Result<View<T>, EncodeError> {
         self.0
     }
@@ -297,14 +304,14 @@ impl<T> From<View<T>> for Offered<T> {
     }
 }
 
-/// What can be given for an argument that its handler borrows as `&Archived<T>`: a `&T`, or a [`View<T>`].
+/// A value that can be passed for an `&Archived<T>` argument: a `&T` or a [`View<T>`].
 #[diagnostic::on_unimplemented(
-    message = "the handler borrows this argument: it takes a `&{T}`, and no `{Self}`",
+    message = "the handler borrows this argument: expected `&{T}`, found `{Self}`",
     label = "expected `&{T}`",
-    note = "lend it: write `&rows` for `rows`; a `View<{T}>` is taken as it is"
+    note = "pass a reference (`&rows` instead of `rows`) or a `View<{T}>`"
 )]
 pub trait Offers<T> {
-    /// As it goes to the handler.
+    /// Converts the value to the form stored in the message.
     fn offer(self) -> Offered<T>;
 }
 
@@ -348,7 +355,7 @@ impl<'a, T: Schema> Serialize<WireEncoder<'a>> for Offered<T> {
     }
 }
 
-/// It is lent for one message, which keeps its frame anyway.
+/// Shares the bytes: the borrow lasts for one message, which keeps its frame alive anyway.
 impl<T: Schema> Deserialize<Offered<T>, WireDecoder> for ArchivedBlock {
     fn deserialize(&self, _: &mut WireDecoder) -> Result<Offered<T>, WireFailure> {
         View::read(self, body::share).map(Into::into)

@@ -1,13 +1,13 @@
-//! Variables of a thread, under `--cfg akt_shuttle`: all threads of shuttle are one to the operating system, and its own
-//! variables lack the short ways to a [`Cell`] that those of `std` have.
+//! Thread-locals for `--cfg akt_shuttle`. All shuttle threads share one OS thread, and shuttle's
+//! thread-locals lack the [`Cell`] convenience methods of `std`.
 //!
-//! The macro has the name of the one of `std` and takes its place in the whole crate.
+//! The macro shadows `std::thread_local!` throughout the crate.
 
 use std::cell::{Cell, RefCell};
 
 use shuttle::thread::{AccessError, LocalKey as Inner};
 
-/// A variable of a thread.
+/// A thread-local key.
 pub(crate) struct LocalKey<T: 'static>(pub(crate) &'static Inner<T>);
 
 impl<T: 'static> LocalKey<T> {

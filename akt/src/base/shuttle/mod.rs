@@ -1,12 +1,12 @@
-//! What akt uses of tokio's runtime, on threads of shuttle: for `--cfg akt_shuttle`.
+//! The subset of the tokio runtime that akt uses, implemented on shuttle for `--cfg akt_shuttle`.
 //!
-//! As there, a fixed number of threads polls all tasks, and a task may go on on another one than before. A task that computes
-//! may keep others from going on, as there: who was woken by it last, and who gave way on its thread, unless somebody wakes
-//! them. What is simpler: all others that are ready lie in one queue. What only a runtime of shuttle can do: it is dropped in every
-//! run, with whatever tasks there are.
+//! As in tokio, a fixed set of threads polls all tasks, and tasks can migrate. A busy task can
+//! stall the task it woke last, and tasks that yielded on its thread unless they are woken. Unlike
+//! in tokio, all other ready tasks share one queue. Every run drops the runtime with its remaining
+//! tasks.
 //!
-//! The locks in here are those of `std` and held for a few lines in which shuttle changes no thread: its own would only make
-//! runs longer. Everything that runs code from elsewhere, also a drop, runs outside of them.
+//! The locks come from `std` and are never held across a shuttle scheduling point; shuttle's locks
+//! would only lengthen runs. External code, including destructors, runs outside the locks.
 
 #[macro_use]
 mod local;
@@ -38,33 +38,33 @@ thread_local! {
     static HERE: RefCell<Option<runtime::Handle>> = const { RefCell::new(None) };
     /// The task that is polled on this thread.
     static POLLED: Cell<Option<task::Id>> = const { Cell::new(None) };
-    /// What this thread has for itself, if it is one of a runtime.
+    /// The local scheduler state, if this is a runtime thread.
     static OWN: RefCell<Option<Own>> = const { RefCell::new(None) };
 }
 
-/// What no other thread takes.
+/// Tasks that other threads cannot steal.
 struct Own {
     runtime: runtime::Id,
-    /// Who was woken here last, and is next here.
+    /// The LIFO slot: the task most recently woken on this thread.
     next: Option<Arc<Task>>,
-    /// Who gave way here, and goes on when there is nothing else to do.
+    /// Tasks that yielded here. They resume when there is no other work.
     waiting: Vec<Waker>,
 }
 
-/// Does something with what this thread has for itself; `None` if it is none of a runtime.
+/// Accesses the local scheduler state. Returns `None` outside runtime threads.
 fn own<R>(access: impl FnOnce(&mut Own) -> R) -> Option<R> {
     let own = OWN.try_with(|own| own.borrow_mut().as_mut().map(access));
     own.ok().flatten()
 }
 
-/// Lets the task of this waker go on after the others.
+/// Defers the waker's task until other tasks have run.
 fn give_way(waker: &Waker) {
     if own(|own| own.waiting.push(waker.clone())).is_none() {
         waker.wake_by_ref();
     }
 }
 
-/// What all threads of a runtime share.
+/// The state shared by a runtime's threads.
 #[derive(Default)]
 struct Shared {
     threads: usize,
@@ -76,13 +76,13 @@ struct Queues {
     ready: VecDeque<Arc<Task>>,
     /// The wakers of threads that have nothing to do.
     idle: Vec<(usize, Waker)>,
-    /// Every task that is not over. It is dropped by the runtime, and never by who wakes it too late.
+    /// All unfinished tasks, so that the runtime drops them rather than a late waker.
     all: Vec<Arc<Task>>,
     closed: bool,
 }
 
 impl Shared {
-    /// Takes a new task in; false if the runtime is going.
+    /// Registers a task. Returns `false` if the runtime is shutting down.
     fn adopt(&self, task: &Arc<Task>) -> bool {
         let mut queues = lock(&self.queues);
         if queues.closed {
@@ -108,7 +108,7 @@ impl Shared {
         }
     }
 
-    /// The next task for a thread; `None` when the runtime goes.
+    /// Polls for the thread's next task. Returns `None` on shutdown.
     fn poll_next(&self, thread: usize, context: &Context<'_>) -> Poll<Option<Arc<Task>>> {
         let mut queues = lock(&self.queues);
         if queues.closed {
@@ -130,7 +130,7 @@ impl Shared {
     }
 }
 
-/// A task, as long as it is polled and woken.
+/// A spawned task.
 struct Task {
     shared: Arc<Shared>,
     id: task::Id,
@@ -168,7 +168,7 @@ impl Wake for Task {
             Stage::Queued | Stage::Again | Stage::Over => return,
         }
         drop(state);
-        // By chance, since a thread of tokio has such a place for some of them only.
+        // Choose at random, since tokio uses its LIFO slot for only some wake-ups.
         let here = runtime::id(&self.shared);
         let stays = shuttle::rand::thread_rng().gen_bool(0.5);
         let mut task = Some(self);
@@ -214,7 +214,7 @@ impl Task {
         POLLED.set(before);
     }
 
-    /// Drops what it was to do, where that is now: the runtime has gone.
+    /// Drops the task's future after runtime shutdown.
     fn cancel(&self) {
         let work = {
             let mut state = lock(&self.state);
@@ -225,7 +225,7 @@ impl Task {
     }
 }
 
-/// What a task has answered, and who waits for that.
+/// A task's output and the waker of its join handle.
 struct Answer<T>(Mutex<(Option<Result<T, task::JoinError>>, Option<Waker>)>);
 
 impl<T> Answer<T> {
@@ -241,7 +241,7 @@ impl<T> Answer<T> {
     }
 }
 
-/// Answers for a task that is dropped before it could.
+/// Reports cancellation if the task is dropped before it completes.
 struct Answering<T>(Option<Arc<Answer<T>>>);
 
 impl<T> Drop for Answering<T> {

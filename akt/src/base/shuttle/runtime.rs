@@ -68,7 +68,7 @@ impl Handle {
         Metrics(self.0.threads)
     }
 
-    /// For those who listen to signals, which no run does.
+    /// Needed only by signal listeners, which shuttle runs do not use.
     pub(crate) fn enter(&self) {}
 
     pub(crate) fn spawn<F>(&self, future: F) -> task::JoinHandle<F::Output>
@@ -85,7 +85,7 @@ impl Handle {
         handle
     }
 
-    /// On a thread of its own, which ends with it.
+    /// Runs `body` on a new thread.
     pub(crate) fn spawn_blocking<T: Send + 'static>(
         &self,
         body: impl FnOnce() -> T + Send + 'static,

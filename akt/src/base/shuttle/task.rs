@@ -1,4 +1,4 @@
-//! Tasks, as who started them sees them.
+//! Task handles.
 
 use std::any::Any;
 use std::cell::Cell;
@@ -91,7 +91,7 @@ pub(crate) async fn yield_now() {
             return Poll::Ready(());
         }
         give_way(cx.waker());
-        // Who yields again and again waits for others, and a scheduler has to know.
+        // Tell shuttle's scheduler that a task in a yield loop is waiting for others.
         shuttle::hint::spin_loop();
         Poll::Pending
     })

@@ -1,8 +1,8 @@
-//! The clock, and who waits for it.
+//! A simulated clock and timers.
 //!
-//! Each look at the clock puts it forward a little, so slices end. Who sleeps for a short time wakes at any moment, as drawn by
-//! shuttle, and the clock has moved on by then. Who sleeps for long does so for ever: the limits of a shutdown and the like
-//! would only hide that somebody was not woken.
+//! Each read advances the clock a little, so that time slices end. A short sleep completes at a
+//! random point and advances the clock. A long sleep never completes, because timeouts such as the
+//! one for shutdown would hide lost wake-ups.
 
 use std::cell::Cell;
 use std::future::{Future, poll_fn};
@@ -13,20 +13,20 @@ use std::time::{Duration, Instant};
 
 use shuttle::rand::Rng as _;
 
-/// What one look at the clock takes: an answer may be a quick one, and a slice may end.
+/// The time that one clock read takes. It allows for both fast replies and expired slices.
 const LOOK: Duration = Duration::from_micros(2);
-/// What is long. Nobody waits for so long for a thread that is between two instructions.
+/// The threshold for a long sleep. It exceeds any wait for a preempted thread.
 const LONG: Duration = Duration::from_millis(100);
-/// How likely who sleeps wakes at each chance.
+/// The probability that a sleep completes on each poll.
 const WAKES: f64 = 0.2;
-/// How often somebody with a time limit is woken by it in one run, unless it says otherwise. Without an end to that there would
-/// be no deadlock.
+/// The default number of park timeouts per run. Without a limit, shuttle could not detect
+/// deadlocks.
 const PARKS: u32 = 8;
 
-// One for the run as a whole: these are the threads of the operating system.
+// These belong to the OS thread, so the whole run shares them.
 std::thread_local! {
     static PASSED: Cell<Duration> = const { Cell::new(Duration::ZERO) };
-    /// How often somebody may still be woken by a time limit; `None`: without an end.
+    /// The remaining park timeouts, or `None` for no limit.
     static PARKS_LEFT: Cell<Option<u32>> = const { Cell::new(Some(PARKS)) };
 }
 
@@ -86,7 +86,7 @@ pub(crate) fn sleep(duration: Duration) -> Sleep {
     Sleep((now() + duration).into())
 }
 
-/// The time was over.
+/// The timeout elapsed.
 pub(crate) struct Elapsed;
 
 pub(crate) async fn timeout<F: Future>(limit: Duration, future: F) -> Result<F::Output, Elapsed> {
@@ -98,15 +98,15 @@ pub(crate) async fn timeout<F: Future>(limit: Duration, future: F) -> Result<F::
     .await
 }
 
-/// A run begins.
+/// Resets the clock for a new run.
 #[cfg(test)]
 pub(crate) fn begin() {
     PASSED.set(Duration::ZERO);
     PARKS_LEFT.set(Some(PARKS));
 }
 
-/// Lets time limits go on in this run: for one in which somebody keeps a thread, and others are to see that. Then nobody may wait
-/// for ever without a thread that goes on, since that is no deadlock.
+/// Allows unlimited park timeouts, for runs in which a blocked thread must be detected. Shuttle
+/// then cannot report an endless wait as a deadlock.
 #[cfg(test)]
 pub(crate) fn watch_on() {
     PARKS_LEFT.set(None);

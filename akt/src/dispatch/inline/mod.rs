@@ -1,37 +1,40 @@
-//! An asker that runs the one it asks.
+//! Inline execution: a caller runs the actor that it asks.
 //!
-//! Who asks an idle actor has nothing else to do until the answer is there, and is on a thread of the runtime. To queue the
-//! actor, wake a worker, fall asleep and be woken costs ten times as much as most handlers do. So the claim on an actor that
-//! was scheduled by an ask is *lent* to the asker: when that looks for its answer for the first time and the claim still lies
-//! where it was put, the asker runs the actor's turn there and then, and finds its answer.
+//! A caller that asks an idle actor has nothing to do until the reply arrives. Queuing the actor,
+//! waking a worker, sleeping and being woken costs ten times as much as a typical handler. The ask
+//! therefore leaves the actor's claim in a slot. If it is still there when the caller first polls
+//! for the reply, the caller runs the turn itself.
 //!
 //! ```text
-//!                        ask sent                    first look for the answer
-//!   outside of workers   into the hand of the thread ─▶ still there? run it : wait
-//!   in a handler         into the seat of the worker ─▶ still next?  run it : wait
+//!                        ask sent                    first poll of the reply
+//!   outside of workers   to the thread's inline slot ─▶ still there? run it : wait
+//!   in a handler         to the worker's LIFO slot   ─▶ still next?  run it : wait
 //! ```
 //!
-//! Whoever asks and does not look, since it asks others first or does something else, keeps nobody waiting: a slot_index is a
-//! queue with room for one, from which any worker takes, and one more ask on the same thread sends the earlier actor to the
-//! others. So what would run side by side still does.
+//! A caller that does not poll does not stall the actor. Any worker can steal from an inline slot,
+//! and the next ask on the thread moves the previous claim to the injector, so concurrent asks
+//! still run in parallel.
 //!
-//! Whether to lend is the business of who asks: it knows whose answers come quickly. Handlers have a right to the runtime of
-//! their system, and to a thread of it. So only threads on which a worker of the system has run have a slot_index, and the actor is run
-//! only if the one who looks is a task of that runtime, or an actor that is run by its own waker: not on a runtime inside of a
-//! handler, say. And a system that has one worker has asked for one thread.
+//! The caller decides whether to run inline, since it knows which replies are fast. Handlers must
+//! run on a thread of their system's runtime, so only threads that have run one of its workers get
+//! an inline slot. The poller must also be a task of that runtime or an actor polled with its own
+//! waker, which excludes a runtime nested in a handler. A system with one worker is meant to use
+//! one thread, and has no inline slots.
 //!
 //! # No lost wake-up
 //!
-//! To put a claim into a slot_index and wake a worker each time would cost as much as is saved. One that was woken and has not
-//! looked for work yet is enough, most often, since it looks into the inline_slots as well: see
-//! [`IdleWorkers::notify_unless_coming`]. It may be kept on its way, by a task that computes on its thread; so the watchdog, without
-//! which nothing is lent, gives the workers what it sees in a slot_index twice.
+//! Waking a worker for every claim would cancel out the savings. A worker that has been woken but
+//! has not searched yet is usually enough, since it also checks the inline slots; see
+//! [`IdleWorkers::notify_unless_coming`]. A busy task on its thread can delay that worker, so the
+//! watchdog injects any claim that it sees in a slot twice. Inline slots are not used without a
+//! watchdog.
 //!
 //! # Soundness
 //!
-//! A slot_index holds one raw claim, and every access but a look whether there is one is an exchange: who gets it out owns it.
+//! An inline slot holds one raw claim. Every modification is an atomic exchange, and the thread
+//! that removes the claim owns it.
 //!
-//! [`IdleWorkers::notify_unless_coming`]: crate::dispatch::worker::idle::IdleWorkers::notify_unless_coming
+//! [`IdleWorkers::notify_unless_coming`]: super::worker::idle::IdleWorkers::notify_unless_coming
 
 pub(super) mod stack;
 
@@ -52,30 +55,30 @@ use crate::dispatch::runnable::{Pace, Rest, Runnable};
 use crate::dispatch::task::{self, TaskId};
 use crate::dispatch::worker::slot::WorkerSlot;
 
-/// InlineSlots of a dispatcher, at most: one bit each.
+/// The maximum number of inline slots per dispatcher: one for each bit of the mask.
 const INLINE_SLOTS: usize = usize::BITS as usize;
-/// Askers that run each other, one inside the other.
+/// The maximum nesting depth of inline turns.
 const DEPTH: u32 = 4;
-/// What these may have used of the stack when one more begins: threads of tokio have 2 MB, of which most are left for it.
+/// The maximum stack usage at which an inline turn can start. Leaves it most of tokio's 2 MB.
 const STACK: usize = 256 << 10;
-/// What must be left of it then, whatever the size of the thread's stack.
+/// The free stack that an inline turn requires, regardless of the stack size.
 const ROOM: usize = 1 << 20;
 
-/// Where the wakers of tokio's tasks have their functions, once a worker has seen that: nothing else has them there. An atomic
-/// of `std`, since it outlives a run of shuttle.
+/// The vtable address that identifies tokio's task wakers, once a worker has recorded it. This is a
+/// `std` atomic because it outlives a shuttle run.
 static TASKS: AtomicUsize = AtomicUsize::new(0);
 
-/// The inline_slots of all threads on which workers of one dispatcher run, and their [local_injectors](crate::dispatch::run_queue::injector). The worker_slot of a worker has just
-/// what a slot_index needs: the next actor, and the turn that goes on.
+/// The inline slots and [local injectors](crate::dispatch::run_queue::injector) of a dispatcher's
+/// threads. An inline slot is a `WorkerSlot`, since it also tracks a next actor and a current turn.
 pub(super) struct InlineSlots {
     worker_slots: Box<[WorkerSlot]>,
     local_injectors: Box<[Place]>,
-    /// Which of them belong to a thread.
+    /// A bit mask of the slots that threads own.
     owned: Bits,
 }
 
 impl InlineSlots {
-    /// For so many workers: tokio puts other threads in the place of those that block.
+    /// Creates more slots than workers, because tokio replaces threads that block.
     pub(super) fn new(workers: usize) -> Self {
         let count = if workers > 1 {
             (2 * workers).min(INLINE_SLOTS)
@@ -93,21 +96,21 @@ impl InlineSlots {
         &self.worker_slots
     }
 
-    /// A claim from any slot_index.
+    /// Takes a claim from any inline slot.
     pub(super) fn take(&self) -> Option<Runnable> {
         self.worker_slots.iter().find_map(WorkerSlot::take_shared)
     }
 
-    /// Whether there is a claim in a slot_index.
+    /// Returns `true` if any inline slot holds a claim.
     pub(super) fn has_any(&self) -> bool {
         self.worker_slots
             .iter()
             .any(|worker_slot| !worker_slot.is_empty())
     }
 
-    /// The local_injectors that may hold something, from one of them on.
+    /// Iterates over the local injectors in use, starting at `first`.
     fn local_injectors(&self, first: usize) -> impl Iterator<Item = &Place> {
-        // Whoever gives up a slot_index has emptied its local_injector.
+        // A thread drains its local injector before it releases its slot.
         let owned = self.owned.load(Ordering::Relaxed);
         let count = self.local_injectors.len();
         let numbers = (0..count).map(move |number| (first + number) % count);
@@ -115,19 +118,19 @@ impl InlineSlots {
         owned.filter_map(|number| self.local_injectors.get(number))
     }
 
-    /// Whether there is a claim in a local_injector.
+    /// Returns `true` if any local injector holds a claim.
     pub(super) fn has_laid(&self) -> bool {
         self.local_injectors(0)
             .any(|local_injector| !local_injector.is_empty())
     }
 
-    /// A claim from any local_injector.
+    /// Takes a claim from any local injector.
     pub(super) fn take_laid(&self) -> Option<Runnable> {
         self.local_injectors(0).find_map(Place::steal)
     }
 
-    /// A claim for a worker from the local_injector of this thread or, if `first` says so, of another one; then from the rest. Some of
-    /// what lies beside it goes to the worker's queues.
+    /// Takes a claim from a local injector and moves a batch of others to `to`. The search starts
+    /// at `first`, or by default at this thread's injector.
     pub(super) fn take_many_laid(&self, first: Option<usize>, to: &Queues) -> Option<Runnable> {
         let own = || HOME.try_with(|home| home.borrow().as_ref().map(|home| home.slot_index));
         let first = first.or_else(|| own().ok().flatten()).unwrap_or_default();
@@ -135,7 +138,7 @@ impl InlineSlots {
             .find_map(|local_injector| local_injector.steal_half(to))
     }
 
-    /// A slot_index that no thread has. What the one before did with it has happened before.
+    /// Acquires a free slot, synchronizing with its previous owner.
     pub(super) fn own(&self) -> Option<usize> {
         let mut owned = self.owned.load(Ordering::Relaxed);
         loop {
@@ -154,24 +157,24 @@ impl InlineSlots {
         }
     }
 
-    /// Gives up a slot_index that this thread has.
+    /// Releases a slot that this thread owns.
     pub(super) fn disown(&self, slot_index: usize) {
         self.owned.fetch_and(!(1 << slot_index), Ordering::AcqRel);
     }
 }
 
-/// Where a thread is at home: the dispatcher whose worker ran there last, and its slot_index there.
+/// A thread's registration with the dispatcher whose worker last ran on it.
 pub(super) struct Home {
     shared: Arc<Shared>,
     slot_index: usize,
-    /// Until the thread leaves.
+    /// `Some` until the registration is dropped.
     pub(super) local_injector: Option<LocalInjector>,
-    /// A task that is known to be one of the same runtime.
+    /// Caches a task that is known to belong to the dispatcher's runtime.
     task: Cell<Option<TaskId>>,
 }
 
 impl Home {
-    /// Takes a slot_index that no thread has, and its local_injector; `None` if there is none.
+    /// Acquires a free slot and its local injector, if there is one.
     pub(super) fn new(shared: &Arc<Shared>) -> Option<Self> {
         let slot_index = shared.inline_slots.own()?;
         Some(Self {
@@ -190,7 +193,7 @@ impl Home {
         self.shared.inline_slots.worker_slots.get(self.slot_index)
     }
 
-    /// Whether what is polled with this waker is a task of the runtime.
+    /// Returns `true` if `waker` belongs to a task of the dispatcher's runtime.
     fn is_polling(&self, waker: &Waker) -> bool {
         let functions = std::ptr::from_ref(waker.vtable()).addr();
         if functions != TASKS.load(Ordering::Relaxed) {
@@ -233,32 +236,32 @@ impl Drop for Home {
 
 thread_local! {
     static HOME: RefCell<Option<Rc<Home>>> = const { RefCell::new(None) };
-    /// Whether what is scheduled on this thread now is scheduled by an ask that may run it.
+    /// Whether this thread is sending an ask that may run inline.
     static LENDS: Cell<bool> = const { Cell::new(false) };
-    /// The actor that was put into the slot_index of this thread last: for comparing.
+    /// The address of the actor last put in this thread's slot. Used only for comparison.
     static LENT: Cell<usize> = const { Cell::new(0) };
     static DEPTHS: Cell<u32> = const { Cell::new(0) };
-    /// Where the stack was when a worker ran here last.
+    /// The stack position when a worker last ran on this thread.
     static BOTTOM: Cell<usize> = const { Cell::new(0) };
-    /// Turns that were begun in the slot_index of this thread.
+    /// The number of turns started from this thread's slot.
     static BEGUN: Cell<usize> = const { Cell::new(0) };
-    /// Since when askers run actors here, as far as is known, without a worker having run in between.
+    /// The approximate start of the inline turns since a worker last ran on this thread.
     static SINCE: Cell<Option<Instant>> = const { Cell::new(None) };
-    /// Whether that is for too long.
+    /// Whether those turns have used up a time slice.
     static IS_LONG: Cell<bool> = const { Cell::new(false) };
 }
 
 fn home() -> Option<Rc<Home>> {
-    // A thread that is ending has none.
+    // An exiting thread has no registration.
     HOME.try_with(|home| home.borrow().clone()).ok().flatten()
 }
 
-/// Notes what the wakers of tasks look like, of which this is one.
+/// Records the vtable of a tokio task's waker.
 pub(super) fn know_task(waker: &Waker) {
     TASKS.store(std::ptr::from_ref(waker.vtable()).addr(), Ordering::Relaxed);
 }
 
-/// Notes that a worker of this dispatcher runs here.
+/// Records that a worker of this dispatcher is running on this thread.
 #[inline]
 pub(super) fn settle(shared: &Arc<Shared>) {
     SINCE.set(None);
@@ -278,27 +281,27 @@ fn move_to(shared: &Arc<Shared>) {
     stay(home.flatten());
 }
 
-/// Makes this the home of the thread.
+/// Replaces this thread's registration.
 pub(super) fn stay(home: Option<Home>) {
     let next = home.map(Rc::new);
-    // What is left behind there may run actors, which look at this.
+    // Dropping the old registration can run actors, which access `HOME`.
     let before = HOME.try_with(|home| home.replace(next));
     drop(before);
 }
 
-/// An actor that was lent to an asker.
+/// Identifies an actor that the caller may run inline.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct InlineTicket(usize);
 
 impl InlineTicket {
-    /// Whether it is the one that lies there.
+    /// Returns `true` if the ticket is for the actor at `address`.
     #[inline]
     pub(crate) fn is_at(self, address: usize) -> bool {
         self.0 == address
     }
 }
 
-/// Sends something by which one actor may be scheduled, and says whom the sender may [run](help) if so.
+/// Calls `send`. If that schedules an actor, also returns a ticket to [run](help) it inline.
 pub(crate) fn lend<R>(send: impl FnOnce() -> R) -> (R, Option<InlineTicket>) {
     struct Reset;
     impl Drop for Reset {
@@ -320,7 +323,8 @@ pub(crate) fn lend<R>(send: impl FnOnce() -> R) -> (R, Option<InlineTicket>) {
     (sent, (lent != 0).then_some(InlineTicket(lent)))
 }
 
-/// Takes a claim that is scheduled outside of workers into the slot_index of this thread, if an ask wants that. Else gives it back.
+/// Puts a claim scheduled outside a worker in this thread's inline slot if an ask requested that.
+/// Otherwise returns the claim.
 #[inline]
 pub(super) fn take_in(dispatcher: &Handle, claim: Runnable) -> Result<(), Runnable> {
     if LENDS.replace(false) {
@@ -346,10 +350,11 @@ fn put(dispatcher: &Handle, claim: Runnable) -> Result<(), Runnable> {
     Ok(())
 }
 
-/// Lays a claim that is scheduled outside of workers on the local_injector of this thread. Else gives it back.
+/// Pushes a claim scheduled outside a worker to this thread's local injector, or returns it if
+/// there is none.
 pub(super) fn lay(dispatcher: &Handle, claim: Runnable) -> Result<(), Runnable> {
     let mut claim = Some(claim);
-    // A thread that is ending has none.
+    // An exiting thread has no registration.
     let _ = HOME.try_with(|home| {
         let home = home.borrow();
         let home = home.as_ref();
@@ -369,13 +374,14 @@ pub(super) fn lay(dispatcher: &Handle, claim: Runnable) -> Result<(), Runnable> 
     Ok(())
 }
 
-/// How long others may wait for this thread.
+/// Returns the time slice that applies to this thread.
 pub(crate) fn slice() -> Duration {
     let own = worker::slice().or_else(|| Some(home()?.shared.slice));
     own.unwrap_or(SLICE)
 }
 
-/// Notes that an asker runs an actor now: to be said now and then, since the time costs as much as a quick answer.
+/// Records the time of an inline turn. Called only periodically, since reading the clock costs as
+/// much as a fast reply.
 pub(crate) fn note(now: Instant) {
     match SINCE.get() {
         None => SINCE.set(Some(now)),
@@ -387,14 +393,14 @@ pub(crate) fn note(now: Instant) {
     }
 }
 
-/// Whether the asker on this thread has to give way, since there was asked again and again for as long as a slice: said once.
+/// Returns `true`, once, if inline turns have used up a time slice and the caller must yield.
 #[inline]
 pub(crate) fn has_to_yield() -> bool {
     IS_LONG.get() && IS_LONG.replace(false)
 }
 
-/// Runs the actor that was lent, unless somebody else does. `poller`: the waker of the task that looks for its answer, if that is
-/// no actor.
+/// Runs the ticket's actor inline, unless another thread has taken it. `poller` is the calling
+/// task's waker, or `None` if the caller is an actor.
 pub(crate) fn help(lent: InlineTicket, poller: Option<&Waker>) {
     struct Deeper(u32);
     impl Drop for Deeper {
@@ -426,7 +432,7 @@ pub(crate) fn help(lent: InlineTicket, poller: Option<&Waker>) {
     }
 }
 
-/// Lets others run the actor that was lent.
+/// Hands the ticket's actor to the workers.
 pub(crate) fn let_go(lent: InlineTicket) {
     if let Some(home) = home()
         && let Some(claim) = home
@@ -438,8 +444,8 @@ pub(crate) fn let_go(lent: InlineTicket) {
 }
 
 impl Home {
-    /// Runs the actor on this thread, which is no worker's now: the one message that was sent, since it was idle before. What
-    /// others have sent as well is for the workers.
+    /// Runs the actor outside a worker for one message. The actor was idle, so that message is the
+    /// caller's. Any others are left to the workers.
     fn run(&self, worker_slot: &WorkerSlot, claim: Runnable) {
         let turn = BEGUN.get() + 1;
         BEGUN.set(turn);

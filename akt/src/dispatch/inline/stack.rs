@@ -1,9 +1,9 @@
-//! How much of its stack a thread has left: an asker runs another actor's handler on top of its own frames only if that has room.
+//! Measures the remaining stack, so that a handler runs inline only if there is enough.
 //!
 //! # Soundness
 //!
-//! The calls describe the thread that makes them, and write into variables of the function that makes them. The instruction reads a
-//! register.
+//! The pthread calls query the current thread and write only to local variables. The inline
+//! assembly only reads a register.
 
 #[cfg(not(all(target_os = "linux", not(akt_shuttle))))]
 pub(in crate::dispatch) use common::left;
@@ -16,7 +16,7 @@ mod linux {
     use std::mem::MaybeUninit;
     use std::ptr;
 
-    /// Where a stack ends that nobody knows.
+    /// The stack limit to use if the real one is unknown.
     const UNKNOWN: usize = 1;
 
     thread_local! {
@@ -24,7 +24,7 @@ mod linux {
         static LOWEST: Cell<usize> = const { Cell::new(0) };
     }
 
-    /// Bytes that this thread can still put on its stack; very many if the system does not say it.
+    /// Returns the remaining stack in bytes, or a very large value if it is unknown.
     #[inline]
     pub(in crate::dispatch) fn left() -> usize {
         let mut lowest = LOWEST.get();
@@ -35,8 +35,8 @@ mod linux {
         pointer().checked_sub(lowest).unwrap_or(usize::MAX)
     }
 
-    /// Where the stack is now: its register says it. Variables do so as well, but for those that the address sanitizer keeps
-    /// elsewhere.
+    /// Reads the stack pointer register. AddressSanitizer can move locals off the stack, so their
+    /// addresses are unreliable.
     #[cfg(target_arch = "x86_64")]
     #[inline(always)]
     #[allow(unsafe_code)]
@@ -49,7 +49,7 @@ mod linux {
         pointer
     }
 
-    /// The same, by a variable.
+    /// Approximates the stack pointer by the address of a local.
     #[cfg(not(target_arch = "x86_64"))]
     #[inline(always)]
     fn pointer() -> usize {
@@ -61,9 +61,9 @@ mod linux {
     #[allow(unsafe_code)]
     fn ask() -> usize {
         let mut attributes = MaybeUninit::<libc::pthread_attr_t>::uninit();
-        // SAFETY: it has no conditions.
+        // SAFETY: the call has no preconditions.
         let own = unsafe { libc::pthread_self() };
-        // SAFETY: the thread is the one that calls, and is alive; there is room for its attributes.
+        // SAFETY: `own` is the current thread, and `attributes` is valid for writes.
         if unsafe { libc::pthread_getattr_np(own, attributes.as_mut_ptr()) } != 0 {
             return UNKNOWN;
         }
@@ -71,7 +71,7 @@ mod linux {
         // SAFETY: the call above has written the attributes.
         let failed =
             unsafe { libc::pthread_attr_getstack(attributes.as_ptr(), &mut lowest, &mut size) };
-        // SAFETY: as above, and nobody uses them after this.
+        // SAFETY: as above, and they are not used again.
         unsafe { libc::pthread_attr_destroy(attributes.as_mut_ptr()) };
         if failed == 0 { lowest.addr() } else { UNKNOWN }
     }
@@ -79,7 +79,7 @@ mod linux {
 
 #[cfg(not(all(target_os = "linux", not(akt_shuttle))))]
 mod common {
-    /// Nobody says it here.
+    /// The stack limit is unknown on this platform.
     pub(in crate::dispatch) fn left() -> usize {
         usize::MAX
     }
@@ -92,7 +92,7 @@ mod tests {
 
     #[test]
     fn a_thread_knows_how_much_of_its_stack_is_left() {
-        // Threads of tests have 2 MB unless somebody says another size.
+        // Test threads have 2 MB stacks by default.
         let (above, below) = task::spawn_thread("stack", || {
             let above = left();
             let used = std::hint::black_box([1_u8; 100_000]);

@@ -1,8 +1,8 @@
-//! The deques that the run queues stand on: those of `crossbeam-deque`, or a stand-in for them under `--cfg akt_loom`.
+//! The deques behind the run queues: `crossbeam-deque`, or a model of it under `--cfg akt_loom`.
 //!
-//! Loom does not see into crossbeam, whose own code is trusted. The stand-in has the same interface and promises less than the
-//! real ones keep: whoever takes something sees what was done before it was pushed, and nothing else is ordered; who looks may
-//! see what was there a while ago; a thief that is disturbed is told to try again.
+//! Loom cannot instrument crossbeam, which is trusted. The model has the same interface with weaker
+//! guarantees: taking an item synchronizes only with its push, reads may be stale, and a contended
+//! steal must be retried.
 
 #[cfg(not(akt_loom))]
 pub(in crate::dispatch) use crossbeam_deque::{Injector, Steal, Stealer, Worker};
@@ -18,7 +18,7 @@ mod stand_in {
 
     use crate::base::sync::{AtomicUsize, Ordering};
 
-    /// One step of the first end, in the word of both.
+    /// The increment of the head index within `ends`.
     const FIRST: usize = 1 << 16;
 
     /// Which end is taken from.
@@ -29,10 +29,10 @@ mod stand_in {
     }
 
     struct Items<T> {
-        /// The number of the oldest item, and that after the youngest: one word, so that each change is one step.
+        /// The head and tail indices, packed so that each update is one atomic step.
         ends: AtomicUsize,
-        /// The items by their numbers. Loom does not see this, and lets nobody else go on between a step on `ends` and what
-        /// follows it here.
+        /// The items by index. Loom does not see this lock, so it never switches threads between an
+        /// update of `ends` and the matching access here.
         lying: Mutex<BTreeMap<usize, T>>,
     }
 
@@ -71,7 +71,7 @@ mod stand_in {
             }
         }
 
-        /// Takes the oldest, and moves up to half of what lies here, with that one, to `to`.
+        /// Steals up to half of the items. Returns the oldest and moves the rest to `to`.
         fn take_half(&self, to: &Worker<T>) -> Steal<T> {
             let half = self.len().div_ceil(2);
             let oldest = self.take(End::Oldest);

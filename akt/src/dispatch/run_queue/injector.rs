@@ -1,12 +1,12 @@
-//! What the threads of the runtime schedule beside their workers.
+//! Per-thread injection queues for actors that tasks schedule.
 //!
-//! A task that spawns, tells or stops one actor after the other schedules each of them, and so do others at the same time. In one
-//! queue for everybody they would meet at each claim. So each thread on which a worker has run has a *tray* of its own: it alone
-//! lays claims there, without an exchange, and any worker takes half of them at once. A worker looks into the tray of its own
-//! thread first, where lies what is in this core's cache.
+//! Tasks that spawn, tell or stop many actors would contend on a single global queue. Each thread
+//! that has run a worker therefore has a local injector. Only that thread pushes to it, without an
+//! atomic exchange, and any worker can steal half of it. A worker prefers its own thread's
+//! injector, whose actors are in this core's cache.
 //!
-//! To lay a claim somewhere wakes a worker, as for the queue of everybody else; and who has looked for work in vain looks once more
-//! after it has put itself to sleep. So nobody is missed.
+//! As with the global injector, a push wakes a worker, and a worker checks for work again after
+//! registering as idle, so no wake-up is lost.
 
 use std::cell::Cell;
 
@@ -15,10 +15,10 @@ use crate::base::sync::Mutex;
 use crate::dispatch::run_queue::deque::{Stealer, Worker as Deque};
 use crate::dispatch::runnable::Runnable;
 
-/// After so many claims the tray of a flood is made smaller again, if it is nearly empty.
+/// The number of pushes between attempts to shrink a nearly empty queue.
 const TRIM_EVERY: u32 = 256;
 
-/// The end of a tray that belongs to its thread.
+/// The owning thread's end of a local injector.
 pub(in crate::dispatch) struct LocalInjector {
     claims: Deque<Runnable>,
     laid: Cell<u32>,
@@ -38,7 +38,7 @@ impl LocalInjector {
         if laid.is_multiple_of(TRIM_EVERY)
             && let Some(oldest) = self.claims.pop()
         {
-            // A deque gives memory back when its owner takes something, and thieves take the rest.
+            // A deque shrinks only when its owner pops, and this one is otherwise only stolen from.
             self.claims.push(oldest);
         }
         self.claims.push(claim);
@@ -49,7 +49,7 @@ impl LocalInjector {
     }
 }
 
-/// A place for a tray: its thread has one end, and everybody the other.
+/// The stealing end of a local injector. Also stores the owner's end while it is unused.
 pub(in crate::dispatch) struct Place {
     unused: Mutex<Option<LocalInjector>>,
     claims: Stealer<Runnable>,
@@ -64,7 +64,7 @@ impl Place {
         }
     }
 
-    /// The thread's end of it; `None` while a thread has it.
+    /// Takes the owner's end, or returns `None` if it is in use.
     pub(in crate::dispatch) fn borrow(&self) -> Option<LocalInjector> {
         self.unused.lock().take()
     }
@@ -81,7 +81,7 @@ impl Place {
         until_settled(|| self.claims.steal())
     }
 
-    /// Takes one, and moves up to half of what lies beside it to `to`.
+    /// Steals one claim and moves up to half of the others to `to`.
     pub(in crate::dispatch) fn steal_half(&self, to: &Queues) -> Option<Runnable> {
         until_settled(|| self.claims.steal_batch_and_pop(&to.ready))
     }

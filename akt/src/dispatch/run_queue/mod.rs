@@ -1,17 +1,15 @@
-//! What one worker has to run: those who have something to do, and the newborn.
+//! A worker's run queues: FIFO for actors that have run before, and LIFO for newly spawned ones.
 //!
-//! Actors that have run take turns: who came first is first. Newborn ones are run the other way round, the youngest first. So a
-//! tree of actors that start children is grown branch by branch, as a function would call others: few are begun and not done at
-//! any time, where the other order would have a whole generation of them in memory before the next one. Other workers take the
-//! oldest newborn, that is the largest branch.
+//! LIFO order expands a tree of actors depth-first, like function calls, so few are in progress at
+//! once. FIFO order would hold a whole generation in memory. Other workers steal the oldest new
+//! actor, which is the largest subtree.
 //!
-//! The youngest would keep the others waiting for as long as there are births. So only so many wait in this order, the others
-//! take turns with those who have run, and with their parents, which are held up by that; and now and then the oldest of all is
-//! next: see `Worker::pick`.
+//! Continuous spawning must not starve other actors, so the LIFO queue is bounded. It overflows
+//! into the FIFO queue, which also slows the parents down. The oldest actor is also picked
+//! periodically; see `Worker::pick`.
 //!
-//! The deques are those of `crossbeam-deque`, whose own code is trusted. What is done with them here is modelled: nobody is lost
-//! or taken twice where the owner and a thief meet (`loom_tests.rs`), over a stand-in that promises no more than they do
-//! (`deque.rs`).
+//! `crossbeam-deque` is trusted. The models in `dispatch/tests/loom` use the substitute in
+//! `deque.rs` to check that no claim is lost or duplicated when the owner races with a stealer.
 
 pub(super) mod deque;
 pub(super) mod injector;
@@ -21,24 +19,24 @@ use std::cell::Cell;
 use crate::dispatch::run_queue::deque::{Steal, Stealer, Worker as Deque};
 use crate::dispatch::runnable::Runnable;
 
-/// Newborn actors that wait for those who were born later: more than the begun branches of a tree have.
+/// The capacity of the LIFO queue. It exceeds what the open branches of a typical tree need.
 const NEWBORN_MAX: usize = 128;
-/// Every so many times that the oldest is next, it is the oldest of the newborn.
+/// One in this many picks of the oldest actor uses the LIFO queue.
 const FIRSTBORN_EVERY: u32 = 4;
 
-/// The queues, for their worker.
+/// The owning worker's end of the queues.
 pub(super) struct Queues {
     pub(super) ready: Deque<Runnable>,
     newborn: Deque<Runnable>,
-    /// The other end of these.
+    /// The oldest end of `newborn`.
     firstborn: Stealer<Runnable>,
-    /// How often the oldest was asked for while there were newborn ones.
+    /// Counts calls to `pop_oldest` while `newborn` was not empty.
     turns: Cell<u32>,
-    /// How often the worker looked for what comes from outside.
+    /// Counts the worker's checks of the injectors.
     looks: Cell<usize>,
 }
 
-/// The same queues, for others.
+/// The stealing end of the queues.
 pub(super) struct Stealers([Stealer<Runnable>; 2]);
 
 impl Queues {
@@ -53,7 +51,7 @@ impl Queues {
         }
     }
 
-    /// How often the worker has looked for what comes from outside; one more now.
+    /// Increments the count of injector checks and returns its previous value.
     pub(super) fn next_look(&self) -> usize {
         let looks = self.looks.get();
         self.looks.set(looks.wrapping_add(1));
@@ -80,13 +78,13 @@ impl Queues {
         }
     }
 
-    /// Takes the youngest of the newborn.
+    /// Pops the most recently spawned actor.
     #[inline]
     pub(super) fn pop_newborn(&self) -> Option<Runnable> {
         self.newborn.pop()
     }
 
-    /// Takes who has waited longest of those who have run, and now and then of the newborn.
+    /// Pops the oldest actor of the FIFO queue or, periodically, of the LIFO queue.
     pub(super) fn pop_oldest(&self) -> Option<Runnable> {
         if !self.newborn.is_empty() {
             let turns = self.turns.get().wrapping_add(1);
@@ -100,7 +98,7 @@ impl Queues {
         self.ready.pop()
     }
 
-    /// Takes one, whoever it is.
+    /// Pops from either queue.
     pub(super) fn pop(&self) -> Option<Runnable> {
         self.ready.pop().or_else(|| self.newborn.pop())
     }
@@ -118,7 +116,7 @@ impl Stealers {
             .find_map(|queue| until_settled(|| queue.steal()))
     }
 
-    /// Takes one, and moves up to half of what lies beside it to `to`.
+    /// Steals one claim and moves up to half of the others to `to`.
     pub(super) fn steal_half(&self, to: &Queues) -> Option<Runnable> {
         self.0
             .iter()
@@ -126,7 +124,7 @@ impl Stealers {
     }
 }
 
-/// Tries again for as long as others come between.
+/// Retries a steal until it succeeds or the queue is empty.
 pub(super) fn until_settled(mut steal: impl FnMut() -> Steal<Runnable>) -> Option<Runnable> {
     loop {
         match steal() {

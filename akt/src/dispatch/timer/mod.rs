@@ -1,22 +1,22 @@
-//! Alarms: values that ring when their time has come. One timer of tokio serves all of them.
+//! A system's timers, multiplexed onto one tokio timer.
 //!
-//! The alarms of a system lie in timer wheels, one for each group of threads, so that threads that set alarms do not
-//! meet at one lock. A driver task, started with the first alarm, sleeps until the next one is due, takes out what is,
-//! and rings it outside of the locks. Without alarms it does not wake up.
+//! Timers are stored in wheels that are sharded by thread to reduce lock contention. A driver task,
+//! started with the first timer, sleeps until the next deadline and fires due timers outside the
+//! locks. It does not wake up while there are no timers.
 //!
-//! # No alarm is overslept
+//! # No missed deadline
 //!
-//! `wake` says when the driver will look again: `AWAKE` while it looks anyway, `NEVER` from just before it reads the
-//! wheels for the last time, then the tick that it found. Who sets an alarm puts it into its wheel first and reads
-//! `wake` after that; if the alarm is due before, it lowers `wake` and rings the bell. Either the driver's last look at
-//! that wheel came after the insertion, and has seen it; or it came before, and then the lock of the wheel shows the
-//! setter at least the `NEVER` that was written before that look.
+//! `wake` holds the tick of the driver's next scan. It is `AWAKE` while the driver runs, `NEVER`
+//! from just before its final scan, and then the tick that the scan found. A setter inserts its
+//! timer and then reads `wake`. If the timer is due earlier, the setter lowers `wake` and notifies
+//! the driver. Either the final scan of that wheel follows the insertion and sees the timer, or it
+//! precedes it, and the wheel's lock ensures that the setter sees `NEVER` or a later value.
 //!
-//! # Time
+//! # Resolution
 //!
-//! A tick is a millisecond since the start. An alarm is put at the first tick that is not before its due time, and
-//! rings when that tick has begun: never early, and late by a millisecond for this rounding, by another for that of
-//! tokio's timer, and by the time until the runtime gives the driver a thread.
+//! A tick is one millisecond. Deadlines are rounded up, so a timer never fires early. It can be
+//! late by a millisecond from this rounding, another from tokio's, and the driver's scheduling
+//! delay.
 
 use std::fmt;
 use std::num::NonZeroU64;
@@ -34,21 +34,21 @@ use crate::dispatch::task;
 
 /// Wheels of one system; a power of two. More threads than this share them.
 const SHARDS: u32 = 8;
-/// Alarms that are taken out of one wheel under one hold of its lock: a few microseconds.
+/// The maximum number of timers removed per lock acquisition, which takes a few microseconds.
 const BATCH: usize = 256;
-/// The driver looks anyway: nothing is due before tick 0.
+/// The driver is running. No timer is due before tick 0, so setters do not notify it.
 const AWAKE: u64 = 0;
-/// The driver waits for the bell.
+/// The driver sleeps until it is notified.
 const NEVER: u64 = u64::MAX;
 
-/// What an alarm does.
+/// The action of a timer.
 pub(crate) trait Ring: Send + 'static {
-    /// Called once, on the driver's task, outside of all locks: it must be quick and must not block. A panic in it is
-    /// contained.
+    /// Called once, on the driver's task, outside of all locks: it must be quick and must not
+    /// block. A panic in it is contained.
     fn ring(self);
 }
 
-/// Names an alarm that was set, also when it has rung.
+/// Identifies a timer. It remains safe to use after the timer fires.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) struct AlarmId {
     stamp: NonZeroU64,
@@ -57,7 +57,7 @@ pub(crate) struct AlarmId {
 }
 
 impl AlarmId {
-    /// Names no alarm.
+    /// An ID that matches no timer.
     pub(crate) const NONE: Self = Self {
         stamp: NonZeroU64::MAX,
         index: u32::MAX,
@@ -67,11 +67,11 @@ impl AlarmId {
 
 struct Shard<T> {
     wheel: Wheel<T>,
-    /// Takes in nothing more.
+    /// Whether new timers are rejected.
     closed: bool,
 }
 
-/// A line of its own, so that two shards do not slow each other.
+/// Aligned to a cache line to avoid false sharing between shards.
 #[repr(align(128))]
 struct Padded<T>(Mutex<Shard<T>>);
 
@@ -79,13 +79,13 @@ struct Shared<T> {
     shards: [Padded<T>; SHARDS as usize],
     /// When tick 0 began.
     origin: Instant,
-    /// The tick at which the driver looks again.
+    /// The tick of the driver's next scan.
     wake: AtomicU64,
     bell: Notify,
     closed: AtomicBool,
 }
 
-/// The alarms of one system. Dropping it, or the runtime, drops those that have not rung.
+/// The timers of one system. Dropping this or the runtime drops all pending timers.
 pub(crate) struct Alarms<T: Ring> {
     shared: Arc<Shared<T>>,
     runtime: task::Handle,
@@ -93,7 +93,7 @@ pub(crate) struct Alarms<T: Ring> {
 }
 
 impl<T: Ring> Alarms<T> {
-    /// Alarms whose driver will run on `runtime`, which must have its timers enabled. Starts nothing yet.
+    /// Creates an empty set. The driver starts lazily on `runtime`, which must have timers enabled.
     pub(crate) fn new(runtime: &task::Handle) -> Self {
         Self {
             shared: Arc::new(Shared::new()),
@@ -102,10 +102,11 @@ impl<T: Ring> Alarms<T> {
         }
     }
 
-    /// Rings `alarm` at `due`, or at once if that has passed. After [`Alarms::close`] it is dropped.
+    /// Fires `alarm` at `due`, or immediately if that has passed. After [`Alarms::close`], drops it
+    /// instead.
     ///
-    /// Alarms that one thread has set ring in the order of their due times, to the millisecond, and in the order in
-    /// which they were set if those are equal.
+    /// Timers set by one thread fire in deadline order, to the millisecond, and then in insertion
+    /// order.
     pub(crate) fn set(&self, due: Instant, alarm: T) -> AlarmId {
         let shared = &*self.shared;
         let tick = shared.tick_of(due);
@@ -136,20 +137,20 @@ impl<T: Ring> Alarms<T> {
         }
     }
 
-    /// Takes an alarm back; `None` when it rings, has rung or was cancelled.
+    /// Cancels a timer. Returns `None` if it is firing, has fired or was already canceled.
     pub(crate) fn cancel(&self, id: AlarmId) -> Option<T> {
         let shard = self.shared.shards.get(id.shard as usize)?;
         let (stamp, index) = (id.stamp, id.index);
         shard.0.lock().wheel.cancel(Key { stamp, index })
     }
 
-    /// How many alarms have not rung.
+    /// Returns the number of pending timers.
     pub(crate) fn pending(&self) -> usize {
         let shards = self.shared.shards.iter();
         shards.map(|shard| shard.0.lock().wheel.len()).sum()
     }
 
-    /// Drops what has not rung, and takes in nothing more. What rings at this moment goes on.
+    /// Drops pending timers and rejects new ones. A timer that is already firing completes.
     pub(crate) fn close(&self) {
         self.shared.close();
     }
@@ -194,7 +195,8 @@ impl<T: Ring> Shared<T> {
                 shard.closed = true;
                 shard.wheel.take_all()
             };
-            // Outside of the lock, since a drop may set or cancel alarms, and one by one, since each may panic.
+            // Drop outside the lock, since a destructor may set or cancel timers, and one by one,
+            // since each may panic.
             for alarm in dropped {
                 contain(|| drop(alarm));
             }
@@ -208,7 +210,7 @@ impl<T: Ring> Shared<T> {
         u64::try_from(after.div_ceil(1_000_000)).map_or(NEVER - 1, |tick| tick.min(NEVER - 1))
     }
 
-    /// The tick that has begun last.
+    /// Returns the current tick.
     fn now(&self) -> u64 {
         let since = time::now().saturating_duration_since(self.origin);
         u64::try_from(since.as_millis()).unwrap_or(NEVER - 1)
@@ -231,13 +233,14 @@ impl<T: Ring> Shared<T> {
         more
     }
 
-    /// Whether the driver would sleep longer than until `tick`, at which an alarm lies in its wheel now; said once.
+    /// Lowers `wake` to the tick of a newly inserted timer. Returns `true` if the caller must
+    /// notify the driver.
     fn is_overslept(&self, tick: u64) -> bool {
         tick < self.wake.load(Ordering::Acquire)
             && tick < self.wake.fetch_min(tick, Ordering::AcqRel)
     }
 
-    /// The driver's last look before it sleeps, and until when it may.
+    /// Performs the driver's final scan and returns the tick to sleep until.
     fn look_last(&self) -> u64 {
         self.wake.store(NEVER, Ordering::Release);
         let next = self.next_due();
@@ -251,7 +254,7 @@ impl<T: Ring> Shared<T> {
     }
 }
 
-/// The driver's task. However it ends, nobody would ring what is left: so that is dropped with it.
+/// The driver task. Dropping it drops all pending timers, since they could never fire.
 struct Driver<T: Ring>(Arc<Shared<T>>);
 
 impl<T: Ring> Driver<T> {
@@ -278,7 +281,7 @@ impl<T: Ring> Driver<T> {
         }
     }
 
-    /// Rings what is due, up to a batch of each wheel; true if there is more.
+    /// Fires up to one batch of due timers per wheel. Returns `true` if there may be more.
     fn ring_due(&self) -> bool {
         let mut due = Vec::new();
         let more = self.0.collect(&mut due);
@@ -305,7 +308,7 @@ fn thread_number() -> u32 {
     thread_local! {
         static NUMBER: u32 = NEXT.fetch_add(1, Ordering::Relaxed);
     }
-    // A thread that ends has no number any more, and may still set alarms in the drops of its values.
+    // An exiting thread may set timers from destructors after this thread-local is gone.
     NUMBER.try_with(|number| *number).unwrap_or_default()
 }
 
@@ -327,7 +330,7 @@ mod loom_tests {
     fn loom_an_alarm_that_is_set_while_the_driver_falls_asleep_is_not_overslept() {
         loom::model(|| {
             let shared = Arc::new(Shared::<u32>::new());
-            // It rings what is due, and is about to look whether there is more.
+            // The driver is firing timers and is about to do its final scan.
             shared.wake.store(AWAKE, Ordering::Release);
             let setter = {
                 let shared = Arc::clone(&shared);

@@ -1,4 +1,4 @@
-//! Alarms against tokio's paused clock, and from many threads against the real one.
+//! Timer tests on tokio's paused clock, and multi-threaded tests on the real clock.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -20,7 +20,7 @@ impl Ring for Job {
     }
 }
 
-/// What has rung, and after how many milliseconds.
+/// Records which timers fired, and after how many milliseconds.
 #[derive(Clone)]
 struct Rung {
     begin: Instant,
@@ -166,7 +166,7 @@ fn a_runtime_that_goes_takes_the_alarms_with_it() {
         .build()
         .expect("a runtime");
     let alarms = Alarms::<Job>::new(runtime.handle());
-    // The alarms hold themselves, as an alarm for an actor of the system does.
+    // Create a reference cycle, as a timer for one of the system's actors does.
     let alarms = Arc::new(alarms);
     let (inner, inside) = (Arc::clone(&alarms), Arc::clone(&held));
     let job = move || drop((inner, inside));
@@ -178,8 +178,8 @@ fn a_runtime_that_goes_takes_the_alarms_with_it() {
     );
 }
 
-/// What each of a million alarms costs: bytes beside what the alarm holds, and nanoseconds to set, to cancel and to ring
-/// it. The times are printed; only the bytes are the same everywhere.
+/// Measures the memory overhead per timer and the time to set, cancel and fire one. The times
+/// depend on the machine, so they are only printed.
 #[tokio::test(start_paused = true)]
 async fn a_million_alarms_cost_little() {
     // Sanitizers slow it down most, and learn nothing from more.
@@ -205,7 +205,7 @@ async fn a_million_alarms_cost_little() {
     let start = cpu_now();
     let ids: Vec<_> = (0..MANY)
         .map(|_| {
-            // A job without anything to hold: its box takes no memory.
+            // The closure captures nothing, so boxing it does not allocate.
             let ring: Job = Box::new(|| {
                 RUNG.fetch_add(1, Ordering::Relaxed);
             });
@@ -243,7 +243,7 @@ async fn a_driver_without_alarms_does_not_wake_up() {
     while rung.all().is_empty() {
         tokio::task::yield_now().await;
     }
-    // The driver goes to sleep in the same turn in which it has rung the last alarm.
+    // The driver goes to sleep in the same poll that fires the last timer.
     assert_eq!(alarms.shared.wake.load(Ordering::Acquire), super::NEVER);
     assert_eq!(metrics.num_alive_tasks(), 1);
 }

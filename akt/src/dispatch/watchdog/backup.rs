@@ -1,14 +1,15 @@
-//! Who works while nobody else does.
+//! Backup workers, which run actors while all regular workers are stalled.
 //!
-//! The workers of a system are tasks, and which thread of the runtime a task is on is tokio's choice. When a handler blocks its
-//! thread, other workers may lie on the same one, where nobody takes them from, while other threads have nothing to do. The
-//! [watchdog](crate::dispatch::watchdog) sees that: something is queued, a turn does not end, and no worker has begun another one since
-//! it looked last. Then it lets a thread that may block run what is queued, until a worker moves again. When nothing is left it
-//! sleeps where idle workers do, and is woken as they are.
+//! Workers are tokio tasks. When a handler blocks its thread, other workers can be stuck on that
+//! thread, where idle threads cannot steal them. The [watchdog](crate::dispatch::watchdog) detects
+//! that work is queued, a turn is not ending, and no worker has started a turn since its last
+//! check. It then runs queued actors on the blocking pool until a worker makes progress. A backup
+//! worker parks and is woken like a regular one.
 //!
-//! So a handler that blocks, or waits for another actor without awaiting it, slows down a system with several workers, and does
-//! not stop its actors. Nobody stands in for tokio: when handlers block all threads of the runtime, its timers and sockets wait.
-//! A system with one worker has asked for one thread; workers with threads of their own cannot lie on the same one.
+//! A handler that blocks, even on another actor, thus slows a multi-worker system but does not halt
+//! it. There is no backup for tokio itself: if handlers block all runtime threads, timers and
+//! sockets stall. Backups are not used with a single worker, which is meant to use one thread, or
+//! with dedicated threads, which workers never share.
 
 use std::future::poll_fn;
 use std::sync::Arc;
@@ -20,19 +21,20 @@ use crate::dispatch::pool::Shared;
 use crate::dispatch::runnable::Pace;
 use crate::dispatch::task;
 
-/// What the watchdog remembers of those who stand in.
+/// The watchdog's state for starting backup workers.
 #[derive(Default)]
 pub(in crate::dispatch) struct BackupPool {
-    /// Looks in a row at which nobody had moved, since the last one was sent for.
+    /// Consecutive checks without progress since the last backup was started.
     looks: usize,
-    /// Turns that they had ended at the last look.
+    /// The number of turns that backups had completed at the last check.
     turns: usize,
-    /// How many were ever sent for.
+    /// The total number of backups started.
     sent: usize,
 }
 
 impl BackupPool {
-    /// Whether one more is to stand in, where so many do and have ended so many `turns`.
+    /// Returns `true` if another backup is needed, given `standing` active ones and their completed
+    /// `turns`.
     fn is_due(&mut self, is_stuck: bool, turns: usize, standing: usize) -> bool {
         let moved = std::mem::replace(&mut self.turns, turns) != turns;
         self.looks = if is_stuck && !moved {
@@ -48,11 +50,11 @@ impl BackupPool {
     }
 }
 
-/// One that stands in, or will.
+/// A backup worker that is running or about to start.
 struct BackupWorker {
     shared: Arc<Shared>,
     runtime: task::Handle,
-    /// Its number among those who sleep, which no worker has.
+    /// Its index in the idle list, distinct from all worker indices.
     place: usize,
 }
 
@@ -63,11 +65,11 @@ impl Drop for BackupWorker {
 }
 
 impl Shared {
-    /// Notes whether no worker moves, and lets somebody stand in if so.
+    /// Records whether the workers are stalled, and starts a backup if necessary.
     ///
-    /// One that was stood in for by a handler that blocks is followed by another one, the later the more there are. Where
-    /// handlers compute instead, turns end all the time, and more threads would only make each of them longer. There are never
-    /// more than there may be workers.
+    /// If the backups block too, another one starts after a delay that grows with their number, up
+    /// to `WORKERS_MAX`. None is added while they complete turns, since more threads would only
+    /// slow down CPU-bound handlers.
     pub(in crate::dispatch) fn see_to_work(
         self: &Arc<Self>,
         runtime: &task::Handle,
@@ -78,7 +80,7 @@ impl Shared {
         let turns = self.stood.load(Ordering::Relaxed);
         let standing = self.standing.load(Ordering::Relaxed);
         if was_stuck && !is_stuck && standing > 0 {
-            // They leave.
+            // Wake the backups so that they exit.
             self.idle_workers.wake_all();
         }
         if !backups.is_due(is_stuck && self.has_work(), turns, standing) {
@@ -92,8 +94,8 @@ impl Shared {
             runtime: runtime.clone(),
             place,
         };
-        // When the runtime goes this is dropped with it, and what is queued is seen to by those who leave. It panics if there
-        // is no thread, which must not end the watchdog.
+        // On runtime shutdown the closure is dropped, and the exiting workers handle queued actors.
+        // Spawning panics if no thread is available, which must not kill the watchdog.
         contain(|| drop(task::spawn_blocking_on(runtime, move || one.work())));
     }
 }
@@ -115,7 +117,7 @@ impl BackupWorker {
             self.runtime.block_on(sleep);
         }
         shared.idle_workers.leave(self.place);
-        // It may have been woken for something that it leaves behind.
+        // Pass on a wake-up that this backup may have consumed.
         shared.notify();
     }
 }
@@ -129,7 +131,7 @@ mod tests {
         let mut backups = BackupPool::default();
         assert!(!backups.is_due(false, 0, 0));
         assert!(backups.is_due(true, 0, 0), "at the first look");
-        // The one that stands in computes: it ends turns.
+        // The backup is busy but completes turns.
         for turns in 1..100 {
             assert!(!backups.is_due(true, turns, 1));
         }

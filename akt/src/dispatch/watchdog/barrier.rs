@@ -1,15 +1,16 @@
-//! A pair of memory barriers of which one side pays for both.
+//! Asymmetric memory barriers.
 //!
-//! When each of two threads writes something and then looks at what the other one writes, both need a barrier in between, so
-//! that one of them at least sees the other. Where one side does that for every message, and the other one now and then, the
-//! rare one can pay: Linux lets it run a barrier on every processor that runs a thread of this process (`membarrier(2)`). What
-//! is left to the other side is to keep the compiler from changing the order.
+//! When two threads each write a value and then read the other's, both need a barrier for at least
+//! one to see the other's write. If one side does this for every message and the other rarely, the
+//! rare side can bear the whole cost. On Linux, `membarrier(2)` runs a barrier on every CPU that is
+//! executing this process, so the frequent side needs only a compiler fence.
 //!
-//! Where there is no such call, since the kernel is old, is another one, or a sandbox forbids it, both sides pay.
+//! If the call is unavailable (an old kernel, another OS or a sandbox), both sides use a full
+//! fence.
 //!
 //! # Soundness
 //!
-//! The calls take numbers and no pointers, and change nothing that the program could see but the order of its own accesses.
+//! The system calls take no pointers and affect only the ordering of memory accesses.
 
 #[cfg(any(not(target_os = "linux"), akt_loom, akt_shuttle))]
 pub(in crate::dispatch) use common::{heavy, light, prepare};
@@ -21,16 +22,16 @@ mod linux {
     use std::sync::LazyLock;
     use std::sync::atomic::{AtomicBool, Ordering, compiler_fence, fence};
 
-    /// Asks which of the commands there are.
+    /// Queries the supported commands.
     const QUERY: libc::c_int = 0;
     /// A barrier on all processors that run a thread of this process.
     const PRIVATE_EXPEDITED: libc::c_int = 1 << 3;
-    /// Announces that this process will want that.
+    /// Registers the process for `PRIVATE_EXPEDITED`.
     const REGISTER_PRIVATE_EXPEDITED: libc::c_int = 1 << 4;
 
     #[allow(unsafe_code)]
     fn membarrier(command: libc::c_int) -> libc::c_long {
-        // SAFETY: see the head of this file.
+        // SAFETY: the call takes no pointers and affects only memory ordering.
         unsafe { libc::syscall(libc::SYS_membarrier, command, 0, 0) }
     }
 
@@ -40,7 +41,7 @@ mod linux {
         there >= 0 && there & wanted == wanted && membarrier(REGISTER_PRIVATE_EXPEDITED) == 0
     });
 
-    /// Whether both sides pay: said before there is any worker, and never taken back.
+    /// Whether both sides need a full fence. Set before any worker starts, and never cleared.
     static BOTH_PAY: AtomicBool = AtomicBool::new(false);
 
     /// To be called before the first barrier.
@@ -50,7 +51,7 @@ mod linux {
         }
     }
 
-    /// The barrier of the rare side; false if there was none.
+    /// Issues the barrier for the rare side. Returns `false` on failure.
     pub(in crate::dispatch) fn heavy() -> bool {
         if BOTH_PAY.load(Ordering::Relaxed) {
             fence(Ordering::SeqCst);
@@ -59,7 +60,7 @@ mod linux {
         membarrier(PRIVATE_EXPEDITED) == 0
     }
 
-    /// The barrier of the side that pays nothing, most often.
+    /// Issues the barrier for the frequent side, normally just a compiler fence.
     #[inline(always)]
     pub(in crate::dispatch) fn light() {
         compiler_fence(Ordering::SeqCst);
@@ -81,7 +82,7 @@ mod linux {
     }
 }
 
-/// Both sides pay; loom knows no other barriers.
+/// The fallback, with a full fence on both sides. Loom supports no other kind.
 #[cfg(any(not(target_os = "linux"), akt_loom, akt_shuttle))]
 mod common {
     use crate::base::sync::{Ordering, fence};

@@ -1,16 +1,18 @@
-//! Who sees that a handler keeps a worker.
+//! The watchdog thread, which detects handlers that block a worker.
 //!
-//! Each worker notes in its [seat](crate::dispatch::worker::slot) that a turn begins, and that it is over. The watchdog, a thread, looks there:
-//! every few milliseconds while there are turns, and seldom when there are none. A turn that it sees twice is long: what waits
-//! behind it on that worker is given to the others. One that it has seen for as long as a turn may take is told, once.
+//! Each worker records the start and end of a turn in its [slot](crate::dispatch::worker::slot).
+//! The watchdog checks the slots every few milliseconds, and less often when the workers are idle.
+//! If it sees the same turn twice, it hands the actors waiting on that worker to the others. A turn
+//! that exceeds the limit is reported once.
 //!
-//! The rounds of the [watchdog](super::watchdog): what it does about what it sees.
+//! The watchdog also resolves three stalls that a busy thread can cause in tokio:
 //!
-//! A turn that does not end keeps who waits behind it: that goes to other workers, and is told when it is long enough. What was
-//! scheduled from outside, or lies in the hand of an asker, may wait although workers sleep, since the one that was woken for it
-//! can be kept on its way, by a task that computes on its thread: then another one is woken. The same task may keep workers that
-//! have given it the thread for a moment. Tokio has these wait for the end of the task, unless somebody wakes them. And it has
-//! its timers and sockets wait, if it was the thread which looked for them that has the long turn.
+//! - The worker woken for a claim in an injector or inline slot is stuck behind a busy task. The
+//!   watchdog wakes another worker.
+//! - A worker has yielded to a busy task, and tokio defers it until that task yields. The watchdog
+//!   wakes the worker.
+//! - The thread that was driving timers and sockets is in a long turn. The watchdog makes another
+//!   thread take over.
 
 pub(super) mod backup;
 pub(super) mod barrier;
@@ -29,21 +31,21 @@ use crate::dispatch::task;
 use crate::dispatch::watchdog::backup::BackupPool;
 use crate::dispatch::worker::slot::WorkerSlot;
 
-/// Looks in a row without a turn after which the watchdog looks seldom.
+/// The number of consecutive idle checks after which the watchdog polls at its slow rate.
 const QUIET: u32 = 16;
 
-/// A turn that goes on and on.
+/// A long-running turn.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Long {
     pub(super) worker: usize,
     pub(super) turn: usize,
     pub(super) actor: usize,
     pub(super) since: Duration,
-    /// Whether it is to be told: it is longer than a turn may be, and was not told before.
+    /// Whether to report the turn: it exceeds the limit and has not been reported yet.
     pub(super) blocks: bool,
 }
 
-/// What the watchdog has seen of one worker.
+/// The last observation of one worker.
 #[derive(Clone, Copy)]
 struct Seen {
     turn: usize,
@@ -51,10 +53,10 @@ struct Seen {
     told: bool,
 }
 
-/// The memory of the watchdog.
+/// The watchdog's state.
 pub(super) struct Watch {
     limit: Duration,
-    /// Whether there are other workers, who can take what waits.
+    /// Whether there are other workers that can take over queued actors.
     helps: bool,
     seen: Vec<Option<Seen>>,
     quiet: u32,
@@ -67,13 +69,14 @@ impl Watch {
             limit,
             helps,
             seen: Vec::new(),
-            // The first actors may begin at once, and nobody would rouse it.
+            // Start at the fast rate: the first actors may run immediately without waking the
+            // watchdog.
             quiet: 0,
             stuck: false,
         }
     }
 
-    /// Whether a turn was long at the last look, and no worker had begun another one since the look before it.
+    /// Returns `true` if the last check found a long turn and no progress on any worker.
     pub(super) fn is_stuck(&self) -> bool {
         self.stuck
     }
@@ -83,14 +86,14 @@ impl Watch {
         self.quiet >= QUIET
     }
 
-    /// A worker has begun after a rest: it is worth looking for a while.
+    /// Returns to the fast polling rate after a worker becomes active.
     pub(super) fn rouse(&mut self) {
         if self.is_quiet() {
             self.quiet = 0;
         }
     }
 
-    /// How long until the next look.
+    /// Returns the delay until the next check.
     pub(super) fn pause(&self) -> Duration {
         if self.helps && !self.is_quiet() {
             LONG_TURN.min(self.limit / 2)
@@ -99,8 +102,9 @@ impl Watch {
         }
     }
 
-    /// The long turns at `now`: of the workers, and of the askers, who have numbers behind them. Whether work goes on is seen
-    /// in the workers alone, since askers of other systems have a turn there as well.
+    /// Returns the long turns of workers and of inline callers, which are numbered after the
+    /// workers. Only workers count as progress, since callers from other systems also use the
+    /// inline slots.
     pub(super) fn look<'a>(
         &mut self,
         workers: impl ExactSizeIterator<Item = &'a WorkerSlot>,
@@ -150,23 +154,24 @@ impl Watch {
     }
 }
 
-/// What the watchdog has seen that nobody had begun with.
+/// The work that was waiting at the previous check.
 #[derive(Default)]
 struct Left {
-    /// Whether something came from outside.
+    /// Whether any injector held a claim.
     waits: bool,
-    /// How often each worker had had a thread.
+    /// Each worker's slice count.
     slices: Vec<usize>,
-    /// Which actors askers had in their hands.
+    /// The address of the actor in each inline slot.
     lent: Vec<usize>,
 }
 
 impl Dispatcher {
-    /// Looks from time to time whether an actor keeps a worker: gives what waits behind it to other workers, and tells the
-    /// owner when it is for longer than `limit`. Workers that are tasks of `runtime` have stand-ins there.
+    /// Starts the watchdog, which moves work away from blocked workers and reports turns longer
+    /// than `limit` to the owner. Backup workers run on `runtime`.
     ///
     /// # Errors
-    /// When the operating system refuses a thread.
+    ///
+    /// Fails if the thread cannot be spawned.
     pub(crate) fn watch(&self, limit: Duration, runtime: &task::Handle) -> io::Result<()> {
         let (shared, owner) = (
             Arc::downgrade(&self.handle().0),
@@ -184,8 +189,8 @@ impl Dispatcher {
                 if shared.is_stopped() {
                     return;
                 }
-                // Code of users runs here: whoever reads the log, and the last references to actors. The next round is due whatever
-                // that does.
+                // Log subscribers and actor destructors run here. Their panics must not stop the
+                // watchdog.
                 contain(|| {
                     if shared.look(&mut watch, &*owner) {
                         see_to_driver(&runtime);
@@ -199,23 +204,23 @@ impl Dispatcher {
                 });
             }
         })?;
-        // A second one goes on until it looks.
+        // A second watchdog is never unparked, and relies on its timeout.
         let _ = self.handle().0.watchdog.set(thread.thread().clone());
         Ok(())
     }
 }
 
-/// Lets a thread of the runtime that sleeps look for timers and sockets, if there is one. One thread at a time does that, and
-/// none while it runs a task, until another one has had something to do: so a long turn on that thread would hold them all up.
+/// Wakes an idle runtime thread to drive timers and sockets. Only one thread drives them at a time,
+/// and while it runs a task no other takes over until woken, so a long turn would stall them.
 fn see_to_driver(runtime: &task::Handle) {
     drop(task::spawn_on(runtime, async {}));
 }
 
 impl Shared {
-    /// One look of the watchdog. Whether there is a long turn.
+    /// Performs one check. Returns `true` if there is a long turn.
     fn look(&self, watch: &mut Watch, owner: &dyn Owner) -> bool {
         if !self.dozes.load(Ordering::Relaxed) {
-            // This look may fall between two turns of whoever has roused it.
+            // This check may fall between two turns of the worker that woke the watchdog.
             watch.rouse();
         }
         let workers = self.worker_slots.iter().map(|worker_slot| &**worker_slot);
@@ -230,8 +235,8 @@ impl Shared {
         !turns.is_empty()
     }
 
-    /// Sees to what has lain somewhere since the last look, although a worker may sleep: one that was woken for it may be kept on
-    /// its way, by a task that computes on its thread. Whether there is more to be looked at soon.
+    /// Reschedules work that has waited since the last check, since the worker woken for it may be
+    /// stuck behind a busy task. Returns `true` if another check is needed soon.
     fn collect(&self, left: &mut Left) -> bool {
         for (worker_slot, seen) in self.inline_slots.worker_slots().iter().zip(&left.lent) {
             if *seen != 0
@@ -259,7 +264,7 @@ impl Shared {
         waits || self.inline_slots.has_any()
     }
 
-    /// Notes how a worker is woken that is a task.
+    /// Records the waker of a worker task.
     pub(super) fn know_worker(&self, index: usize, waker: &Waker) {
         if let Some(task) = self.tasks.get(index) {
             // It is the same one for as long as the task lives.
@@ -267,8 +272,8 @@ impl Shared {
         }
     }
 
-    /// Wakes workers that gave back their thread and have had none since, where `slices` says how often each had had one: then
-    /// any thread may run them. Those that have left something in their queues, or `all` of them.
+    /// Wakes workers that yielded and have not run since `slices` was recorded, so that any thread
+    /// can run them. Skips workers with empty queues unless `all` is set.
     fn call_back(&self, slices: &[usize], all: bool) {
         let workers = self
             .worker_slots
@@ -286,7 +291,7 @@ impl Shared {
         }
     }
 
-    /// Gives what waits behind a long turn to the other workers.
+    /// Hands the actors waiting behind a long turn to other workers.
     fn help(&self, worker: usize, turn: usize) {
         let next = self
             .worker_slots
@@ -295,7 +300,7 @@ impl Shared {
         if let Some(claim) = next {
             self.inject(claim);
         }
-        // What is put into the queue of a worker during a turn wakes nobody.
+        // A push to the local queue during a turn does not wake a worker.
         if self
             .stealers
             .get(worker)
@@ -305,8 +310,8 @@ impl Shared {
         }
     }
 
-    /// A worker begins after a rest: the watchdog looks more often again. If it falls asleep at this moment that comes
-    /// later, at the next rest, or when it looks by itself.
+    /// Returns the watchdog to its fast rate when a worker becomes active. If this races with the
+    /// watchdog slowing down, the next call or its next check corrects it.
     pub(super) fn rouse_watchdog(&self) {
         if self.dozes.load(Ordering::Relaxed)
             && self.dozes.swap(false, Ordering::Relaxed)
@@ -428,7 +433,7 @@ mod round_tests {
         }
     }
 
-    /// One thread and no race; but what can be taken away for a test is taken away from models.
+    /// Runs a single-threaded test, also as a loom model, since mutation testing uses the models.
     fn run(test: fn()) {
         #[cfg(akt_loom)]
         loom::model(test);
@@ -447,7 +452,7 @@ mod round_tests {
                 shared.know_worker(index, waker);
             }
             let mut left = Left::default();
-            // How often each worker has been woken since the look before.
+            // Returns how often each worker was woken since the previous check.
             let mut look = || {
                 shared.collect(&mut left);
                 tasks
@@ -460,7 +465,7 @@ mod round_tests {
             assert!(shared.poll_park(1, &mut asleep, &context).is_pending());
             assert_eq!([look(), look()], [[0, 0]; 2], "nothing waits for them");
 
-            // The first one has a turn in which it schedules two actors: one of them lies in its queue then.
+            // The first worker schedules two actors in a turn, which leaves one in its queue.
             shared.worker_slots[0].enter();
             shared.worker_slots[0].begin(1, 64);
             workers[0].push_lifo(claim(2));
@@ -472,7 +477,7 @@ mod round_tests {
             assert_eq!(look(), [0, 0], "it had it a moment ago");
             assert_eq!([look(), look()], [[1, 0]; 2], "it is out of reach");
 
-            // What comes from outside is for whoever sleeps, and then for everybody.
+            // Injected work wakes a parked worker first, and then all workers.
             assert!(workers[0].pick().is_some() && workers[0].pick().is_some());
             shared.injector.push(claim(4));
             assert_eq!(look(), [0, 0], "somebody may be coming for it");

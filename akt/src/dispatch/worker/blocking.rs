@@ -1,4 +1,4 @@
-//! A turn on a thread that may block, and what becomes of it when there is no such thread.
+//! Runs turns on the blocking pool, with a fallback if no thread is available.
 
 use std::sync::Arc;
 
@@ -12,7 +12,7 @@ use crate::dispatch::task;
 /// A turn on a thread that may block.
 struct BlockingTurn {
     shared: Arc<Shared>,
-    /// Taken by whoever has the turn.
+    /// Taken by the thread that runs the turn.
     claim: Mutex<Option<Runnable>>,
 }
 
@@ -27,7 +27,7 @@ impl BlockingTurn {
 }
 
 impl Drop for BlockingTurn {
-    /// The turn was never had, because the runtime is going: the claim must not be lost with it.
+    /// Requeues the claim if the runtime shut down before the turn ran.
     fn drop(&mut self) {
         if let Some(claim) = self.claim.get_mut().take() {
             self.shared.give_back(claim);
@@ -38,13 +38,14 @@ impl Drop for BlockingTurn {
 impl Shared {
     /// Lets an actor have its turn on a thread that may block.
     pub(in crate::dispatch) fn run_blocking(self: &Arc<Self>, claim: Runnable) {
-        // Nobody waits for its end: the claim says what is left to do.
+        // The task is detached, since it requeues the claim itself.
         self.run_blocking_by(claim, |turn| drop(task::spawn_blocking(turn)));
     }
 
-    /// [`Shared::run_blocking`], on a thread that `start` makes. It panics if it cannot, as tokio does, and may have queued
-    /// the turn all the same, for a thread that may never come. Then the turn is had here: the worker is kept for as long,
-    /// which is better than an actor that waits for ever.
+    /// [`Shared::run_blocking`] with a custom spawner.
+    ///
+    /// Like tokio, `start` panics if it cannot spawn a thread, and may still have queued the turn.
+    /// The turn then runs here, since blocking a worker is better than an actor that may never run.
     fn run_blocking_by(
         self: &Arc<Self>,
         claim: Runnable,
@@ -56,7 +57,9 @@ impl Shared {
         });
         let there = Arc::clone(&blocking_turn);
         if !contain(|| start(Box::new(move || there.run()))) {
-            tracing::error!("there is no thread for a blocking handler; it blocks a worker");
+            tracing::error!(
+                "failed to spawn a thread for a blocking handler; running it on a worker"
+            );
             blocking_turn.run();
         }
     }

@@ -1,10 +1,11 @@
-//! Where idle workers sleep, and how they are woken without a lock when nobody sleeps.
+//! Parking and waking of idle workers. Notification takes no lock if no worker is parked.
 //!
 //! # No lost wake-up
 //!
-//! A scheduler publishes work, then (after a SeqCst fence) looks for a sleeper. A worker that found nothing
-//! enters the list of sleepers, then (after a SeqCst fence) looks for work once more. Of the two looks at least
-//! one sees the other side: either the scheduler wakes the worker, or the worker finds the work.
+//! A scheduler publishes work, issues a `SeqCst` fence and checks for a parked worker. An idle
+//! worker joins the idle list, issues a `SeqCst` fence and checks for work again. At least one
+//! check sees the other side's write, so either the scheduler wakes the worker or the worker finds
+//! the work.
 //!
 //! ```text
 //!   scheduler                 worker
@@ -13,9 +14,9 @@
 //!   is anyone in the list?    is there work?
 //! ```
 //!
-//! A worker that was woken is *coming* until it looks for work. Who publishes work that is most likely done before anybody
-//! comes for it wakes nobody while one is coming. That holds by the same argument: the worker says that it is coming no more,
-//! and then (after a fence) looks for work.
+//! A woken worker counts as `coming` until it searches for work. While there is one, a scheduler
+//! that expects to run the work itself skips the wake-up. The same argument applies: the worker
+//! decrements `coming`, issues a fence and then searches.
 
 use std::task::{Context, Poll, Waker};
 
@@ -30,9 +31,9 @@ struct Sleeper {
 /// The sleeping workers of one dispatcher.
 pub(in crate::dispatch) struct IdleWorkers {
     sleepers: Mutex<Sleepers>,
-    /// How many sleep, readable without the lock.
+    /// The number of parked workers, readable without the lock.
     sleeping: AtomicUsize,
-    /// How many were woken and have not looked for work since, readable without the lock.
+    /// The number of woken workers that have not searched yet, readable without the lock.
     coming: AtomicUsize,
 }
 
@@ -53,7 +54,7 @@ impl IdleWorkers {
         }
     }
 
-    /// Changes who sleeps and who is coming.
+    /// Updates the list under the lock and publishes the new counts.
     fn change<R>(&self, change: impl FnOnce(&mut Sleepers) -> R) -> R {
         let mut sleepers = self.sleepers.lock();
         let result = change(&mut sleepers);
@@ -80,10 +81,10 @@ impl IdleWorkers {
         })
     }
 
-    /// Wakes a sleeping worker, unless one is coming already, which will see what was published before this. To be called
-    /// after a `SeqCst` exchange that has published the work: then the fence is in it.
+    /// Wakes a parked worker, unless one is already waking up and will see the work. The caller
+    /// must have published the work with a `SeqCst` exchange, which acts as the fence.
     pub(in crate::dispatch) fn notify_unless_coming(&self) {
-        // Loom takes no access but a fence for sequentially consistent.
+        // Loom models sequential consistency only for fences.
         #[cfg(akt_loom)]
         fence(Ordering::SeqCst);
         if self.coming.load(Ordering::SeqCst) == 0 {
@@ -91,27 +92,28 @@ impl IdleWorkers {
         }
     }
 
-    /// Wakes another worker if one was woken and has not come.
+    /// Wakes another worker if one was woken but has not run yet.
     pub(in crate::dispatch) fn notify_if_coming(&self) {
         if self.coming.load(Ordering::Relaxed) > 0 {
             self.notify();
         }
     }
 
-    /// Takes a worker that is going out of the list, so that it uses up nobody's wake-up. Somebody may have counted on it: it is
-    /// to [notify](Self::notify) another one, or to look for work until it sleeps again.
+    /// Removes a worker from the list, so that it does not consume a wake-up. A scheduler may
+    /// already rely on it, so it must then [notify](Self::notify) another worker or search for work
+    /// until it parks again.
     pub(in crate::dispatch) fn leave(&self, index: usize) {
         self.change(|sleepers| {
             let before = sleepers.sleepers.len();
             sleepers.sleepers.retain(|sleeper| sleeper.index != index);
             if sleepers.sleepers.len() == before {
-                // It was woken, or has never slept: then somebody is woken once more than need be.
+                // The worker was woken or never parked. The latter costs at most one extra wake-up.
                 sleepers.coming = sleepers.coming.saturating_sub(1);
             }
         });
     }
 
-    /// Wakes everyone, to see that the dispatcher has stopped.
+    /// Wakes all workers, so that they check whether to exit.
     pub(in crate::dispatch) fn wake_all(&self) {
         fence(Ordering::SeqCst);
         let sleepers = self.change(|sleepers| {
@@ -123,7 +125,7 @@ impl IdleWorkers {
         }
     }
 
-    /// Sleeps until there may be work, which `is_due` knows. `asleep` is the worker's memory of whether it is in
+    /// Parks until woken, unless `is_due` reports work. `asleep` tracks whether the worker is in
     /// the list.
     pub(in crate::dispatch) fn poll_park(
         &self,
@@ -136,7 +138,7 @@ impl IdleWorkers {
             let mut all = sleepers.sleepers.iter_mut();
             match all.find(|sleeper| sleeper.index == index) {
                 Some(sleeper) => sleeper.waker.clone_from(cx.waker()),
-                // It was in the list and is no more: somebody woke it.
+                // A notifier has removed the worker from the list.
                 None if *asleep => {
                     sleepers.coming = sleepers.coming.saturating_sub(1);
                     return true;

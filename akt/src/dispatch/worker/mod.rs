@@ -1,27 +1,32 @@
-//! One worker: pick, run, yield, park.
+//! The worker loop: pick an actor, run it, and yield or park.
 //!
-//! A worker runs actors for a slice of about [`SLICE`](crate::base::limits::SLICE), then gives the thread back to tokio, so that sockets,
-//! timers and foreign tasks get their turn; it gives it back at once when a turn woke a foreign task (a reply to
-//! an ask). A scheduled actor goes to the LIFO slot of the worker it was scheduled on: the message it will read
-//! is in this core's cache. What was in the slot goes to the back of the local queue, where others may steal it.
-//! Newborn actors come next (see `queues.rs`). After [`LIFO_STREAK`] picks of these two kinds whoever has waited longest is next, so
-//! a pair of actors that wake each other, and one that has children without end, starve nobody.
+//! A worker runs actors for about [`SLICE`](crate::base::limits::SLICE), then yields to tokio so
+//! that sockets, timers and other tasks can run. It yields immediately after a turn wakes a task,
+//! as a reply to an ask does.
 //!
-//! So the actor that a handler told last runs after that handler on the same worker. If the handler computes or blocks, others
-//! take the slot's actor after a while: see `worker_slot.rs`.
+//! An actor scheduled on a worker goes to its LIFO slot, because the message is in this core's
+//! cache. The previous occupant moves to the back of the local queue, where it can be stolen. Newly
+//! spawned actors have the next priority (see `run_queue`). After [`LIFO_STREAK`] picks from these
+//! two sources the oldest actor runs, so neither two actors that wake each other nor endless
+//! spawning can starve the rest.
+//!
+//! The last actor that a handler sends to thus runs next on the same worker. If the handler runs
+//! for long, the watchdog moves that actor elsewhere; see `slot.rs`.
 //!
 //! # Soundness
 //!
-//! `CURRENT` points to the worker that is inside [`Worker::run_slice`] on this thread; it is set and reset there,
-//! also when a turn unwinds, so the pointer is never dangling. It is read by [`schedule_here`] only, which uses it
-//! for the length of one push, and by [`next`] and [`help`], which are called inside of a turn.
+//! `CURRENT` points to the worker that is inside [`Worker::run_slice`] on this thread. That
+//! function sets it and restores it, even on unwinding, so it never dangles. Its readers, such as
+//! [`schedule_here`], [`next`] and [`help`], use it only for the duration of a call within the
+//! slice.
 //!
-//! # Time
+//! # Timing
 //!
-//! To read the clock costs about as much as a cheap turn, so it is read after the first turn of a slice and then after
-//! ever more of them, up to as many as take about a fifth of a slice by what was measured. A worker that has measured
-//! nothing yet, or whose turns are long, reads it at the beginning of a slice and after each turn, and lets its actors
-//! time their turns from inside: so the first slice is as short as any other, whatever the handlers do.
+//! Reading the clock costs about as much as a cheap turn. The worker reads it after the first turn
+//! of a slice and then at growing intervals, up to about a fifth of a slice. With no measurements
+//! yet, or with long turns, it reads the clock at the start of the slice and after every turn, and
+//! actors also check the time between messages. The first slice is therefore no longer than later
+//! ones.
 
 pub(super) mod blocking;
 pub(super) mod idle;
@@ -44,17 +49,17 @@ use crate::dispatch::run_queue::Queues;
 use crate::dispatch::task;
 use crate::dispatch::worker::slot::WorkerSlot;
 
-/// Picks from the LIFO slot, and of newborn actors, in a row at most.
+/// The maximum number of consecutive picks from the LIFO slot and newly spawned actors.
 const LIFO_STREAK: u32 = 16;
-/// Every so many picks the injector comes first, so that a busy worker does not starve outsiders.
+/// The injectors go first once per this many picks, so that local work cannot starve them.
 const INJECTOR_EVERY: u32 = 61;
-/// Looks for work before a worker parks: about 2 µs, less than a wake-up costs the one who must send it.
+/// The number of checks for work before parking: about 2 µs, less than it costs to wake a worker.
 const SPINS: u32 = 48;
-/// How long an actor that ran empty leaves its senders alone, in spins: about a microsecond.
+/// The number of spins before rerunning an actor that has drained its mailbox: about 1 µs.
 const LULL: u32 = 24;
-/// Turns between two looks at the clock; the interval follows the measured cost of a turn within these bounds.
+/// The maximum number of turns between clock reads. The interval adapts to the cost of a turn.
 const CLOCK_EVERY_MAX: u32 = 64;
-/// So many quick turns after a slow one turns are not timed from inside any more.
+/// The number of fast turns after a slow one before actors stop checking the time themselves.
 const QUICK_TURNS: u32 = 64;
 
 thread_local! {
@@ -66,9 +71,9 @@ thread_local! {
 
 /// Why a slice ended.
 enum Slice {
-    /// The time is over.
+    /// The time slice expired.
     Over,
-    /// A foreign task waits for the thread. `is_short`: after a few quick turns.
+    /// A turn woke a tokio task. `is_short` means that the slice had only a few fast turns.
     Woke { is_short: bool },
     /// There is nothing to do.
     Idle,
@@ -79,12 +84,12 @@ pub(super) struct Worker {
     shared: Arc<Shared>,
     index: usize,
     queues: Queues,
-    /// What it does now, and the next actor to run.
+    /// The current turn and the LIFO slot.
     worker_slot: Arc<WorkerSlot>,
     streak: Cell<u32>,
     /// Picks until the injector comes first.
     picks: Cell<u32>,
-    /// Whether the last slice was one turn of an actor that an outsider had scheduled.
+    /// Whether the last slice started with the injectors and ended after one turn.
     served: Cell<bool>,
     /// How many turns it has begun.
     turns: Cell<usize>,
@@ -94,8 +99,8 @@ pub(super) struct Worker {
     quick: Cell<u32>,
 }
 
-/// Resets `CURRENT` when a slice ends, by return or by unwinding: to the worker whose handler blocks on a runtime
-/// of its own, if this slice runs inside one. Notes that no turn goes on.
+/// Clears the current turn and restores `CURRENT` when a slice returns or unwinds. There is a
+/// previous worker if this slice runs on a runtime nested in a handler.
 struct Entered<'a> {
     before: *const Worker,
     worker_slot: &'a WorkerSlot,
@@ -109,14 +114,15 @@ impl Drop for Entered<'_> {
 }
 
 impl Drop for Worker {
-    /// The dispatcher has stopped, or the runtime is going: what is queued here goes to those who are left.
+    /// Hands queued actors to the remaining workers when the dispatcher or runtime shuts down.
     fn drop(&mut self) {
         let claims = std::iter::from_fn(|| self.worker_slot.take().or_else(|| self.queues.pop()));
         self.shared.leave(self.index, claims);
     }
 }
 
-/// Schedules on the worker that runs on this thread, if it belongs to `dispatcher`; else gives the claim back.
+/// Schedules on the worker that runs on this thread, if it belongs to `dispatcher`; else gives the
+/// claim back.
 #[inline]
 #[allow(unsafe_code)]
 pub(super) fn schedule_here(dispatcher: *const Shared, runnable: Runnable) -> Result<(), Runnable> {
@@ -153,7 +159,8 @@ pub(super) fn schedule_newborn_here(
     Ok(())
 }
 
-/// Where the actor lies that is next on the worker of this thread; 0 for none, and `None` outside of workers.
+/// Returns the address of the actor in the current worker's LIFO slot, 0 if it is empty, or `None`
+/// outside a worker.
 #[allow(unsafe_code)]
 pub(super) fn next() -> Option<usize> {
     let current = CURRENT.get();
@@ -169,17 +176,18 @@ pub(super) fn slice() -> Option<Duration> {
     (!current.is_null()).then(|| unsafe { &*current }.shared.slice)
 }
 
-/// Runs the actor at `address` inside the turn of another one, if it is next on the worker of this thread.
+/// Runs the actor at `address` within the current turn, if it is in this worker's LIFO slot.
 #[allow(unsafe_code)]
 pub(super) fn help(address: usize) {
     let current = CURRENT.get();
     if !current.is_null() {
-        // SAFETY: as in `schedule_here`: the turn that calls this ends before the worker moves or goes away.
+        // SAFETY: as in `schedule_here`: the turn that calls this ends before the worker moves or
+        // goes away.
         unsafe { &*current }.help(address);
     }
 }
 
-/// Gives the actor that is next on the worker of this thread to any worker, since the turn that goes on here may block.
+/// Moves the actor in this worker's LIFO slot to the injector, because the current turn may block.
 #[cold]
 #[allow(unsafe_code)]
 pub(crate) fn leave_next() {
@@ -188,15 +196,16 @@ pub(crate) fn leave_next() {
     let Some(worker) = (!current.is_null()).then(|| unsafe { &*current }) else {
         return;
     };
-    // By an exchange, as during any turn.
+    // During a turn, the slot must be emptied with an atomic exchange.
     if let Some(next) = worker.worker_slot.take_shared() {
         worker.shared.inject(next);
     }
 }
 
-/// Calls a waker. If it is none of an actor's, what it wakes is a task of tokio, which should run soon.
+/// Calls a waker. Unless it belongs to an actor, it wakes a tokio task, which should run soon.
 ///
-/// A panic of it goes no further: whoever answers is not to fail by an asker, and may be unwinding already.
+/// Catches panics: a caller's waker must not fail the replying actor, which may already be
+/// unwinding.
 #[inline]
 pub(crate) fn wake(waker: Waker) {
     WAKES_TASK.set(true);
@@ -214,8 +223,8 @@ pub(crate) fn woke_actor() {
     WAKES_TASK.set(false);
 }
 
-/// Notes that this thread woke something outside the dispatcher, which should run soon: on a worker this ends the slice after
-/// the current turn.
+/// Notes that this thread woke something outside the dispatcher, which should run soon: on a worker
+/// this ends the slice after the current turn.
 #[inline]
 pub(crate) fn woke_foreign() {
     WOKE_FOREIGN.set(true);
@@ -227,11 +236,11 @@ pub(crate) fn woke_task() -> bool {
     WOKE_FOREIGN.get()
 }
 
-/// Gives the thread back to tokio, and has the task go on where there is a thread for it.
+/// Yields to tokio in a way that lets another thread pick up this task.
 ///
-/// Who was woken by this task a moment ago begins on this thread, where tokio keeps it in a slot that no other thread takes
-/// from. A task that wakes itself is put where the others look, behind those that wait there, while one that yields waits until
-/// this thread has nothing else to do and has asked the kernel for events.
+/// A task that this worker just woke is in tokio's LIFO slot and will run on this thread. Waking
+/// itself puts the worker at the back of a stealable queue, whereas `yield_now` would defer it
+/// until this thread is idle and has polled for I/O.
 async fn requeue() {
     let mut is_back = false;
     poll_fn(|cx| {
@@ -262,7 +271,7 @@ impl Worker {
             turns: Cell::new(0),
             clock_every: Cell::new(1),
             pace: Cell::new(Pace::Timed),
-            // Nothing speaks for slow turns yet: the first measurement is enough.
+            // No slow turn has been seen yet, so one fast measurement is enough.
             quick: Cell::new(QUICK_TURNS - 1),
         }
     }
@@ -272,10 +281,10 @@ impl Worker {
         self.shared.is_stopped()
     }
 
-    /// The life of a worker.
+    /// Runs the worker until the dispatcher stops.
     pub(super) async fn work(self) {
         let mut asleep = false;
-        // Without threads, the future that the runtime blocks on would have its turn after many others only.
+        // On a current-thread runtime, `requeue` would delay the `block_on` future for many polls.
         let has_threads = self.shared.has_threads();
         if self.shared.runtime.get().is_some() {
             poll_fn(|cx| {
@@ -286,7 +295,7 @@ impl Worker {
             .await;
         }
         while !self.shared.is_stopped() {
-            // Around the slice and not around each turn, since there it would cost each message.
+            // Catch panics per slice rather than per turn, to keep the cost off the message path.
             let slice = catch(|| self.run_slice()).unwrap_or_else(|payload| {
                 turn_lost(payload);
                 Slice::Over
@@ -296,11 +305,13 @@ impl Worker {
                     poll_fn(|cx| self.shared.poll_park(self.index, &mut asleep, cx)).await;
                     self.shared.rouse_watchdog();
                     if self.shared.inline_slots.has_any() {
-                        // This one may find something else first, and others counted on it.
+                        // Callers rely on this worker to check the inline slots, but it may find
+                        // other work first.
                         self.shared.notify();
                     }
                 }
-                // Whoever was woken may keep this thread for long, and what is left here, or comes later, would wait for that.
+                // The woken task may occupy this thread for long, which would delay this worker's
+                // actors.
                 Slice::Woke { is_short } if has_threads => {
                     self.call_for_help(usize::from(is_short));
                     requeue().await;
@@ -320,8 +331,9 @@ impl Worker {
             worker_slot,
         };
         WOKE_FOREIGN.set(false);
-        // Outsiders come first in every slice, however long the turns are; but not in two that are over after one turn. Else
-        // somebody who asks again and again from outside would be the only one who is served.
+        // Start each slice with the injectors, however long turns take, unless the last slice did
+        // so and ended after one turn. An external caller that asks in a loop would otherwise
+        // starve local actors.
         let outsiders_first = !self.served.replace(false);
         self.picks
             .set(if outsiders_first { 1 } else { INJECTOR_EVERY });
@@ -332,7 +344,8 @@ impl Worker {
         let mut until_clock = interval;
         loop {
             let Some(runnable) = self.pick() else {
-                // One that finds nothing at all was woken for what an asker has done itself.
+                // Do not spin if no turn ran: the worker was woken for an actor that then ran
+                // inline.
                 if self.turns.get() != before && !WOKE_FOREIGN.get() && self.spin() {
                     continue;
                 }
@@ -347,7 +360,8 @@ impl Worker {
             if WOKE_FOREIGN.get() {
                 self.served.set(outsiders_first && turn == before + 1);
                 if self.clock_every.get() == 1 {
-                    // Else a worker that is asked and nothing else would measure nothing, and time every turn.
+                    // A worker that only serves asks would otherwise never adapt, and would time
+                    // every turn.
                     self.adapt_since(checked);
                 }
                 let (turns, every) = (turn - before, self.clock_every.get());
@@ -375,7 +389,7 @@ impl Worker {
         }
     }
 
-    /// [`help`] by this worker. The one message that was sent is handled, since the actor was idle before.
+    /// Implements [`help`]. The actor was idle, so the one message that it handles is the caller's.
     fn help(&self, address: usize) {
         let Some(claim) = self.worker_slot.take_back(address) else {
             return;
@@ -389,7 +403,7 @@ impl Worker {
         self.follow(rest);
     }
 
-    /// Sees to what is left of a claim after a turn.
+    /// Requeues the claim according to the outcome of its turn.
     #[cfg_attr(not(debug_assertions), inline(always))]
     fn follow(&self, rest: Rest) {
         match rest {
@@ -400,9 +414,9 @@ impl Worker {
         }
     }
 
-    /// Puts an actor back whose senders are about as fast as it is. If it were to idle whenever it is a message
-    /// ahead of them, they would have to schedule it anew for almost every message, and both sides would fight for
-    /// the same cache lines. So others have their turn first; if there are none, the senders get a moment alone.
+    /// Requeues an actor that barely keeps ahead of its senders. If it went idle, they would
+    /// reschedule it for almost every message and contend for the same cache lines. Other actors
+    /// run first; if there are none, the worker spins briefly so that messages accumulate.
     fn lull(&self, claim: Runnable) {
         if self.alone() {
             for _ in 0..LULL {
@@ -417,12 +431,12 @@ impl Worker {
         self.shared.is_parallel() && !WOKE_FOREIGN.get() && self.is_empty()
     }
 
-    /// Follows the cost of a turn, of which so many took `since_last`: the clock is looked at about every fifth of a slice.
-    /// When single turns are longer than a slice, they are timed from inside.
+    /// Adapts the clock interval to about a fifth of a slice, given that `turns` turns took
+    /// `since_last`. If one turn exceeds a slice, actors start checking the time between messages.
     fn adapt_clock(&self, since_last: Duration, turns: u32) {
         let slice = self.shared.slice;
         if self.pace.get() == Pace::Timed && since_last <= slice / 4 {
-            // Slow actors and quick ones may take turns: a few quick turns say nothing about the next one.
+            // Slow and fast actors may alternate, so a few fast turns do not predict the next.
             let quick = self.quick.get() + 1;
             self.quick.set(quick);
             if quick < QUICK_TURNS {
@@ -437,7 +451,7 @@ impl Worker {
         } else if since_last <= slice {
             (turns / 2).max(1)
         } else {
-            // Not by halves: at that cost each further turn without a look is one too many.
+            // Drop straight to 1: at this cost, any unchecked turn could overrun the slice.
             1
         };
         self.clock_every.set(every);
@@ -460,11 +474,11 @@ impl Worker {
         self.shared.run_blocking(claim);
     }
 
-    /// Before the thread is given back to tokio: wakes a sleeping worker if there is more here than this one will do by itself;
-    /// true if one was woken. What is put into the local queue during a slice wakes nobody.
+    /// Wakes a parked worker if more than `own` actors are queued, and returns whether it did.
+    /// Called before yielding, since local pushes during a slice do not wake workers.
     pub(super) fn call_for_help(&self, own: usize) -> bool {
         if let Some(next) = self.worker_slot.take() {
-            // Others may take it from there, should this worker not come back soon.
+            // Make the actor stealable in case this worker does not resume soon.
             self.queues.ready.push(next);
         }
         self.queues.len() > own && self.shared.notify()
@@ -508,7 +522,7 @@ impl Worker {
             .or_else(|| self.shared.steal(self.index, &self.queues))
     }
 
-    /// Looks for work for a moment; true if some appeared.
+    /// Spins briefly. Returns `true` if work appeared.
     fn spin(&self) -> bool {
         for _ in 0..SPINS {
             if self.shared.has_work() {

@@ -1,11 +1,11 @@
-//! A worker whose order is drawn from a seed: which actor is next, how many messages it handles in its turn, and after how
-//! many turns other tasks have theirs. For tests: the same seed gives the same order, and other seeds show other orders.
+//! A deterministic worker for tests. A seed determines which actor runs next, how many messages it
+//! handles and when the worker yields.
 //!
-//! It is the only worker of its dispatcher, and a type of its own, so that the one of production knows nothing of it. It
-//! never stands in the thread's slot for the current worker; so everything that is scheduled comes by the injector, in
-//! its order, and lies in `ready` until it is drawn.
+//! It is its dispatcher's only worker, and a separate type to keep test logic out of the production
+//! worker. It never registers as the thread's current worker, so all claims arrive in order through
+//! the injector and wait in `ready`.
 //!
-//! By hand, nothing is drawn: the worker sleeps until it is told to run one turn of one actor.
+//! With manual stepping, the worker parks until it is told to run one turn of a given actor.
 
 use std::future::poll_fn;
 use std::sync::Arc;
@@ -18,23 +18,23 @@ use crate::dispatch::pool::{Dispatcher, Shared};
 use crate::dispatch::runnable::{Pace, Rest, Runnable};
 use crate::dispatch::task;
 
-/// Turns between two moments for other tasks, at most.
+/// The maximum number of turns between yields.
 const TURNS: u64 = 16;
 
-/// The order of one dispatcher.
+/// The scheduling state of a seeded dispatcher.
 pub(crate) struct Order(Mutex<State>);
 
 struct State {
     rng: Rng,
-    /// What can be run, in the order in which it became so as long as nothing is drawn.
+    /// The runnable actors. They stay in scheduling order until one is picked at random.
     ready: Vec<Runnable>,
     manual_stepping: bool,
-    /// The actor, by its address, that is to have one turn.
+    /// The address of the actor to step next.
     wanted: Option<usize>,
 }
 
 impl Order {
-    /// The order that `seed` gives, or none until somebody asks for a turn.
+    /// Creates the order for `seed`. With `manual_stepping`, turns run only on request.
     pub(crate) fn new(seed: u64, manual_stepping: bool) -> Arc<Self> {
         Arc::new(Self(Mutex::new(State {
             rng: Rng::seeded(seed),
@@ -48,12 +48,12 @@ impl Order {
         self.0.lock().ready.push(claim);
     }
 
-    /// Turns until other tasks have theirs.
+    /// Picks the number of turns until the next yield.
     fn turns(&self) -> u64 {
         1 + self.0.lock().rng.next_u64() % TURNS
     }
 
-    /// Who is next, and how many messages it may handle.
+    /// Picks the next actor and its message budget.
     fn next(&self) -> Option<(Runnable, Pace)> {
         let mut state = self.0.lock();
         if state.manual_stepping {
@@ -79,7 +79,7 @@ impl Order {
 }
 
 impl Dispatcher {
-    /// The addresses of the actors that can be run, in the order in which they became so. Empty without a seed.
+    /// Returns the addresses of runnable actors in scheduling order. Empty unless seeded.
     #[cfg(feature = "testkit")]
     pub(crate) fn ready(&self) -> Vec<usize> {
         let order = self.order();
@@ -88,7 +88,7 @@ impl Dispatcher {
         })
     }
 
-    /// Gives the actor at `address` one turn, if actors are run by hand and it can be run.
+    /// Requests one turn of the actor at `address`, if stepping is manual and it is runnable.
     #[cfg(feature = "testkit")]
     pub(crate) fn run_one(&self, address: usize) {
         if let Some(order) = self.order() {
@@ -97,7 +97,7 @@ impl Dispatcher {
         }
     }
 
-    /// From now on actors run by themselves.
+    /// Ends manual stepping.
     #[cfg(feature = "testkit")]
     pub(crate) fn resume(&self) {
         if let Some(order) = self.order() {
@@ -118,7 +118,7 @@ impl SeededWorker {
         Self { shared, order }
     }
 
-    /// The life of the worker.
+    /// Runs the worker until the dispatcher stops.
     pub(in crate::dispatch) async fn work(self) {
         let mut asleep = false;
         while !self.shared.is_stopped() {
@@ -154,7 +154,7 @@ impl SeededWorker {
 }
 
 impl Drop for SeededWorker {
-    /// As the drop of the other worker.
+    /// Hands back the queued claims, as `Worker` does.
     fn drop(&mut self) {
         let claims = std::mem::take(&mut self.order.0.lock().ready);
         self.shared.leave(0, claims.into_iter());

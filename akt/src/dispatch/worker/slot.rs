@@ -1,28 +1,29 @@
-//! What one worker does now, as others see it, and who is next there.
+//! A worker's LIFO slot and current-turn marker.
 //!
-//! A worker notes that a turn begins, and of which actor, and that it is over: stores that nobody waits for. The
-//! [watchdog](crate::dispatch::watchdog) reads them.
+//! The worker records the start, actor and end of each turn with plain atomic stores, which the
+//! [watchdog](crate::dispatch::watchdog) reads.
 //!
-//! The actor that was scheduled last on a worker has its turn next on the same one, since the message that it will read is in
-//! the cache of this core. So it lies in a slot here, and not in a queue where others may take it. A turn that does not end
-//! would keep it waiting for ever; hence the watchdog saves who lies behind a long turn, and gives it to the other workers.
+//! The most recently scheduled actor runs next on the same worker, because its message is in this
+//! core's cache. It waits in a slot that other workers cannot steal from. A blocked turn would
+//! strand it, so the watchdog takes it during a long turn and hands it to other workers.
 //!
 //! # Soundness
 //!
-//! The slot holds a claim, which must have one owner. Between two turns its worker takes the claim by a load and a store, as a
-//! slot of its own; an atomic exchange there would cost every message more than all the rest of scheduling. During a turn
-//! the worker only puts claims in, and takes out what it displaces by an exchange. So the one who saves may exchange as well,
-//! but only during a turn, and has to know that it goes on:
+//! The claim in the slot must have exactly one owner. Between turns, the worker takes it with a
+//! load and a store, since an atomic exchange would cost more than the rest of scheduling. During a
+//! turn, the worker removes claims only by exchange. The watchdog may therefore take the claim by
+//! exchange too, provided that the turn is still in progress:
 //!
 //! ```text
-//!   who saves                             the worker, when its turn is over
-//!   say that there is a guest             say that the turn is over
+//!   watchdog                              worker, at the end of a turn
+//!   set `guest`                           clear `turn`
 //!   heavy barrier                         light barrier
-//!   is it still that turn? then take      is there a guest? then wait for it
+//!   same turn? take the claim             `guest` set? wait until it is clear
 //! ```
 //!
-//! Of the two looks at least one sees the other side: that is what a pair of [barriers](crate::dispatch::watchdog::barrier) is for. The barrier of
-//! the worker is none for the processor and costs nothing. Only the watchdog saves, so there is one guest at most.
+//! The [barriers](crate::dispatch::watchdog::barrier) ensure that at least one side sees the
+//! other's write. The worker's barrier is normally just a compiler fence. Only the watchdog sets
+//! `guest`, so a flag is sufficient.
 
 use std::ptr;
 
@@ -30,18 +31,19 @@ use crate::base::sync::{AtomicPtr, AtomicUsize, Ordering, spin};
 use crate::dispatch::runnable::{Runnable, TaskHead};
 use crate::dispatch::watchdog::barrier;
 
-/// See the head of this file. On lines of its own, since only its worker writes it, but for rare guests.
+/// A LIFO slot and current-turn marker. Aligned to a cache line, since almost all writes come from
+/// its worker.
 #[repr(align(128))]
 pub(in crate::dispatch) struct WorkerSlot {
-    /// Another number for each turn; 0 between two turns.
+    /// The number of the current turn, or 0 between turns.
     turn: AtomicUsize,
-    /// Where the actor of the turn lies: for comparing, since it may be gone when somebody looks.
+    /// The address of the running actor. For comparison only, since it may have been freed.
     actor: AtomicUsize,
-    /// Who is next: a raw claim, or null.
+    /// The LIFO slot: a raw claim, or null.
     next: AtomicPtr<TaskHead>,
-    /// Whether somebody looks whether there is somebody to be saved.
+    /// Nonzero while the watchdog is trying to take the claim.
     guest: AtomicUsize,
-    /// How often its worker has had the thread.
+    /// The number of slices that the worker has started.
     slices: AtomicUsize,
 }
 
@@ -74,14 +76,14 @@ impl WorkerSlot {
         }
     }
 
-    /// Where the one lies who is next; 0 for nobody.
+    /// Returns the address of the actor in the slot, or 0 if it is empty.
     #[inline]
     pub(in crate::dispatch) fn next(&self) -> usize {
         self.next.load(Ordering::Relaxed).addr()
     }
 
-    /// Takes the actor at `address` out again if it is still the next one. By whoever has put it in; others may take it at
-    /// the same time, if they do so by an exchange.
+    /// Takes the actor at `address` if it is still in the slot. Other threads may race with this,
+    /// provided that they use an exchange.
     #[inline]
     #[allow(unsafe_code)]
     pub(in crate::dispatch) fn take_back(&self, address: usize) -> Option<Runnable> {
@@ -92,18 +94,18 @@ impl WorkerSlot {
         let taken =
             self.next
                 .compare_exchange(next, ptr::null_mut(), Ordering::AcqRel, Ordering::Relaxed);
-        // SAFETY: a claim that was put in here, and the exchange took it out.
+        // SAFETY: the slot holds a claim or null, and the exchange transfers ownership.
         unsafe { Runnable::from_raw(taken.unwrap_or(ptr::null_mut())) }
     }
 
-    /// Puts in who is next, where anybody may take it; gives back who was.
+    /// Stores a claim that any thread may take, and returns the previous one.
     #[allow(unsafe_code)]
     pub(in crate::dispatch) fn put_shared(&self, claim: Runnable) -> Option<Runnable> {
-        // SAFETY: a claim that was put in here, and the exchange took it out.
+        // SAFETY: the slot holds a claim or null, and the exchange transfers ownership.
         unsafe { Runnable::from_raw(self.next.swap(claim.into_raw(), Ordering::SeqCst)) }
     }
 
-    /// Takes who is next, where anybody may.
+    /// Takes the claim with an atomic exchange.
     #[allow(unsafe_code)]
     pub(in crate::dispatch) fn take_shared(&self) -> Option<Runnable> {
         if self.is_empty() {
@@ -113,60 +115,60 @@ impl WorkerSlot {
         unsafe { Runnable::from_raw(self.next.swap(ptr::null_mut(), Ordering::AcqRel)) }
     }
 
-    /// Its worker has the thread again.
+    /// Records the start of a slice.
     #[inline]
     pub(in crate::dispatch) fn enter(&self) {
-        // Nobody else writes it.
+        // Only the worker writes this counter.
         let slices = self.slices.load(Ordering::Relaxed);
         self.slices.store(slices.wrapping_add(1), Ordering::Relaxed);
     }
 
-    /// How often its worker has had the thread.
+    /// Returns the number of slices that the worker has started.
     pub(in crate::dispatch) fn slices(&self) -> usize {
         self.slices.load(Ordering::Relaxed)
     }
 
-    /// A turn begins, with a number that this worker gives once.
+    /// Records the start of a turn. `turn` must be unique for this worker.
     #[inline]
     pub(in crate::dispatch) fn begin(&self, turn: usize, actor: usize) {
         self.actor.store(actor, Ordering::Relaxed);
         self.turn.store(turn, Ordering::Release);
     }
 
-    /// The turn is over.
+    /// Records the end of a turn.
     #[inline]
     pub(in crate::dispatch) fn rest(&self) {
         self.turn.store(0, Ordering::Release);
         barrier::light();
     }
 
-    /// The number of the turn that goes on, and where its actor lies; 0 for none.
+    /// Returns the current turn number (0 between turns) and its actor's address.
     pub(in crate::dispatch) fn now(&self) -> (usize, usize) {
         let turn = self.turn.load(Ordering::Acquire);
         (turn, self.actor.load(Ordering::Relaxed))
     }
 
-    /// Whether nobody is next.
+    /// Returns `true` if the slot holds no claim.
     #[inline]
     pub(in crate::dispatch) fn is_empty(&self) -> bool {
         self.next.load(Ordering::Relaxed).is_null()
     }
 
-    /// Puts in who is next; gives back who was. For the worker alone, at any time.
+    /// Stores a claim and returns the previous one. Only the worker may call this, at any time.
     #[inline]
     #[allow(unsafe_code)]
     pub(in crate::dispatch) fn put(&self, claim: Runnable) -> Option<Runnable> {
         let claim = claim.into_raw();
         if self.is_empty() {
-            // Nobody else puts anything in.
+            // No other thread stores claims here.
             self.next.store(claim, Ordering::Release);
             return None;
         }
-        // SAFETY: a claim that was put in here, and the exchange took it out; null if it was saved meanwhile.
+        // SAFETY: the exchange yields the stored claim, or null if the watchdog took it.
         unsafe { Runnable::from_raw(self.next.swap(claim, Ordering::AcqRel)) }
     }
 
-    /// Takes who is next. For the worker alone, between two turns.
+    /// Takes the claim. Only the worker may call this, and only between turns.
     #[inline]
     #[allow(unsafe_code)]
     pub(in crate::dispatch) fn take(&self) -> Option<Runnable> {
@@ -178,11 +180,11 @@ impl WorkerSlot {
             return None;
         }
         self.next.store(ptr::null_mut(), Ordering::Relaxed);
-        // SAFETY: a claim that was put in here; nobody else takes one between two turns.
+        // SAFETY: this is the stored claim, and no other thread takes it between turns.
         unsafe { Runnable::from_raw(next) }
     }
 
-    /// Waits until the guest has gone: it stays for a few instructions.
+    /// Spins until the watchdog clears `guest`, which it holds only briefly.
     #[cold]
     fn see_off(&self) {
         let mut step = 0;
@@ -191,7 +193,7 @@ impl WorkerSlot {
         }
     }
 
-    /// Takes who is next out from behind the turn with that number, if it goes on. For one thread at a time.
+    /// Takes the claim if `turn` is still in progress. Only one thread may call this at a time.
     #[allow(unsafe_code)]
     pub(in crate::dispatch) fn save(&self, turn: usize) -> Option<Runnable> {
         if self.is_empty() {
@@ -205,7 +207,7 @@ impl WorkerSlot {
             ptr::null_mut()
         };
         self.guest.store(0, Ordering::Release);
-        // SAFETY: a claim that was put in here, and the exchange took it out.
+        // SAFETY: the slot holds a claim or null, and the exchange transfers ownership.
         unsafe { Runnable::from_raw(saved) }
     }
 }

@@ -1,6 +1,6 @@
-//! Models of the lane and the gate: every interleaving of a few racing operations, checked by loom.
+//! Loom models of the mailbox queue and the state word.
 //!
-//! Run with `RUSTFLAGS="--cfg akt_loom" cargo test -p akt --release --lib loom`.
+//! Run them with `.ci/loom`.
 
 use std::sync::Mutex;
 
@@ -11,14 +11,14 @@ use loom::thread;
 use crate::queue::mpsc::{Push, Settle};
 use crate::queue::{AtomicState, MpscQueue, Stack};
 
-/// An actor without an actor: lane, gate, and a run queue that counts how often it was scheduled.
+/// A mailbox and its state word, with a counter in place of the run queue.
 struct Model {
     gate: AtomicState,
     lane: MpscQueue<u32>,
     system: Stack<u32>,
     runnable: AtomicUsize,
     handled: Mutex<Vec<u32>>,
-    /// Relaxed everywhere, so that it adds no order that the gate itself does not give.
+    /// Always `Relaxed`, so that it adds no ordering beyond that of the state word.
     owner: AtomicUsize,
 }
 
@@ -147,7 +147,7 @@ fn loom_a_send_races_the_end_of_a_turn() {
     });
 }
 
-/// Also the second message of a block's first life must not be taken for one of its second life.
+/// A stale second slot of a reused block must not be read as a new message.
 #[test]
 fn loom_a_block_that_is_used_again_is_empty() {
     loom::model(|| {
@@ -220,7 +220,7 @@ fn loom_a_wake_races_the_suspension() {
 fn loom_a_second_nudge_races_the_begin_of_a_turn() {
     loom::model(|| {
         let model = Model::new();
-        // A wake-up, with no message that would make the owner look closely.
+        // A wake-up without a message, which would make the owner check again.
         assert!(model.gate.nudge());
         let other = {
             let model = Arc::clone(&model);

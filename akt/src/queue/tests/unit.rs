@@ -1,4 +1,4 @@
-//! Behaviour of the lane on real threads; the interleavings are modelled in `loom_tests.rs`.
+//! Tests of the mailbox queue on real threads. `loom.rs` models the interleavings.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -76,10 +76,10 @@ fn the_first_push_schedules_and_later_ones_do_not() {
     assert_eq!(queue.drain(), [3]);
 }
 
-/// The word counts blocks modulo 2^16.
+/// The state word counts blocks modulo 2^16.
 #[test]
 fn the_length_of_a_lane_is_exact_however_long_it_is() {
-    // 31 of them lie in a block.
+    // A block holds 31 of these messages.
     const MANY: usize = 31 * 150_000;
     let queue = Queue::new();
     for sent in 0..MANY {
@@ -121,7 +121,8 @@ fn order_holds_across_many_blocks_of_every_size() {
     check(|number| format!("message {number}"));
 }
 
-/// Two types whose slots are equally far apart share the pooled blocks, also when one is aligned more strictly.
+/// Two types whose slots are equally far apart share the pooled blocks, also when one is aligned
+/// more strictly.
 #[test]
 fn blocks_pass_between_types_of_any_alignment() {
     fn fill<T: Clone + PartialEq + std::fmt::Debug>(value: &T) {
@@ -147,7 +148,7 @@ fn blocks_pass_between_types_of_any_alignment() {
     }
 }
 
-/// A drain stops at the mark, and not at a message before it whose sender is still between claim and flag.
+/// A drain stops at the mark, not at an earlier slot that is claimed but unpublished.
 #[test]
 #[allow(unsafe_code)]
 fn a_mark_is_passed_when_everything_before_it_was_taken() {
@@ -225,8 +226,8 @@ fn dropping_a_lane_drops_its_messages() {
     assert_eq!(Arc::strong_count(&counted), 1);
 }
 
-/// Producers on threads, one consumer that is scheduled as the dispatcher would do it: every message arrives
-/// once, in the order of its sender, and the close conserves the rest.
+/// Producers on threads, one consumer that is scheduled as the dispatcher would do it: every
+/// message arrives once, in the order of its sender, and the close conserves the rest.
 #[test]
 fn threads_lose_nothing_and_keep_each_senders_order() {
     const SENDERS: usize = 4;
@@ -356,7 +357,7 @@ fn the_length_holds_when_the_numbers_of_blocks_begin_anew() {
     };
     let queue = Queue::new();
     for round in 0..rounds {
-        // Each round is a block at least, with another place in it.
+        // Each round uses at least one block and ends at a different slot.
         for waiting in 1..=round % 40 + 1 {
             assert!(queue.push(round).is_ok());
             assert_eq!(queue.len(), waiting);
@@ -367,7 +368,7 @@ fn the_length_holds_when_the_numbers_of_blocks_begin_anew() {
             assert_eq!(queue.settle(), Settle::Idle);
         }
     }
-    // One long stay, so that the numbers begin anew amid a backlog.
+    // Keep the queue non-empty, so that block numbers wrap during a backlog.
     let many = rounds * 31;
     for _ in 0..1000 {
         assert!(queue.push(0).is_ok());

@@ -1,4 +1,4 @@
-//! Layer 2: messages as CBOR (RFC 8949), `#[message(codec = cbor)]`, for types that have serde's traits.
+//! The CBOR (RFC 8949) codec for serde types: `#[message(codec = cbor)]`.
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -18,7 +18,7 @@ impl<T: Serialize + DeserializeOwned> MessageCodec<T> for Cbor {
         if rest.is_empty() {
             Ok(value)
         } else {
-            Err("bytes are left behind the value".into())
+            Err("trailing bytes after the value".into())
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Layer 2: messages as JSON, `#[message(codec = json)]`, for types that have serde's traits.
+//! The JSON codec for serde types: `#[message(codec = json)]`.
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;

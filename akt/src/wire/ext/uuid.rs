@@ -1,4 +1,4 @@
-//! Layer 2: the ids of the crate `uuid` in messages.
+//! Support for `Uuid` in messages.
 
 use ::uuid::Uuid;
 

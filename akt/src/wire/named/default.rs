@@ -1,15 +1,15 @@
-//! What stands in `#[default(…)]`, as the type that is wanted.
+//! Converts `#[default(…)]` expressions to the type of the field or argument.
 
 use crate::wire::{Lent, Offered, Schema, View};
 
-/// A type that a text becomes; only for what rustc says of the others.
+/// A type that converts from a string literal. Exists only to improve the compiler error.
 #[diagnostic::on_unimplemented(
-    message = "a text is no `{Self}`",
+    message = "a string literal cannot be converted to `{Self}`",
     label = "expected `{Self}`",
-    note = "write a value of this type as the default"
+    note = "use a value of this type as the default"
 )]
 pub trait FromText {
-    /// The text as a value.
+    /// Converts the literal.
     fn from_text(text: &'static str) -> Self;
 }
 
@@ -26,15 +26,15 @@ pub fn text<T: FromText>(text: &'static str) -> T {
     T::from_text(text)
 }
 
-/// What an argument that its handler borrows holds, and what it can be made of where nobody is left to lend it: of a `&str` and a `&[u8]`
-/// what callers give as well, of an `&Archived<T>` also a `T`.
+/// Creates the storage of a borrowed argument from its default. Accepts the same types that callers
+/// can pass and, for `&Archived<T>`, an owned `T`.
 #[diagnostic::on_unimplemented(
-    message = "`{V}` is no default for this argument",
-    label = "not what the argument borrows",
-    note = "write a text for `&str`, bytes for `&[u8]`, and a `Rows` for `&Archived<Rows>`"
+    message = "`{V}` is not a valid default for this argument",
+    label = "does not match the borrowed type",
+    note = "use a string for `&str`, bytes for `&[u8]`, and a `Rows` for `&Archived<Rows>`"
 )]
 pub trait BorrowedDefault<V> {
-    /// As it goes to the handler.
+    /// Converts the default to the form stored in the message.
     fn default_of(value: V) -> Self;
 }
 

@@ -1,13 +1,14 @@
-//! Values by the names of their parts: how messages travel between two versions of a program.
+//! The named encoding: a self-describing format for nodes with different schemas.
 //!
-//! Where two nodes know a type alike, the bytes of rkyv travel, which do not say what they are. Where they know it
-//! differently, each part is written with its name and read by it: what the receiver does not know is passed over, and what
-//! it misses has a default or is an error with the name in it. That is slower, and needed only while both versions run.
+//! rkyv's format carries no type information, so it requires identical schemas. This format stores
+//! each field with its name. The receiver skips unknown fields. A missing field takes its default,
+//! or causes an error that names it. The format is slower, and is needed only while two versions
+//! run side by side.
 //!
 //! ```text
 //! value     = tag:u8 …                           numbers are little-endian
 //!   0 nothing   1 false   2 true   10 none   11 some: value
-//!   3 unsigned  length:u8 bytes                  as few as hold the number
+//!   3 unsigned  length:u8 bytes                  minimal length
 //!   4 signed    length:u8 bytes                  the same, in two's complement
 //!   5 float     f64
 //!   6 text, 7 bytes   length:u32 bytes
@@ -16,13 +17,13 @@
 //!  12 structure version:u32 parts
 //!  13 variant   version:u32 name parts
 //!  14 duration  length:u8 bytes                 nanoseconds, as an unsigned number
-//!  15 moment    length:u8 bytes                 the same, since the begin of 1970
-//!  16 character length:u8 bytes                 its number in Unicode
+//!  15 timestamp length:u8 bytes                 the same, since the Unix epoch
+//!  16 character length:u8 bytes                 Unicode scalar value
 //! parts     = count:u32 (name length:u32 value)…
-//! name      = length:u16 bytes                   of a part and a variant with the earlier ones behind it: `title|item`
+//! name      = length:u16 bytes                   current name, then former names: `title|item`
 //! ```
 //!
-//! A later release reads what an earlier one has written: `tests/dsl/releases` holds bytes of all of them.
+//! Every release must read the output of earlier ones. `tests/dsl/releases` has samples from each.
 
 mod default;
 mod names;
@@ -43,11 +44,11 @@ pub use writer::{NamedWriter, PartWriter};
 
 use crate::base::limits::WIRE_DEPTH;
 
-/// Levels of values in values. A type that holds itself has up to three for each one that rkyv counts: the structure, its
-/// list, the element.
+/// The nesting limit. A recursive type uses up to three levels for each one that rkyv counts: the
+/// struct, its list and the element.
 const DEPTH: usize = 3 * WIRE_DEPTH;
 
-/// What a value is. The numbers never change.
+/// The type tag of a value. The discriminants must never change.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[repr(u8)]
 enum Tag {
@@ -95,42 +96,42 @@ impl Tag {
         Self::ALL.get(usize::from(byte)).copied()
     }
 
-    /// For people.
+    /// Returns the name used in error messages.
     fn name(self) -> &'static str {
         match self {
-            Self::Nothing => "nothing",
-            Self::False | Self::True => "a truth value",
-            Self::Unsigned | Self::Signed => "a whole number",
-            Self::Float => "a number with a fraction",
-            Self::Text => "a text",
+            Self::Nothing => "a unit value",
+            Self::False | Self::True => "a boolean",
+            Self::Unsigned | Self::Signed => "an integer",
+            Self::Float => "a float",
+            Self::Text => "a string",
             Self::Bytes => "bytes",
             Self::List => "a list",
             Self::Map => "a map",
-            Self::None | Self::Some => "a value that may be missing",
-            Self::Structure => "a structure",
-            Self::Variant => "a variant of an enum",
+            Self::None | Self::Some => "an option",
+            Self::Structure => "a struct",
+            Self::Variant => "an enum variant",
             Self::Duration => "a duration",
-            Self::Moment => "a moment",
+            Self::Moment => "a timestamp",
             Self::Character => "a character",
         }
     }
 }
 
-/// What the arguments of a handler are called, and what stands in for those that an older caller does not send.
+/// A handler's argument names, and the defaults for arguments that an older caller omits.
 #[derive(Clone, Copy)]
 pub struct Arguments {
-    /// Each with its earlier ones: `to|dest`.
+    /// Each name is followed by its former names: `to|dest`.
     pub(super) names: &'static [&'static str],
-    /// The present names as a number: two arguments of one type are told apart by nothing else.
+    /// A hash of the current names, which alone distinguish two arguments of the same type.
     pub(crate) fingerprint: u64,
     pub(super) default: DefaultArgument,
 }
 
-/// The default of the argument of that name, if it has one.
+/// Returns the default of the named argument, if it has one.
 pub type DefaultArgument = fn(&str) -> Option<Box<dyn Any>>;
 
 impl Arguments {
-    /// Arguments without defaults.
+    /// Creates an argument list without defaults.
     #[must_use]
     pub const fn new(names: &'static [&'static str]) -> Self {
         Self {
@@ -140,7 +141,7 @@ impl Arguments {
         }
     }
 
-    /// The same with defaults.
+    /// Sets the function that supplies defaults.
     #[must_use]
     pub const fn or(mut self, default: DefaultArgument) -> Self {
         self.default = default;

@@ -1,12 +1,15 @@
-//! What parts and variants are called: the present name, then those that they had before, parted by `|`, which is in no name of
-//! Rust: `title|item`. All of them are written, so that a node finds what was renamed whichever version is the later one.
+//! Field and variant names.
+//!
+//! The current name comes first, followed by former names: `title|item`. The separator cannot occur
+//! in a Rust identifier. All names are serialized, so a rename works whether the sender or the
+//! receiver is newer.
 
 use xxhash_rust::const_xxh3::xxh3_64;
 
-/// What parts the names of one thing.
+/// Separates the names of one field or variant.
 const OR: char = '|';
 
-/// The present names in their order, as a number that never changes.
+/// Returns a stable, order-sensitive hash of the current names.
 #[allow(clippy::indexing_slicing, reason = "const code has no iterators")]
 pub(super) const fn fingerprint(names: &[&str]) -> u64 {
     let (mut all, mut i) = (0_u64, 0);
@@ -16,7 +19,7 @@ pub(super) const fn fingerprint(names: &[&str]) -> u64 {
         while end < name.len() && name[end] != OR as u8 {
             end += 1;
         }
-        // Multiplied by something odd, so that another order gives another number.
+        // Multiplying by an odd constant makes the hash depend on the order.
         all = all
             .wrapping_mul(0x9e37_79b1_85eb_ca87)
             .wrapping_add(xxh3_64(name.split_at(end).0));
@@ -25,17 +28,17 @@ pub(super) const fn fingerprint(names: &[&str]) -> u64 {
     all
 }
 
-/// The present one.
+/// Returns the current name.
 pub(super) fn present(names: &str) -> &str {
     names.split(OR).next().unwrap_or_default()
 }
 
-/// Whether two versions have the same present name for it.
+/// Returns `true` if the current names match.
 pub(super) fn agree(one: &str, other: &str) -> bool {
     present(one) == present(other)
 }
 
-/// Whether one of them calls it as the other one does, or did. It counts where no present names agree.
+/// Returns `true` if any current or former names match. Used only if no current name matches.
 pub(super) fn meet(one: &str, other: &str) -> bool {
     one.split(OR)
         .any(|name| other.split(OR).any(|other| other == name))

@@ -1,11 +1,13 @@
-//! A field of a message, as its type treats it.
+//! Serialization functions for a message field.
 
 use core::fmt;
 
 use crate::wire::{Carries, NamedError, NamedReader, NamedWriter, Schema, SchemaWriter};
 
-/// How a field is described, written and read. Generated code asks for it by [`part_of`] alone, so that rustc says once of a
-/// type that it cannot travel.
+/// The functions that describe, write and read a field.
+///
+/// Generated code gets them through [`part_of`] only, so rustc reports a non-serializable type
+/// once.
 pub struct Part<T> {
     pub(crate) visit: fn(&mut SchemaWriter),
     pub(super) put: fn(&T, &mut NamedWriter<'_>),
@@ -19,7 +21,7 @@ impl<T> fmt::Debug for Part<T> {
     }
 }
 
-/// A field whose type can travel.
+/// Returns the functions for a field of type `T`.
 #[must_use]
 pub const fn part_of<T: Schema>() -> Part<T> {
     Part {
@@ -30,7 +32,7 @@ pub const fn part_of<T: Schema>() -> Part<T> {
     }
 }
 
-/// A field that `W` writes.
+/// Returns the functions for a field that is serialized through `W`.
 #[must_use]
 pub const fn part_by<W: Carries<T>, T>() -> Part<T> {
     Part {

@@ -1,5 +1,5 @@
-//! Reads values by the names of their parts. Whoever has written them is not trusted: nothing panics, and nothing is
-//! allocated that has no bytes.
+//! The deserializer for the named encoding. Input is untrusted: it must not cause a panic, and
+//! allocations are bounded by its size.
 
 use core::any::type_name;
 use core::cell::Cell;
@@ -12,16 +12,16 @@ use crate::wire::named::names::{agree, meet, present};
 use crate::wire::named::{Arguments, DEPTH, Part, Tag};
 use crate::wire::schema_std::{RESULT, RESULTS};
 
-/// Why a value of another version cannot be read as one of this.
+/// An error from reading a value in the named encoding.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct NamedError(Box<str>);
 
-/// Most bytes of the text of an error: whoever has written the bytes chooses how deep it is.
+/// The length at which an error stops adding context, since the sender controls the nesting depth.
 const TEXT_BYTES: usize = 256;
 
-/// Bytes that the elements of all lists of a message may take in memory. One that is missing is one byte in the message, and
-/// as large as its type in a list.
+/// Returns the memory budget for all list elements of a message. A `None` takes one byte on the
+/// wire, but the full size of its type in memory.
 pub(crate) fn room(bytes: &[u8]) -> Cell<usize> {
     Cell::new(bytes.len().saturating_mul(256).min(4 * WIRE_MESSAGE_BYTES))
 }
@@ -31,21 +31,18 @@ impl NamedError {
         Self(why.to_string().into())
     }
 
-    /// The bytes end before the value does, or are none.
+    /// The input is truncated or malformed.
     #[cold]
     fn broken() -> Self {
-        Self::new("the bytes are damaged")
+        Self::new("malformed data")
     }
 
     #[cold]
     fn instead(wanted: &str, found: Tag) -> Self {
-        Self::new(format_args!(
-            "it is {} there, and {wanted} here",
-            found.name()
-        ))
+        Self::new(format_args!("expected {wanted}, found {}", found.name()))
     }
 
-    /// A number of the right kind that does not fit.
+    /// The value has the right kind but is out of range.
     #[cold]
     pub(crate) fn beyond<T>(number: impl fmt::Display) -> Self {
         Self::new(format_args!("{number} does not fit `{}`", type_name::<T>()))
@@ -57,28 +54,28 @@ impl NamedError {
         Self::new(format_args!("`{name}` is missing and has no `#[default]`"))
     }
 
-    /// A value whose meaning is not the one that it has here.
+    /// The declared versions differ.
     #[cold]
     fn version(theirs: u32, ours: u32) -> Self {
         if theirs == RESULT {
-            return Self::new("it is a `Result` there, and a message here");
+            return Self::new("expected a message, found a `Result`");
         }
         let remedy = if theirs > ours {
             "upgrade the nodes that read it before those that write it"
         } else {
-            "say by `from(…)` what it was"
+            "declare the older version with `from(…)`"
         };
         Self::new(format_args!(
-            "it has version {theirs} there, and {ours} here: {remedy}"
+            "expected version {ours}, found version {theirs}: {remedy}"
         ))
     }
 
-    /// No such variant here.
+    /// Creates an error for an unknown enum variant.
     #[cold]
     #[must_use]
     pub fn unknown_variant(name: &str) -> Self {
         let name: String = present(name).chars().take(64).collect();
-        Self::new(format_args!("there is no variant `{name}` here"))
+        Self::new(format_args!("unknown variant `{name}`"))
     }
 
     #[cold]
@@ -90,14 +87,14 @@ impl NamedError {
     }
 }
 
-/// Puts a value together by the names of its parts. Read from by `#[message]`.
+/// The deserializer for the named encoding. Used by code that `#[message]` generates.
 #[derive(Debug)]
 pub struct NamedReader<'a> {
     rest: &'a [u8],
-    /// What the parts of the tuple are called that is read first.
+    /// The argument names for the outermost tuple.
     arguments: Option<&'static Arguments>,
     depth: usize,
-    /// What is left of the [`room`].
+    /// The remaining memory budget; see [`room`].
     room: &'a Cell<usize>,
 }
 
@@ -162,13 +159,13 @@ impl<'a> NamedReader<'a> {
         core::str::from_utf8(name).map_err(|_| NamedError::broken())
     }
 
-    /// What the next value is, without reading it.
+    /// Returns the next tag without consuming it.
     fn peek(&self) -> Result<Tag, NamedError> {
         let byte = self.rest.first().copied();
         byte.and_then(Tag::from_byte).ok_or_else(NamedError::broken)
     }
 
-    /// What the next value is. What may be missing and is there, is as good as what always is.
+    /// Consumes the next tag. Skips `Some`, so that `Some(value)` can be read as `value`.
     fn tag(&mut self) -> Result<Tag, NamedError> {
         loop {
             let tag = self.peek()?;
@@ -198,7 +195,7 @@ impl<'a> NamedReader<'a> {
         }
     }
 
-    /// A whole number, whether or not it was written with a sign.
+    /// Reads a signed or unsigned integer.
     pub(crate) fn whole<T: TryFrom<u128> + TryFrom<i128>>(&mut self) -> Result<T, NamedError> {
         let tag = self.tag()?;
         if !matches!(tag, Tag::Unsigned | Tag::Signed) {
@@ -218,7 +215,7 @@ impl<'a> NamedReader<'a> {
         self.nanoseconds(Tag::Duration)
     }
 
-    /// A moment, as the time from the begin of 1970.
+    /// Reads a timestamp as the time since the Unix epoch.
     pub(crate) fn moment(&mut self) -> Result<Duration, NamedError> {
         self.expect(Tag::Moment)?;
         self.nanoseconds(Tag::Moment)
@@ -233,7 +230,7 @@ impl<'a> NamedReader<'a> {
         }
     }
 
-    /// The number behind such a tag.
+    /// Reads the integer that follows `tag`.
     fn digits<T: TryFrom<u128> + TryFrom<i128>>(&mut self, tag: Tag) -> Result<T, NamedError> {
         let [length] = self.array()?;
         let given = self.raw(length.into())?;
@@ -264,7 +261,7 @@ impl<'a> NamedReader<'a> {
         core::str::from_utf8(text).map_err(|_| NamedError::broken())
     }
 
-    /// Bytes, also if they were written as a list of small numbers.
+    /// Reads a byte string or a list of small integers.
     pub(crate) fn bytes(&mut self) -> Result<Vec<u8>, NamedError> {
         if self.peek()? == Tag::List {
             return self.list();
@@ -274,7 +271,7 @@ impl<'a> NamedReader<'a> {
         self.raw(length).map(<[u8]>::to_vec)
     }
 
-    /// A value that may be missing; one that never is, is there.
+    /// Reads an option. A bare value is read as `Some`.
     pub(crate) fn option<T: Schema>(&mut self) -> Result<Option<T>, NamedError> {
         self.option_as(T::take)
     }
@@ -295,7 +292,7 @@ impl<'a> NamedReader<'a> {
 
     pub(crate) fn list<T: Schema>(&mut self) -> Result<Vec<T>, NamedError> {
         let count = self.open_list()?;
-        // Grows with what is read: the count is what somebody says.
+        // Do not preallocate: the count is untrusted.
         let mut items = Vec::new();
         for _ in 0..count {
             self.claim::<T>()?;
@@ -304,15 +301,15 @@ impl<'a> NamedReader<'a> {
         Ok(items)
     }
 
-    /// Takes the room for one more value outside of others.
+    /// Charges one heap-allocated `T` to the memory budget.
     pub(crate) fn claim<T>(&self) -> Result<(), NamedError> {
         let left = self.room.get().checked_sub(size_of::<T>());
-        let left = left.ok_or_else(|| NamedError::new("it is too large"))?;
+        let left = left.ok_or_else(|| NamedError::new("value too large"))?;
         self.room.set(left);
         Ok(())
     }
 
-    /// Opens a list; how many values follow.
+    /// Reads a list header and returns the element count.
     pub(crate) fn open_list(&mut self) -> Result<usize, NamedError> {
         self.expect(Tag::List)?;
         self.count()
@@ -328,7 +325,7 @@ impl<'a> NamedReader<'a> {
         Ok(entries)
     }
 
-    /// Reads a value inside of another one.
+    /// Reads a nested value.
     pub(crate) fn value<T: Schema>(&mut self) -> Result<T, NamedError> {
         self.inside(T::take)
     }
@@ -338,7 +335,7 @@ impl<'a> NamedReader<'a> {
         take: impl FnOnce(&mut Self) -> Result<T, NamedError>,
     ) -> Result<T, NamedError> {
         if self.depth == DEPTH {
-            return Err(NamedError::new("it nests too deeply"));
+            return Err(NamedError::new("value nested too deeply"));
         }
         self.depth += 1;
         let value = take(self);
@@ -346,7 +343,7 @@ impl<'a> NamedReader<'a> {
         value
     }
 
-    /// Another reader at the same place.
+    /// Returns a lookahead reader at the same position.
     fn ahead(&self) -> Self {
         Self {
             arguments: None,
@@ -354,10 +351,11 @@ impl<'a> NamedReader<'a> {
         }
     }
 
-    /// In which version the next value, a struct or an enum, is known where it was written.
+    /// Returns the sender's version of the next value without consuming it.
     ///
     /// # Errors
-    /// When it is neither.
+    ///
+    /// Fails if the value is not a struct or an enum.
     pub fn version(&self) -> Result<u32, NamedError> {
         let mut ahead = self.ahead();
         match ahead.tag()? {
@@ -366,20 +364,22 @@ impl<'a> NamedReader<'a> {
         }
     }
 
-    /// Reads a struct that is known here in this version.
+    /// Reads a struct of the given version and returns its fields.
     ///
     /// # Errors
-    /// When it is something else, or of another version, which means something else.
+    ///
+    /// Fails if the value is not a struct or has a different version.
     pub fn structure(&mut self, version: u32) -> Result<NamedParts<'a>, NamedError> {
         self.expect(Tag::Structure)?;
         self.expect_version(version)?;
         self.parts()
     }
 
-    /// Reads an enum that is known here in this version, with variants of these names: which one it is, and its parts.
+    /// Reads an enum of the given version and returns the matching entry of `known` and its fields.
     ///
     /// # Errors
-    /// When it is something else, or of another version, which means something else.
+    ///
+    /// Fails if the value is not an enum, has a different version or is an unknown variant.
     pub fn variant<'n>(
         &mut self,
         version: u32,
@@ -403,7 +403,7 @@ impl<'a> NamedReader<'a> {
         }
     }
 
-    /// The variant that the next value is, if it is a `Result`.
+    /// Returns the variant name if the next value is a `Result`.
     pub(crate) fn peek_result(&self) -> Option<&'static str> {
         if self.version().ok()? != RESULT {
             return None;
@@ -431,21 +431,24 @@ impl<'a> NamedReader<'a> {
     }
 }
 
-/// The parts of a structure or of a variant, to be asked for by their names.
+/// The serialized fields of a struct or variant, accessible by name.
 #[derive(Debug)]
 pub struct NamedParts<'a> {
     all: &'a [u8],
-    /// From the part on that comes after the last one that was found: most are asked for in their order.
+    /// The fields after the last match. Searched first, since most fields are read in order.
     next: &'a [u8],
     depth: usize,
     room: &'a Cell<usize>,
 }
 
 impl<'a> NamedParts<'a> {
-    /// The part that has one of these names: `title`, or `title|item` if it was an `item` before.
+    /// Reads the field that matches `names`: `title`, or `title|item` if it was renamed from
+    /// `item`.
     ///
     /// # Errors
-    /// When it is missing and there is neither a default nor a type that has one, or when it is something else.
+    ///
+    /// Fails if the field has an incompatible type, or if it is missing and neither `default` nor
+    /// its type supplies a value.
     pub fn part<T>(
         &mut self,
         names: &str,
@@ -463,7 +466,7 @@ impl<'a> NamedParts<'a> {
             .ok_or_else(|| NamedError::missing(names))
     }
 
-    /// An argument of a handler.
+    /// Reads a handler argument.
     pub(crate) fn argument<T: Schema>(
         &mut self,
         name: &str,
@@ -512,7 +515,7 @@ impl<'a> NamedParts<'a> {
     }
 }
 
-/// The part with the name that is looked for, and what comes after it. The parts were read once and are whole.
+/// Returns the matching field and the bytes after it. The field lengths were already validated.
 fn find_in<'a>(
     mut reader: NamedReader<'a>,
     is_it: impl Fn(&str) -> bool,

@@ -1,4 +1,4 @@
-//! Round trips, refusals and golden bytes of values by the names of their parts.
+//! Round-trip, rejection and golden tests for the named encoding.
 
 use core::{convert::Infallible, time::Duration};
 use std::collections::BTreeSet;
@@ -27,7 +27,7 @@ fn read<T: Wire>(bytes: &[u8]) -> Result<T, DecodeError> {
     T::decode_named(bytes, None)
 }
 
-/// What is told of a value that is written as a `T` and read as a `U`.
+/// Returns the error from writing a `T` and reading it as a `U`.
 fn refused<T: Wire, U: Wire>(value: &T) -> String {
     match read::<U>(&named(value)) {
         Err(DecodeError::Version { reason, .. }) => reason.to_string(),
@@ -95,17 +95,17 @@ fn what_cannot_be_read_says_what_it_is() {
     assert_eq!(refused::<i16, u8>(&-1), "-1 does not fit `u8`");
     assert_eq!(
         refused::<String, u8>(&"x".to_owned()),
-        "it is a text there, and a whole number here"
+        "expected an integer, found a string"
     );
     assert_eq!(refused::<f64, f32>(&0.1), "0.1 does not fit `f32`");
     let failed: Result<u8, String> = Err("no".to_owned());
     assert_eq!(
         refused::<_, Result<u8, Infallible>>(&failed),
-        "the handler failed there, and cannot here"
+        "expected an infallible reply, found `Err`"
     );
     assert_eq!(
         refused::<Kind, Tree>(&Kind::Plain),
-        "it is a variant of an enum there, and a structure here"
+        "expected a struct, found an enum variant"
     );
 }
 
@@ -161,7 +161,7 @@ fn what_nests_too_deeply_is_refused_by_its_writer() {
     );
 }
 
-/// An element that is missing is one byte there, and as large as any here.
+/// A `None` takes one byte on the wire, but the full element size in memory.
 #[test]
 fn small_messages_do_not_become_large_ones() {
     type Large = Option<[u64; 64]>;
@@ -171,7 +171,7 @@ fn small_messages_do_not_become_large_ones() {
         10
     );
     let refused = read::<Vec<Large>>(&list(10)).expect_err("too many");
-    assert!(refused.to_string().contains("it is too large"), "{refused}");
+    assert!(refused.to_string().contains("value too large"), "{refused}");
 }
 
 #[test]
@@ -206,7 +206,7 @@ fn bytes_never_change() {
     );
 }
 
-/// A number says nothing of its unit.
+/// A plain integer carries no unit.
 #[test]
 fn what_has_a_unit_is_no_number() {
     let second = Duration::from_secs(1);
@@ -220,7 +220,7 @@ fn what_has_a_unit_is_no_number() {
         refused::<char, u32>(&'a'),
         refused::<u32, char>(&97),
     ] {
-        assert!(text.contains(" there, and "), "{text}");
+        assert!(text.contains(", found "), "{text}");
     }
     assert_eq!(read::<Duration>(&named(&second)).expect("the same"), second);
     assert_eq!(read::<char>(&named(&'ü')).expect("the same"), 'ü');

@@ -1,4 +1,4 @@
-//! Writes values by the names of their parts.
+//! The serializer for the named encoding.
 
 use core::fmt;
 use core::time::Duration;
@@ -9,10 +9,10 @@ use crate::base::limits::WIRE_DEPTH;
 use crate::wire::named::{Arguments, DEPTH, Part, Tag};
 use crate::wire::{AlignedBuffer, EncodeError, Schema, WireFailure};
 
-/// Takes a value apart by the names of its parts. Written to by `#[message]`.
+/// The serializer for the named encoding. Used by code that `#[message]` generates.
 pub struct NamedWriter<'a> {
     out: &'a mut AlignedBuffer,
-    /// What the parts of the tuple are called that is written first.
+    /// The argument names for the outermost tuple.
     arguments: Option<&'static Arguments>,
     depth: usize,
     fault: Option<EncodeError>,
@@ -36,23 +36,23 @@ impl<'a> NamedWriter<'a> {
         }
     }
 
-    /// Why the value cannot be written, if it cannot. That it is too large says the buffer.
+    /// Returns the recorded error, if any. The buffer reports size errors separately.
     pub(crate) fn finish(self) -> Result<(), EncodeError> {
         self.fault.map_or(Ok(()), Err)
     }
 
-    /// The value refuses to be written. The first reason counts.
+    /// Records an error, unless there already is one.
     pub(crate) fn fail(&mut self, fault: EncodeError) {
         self.fault.get_or_insert(fault);
     }
 
-    /// The names for the tuple that is written now, if it is a list of arguments.
+    /// Takes the names for the current tuple, if it is an argument list.
     pub(crate) fn take_arguments(&mut self) -> Option<&'static Arguments> {
         self.arguments.take()
     }
 
     fn raw(&mut self, bytes: &[u8]) {
-        // Never fails: what is too much is counted, and refused at the end.
+        // Cannot fail: excess bytes are counted and reported at the end.
         let _ = Writer::<WireFailure>::write(self.out, bytes);
     }
 
@@ -60,7 +60,7 @@ impl<'a> NamedWriter<'a> {
         self.raw(&[tag as u8]);
     }
 
-    /// A number of parts. One that does not fit belongs to a value that is too large, which is refused at the end.
+    /// Writes a count. If it saturates, the value is too large and is rejected at the end.
     fn count(&mut self, count: usize) {
         self.raw(&u32::try_from(count).unwrap_or(u32::MAX).to_le_bytes());
     }
@@ -82,7 +82,7 @@ impl<'a> NamedWriter<'a> {
         self.unsigned_as(Tag::Unsigned, number);
     }
 
-    /// A number with a meaning: a plain one is not to be taken for it.
+    /// Writes an integer under `tag`, so that a value with a unit is not read as a plain integer.
     fn unsigned_as(&mut self, tag: Tag, number: u128) {
         let bits = u128::BITS - number.leading_zeros();
         self.tag(tag);
@@ -97,7 +97,7 @@ impl<'a> NamedWriter<'a> {
         self.unsigned_as(Tag::Duration, value.as_nanos());
     }
 
-    /// A moment that is so long after the begin of 1970.
+    /// Writes a timestamp as the time since the Unix epoch.
     pub(crate) fn moment(&mut self, since: Duration) {
         self.unsigned_as(Tag::Moment, since.as_nanos());
     }
@@ -170,7 +170,7 @@ impl<'a> NamedWriter<'a> {
         });
     }
 
-    /// Writes a value inside of another one.
+    /// Writes a nested value.
     pub(crate) fn value<T: Schema>(&mut self, value: &T) {
         self.inside(|this| value.put(this));
     }
@@ -184,14 +184,14 @@ impl<'a> NamedWriter<'a> {
         self.depth -= 1;
     }
 
-    /// Writes a struct: its parts, and in which version it is known here.
+    /// Writes a struct with its version and fields.
     pub fn structure(&mut self, version: u32, parts: impl FnOnce(&mut PartWriter<'_, 'a>)) {
         self.tag(Tag::Structure);
         self.raw(&version.to_le_bytes());
         self.parts(parts);
     }
 
-    /// Writes an enum: the variant that it is, and in which version the enum is known here.
+    /// Writes an enum with its version, variant name and fields.
     pub fn variant(
         &mut self,
         version: u32,
@@ -215,14 +215,14 @@ impl<'a> NamedWriter<'a> {
         self.fill(count, written);
     }
 
-    /// Leaves a place for a number that is known later.
+    /// Reserves space for a count and returns its offset.
     fn leave(&mut self) -> usize {
         let place = self.out.pos();
         self.count(0);
         place
     }
 
-    /// Writes the number into its place, unless that is beyond what is kept.
+    /// Fills in a reserved count, unless it is past the buffer's limit.
     fn fill(&mut self, place: usize, number: usize) {
         let number = u32::try_from(number).unwrap_or(u32::MAX);
         if let Some(place) = self.out.as_mut_slice().get_mut(place..place + 4) {
@@ -231,7 +231,7 @@ impl<'a> NamedWriter<'a> {
     }
 }
 
-/// Takes the parts of a structure or of a variant.
+/// Writes the fields of a struct or variant.
 #[derive(Debug)]
 pub struct PartWriter<'w, 'a> {
     out: &'w mut NamedWriter<'a>,
@@ -239,7 +239,7 @@ pub struct PartWriter<'w, 'a> {
 }
 
 impl PartWriter<'_, '_> {
-    /// Writes the next part. Those of a tuple are named `0`, `1`, ….
+    /// Writes the next field. Tuple fields are named `0`, `1` and so on.
     pub fn part<T>(&mut self, name: &str, value: &T, part: Part<T>) {
         self.write(name, |out| (part.put)(value, out));
     }

@@ -1,4 +1,5 @@
-//! What is read where it lies: it is not copied, and neither broken bytes nor wrong hand-written code make it anything else.
+//! Tests that borrowed values are not copied, and stay valid despite corrupt input or faulty
+//! serializers.
 
 use core::num::NonZeroU8;
 use proptest::prelude::*;
@@ -23,7 +24,7 @@ fn encoded<T: Wire>(value: &T) -> AlignedBuffer {
     out
 }
 
-/// Looks at all of it.
+/// Reads every value in full.
 fn used<T: Schema>((text, bytes, offered, view): Loans<T>) {
     let _ = (text.chars().count(), bytes.iter().max());
     let offered = offered.open().expect("it was read");
@@ -79,14 +80,14 @@ fn a_view_is_sent_on_as_it_is() {
     assert_eq!(there.1.to_value(), Ok(tree(20)));
 }
 
-/// Writes what it is not, without a line of unsafe code.
+/// Produces an invalid archive using only safe code.
 struct Wrong;
 
 impl Archive for Wrong {
     type Archived = NonZeroU8;
     type Resolver = ();
 
-    /// What nobody writes is zero.
+    /// Leaves the output zeroed.
     fn resolve(&self, (): (), _: Place<NonZeroU8>) {}
 }
 

@@ -1,4 +1,4 @@
-//! Round trips, refusals and golden values of the wire. A golden value that changes breaks nodes in the field.
+//! Round-trip, rejection and golden tests. Changing a golden value breaks deployed nodes.
 
 mod borrowed;
 

@@ -1,7 +1,8 @@
-//! Models of [trays](crate::dispatch::run_queue::injector): a thread lays claims on its own and leaves, while a worker takes from there and falls
-//! asleep, and while another thread comes.
+//! Loom models of [local injectors](crate::dispatch::run_queue::injector). A thread pushes claims
+//! and exits while a worker steals and parks, or while another thread registers.
 //!
-//! All threads of loom are one to variables of a thread, so only one in each model has its home there.
+//! Loom threads share `std` thread-locals, so only one thread per model stores its registration
+//! there.
 
 use loom::thread;
 
@@ -9,7 +10,7 @@ use super::{check, check_within, claim, while_another_falls_asleep};
 use crate::dispatch::inline::{Home, lay, stay};
 use crate::dispatch::pool::Handle;
 
-/// Makes this a thread of the runtime, which lays so many claims on its tray.
+/// Registers this thread and pushes `count` claims to its local injector.
 fn come_and_lay(handle: &Handle, count: usize) {
     stay(Home::new(&handle.0));
     for number in 1..=count {

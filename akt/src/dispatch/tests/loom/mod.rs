@@ -1,10 +1,8 @@
-//! Models of parking, of seats and of run queues: every interleaving of schedulers and workers that fall asleep, of a worker and
-//! who saves what waits behind its turn, and of a worker and a thief, checked by loom.
+//! Loom models of parking, worker slots and run queues. They race a worker against schedulers, the
+//! watchdog and stealers. `injector.rs` covers local injectors.
 //!
-//! Those of trays stand in `loom_tests/local_injectors.rs`.
-//!
-//! Where only the dormitory is looked at, the run queue is a counter that is touched with `Relaxed` only, so that the order which
-//! keeps wake-ups from being lost must come from the dormitory itself.
+//! Models of `IdleWorkers` alone use a `Relaxed` counter as the run queue, so the ordering that
+//! prevents lost wake-ups must come from `IdleWorkers` itself.
 
 mod injector;
 
@@ -219,8 +217,8 @@ fn loom_the_end_wakes_a_worker_that_falls_asleep() {
     });
 }
 
-/// What belongs to claims, by their numbers: whoever has a claim touches it, as the actor's turn touches its state. Loom finds who
-/// does so without having seen what the one before did.
+/// One actor state per claim. The claim's holder accesses it as a turn would, so that loom detects
+/// missing synchronization between owners.
 #[derive(Default)]
 struct States([UnsafeCell<usize>; 3]);
 
@@ -344,7 +342,7 @@ fn loom_work_that_counts_on_a_worker_that_turns_back_is_seen() {
     });
 }
 
-/// It takes whom an asker has left lying, while that one may change its mind.
+/// The watchdog takes a claim from an inline slot while the caller may take it back.
 #[test]
 fn loom_whom_the_watchdog_takes_out_of_a_hand_has_its_whole_state() {
     loom::model(|| {
@@ -410,14 +408,14 @@ fn check(model: impl Fn() + Sync + Send + 'static) {
     check_within(4, model);
 }
 
-/// Up to so many preemptions, unless the environment says otherwise.
+/// Checks a model with a preemption bound, which the environment can override.
 fn check_within(preemptions: usize, model: impl Fn() + Sync + Send + 'static) {
     let mut builder = loom::model::Builder::new();
     builder.preemption_bound.get_or_insert(preemptions);
     builder.check(model);
 }
 
-/// Takes until there is nobody left.
+/// Takes claims until none is left.
 fn drain(take: impl FnMut() -> Option<Runnable>) -> impl Iterator<Item = usize> {
     std::iter::from_fn(take).map(|claim| claim.address() / 64)
 }
@@ -429,7 +427,7 @@ fn loom_an_owner_and_a_thief_take_everybody_once() {
         let stealers = queues.stealers();
         queues.push_newborn(claim(1));
         queues.push_newborn(claim(2));
-        // The oldest newborn, which the owner takes as a thief does, is next at the fourth time.
+        // The fourth call steals the oldest new actor from the owner's own queue.
         assert!((1..4).all(|_| queues.pop_oldest().is_none()));
         let thief = thread::spawn(move || {
             let own = Queues::new();
@@ -468,7 +466,7 @@ fn loom_a_thief_that_is_disturbed_does_not_go_away_empty() {
     });
 }
 
-/// A real worker that is moved by hand.
+/// A real worker that the test drives manually.
 struct Idler {
     worker: Worker,
     handle: Handle,
@@ -495,8 +493,8 @@ impl Idler {
     }
 }
 
-/// The second of two workers falls asleep, while `share` schedules actors beside it, and says how many of them it has run
-/// itself. So many are `due` to be run, by one of them.
+/// Parks the second worker while `share` schedules actors and returns how many it ran itself. The
+/// two must run `due` actors in total.
 fn while_another_falls_asleep(
     are_tasks: bool,
     due: usize,
@@ -543,7 +541,7 @@ fn loom_a_worker_that_has_too_much_and_one_that_falls_asleep_do_not_miss_each_ot
 #[test]
 fn loom_a_worker_in_a_long_turn_and_one_that_falls_asleep_do_not_miss_each_other() {
     check(|| {
-        // Who was scheduled last stays in the seat, from where the watchdog saves it.
+        // The last actor stays in the LIFO slot, where the watchdog would find it.
         while_another_falls_asleep(false, 1, |_, busy| {
             push_two(busy);
             0
