@@ -1,8 +1,8 @@
-//! Aggregate: asks many, and goes on with the first so many replies, or with what came in time.
+//! Collects the first `n` replies of several calls, or those that arrive before a deadline.
 //!
-//! The pattern is the Aggregator of Hohpe and Woolf (*Enterprise Integration Patterns*, 2003) with the two conditions of
-//! completeness that a caller needs most: "the first `n`" and "until a deadline". What did not come is named, so that
-//! nobody takes a part for the whole.
+//! This is the Aggregator pattern (Hohpe and Woolf, *Enterprise Integration Patterns*, 2003). The
+//! result lists failed and unfinished calls, so a partial result cannot be mistaken for a complete
+//! one.
 
 use std::fmt;
 use std::future::{Future, IntoFuture};
@@ -13,10 +13,10 @@ use std::time::Duration;
 use crate::base::limits::{AGGREGATE_WITHIN, BATCH_ASKS};
 use crate::pattern::gather::{Gather, Limit, Next};
 
-/// Makes all calls at the same time and collects what they reply, until there is enough.
+/// Runs calls concurrently and collects their replies.
 ///
-/// A call is whatever becomes a future of a `Result`: a call of an actor, with or without a timeout, or any other one. An
-/// error is no reply: it is listed among the failures. Without more, collects until every call has ended, at most
+/// A call is anything that converts into a future of a `Result`, such as an actor call. Errors are
+/// listed as failures and do not count as replies. By default, waits for every call, for at most
 /// [`AGGREGATE_WITHIN`].
 ///
 /// ```
@@ -39,11 +39,13 @@ use crate::pattern::gather::{Gather, Limit, Next};
 /// ```
 ///
 /// # Cancellation
-/// Dropping the future drops every call that runs. So does its end: what is late is not waited for. A message that was
-/// sent may still be handled.
+///
+/// Pending calls are dropped when the future completes or is dropped. Messages already sent may
+/// still be handled.
 ///
 /// # Panics
-/// When a call does, and when it is awaited without a tokio runtime, whose timer it needs.
+///
+/// Panics if a call panics, or if awaited outside a tokio runtime.
 pub fn aggregate<I, T, E>(calls: I) -> Aggregate<I::Item, T, E>
 where
     I: IntoIterator,
@@ -61,50 +63,51 @@ where
     }
 }
 
-/// Why an aggregate ended.
+/// The reason an aggregation completed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum AggregateOutcome {
-    /// There were as many replies as wanted.
+    /// The requested number of replies arrived.
     Enough,
-    /// So many calls had failed that as many replies as wanted could not come any more.
+    /// Too many calls failed for the requested number of replies to be reached.
     Unreachable,
-    /// The time was over.
+    /// The deadline expired.
     Deadline,
-    /// Every call had ended, and fewer replies came than were wanted, or all were wanted.
+    /// Every call completed, and the requested number of replies, if any, was not reached.
     All,
 }
 
-/// What an aggregate collected. Each call is in one of the three lists, by its place in the order of asking; each list is
-/// in that order.
+/// The result of an aggregation.
+///
+/// Each call appears in exactly one list, identified by its input index. Lists are sorted by index.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Aggregated<T, E> {
     /// The replies.
     pub replies: Vec<(usize, T)>,
-    /// The calls that failed, and how.
+    /// The errors of the failed calls.
     pub failures: Vec<(usize, E)>,
-    /// The calls that had not ended.
+    /// The calls that did not complete.
     pub missing: Vec<usize>,
-    /// Why no more was waited for.
+    /// The reason the aggregation completed.
     pub ended: AggregateOutcome,
 }
 
 impl<T, E> Aggregated<T, E> {
-    /// Whether every call replied.
+    /// Returns `true` if every call replied.
     #[must_use]
     pub fn is_complete(&self) -> bool {
         self.failures.is_empty() && self.missing.is_empty()
     }
 
-    /// The replies without their places.
+    /// Returns the replies without their indices.
     #[must_use]
     pub fn into_replies(self) -> Vec<T> {
         self.replies.into_iter().map(|(_, reply)| reply).collect()
     }
 }
 
-/// Calls whose replies are collected, ready to be awaited; made by [`aggregate()`]. Nothing is called before it is polled.
-#[must_use = "nothing is called before it is awaited"]
+/// The future returned by [`aggregate()`]. No call starts until it is polled.
+#[must_use = "futures do nothing unless awaited"]
 pub struct Aggregate<C: IntoFuture, T, E> {
     gather: Gather<C>,
     results: Vec<Option<Result<T, E>>>,
@@ -116,21 +119,24 @@ pub struct Aggregate<C: IntoFuture, T, E> {
 }
 
 impl<C: IntoFuture, T, E> Aggregate<C, T, E> {
-    /// Ends when `replies` have come, or when so many calls have failed that they cannot come any more. More than there are
-    /// calls waits for every call, whatever fails, and 0 calls nobody.
+    /// Completes once `replies` replies have arrived, or too many calls have failed to reach that
+    /// number.
+    ///
+    /// If `replies` exceeds the number of calls, waits for all of them regardless of failures. If
+    /// it is 0, no call is made.
     pub fn first(mut self, replies: usize) -> Self {
         self.enough = replies;
         self
     }
 
-    /// Ends after `limit` with what has come, from the first poll; [`AGGREGATE_WITHIN`] unless set, [`Duration::MAX`] for
-    /// no bound.
+    /// Sets the timeout, measured from the first poll, after which a partial result is returned.
+    /// Defaults to [`AGGREGATE_WITHIN`]; [`Duration::MAX`] disables it.
     pub fn within(mut self, limit: Duration) -> Self {
         self.within = Limit::new(limit);
         self
     }
 
-    /// How many calls run at the same time; [`BATCH_ASKS`] unless set. 0 counts as 1.
+    /// Sets the maximum number of concurrent calls (at least 1). Defaults to [`BATCH_ASKS`].
     pub fn concurrency(mut self, calls: usize) -> Self {
         self.concurrency = calls.max(1);
         self
@@ -141,7 +147,7 @@ impl<C: IntoFuture, T, E> Aggregate<C, T, E> {
         self.concurrency(calls)
     }
 
-    /// Whether calls are left, and they are too few for what is wanted.
+    /// Returns `true` if calls remain, but too few to reach the requested number of replies.
     fn is_unreachable(&self) -> bool {
         let calls = self.results.len();
         let left = calls.saturating_sub(self.replied + self.failed);
@@ -167,7 +173,7 @@ impl<C: IntoFuture, T, E> Aggregate<C, T, E> {
     }
 }
 
-/// Nothing inside is pinned but what is behind a box.
+/// All pinned state is boxed.
 impl<C: IntoFuture, T, E> Unpin for Aggregate<C, T, E> {}
 
 impl<C, T, E> Future for Aggregate<C, T, E>

@@ -1,6 +1,7 @@
-//! Many calls in one go: asks at the same time with their answers in the order of asking, and tells in their order.
+//! Batches of concurrent asks or ordered tells.
 //!
-//! A batch makes nothing faster than the same calls in a loop; it keeps order, bounds and leftovers right.
+//! A batch is no faster than the same calls in a loop. It preserves order, limits concurrency and
+//! returns unsent messages.
 
 use std::error::Error;
 use std::fmt;
@@ -13,10 +14,10 @@ use crate::actor::{AskError, Call, Protocol, Recipient, SendFault, TellError};
 use crate::base::limits::BATCH_ASKS;
 use crate::pattern::gather::{Gather, Limit, Next};
 
-/// Asks all calls at the same time; gives their answers in the order of the calls.
+/// Sends asks concurrently and returns their replies in input order.
 ///
-/// The calls may be of several actors and methods, as long as the answers have one type. They are sent in their order,
-/// but only [`BATCH_ASKS`] of them wait for their answers at a time; see [`concurrency`](AskAll::concurrency).
+/// The calls may target different actors and methods, provided the reply type is the same. They are
+/// sent in order, with at most [`BATCH_ASKS`] in flight; see [`concurrency`](AskAll::concurrency).
 ///
 /// ```
 /// # use akt::prelude::*;
@@ -33,14 +34,19 @@ use crate::pattern::gather::{Gather, Limit, Next};
 /// ```
 ///
 /// # Ordering
-/// Calls of one actor are handled in the order of the batch, unless its bounded mailbox was full: then those that waited
-/// for room are handled in their order, but one that was sent when there was room again may come before them.
+///
+/// Calls to one actor are handled in batch order unless its bounded mailbox fills up. Calls that
+/// wait for capacity keep their relative order, but a call sent after capacity frees up may
+/// overtake them.
 ///
 /// # Cancellation
-/// Dropping the future gives up every answer; what was sent may still be handled, what was not sent is not.
+///
+/// Dropping the future discards all replies and unsent calls. Messages already sent may still be
+/// handled.
 ///
 /// # Panics
-/// When awaited with a [`timeout`](AskAll::timeout) and without a tokio runtime.
+///
+/// Panics if awaited with a [`timeout`](AskAll::timeout) outside a tokio runtime.
 pub fn ask_all<I, T, E>(calls: I) -> AskAll<I::Item, T, E>
 where
     I: IntoIterator,
@@ -55,8 +61,8 @@ where
     }
 }
 
-/// Asks at the same time, ready to be awaited; made by [`ask_all`]. Nothing is sent before it is polled.
-#[must_use = "nothing is asked before it is awaited"]
+/// The future returned by [`ask_all`]. Nothing is sent until it is polled.
+#[must_use = "futures do nothing unless awaited"]
 pub struct AskAll<C: IntoFuture, T, E> {
     gather: Gather<C>,
     answers: Vec<Option<Result<T, AskError<E>>>>,
@@ -65,7 +71,7 @@ pub struct AskAll<C: IntoFuture, T, E> {
 }
 
 impl<C: IntoFuture, T, E> AskAll<C, T, E> {
-    /// How many asks wait for their answers at the same time; [`BATCH_ASKS`] unless set. 0 counts as 1.
+    /// Sets the maximum number of asks in flight (at least 1). Defaults to [`BATCH_ASKS`].
     pub fn concurrency(mut self, asks: usize) -> Self {
         self.concurrency = asks.max(1);
         self
@@ -76,15 +82,17 @@ impl<C: IntoFuture, T, E> AskAll<C, T, E> {
         self.concurrency(asks)
     }
 
-    /// Ends every ask that has no answer after `limit`, from the first poll, as [`Timeout`](AskError::Timeout): those that
-    /// were not sent yet as well. None unless set: then each ask ends as it does by itself.
+    /// Sets a timeout for the whole batch, measured from the first poll.
+    ///
+    /// When it expires, all remaining asks, sent or not, fail with [`Timeout`](AskError::Timeout).
+    /// By default, only each ask's own timeout applies.
     pub fn timeout(mut self, limit: Duration) -> Self {
         self.timeout = Some(Limit::new(limit));
         self
     }
 }
 
-/// Nothing inside is pinned but what is behind a box.
+/// All pinned state is boxed.
 impl<C: IntoFuture, T, E> Unpin for AskAll<C, T, E> {}
 
 impl<C, T, E> Future for AskAll<C, T, E>
@@ -130,27 +138,28 @@ impl<C: IntoFuture, T, E> fmt::Debug for AskAll<C, T, E> {
     }
 }
 
-/// A batch of which some was not sent.
+/// The error returned when part of a batch could not be sent.
 ///
-/// Everything before [`sent`](Self::sent) was sent; the message there was not taken and is in [`first`](Self::first);
-/// what came after it was not tried, so that nothing overtakes it, and is in [`rest`](Self::rest).
+/// The first [`sent`](Self::sent) messages were sent, and the next was rejected and is in
+/// [`first`](Self::first). To preserve order, later messages were not attempted and are in
+/// [`rest`](Self::rest).
 pub struct BatchError<P, R> {
-    /// How many were sent: the place of the first one that was not.
+    /// The number of messages sent, which is also the index of the rejected message.
     pub sent: usize,
-    /// The first one that was not taken: why, and the message.
+    /// The rejected message and its error.
     pub first: TellError<P>,
-    /// Those after it, in their order.
+    /// The remaining messages, in order.
     pub rest: Vec<R>,
 }
 
 impl<P, R> BatchError<P, R> {
-    /// Why the first one was not taken.
+    /// Returns the reason the first unsent message was rejected.
     #[must_use]
     pub fn fault(&self) -> &SendFault {
         self.first.fault()
     }
 
-    /// How many were not sent.
+    /// Returns the number of unsent messages.
     #[must_use]
     pub fn unsent(&self) -> usize {
         self.rest.len().saturating_add(1)
@@ -158,7 +167,7 @@ impl<P, R> BatchError<P, R> {
 }
 
 impl<M> BatchError<M, M> {
-    /// The messages that were not sent, in their order.
+    /// Returns the unsent messages in order.
     #[must_use]
     pub fn into_messages(self) -> Vec<M> {
         let first = std::iter::once(self.first.into_message());
@@ -181,7 +190,7 @@ impl<P, R> fmt::Display for BatchError<P, R> {
         let unsent = self.unsent();
         write!(
             f,
-            "{unsent} messages of a batch were not sent, from number {} on: {}",
+            "{unsent} messages in the batch were not sent, starting at index {}: {}",
             self.sent,
             self.fault()
         )
@@ -190,7 +199,7 @@ impl<P, R> fmt::Display for BatchError<P, R> {
 
 impl<P, R> Error for BatchError<P, R> {}
 
-/// Tells all calls in their order, and stops at the first one that is not taken. Never waits.
+/// Sends the calls as tells, in order, stopping at the first error. Never waits.
 ///
 /// ```
 /// # use akt::prelude::*;
@@ -206,10 +215,12 @@ impl<P, R> Error for BatchError<P, R> {}
 /// ```
 ///
 /// # Errors
-/// Gives back what was not sent.
+///
+/// Returns the unsent calls if one is rejected.
 ///
 /// # Ordering
-/// Messages to one actor are handled in the order of the batch.
+///
+/// Messages to one actor are handled in batch order.
 pub fn tell_all<'a, P, T, E>(
     calls: impl IntoIterator<Item = Call<'a, P, T, E>>,
 ) -> Result<(), BatchError<P, Call<'a, P, T, E>>>
@@ -221,13 +232,15 @@ where
     in_order(calls, Call::tell)
 }
 
-/// Tells all messages to one recipient in their order, and stops at the first one that is not taken. Never waits.
+/// Sends messages to one recipient, in order, stopping at the first error. Never waits.
 ///
 /// # Errors
-/// Gives back what was not sent.
+///
+/// Returns the unsent messages if one is rejected.
 ///
 /// # Ordering
-/// The messages are handled in the order of the batch.
+///
+/// Messages are handled in batch order.
 pub fn tell_each<M: Send + 'static>(
     recipient: &Recipient<M>,
     messages: impl IntoIterator<Item = M>,
@@ -251,16 +264,19 @@ fn in_order<P, R>(
     Ok(())
 }
 
-/// Tells all calls in their order, waits while there is no room, and stops at the first one that is not taken.
+/// Sends the calls as tells, in order, waiting for capacity and stopping at the first error.
 ///
 /// # Errors
-/// Gives back what was not sent.
+///
+/// Returns the unsent calls if one is rejected.
 ///
 /// # Ordering
-/// As for [`tell_all`].
+///
+/// See [`tell_all`].
 ///
 /// # Cancellation
-/// Dropping the future sends no more; how many were sent is not known then.
+///
+/// Dropping the future stops sending. The number of messages already sent is not reported.
 pub async fn send_all<'a, P, T, E>(
     calls: impl IntoIterator<Item = Call<'a, P, T, E>>,
 ) -> Result<(), BatchError<P, Call<'a, P, T, E>>>
@@ -269,7 +285,7 @@ where
     T: Send + 'static,
     E: Send + 'static,
 {
-    // Taken out of the iterator at once, which need not be one that tasks may hold.
+    // Collect first to avoid holding the caller's iterator across an await.
     let calls: Vec<_> = calls.into_iter().collect();
     let mut calls = calls.into_iter();
     let mut sent = 0;

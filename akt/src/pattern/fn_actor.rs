@@ -1,4 +1,4 @@
-//! Actors made of a closure: for those that have one kind of message, and are not worth a struct.
+//! Closure-based actors that handle a single message type.
 //!
 //! ```
 //! use akt::function::{FnActorRef, actor_fn};
@@ -21,9 +21,10 @@
 //! # Ok(()) }) }
 //! ```
 //!
-//! Such an actor is one like all others: [`Spawn`](crate::actor::Spawn) has the same options for it, its reference is typed,
-//! and a [`Recipient`](crate::actor::Recipient) of its message can be subscribed to events and topics. What it has not are
-//! several kinds of messages, timers, states, requests and messages from other nodes: those want a struct.
+//! These are ordinary actors. They have typed references and the usual
+//! [`Spawn`](crate::actor::Spawn) options, and can subscribe to events and topics through a
+//! [`Recipient`](crate::actor::Recipient). Use a struct if you need multiple message types, timers,
+//! states, requests or remote messages.
 
 #![allow(
     misplaced_diagnostic_attributes,
@@ -48,8 +49,9 @@ enum Handle<M, R> {
 type StartHook = Box<dyn FnOnce(&mut Ctx) -> Result<(), StartError> + Send>;
 type StopHook = Box<dyn FnOnce(&mut Ctx) + Send>;
 
-/// An actor that handles each message `M` by a closure, whose result `R` is the answer; made by [`actor_fn`] or
-/// [`actor_async_fn`]. Its reference has one method, `call(message)`.
+/// An actor that handles messages of type `M` with a closure and replies with its result `R`.
+///
+/// Created by [`actor_fn`] or [`actor_async_fn`]. Its reference has one method, `call(message)`.
 #[crate::actor]
 #[diagnostic::do_not_recommend]
 pub struct FnActor<M: Send + 'static, R: Send + 'static> {
@@ -58,11 +60,11 @@ pub struct FnActor<M: Send + 'static, R: Send + 'static> {
     stop: Option<StopHook>,
 }
 
-/// An actor that calls `handle` with each message and answers what it returns.
+/// Creates an actor that calls `handle` for each message and replies with the result.
 ///
-/// What the closure has captured is the state of the actor. A panic in it is a failure of the actor, and so is
-/// [`Ctx::fail`]. For an actor that can be restarted, give
-/// [`ActorSystem::spawn_with`](crate::system::ActorSystem::spawn_with) a closure that makes this one anew.
+/// The closure's captures are the actor's state. A panic or a call to [`Ctx::fail`] fails the
+/// actor. To make it restartable, create it in a factory passed to
+/// [`ActorSystem::spawn_with`](crate::system::ActorSystem::spawn_with).
 pub fn actor_fn<M, R>(handle: impl FnMut(M, &mut Ctx) -> R + Send + 'static) -> FnActor<M, R>
 where
     M: Send + 'static,
@@ -71,7 +73,8 @@ where
     FnActor::new(Handle::Now(Box::new(handle)))
 }
 
-/// As [`actor_fn`], for a closure that may wait: the next message is handled when the future of the last one is ready.
+/// Like [`actor_fn`], but for a closure that returns a future. Each future completes before the
+/// next message is handled.
 ///
 /// ```
 /// use akt::function::{actor_async_fn, actor_fn};
@@ -110,7 +113,7 @@ impl<M: Send + 'static, R: Send + 'static> FnActor<M, R> {
         }
     }
 
-    /// Calls `hook` before the first message; the spawn fails if it does.
+    /// Calls `hook` before the first message. If the hook fails, the spawn fails.
     #[must_use]
     pub fn on_start(
         mut self,
@@ -143,7 +146,7 @@ impl<M: Send + 'static, R: Send + 'static> FnActor<M, R> {
         }
     }
 
-    /// Lets the closure handle a message, and answers what it returns.
+    /// Passes a message to the closure and replies with the result.
     #[handler(message)]
     pub async fn call(&mut self, message: M, ctx: &mut Ctx) -> R {
         match &mut self.handle {
@@ -177,7 +180,7 @@ mod tests {
         }
     }
 
-    /// Here, since it needs an actor.
+    /// This test of `system` is defined here because it needs an actor.
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
     async fn an_actor_that_becomes_visible_while_an_onlooker_comes_is_seen() {
         for _ in 0..500 {
@@ -186,7 +189,7 @@ mod tests {
             let actor = actor.start().unwrap();
             let seen = Arc::new(Seen::default());
             system.on_published(&seen);
-            // It handles nothing before it is visible.
+            // An actor handles no messages until its name is published.
             actor.call(()).await.unwrap();
             assert_ne!(seen.0.load(Ordering::Relaxed), 0, "nobody told of it");
             system.shutdown().await;

@@ -1,7 +1,7 @@
-//! Calls that are made at the same time, a bounded number of them, each with its place in the order of asking.
+//! Runs calls with bounded concurrency and tags each result with its input index.
 //!
-//! The engine of [`batch`](crate::pattern::batch) and [`aggregate`](crate::pattern::aggregate). Everything runs in the
-//! task that polls; only what was woken is polled again.
+//! Used by [`batch`](crate::pattern::batch) and [`aggregate`](crate::pattern::aggregate). All calls
+//! run in the polling task, and only woken calls are polled again.
 
 use std::future::{Future, IntoFuture, Ready, ready};
 use std::pin::Pin;
@@ -13,29 +13,29 @@ use futures_util::stream::{FuturesUnordered, StreamExt};
 
 use crate::base::time::{Sleep, sleep};
 
-/// Calls that end in one poll before the task gives way to others: those that are ready at once would keep its thread.
+/// The number of completions after which the task yields, so ready calls cannot starve other tasks.
 const SLICE: u32 = 128;
 
-/// Calls on their way and calls to come.
+/// A set of running and queued calls.
 pub(super) struct Gather<C: IntoFuture> {
     calls: std::iter::Enumerate<std::vec::IntoIter<C>>,
-    /// Each beside its place.
+    /// Running calls, paired with their indices.
     running: FuturesUnordered<Join<Ready<usize>, C::IntoFuture>>,
-    /// How many have ended since the task gave way.
+    /// Completions since the last yield.
     ended: u32,
-    /// The task has just given way, and more may be ready.
+    /// The task has just yielded, and more calls may be ready.
     gave_way: bool,
-    /// The time was over before all were begun.
+    /// The deadline expired before all calls had started.
     cut_short: bool,
 }
 
-/// What comes next.
+/// The result of polling a `Gather`.
 pub(super) enum Next<T> {
-    /// A call has ended, with its place.
+    /// The call with this index completed.
     Ended(usize, T),
-    /// All have ended.
+    /// All calls have completed.
     All,
-    /// The time is over; what was ready by then has come before.
+    /// The deadline expired. All results that were ready have been returned.
     Deadline,
 }
 
@@ -50,8 +50,8 @@ impl<C: IntoFuture> Gather<C> {
         }
     }
 
-    /// What comes next, within a limit if there is one. Begins calls in their order, so that at most `concurrency` of them
-    /// run.
+    /// Polls for the next result or the deadline. Starts calls in order, at most `concurrency` at a
+    /// time.
     pub(super) fn poll(
         &mut self,
         concurrency: usize,
@@ -68,7 +68,7 @@ impl<C: IntoFuture> Gather<C> {
                 };
                 ready!(limit.poll(cx));
                 if self.gave_way {
-                    // What is ready came in time and is taken next; nothing more is begun.
+                    // Collect results that are already ready, but start no more calls.
                     self.cut_short |= self.calls.len() > 0;
                     self.calls = Vec::new().into_iter().enumerate();
                     return Poll::Pending;
@@ -99,14 +99,14 @@ impl<C: IntoFuture> Gather<C> {
         next
     }
 
-    /// Drops the calls that run and those to come.
+    /// Drops all running and queued calls.
     pub(super) fn abandon(&mut self) {
         self.running.clear();
         self.calls = Vec::new().into_iter().enumerate();
     }
 }
 
-/// A limit that counts from the first poll, which starts its timer: what is ready at the first look costs none.
+/// A timeout that starts on its first poll, so calls that are immediately ready need no timer.
 pub(super) struct Limit {
     after: Duration,
     sleep: Option<Pin<Box<Sleep>>>,
@@ -117,7 +117,7 @@ impl Limit {
         Self { after, sleep: None }
     }
 
-    /// Ready when the time is over.
+    /// Polls until the timeout expires.
     pub(super) fn poll(&mut self, cx: &mut Context<'_>) -> Poll<()> {
         let after = self.after;
         let sleep = self.sleep.get_or_insert_with(|| Box::pin(sleep(after)));

@@ -1,19 +1,19 @@
-//! Layer 5: patterns over calls and references.
+//! Messaging patterns built on calls and actor references.
 //!
-//! | to | see |
+//! | Module | Purpose |
 //! |---|---|
-//! | stop calling what keeps failing | [`breaker`] |
-//! | try again what failed, with growing waits | [`retry`] |
-//! | send no faster than a rate | [`throttle`] |
-//! | go on with the first replies, or with those that came in time | [`aggregate`] |
-//! | have messages kept until a handler has confirmed them | [`delivery`] |
-//! | ask or tell many in one go, in order | [`batch`] |
-//! | publish to whoever subscribed, by name | [`topic`] |
-//! | spread messages over several actors behind one reference | [`router`] |
+//! | [`breaker`] | Stop calling a failing service |
+//! | [`retry`] | Retry failed calls with backoff |
+//! | [`throttle`] | Limit the rate of calls |
+//! | [`aggregate`] | Collect the first replies, or those that arrive before a deadline |
+//! | [`delivery`] | Retain messages until a handler confirms them |
+//! | [`batch`] | Send many asks or tells in order |
+//! | [`topic`] | Publish and subscribe by name |
+//! | [`router`] | Distribute messages over several actors behind one reference |
 //!
-//! But for deliveries, topics and routers, they work on any future of a `Result`, and know the errors of asks: which say that an actor is in
-//! trouble, and after which it is safe to ask again. They nest:
-//! `retry(policy, || breaker.ask(account.deposit(5)))`.
+//! Except for delivery, topics and routers, the patterns work with any future of a `Result`. They
+//! recognize which ask errors indicate an unhealthy actor and which are safe to retry. They also
+//! compose: `retry(policy, || breaker.ask(account.deposit(5)))`.
 
 pub mod aggregate;
 pub mod batch;

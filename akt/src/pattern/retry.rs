@@ -1,8 +1,7 @@
-//! Retry: tries again what failed, a bounded number of times, with growing waits, within a bounded time.
+//! Retries with [`Backoff`], an attempt limit and an overall timeout.
 //!
-//! The waits are those of [`Backoff`]. What is tried again is a matter of safety: a message that may have been handled
-//! may be handled twice when it is sent again. So unless the caller says that twice does no harm, an ask is repeated
-//! only when its message surely was not handled ([`AskError::not_delivered`]).
+//! Resending a message that may have been handled risks handling it twice. By default, an ask is
+//! therefore retried only if it was definitely not handled ([`AskError::not_delivered`]).
 
 use std::error::Error;
 use std::fmt;
@@ -20,15 +19,15 @@ use crate::base::time::{Instant, Sleep, now, sleep};
 use crate::pattern::breaker::BreakerError;
 use crate::pattern::throttle::ThrottleError;
 
-/// An error that knows whether trying again is safe, and whether it makes sense.
+/// An error that reports whether a retry is safe and may succeed.
 pub trait Retryable {
-    /// Whether what failed surely had no effect, so that doing it again is safe.
+    /// Returns `true` if the operation definitely had no effect, so a retry is safe.
     fn not_delivered(&self) -> bool;
 
-    /// Whether it may succeed later.
+    /// Returns `true` if a retry may succeed.
     fn is_transient(&self) -> bool;
 
-    /// How long it surely will not succeed, if that is known: the wait is at least as long. Unknown unless written.
+    /// Returns the minimum delay before a retry, if known. Defaults to `None`.
     fn retry_after(&self) -> Option<Duration> {
         None
     }
@@ -44,7 +43,7 @@ impl<E> Retryable for AskError<E> {
     }
 }
 
-/// A message that was not taken is not handled.
+/// A rejected message is never handled.
 impl<P> Retryable for TellError<P> {
     fn not_delivered(&self) -> bool {
         true
@@ -55,7 +54,7 @@ impl<P> Retryable for TellError<P> {
     }
 }
 
-/// What the breaker refused was not called.
+/// A call rejected by the breaker never ran.
 impl<E: Retryable> Retryable for BreakerError<E> {
     fn not_delivered(&self) -> bool {
         match self {
@@ -79,7 +78,7 @@ impl<E: Retryable> Retryable for BreakerError<E> {
     }
 }
 
-/// What the throttle rejected was not called.
+/// A call rejected by the throttle never ran.
 impl<E: Retryable, C> Retryable for ThrottleError<E, C> {
     fn not_delivered(&self) -> bool {
         match self {
@@ -103,10 +102,10 @@ impl<E: Retryable, C> Retryable for ThrottleError<E, C> {
     }
 }
 
-/// How often, with which waits, and for how long to try.
+/// The attempt limit, backoff and timeout of a retry.
 ///
-/// Unless set: [`RETRY_ATTEMPTS`] attempts within [`RETRY_WITHIN`], with waits that double from
-/// [`RETRY_BACKOFF_FIRST`] to [`RETRY_BACKOFF_LAST`], with full jitter.
+/// The default is [`RETRY_ATTEMPTS`] attempts within [`RETRY_WITHIN`], with delays that double from
+/// [`RETRY_BACKOFF_FIRST`] to [`RETRY_BACKOFF_LAST`] and full jitter.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[must_use = "a policy does nothing by itself"]
 pub struct RetryPolicy {
@@ -117,7 +116,7 @@ pub struct RetryPolicy {
 }
 
 impl RetryPolicy {
-    /// The defaults.
+    /// Creates the default policy.
     pub const fn new() -> Self {
         Self {
             attempts: RETRY_ATTEMPTS,
@@ -127,29 +126,32 @@ impl RetryPolicy {
         }
     }
 
-    /// Attempts at most, the first one included. 0 counts as 1.
+    /// Sets the maximum number of attempts, including the first. 0 is treated as 1.
     pub const fn attempts(mut self, attempts: u32) -> Self {
         self.attempts = if attempts == 0 { 1 } else { attempts };
         self
     }
 
-    /// The waits between the attempts.
+    /// Sets the backoff between attempts.
     pub const fn backoff(mut self, backoff: Backoff) -> Self {
         self.backoff = backoff;
         self
     }
 
-    /// How long everything may take, from the first poll: an attempt that runs then is dropped, and a wait that would
-    /// reach beyond it is not begun. [`Duration::MAX`] for no bound.
+    /// Sets the overall timeout, measured from the first poll. [`Duration::MAX`] disables it.
+    ///
+    /// An attempt still running at the deadline is dropped. The retry fails early if the next delay
+    /// would reach the deadline.
     pub const fn within(mut self, limit: Duration) -> Self {
         self.within = limit;
         self
     }
 
-    /// Draws the lots of the backoff from this seed, so that equal runs wait equally long. Unless set, they come from the
-    /// randomness of the system in whose handler it is tried, which may have a
-    /// [seed](crate::system::ActorSystemBuilder::seed); elsewhere from the operating system, or the seed of a test of the
-    /// test kit.
+    /// Seeds the backoff jitter to make delays reproducible.
+    ///
+    /// By default, a retry inside a handler uses the system's random number generator, which may
+    /// have a [seed](crate::system::ActorSystemBuilder::seed). Elsewhere the seed comes from the
+    /// operating system or the test kit.
     pub const fn seed(mut self, seed: u64) -> Self {
         self.seed = Some(seed);
         self
@@ -162,27 +164,27 @@ impl Default for RetryPolicy {
     }
 }
 
-/// Why no further attempt was made.
+/// The reason a retry stopped.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum RetryStopReason {
-    /// All attempts were made.
+    /// The attempt limit was reached.
     Attempts,
-    /// The time was over, or the next wait would have gone beyond it.
+    /// The deadline expired, or would have expired during the next delay.
     Deadline,
-    /// The last error is none that is tried again.
+    /// The last error is not retryable.
     Refused,
 }
 
-/// Every attempt failed.
+/// The error returned when no attempt succeeded.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct RetryError<E> {
-    /// How many attempts were begun.
+    /// The number of attempts started.
     pub attempts: u32,
-    /// The error of the last attempt that ended; `None` if the time was over before the first one ended.
+    /// The error of the last completed attempt, or `None` if the deadline expired during the first.
     pub last: Option<E>,
-    /// Why there was no further attempt.
+    /// The reason the retry stopped.
     pub why: RetryStopReason,
 }
 
@@ -193,10 +195,10 @@ impl<E> fmt::Display for RetryError<E> {
             RetryStopReason::Attempts => write!(f, "none of {attempts} attempts succeeded"),
             RetryStopReason::Deadline => write!(
                 f,
-                "the time was over at attempt {attempts}; allow more with `within`"
+                "retry timed out at attempt {attempts}; consider increasing `within`"
             ),
             RetryStopReason::Refused => {
-                write!(f, "attempt {attempts} failed with what is not tried again")
+                write!(f, "attempt {attempts} failed with a non-retryable error")
             }
         }
     }
@@ -210,11 +212,11 @@ impl<E: Error + 'static> Error for RetryError<E> {
     }
 }
 
-/// Does `attempt` until it succeeds or `policy` says that it is enough.
+/// Calls `attempt` until it succeeds or `policy` is exhausted.
 ///
-/// What is tried again unless said otherwise: what failed with a [`Retryable`] error that
-/// [was not delivered](Retryable::not_delivered) and [is transient](Retryable::is_transient). For other errors say so
-/// with [`only_if`](Retry::only_if).
+/// By default, retries only after a [`Retryable`] error that [was not
+/// delivered](Retryable::not_delivered) and [is transient](Retryable::is_transient). Use
+/// [`only_if`](Retry::only_if) for other errors.
 ///
 /// ```
 /// # let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
@@ -239,17 +241,18 @@ impl<E: Error + 'static> Error for RetryError<E> {
 /// # struct Account<P>(ActorRef<P>, fn(&ActorRef<P>) -> akt::actor::Call<'_, P, u64>);
 /// # impl<P: Protocol + Send> Account<P> { fn deposit(&self, _: u64) -> akt::actor::Call<'_, P, u64> { (self.1)(&self.0) } }
 /// # async fn example<P: Protocol + Send>(account: Account<P>) -> Result<(), RetryError<AskError>> {
-/// // Again only if the deposit surely was not made.
+/// // Retries only if the deposit was definitely not handled.
 /// let balance = retry(RetryPolicy::new(), || account.deposit(5)).await?;
 /// # let _ = balance; Ok(()) }
 /// ```
 ///
 /// # Cancellation
-/// Dropping the future drops the attempt that runs; nothing goes on behind it.
+///
+/// Dropping the future drops the running attempt. Nothing continues in the background.
 ///
 /// # Panics
-/// When an attempt does; it is not tried again. When it has to wait without a tokio runtime around it, whose timer it
-/// needs.
+///
+/// Panics if an attempt panics, without retrying, or if it must wait outside a tokio runtime.
 pub fn retry<A, F>(policy: RetryPolicy, attempt: A) -> Retry<A, F::IntoFuture, WhenSafe>
 where
     A: FnMut() -> F,
@@ -269,15 +272,15 @@ where
     }
 }
 
-/// Tries again what surely had no effect and may succeed later: how [`Retry`] decides unless it is told otherwise.
+/// The default [`Retry`] condition: retries transient failures that definitely had no effect.
 #[derive(Debug)]
 pub struct WhenSafe(());
 
-/// Tries again whatever may succeed later; made by [`Retry::even_if_delivered`].
+/// Retries all transient failures. Selected by [`Retry::even_if_delivered`].
 #[derive(Debug)]
 pub struct WhenTransient(());
 
-/// Tries again what a predicate says; made by [`Retry::only_if`].
+/// Retries errors that match a predicate. Selected by [`Retry::only_if`].
 pub struct OnlyIf<P>(P);
 
 impl<P> fmt::Debug for OnlyIf<P> {
@@ -286,9 +289,9 @@ impl<P> fmt::Debug for OnlyIf<P> {
     }
 }
 
-/// How a [`Retry`] decides; there are three ways.
+/// A condition that selects the errors a [`Retry`] retries. This trait is sealed.
 pub trait Decide<E>: sealed::Sealed {
-    /// Whether to try again after this error, and how long to wait at least.
+    /// Returns the minimum delay before a retry, or `None` if the error is not retryable.
     #[doc(hidden)]
     fn again(&mut self, error: &E) -> Option<Duration>;
 }
@@ -320,7 +323,7 @@ impl<E, P: FnMut(&E) -> bool> Decide<E> for OnlyIf<P> {
     }
 }
 
-/// A retry, ready to be awaited; made by [`retry()`]. Nothing is tried before it is polled.
+/// The future returned by [`retry()`]. No attempt starts until it is polled.
 #[must_use = "a retry does nothing until it is awaited"]
 pub struct Retry<A, F: Future, D> {
     policy: RetryPolicy,
@@ -334,7 +337,7 @@ pub struct Retry<A, F: Future, D> {
     delays: Option<Delays>,
     attempts: u32,
     begun: Option<Instant>,
-    /// Started when an attempt is not ready at the first look.
+    /// Started when an attempt first returns `Pending`.
     deadline: Option<Pin<Box<Sleep>>>,
 }
 
@@ -345,13 +348,13 @@ enum Step {
 }
 
 impl<A, F: Future, D> Retry<A, F, D> {
-    /// Tries again also when the message may have been handled, as after [`Timeout`](AskError::Timeout): for what does no
-    /// harm when it is done twice.
+    /// Retries even if the message may have been handled, as after a
+    /// [`Timeout`](AskError::Timeout). Use this only for idempotent operations.
     pub fn even_if_delivered(self) -> Retry<A, F, WhenTransient> {
         self.deciding(WhenTransient(()))
     }
 
-    /// Tries again if `again` says so, and in no other case. Any error will do.
+    /// Retries only if `again` returns `true`. Works with any error type.
     pub fn only_if<T, E, P>(self, again: P) -> Retry<A, F, OnlyIf<P>>
     where
         F: Future<Output = Result<T, E>>,
@@ -376,7 +379,7 @@ impl<A, F: Future, D> Retry<A, F, D> {
     }
 }
 
-/// Nothing inside is pinned but what is behind a box.
+/// All pinned state is boxed.
 impl<A, F: Future, D> Unpin for Retry<A, F, D> {}
 
 impl<A, F, I, D, T, E> Retry<A, F, D>

@@ -1,4 +1,4 @@
-//! The breaker as users hold it: the state machine behind a lock, the clock, and the calls around it.
+//! The public breaker handle, which adds a lock and a clock to the state machine.
 
 use std::fmt;
 use std::future::{Future, IntoFuture, poll_fn};
@@ -16,21 +16,23 @@ use crate::pattern::breaker::config::{BreakerBuilder, OnChange};
 use crate::pattern::breaker::error::BreakerError;
 use crate::pattern::breaker::state::{BreakerState, Machine, Moved, Outcome, Permit};
 
-/// What the result of a call says of the health of what was called.
+/// The classification of a call's result by a circuit breaker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Verdict {
-    /// It works.
+    /// The call counts as a success.
     Success,
-    /// It does not.
+    /// The call counts as a failure.
     Failure,
-    /// Nothing: the call is not counted.
+    /// The call is not counted.
     Neutral,
 }
 
 impl Verdict {
-    /// The verdict of [`Breaker::ask`]: an answer is a success, also when it is the handler's own error; that there is
-    /// none is a failure. Not counted is what could not be sent because of the message or the reference itself, what the
-    /// actor does not handle in its state, and an ask that could never be answered because it closed a circle.
+    /// Classifies the result of an ask, as [`Breaker::ask`] does.
+    ///
+    /// Any reply is a success, including a handler error. Deadlocks, rejections by the actor's
+    /// current state, and send errors caused by the message or reference itself are neutral. All
+    /// other errors are failures.
     pub fn from_reply<T, E>(answer: &Result<T, AskError<E>>) -> Self {
         match answer {
             Ok(_) | Err(AskError::Handler(_)) => Self::Success,
@@ -55,51 +57,52 @@ impl Verdict {
     }
 }
 
-/// A change of the state of a breaker.
+/// A state transition of a circuit breaker.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct BreakerTransition {
     /// The name of the breaker.
     pub name: Arc<str>,
-    /// The state before.
+    /// The previous state.
     pub from: BreakerState,
-    /// The state now.
+    /// The new state.
     pub to: BreakerState,
-    /// Grows with every change of this breaker.
+    /// A sequence number that increases with each transition of this breaker.
     pub number: u64,
 }
 
-/// A breaker at one moment.
+/// A snapshot of a circuit breaker's state and counters.
 #[derive(Debug, Clone, PartialEq)]
 #[non_exhaustive]
 pub struct BreakerMetrics {
-    /// The state. An open circuit stays so until the first call after its time.
+    /// The current state. An open circuit stays open until the first call after `open_for`.
     pub state: BreakerState,
-    /// Whether it was opened by hand.
+    /// Whether the circuit was forced open.
     pub held_open: bool,
-    /// Calls in the window that succeeded. The window counts while the circuit is closed, and is empty after it closed.
+    /// Successful calls in the window. Calls are recorded only while the circuit is closed, and
+    /// closing it clears the window.
     pub successes: u64,
     /// Calls in the window that failed.
     pub failures: u64,
-    /// The share of the failures, from 0 to 1; 0 without calls.
+    /// The fraction of calls that failed, from 0 to 1, or 0 if there were no calls.
     pub failure_rate: f64,
     /// Failures since the last success, while the circuit is closed.
     pub consecutive_failures: u32,
-    /// Probes that run, while the circuit is half-open.
+    /// Probes in flight while the circuit is half-open.
     pub probes: u32,
-    /// Calls that were refused since the breaker was made.
+    /// The total number of rejected calls.
     pub refused: u64,
-    /// How often the circuit has opened since the breaker was made.
+    /// The total number of times the circuit has opened.
     pub opened: u64,
-    /// How long an open circuit will refuse; [`Duration::MAX`] if it was opened by hand.
+    /// The time until an open circuit admits a call, or [`Duration::MAX`] if it was forced open.
     pub retry_after: Option<Duration>,
 }
 
 /// A circuit breaker. Clones share one circuit.
 ///
-/// [`ask`](Self::ask) is for calls of actors, [`call`](Self::call) for any other future. Everything is counted where it
-/// ends: a call that is given up (its future is dropped) is not counted and frees the place of its probe, and one that
-/// panics counts as a failure, while the panic goes on.
+/// Use [`ask`](Self::ask) for actor calls and [`call`](Self::call) for other futures. Calls are
+/// counted on completion. A canceled call is not counted and releases its probe slot. A panic
+/// counts as a failure and propagates to the caller.
 ///
 /// ```
 /// # let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
@@ -124,7 +127,7 @@ pub struct Breaker {
 struct Inner {
     name: Arc<str>,
     machine: Mutex<Machine>,
-    /// The era, times two, plus one while the circuit is closed: so that a call looks no further then.
+    /// `era * 2 + closed`, so that a closed circuit admits calls without locking.
     word: AtomicU64,
     origin: Instant,
     slow: Option<Duration>,
@@ -132,14 +135,14 @@ struct Inner {
 }
 
 impl Breaker {
-    /// A breaker with every setting at its default; `name` stands in its log and in its changes.
+    /// Creates a breaker with default settings. `name` appears in logs and transitions.
     #[must_use]
     pub fn new(name: &str) -> Self {
         // The defaults need no check.
         Self::from_builder(BreakerBuilder::new(name))
     }
 
-    /// Sets up a breaker; `name` stands in its log and in its changes.
+    /// Returns a builder for a breaker. `name` appears in logs and transitions.
     pub fn builder(name: &str) -> BreakerBuilder {
         BreakerBuilder::new(name)
     }
@@ -164,16 +167,19 @@ impl Breaker {
         }
     }
 
-    /// Makes a call, if the circuit lets it; every error counts as a failure.
+    /// Runs a call if the circuit admits it. Every error counts as a failure.
     ///
     /// # Errors
-    /// `Open` if the call was not made, else its own error.
+    ///
+    /// Returns `Open` if the breaker rejected the call, or `Failed` with the call's error.
     ///
     /// # Panics
-    /// When the call does; that counts as a failure.
+    ///
+    /// Panics if the call panics, which counts as a failure.
     ///
     /// # Cancellation
-    /// Dropping the future drops the call, which then is not counted.
+    ///
+    /// Dropping the future drops the call without counting it.
     pub async fn call<F, T, E>(&self, call: F) -> Result<T, BreakerError<E>>
     where
         F: IntoFuture<Output = Result<T, E>>,
@@ -185,8 +191,10 @@ impl Breaker {
         self.call_with(call, judge).await
     }
 
-    /// Asks an actor, if the circuit lets it. The handler's own errors are answers and count as successes; see
-    /// [`Verdict::from_reply`]. The message is sent after the breaker has let it through.
+    /// Asks an actor if the circuit admits the call.
+    ///
+    /// The message is sent only after admission. Handler errors count as successes; see
+    /// [`Verdict::from_reply`].
     ///
     /// ```
     /// # use akt::prelude::*;
@@ -199,10 +207,12 @@ impl Breaker {
     /// ```
     ///
     /// # Errors
-    /// `Open` if the message was not sent, else why the ask failed.
+    ///
+    /// Returns `Open` if the breaker rejected the call, or `Failed` with the ask's error.
     ///
     /// # Cancellation
-    /// As for [`call`](Self::call), and as for [`Ask`](crate::actor::Ask).
+    ///
+    /// See [`call`](Self::call) and [`Ask`](crate::actor::Ask).
     pub async fn ask<C, T, E>(&self, call: C) -> Result<T, BreakerError<AskError<E>>>
     where
         C: IntoFuture<Output = Result<T, AskError<E>>>,
@@ -210,16 +220,19 @@ impl Breaker {
         self.call_with(call, Verdict::from_reply).await
     }
 
-    /// Makes a call, if the circuit lets it; `judge` says what its result means.
+    /// Runs a call if the circuit admits it, and classifies the result with `judge`.
     ///
     /// # Errors
-    /// As for [`call`](Self::call).
+    ///
+    /// See [`call`](Self::call).
     ///
     /// # Panics
-    /// As for [`call`](Self::call); when `judge` panics, the call is not counted.
+    ///
+    /// See [`call`](Self::call). If `judge` panics, the call is not counted.
     ///
     /// # Cancellation
-    /// As for [`call`](Self::call).
+    ///
+    /// See [`call`](Self::call).
     pub async fn call_with<F, T, E>(
         &self,
         call: F,
@@ -239,14 +252,16 @@ impl Breaker {
         result.map_err(BreakerError::Failed)
     }
 
-    /// Makes a call as [`call`](Self::call) does; what fails or is refused is made good by `fallback`, which gets the
-    /// error. What the fallback does is not counted.
+    /// Like [`call`](Self::call), but passes any error or rejection to `fallback`. The fallback's
+    /// result is not counted.
     ///
     /// # Errors
-    /// Those of the fallback.
+    ///
+    /// Returns the fallback's error.
     ///
     /// # Cancellation
-    /// Dropping the future drops the call, or the fallback.
+    ///
+    /// Dropping the future drops the running call or fallback.
     pub async fn call_or_else<F, G, T, E, E2>(
         &self,
         call: F,
@@ -262,19 +277,19 @@ impl Breaker {
         }
     }
 
-    /// The state. An open circuit stays so until the first call after its time.
+    /// Returns the current state. An open circuit stays open until the first call after `open_for`.
     #[must_use]
     pub fn state(&self) -> BreakerState {
         self.inner.machine.lock().state()
     }
 
-    /// The name that it was made with.
+    /// Returns the breaker's name.
     #[must_use]
     pub fn name(&self) -> &str {
         &self.inner.name
     }
 
-    /// The state with its numbers.
+    /// Returns a snapshot of the state and counters.
     #[must_use]
     pub fn metrics(&self) -> BreakerMetrics {
         let snapshot = self.inner.machine.lock().snapshot(self.inner.time());
@@ -292,19 +307,20 @@ impl Breaker {
         }
     }
 
-    /// Opens the circuit until [`reset`](Self::reset): no time closes it. Calls that run go on and are not counted.
+    /// Opens the circuit until [`reset`](Self::reset) is called. Calls in flight continue but are
+    /// not counted.
     pub fn force_open(&self) {
         self.inner.change(Machine::hold);
     }
 
-    /// Closes the circuit and forgets what was counted. Calls that run go on and are not counted.
+    /// Closes the circuit and clears the window. Calls in flight continue but are not counted.
     pub fn reset(&self) {
         self.inner.change(Machine::reset);
     }
 }
 
 impl Default for Breaker {
-    /// A breaker with every setting at its default, named `default`.
+    /// Creates a breaker named `default` with default settings.
     fn default() -> Self {
         Self::new("default")
     }
@@ -343,7 +359,7 @@ impl Inner {
         result
     }
 
-    /// Does something with the machine, and tells the change that comes of it when the lock is free again.
+    /// Updates the state machine and reports any transition after releasing the lock.
     fn change(&self, act: impl FnOnce(&mut Machine) -> Option<Moved>) {
         let moved = {
             let mut machine = self.machine.lock();
@@ -359,7 +375,7 @@ impl Inner {
     #[cold]
     fn tell(&self, moved: Moved) {
         let Moved { from, to, era } = moved;
-        tracing::info!(breaker = %self.name, %from, %to, "a circuit breaker changed its state");
+        tracing::info!(breaker = %self.name, %from, %to, "circuit breaker changed state");
         let Some(listener) = &self.on_change else {
             return;
         };
@@ -370,18 +386,18 @@ impl Inner {
             number: era,
         };
         if !contain(|| listener(&change)) {
-            tracing::error!(breaker = %self.name, "the listener of a circuit breaker panicked");
+            tracing::error!(breaker = %self.name, "circuit breaker listener panicked");
         }
     }
 }
 
-/// A call on its way. Dropped before its end, it is not counted, unless it panicked.
+/// Guard for a call in flight. If dropped early, the call is counted only if it panicked.
 struct Running<'a> {
     inner: &'a Inner,
     permit: Permit,
-    /// Only looked at when slow calls count.
+    /// Set only if slow calls count as failures.
     started: Option<Instant>,
-    /// Whether code of the user runs: when this is dropped meanwhile, that code panicked.
+    /// Set while user code runs. A drop while this is set means that the code panicked.
     inside: bool,
     ended: bool,
 }

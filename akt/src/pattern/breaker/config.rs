@@ -1,4 +1,4 @@
-//! How a breaker is set up, and what is wrong with a setting.
+//! Circuit breaker configuration and validation.
 
 use std::fmt;
 use std::sync::Arc;
@@ -10,22 +10,22 @@ use crate::base::limits::{
 };
 use crate::pattern::breaker::circuit::{Breaker, BreakerTransition};
 
-/// A setting with which a breaker makes no sense.
+/// An invalid circuit breaker setting.
 #[derive(Debug, Clone, PartialEq, thiserror::Error)]
 #[non_exhaustive]
 pub enum BreakerConfigError {
-    /// The failure rate is not above 0 and at most 1.
-    #[error("the failure rate is {0}; give one above 0 and at most 1")]
+    /// The failure rate is outside the range `0 < rate <= 1`.
+    #[error("invalid failure rate {0}; it must be greater than 0 and at most 1")]
     FailureRate(f64),
-    /// A number that must be at least 1 is 0.
-    #[error("`{0}` is 0; give at least 1")]
+    /// The named setting is 0 but must be at least 1.
+    #[error("`{0}` is 0; it must be at least 1")]
     Zero(&'static str),
-    /// The circuit would be open for no time.
-    #[error("the circuit would be open for no time; give `open_for` a duration")]
+    /// The `open_for` duration is zero.
+    #[error("`open_for` is zero; set a positive duration")]
     OpenFor,
     /// The window has too many buckets, or is too short for them.
     #[error(
-        "a window of {span:?} cannot have {buckets} buckets; give at most {max}, and each at least a nanosecond",
+        "invalid window ({span:?}, {buckets} buckets); use 1 to {max} buckets of at least 1 ns",
         max = BREAKER_BUCKETS_MAX
     )]
     Window {
@@ -36,7 +36,7 @@ pub enum BreakerConfigError {
     },
 }
 
-/// The numbers that the state machine goes by.
+/// Parameters of the state machine.
 #[derive(Debug, Clone)]
 pub(super) struct Config {
     pub(super) failure_rate: f64,
@@ -93,10 +93,10 @@ impl Config {
     }
 }
 
-/// What is told of each change.
+/// The transition listener.
 pub(super) type OnChange = Box<dyn Fn(&BreakerTransition) + Send + Sync>;
 
-/// Sets up a [`Breaker`]; made by [`Breaker::builder`].
+/// A builder for a [`Breaker`], returned by [`Breaker::builder`].
 #[must_use = "call `build` to get the breaker"]
 pub struct BreakerBuilder {
     pub(super) name: Arc<str>,
@@ -115,14 +115,15 @@ impl BreakerBuilder {
         }
     }
 
-    /// The share of the calls in the window that must have failed for the circuit to open, above 0 and at most 1;
-    /// [`BREAKER_FAILURE_RATE`] unless set.
+    /// Sets the fraction of failed calls in the window at which the circuit opens. Must be greater
+    /// than 0 and at most 1. Defaults to [`BREAKER_FAILURE_RATE`].
     pub fn failure_rate(mut self, rate: f64) -> Self {
         self.config.failure_rate = rate;
         self
     }
 
-    /// How many calls the window must hold for their failure rate to count; [`BREAKER_CALLS_MIN`] unless set.
+    /// Sets the number of calls the window must contain before the failure rate applies. Defaults
+    /// to [`BREAKER_CALLS_MIN`].
     pub fn min_calls(mut self, calls: u32) -> Self {
         self.config.min_calls = calls;
         self
@@ -133,50 +134,57 @@ impl BreakerBuilder {
         self.min_calls(calls)
     }
 
-    /// Opens the circuit also after this many failures in a row, however few calls there were. Off unless set.
+    /// Also opens the circuit after this many consecutive failures, regardless of `min_calls`.
+    /// Disabled by default.
     pub fn consecutive_failures(mut self, failures: u32) -> Self {
         self.config.consecutive = Some(failures);
         self
     }
 
-    /// How long the open circuit refuses every call; [`BREAKER_OPEN`] unless set.
+    /// Sets how long an open circuit rejects calls. Defaults to [`BREAKER_OPEN`].
     pub fn open_for(mut self, duration: Duration) -> Self {
         self.config.open_for = duration;
         self
     }
 
-    /// How long outcomes are remembered, and in how many steps they are forgotten; [`BREAKER_WINDOW`] and
-    /// [`BREAKER_BUCKETS`] unless set. At most [`BREAKER_BUCKETS_MAX`] buckets.
+    /// Sets the length of the sliding window and its number of buckets, at most
+    /// [`BREAKER_BUCKETS_MAX`]. Defaults to [`BREAKER_WINDOW`] and [`BREAKER_BUCKETS`].
     pub fn window(mut self, span: Duration, buckets: u32) -> Self {
         self.config.window = span;
         self.config.buckets = buckets;
         self
     }
 
-    /// How many probes the half-open circuit lets run at the same time; [`BREAKER_PROBES`] unless set.
+    /// Sets the maximum number of concurrent probes while half-open. Defaults to
+    /// [`BREAKER_PROBES`].
     pub fn half_open_calls(mut self, calls: u32) -> Self {
         self.config.half_open_calls = calls;
         self
     }
 
-    /// How many probes must succeed for the half-open circuit to close; [`BREAKER_SUCCESSES`] unless set.
+    /// Sets the number of successful probes that close the circuit. Defaults to
+    /// [`BREAKER_SUCCESSES`].
     pub fn half_open_successes(mut self, successes: u32) -> Self {
         self.config.half_open_successes = successes;
         self
     }
 
-    /// Counts a call that took at least this long as a failure, whatever came of it, unless its outcome is
-    /// [`Neutral`](crate::pattern::breaker::Verdict::Neutral). Off unless set. The caller gets the result all the same.
+    /// Counts calls that take at least `duration` as failures, unless they are
+    /// [`Neutral`](crate::pattern::breaker::Verdict::Neutral). The caller still receives the
+    /// result. Disabled by default.
     pub fn slow_after(mut self, duration: Duration) -> Self {
         self.slow = Some(duration);
         self
     }
 
-    /// Calls `listener` after each change of the state, on the task whose call changed it, and without a lock: it may use
-    /// the breaker. It should be quick. A panic in it is logged and goes no further.
+    /// Calls `listener` after each state transition.
+    ///
+    /// The listener runs on the task that caused the transition and should return quickly. No lock
+    /// is held, so it may use the breaker. Panics are caught and logged.
     ///
     /// # Ordering
-    /// Tasks that change the state at the same time may tell it in another order; [`BreakerTransition::number`] says the true one.
+    ///
+    /// Concurrent transitions may be reported out of order. Sort by [`BreakerTransition::number`].
     pub fn on_change(
         mut self,
         listener: impl Fn(&BreakerTransition) + Send + Sync + 'static,
@@ -185,10 +193,11 @@ impl BreakerBuilder {
         self
     }
 
-    /// Makes the breaker, closed.
+    /// Builds the breaker in the closed state.
     ///
     /// # Errors
-    /// A setting with which it makes no sense.
+    ///
+    /// Fails if a setting is invalid.
     pub fn build(self) -> Result<Breaker, BreakerConfigError> {
         self.config.check()?;
         Ok(Breaker::from_builder(self))
@@ -228,7 +237,7 @@ mod tests {
         let nan = refused(|builder| builder.failure_rate(f64::NAN));
         assert_eq!(
             nan.to_string(),
-            "the failure rate is NaN; give one above 0 and at most 1"
+            "invalid failure rate NaN; it must be greater than 0 and at most 1"
         );
         assert_eq!(
             refused(|b| b.min_calls(0)),

@@ -1,17 +1,17 @@
-//! Why a call through a breaker failed.
+//! The error type for calls through a circuit breaker.
 
 use std::time::Duration;
 
-/// A call through a breaker that failed: refused by the breaker, or made and failed.
+/// The error returned by a call through a circuit breaker.
 ///
-/// As an error it reads as the call's own one.
+/// `Failed` displays as the underlying error.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum BreakerError<E> {
-    /// The circuit is open, or half-open with as many probes as it may have: the call was not made.
-    #[error("the circuit is open; try again in {retry_after:?}")]
+    /// The call was rejected because the circuit is open, or half-open and at its probe limit.
+    #[error("circuit breaker is open; retry in {retry_after:?}")]
     Open {
-        /// When a call may be let through again: at the latest, if a probe is on its way. [`Duration::MAX`] if the
-        /// circuit was opened by hand.
+        /// The time until a call may be admitted. This is an upper bound while a probe is in
+        /// flight, and [`Duration::MAX`] if the circuit was forced open.
         retry_after: Duration,
     },
     /// The call was made and failed.
@@ -20,13 +20,13 @@ pub enum BreakerError<E> {
 }
 
 impl<E> BreakerError<E> {
-    /// Whether the breaker refused the call, so that it was not made.
+    /// Returns `true` if the breaker rejected the call.
     #[must_use]
     pub fn is_open(&self) -> bool {
         matches!(self, Self::Open { .. })
     }
 
-    /// The call's own error, if it was made.
+    /// Returns the underlying error, or `None` if the call was rejected.
     #[must_use]
     pub fn into_failed(self) -> Option<E> {
         match self {

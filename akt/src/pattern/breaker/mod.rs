@@ -1,8 +1,8 @@
-//! Circuit breaker: stops calling what keeps failing, and finds out by a probe when it works again.
+//! A circuit breaker, which stops calls to a failing service and probes for its recovery.
 //!
-//! The pattern is Michael Nygard's (*Release It!*, 2007): a call to something that is broken costs the caller a wait,
-//! and what is broken a chance to recover. The failure rate is measured over a sliding window of time, cut into buckets
-//! that are forgotten one at a time.
+//! Failing fast saves the caller a wait and gives the service time to recover (Michael Nygard,
+//! *Release It!*, 2007). The failure rate is measured over a sliding time window whose buckets
+//! expire one at a time.
 //!
 //! ```text
 //!            failure rate ≥ limit, with enough calls; or too many failures in a row
@@ -16,8 +16,8 @@
 //!                                                            └──────────┘
 //! ```
 //!
-//! A closed breaker costs an atomic load before the call, and a short lock and a look at the clock after it. What a call
-//! started before a change of the state is not counted after it.
+//! A closed breaker costs an atomic load before the call, and a short lock and a clock read after
+//! it. A call that spans a state transition is not counted.
 
 mod circuit;
 mod config;

@@ -1,7 +1,7 @@
-//! The states of a circuit and what moves it between them: no clock, no lock, no waiting.
+//! The circuit breaker state machine. It uses no clock or lock and never waits.
 //!
-//! Time is passed in as the time since the breaker was made. Each stay in a state is an *era* with a number; a permit
-//! names the era in which it was given, and what comes back with one of an earlier era is not counted.
+//! Times are relative to the breaker's creation. Each transition starts a new generation, `era`. A
+//! permit records its generation, and results from earlier generations are ignored.
 
 use std::fmt;
 use std::time::Duration;
@@ -9,14 +9,14 @@ use std::time::Duration;
 use crate::pattern::breaker::config::Config;
 use crate::pattern::breaker::window::{Counts, Window};
 
-/// What a circuit does with calls.
+/// The state of a circuit breaker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum BreakerState {
-    /// Lets every call through, and counts.
+    /// All calls are admitted and their outcomes recorded.
     Closed,
-    /// Refuses every call.
+    /// All calls are rejected.
     Open,
-    /// Lets a few calls through, as probes.
+    /// A limited number of calls are admitted as probes.
     HalfOpen,
 }
 
@@ -30,24 +30,24 @@ impl fmt::Display for BreakerState {
     }
 }
 
-/// What came of a call.
+/// The outcome of a call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Outcome {
     Success,
     Failure,
-    /// It says nothing, or was given up.
+    /// The result was neutral or the call was canceled.
     Neutral,
 }
 
-/// The right to make one call, given in an era.
+/// Permission for one call, tagged with its generation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Permit {
     pub(super) era: u64,
 }
 
-/// The state changed.
+/// A state transition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[must_use = "a change is told"]
+#[must_use = "transitions must be reported"]
 pub(super) struct Moved {
     pub(super) from: BreakerState,
     pub(super) to: BreakerState,
@@ -63,7 +63,7 @@ enum Phase {
     Open {
         until: Duration,
     },
-    /// Opened by hand, until it is reset.
+    /// Forced open until reset.
     Held,
     HalfOpen {
         since: Duration,
@@ -83,7 +83,7 @@ pub(super) struct Machine {
     opened: u64,
 }
 
-/// The circuit at one moment.
+/// A snapshot of the state and counters.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Snapshot {
     pub(super) state: BreakerState,
@@ -120,7 +120,7 @@ impl Machine {
         self.era
     }
 
-    /// Lets a call through, or says how long to wait before the next try.
+    /// Admits a call, or returns how long to wait before retrying.
     pub(super) fn admit(&mut self, now: Duration) -> (Result<Permit, Duration>, Option<Moved>) {
         let mut moved = None;
         let refused = match &mut self.phase {
@@ -136,7 +136,7 @@ impl Machine {
                 if now < given_up {
                     Some(given_up - now)
                 } else {
-                    // Probes that never end must not keep the circuit half-open for ever: others take their places.
+                    // Replace hung probes, which would keep the circuit half-open forever.
                     let _same_state = self.enter(Self::half_open(now));
                     None
                 }
@@ -156,7 +156,7 @@ impl Machine {
         (admitted, moved)
     }
 
-    /// A call that was let through has ended.
+    /// Records the outcome of an admitted call.
     pub(super) fn finish(
         &mut self,
         now: Duration,
@@ -209,7 +209,7 @@ impl Machine {
         self.enter(Phase::Held)
     }
 
-    /// Closes the circuit and forgets what was counted.
+    /// Closes the circuit and clears the window.
     pub(super) fn reset(&mut self) -> Option<Moved> {
         self.window.clear();
         self.enter(Phase::Closed { consecutive: 0 })
@@ -250,7 +250,7 @@ impl Machine {
         self.enter(Phase::Open { until })
     }
 
-    /// Half-open, with the first probe on its way.
+    /// Returns the half-open phase with one probe in flight.
     fn half_open(now: Duration) -> Phase {
         Phase::HalfOpen {
             since: now,
@@ -259,7 +259,7 @@ impl Machine {
         }
     }
 
-    /// Begins an era. `None` if the state is the same.
+    /// Starts a new generation. Returns `None` if the public state is unchanged.
     fn enter(&mut self, phase: Phase) -> Option<Moved> {
         let from = self.state();
         self.phase = phase;

@@ -1,4 +1,4 @@
-//! The state machine of a breaker at given times.
+//! Tests of the breaker state machine with explicit timestamps.
 
 use std::time::Duration;
 
@@ -191,7 +191,7 @@ fn the_end_of_time_overflows_nothing() {
     assert!(long.admit(Duration::MAX - SECOND).0.is_err());
 }
 
-/// Whatever happens, in whatever order.
+/// Checks the invariants over random sequences of operations.
 #[test]
 fn probes_are_never_more_than_set_and_an_open_circuit_lets_nothing_through() {
     for seed in 0..200 {

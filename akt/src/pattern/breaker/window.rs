@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-/// What one stretch of time saw.
+/// Outcome counts for a time interval.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) struct Counts {
     pub(super) successes: u64,
@@ -24,13 +24,13 @@ impl Counts {
     }
 }
 
-/// A ring of buckets. Time only goes on: an earlier time counts as the latest one that was seen.
+/// A ring of buckets. Timestamps earlier than the latest one seen are clamped to it.
 #[derive(Debug)]
 pub(super) struct Window {
-    /// Of one bucket, in nanoseconds; at least 1.
+    /// The bucket width in nanoseconds, at least 1.
     width: u128,
     buckets: Vec<Counts>,
-    /// The number of the newest bucket since the start of time; its place is the remainder by their number.
+    /// The absolute number of the newest bucket. Its index is this modulo the bucket count.
     newest: u128,
     total: Counts,
 }
@@ -47,13 +47,13 @@ impl Window {
         }
     }
 
-    /// Forgets everything.
+    /// Resets all counts.
     pub(super) fn clear(&mut self) {
         self.buckets.fill(Counts::default());
         self.total = Counts::default();
     }
 
-    /// What the window holds at `now`.
+    /// Returns the totals at `now`.
     pub(super) fn total(&mut self, now: Duration) -> Counts {
         self.advance(now);
         self.total
@@ -76,7 +76,7 @@ impl Window {
         }
     }
 
-    /// Empties the buckets that `now` is past.
+    /// Clears the buckets that have expired at `now`.
     fn advance(&mut self, now: Duration) {
         let number = now.as_nanos() / self.width;
         let steps = number
@@ -145,7 +145,7 @@ mod tests {
     proptest! {
         #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
 
-        /// Against a list of all outcomes.
+        /// Compares the window with a model that stores every outcome.
         #[test]
         fn the_sum_is_that_of_the_buckets_that_are_not_past(
             count in 1_u32..6, events in prop::collection::vec((0_u64..40, any::<bool>()), 0..60),

@@ -1,4 +1,4 @@
-//! Messages that are with an actor: each is an ask, whose answer is the confirmation.
+//! Deliveries in flight. Each is an ask whose reply confirms the message.
 
 use std::fmt;
 use std::future::{Future, IntoFuture};
@@ -14,15 +14,15 @@ use crate::base::panic::{Contained, catch, discard};
 use crate::pattern::delivery::Delivery;
 use crate::pattern::delivery::proto::Outcome;
 
-/// How an ask went.
+/// The result of an ask.
 pub(super) enum Answer {
-    /// The handler has run, or the message surely was not handled.
+    /// The handler ran, or the message is known not to have been handled.
     Outcome(Outcome),
-    /// The actor has stopped for good; the message was not handled.
+    /// The actor terminated without handling the message.
     Stopped,
 }
 
-/// Asks that are not answered, each with a key. Only those that were woken are polled.
+/// Pending asks, each with a key. Only woken asks are polled.
 pub(super) struct Asks<K, E> {
     asks: FuturesUnordered<Asked<K, E>>,
 }
@@ -54,19 +54,19 @@ impl<K: Copy + Unpin, E: fmt::Display + Send + 'static> Asks<K, E> {
         self.asks.is_empty()
     }
 
-    /// Hands a message to the actor. If its mailbox has no room, that is when the answer is polled.
+    /// Sends a message to the actor. If the mailbox is full, it is sent during a later poll.
     pub(super) fn ask<M, P>(&mut self, key: K, actor: &ActorRef<P>, message: Delivery<M>)
     where
         M: Send + Sync + 'static,
         P: Accepts<Delivery<M>, Ok = (), Err = E> + Send,
     {
         let call = Call::new(actor, P::wrap(message), P::reply);
-        // What is new is polled in the order of its coming, so those who wait for room in the mailbox get it in order.
+        // New futures are first polled in insertion order, so they get mailbox capacity in order.
         let ask = Contained::new(call.into_future());
         self.asks.push(Asked { key, ask });
     }
 
-    /// The next answer. Pending, and not woken, if there are no asks.
+    /// Polls for the next reply. If there are no asks, returns `Pending` without a wakeup.
     pub(super) fn poll_answer(&mut self, cx: &mut Context<'_>) -> Poll<(K, Answer)> {
         match self.asks.poll_next_unpin(cx) {
             Poll::Ready(Some((key, result))) => Poll::Ready((key, answer(result))),
@@ -86,7 +86,7 @@ fn answer<E: fmt::Display>(result: Result<(), AskError<E>>) -> Answer {
     if gone {
         return Answer::Stopped;
     }
-    // What no later attempt changes is a failure, which ends.
+    // Permanent errors count as failed attempts, so that retries eventually stop.
     Answer::Outcome(if error.not_delivered() && error.is_transient() {
         Outcome::NotHandled
     } else {
@@ -95,19 +95,19 @@ fn answer<E: fmt::Display>(result: Result<(), AskError<E>>) -> Answer {
     })
 }
 
-/// The error as a text of bounded length. Showing it is code of a user, which may panic, and so is dropping it.
+/// Formats and truncates the error. Its `Display` and `Drop` are user code and may panic.
 fn reason<E: fmt::Display>(error: AskError<E>) -> Arc<str> {
     let text = match error.into_handler() {
         Ok(own) => {
             let own = Contained::new(own);
             catch(|| own.to_string()).unwrap_or_else(|payload| {
                 discard(payload);
-                "its error panicked when it was to be shown".to_owned()
+                "panic while formatting the handler's error".to_owned()
             })
         }
         Err(fault @ (AskFault::Panicked | AskFault::NoReply)) => match fault {
             AskFault::Panicked => "the handler panicked".to_owned(),
-            _ => "the handler ended without an answer".to_owned(),
+            _ => "the handler finished without replying".to_owned(),
         },
         Err(fault) => fault.to_string(),
     };

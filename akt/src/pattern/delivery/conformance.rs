@@ -1,11 +1,12 @@
-//! The rules of a durable queue, tried on one: for those who write their own.
+//! A conformance test for custom durable queues.
 
 use std::sync::Arc;
 
 use crate::pattern::delivery::{Batch, DurableQueue, Loaded, QueueError};
 
-/// Tries the rules of [`DurableQueue`] on a new, empty queue. `open` gives handles of the same queue, `message` makes
-/// messages.
+/// Checks that a queue satisfies the [`DurableQueue`] contract.
+///
+/// `open` must return handles to the same, initially empty queue. `message` creates test messages.
 ///
 /// ```
 /// use akt::pattern::delivery::{MemoryQueue, check_queue};
@@ -17,7 +18,8 @@ use crate::pattern::delivery::{Batch, DurableQueue, Loaded, QueueError};
 /// ```
 ///
 /// # Errors
-/// The first rule that does not hold, in words.
+///
+/// Returns a description of the first rule violated.
 pub async fn check_queue<M, Q>(
     mut open: impl FnMut() -> Q,
     message: impl Fn(u64) -> M,
@@ -32,7 +34,10 @@ where
     };
     let (mut first, mut second) = (open(), open());
     let empty = load(&mut first, 40).await?;
-    claim(empty.epoch >= 40, "the epoch is as high as was asked for")?;
+    claim(
+        empty.epoch >= 40,
+        "the epoch is at least the requested minimum",
+    )?;
     claim(
         empty.next == 1 && empty.unconfirmed.is_empty(),
         "a new queue is empty",
@@ -40,7 +45,7 @@ where
     let epoch = empty.epoch;
     write(&mut first, epoch, stored(&[1, 2, 3]), &[]).await?;
     write(&mut first, epoch, stored(&[4]), &[1, 3]).await?;
-    // A write that is repeated, and one that brings another message under an old number.
+    // Repeat a write, then write different messages under used sequence numbers.
     write(&mut first, epoch, stored(&[4]), &[1, 3]).await?;
     let other = vec![(2, Arc::new(message(99))), (3, Arc::new(message(98)))];
     write(&mut first, epoch, other, &[]).await?;
@@ -50,7 +55,7 @@ where
     claim(taken.next == 5, "the next number is one past the greatest")?;
     claim(
         taken.unconfirmed == stored(&[2, 4]),
-        "what was stored first and not confirmed is there, in order",
+        "unconfirmed messages are loaded in order, as first stored",
     )?;
     let late = first.write(epoch, &Batch::new(stored(&[5]), vec![2])).await;
     claim(
@@ -90,7 +95,7 @@ mod tests {
     use super::check_queue;
     use crate::pattern::delivery::{Batch, DurableQueue, Loaded, MemoryQueue, QueueError};
 
-    /// Says that it has written what it must not write.
+    /// Reports success for fenced writes.
     struct Careless(MemoryQueue<u64>);
 
     impl DurableQueue<u64> for Careless {

@@ -1,6 +1,7 @@
-//! The task beside a consumer: it serves one producer, over all its sessions.
+//! The consumer-side task, which serves all sessions of one producer.
 //!
-//! It drives `proto::Consumer`: frames in, reports out, messages to the actor as asks, answers back in.
+//! It drives `proto::Consumer`: it receives frames, delivers messages to the actor as asks and
+//! reports the outcomes.
 
 use std::any::TypeId;
 use std::collections::BTreeMap;
@@ -24,7 +25,7 @@ use crate::pattern::delivery::proto::{
 use crate::pattern::delivery::timer::Timer;
 use crate::pattern::delivery::{Delivery, DeliveryId};
 
-/// What reaches an endpoint.
+/// An input to an endpoint.
 pub(super) enum ToEndpoint<M> {
     /// A session of the producer begins.
     Connect {
@@ -38,10 +39,11 @@ pub(super) enum ToEndpoint<M> {
     Frame(ToConsumer<Kept<M>>),
 }
 
-/// The way to an endpoint.
+/// The channel to an endpoint.
 pub(super) type Link<M> = mpsc::Sender<ToEndpoint<M>>;
 
-/// Connects a session to the endpoint of its consumer, which is started if there is none. None if none starts.
+/// Connects a session to its consumer's endpoint, starting one if needed. Returns `None` if no
+/// endpoint can be started.
 pub(super) async fn connect<M, P>(
     hub: &Arc<Hub>,
     consumer: &ActorRef<P>,
@@ -76,7 +78,7 @@ where
             back,
             taken,
         };
-        // An endpoint that ends at this moment takes no connection: the next look makes a new one.
+        // A terminating endpoint drops the request, and the next iteration starts a new one.
         if link.send(hello).await.is_ok() && is_taken.await.is_ok() {
             return Some((link, answers));
         }
@@ -84,13 +86,13 @@ where
     None
 }
 
-/// How often a connection is tried. Each try meets an endpoint that has just ended, which does not happen many times in a
-/// row, unless the runtime has ended and no task starts any more.
+/// The maximum number of connection attempts. An attempt fails only if the endpoint has just
+/// terminated, so repeated failures mean that the runtime has shut down.
 const CONNECTS_MAX: u32 = 16;
 
 type Stopped = Pin<Box<dyn Future<Output = ()> + Send>>;
 
-/// What an endpoint knows of a session.
+/// A connected session.
 struct Connected<M> {
     back: mpsc::Sender<ToProducer>,
     intake: Intake<Kept<M>>,
@@ -102,13 +104,13 @@ struct Endpoint<M, P: Accepts<Delivery<M>>> {
     consumer: ActorRef<P>,
     proto: Consumer<Kept<M>>,
     inbox: mpsc::Receiver<ToEndpoint<M>>,
-    /// Who is connected, by session and log.
+    /// Connected producers, by session and log.
     sessions: BTreeMap<(u64, u64), Connected<M>>,
     asks: Asks<Ticket, P::Err>,
     stopped: Stopped,
     system_end: SystemEnd,
     timer: Timer,
-    /// When it may end, if nothing happens until then.
+    /// The idle deadline, after which the endpoint may terminate.
     forget_at: Instant,
 }
 
@@ -157,7 +159,7 @@ where
                 Input::Inbox(Some(input)) => {
                     self.forget_at = time::later(time::now(), DELIVERY_MEMORY);
                     self.take(input);
-                    // What came with it is answered by one report.
+                    // Drain the inbox so that one report covers all frames.
                     while let Ok(more) = self.inbox.try_recv() {
                         self.take(more);
                     }
@@ -178,7 +180,7 @@ where
                         if self.sessions.is_empty() {
                             return self.leave(false).await;
                         }
-                        // As long as somebody is connected, it is not forgotten.
+                        // Stay alive while a session is connected.
                         self.forget_at = time::later(time::now(), DELIVERY_MEMORY);
                     }
                 }
@@ -191,8 +193,10 @@ where
         }
     }
 
-    /// Whether nothing is left to do, and nothing to remember: a producer without a queue never comes back with the same
-    /// numbers. The next run of its name may be connected already and not have spoken yet.
+    /// Returns `true` if the endpoint is idle and its deduplication state is no longer needed.
+    ///
+    /// A non-durable producer never resumes its log. However, its successor may already be
+    /// connected without having sent a frame.
     fn is_over(&self) -> bool {
         let Some((session, log)) = self.proto.producer() else {
             return false;
@@ -210,7 +214,7 @@ where
         if let Poll::Ready(input) = self.inbox.poll_recv(cx) {
             return Poll::Ready(Input::Inbox(input));
         }
-        // After the answers: what the consumer confirmed before it stopped counts.
+        // Poll this after the replies, so confirmations sent before the stop are counted.
         if self.stopped.as_mut().poll(cx).is_ready() {
             return Poll::Ready(Input::Stopped);
         }
@@ -234,7 +238,7 @@ where
                 self.prune();
                 let connected = Connected { back, intake };
                 self.sessions.insert((session, log), connected);
-                // Whoever connects and does not wait for it is found by its closed way back.
+                // If the producer stopped waiting, `prune` detects its closed channel.
                 let _ = taken.send(());
             }
             ToEndpoint::Frame(frame) => {
@@ -245,12 +249,12 @@ where
         }
     }
 
-    /// Forgets those who listen no more.
+    /// Removes disconnected sessions.
     fn prune(&mut self) {
         self.sessions.retain(|_, session| !session.back.is_closed());
     }
 
-    /// Hands out what may be handed out.
+    /// Delivers all ready messages to the consumer.
     fn hand_out(&mut self) {
         let now = time::now();
         while let Some(handing) = self.proto.poll_handing(now) {
@@ -266,21 +270,21 @@ where
     fn report(&mut self) {
         while let Some(answer) = self.proto.poll_transmit() {
             if let Some(session) = self.sessions.get(&(answer.session, answer.log)) {
-                // A report that finds no room is not needed: a later one says the same and more.
+                // A report can be dropped if the channel is full, since the next supersedes it.
                 let _ = session.back.try_send(answer);
             }
         }
     }
 
-    /// Ends, and takes no more connections. Those who are connected hear why: the consumer is gone, or a later run has
-    /// taken over from them.
+    /// Closes the endpoint and notifies connected sessions that the consumer has terminated or that
+    /// they are fenced.
     async fn leave(mut self, is_gone: bool) {
         self.report();
         let key = self.key.clone();
         self.inbox.close();
         self.hub.forget(&key, |link: &Link<M>| link.is_closed());
         while let Ok(left) = self.inbox.try_recv() {
-            // With the consumer gone there is nothing better to come; else the next endpoint takes it.
+            // Unless the consumer has terminated, leave new connections to the next endpoint.
             if is_gone {
                 self.take(left);
             }
@@ -294,7 +298,7 @@ where
                 }
                 _ => continue,
             };
-            // A producer reads what it gets until it ends; then this ends as well.
+            // This cannot hang: a producer reads from the channel until it drops the receiver.
             let _ = connected.back.send(last).await;
         }
     }

@@ -1,4 +1,4 @@
-//! What can go wrong with a delivery.
+//! Error types for reliable delivery.
 
 use std::error::Error;
 use std::fmt;
@@ -7,58 +7,58 @@ use std::sync::Arc;
 use crate::base::panic::Contained;
 use crate::wire::EncodeError;
 
-/// Why a message was not accepted or not confirmed, or why a delivery has ended.
+/// The reason a message was not accepted or confirmed, or a delivery terminated.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum DeliveryFault {
-    /// The consumer has stopped for good. What it did not confirm is still in the durable queue, if there is one.
-    #[error("the consumer has stopped; start the delivery again to another one")]
+    /// The consumer terminated. Unconfirmed messages remain in the durable queue, if any.
+    #[error("consumer stopped; start a new producer with another consumer")]
     ConsumerStopped,
-    /// The delivery was stopped. What was not confirmed is still in the durable queue, if there is one.
-    #[error("the delivery was stopped; start it again")]
+    /// The delivery was stopped. Unconfirmed messages remain in the durable queue, if any.
+    #[error("delivery stopped; start a new producer or pool")]
     Stopped,
-    /// Another run of the producer of this name has taken over.
-    #[error("another run of this producer has taken over, with epoch {by}; send through that one")]
+    /// Another instance of this producer has taken over.
+    #[error("producer fenced by another instance (epoch {by}); send through that instance")]
     Fenced {
-        /// The epoch of the other run.
+        /// The epoch of the other instance.
         by: u64,
     },
-    /// The message was given up after its last attempt, and went to the dead-letter hook.
-    #[error("the message was given up after {attempts} attempts; the last one ended so: {reason}")]
+    /// The message exhausted its attempts and was passed to the `on_rejected` hook.
+    #[error("message rejected after {attempts} attempts; last error: {reason}")]
     Rejected {
-        /// How often it was handed to a handler.
+        /// The number of attempts made.
         attempts: u32,
-        /// What the last attempt ended with.
+        /// The error from the last attempt.
         reason: Arc<str>,
     },
-    /// The message cannot be stored or cut into chunks. The delivery goes on with the next one.
-    #[error("the message cannot be stored or cut into chunks: {0}")]
+    /// The message could not be serialized for storage or chunking. Other messages are unaffected.
+    #[error("failed to serialize message for storage or chunking: {0}")]
     Encode(#[from] EncodeError),
-    /// The durable queue failed as often as it may.
+    /// The durable queue failed permanently or exhausted its retries.
     #[error("the durable queue failed: {0}")]
     Queue(QueueError),
-    /// The consumer has had messages that the durable queue does not know: the queue is an old copy, or its disk has lost
-    /// what it had written. New messages would be taken for those.
+    /// The consumer has seen messages that the durable queue has no record of.
+    ///
+    /// The queue is a stale copy or has lost writes. New messages would be mistaken for duplicates.
     #[error(
-        "the consumer has had message {seen}, which the durable queue never stored: it has lost messages; \
-         start with a new queue"
+        "durable queue lost data (the consumer has already seen message {seen}); use a new queue"
     )]
     QueueBehind {
-        /// The last message that the consumer has had, whether or not it has confirmed it.
+        /// The highest sequence number the consumer has seen, confirmed or not.
         seen: u64,
     },
-    /// The pool has as many workers as it may have.
-    #[error("the pool has as many workers as it may have; remove one, or start another pool")]
+    /// The pool has reached its worker limit.
+    #[error("worker limit reached; remove a worker or start another pool")]
     PoolFull,
     /// The system has shut down, or its runtime has ended.
-    #[error("the system has shut down; start the delivery in another one")]
+    #[error("the system has shut down; start the delivery on a running system")]
     SystemStopped,
-    /// Code of a user that the delivery runs has panicked: the durable queue, or a message that was encoded.
-    #[error("code that the delivery runs has panicked; the log says where and why")]
+    /// User code panicked, either in the durable queue or while serializing a message.
+    #[error("user code panicked in the delivery task; see the log for details")]
     Panicked,
 }
 
-/// A message that was not accepted.
+/// The error returned when a reliable send fails.
 pub struct SendError<M> {
     fault: DeliveryFault,
     message: Option<Box<Contained<M>>>,
@@ -70,14 +70,15 @@ impl<M> SendError<M> {
         Self { fault, message }
     }
 
-    /// Why.
+    /// Returns the cause of the error.
     #[must_use]
     pub fn fault(&self) -> &DeliveryFault {
         &self.fault
     }
 
-    /// The message, if it surely will not be delivered. None if nobody can know: the durable queue failed while it was
-    /// being stored.
+    /// Returns the message if it is certain not to be delivered.
+    ///
+    /// Returns `None` if that is unknown, for example because the queue failed while storing it.
     #[must_use]
     pub fn into_message(self) -> Option<M> {
         self.message.map(|message| message.into_inner())
@@ -105,43 +106,43 @@ impl<M> Error for SendError<M> {
     }
 }
 
-/// A durable queue that failed.
+/// An error from a durable queue.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum QueueError {
-    /// Somebody has loaded the queue since: whoever writes with an older epoch is refused. Never tried again.
-    #[error("the queue was loaded by another run, with epoch {by}; this one must not write")]
+    /// The write has a stale epoch because another instance has loaded the queue. Not retried.
+    #[error("queue fenced by another instance (epoch {by}); stop writing from this instance")]
     Fenced {
-        /// The epoch of the other run.
+        /// The epoch of the other instance.
         by: u64,
     },
-    /// What is stored is damaged. Never tried again.
-    #[error("the queue is damaged, restore it from a copy: {0}")]
+    /// The stored data is corrupt. Not retried.
+    #[error("queue is corrupt; restore it from a backup: {0}")]
     Damaged(Arc<str>),
-    /// What is stored is of another type, or of another version of it. Never tried again.
+    /// The stored messages have a different type or schema version. Not retried.
     #[error(
-        "the queue holds messages of another type (schema {theirs:016x}, and {ours:016x} here); \
-         let the program that stored them empty it first"
+        "queue schema mismatch (stored {theirs:016x}, expected {ours:016x}); \
+         drain the queue with the program that wrote it"
     )]
     Incompatible {
-        /// Fingerprint of the type that the program has.
+        /// Fingerprint of the expected type.
         ours: u64,
         /// Fingerprint of the type that was stored.
         theirs: u64,
     },
-    /// A message cannot be stored. Never tried again.
-    #[error("a message cannot be stored: {0}")]
+    /// A message could not be serialized. Not retried.
+    #[error("failed to serialize message for storage: {0}")]
     Encode(#[from] EncodeError),
-    /// Somebody else has the store open. Tried again a few times.
+    /// The store is already open elsewhere. Retried a limited number of times.
     #[error("the store is open elsewhere; close it there first")]
     InUse,
-    /// The store failed. Tried again a few times.
+    /// A storage operation failed. Retried a limited number of times.
     #[error("the store failed: {0}")]
     Failed(Arc<str>),
 }
 
 impl QueueError {
-    /// Whether trying again may help.
+    /// Returns `true` if a retry may succeed.
     #[must_use]
     pub fn is_transient(&self) -> bool {
         matches!(self, Self::InUse | Self::Failed(_))
@@ -155,17 +156,17 @@ impl QueueError {
     }
 }
 
-/// A delivery that could not be started.
+/// The error returned when a producer or work pool fails to start.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum DeliveryStartError {
     /// The name is empty, too long, or holds a control character.
-    #[error("`{0}` is no valid name: it must be 1 to 256 bytes without control characters")]
+    #[error("invalid name `{0}`: it must be 1 to 256 bytes without control characters")]
     NameInvalid(String),
     /// The durable queue could not be loaded.
     #[error("the durable queue could not be loaded: {0}")]
     Queue(#[from] QueueError),
     /// The system has shut down.
-    #[error("the system has shut down; start the delivery in another one")]
+    #[error("the system has shut down; start the delivery on a running system")]
     SystemStopped,
 }

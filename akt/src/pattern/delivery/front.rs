@@ -1,5 +1,5 @@
-//! The half that a producer and a work pool share: takes messages in while there is room, has them stored, and tells
-//! senders what became of them.
+//! The front end shared by producers and work pools. It accepts messages while the window has
+//! capacity, persists them and reports outcomes to senders.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -15,22 +15,22 @@ use crate::pattern::delivery::message::Kept;
 use crate::pattern::delivery::{Batch, DeliveryFault, DeliveryId, Rejected, SendError};
 use crate::wire::EncodeError;
 
-/// A message that a sender brings.
+/// A message submitted by a sender.
 pub(super) struct Incoming<M> {
     pub(super) message: Contained<M>,
     pub(super) accepted: oneshot::Sender<Result<u64, SendError<M>>>,
     pub(super) confirmed: oneshot::Sender<Result<(), DeliveryFault>>,
 }
 
-/// What handles ask for apart from sending.
+/// A control request from a handle.
 pub(super) enum Control {
-    /// Answer when everything that is accepted now is through.
+    /// Replies once all messages accepted so far are confirmed or rejected.
     Flush(oneshot::Sender<()>),
-    /// End now; the answer is how many messages are not confirmed.
+    /// Stops immediately and replies with the number of unconfirmed messages.
     Stop(oneshot::Sender<usize>),
 }
 
-/// What handles can see.
+/// State shared with handles.
 #[derive(Debug)]
 pub(super) struct Shared {
     pub(super) name: Arc<str>,
@@ -38,13 +38,13 @@ pub(super) struct Shared {
     pub(super) unconfirmed: AtomicUsize,
 }
 
-/// The bytes of a message in parts that travel alone; none if it travels whole.
+/// The chunks of a serialized message, or `None` if it is sent whole.
 pub(super) type Parts = Result<Option<Vec<Bytes>>, EncodeError>;
 
-/// What cuts a message into parts.
+/// Splits a message into chunks.
 pub(super) type Cut<M> = Box<dyn Fn(&M) -> Parts + Send>;
 
-/// What takes messages that were given up.
+/// The `on_rejected` hook.
 pub(super) type Hook<M> = Contained<Box<dyn FnMut(Rejected<M>) + Send>>;
 
 /// A message that is accepted, for the state machine.
@@ -54,7 +54,7 @@ pub(super) struct Accepted<M> {
     pub(super) parts: Option<Vec<Bytes>>,
 }
 
-/// What has happened at the front.
+/// An event from the front end.
 pub(super) enum FrontEvent<M> {
     /// Messages for the state machine, in order.
     Accepted(Vec<Accepted<M>>),
@@ -64,7 +64,7 @@ pub(super) enum FrontEvent<M> {
     End(DeliveryFault),
 }
 
-/// A message that is being stored. It is held here longer than in the write, which is of the queue's own types.
+/// A message being stored. This reference outlives the batch's, whose drop is not panic-guarded.
 struct Pending<M> {
     seq: u64,
     message: Kept<M>,
@@ -73,7 +73,7 @@ struct Pending<M> {
     parts: Option<Vec<Bytes>>,
 }
 
-/// How a front is made.
+/// Constructor arguments for `Front`.
 pub(super) struct FrontParts<M> {
     pub(super) incoming: mpsc::Receiver<Incoming<M>>,
     pub(super) control: mpsc::Receiver<Control>,
@@ -81,7 +81,7 @@ pub(super) struct FrontParts<M> {
     pub(super) window: usize,
     pub(super) log: u64,
     pub(super) next: u64,
-    /// Numbers that are stored and not confirmed.
+    /// Sequence numbers of stored, unconfirmed messages.
     pub(super) open: Vec<u64>,
     pub(super) cut: Option<Cut<M>>,
     pub(super) hook: Option<Hook<M>>,
@@ -89,13 +89,13 @@ pub(super) struct FrontParts<M> {
     pub(super) ended: watch::Sender<Option<DeliveryFault>>,
 }
 
-/// The front of one delivery.
+/// The front end of one delivery.
 pub(super) struct Front<M> {
     parts: FrontParts<M>,
     /// No handle is left.
     deserted: bool,
     storing: BTreeMap<u64, Pending<M>>,
-    /// What is accepted and not through, with who waits for it.
+    /// Accepted, unconfirmed messages and the channels to their receipts.
     open: BTreeMap<u64, Option<oneshot::Sender<Result<(), DeliveryFault>>>>,
     flushes: Vec<(u64, oneshot::Sender<()>)>,
     stops: Vec<oneshot::Sender<usize>>,
@@ -116,7 +116,7 @@ impl<M: Send + Sync + 'static> Front<M> {
         front
     }
 
-    /// Whether no handle is left and everything is through: nothing is left to do.
+    /// Returns `true` if all handles are dropped and no messages or writes are pending.
     pub(super) fn is_done(&self) -> bool {
         self.deserted
             && self.open.is_empty()
@@ -124,7 +124,7 @@ impl<M: Send + Sync + 'static> Front<M> {
             && self.parts.ledger.as_ref().is_none_or(Ledger::is_idle)
     }
 
-    /// The next thing that happened.
+    /// Polls for the next event.
     pub(super) fn poll_event(&mut self, cx: &mut Context<'_>) -> Poll<FrontEvent<M>> {
         match self.parts.control.poll_recv(cx) {
             Poll::Ready(Some(Control::Stop(answer))) => {
@@ -151,7 +151,7 @@ impl<M: Send + Sync + 'static> Front<M> {
         if changed {
             return Poll::Ready(FrontEvent::Accepted(taken));
         }
-        // Looked at last, so that a write holds everything that has come while the one before it ran.
+        // Poll the queue last, so a write includes everything received during the previous one.
         match &mut self.parts.ledger {
             Some(ledger) => ledger.poll_written(cx).map(|(batch, result)| match result {
                 Ok(()) => self.stored(batch.stored),
@@ -165,7 +165,7 @@ impl<M: Send + Sync + 'static> Front<M> {
         }
     }
 
-    /// Takes a message in: at once if there is no queue, else when it is stored.
+    /// Accepts a message immediately or, with a durable queue, schedules it to be stored first.
     fn take(&mut self, incoming: Incoming<M>) -> Option<Accepted<M>> {
         let Incoming {
             message,
@@ -201,7 +201,7 @@ impl<M: Send + Sync + 'static> Front<M> {
         result
     }
 
-    /// The parts of a message that travels in parts. An error is of this message alone: also when it cannot be stored.
+    /// Checks that a message is storable and chunks it if needed. Errors affect only this message.
     fn encode(&self, message: &M) -> Parts {
         if let Some(ledger) = &self.parts.ledger {
             ledger.check(message)?;
@@ -219,9 +219,9 @@ impl<M: Send + Sync + 'static> Front<M> {
             parts,
         } = pending;
         self.open.insert(seq, Some(confirmed));
-        // Counted before the sender hears of it, so that what it then sees includes its message.
+        // Update the count before notifying the sender, so that it sees its own message.
         self.count();
-        // A sender that has left does not want to know.
+        // The sender may have stopped waiting.
         let _ = accepted.send(Ok(seq));
         Accepted {
             seq,
@@ -252,12 +252,12 @@ impl<M: Send + Sync + 'static> Front<M> {
         }
     }
 
-    /// A message is through.
+    /// Marks a message as confirmed.
     pub(super) fn confirmed(&mut self, seq: u64) {
         self.close(seq, Ok(()));
     }
 
-    /// A message was given up: the hook gets it before the queue forgets it.
+    /// Marks a message as rejected. The hook runs before the message is removed from the queue.
     pub(super) fn rejected(&mut self, seq: u64, attempts: u32, reason: Arc<str>, message: Kept<M>) {
         let name = &self.parts.shared.name;
         let fault = DeliveryFault::Rejected {
@@ -273,10 +273,10 @@ impl<M: Send + Sync + 'static> Front<M> {
                 reason,
             };
             if !contain(|| hook(rejected())) {
-                tracing::error!(producer = %name, seq, "the hook for rejected messages panicked");
+                tracing::error!(producer = %name, seq, "`on_rejected` hook panicked");
             }
         } else {
-            tracing::warn!(producer = %name, seq, attempts, %reason, "a message was given up");
+            tracing::warn!(producer = %name, seq, attempts, %reason, "message rejected");
         }
         self.close(seq, Err(fault));
     }
@@ -286,7 +286,7 @@ impl<M: Send + Sync + 'static> Front<M> {
         if let Some(ledger) = &mut self.parts.ledger {
             ledger.confirm(seq);
         }
-        // Counted before the sender hears of it, as in `accept`.
+        // Update the count before notifying the sender, as in `accept`.
         self.count();
         if let Some(waiting) = waiting {
             let _ = waiting.send(outcome);
@@ -318,7 +318,7 @@ impl<M: Send + Sync + 'static> Front<M> {
         shared.unconfirmed.store(count, Ordering::Relaxed);
     }
 
-    /// Ends: writes what is left to write, and tells everybody why.
+    /// Flushes pending writes and reports `fault` to all waiters.
     pub(super) async fn end(mut self, fault: DeliveryFault) {
         let fenced = matches!(
             fault,
@@ -364,7 +364,7 @@ impl<M: Send + Sync + 'static> Front<M> {
     }
 }
 
-/// Handles hear why also when the task ends unheard: it panics, or its runtime ends and drops it.
+/// Reports a fault to handles if the task panics or is dropped by its runtime.
 impl<M> Drop for Front<M> {
     fn drop(&mut self) {
         self.parts.ended.send_if_modified(|ended| {

@@ -1,5 +1,7 @@
-//! Group commit: what is to be written to a durable queue gathers while the last write runs, and confirmations, for which
-//! nobody waits, a moment longer, so that they travel with what is stored next.
+//! Group commit for durable queues.
+//!
+//! Messages accumulate while the previous write runs. No caller waits for confirmations to be
+//! stored, so they are delayed briefly to share a write with new messages.
 
 use std::future::Future;
 use std::mem;
@@ -17,7 +19,7 @@ use crate::pattern::delivery::timer::Timer;
 use crate::pattern::delivery::{Batch, Loaded, QueueError};
 use crate::wire::EncodeError;
 
-/// A durable queue, and what is not written yet.
+/// A durable queue and its pending writes.
 pub(super) struct Ledger<M> {
     /// None while a write runs.
     queue: Option<Queue<M>>,
@@ -31,14 +33,14 @@ pub(super) struct Ledger<M> {
     running: Option<Running<M>>,
 }
 
-/// A queue is a value of the user. One that has panicked may do so again when it is dropped.
+/// The queue is user code. After a panic, it may panic again when dropped.
 type Queue<M> = Contained<Box<dyn AnyQueue<M>>>;
-/// The queue comes back with what was written.
+/// The result of a write, which returns ownership of the queue and the batch.
 type Written<M> = (Queue<M>, Batch<M>, Result<(), QueueError>);
 type Running<M> = Contained<Pin<Box<dyn Future<Output = Written<M>> + Send>>>;
 
 impl<M: Send + Sync + 'static> Ledger<M> {
-    /// Takes a queue over; tries a few times.
+    /// Loads the queue, retrying transient errors.
     pub(super) async fn load(
         queue: Box<dyn AnyQueue<M>>,
         at_least: u64,
@@ -85,20 +87,20 @@ impl<M: Send + Sync + 'static> Ledger<M> {
         }
     }
 
-    /// Has what there is written without waiting for more.
+    /// Makes pending confirmations due immediately.
     pub(super) fn hurry(&mut self) {
         if self.due.is_some() {
             self.due = Some(time::now());
         }
     }
 
-    /// Whether there is something to write that waits no longer.
+    /// Polls until a write is due.
     fn poll_due(&mut self, cx: &mut Context<'_>) -> Poll<()> {
         if !self.stored.is_empty() || self.confirmed.len() >= DELIVERY_CONFIRM_BATCH {
             return Poll::Ready(());
         }
         while let Some(due) = self.due.filter(|due| time::now() < *due) {
-            // It may ring early.
+            // The timer may fire early.
             if self.timer.poll(cx, Some(due)).is_pending() {
                 return Poll::Pending;
             }
@@ -115,7 +117,7 @@ impl<M: Send + Sync + 'static> Ledger<M> {
         self.running.is_none() && self.stored.is_empty() && self.confirmed.is_empty()
     }
 
-    /// The next write that has ended. Pending if none runs and there is nothing to write.
+    /// Polls for the next completed write. Returns `Pending` while idle.
     pub(super) fn poll_written(
         &mut self,
         cx: &mut Context<'_>,

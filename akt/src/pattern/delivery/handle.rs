@@ -1,4 +1,4 @@
-//! What handles of producers and work pools do alike: send, wait for confirmation, flush, stop.
+//! Handle operations shared by producers and work pools: send, confirm, flush and stop.
 
 use std::fmt;
 use std::sync::Arc;
@@ -29,12 +29,12 @@ impl<M> Clone for Sender<M> {
     }
 }
 
-/// Messages of senders that wait beside the window; each of them is held by a sender that waits as well.
+/// The number of messages that can queue outside the window. Their senders are still waiting.
 const WAITING: usize = 16;
-/// Flushes and stops that wait.
+/// The capacity of the control channel.
 const CONTROLS: usize = 16;
 
-/// What the task of a delivery gets of its handles.
+/// The task's ends of the handle channels.
 pub(super) struct Ends<M> {
     pub(super) incoming: mpsc::Receiver<Incoming<M>>,
     pub(super) control: mpsc::Receiver<Control>,
@@ -42,7 +42,7 @@ pub(super) struct Ends<M> {
     pub(super) ended: watch::Sender<Option<DeliveryFault>>,
 }
 
-/// A handle, and what its task gets.
+/// Creates a handle and the task's ends of its channels.
 pub(super) fn pair<M>(name: &Arc<str>, epoch: u64) -> (Sender<M>, Ends<M>) {
     let (to_incoming, incoming) = mpsc::channel(WAITING);
     let (to_control, control) = mpsc::channel(CONTROLS);
@@ -131,7 +131,7 @@ impl<M: Send + Sync + 'static> Sender<M> {
         fault.unwrap_or(DeliveryFault::Panicked)
     }
 
-    /// Why it has ended; to be asked when it has.
+    /// Returns the reason for termination. Valid only after the task has terminated.
     fn fault(&self) -> DeliveryFault {
         fault(&self.ended)
     }
@@ -151,7 +151,7 @@ impl<M> fmt::Debug for Sender<M> {
     }
 }
 
-/// A message that was accepted: it will be delivered, as far as the delivery promises. Dropping it changes nothing.
+/// A receipt for an accepted message. Dropping it does not affect delivery.
 #[derive(Debug)]
 pub struct Receipt {
     seq: u64,
@@ -160,7 +160,8 @@ pub struct Receipt {
 }
 
 impl Receipt {
-    /// The number of the message, as in its [`DeliveryId`](crate::pattern::delivery::DeliveryId).
+    /// Returns the sequence number in the message's
+    /// [`DeliveryId`](crate::pattern::delivery::DeliveryId).
     #[must_use]
     pub fn seq(&self) -> u64 {
         self.seq
@@ -169,11 +170,14 @@ impl Receipt {
     /// Waits until a handler has confirmed the message.
     ///
     /// # Errors
-    /// [`DeliveryFault::Rejected`] when it was given up; another fault when the delivery ended before, and the message may
-    /// be delivered by a later run from the durable queue.
+    ///
+    /// Returns [`DeliveryFault::Rejected`] if the message exhausted its attempts. Other faults mean
+    /// that the delivery terminated first; a later instance may still deliver the message from the
+    /// durable queue.
     ///
     /// # Cancellation
-    /// Dropping the future changes nothing for the message.
+    ///
+    /// Dropping the future does not affect delivery.
     pub async fn confirmed(self) -> Result<(), DeliveryFault> {
         match self.confirmed.await {
             Ok(outcome) => outcome,

@@ -1,7 +1,7 @@
-//! What all deliveries of one system share: which consumers are served, and the end of the system.
+//! Per-system delivery state: the endpoint registry and the shutdown signal.
 //!
-//! An extension of the system, made by the first delivery. One hook of the shutdown ends all tasks of deliveries, after
-//! the actors have stopped, and waits until they have written what they know.
+//! The first delivery creates this system extension. After actors have stopped, a shutdown hook
+//! stops all delivery tasks and waits for them to flush their writes.
 
 use std::any::{Any, TypeId};
 use std::collections::HashMap;
@@ -17,7 +17,8 @@ use crate::base::time;
 use crate::dispatch::task;
 use crate::system::{ActorSystem, Phase};
 
-/// One producer at one consumer: whether it is of this process, its identity, the producer's name, the message type.
+/// Identifies an endpoint: whether the consumer is local, its UID, the producer name and the
+/// message type.
 pub(super) type Key = (bool, u64, Arc<str>, TypeId);
 
 /// Ready when the system has shut down.
@@ -25,14 +26,14 @@ pub(super) type SystemEnd = Pin<Box<dyn Future<Output = ()> + Send>>;
 
 /// The deliveries of one system.
 pub(super) struct Hub {
-    /// Tasks of deliveries run where their system does, whoever starts them.
+    /// Delivery tasks run on the system's runtime, not the caller's.
     runtime: task::Handle,
     endpoints: Mutex<HashMap<Key, Box<dyn Any + Send>>>,
     ended: watch::Sender<bool>,
     /// Each task has a receiver of it.
     alive: watch::Sender<()>,
     hooked: AtomicBool,
-    /// The greatest session or life so far.
+    /// The highest session or incarnation number issued.
     newest: Mutex<u64>,
 }
 
@@ -51,7 +52,7 @@ impl Hub {
             let end = move || async move {
                 if let Some(hub) = Weak::upgrade(&all) {
                     hub.ended.send_replace(true);
-                    // Of the tasks, each has a receiver.
+                    // Wait for every task to drop its receiver.
                     hub.alive.closed().await;
                 }
             };
@@ -80,20 +81,20 @@ impl Hub {
     pub(super) fn end(&self) -> SystemEnd {
         let mut ended = self.ended.subscribe();
         Box::pin(async move {
-            // An error says that the hub is gone, which is an end as well.
+            // An error means that the hub was dropped, which also counts as shutdown.
             let _ = ended.wait_for(|ended| *ended).await;
         })
     }
 
-    /// A number that is greater than every earlier one of this system, and most likely than those of earlier systems: the
-    /// clock, if that went on.
+    /// Returns a strictly increasing number. It follows the wall clock, so it also exceeds the
+    /// numbers of earlier systems unless the clock was set back.
     pub(super) fn next_number(&self) -> u64 {
         let mut newest = self.newest.lock();
         *newest = newest.saturating_add(1).max(time::unix_millis());
         *newest
     }
 
-    /// The endpoint under `key`, if it takes connections; else the one that `make` makes.
+    /// Returns the endpoint for `key` if it is open, or creates one with `make`.
     pub(super) fn endpoint<T: Clone + Send + 'static>(
         &self,
         key: &Key,
@@ -112,7 +113,7 @@ impl Hub {
         made
     }
 
-    /// Forgets the endpoint under `key`, if `is` says that it is the one that is meant.
+    /// Removes the endpoint for `key` if it matches the predicate.
     pub(super) fn forget<T: 'static>(&self, key: &Key, is: impl FnOnce(&T) -> bool) {
         let mut endpoints = self.endpoints.lock();
         let known = endpoints.get(key).and_then(|any| any.downcast_ref::<T>());

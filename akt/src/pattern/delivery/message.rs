@@ -1,4 +1,4 @@
-//! [`Delivery`]: what a consumer's handler takes, and where a delivery begins.
+//! The [`Delivery`] envelope and related types.
 
 use std::fmt;
 use std::ops::Deref;
@@ -8,10 +8,10 @@ use crate::actor::{Accepts, ActorRef};
 use crate::base::panic::Contained;
 use crate::pattern::delivery::producer::ProducerBuilder;
 
-/// A message that is delivered reliably, as a handler takes it.
+/// A reliably delivered message, as received by a handler. Dereferences to the message.
 ///
-/// The handler confirms it by returning, or by returning `Ok(())`. An `Err`, or a panic, brings the message back, until
-/// its attempts are used up. It reads as the message.
+/// The handler confirms the message by returning `()` or `Ok(())`. After an `Err` or a panic, the
+/// message is redelivered until its attempts are exhausted.
 ///
 /// ```
 /// # #[cfg(feature = "macros")] {
@@ -47,28 +47,29 @@ pub struct Delivery<M> {
     attempt: u32,
 }
 
-/// A message as deliveries keep it. Whoever lets go of it last drops a value of the user, which may panic.
+/// A retained message. Dropping the last reference runs user code, which may panic.
 pub(super) type Kept<M> = Contained<Arc<M>>;
 
-/// Names a message: every delivery of it has an equal one, and no other message has.
+/// A unique message ID that is stable across redeliveries.
 ///
-/// A consumer that keeps the ids of what it has done together with what it did, in one transaction, handles each message
-/// exactly once whatever crashes.
+/// For exactly-once processing across crashes, store the ID in the same transaction as the
+/// message's effects and skip IDs already stored.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct DeliveryId {
     /// The producer's name.
     pub producer: Arc<str>,
-    /// What the number belongs to: a durable queue, or one run of a producer without one.
+    /// The scope of the sequence number: a durable queue, or one instance of a non-durable
+    /// producer.
     pub log: u64,
-    /// The number; the first message of a log has 1.
+    /// The sequence number, starting at 1 in each log.
     pub seq: u64,
 }
 
 impl<M: Send + Sync + 'static> Delivery<M> {
-    /// A delivery to `consumer`, ready to be named, set and started.
+    /// Returns a builder for a producer that delivers to `consumer`.
     ///
-    /// The consumer has a `#[handler(message)]` that takes a `Delivery<M>` and returns nothing or a `Result<(), E>` whose
-    /// error can be shown.
+    /// The consumer needs a `#[handler(message)]` that takes a `Delivery<M>` and returns `()` or
+    /// `Result<(), E>` where `E: Display`.
     pub fn to<P>(consumer: &ActorRef<P>) -> ProducerBuilder<M, P>
     where
         P: Accepts<Self, Ok = ()> + Send,
@@ -87,26 +88,26 @@ impl<M> Delivery<M> {
         }
     }
 
-    /// Which message this is.
+    /// Returns the message's ID.
     #[must_use]
     pub fn id(&self) -> &DeliveryId {
         &self.id
     }
 
-    /// How often this message was handed to a handler, this time included; 1 at first. Counted anew when the consumer's
-    /// node, or the pool, starts anew.
+    /// Returns the attempt number, starting at 1. It resets when the consumer's node or the pool
+    /// restarts.
     #[must_use]
     pub fn attempt(&self) -> u32 {
         self.attempt
     }
 
-    /// The message, shared with whoever would deliver it again.
+    /// Returns the message, which is shared with the producer for redelivery.
     #[must_use]
     pub fn message(&self) -> &Arc<M> {
         &self.message
     }
 
-    /// The message by value: a clone, as long as it may have to be delivered again.
+    /// Returns the message by value, cloning it if it is still retained for redelivery.
     #[must_use]
     pub fn into_message(self) -> M
     where
@@ -134,15 +135,15 @@ impl<M: fmt::Debug> fmt::Debug for Delivery<M> {
     }
 }
 
-/// A message that was given up: its attempts are used up. What the dead-letter hook takes.
+/// A message that exhausted its attempts, as passed to the `on_rejected` hook.
 pub struct Rejected<M> {
     /// The message.
     pub message: Arc<M>,
-    /// Which one it is.
+    /// The message's ID.
     pub id: DeliveryId,
-    /// How often it was handed to a handler; 0 if it never could be.
+    /// The number of attempts made, or 0 if the message never reached a handler.
     pub attempts: u32,
-    /// What the last attempt ended with.
+    /// The error from the last attempt.
     pub reason: Arc<str>,
 }
 

@@ -1,4 +1,4 @@
-//! What producers and work pools can be set to alike.
+//! Options shared by producers and work pools.
 
 use std::fmt;
 use std::sync::Arc;
@@ -13,7 +13,7 @@ use crate::pattern::delivery::DeliveryStartError;
 use crate::pattern::delivery::front::Hook;
 use crate::pattern::delivery::queue::AnyQueue;
 
-/// Options, as they are set.
+/// The configured options.
 pub(super) struct Options<M> {
     pub(super) name: Option<String>,
     pub(super) window: usize,
@@ -41,7 +41,7 @@ impl<M> Options<M> {
         self.window = messages.clamp(1, DELIVERY_WINDOW_MAX);
     }
 
-    /// The name that was given, if it may be one.
+    /// Validates and returns the configured name.
     pub(super) fn valid_name(&self) -> Result<Option<Arc<str>>, DeliveryStartError> {
         match &self.name {
             None => Ok(None),
@@ -57,7 +57,7 @@ impl<M> Options<M> {
     }
 }
 
-/// The name of a producer that was given none, by its log.
+/// Derives a name for an unnamed producer from its log ID.
 pub(super) fn unnamed(log: u64) -> Arc<str> {
     Arc::from(format!("${}", base36(log)))
 }

@@ -1,4 +1,4 @@
-//! Work pulling: the builder of a pool, and its handle.
+//! The builder and handle of a work-pulling pool.
 
 use std::fmt;
 
@@ -21,54 +21,60 @@ use crate::pattern::delivery::{
 };
 use crate::system::ActorSystem;
 
-/// A pool of workers, ready to be started; made by [`WorkPool::named`].
+/// A builder for a work pool, returned by [`WorkPool::named`].
 #[must_use = "nothing is delivered until this is started with `.start(&system)`"]
 pub struct WorkPoolBuilder<M> {
     options: Options<M>,
 }
 
 impl<M: Send + Sync + 'static> WorkPoolBuilder<M> {
-    /// How many jobs may be accepted and not confirmed; [`DELIVERY_WINDOW`](crate::base::limits::DELIVERY_WINDOW) unless
-    /// set, at least 1, at most [`DELIVERY_WINDOW_MAX`](crate::base::limits::DELIVERY_WINDOW_MAX).
+    /// Sets the maximum number of unconfirmed jobs, from 1 to
+    /// [`DELIVERY_WINDOW_MAX`](crate::base::limits::DELIVERY_WINDOW_MAX). Defaults to
+    /// [`DELIVERY_WINDOW`](crate::base::limits::DELIVERY_WINDOW).
     pub fn window(mut self, jobs: usize) -> Self {
         self.options.set_window(jobs);
         self
     }
 
-    /// How often a job is handled, by whichever workers, before it is given up;
-    /// [`DELIVERY_ATTEMPTS`](crate::base::limits::DELIVERY_ATTEMPTS) unless set, at least 1.
+    /// Sets the maximum attempts per job across all workers (at least 1). Defaults to
+    /// [`DELIVERY_ATTEMPTS`](crate::base::limits::DELIVERY_ATTEMPTS).
     pub fn attempts(mut self, attempts: u32) -> Self {
         self.options.attempts = attempts.max(1);
         self
     }
 
-    /// How long to wait before the next attempt; [`DELIVERY_RETRY`](crate::base::limits::DELIVERY_RETRY) unless set.
+    /// Sets the backoff between attempts. Defaults to
+    /// [`DELIVERY_RETRY`](crate::base::limits::DELIVERY_RETRY).
     pub fn retry(mut self, backoff: Backoff) -> Self {
         self.options.retry = backoff;
         self
     }
 
-    /// Keeps jobs in `queue` from when they are accepted until they are confirmed. The next pool with the same queue
-    /// begins with those that were not, and fences this one.
+    /// Stores jobs in `queue` until they are confirmed. The next pool that uses the queue fences
+    /// this one and resumes its unconfirmed jobs.
     pub fn durable(mut self, queue: impl DurableQueue<M>) -> Self {
         self.options.queue = Some(Box::new(queue));
         self
     }
 
-    /// Gives jobs whose attempts are used up to `hook`, before the durable queue forgets them: at least once. It must not
-    /// block. Without a hook they are logged.
+    /// Sets a hook for jobs that exhaust their attempts. By default they are logged.
+    ///
+    /// The hook runs at least once per job, before removal from the durable queue. It must not
+    /// block.
     pub fn on_rejected(mut self, hook: impl FnMut(Rejected<M>) + Send + 'static) -> Self {
         self.options.hook = Some(Contained::new(Box::new(hook)));
         self
     }
 
-    /// Starts the pool, without workers.
+    /// Starts the pool with no workers.
     ///
     /// # Errors
-    /// When the name is not valid, the queue cannot be loaded, or the system has shut down.
+    ///
+    /// Fails if the name is invalid, the queue cannot be loaded or the system has shut down.
     ///
     /// # Cancellation
-    /// Dropping the future may leave the queue loaded: the pool before is fenced then.
+    ///
+    /// If the future is dropped, the queue may already be loaded, which fences the previous pool.
     pub async fn start(self, system: &ActorSystem) -> Result<WorkPool<M>, DeliveryStartError> {
         let given = self.options.valid_name()?;
         let hub = Hub::of(system);
@@ -119,13 +125,14 @@ impl<M> fmt::Debug for WorkPoolBuilder<M> {
     }
 }
 
-/// Jobs for many workers, each done at least once by one of them. Cheap to clone; all clones are the same pool.
+/// A pool that delivers each job to one of its workers, at least once. Clones are cheap and share
+/// the pool.
 ///
-/// A worker is any actor with a `#[handler(message)]` for `Delivery<M>`, as of a [`Producer`](super::Producer). It gets
-/// jobs as it confirms them, so a slow one gets fewer. Jobs of a worker that fails, or stops, go to others. There is no
-/// order between jobs.
+/// As with a [`Producer`](super::Producer), a worker is any actor with a `#[handler(message)]` for
+/// `Delivery<M>`. Workers receive new jobs as they confirm earlier ones, so slow workers get fewer.
+/// If a worker fails or stops, its jobs are reassigned. Jobs are unordered.
 ///
-/// When the last clone is dropped, what was accepted is still done, and then the pool ends.
+/// After the last clone is dropped, the pool completes its accepted jobs and terminates.
 ///
 /// ```
 /// # #[cfg(feature = "macros")] {
@@ -167,24 +174,28 @@ pub struct WorkPool<M> {
 }
 
 impl<M: Send + Sync + 'static> WorkPool<M> {
-    /// A pool of that name, ready to be set and started. The name is part of each job's
-    /// [`DeliveryId`](super::DeliveryId).
+    /// Returns a builder for a pool with the given name.
     ///
-    /// 1 to 256 bytes, without control characters.
+    /// The name is part of each job's [`DeliveryId`](super::DeliveryId). It must be 1 to 256 bytes
+    /// without control characters.
     pub fn named(name: impl Into<String>) -> WorkPoolBuilder<M> {
         let mut options = Options::new();
         options.name = Some(name.into());
         WorkPoolBuilder { options }
     }
 
-    /// Adds a worker, which may have [`DELIVERY_DEMAND`](crate::base::limits::DELIVERY_DEMAND) jobs at once. Adding it
-    /// again changes nothing, however busy it is. It leaves when it stops.
+    /// Adds a worker with up to [`DELIVERY_DEMAND`](crate::base::limits::DELIVERY_DEMAND) jobs in
+    /// flight.
+    ///
+    /// Repeating the call has no effect. The worker is removed when it stops.
     ///
     /// # Errors
-    /// Why the pool has ended, or [`DeliveryFault::PoolFull`].
+    ///
+    /// Returns [`DeliveryFault::PoolFull`] or the reason the pool terminated.
     ///
     /// # Cancellation
-    /// The worker may be added also when the future is dropped.
+    ///
+    /// The worker may be added even if the future is dropped.
     pub async fn add<P>(&self, worker: &ActorRef<P>) -> Result<(), DeliveryFault>
     where
         P: Accepts<Delivery<M>, Ok = ()> + Send,
@@ -193,14 +204,17 @@ impl<M: Send + Sync + 'static> WorkPool<M> {
         self.add_with(worker, DELIVERY_DEMAND).await
     }
 
-    /// Adds a worker that may have `demand` jobs at once, at least 1; or changes how many it may have, with those that it
-    /// has counted. That holds also for one that was removed and has not finished.
+    /// Adds a worker with up to `demand` jobs in flight (at least 1), or updates its demand.
+    ///
+    /// Jobs already assigned count toward the demand, even if the worker was removed in between.
     ///
     /// # Errors
-    /// As [`add`](Self::add).
+    ///
+    /// See [`add`](Self::add).
     ///
     /// # Cancellation
-    /// As [`add`](Self::add).
+    ///
+    /// See [`add`](Self::add).
     pub async fn add_with<P>(
         &self,
         worker: &ActorRef<P>,
@@ -225,10 +239,12 @@ impl<M: Send + Sync + 'static> WorkPool<M> {
         Err(self.sender.ended().await)
     }
 
-    /// Gives a worker no more jobs. It finishes those that it has. Does nothing if it is no worker.
+    /// Removes a worker, which still completes its assigned jobs. Does nothing if it is not in the
+    /// pool.
     ///
     /// # Cancellation
-    /// The worker may be removed also when the future is dropped.
+    ///
+    /// The worker may be removed even if the future is dropped.
     pub async fn remove<P>(&self, worker: &ActorRef<P>)
     where
         P: Accepts<Delivery<M>, Ok = ()> + Send,
@@ -236,58 +252,69 @@ impl<M: Send + Sync + 'static> WorkPool<M> {
         let (answer, answered) = oneshot::channel();
         let key = (worker.is_local(), worker.uid());
         if self.staff.send(Staff::Remove { key, answer }).await.is_ok() {
-            // An error says that the pool has ended, which has no workers.
+            // An error means that the pool has terminated and has no workers.
             let _ = answered.await;
         }
     }
 
-    /// Sends a job: waits for room in the window, and until the job is stored if there is a durable queue. That there is
-    /// no worker yet is no error.
+    /// Submits a job, waiting for window capacity and for the durable queue, if any, to store it.
+    /// Succeeds even if the pool has no workers.
     ///
     /// # Errors
-    /// When the pool has ended, or the job cannot be stored. Gives it back if it surely was not accepted.
+    ///
+    /// Fails if the pool has terminated or the job cannot be stored. The error contains the job if
+    /// it was definitely not accepted.
     ///
     /// # Cancellation
-    /// While it waits for room, dropping the future sends nothing; later the job may be sent.
+    ///
+    /// Nothing is sent if the future is dropped while waiting for capacity. After that, the job may
+    /// be sent.
     pub async fn send(&self, job: M) -> Result<Receipt, SendError<M>> {
         self.sender.send(job).await
     }
 
-    /// How many jobs are accepted, or being stored, and not confirmed.
+    /// Returns the number of unconfirmed jobs, including those being stored.
     #[must_use]
     pub fn unconfirmed(&self) -> usize {
         self.sender.unconfirmed()
     }
 
-    /// Waits until every job that was accepted before is confirmed or given up.
+    /// Waits until all previously accepted jobs are confirmed or rejected.
     ///
     /// # Errors
-    /// Why the pool ended before.
+    ///
+    /// Fails if the pool terminates first.
     ///
     /// # Cancellation
-    /// Dropping the future only stops the waiting.
+    ///
+    /// Dropping the future does not affect the pool.
     pub async fn flush(&self) -> Result<(), DeliveryFault> {
         self.sender.flush().await
     }
 
-    /// Ends the pool now, for all clones, and says how many jobs are not confirmed. Those are in the durable queue for the
-    /// next pool, if there is one; else they are lost, so [`flush`](Self::flush) first.
+    /// Stops the pool for all clones and returns the number of unconfirmed jobs.
+    ///
+    /// Those jobs remain in the durable queue. Without one they are lost, so call
+    /// [`flush`](Self::flush) first.
     ///
     /// # Cancellation
-    /// The pool ends also when the future is dropped, once it was polled.
+    ///
+    /// Once the future has been polled, the pool stops even if it is dropped.
     pub async fn stop(&self) -> usize {
         self.sender.stop().await
     }
 
-    /// Waits until the pool has ended, and says why: it was stopped or fenced, its queue failed, or the system shut down.
+    /// Waits for the pool to terminate and returns the reason: a stop, fencing, a queue failure or
+    /// system shutdown.
     ///
     /// # Cancellation
-    /// Dropping the future only stops the waiting.
+    ///
+    /// Dropping the future does not affect the pool.
     pub async fn ended(&self) -> DeliveryFault {
         self.sender.ended().await
     }
 
-    /// The pool's name.
+    /// Returns the pool's name.
     #[must_use]
     pub fn name(&self) -> &str {
         self.sender.name()

@@ -1,4 +1,4 @@
-//! The task behind a work pool: it drives `proto::WorkQueue` between the front and the tasks of the workers.
+//! The work pool task, which drives `proto::WorkQueue` between the front end and the worker tasks.
 
 use std::collections::BTreeMap;
 use std::future::{Ready, poll_fn, ready};
@@ -19,10 +19,10 @@ use crate::pattern::delivery::proto::{Outcome, Verdict, WorkQueue, WorkerId};
 use crate::pattern::delivery::timer::Timer;
 use crate::pattern::delivery::worker::{Ended, FromWorker, Hire, Jobs};
 
-/// Who a worker is: whether it is of this process, and its identity.
+/// Identifies a worker by whether it is local and by its UID.
 type WorkerKey = (bool, u64);
 
-/// A change among the workers.
+/// A request to add or remove a worker.
 pub(super) enum Staff<M> {
     Add {
         key: WorkerKey,
@@ -36,7 +36,7 @@ pub(super) enum Staff<M> {
     },
 }
 
-/// A worker, as the pool knows it.
+/// The pool's handle to a worker.
 struct Hand<M> {
     key: WorkerKey,
     jobs: Jobs<M>,
@@ -50,7 +50,7 @@ pub(super) struct PoolTask<M> {
     deserted: bool,
     ids: BTreeMap<WorkerKey, WorkerId>,
     workers: BTreeMap<WorkerId, Hand<M>>,
-    /// The ends of their tasks.
+    /// Completion signals of the worker tasks.
     ends: FuturesUnordered<Join<Ready<WorkerId>, Ended>>,
     hired: u64,
     to_pool: mpsc::Sender<FromWorker>,
@@ -120,7 +120,7 @@ impl<M: Send + Sync + 'static> PoolTask<M> {
                 Input::Front(FrontEvent::Changed) | Input::Timer => {}
             }
         };
-        // Workers finish what they have; nobody counts it any more.
+        // Workers complete their assigned jobs, but the outcomes are not recorded.
         drop(self.workers);
         drop(self.from_workers);
         drop(self.changes);
@@ -161,7 +161,7 @@ impl<M: Send + Sync + 'static> PoolTask<M> {
                 self.forget_finished(worker);
             }
             FromWorker::Stopped(worker) => {
-                // Added again, it is asked anew whether it has stopped.
+                // If the worker is added again, a new task rechecks whether it has stopped.
                 self.queue.remove_worker(worker);
                 self.forget(worker);
             }
@@ -205,7 +205,7 @@ impl<M: Send + Sync + 'static> PoolTask<M> {
             hand.is_some_and(|hand| !hand.jobs.is_closed())
         });
         if let Some(id) = known {
-            // What it has counts, so that being added again and again gives it no more than it demands.
+            // Reuse the ID so that assigned jobs still count toward the demand.
             self.queue.add_worker(id, demand);
             return Ok(());
         }
@@ -223,7 +223,7 @@ impl<M: Send + Sync + 'static> PoolTask<M> {
         Ok(())
     }
 
-    /// Lets the task of a worker end when it has finished what it has.
+    /// Closes a worker's job channel, so its task exits after completing its jobs.
     fn forget(&mut self, id: WorkerId) {
         if let Some(hand) = self.workers.remove(&id)
             && self.ids.get(&hand.key) == Some(&id)
@@ -238,9 +238,9 @@ impl<M: Send + Sync + 'static> PoolTask<M> {
         }
     }
 
-    /// The task of a worker has ended. Unless it has finished, it has panicked, and what it had goes to others.
+    /// Handles the exit of a worker task. If it panicked, its remaining jobs are reassigned.
     fn lose(&mut self, id: WorkerId) {
-        // What it has said before it ended is there.
+        // Process the outcomes it sent before exiting.
         while let Ok(said) = self.from_workers.try_recv() {
             self.hear(said);
         }
@@ -255,7 +255,7 @@ impl<M: Send + Sync + 'static> PoolTask<M> {
             let hand = self.workers.get(&worker);
             let sent = hand.map(|hand| hand.jobs.try_send(assignment));
             if !matches!(sent, Some(Ok(()))) {
-                // Its task has ended, which is heard soon: then others get the rest.
+                // The task has exited. `lose` will reassign its other jobs.
                 self.queue.remove_worker(worker);
                 self.queue
                     .handle_outcome(now, worker, seq, Outcome::NotHandled);

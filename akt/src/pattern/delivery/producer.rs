@@ -1,4 +1,4 @@
-//! Point to point: the builder of a producer, and its handle.
+//! The builder and handle of a point-to-point producer.
 
 use std::fmt;
 use std::sync::Arc;
@@ -27,7 +27,7 @@ use crate::pattern::delivery::{
 use crate::system::ActorSystem;
 use crate::wire::{AlignedBuffer, Wire};
 
-/// A reliable delivery to one consumer, ready to be started; made by [`Delivery::to`].
+/// A builder for a reliable producer with one consumer, returned by [`Delivery::to`].
 #[must_use = "nothing is delivered until this is started with `.start(&system)`"]
 pub struct ProducerBuilder<M, P> {
     consumer: ActorRef<P>,
@@ -37,7 +37,7 @@ pub struct ProducerBuilder<M, P> {
     chunks: Option<Chunks<M>>,
 }
 
-/// How messages are cut into chunks of a size, if they have no more bytes than a limit, and joined again.
+/// The chunk size and the functions that split and reassemble messages.
 struct Chunks<M> {
     size: usize,
     cut: fn(&M, usize, usize) -> Parts,
@@ -60,69 +60,75 @@ where
         }
     }
 
-    /// Names the producer, for the consumer and for its runs: one that starts takes over from the one before it, which
-    /// is fenced. Without a name it has one that no other producer has: made from its durable queue, which its next run
-    /// shares, or new for each run.
+    /// Sets the name that identifies the producer to its consumer. A new instance fences the
+    /// previous one with the same name.
     ///
-    /// 1 to 256 bytes, without control characters.
+    /// The name must be 1 to 256 bytes without control characters. The default is unique to the
+    /// durable queue or, without a queue, to this instance.
     pub fn named(mut self, name: impl Into<String>) -> Self {
         self.options.name = Some(name.into());
         self
     }
 
-    /// How many messages may be accepted and not confirmed; [`DELIVERY_WINDOW`](crate::base::limits::DELIVERY_WINDOW)
-    /// unless set, at least 1, at most [`DELIVERY_WINDOW_MAX`](crate::base::limits::DELIVERY_WINDOW_MAX). Both sides keep
-    /// as many.
+    /// Sets the maximum number of unconfirmed messages buffered on each side, from 1 to
+    /// [`DELIVERY_WINDOW_MAX`](crate::base::limits::DELIVERY_WINDOW_MAX). Defaults to
+    /// [`DELIVERY_WINDOW`](crate::base::limits::DELIVERY_WINDOW).
     pub fn window(mut self, messages: usize) -> Self {
         self.options.set_window(messages);
         self
     }
 
-    /// How many messages may be in the consumer's mailbox at once; 1 unless set, at most the window.
+    /// Sets how many messages may be in the consumer's mailbox at once, up to the window size.
     ///
-    /// With 1, messages are handled in order whatever fails. With more, the consumer does not wait for the next message,
-    /// and one that fails is handled again *after* those that were in the mailbox already.
+    /// The default of 1 preserves order across failures. Higher values keep the consumer busy, but
+    /// a failed message is retried *after* those already in the mailbox.
     pub fn in_flight(mut self, messages: usize) -> Self {
         self.in_flight = messages.max(1);
         self
     }
 
-    /// How often a message is handled before it is given up; [`DELIVERY_ATTEMPTS`](crate::base::limits::DELIVERY_ATTEMPTS)
-    /// unless set, at least 1. Until then, those behind it wait.
+    /// Sets the maximum attempts per message (at least 1). Later messages wait during retries.
+    /// Defaults to [`DELIVERY_ATTEMPTS`](crate::base::limits::DELIVERY_ATTEMPTS).
     pub fn attempts(mut self, attempts: u32) -> Self {
         self.options.attempts = attempts.max(1);
         self
     }
 
-    /// How long to wait before the next attempt; [`DELIVERY_RETRY`](crate::base::limits::DELIVERY_RETRY) unless set.
+    /// Sets the backoff between attempts. Defaults to
+    /// [`DELIVERY_RETRY`](crate::base::limits::DELIVERY_RETRY).
     pub fn retry(mut self, backoff: Backoff) -> Self {
         self.options.retry = backoff;
         self
     }
 
-    /// How long to wait for a sign of life of a message before it is sent again;
-    /// [`DELIVERY_RESEND`](crate::base::limits::DELIVERY_RESEND) unless set.
+    /// Sets the backoff for retransmitting unacknowledged messages. Defaults to
+    /// [`DELIVERY_RESEND`](crate::base::limits::DELIVERY_RESEND).
     pub fn resend(mut self, backoff: Backoff) -> Self {
         self.options.resend = backoff;
         self
     }
 
-    /// Keeps messages in `queue` from when they are accepted until they are confirmed. The next run of a producer with
-    /// the same queue begins with those that were not.
+    /// Stores messages in `queue` until they are confirmed. The next producer that uses the queue
+    /// starts with the unconfirmed ones.
     pub fn durable(mut self, queue: impl DurableQueue<M>) -> Self {
         self.options.queue = Some(Box::new(queue));
         self
     }
 
-    /// Gives messages whose attempts are used up to `hook`, before the durable queue forgets them: at least once. It must
-    /// not block. Without a hook they are logged.
+    /// Sets a hook for messages that exhaust their attempts. By default they are logged.
+    ///
+    /// The hook runs at least once per message, before removal from the durable queue. It must not
+    /// block.
     pub fn on_rejected(mut self, hook: impl FnMut(Rejected<M>) + Send + 'static) -> Self {
         self.options.hook = Some(Contained::new(Box::new(hook)));
         self
     }
 
-    /// Lets messages travel as bytes, those of more than `bytes` in chunks of at most as many, so that a large message
-    /// delays no other traffic. Between 1 KiB and 1 MiB; how large a message may be says [`max_message_size`](Self::max_message_size).
+    /// Serializes messages and splits large ones into chunks of at most `bytes`, so that they do
+    /// not delay other traffic.
+    ///
+    /// `bytes` is clamped to between 1 KiB and 1 MiB. [`max_message_size`](Self::max_message_size)
+    /// limits the total size.
     pub fn chunked(mut self, bytes: usize) -> Self
     where
         M: Wire,
@@ -150,10 +156,12 @@ where
         self
     }
 
-    /// How many bytes a message may have that travels in [chunks](Self::chunked);
-    /// [16 MiB](crate::base::limits::DELIVERY_MESSAGE_BYTES) unless set, between 1 KiB and
-    /// [64 MiB](crate::base::limits::WIRE_MESSAGE_BYTES). A larger one is given back. While it is joined, the consumer has it
-    /// in memory twice.
+    /// Sets the maximum size of a [chunked](Self::chunked) message, from 1 KiB to [64
+    /// MiB](crate::base::limits::WIRE_MESSAGE_BYTES). Defaults to [16
+    /// MiB](crate::base::limits::DELIVERY_MESSAGE_BYTES).
+    ///
+    /// Larger messages are returned to the sender. During reassembly, the consumer holds two copies
+    /// in memory.
     pub fn max_message_size(mut self, bytes: usize) -> Self {
         self.max_message_size = bytes.clamp(DELIVERY_CHUNK_BYTES_MIN, WIRE_MESSAGE_BYTES);
         self
@@ -164,14 +172,17 @@ where
         self.max_message_size(bytes)
     }
 
-    /// Starts the delivery: loads the queue, if there is one, and takes over from the run before.
+    /// Starts the producer, loading the durable queue, if any, and fencing the previous instance.
     ///
     /// # Errors
-    /// When the name is not valid, the queue cannot be loaded, or the system has shut down. A consumer that has stopped is
-    /// told by the first message.
+    ///
+    /// Fails if the name is invalid, the queue cannot be loaded or the system has shut down. A
+    /// stopped consumer is reported with the first message instead.
     ///
     /// # Cancellation
-    /// Dropping the future may leave the queue loaded: the run before is fenced then.
+    ///
+    /// If the future is dropped, the queue may already be loaded, which fences the previous
+    /// instance.
     pub async fn start(self, system: &ActorSystem) -> Result<Producer<M>, DeliveryStartError> {
         let given = self.options.valid_name()?;
         let hub = Hub::of(system);
@@ -186,7 +197,7 @@ where
                 (Some(ledger), loaded)
             }
         };
-        // Runs of a producer without a name are known by their queue.
+        // An unnamed producer is identified by its queue.
         let name = given.unwrap_or_else(|| unnamed(loaded.log));
         loaded.log_unreadable(&name);
         let limit = self.max_message_size;
@@ -251,85 +262,97 @@ impl<M, P> fmt::Debug for ProducerBuilder<M, P> {
     }
 }
 
-/// The producer of a reliable delivery. Cheap to clone; all clones are the same producer.
+/// The sending handle of a reliable delivery. Clones are cheap and share the producer.
 ///
-/// When the last one is dropped, what was accepted is still delivered, and then the delivery ends.
+/// After the last clone is dropped, the producer delivers its accepted messages and terminates.
 pub struct Producer<M> {
     sender: Sender<M>,
 }
 
 impl<M: Send + Sync + 'static> Producer<M> {
-    /// Sends a message: waits for room in the window, and until the message is stored if there is a durable queue.
+    /// Sends a message, waiting for window capacity and for the durable queue, if any, to store it.
     ///
     /// # Errors
-    /// When the delivery has ended, or the message cannot be stored or cut. Gives the message back if it surely was not
-    /// accepted.
+    ///
+    /// Fails if the producer has terminated or the message cannot be stored or chunked. The error
+    /// contains the message if it was definitely not accepted.
     ///
     /// # Ordering
-    /// Messages of one task that awaits each send are handled in that order. Those who wait for room get it in the order
-    /// in which they came.
+    ///
+    /// Sequential sends from one task are handled in order. Waiting senders get capacity in FIFO
+    /// order.
     ///
     /// # Cancellation
-    /// While it waits for room, dropping the future sends nothing; later the message may be sent.
+    ///
+    /// Nothing is sent if the future is dropped while waiting for capacity. After that, the message
+    /// may be sent.
     pub async fn send(&self, message: M) -> Result<Receipt, SendError<M>> {
         self.sender.send(message).await
     }
 
-    /// Sends a message and waits until a handler has confirmed it: [`send`](Self::send) and [`Receipt::confirmed`].
+    /// Sends a message and waits until a handler confirms it.
     ///
     /// # Errors
-    /// As for both.
+    ///
+    /// Returns the error of [`send`](Self::send) or [`Receipt::confirmed`].
     ///
     /// # Cancellation
-    /// As for both.
+    ///
+    /// Same as `send`. An accepted message is delivered even if the future is dropped.
     pub async fn send_confirmed(&self, message: M) -> Result<(), SendError<M>> {
         let receipt = self.sender.send(message).await?;
         let confirmed = receipt.confirmed().await;
         confirmed.map_err(|fault| SendError::new(fault, None))
     }
 
-    /// How many messages are accepted, or being stored, and not confirmed.
+    /// Returns the number of unconfirmed messages, including those being stored.
     #[must_use]
     pub fn unconfirmed(&self) -> usize {
         self.sender.unconfirmed()
     }
 
-    /// Waits until everything that was accepted before is confirmed or given up.
+    /// Waits until all previously accepted messages are confirmed or rejected.
     ///
     /// # Errors
-    /// Why the delivery ended before.
+    ///
+    /// Fails if the producer terminates first.
     ///
     /// # Cancellation
-    /// Dropping the future only stops the waiting.
+    ///
+    /// Dropping the future does not affect delivery.
     pub async fn flush(&self) -> Result<(), DeliveryFault> {
         self.sender.flush().await
     }
 
-    /// Ends the delivery now, for all clones, and says how many messages are not confirmed. Those are in the durable queue
-    /// for the next run, if there is one; else they are lost, so [`flush`](Self::flush) first.
+    /// Stops the producer for all clones and returns the number of unconfirmed messages.
+    ///
+    /// Those messages remain in the durable queue. Without one they are lost, so call
+    /// [`flush`](Self::flush) first.
     ///
     /// # Cancellation
-    /// The delivery ends also when the future is dropped, once it was polled.
+    ///
+    /// Once the future has been polled, the producer stops even if it is dropped.
     pub async fn stop(&self) -> usize {
         self.sender.stop().await
     }
 
-    /// Waits until the delivery has ended, and says why. It ends when the consumer has stopped for good, when it is
-    /// stopped, fenced, its queue fails, or the system shuts down.
+    /// Waits for the producer to terminate and returns the reason: consumer termination, a stop,
+    /// fencing, a queue failure or system shutdown.
     ///
     /// # Cancellation
-    /// Dropping the future only stops the waiting.
+    ///
+    /// Dropping the future does not affect delivery.
     pub async fn ended(&self) -> DeliveryFault {
         self.sender.ended().await
     }
 
-    /// The producer's name.
+    /// Returns the producer's name.
     #[must_use]
     pub fn name(&self) -> &str {
         self.sender.name()
     }
 
-    /// The epoch of this run: later runs of the same name have a greater one.
+    /// Returns this instance's epoch. Later instances with the same name have higher epochs.
     #[must_use]
     pub fn epoch(&self) -> u64 {
         self.sender.epoch()

@@ -1,4 +1,5 @@
-//! The task behind a producer: it drives `proto::Producer` between the front and the link to the consumer's endpoint.
+//! The producer task, which drives `proto::Producer` between the front end and the consumer's
+//! endpoint.
 
 use std::future::{Future, poll_fn};
 use std::pin::Pin;
@@ -16,7 +17,7 @@ use crate::pattern::delivery::message::Kept;
 use crate::pattern::delivery::proto::{Event, Producer as Proto, ToProducer};
 use crate::pattern::delivery::timer::Timer;
 
-/// Gives what a queue holds to the state machine; numbers between that are through are closed.
+/// Restores stored messages into the state machine, marking sequence gaps as settled.
 pub(super) fn resume<M>(
     proto: &mut Proto<Kept<M>>,
     unconfirmed: Vec<(u64, Kept<M>)>,
@@ -27,7 +28,7 @@ pub(super) fn resume<M>(
         while proto.next() < seq {
             proto.offer_closed();
         }
-        // A message that was accepted can be cut; with another limit today it travels whole.
+        // Chunking can fail if the size limit has changed. The message is then sent whole.
         let parts = cut.and_then(|cut| cut(&message).ok().flatten());
         proto.offer(message, parts);
     }
@@ -36,7 +37,7 @@ pub(super) fn resume<M>(
     }
 }
 
-/// Waits for room on the link.
+/// Waits for capacity on the link.
 type Room = Pin<Box<dyn Future<Output = ()> + Send>>;
 
 pub(super) struct ProducerTask<M> {
@@ -54,7 +55,7 @@ pub(super) struct ProducerTask<M> {
 enum Input<M> {
     Answer(Option<ToProducer>),
     Front(FrontEvent<M>),
-    /// There is room on the link; or there is no link any more.
+    /// The link has capacity or is closed.
     Room,
     SystemEnded,
     Timer,
@@ -93,10 +94,10 @@ impl<M: Send + Sync + 'static> ProducerTask<M> {
         };
         self.proto.end();
         while let Some(frame) = self.proto.poll_transmit(time::now()) {
-            // An endpoint that hears no goodbye forgets a silent producer in time.
+            // If the goodbye frame is lost, the endpoint eventually times out.
             let _ = self.link.try_send(ToEndpoint::Frame(frame));
         }
-        // The endpoint must not wait for anybody who has stopped listening.
+        // Close the channel so that the endpoint does not block on it.
         drop(self.answers);
         self.front.end(fault).await;
     }
@@ -121,7 +122,7 @@ impl<M: Send + Sync + 'static> ProducerTask<M> {
             .map(|()| Input::Timer)
     }
 
-    /// Takes an input; why to end, if it is the last one.
+    /// Handles an input. Returns a fault if the task must terminate.
     fn take(&mut self, input: Input<M>) -> Option<DeliveryFault> {
         match input {
             Input::SystemEnded => return Some(DeliveryFault::SystemStopped),
@@ -132,7 +133,7 @@ impl<M: Send + Sync + 'static> ProducerTask<M> {
                 }
                 return self.events();
             }
-            // An endpoint that ends says why, unless it panics or ends with the system.
+            // An endpoint closes without a final frame only on panic or system shutdown.
             Input::Answer(None) => {
                 return Some(if self.hub.has_ended() {
                     DeliveryFault::SystemStopped
@@ -153,7 +154,7 @@ impl<M: Send + Sync + 'static> ProducerTask<M> {
             }
             Input::Front(FrontEvent::Changed) => {}
             Input::Front(FrontEvent::End(fault)) => return Some(fault),
-            // Without a link, the answers end as well.
+            // A closed link is detected through `answers`.
             Input::Room => self.room = None,
             Input::Timer => self.proto.handle_timeout(time::now()),
         }
@@ -178,7 +179,7 @@ impl<M: Send + Sync + 'static> ProducerTask<M> {
         None
     }
 
-    /// Sends what there is to send, as long as the link has room.
+    /// Sends pending frames while the link has capacity.
     fn transmit(&mut self) {
         let now = time::now();
         while self.room.is_none() {
@@ -190,7 +191,7 @@ impl<M: Send + Sync + 'static> ProducerTask<M> {
             let Some(frame) = self.proto.poll_transmit(now) else {
                 return;
             };
-            // A frame that finds no room is lost, as on any link: the timer sends it again.
+            // A frame dropped by a full link is retransmitted on timeout.
             let _ = self.link.try_send(ToEndpoint::Frame(frame));
         }
     }

@@ -1,8 +1,8 @@
-//! The port to a durable queue, and the queue in memory.
+//! The durable queue trait and its in-memory implementation.
 //!
-//! A queue keeps what was accepted until it is confirmed, so that the next run of the producer can go on. It is written
-//! in batches: one write stores what is new *and* forgets what was confirmed, so a steady flow costs less than one round
-//! trip for each message, and nothing waits for the confirmation of another.
+//! A queue stores accepted messages until they are confirmed, so that a restarted producer can
+//! resume. Each write both stores new messages and deletes confirmed ones. A steady flow therefore
+//! costs less than one round trip per message, and no write waits for a confirmation.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -18,24 +18,24 @@ use crate::pattern::delivery::QueueError;
 use crate::pattern::delivery::message::Kept;
 use crate::wire::EncodeError;
 
-/// What a queue holds when it is loaded.
+/// The contents of a durable queue at load time.
 #[non_exhaustive]
 pub struct Loaded<M> {
-    /// Names the queue for ever, and differs from every other queue: a queue that is made anew has a new one.
+    /// The queue's permanent, unique ID. A recreated queue gets a new one.
     pub log: u64,
-    /// The epoch of whoever has loaded it just now. Greater than every earlier one, and not less than was asked for.
+    /// The new epoch, which exceeds all earlier ones and is at least the requested minimum.
     pub epoch: u64,
-    /// The number of the next message: one more than the greatest that was ever stored, 1 at first.
+    /// The next sequence number: one more than the highest ever stored, initially 1.
     pub next: u64,
-    /// What was stored and not confirmed, by ascending numbers.
+    /// Unconfirmed messages in ascending sequence order.
     pub unconfirmed: Vec<(u64, Arc<M>)>,
-    /// What was stored and not confirmed and is no message any more, with the reason; none unless the queue says so. It is
-    /// logged and left out of the delivery, and stays in the queue.
+    /// Unconfirmed messages that could not be deserialized, with the reasons. They are logged and
+    /// skipped, and remain in the queue. Empty by default.
     pub unreadable: Vec<(u64, Arc<str>)>,
 }
 
 impl<M> Loaded<M> {
-    /// What a queue holds.
+    /// Creates a load result with no unreadable messages.
     #[must_use]
     pub fn new(log: u64, epoch: u64, next: u64, unconfirmed: Vec<(u64, Arc<M>)>) -> Self {
         Self {
@@ -55,12 +55,12 @@ impl<M> Loaded<M> {
             .collect()
     }
 
-    /// Says aloud what is left out.
+    /// Logs each unreadable message.
     pub(super) fn log_unreadable(&self, name: &str) {
         for (seq, reason) in &self.unreadable {
             tracing::error!(
                 producer = %name, seq, %reason,
-                "a stored message cannot be read; it is left out and stays in the queue"
+                "skipping unreadable message; it remains in the durable queue"
             );
         }
     }
@@ -78,23 +78,23 @@ impl<M> fmt::Debug for Loaded<M> {
     }
 }
 
-/// One write.
+/// The changes in one atomic write to a durable queue.
 #[non_exhaustive]
 pub struct Batch<M> {
-    /// What is new, by ascending numbers.
+    /// New messages in ascending sequence order.
     pub stored: Vec<(u64, Arc<M>)>,
-    /// What was confirmed, or given up, and can be forgotten.
+    /// Sequence numbers of confirmed or rejected messages to delete.
     pub confirmed: Vec<u64>,
 }
 
 impl<M> Batch<M> {
-    /// A write.
+    /// Creates a batch.
     #[must_use]
     pub fn new(stored: Vec<(u64, Arc<M>)>, confirmed: Vec<u64>) -> Self {
         Self { stored, confirmed }
     }
 
-    /// Whether there is nothing to write.
+    /// Returns `true` if there is nothing to write.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.stored.is_empty() && self.confirmed.is_empty()
@@ -110,41 +110,48 @@ impl<M> fmt::Debug for Batch<M> {
     }
 }
 
-/// Where a producer keeps what it has accepted until it is confirmed.
+/// Storage for a producer's unconfirmed messages.
 ///
-/// Bundled are [`MemoryQueue`] and, with the feature `persistence`, the queue of a file. An own one keeps these rules;
-/// [`check_queue`](crate::pattern::delivery::check_queue) tries them:
+/// akt provides [`MemoryQueue`] and, with the `persistence` feature, a file-backed queue.
+/// Implementations must follow these rules, which
+/// [`check_queue`](crate::pattern::delivery::check_queue) tests:
 ///
-/// - `load` raises the epoch. After it, every write with an older epoch fails with [`QueueError::Fenced`] and changes
-///   nothing.
-/// - `write` is one transaction: all of it, durably, when it returns `Ok`, or nothing.
-/// - A number that was stored once keeps its first message, also when it was confirmed since: a write that is repeated,
-///   because nobody knows how it ended, changes nothing.
-/// - What the caller does not want any more is not kept: confirmed messages are forgotten.
+/// - `load` increases the epoch. Writes with an older epoch then fail with [`QueueError::Fenced`]
+///   and have no effect.
+/// - `write` is atomic, and durable once it returns `Ok`.
+/// - Storing a sequence number again has no effect, even after it was confirmed. This makes it safe
+///   to retry a write whose outcome is unknown.
+/// - Confirmed messages are deleted.
 ///
-/// A call may take long, and must not block its thread: blocking work belongs on a thread of its own.
+/// Methods may be slow but must not block the thread. Move blocking work to a separate thread.
 pub trait DurableQueue<M>: Send + 'static {
-    /// Takes the queue over, with an epoch that is at least `at_least`.
+    /// Loads the queue and takes ownership of it with an epoch of at least `at_least`.
     ///
     /// # Errors
-    /// Why the queue cannot be read.
+    ///
+    /// Fails if the queue cannot be read.
     fn load(&mut self, at_least: u64)
     -> impl Future<Output = Result<Loaded<M>, QueueError>> + Send;
 
-    /// Whether a queue of this kind can store `message`. Asked before the message gets a number: one that cannot be stored
-    /// is given back to its sender, and the delivery goes on. Every message, unless written otherwise.
+    /// Checks whether `message` can be stored. The default accepts every message.
+    ///
+    /// This runs before a sequence number is assigned. A rejected message is returned to its
+    /// sender, and delivery continues.
     ///
     /// # Errors
-    /// Why it cannot be stored.
+    ///
+    /// Returns the reason the message cannot be stored.
     fn storable(message: &M) -> Result<(), EncodeError> {
         let _ = message;
         Ok(())
     }
 
-    /// Stores and forgets, as whoever has loaded with `epoch`.
+    /// Applies `batch` atomically on behalf of the owner of `epoch`.
     ///
     /// # Errors
-    /// Why the batch was not written. After [`QueueError::Failed`] it may have been. The delivery ends.
+    ///
+    /// Fails if the batch cannot be written. After [`QueueError::Failed`], it may have been written
+    /// anyway. An error that persists terminates the delivery.
     fn write(
         &mut self,
         epoch: u64,
@@ -154,10 +161,10 @@ pub trait DurableQueue<M>: Send + 'static {
 
 type Boxed<'a, T> = Pin<Box<dyn Future<Output = Result<T, QueueError>> + Send + 'a>>;
 
-/// Whether a queue can store a message. It needs no queue, which is away while it writes.
+/// Checks whether a message is storable. Takes no queue, because a running write owns it.
 pub(super) type Storable<M> = fn(&M) -> Result<(), EncodeError>;
 
-/// A queue of any type.
+/// A type-erased durable queue.
 pub(super) trait AnyQueue<M>: Send {
     fn load(&mut self, at_least: u64) -> Boxed<'_, Loaded<M>>;
     fn storable(&self) -> Storable<M>;
@@ -178,9 +185,10 @@ impl<M: Send + Sync + 'static, Q: DurableQueue<M>> AnyQueue<M> for Q {
     }
 }
 
-/// A queue in memory: it outlives its producer, and not the process. Clones are the same queue.
+/// An in-memory queue that outlives its producer but not the process. Clones share the queue.
 ///
-/// What is in it survives a stop, a fencing and a panic of the producer. Its memory is bounded by the producer's window.
+/// Its contents survive when the producer stops, is fenced or panics. Its size is bounded by the
+/// producer's window.
 ///
 /// ```
 /// use akt::pattern::delivery::MemoryQueue;
@@ -198,7 +206,7 @@ struct Memory<M> {
 }
 
 impl<M> MemoryQueue<M> {
-    /// An empty queue.
+    /// Creates an empty queue.
     #[must_use]
     pub fn new() -> Self {
         Self(Arc::new(Mutex::new(Memory {
@@ -209,13 +217,13 @@ impl<M> MemoryQueue<M> {
         })))
     }
 
-    /// Messages that are stored and not confirmed.
+    /// Returns the number of unconfirmed messages.
     #[must_use]
     pub fn len(&self) -> usize {
         self.0.lock().messages.len()
     }
 
-    /// Whether everything that was stored is confirmed.
+    /// Returns `true` if there are no unconfirmed messages.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.len() == 0
@@ -254,7 +262,7 @@ impl<M: Send + Sync + 'static> DurableQueue<M> for MemoryQueue<M> {
         let gone: Vec<_> = confirmed
             .filter_map(|seq| memory.messages.remove(seq))
             .collect();
-        // Dropped without the lock: a message may look at the queue.
+        // Release the lock first, since a message's destructor may access the queue.
         drop(memory);
         drop(gone);
         Ok(())

@@ -1,4 +1,4 @@
-//! A timer that follows what a state machine asks for.
+//! A timer for state machine deadlines.
 
 use std::future::Future;
 use std::pin::Pin;
@@ -6,19 +6,20 @@ use std::task::{Context, Poll};
 
 use crate::base::time::{self, Instant, Sleep};
 
-/// Rings at or before the moment that is asked for; whoever hears it looks at the clock and asks again.
+/// A timer that may fire early. The caller must check the clock and poll again.
 #[derive(Default)]
 pub(super) struct Timer {
     sleep: Option<Pin<Box<Sleep>>>,
 }
 
 impl Timer {
-    /// Ready when `wanted` has come, or an earlier moment that was asked for before. Pending without a wake-up for none.
+    /// Polls until `wanted` or an earlier requested deadline. For `None`, returns `Pending` without
+    /// a wakeup.
     pub(super) fn poll(&mut self, cx: &mut Context<'_>, wanted: Option<Instant>) -> Poll<()> {
         let Some(wanted) = wanted else {
             return Poll::Pending;
         };
-        // A timer that rings early costs one look at the clock; setting it for every message costs a lock each.
+        // Firing early costs one clock read, whereas resetting would take a lock per message.
         let sleep = self.sleep.get_or_insert_with(|| {
             Box::pin(time::sleep(wanted.saturating_duration_since(time::now())))
         });

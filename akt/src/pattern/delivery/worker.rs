@@ -1,4 +1,4 @@
-//! The task beside one worker of a pool: assignments in, asks to the worker, outcomes back.
+//! The per-worker task, which sends assigned jobs as asks and reports their outcomes to the pool.
 
 use std::convert::Infallible;
 use std::fmt;
@@ -17,7 +17,7 @@ use crate::pattern::delivery::message::Kept;
 use crate::pattern::delivery::proto::{Assignment, Outcome, WorkerId};
 use crate::pattern::delivery::{Delivery, DeliveryId};
 
-/// What a worker's task says to the pool.
+/// A report from a worker task to the pool.
 pub(super) enum FromWorker {
     Outcome {
         worker: WorkerId,
@@ -28,17 +28,17 @@ pub(super) enum FromWorker {
     Stopped(WorkerId),
 }
 
-/// The way to a worker. Nobody sends more than the worker demands, which may change.
+/// The job channel to a worker. The pool never exceeds the worker's current demand.
 pub(super) type Jobs<M> = mpsc::Sender<Assignment<Kept<M>>>;
 
-/// Ready when the task of a worker has ended, however.
+/// Completes when a worker task exits for any reason.
 pub(super) type Ended = oneshot::Receiver<Infallible>;
 
-/// What makes the task of a worker, for the pool that it is added to.
+/// A closure that spawns a worker task for a pool.
 pub(super) type Hire<M> =
     Box<dyn FnOnce(WorkerId, mpsc::Sender<FromWorker>, Arc<str>, u64) -> (Jobs<M>, Ended) + Send>;
 
-/// How to hire an actor.
+/// Returns a closure that spawns the worker task for `actor`.
 pub(super) fn hire<M, P>(actor: &ActorRef<P>) -> Hire<M>
 where
     M: Send + Sync + 'static,
@@ -85,7 +85,7 @@ struct Worker<M, P: Accepts<Delivery<M>>> {
     pool: mpsc::Sender<FromWorker>,
     name: Arc<str>,
     log: u64,
-    /// Dropped last: what was said before it is there.
+    /// Dropped last, so all reports are queued before the pool sees the exit.
     _alive: oneshot::Sender<Infallible>,
 }
 
@@ -130,7 +130,7 @@ where
                         Answer::Outcome(outcome) => outcome,
                         Answer::Stopped if self.is_stopped => Outcome::NotHandled,
                         Answer::Stopped => {
-                            // Said first, so that the job goes to another worker and not back here.
+                            // Report the stop first, so that the job goes to another worker.
                             self.is_stopped = true;
                             let _ = self.pool.send(FromWorker::Stopped(self.id)).await;
                             Outcome::NotHandled

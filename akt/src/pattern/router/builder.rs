@@ -1,4 +1,4 @@
-//! Options of new routers.
+//! Builders for router pools and groups.
 
 use std::fmt;
 use std::marker::PhantomData;
@@ -21,10 +21,10 @@ use crate::pattern::router::supervisor::Nursery;
 use crate::pattern::router::target::Core;
 use crate::system::ActorSystem;
 
-/// The setters of the strategy and what belongs to it, for both builders.
+/// Generates the strategy setters shared by both builders.
 macro_rules! strategies {
     () => {
-        /// Whom the router sends to; by default one routee after the other.
+        /// Sets the routing strategy. Defaults to round-robin.
         pub fn routing(mut self, routing: Routing) -> Self {
             self.routing = match routing {
                 Routing::BoundedHash { factor } => Routing::BoundedHash {
@@ -35,50 +35,55 @@ macro_rules! strategies {
             self
         }
 
-        /// One after the other: [`Routing::RoundRobin`].
+        /// Routes messages round-robin. See [`Routing::RoundRobin`].
         pub fn round_robin(self) -> Self {
             self.routing(Routing::RoundRobin)
         }
 
-        /// By lot: [`Routing::Random`].
+        /// Routes each message to a random routee. See [`Routing::Random`].
         pub fn random(self) -> Self {
             self.routing(Routing::Random)
         }
 
-        /// To the one with the least to do: [`Routing::LeastMailbox`].
+        /// Routes each message to the least-loaded routee. See [`Routing::LeastMailbox`].
         pub fn least_mailbox(self) -> Self {
             self.routing(Routing::LeastMailbox)
         }
 
-        /// By key: [`Routing::ConsistentHash`].
+        /// Routes messages by key. See [`Routing::ConsistentHash`].
         pub fn consistent_hash(self) -> Self {
             self.routing(Routing::ConsistentHash)
         }
 
-        /// By key, with loads of at most [1.25](crate::base::limits::ROUTER_LOAD_FACTOR) times the mean:
+        /// Routes messages by key, limiting each routee to
+        /// [1.25](crate::base::limits::ROUTER_LOAD_FACTOR) times the mean load. See
         /// [`Routing::BoundedHash`].
         pub fn bounded_hash(self) -> Self {
             let factor = ROUTER_LOAD_FACTOR;
             self.routing(Routing::BoundedHash { factor })
         }
 
-        /// A copy to each: [`Routing::Broadcast`].
+        /// Sends each message to every routee. See [`Routing::Broadcast`].
         pub fn broadcast(self) -> Self {
             self.routing(Routing::Broadcast)
         }
 
-        /// A copy to each, and the first answer within this time: [`Routing::ScatterGather`].
+        /// Sends to every routee and takes the first successful reply within the timeout. See
+        /// [`Routing::ScatterGather`].
         pub fn scatter_gather(self, within: Duration) -> Self {
             self.routing(Routing::ScatterGather { within })
         }
 
-        /// To one, and after each interval to the next one: [`Routing::TailChopping`].
+        /// Asks one more routee after each `interval` until one replies. See
+        /// [`Routing::TailChopping`].
         pub fn tail_chopping(self, interval: Duration, within: Duration) -> Self {
             self.routing(Routing::TailChopping { interval, within })
         }
 
-        /// How many asks may wait at the same time for a router that gathers answers within a time; by default
-        /// [65536](crate::base::limits::ROUTER_PENDING_ASKS), at least 1. More find it full, as they find a full mailbox: they wait.
+        /// Sets the maximum number of pending scatter-gather or tail-chopping asks (at least 1).
+        /// Defaults to [65536](crate::base::limits::ROUTER_PENDING_ASKS).
+        ///
+        /// Further asks wait for capacity, as with a full mailbox.
         pub fn max_pending(mut self, asks: usize) -> Self {
             self.held = asks.clamp(1, Semaphore::MAX_PERMITS);
             self
@@ -91,8 +96,8 @@ macro_rules! strategies {
     };
 }
 
-/// Options of a pool; made by [`Router::pool`].
-#[must_use = "nothing is made until `spawn_with` is awaited"]
+/// A builder for a router pool, returned by [`Router::pool`].
+#[must_use = "the pool is not created until `spawn_with` is awaited"]
 pub struct PoolBuilder<A: Actor> {
     system: ActorSystem,
     name: Option<String>,
@@ -120,22 +125,25 @@ impl<A: Actor> PoolBuilder<A> {
         }
     }
 
-    /// Names the pool: its supervisor is found by that name, and its routees are `<name>-0`, `<name>-1` and so on below
-    /// it. Without a name the supervisor has none, and the routees are `routee-0` and so on.
+    /// Sets the name of the pool's supervisor. The routees are its children `<name>-0`, `<name>-1`
+    /// and so on.
+    ///
+    /// By default, the supervisor is unnamed and the routees are `routee-0` and so on.
     pub fn name(mut self, name: impl Into<String>) -> Self {
         self.name = Some(name.into());
         self
     }
 
-    /// How many routees there are at first; by default as many as the system has workers.
+    /// Sets the initial number of routees. Defaults to the system's worker count.
     pub fn size(mut self, size: usize) -> Self {
         self.size = size;
         self
     }
 
-    /// Sets the options of each routee, now and when others are spawned: what is done about a failure of it, its
-    /// restarts, its mailbox, its dispatcher. The name is the pool's. A failure that is escalated is one of the supervisor
-    /// of the pool, and stops the router.
+    /// Configures the spawn options of every routee, such as supervision, mailbox and dispatcher.
+    ///
+    /// The pool overrides the name. A failure that escalates to the pool's supervisor stops the
+    /// router.
     ///
     /// ```
     /// # use akt::pattern::router::Router;
@@ -157,15 +165,18 @@ impl<A: Actor> PoolBuilder<A> {
         self
     }
 
-    /// What is done about a routee that has ended; by default it is replaced.
+    /// Sets the policy for routees that terminate. By default they are replaced.
     pub fn on_end(mut self, on_end: RouteeStopPolicy) -> Self {
         self.on_end = on_end;
         self
     }
 
-    /// How often in a row a routee is replaced that ended within [10 s](crate::base::limits::ROUTER_STABLE_AFTER), or did not
-    /// start, and after which pauses; by default [10 times](crate::base::limits::ROUTER_REPLACEMENTS), the first time at
-    /// once, and then after [10 ms to 1 s](crate::base::limits::ROUTER_BACKOFF). After that its place is given up.
+    /// Sets the limit and backoff for consecutive replacements of a routee that fails to start or
+    /// terminates within [10 s](crate::base::limits::ROUTER_STABLE_AFTER).
+    ///
+    /// By default, a routee is replaced [10 times](crate::base::limits::ROUTER_REPLACEMENTS): first
+    /// immediately, then after [10 ms to 1 s](crate::base::limits::ROUTER_BACKOFF). After that, the
+    /// pool shrinks by one.
     pub fn replacements(mut self, times: u32, pauses: Backoff) -> Self {
         self.replacements = Replacements {
             limit: times,
@@ -174,15 +185,18 @@ impl<A: Actor> PoolBuilder<A> {
         self
     }
 
-    /// Spawns the routees by `factory`, which also builds their state for each restart and for those that come later, and
-    /// waits until all have started.
+    /// Spawns the routees and waits until all have started. `factory` also creates the state for
+    /// restarts and later routees.
     ///
     /// # Errors
-    /// The name is not valid or taken, or a routee did not start: then all of them are stopped again. Or more routees
-    /// than [there may be](crate::base::limits::ROUTER_ROUTEES).
+    ///
+    /// Fails if the name is invalid or taken, the size exceeds the
+    /// [limit](crate::base::limits::ROUTER_ROUTEES), or a routee fails to start. Routees that
+    /// already started are stopped.
     ///
     /// # Cancellation
-    /// Dropping the future may leave a pool that nobody refers to; it ends with the system.
+    ///
+    /// Dropping the future may leave an unreferenced pool running until the system shuts down.
     pub async fn spawn_with<F>(self, factory: F) -> Result<Router<A, Pool>, RouterError>
     where
         F: Fn() -> A + Send + Sync + 'static,
@@ -226,8 +240,8 @@ impl<A: Actor> fmt::Debug for PoolBuilder<A> {
     }
 }
 
-/// Options of a group; made by [`Router::group`].
-#[must_use = "nothing is made until `build` is called"]
+/// A builder for a router group, returned by [`Router::group`].
+#[must_use = "the group is not created until `build` is called"]
 pub struct GroupBuilder<A: Actor> {
     system: ActorSystem,
     name: Option<String>,
@@ -249,13 +263,13 @@ impl<A: Actor> GroupBuilder<A> {
         }
     }
 
-    /// Names the group, for people: it appears as `/router/<name>`, and is not found by that.
+    /// Sets a display name. The group appears as `/router/<name>` but cannot be looked up by it.
     pub fn name(mut self, name: impl Into<String>) -> Self {
         self.name = Some(name.into());
         self
     }
 
-    /// The group, without routees: see [`Router::add`].
+    /// Builds an empty group. Add routees with [`Router::add`].
     #[must_use]
     pub fn build(self) -> Router<A, Group> {
         let identity = next_uid();

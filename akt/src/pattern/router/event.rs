@@ -1,15 +1,16 @@
-//! What a router tells: events of its routees, counts, errors.
+//! Router events, statistics and errors.
 
 use std::fmt;
 
 use crate::actor::{ActorPath, SpawnError, StopReason};
 
-/// What happened to a router. Published on the event stream of its system: see
-/// [`ActorSystem::events`](crate::system::ActorSystem::events). Those of one router come in their order.
+/// A router lifecycle event, published on
+/// [`ActorSystem::events`](crate::system::ActorSystem::events). Each router's events arrive in
+/// order.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum RouterEvent {
-    /// It sends to one more.
+    /// A routee was added.
     Added {
         /// The router.
         router: ActorPath,
@@ -18,7 +19,7 @@ pub enum RouterEvent {
         /// The incarnation of the routee.
         uid: u64,
     },
-    /// It sends to one less, because it was told to.
+    /// A routee was removed on request.
     Removed {
         /// The router.
         router: ActorPath,
@@ -27,7 +28,7 @@ pub enum RouterEvent {
         /// The incarnation of the routee.
         uid: u64,
     },
-    /// A routee has ended by itself, or by others.
+    /// A routee terminated without being removed by the router.
     Ended {
         /// The router.
         router: ActorPath,
@@ -35,28 +36,28 @@ pub enum RouterEvent {
         routee: ActorPath,
         /// The incarnation of the routee.
         uid: u64,
-        /// Why.
+        /// The reason it terminated.
         reason: StopReason,
     },
-    /// A new routee stands in the place of one that has ended.
+    /// A terminated routee was replaced.
     Replaced {
         /// The router.
         router: ActorPath,
-        /// The one that has ended.
+        /// The terminated routee.
         old: ActorPath,
-        /// The new one.
+        /// The replacement.
         routee: ActorPath,
-        /// The incarnation of the new one.
+        /// The incarnation of the replacement.
         uid: u64,
     },
-    /// The place of a routee that has ended stays empty: its successors ended too soon, too often.
+    /// A routee's slot was abandoned because it reached the replacement limit.
     GivenUp {
         /// The router.
         router: ActorPath,
-        /// The last one in that place.
+        /// The last routee in the slot.
         old: ActorPath,
     },
-    /// The router has ended.
+    /// The router has stopped.
     Stopped {
         /// The router.
         router: ActorPath,
@@ -66,62 +67,62 @@ pub enum RouterEvent {
 impl fmt::Display for RouterEvent {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Added { router, routee, .. } => write!(f, "{router} has {routee}"),
-            Self::Removed { router, routee, .. } => write!(f, "{router} let go of {routee}"),
+            Self::Added { router, routee, .. } => write!(f, "{router} added {routee}"),
+            Self::Removed { router, routee, .. } => write!(f, "{router} removed {routee}"),
             Self::Ended {
                 router,
                 routee,
                 reason,
                 ..
-            } => write!(f, "{routee} of {router} ended: {reason}"),
+            } => write!(f, "{routee} of {router} terminated: {reason}"),
             Self::Replaced {
                 router,
                 old,
                 routee,
                 ..
-            } => write!(f, "{router} has {routee} instead of {old}"),
-            Self::GivenUp { router, old } => write!(f, "{router} gave up the place of {old}"),
+            } => write!(f, "{router} replaced {old} with {routee}"),
+            Self::GivenUp { router, old } => write!(f, "{router} gave up replacing {old}"),
             Self::Stopped { router } => write!(f, "{router} stopped"),
         }
     }
 }
 
-/// Counts of a router, at some moment.
+/// A snapshot of a router's statistics.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct RouterStats {
-    /// The routees, in the order in which they came.
+    /// The routees, in the order they were added.
     pub routees: Vec<RouteeStats>,
-    /// Copies for one of several routees that had no room, and became dead letters.
+    /// The number of fan-out copies that became dead letters, for example due to a full mailbox.
     pub missed: u64,
 }
 
-/// Counts of one routee.
+/// Statistics for one routee.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct RouteeStats {
-    /// Where it is.
+    /// The routee's path.
     pub path: ActorPath,
-    /// Its incarnation.
+    /// The routee's incarnation.
     pub uid: u64,
-    /// Messages that it took from this router.
+    /// The number of messages it accepted from this router.
     pub routed: u64,
-    /// How much it has to do; `None` if that is not known. See [`Routing::LeastMailbox`](super::Routing::LeastMailbox)
-    /// for how it is counted.
+    /// The current load as defined by [`Routing::LeastMailbox`](super::Routing::LeastMailbox), or
+    /// `None` if unknown.
     pub load: Option<usize>,
 }
 
-/// A router did not do what it was asked to.
+/// An error from creating or modifying a router.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum RouterError {
     /// A routee, or the supervisor of the pool, could not be started.
     #[error("a routee could not be started: {0}")]
     Spawn(#[from] SpawnError),
-    /// More routees than a router may have.
-    #[error("a router has {0} routees at most; use fewer, or several routers")]
+    /// The routee limit would be exceeded.
+    #[error("too many routees (limit {0}); use fewer routees or several routers")]
     TooMany(usize),
     /// The router has stopped, or is about to.
-    #[error("the router has stopped; make another one")]
+    #[error("the router has stopped; create a new one")]
     Stopped,
 }

@@ -1,8 +1,8 @@
-//! Messages that go to several routees: broadcast, scatter-gather-first, tail-chopping.
+//! Fan-out strategies: broadcast, scatter-gather and tail-chopping.
 //!
-//! All copies of an ask lead to the same asker, who gets the first answer that is no failure, and else the last failure;
-//! see [`Reply::split`](crate::actor::Reply::split). What the router adds is time: when it is over, the asker is told so,
-//! whatever the routees do.
+//! All copies of an ask share one caller, which receives the first successful reply or else the
+//! last failure; see [`Reply::split`](crate::actor::Reply::split). The router adds a deadline, at
+//! which the ask times out regardless of the routees.
 
 use std::future::Future;
 use std::pin::pin;
@@ -24,18 +24,18 @@ use crate::dispatch::task;
 use crate::pattern::router::table::{Routee, Table};
 use crate::pattern::router::target::{Reasons, Refused, Target};
 
-/// Drops a message that a routee did not take while others did: a failure among those of the others.
+/// Drops an undelivered copy, recording `fault` as its result.
 fn give_up<P>(fault: SendFault, message: P) {
     unhandled_since(fault.into(), || drop(message));
 }
 
-/// Waits between looks at an ask of which it is not heard when it is given up.
+/// Polling intervals for an ask whose cancellation is not signaled.
 const LOOKS: Backoff = Backoff::exponential(Duration::from_millis(1), ROUTER_POLL_INTERVAL);
 
-/// Room for an ask that the router holds.
+/// A permit for one pending ask.
 pub(super) type Room = OwnedSemaphorePermit;
 
-/// Who did not take a copy, and why.
+/// The routees that rejected a copy, with their faults.
 type Missing<'a, P> = SmallVec<[(&'a Arc<Routee<P>>, SendFault); 1]>;
 
 fn refused<P>(fault: SendFault, message: P) -> Refused<P> {
@@ -44,12 +44,12 @@ fn refused<P>(fault: SendFault, message: P) -> Refused<P> {
 }
 
 impl<P: Protocol + Send> Target<P> {
-    /// Hands a copy to each routee. If nobody takes one, the message comes back.
+    /// Sends a copy to each routee. Returns the message if none accepts it.
     pub(super) fn broadcast(&self, table: &Table<P>, mut message: P) -> Result<(), Refused<P>> {
         let Some((last, others)) = table.routees.split_last() else {
             return Err(Reasons::new().refuse(message));
         };
-        // Made also for one routee, so that a message which cannot be copied is refused however many there are.
+        // Copy even for one routee, so that `NotCloneable` does not depend on the routee count.
         let mut spare = message.duplicate();
         if spare.is_none() {
             return Err(refused(NotRouted::NotCloneable.into(), message));
@@ -69,7 +69,7 @@ impl<P: Protocol + Send> Target<P> {
                 }
             }
         }
-        // A part that fails, before the others can.
+        // Fail the spare copy now, so that its failure is not the last one, which the caller sees.
         drop(spare);
         if let Err(Unsent { fault, message }) = last.offer(message) {
             missing.push((last, fault.clone()));
@@ -88,7 +88,7 @@ impl<P: Protocol + Send> Target<P> {
         Ok(())
     }
 
-    /// [`broadcast`](Self::broadcast), whose asker waits until `deadline` at most.
+    /// Like [`broadcast`](Self::broadcast), but an ask times out at `deadline`.
     pub(super) fn scatter(
         &self,
         table: &Table<P>,
@@ -114,14 +114,15 @@ impl<P: Protocol + Send> Target<P> {
         Arc::clone(&self.core.held).try_acquire_owned().ok()
     }
 
-    /// Waits for room until `deadline` at most. Whoever gets it must keep it: others wait for it as well, and would get it
-    /// before a second try.
+    /// Waits for a permit until `deadline`. The caller must hold on to it, or another waiter would
+    /// take it before the retry.
     pub(super) async fn room_by(&self, deadline: Instant) -> Option<Room> {
         let room = Arc::clone(&self.core.held).acquire_owned();
         time::within(until(deadline), room).await?.ok()
     }
 
-    /// The asker waits until `deadline` at most. The room is free as soon as it waits no more, or the task is aborted.
+    /// Spawns a task that times the ask out at `deadline`. The permit is released when the caller
+    /// stops waiting or the task is aborted.
     fn end_at(&self, deadline: Instant, whole: Arc<dyn Whole>, room: Room) -> task::AbortHandle {
         let end = async move {
             if !over_by(deadline, &*whole).await {
@@ -132,8 +133,8 @@ impl<P: Protocol + Send> Target<P> {
         task::spawn_on(self.core.system.runtime(), end).abort_handle()
     }
 
-    /// Sends a message for which nobody had room by `send`, which waits; whoever asks waits until `deadline` at most, for
-    /// room as for the answer.
+    /// Runs `send`, which waits for capacity. For an ask, `deadline` covers both that wait and the
+    /// reply.
     pub(super) async fn wait_until<F>(
         &self,
         deadline: Instant,
@@ -155,20 +156,20 @@ impl<P: Protocol + Send> Target<P> {
         match time::within(until(deadline), sending.as_mut()).await {
             Some(sent) => {
                 if sent.is_err() {
-                    // It will be sent in another way, which takes room anew.
+                    // The message will be rerouted with a new permit.
                     end.abort();
                 }
                 sent
             }
             None => {
-                // Before what waits is dropped, which the asker would be told of instead.
+                // Report the timeout before dropping `sending`, which would report another error.
                 whole.end(AskFault::Timeout);
                 Ok(())
             }
         }
     }
 
-    /// Hands the message to one, and copies to others later.
+    /// Sends the message to one routee and schedules copies for the others.
     pub(super) fn chop(
         &self,
         table: &Table<P>,
@@ -200,7 +201,7 @@ impl<P: Protocol + Send> Target<P> {
         if !tail.attempt(&mut reasons) {
             return match tail.message {
                 Some(message) => Err(reasons.refuse(message)),
-                None => unreachable!("invariant: what nobody took is still here"),
+                None => unreachable!("invariant: an unsent message is retained"),
             };
         }
         let chopping = async move {
@@ -211,7 +212,7 @@ impl<P: Protocol + Send> Target<P> {
         Ok(())
     }
 
-    /// Waits for room in each routee, for a message that nobody had room for.
+    /// Broadcasts a message, waiting for capacity at each routee. Used when all are full.
     pub(super) async fn wait_for_all(&self, mut message: P) -> Result<(), Unsent<P>> {
         let routees = self.core.tables.load().routees.clone();
         let Some((last, others)) = routees.split_last() else {
@@ -250,24 +251,24 @@ async fn send<P: Protocol + Send>(
     (routee, routee.offer_waiting(message).await)
 }
 
-/// An ask, and those whom it has not gone to.
+/// A tail-chopping ask and its untried routees.
 struct Tail<P> {
     left: vec::IntoIter<Arc<Routee<P>>>,
-    /// Keeps the ask open while there is somebody left to try, and then goes to the last one.
+    /// The original message, which keeps the ask open until it is sent to the last routee.
     message: Option<P>,
-    /// Ends the ask when the time is over.
+    /// Used to fail the ask at the deadline.
     whole: Arc<dyn Whole>,
     context: Option<MessageContext>,
 }
 
 impl<P: Protocol + Send> Tail<P> {
-    /// Hands the message to the next one that takes it; false if nobody does.
+    /// Sends to the next routee that accepts the message. Returns `false` if none does.
     fn attempt(&mut self, reasons: &mut Reasons<P>) -> bool {
         let mut spare = None;
         while let Some(routee) = self.left.next() {
             let is_last = self.left.len() == 0;
             let copy = if is_last {
-                // A part that fails, before the last one can.
+                // Fail the spare copy now, so that its failure is not the last one.
                 drop(spare.take());
                 self.message.take()
             } else {
@@ -293,10 +294,10 @@ impl<P: Protocol + Send> Tail<P> {
         false
     }
 
-    /// Tries one after the other until nobody waits any more, or the time is over.
+    /// Tries successive routees until the caller stops waiting or the deadline expires.
     async fn run(mut self, interval: Duration, deadline: Instant) {
         while self.left.len() > 0 {
-            // Counted from the attempt, so that a stall is not made up for by attempts in a row.
+            // Measure from the last attempt, so that a stall does not cause a burst.
             let next = time::later(time::now(), interval).min(deadline);
             if over_by(next, &*self.whole).await {
                 return;
@@ -317,13 +318,13 @@ impl<P: Protocol + Send> Tail<P> {
     }
 }
 
-/// Waits until nobody waits for the answer any more, until `moment` at most; whether it is so then.
+/// Returns `true` once the caller is no longer waiting, or `false` if `moment` comes first.
 async fn over_by(moment: Instant, whole: &dyn Whole) -> bool {
     let mut looks = LOOKS.delays_from(0);
     loop {
         let rung = whole.cancel_signal().rung();
         tokio::pin!(rung);
-        // Before the look, so that no answer comes in between unnoticed.
+        // Register before checking, to avoid a lost wakeup.
         rung.as_mut().enable();
         if whole.is_over() {
             return true;
@@ -332,8 +333,8 @@ async fn over_by(moment: Instant, whole: &dyn Whole) -> bool {
         if left.is_zero() {
             return false;
         }
-        // Where an ask that is given up would ring nothing, it has to be looked at: often at first, since most askers begin
-        // to listen at once.
+        // Poll if cancellation would not be signaled. Start with short intervals, since most
+        // callers await the reply immediately.
         let wait = if whole.listen() {
             looks = LOOKS.delays_from(0);
             left
@@ -344,12 +345,12 @@ async fn over_by(moment: Instant, whole: &dyn Whole) -> bool {
     }
 }
 
-/// How long it is until then.
+/// Returns the time remaining until `moment`.
 fn until(moment: Instant) -> Duration {
     moment.saturating_duration_since(time::now())
 }
 
-/// Ends an ask whose time is over before it was sent.
+/// Fails an ask that timed out before it was sent.
 pub(super) fn late<P>(message: P) -> Result<(), Unsent<P>> {
     unhandled_since(AskFault::Timeout, || contain(|| drop(message)));
     Ok(())

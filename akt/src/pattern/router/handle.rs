@@ -1,4 +1,4 @@
-//! [`Router`]: the handle by which a program makes, changes and ends a router.
+//! The [`Router`] handle, which creates, modifies and stops a router.
 
 use std::fmt;
 use std::hash::Hash;
@@ -20,21 +20,22 @@ use crate::pattern::router::table::{Routee, key};
 use crate::pattern::router::target::{Core, Target};
 use crate::system::ActorSystem;
 
-/// A router that owns its routees: made by [`Router::pool`].
+/// Marks a router that owns its routees. See [`Router::pool`].
 #[derive(Debug, Clone)]
 pub struct Pool {
     pub(super) resizes: mpsc::Sender<Resize>,
 }
 
-/// A router over actors that others own: made by [`Router::group`].
+/// Marks a router over externally owned actors. See [`Router::group`].
 #[derive(Debug, Clone)]
 pub struct Group(pub(super) ());
 
-/// Several actors of the type `A` behind one reference. Cheap to clone; dropping it stops nothing.
+/// A router that distributes messages over actors of type `A`. It is cheap to clone, and dropping
+/// it does not stop the routees.
 ///
-/// It derefs to the reference, so that handlers of `A` are called on the router as on one of its routees; see
-/// [the module](super) for what is promised. Methods of this type come first: where a handler is called the same, say
-/// `router.reference().stop_something()`.
+/// It dereferences to `A`'s typed reference, so handlers can be called on it directly. If a handler
+/// has the same name as a router method, call it through `router.reference()`. See [the
+/// module](super) for guarantees.
 ///
 /// ```
 /// use akt::pattern::router::Router;
@@ -88,23 +89,26 @@ pub struct Router<A: Actor, K = Pool> {
 }
 
 impl<A: Actor> Router<A, Pool> {
-    /// Options of a new router that spawns its routees itself.
+    /// Returns a builder for a router that spawns its own routees.
     pub fn pool(system: &ActorSystem) -> PoolBuilder<A> {
         PoolBuilder::new(system)
     }
 
-    /// Makes the pool larger or smaller, and waits until the new routees have started, or the surplus ones were told to
-    /// drain. Changes that are asked for at the same time are made one after the other, in any order.
+    /// Resizes the pool, waiting until new routees have started or surplus routees have begun to
+    /// drain. Concurrent resizes are applied one at a time, in unspecified order.
     ///
-    /// The newest leave first. They handle what they have, and what is being sent to them at this moment, and then stop.
-    /// With a bounded mailbox, messages that wait for room there go to other routees. Names are not used again.
+    /// The newest routees are removed first. They handle queued and concurrently sent messages,
+    /// then stop. Messages waiting for mailbox capacity are rerouted. Names are not reused.
     ///
     /// # Errors
-    /// A routee did not start: the others have, and are used. More than [`ROUTER_ROUTEES`]; or the router has stopped.
+    ///
+    /// Fails if `size` exceeds [`ROUTER_ROUTEES`], the router has stopped, or a routee fails to
+    /// start. Routees that did start stay in the pool.
     ///
     /// # Cancellation
-    /// The change is made all the same, unless the future was dropped before it was polled, or while as many changes as
-    /// [may wait](crate::base::limits::ROUTER_RESIZES) did so.
+    ///
+    /// The resize still happens unless the future is dropped before its first poll or while the
+    /// [resize queue](crate::base::limits::ROUTER_RESIZES) is full.
     pub async fn resize(&self, size: usize) -> Result<(), RouterError> {
         let (answer, answered) = oneshot::channel();
         let sent = self.kind.resizes.send(Resize { size, answer }).await;
@@ -114,18 +118,20 @@ impl<A: Actor> Router<A, Pool> {
 }
 
 impl<A: Actor> Router<A, Group> {
-    /// Options of a new router over actors that exist, or will.
+    /// Returns a builder for a router over separately spawned actors.
     pub fn group(system: &ActorSystem) -> GroupBuilder<A> {
         GroupBuilder::new(system)
     }
 
-    /// Sends to this actor as well, from now until it is removed or has ended; false if it is in the group already. An
-    /// actor of another process stays until it is removed: nobody here can know of its end.
+    /// Adds a routee. Returns `false` if it is already in the group.
     ///
-    /// A router is an actor reference and may be added to a group, but not to itself, by any way round.
+    /// A local routee is removed when it terminates. Remote routees are not watched and must be
+    /// removed explicitly. A router can be a routee, but must not contain itself, directly or
+    /// indirectly.
     ///
     /// # Errors
-    /// There are [`ROUTER_ROUTEES`] already, or the router has stopped.
+    ///
+    /// Fails if the group already has [`ROUTER_ROUTEES`] routees or has stopped.
     pub fn add(&self, routee: &A::Ref) -> Result<bool, RouterError> {
         let actor = routee.as_actor_ref();
         let key = key(actor);
@@ -157,8 +163,9 @@ impl<A: Actor> Router<A, Group> {
         Ok(false)
     }
 
-    /// Sends to this actor no longer; false if it was not in the group. The actor goes on. What is being sent at this
-    /// moment may still reach it.
+    /// Removes a routee without stopping it. Returns `false` if it was not in the group.
+    ///
+    /// Messages sent concurrently may still reach it.
     pub fn remove(&self, routee: &A::Ref) -> bool {
         let key = key(routee.as_actor_ref());
         let Some(gone) = self.core.take_out(key) else {
@@ -172,7 +179,7 @@ impl<A: Actor> Router<A, Group> {
         true
     }
 
-    /// Sees to it that an actor of this process leaves when it has ended.
+    /// Removes a local routee when it terminates.
     fn watch(&self, routee: &Arc<Routee<A::Protocol>>) {
         if !routee.actor.is_local() {
             return;
@@ -205,15 +212,18 @@ impl<A: Actor, K> Router<A, K> {
         }
     }
 
-    /// The reference of the router: with the methods of its routees, equal to its clones, and good for everything that
-    /// takes an actor of type `A`.
+    /// Returns a reference to the router, usable wherever a reference to `A` is expected. Its
+    /// clones compare equal.
     #[must_use]
     pub fn reference(&self) -> A::Ref {
         self.reference.clone()
     }
 
-    /// A reference whose messages all go by this key: with a strategy that hashes, all to the same routee as long as the
-    /// routees stay the same, and with unbounded loads in their order. Other strategies make nothing of the key.
+    /// Returns a reference that routes all messages by `key`.
+    ///
+    /// With consistent hashing, they go to the same routee, in order, while the set of routees is
+    /// unchanged. Bounded hashing may divert and reorder them under load. Other strategies ignore
+    /// the key.
     ///
     /// ```
     /// # use akt::pattern::router::Router;
@@ -229,13 +239,13 @@ impl<A: Actor, K> Router<A, K> {
         reference::<A>(&self.core, Some(hash_of(key)))
     }
 
-    /// Whom the router sends to.
+    /// Returns the routing strategy.
     #[must_use]
     pub fn routing(&self) -> Routing {
         self.core.tables.routing()
     }
 
-    /// Counts, at this moment.
+    /// Returns a snapshot of the router's statistics.
     #[must_use]
     pub fn stats(&self) -> RouterStats {
         let routees = self.core.tables.load().routees.clone();
@@ -251,7 +261,7 @@ impl<A: Actor, K> Router<A, K> {
         }
     }
 
-    /// The routees, at this moment.
+    /// Returns the current routees.
     #[must_use]
     pub fn routees(&self) -> Vec<A::Ref> {
         let table = self.core.tables.load();
@@ -260,25 +270,26 @@ impl<A: Actor, K> Router<A, K> {
         actors.collect()
     }
 
-    /// Stops the router: what is sent to it comes back as [`Stopped`](crate::actor::SendFault::Stopped). The routees of
-    /// a pool are stopped after the message that they handle now; those of a group go on.
+    /// Stops the router, after which sends fail with [`Stopped`](crate::actor::SendFault::Stopped).
+    ///
+    /// A pool's routees stop after their current message. A group's routees keep running.
     pub fn stop(&self) {
         self.core.end(StopKind::Stop);
     }
 
-    /// As [`stop`](Self::stop), but the routees of a pool handle what they have before.
+    /// Like [`stop`](Self::stop), but a pool's routees first handle their queued messages.
     pub fn drain(&self) {
         self.core.end(StopKind::Drain);
     }
 
-    /// As [`stop`](Self::stop), but the routees of a pool are killed.
+    /// Like [`stop`](Self::stop), but kills a pool's routees.
     pub fn kill(&self) {
         self.core.end(StopKind::Kill);
     }
 
-    /// Waits until the router has ended, with the routees of a pool.
+    /// Waits until the router and, for a pool, its routees have terminated.
     pub async fn stopped(&self) {
-        // The sender is in the core, which is here.
+        // This cannot fail, because `self.core` keeps the sender alive.
         drop(self.core.ended.subscribe().wait_for(|ended| *ended).await);
     }
 }

@@ -6,51 +6,52 @@
 //!                        └─▶ …
 //! ```
 //!
-//! A [pool](Router::pool) spawns its routees and owns them; a [group](Router::group) sends to actors that others own. What
-//! both give is a reference like any other: `router.work(5).await` asks one of the routees, or several.
+//! A [pool](Router::pool) spawns and owns its routees, while a [group](Router::group) routes to
+//! existing actors. Both provide an ordinary actor reference: `router.work(5).await` asks one or
+//! more routees.
 //!
-//! | strategy | a message goes to | an answer comes from |
-//! |---|---|---|
-//! | [`RoundRobin`](Routing::RoundRobin), the default | one after the other | it |
-//! | [`Random`](Routing::Random) | one, by lot | it |
-//! | [`LeastMailbox`](Routing::LeastMailbox) | the one with the least to do | it |
-//! | [`ConsistentHash`](Routing::ConsistentHash) | the one that the [key](Router::keyed) belongs to | it |
-//! | [`BoundedHash`](Routing::BoundedHash) | the same, or a later one on the ring if it has too much to do | it |
-//! | [`Broadcast`](Routing::Broadcast) | each | the first that does not fail |
-//! | [`ScatterGather`](Routing::ScatterGather) | each | the first that does not fail, in time |
-//! | [`TailChopping`](Routing::TailChopping) | one, after a while the next one … | the first that does not fail, in time |
+//! # Strategies
 //!
-//! | promise | how |
+//! | Strategy | Destination |
 //! |---|---|
-//! | a message is not lost between router and routee | a routee that has ended gives it back, and the next one is tried, each once; when none takes it, the sender gets it back as [`NotRouted`](crate::actor::NotRouted). What a routee has in its mailbox when it ends is a dead letter, as for every actor |
-//! | a routee handles the messages of one sender in the order in which they were sent | they go straight into its mailbox; there is no order between routees |
-//! | messages of one key keep their order | with `ConsistentHash`, while the routees stay the same; with `BoundedHash` one that finds its routee full of work may overtake |
-//! | few keys move when a routee comes or goes | they are those that it gets or had; a routee that replaces another has its keys |
-//! | a routee without room is passed over | the next one is tried. Not with `ConsistentHash`: there a key stays where it is, and the message is given back, or waits |
-//! | `send()`, and an ask, wait for room when nobody has any | at one routee, in turn, so that senders that wait spread over all; one that ends gives the message to the others |
-//! | copies need arguments that are `Clone` | else the message comes back as [`NotCloneable`](crate::actor::NotRouted::NotCloneable), however many routees there are |
-//! | one of several routees that has no room for its copy misses it | that is counted, and becomes a dead letter; when nobody has room the message is given back, and `send()` waits for all |
-//! | what ends leaves the router | by being watched; one of another process must be removed |
+//! | [`RoundRobin`](Routing::RoundRobin) (default) | The next routee in rotation |
+//! | [`Random`](Routing::Random) | A random routee |
+//! | [`LeastMailbox`](Routing::LeastMailbox) | The least-loaded routee |
+//! | [`ConsistentHash`](Routing::ConsistentHash) | The owner of the [key](Router::keyed) |
+//! | [`BoundedHash`](Routing::BoundedHash) | The key's owner or, if overloaded, a successor |
+//! | [`Broadcast`](Routing::Broadcast) | Every routee |
+//! | [`ScatterGather`](Routing::ScatterGather) | Every routee, with a timeout |
+//! | [`TailChopping`](Routing::TailChopping) | One more routee per interval, with a timeout |
 //!
-//! A router that gathers answers within a time keeps a copy of the ask until then, or until nobody waits for them any more.
-//! An ask through a router that chooses one routee is one of that: if it could never be answered, it fails
-//! [at once](crate::actor::AskError::Deadlock). Of one that copies are made of any routee may answer, so that is not looked
-//! at, and neither is a request.
+//! With the last three, the fan-out strategies, an ask returns the first successful reply.
 //!
-//! What happens to routees is published as [`RouterEvent`]; counts are in [`Router::stats`].
+//! # Guarantees
 //!
-//! | file | holds |
-//! |---|---|
-//! | `strategy.rs` | [`Routing`], and the choice of one; pure |
-//! | `ring.rs` | consistent hashing with bounded loads; pure |
-//! | `places.rs` | the places of a pool, and what becomes of an empty one; pure |
-//! | `table.rs` | the routees as senders see them, without a lock |
-//! | `target.rs` | what is behind the reference: one routee |
-//! | `fan.rs` | the same, for several |
-//! | `nursery.rs` | the supervisor of a pool |
-//! | `pool.rs` | the task that keeps a pool at its size |
-//! | `builder.rs`, `handle.rs` | [`PoolBuilder`], [`GroupBuilder`] and [`Router`] |
-//! | `event.rs` | what a router tells |
+//! - **Delivery.** If a routee has terminated, the router tries each of the others once. If none is
+//!   left, the message is returned with [`NotRouted`](crate::actor::NotRouted). As with any actor,
+//!   messages queued at a routee when it terminates become dead letters.
+//! - **Ordering.** Each routee handles one sender's messages in order. There is no ordering across
+//!   routees. `ConsistentHash` preserves per-key order while the routees are unchanged;
+//!   `BoundedHash` may reorder messages under load.
+//! - **Rebalancing.** Adding or removing a routee moves only the keys it gains or loses. A
+//!   replacement inherits its predecessor's keys.
+//! - **Backpressure.** Full routees are skipped, except with `ConsistentHash`, where a keyed
+//!   message waits or is returned. If all are full, asks and `send()` wait at one routee, chosen
+//!   round-robin, and are rerouted if it terminates.
+//! - **Fan-out.** Arguments must be `Clone`, even with one routee, or the send fails with
+//!   [`NotCloneable`](crate::actor::NotRouted::NotCloneable). A broadcast copy for a full routee is
+//!   counted and becomes a dead letter. If all are full, a tell fails and `send()` waits for all of
+//!   them.
+//! - **Membership.** Local routees are removed when they terminate. Remote routees must be removed
+//!   explicitly.
+//!
+//! Scatter-gather and tail-chopping routers retain an ask until it times out or the caller stops
+//! waiting.
+//!
+//! [Deadlock detection](crate::actor::AskError::Deadlock) covers asks routed to a single routee. It
+//! does not cover requests through a router, or fan-out asks, to which any routee may reply.
+//!
+//! Membership changes are published as [`RouterEvent`]. [`Router::stats`] returns counters.
 
 mod builder;
 mod event;

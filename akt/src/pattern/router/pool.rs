@@ -1,7 +1,7 @@
-//! The task behind a pool: it keeps the places filled, changes their number, and ends them.
+//! The pool task, which spawns, replaces and stops routees.
 //!
-//! It is the only one who changes the table of its router. Everything that it waits for is one set of futures, so that
-//! no start hook and no pause keeps it from a stop.
+//! It is the only writer of the routing table. All of its waits are in one set of futures, so start
+//! hooks and backoff delays cannot delay a stop.
 
 use std::fmt;
 use std::future::{Future, IntoFuture};
@@ -29,17 +29,17 @@ use crate::pattern::router::target::Core;
 pub(super) type Configure<A> =
     dyn for<'a> Fn(Spawn<'a, A, Factory<A>>) -> Spawn<'a, A, Factory<A>> + Send + Sync;
 
-/// Where routees come from.
+/// The settings for spawning and replacing routees.
 pub(super) struct Plan<A: Actor> {
     pub(super) factory: Arc<dyn Fn() -> A + Send + Sync>,
     pub(super) configure: Option<Arc<Configure<A>>>,
     pub(super) on_end: RouteeStopPolicy,
     pub(super) replacements: Replacements,
-    /// What the names of routees begin with.
+    /// The prefix of routee names.
     pub(super) prefix: String,
 }
 
-/// A change of the size.
+/// A resize request.
 pub(super) struct Resize {
     pub(super) size: usize,
     pub(super) answer: oneshot::Sender<Result<(), RouterError>>,
@@ -53,14 +53,14 @@ enum Event<A: Actor> {
     Ending(Option<StopKind>, watch::Receiver<Option<StopKind>>),
     SupervisorEnded,
     RouteeEnded(u64, Arc<Routee<A::Protocol>>, StopReason),
-    /// The pause before a place is filled is over.
+    /// The backoff before refilling this slot has elapsed.
     Due(u64),
     Hired(u64, Hired<A>),
     Grown(
         Vec<(u64, Hired<A>)>,
         oneshot::Sender<Result<(), RouterError>>,
     ),
-    /// Routees that were to handle what they had, and nothing more, have ended.
+    /// A group of draining routees has terminated.
     Left,
 }
 
@@ -71,10 +71,10 @@ pub(super) struct PoolTask<A: Actor> {
     supervisor: ActorRef<Work>,
     plan: Plan<A>,
     places: Places,
-    /// How many routees there have been.
+    /// The total number of routees spawned.
     hired: u64,
     closing: bool,
-    /// Groups of routees that are out of the table and still have messages: see [`PoolTask::let_go`].
+    /// The number of groups of removed routees still draining. See [`PoolTask::let_go`].
     leaving: usize,
     events: FuturesUnordered<Pending<A>>,
 }
@@ -167,7 +167,7 @@ impl<A: Actor> PoolTask<A> {
         self.core.close();
     }
 
-    /// A new routee. Its place is the caller's matter.
+    /// Spawns a routee. The caller assigns its slot.
     fn hire(&mut self) -> impl Future<Output = Hired<A>> + Send + use<A> {
         let name = format!("{}-{}", self.plan.prefix, self.hired);
         self.hired += 1;
@@ -183,7 +183,7 @@ impl<A: Actor> PoolTask<A> {
                 }
             };
             match catch(spawn) {
-                // Whoever waited for it may have been stopped; then the supervisor is as well, soon.
+                // If the pool task has stopped waiting, the supervisor is about to stop too.
                 Ok(spawn) => drop(answer.send(spawn.name(name).into_future())),
                 Err(payload) => discard(payload),
             }
@@ -195,20 +195,20 @@ impl<A: Actor> PoolTask<A> {
             }
             let Ok(spawning) = spawning.await else {
                 return Err(SpawnError::Ended(
-                    "its options panicked, or the pool was stopped".to_owned(),
+                    "the `routees` closure panicked or the pool was stopped".to_owned(),
                 ));
             };
             Ok(spawning.await?.as_actor_ref().clone())
         }
     }
 
-    /// Puts new routees into their places.
+    /// Assigns new routees to their slots and adds them to the table.
     fn seat(&mut self, hired: Vec<(u64, ActorRef<A::Protocol>)>) {
         let now = time::now();
         let mut seated = Vec::with_capacity(hired.len());
         for (place, actor) in hired {
             if self.closing || !self.places.fill(place, actor.uid(), now) {
-                // The pool has become smaller meanwhile.
+                // The pool shrank or began to stop while the routee was starting.
                 actor.drain();
                 continue;
             }
@@ -265,7 +265,7 @@ impl<A: Actor> PoolTask<A> {
         }
     }
 
-    /// A place is empty that should not be.
+    /// Schedules a replacement for an empty slot, or abandons the slot.
     fn vacant(&mut self, place: u64) {
         let old = self.places.get(place).and_then(|place| place.old.clone());
         let random = self.core.system.random();
@@ -280,7 +280,7 @@ impl<A: Actor> PoolTask<A> {
                 if let Some(old) = old {
                     tracing::warn!(
                         router = %self.core.path, %old,
-                        "a routee ended too soon too often; its place is given up"
+                        "routee replacement limit reached; shrinking the pool"
                     );
                     let router = self.core.path.clone();
                     self.core
@@ -293,7 +293,7 @@ impl<A: Actor> PoolTask<A> {
 
     fn resize(&mut self, Resize { size, answer }: Resize) {
         if self.closing {
-            // Dropping the answer says so.
+            // Dropping `answer` reports `RouterError::Stopped`.
             return;
         }
         if size > ROUTER_ROUTEES {
@@ -331,7 +331,7 @@ impl<A: Actor> PoolTask<A> {
         }
         self.seat(new);
         let outcome = failure.map_or(Ok(()), |error| Err(error.into()));
-        // Whoever wanted this may have stopped waiting.
+        // The caller may have stopped waiting.
         drop(answer.send(outcome));
     }
 
@@ -354,9 +354,10 @@ impl<A: Actor> PoolTask<A> {
         self.let_go(gone, retired, Some(answer));
     }
 
-    /// Drains routees that are out of the table, and tells `answer` as soon as they take nothing more.
+    /// Drains removed routees, and replies to `answer` once they accept no more messages.
     ///
-    /// The pool's own drain waits for them too: their supervisor would stop them, and what they still have would be lost.
+    /// Draining the pool also waits for them, because stopping the supervisor would discard their
+    /// queued messages.
     fn let_go(
         &mut self,
         routees: Vec<Arc<Routee<A::Protocol>>>,
@@ -365,11 +366,11 @@ impl<A: Actor> PoolTask<A> {
     ) {
         self.leaving += 1;
         self.when(async move {
-            // What is on its way at this moment still arrives before the drain.
+            // Let concurrent sends complete before draining.
             retired.released().await;
             routees.iter().for_each(|routee| routee.actor.drain());
             if let Some(answer) = answer {
-                // Whoever wanted this may have stopped waiting.
+                // The caller may have stopped waiting.
                 drop(answer.send(Ok(())));
             }
             join_all(routees.iter().map(|routee| routee.actor.stopped())).await;

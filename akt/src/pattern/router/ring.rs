@@ -1,9 +1,11 @@
-//! Consistent hashing with bounded loads: who gets a key. Pure.
+//! Consistent hashing with bounded loads.
 //!
-//! After David Karger and others, "Consistent Hashing and Random Trees", 1997, and Vahab Mirrokni, Mikkel Thorup and
-//! Morteza Zadimoghaddam, "Consistent Hashing with Bounded Loads", 2016. Each routee has points on a ring, and a key
-//! belongs to the routee of the next point. When a routee comes or goes, only keys that it gets or had change hands.
-//! With bounded loads, a key whose routee has too much to do goes to the next one on the ring that has not.
+//! Each routee has several points on a ring, and a key belongs to the owner of the next point.
+//! Adding or removing a routee moves only the keys it gains or loses. With bounded loads, a key
+//! skips overloaded routees.
+//!
+//! See David Karger et al., "Consistent Hashing and Random Trees", 1997, and Vahab Mirrokni, Mikkel
+//! Thorup and Morteza Zadimoghaddam, "Consistent Hashing with Bounded Loads", 2016.
 
 use std::hash::{Hash, Hasher};
 
@@ -26,7 +28,7 @@ pub(super) struct Ring {
 }
 
 impl Ring {
-    /// The ring of routees with these seeds, each of which should be there once. Equal seeds give equal points.
+    /// Builds a ring from one seed per routee. Seeds determine the points and should be distinct.
     pub(super) fn new(seeds: impl ExactSizeIterator<Item = u64>) -> Self {
         let routees = seeds.len();
         let mut points = Vec::new();
@@ -38,7 +40,7 @@ impl Ring {
         Self { points, routees }
     }
 
-    /// The routees for a key, each once: first the one that it belongs to, then those that follow on the ring.
+    /// Visits each routee once in ring order, starting with the key's owner.
     pub(super) fn walk(&self, hash: u64) -> Walk<'_> {
         Walk {
             ring: self,
@@ -50,14 +52,14 @@ impl Ring {
     }
 }
 
-/// The routees for a key; made by [`Ring::walk`].
+/// The iterator returned by [`Ring::walk`].
 pub(super) struct Walk<'a> {
     ring: &'a Ring,
     at: usize,
-    /// Points that were not looked at.
+    /// The number of unvisited points.
     left: usize,
     first: Option<usize>,
-    /// Who came already; empty as long as only the first has, since few need a second.
+    /// Visited routees. Allocated lazily, since most walks stop at the first.
     seen: Vec<bool>,
 }
 
@@ -91,8 +93,8 @@ impl Iterator for Walk<'_> {
     }
 }
 
-/// How many messages a routee may have, when all of them together have `total` and one more comes: `factor` times the
-/// mean, and never less than the floor.
+/// Returns the per-routee load limit: `factor` times the mean load, including the new message, and
+/// at least `ROUTER_LOAD_FLOOR`.
 #[allow(
     clippy::cast_precision_loss,
     clippy::cast_possible_truncation,
@@ -178,7 +180,7 @@ mod tests {
             for hash in hashes {
                 let (before, after) = (owner(&with, &all, hash), owner(&without, &rest, hash));
                 prop_assert!(before == after || before == one);
-                // And where it goes is who would be asked next.
+                // A key moves to the next routee on the ring.
                 let next: Vec<u64> = with.walk(hash).map(|routee| all[routee]).filter(|&seed| seed != one).collect();
                 prop_assert_eq!(next.first(), Some(&after));
             }

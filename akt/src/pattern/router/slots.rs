@@ -1,4 +1,4 @@
-//! The places of a pool: which are filled, and what becomes of one whose routee has ended. Pure.
+//! Bookkeeping for a pool's routee slots and their replacement limits.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -8,22 +8,24 @@ use crate::base::backoff::Backoff;
 use crate::base::limits::{ROUTER_BACKOFF, ROUTER_REPLACEMENTS, ROUTER_STABLE_AFTER};
 use crate::base::time::Instant;
 
-/// What a pool does about a routee that has ended. That it was restarted by its supervision is no end.
+/// The action a pool takes when a routee terminates. Supervised restarts do not trigger it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 #[non_exhaustive]
 pub enum RouteeStopPolicy {
-    /// A new one takes its place, and on the ring its keys: at once, or after a pause if the one before it was
-    /// short-lived too. When that has gone on for too long the place is given up. One that leaves memory by itself, since
-    /// it was idle or has handled as many messages as it was spawned for, is replaced at once, and never given up.
+    /// Spawns a replacement that inherits the routee's hash keys.
+    ///
+    /// Repeated early terminations cause a backoff and eventually shrink the pool. A routee that
+    /// was passivated, by idle timeout or message count, is replaced immediately and does not count
+    /// toward the limit.
     #[default]
     Replace,
-    /// The pool goes on with those that are left.
+    /// Continues with the remaining routees.
     Remove,
-    /// The router stops, with all routees.
+    /// Stops the router and all routees.
     StopRouter,
 }
 
-/// How often routees are replaced that end too soon, and after which pauses.
+/// The limit and backoff for replacing short-lived routees.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) struct Replacements {
     pub(super) limit: u32,
@@ -39,36 +41,36 @@ impl Default for Replacements {
     }
 }
 
-/// One place.
+/// A routee slot.
 #[derive(Debug)]
 pub(super) struct Place {
-    /// The incarnation of the routee that is there; `None` while one is on its way.
+    /// The current routee's incarnation, or `None` while one is starting.
     pub(super) uid: Option<u64>,
-    /// Since when it is there.
+    /// When the slot was filled.
     since: Instant,
-    /// How many in a row ended too soon.
+    /// The number of consecutive early terminations.
     fruitless: u32,
-    /// The one that was there before, until another is.
+    /// The previous routee, until it is replaced.
     pub(super) old: Option<ActorPath>,
 }
 
 impl Place {
-    /// That its routee has ended is no failure.
+    /// Resets the failure count after an expected termination.
     pub(super) fn forgive(&mut self) {
         self.fruitless = 0;
     }
 }
 
-/// What to do about a place that is empty.
+/// The action for an empty slot.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Vacancy {
-    /// Fill it after this pause.
+    /// Refill the slot after this delay.
     Fill(Duration),
-    /// It is no place any more.
+    /// The slot has been removed.
     GiveUp,
 }
 
-/// All places of a pool, by number. Numbers are not used again.
+/// A pool's slots, by ID. IDs are not reused.
 #[derive(Debug)]
 pub(super) struct Places {
     places: BTreeMap<u64, Place>,
@@ -93,7 +95,7 @@ impl Places {
         self.places.get_mut(&place)
     }
 
-    /// A new place, which is empty.
+    /// Creates an empty slot.
     pub(super) fn open(&mut self, now: Instant) -> u64 {
         let place = self.next;
         self.next += 1;
@@ -107,7 +109,7 @@ impl Places {
         place
     }
 
-    /// A routee is there; false if there is no such place any more.
+    /// Assigns a routee to a slot. Returns `false` if the slot no longer exists.
     pub(super) fn fill(&mut self, place: u64, uid: u64, now: Instant) -> bool {
         let Some(place) = self.places.get_mut(&place) else {
             return false;
@@ -117,7 +119,7 @@ impl Places {
         true
     }
 
-    /// The newest place is none any more; the incarnation of its routee, if it had one.
+    /// Removes the newest slot and returns its routee's incarnation, if any.
     pub(super) fn close_last(&mut self) -> Option<Option<u64>> {
         let (_, place) = self.places.pop_last()?;
         Some(place.uid)
@@ -127,7 +129,7 @@ impl Places {
         self.places.remove(&place);
     }
 
-    /// What is done about a place whose routee has ended, or did not start.
+    /// Decides whether to refill a slot whose routee terminated or failed to start.
     pub(super) fn vacate(&mut self, number: u64, now: Instant, random: u64) -> Vacancy {
         let Replacements { limit, pauses } = self.replacements;
         let Some(place) = self.places.get_mut(&number) else {

@@ -1,4 +1,4 @@
-//! Who gets a message: the strategies, and the choice of one routee. Pure, but for counters.
+//! Routing strategies and routee selection.
 
 use std::fmt;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
@@ -7,48 +7,54 @@ use std::time::Duration;
 use crate::base::limits::ROUTER_LOAD_FACTOR;
 use crate::base::rng::Rng;
 
-/// Whom a router sends a message to.
+/// The strategy that selects the routees for a message.
 #[derive(Debug, Clone, Copy, PartialEq, Default)]
 #[non_exhaustive]
 pub enum Routing {
-    /// To one routee after the other. Exact also when many send at the same time: of `k·n` messages, each of `n`
-    /// routees gets `k`.
+    /// Cycles through the routees. The distribution is exact even with concurrent senders: of `k·n`
+    /// messages, each of `n` routees gets `k`.
     #[default]
     RoundRobin,
-    /// To one by lot, all with the same chance.
+    /// Selects a routee uniformly at random.
     Random,
-    /// To the one with the least to do, of equals in turn. It looks at every routee, so it is for some dozens.
+    /// Selects the least-loaded routee, breaking ties round-robin. Every send scans all routees, so
+    /// this suits up to a few dozen.
     ///
-    /// Counted are the messages in its mailbox, whoever sent them, and one for what is in work. Of a routee that is queued
-    /// or runs it is not known which of both: that counts as half a message. Of one that is not of this process, or is a
-    /// router, nothing is known: it counts as having the mean of the others.
+    /// Load is the number of queued messages from all senders, plus one for a message in progress.
+    /// A routee that may be either scheduled or running is charged half a message. Remote routees
+    /// and nested routers are assumed to have the mean load of the others.
     LeastMailbox,
-    /// To the one that the key of the message belongs to, by consistent hashing: see
-    /// [`Router::keyed`](super::Router::keyed). What has no key goes to one after the other.
+    /// Selects a routee by consistent hashing of the key given to
+    /// [`Router::keyed`](super::Router::keyed). Messages without a key are routed round-robin.
     ConsistentHash,
-    /// As [`ConsistentHash`](Self::ConsistentHash), with bounded loads: what belongs to a routee that has more than
-    /// `factor` times the mean of all goes to the next one on the ring. Load is counted as for
-    /// [`LeastMailbox`](Self::LeastMailbox). A routee with fewer than
-    /// [16](crate::base::limits::ROUTER_LOAD_FLOOR) messages is not over the bound. As many senders as send at the same
-    /// moment may each put one message beyond it. It looks at every routee as well.
+    /// Like [`ConsistentHash`](Self::ConsistentHash), but skips to the next routee on the ring if
+    /// the owner's load exceeds `factor` times the mean.
+    ///
+    /// As with [`LeastMailbox`](Self::LeastMailbox), every send measures the load of all routees. A
+    /// routee with fewer than [16](crate::base::limits::ROUTER_LOAD_FLOOR) messages is never
+    /// considered overloaded. Each concurrent sender may exceed the bound by one message.
     BoundedHash {
-        /// At least 1; what is less, or no number, counts as [1.25](crate::base::limits::ROUTER_LOAD_FACTOR).
+        /// The load factor. Values that are below 1 or not finite are treated as
+        /// [1.25](crate::base::limits::ROUTER_LOAD_FACTOR).
         factor: f64,
     },
-    /// A copy to each. An ask gets the first answer that is no failure; when all fail, the last failure.
+    /// Sends a copy to every routee. An ask returns the first successful reply, or the last failure
+    /// if all fail.
     Broadcast,
-    /// As [`Broadcast`](Self::Broadcast), but an ask gives up as a [timeout](crate::actor::AskError::Timeout) when no
-    /// routee has answered in time.
+    /// Like [`Broadcast`](Self::Broadcast), but an ask fails with a
+    /// [timeout](crate::actor::AskError::Timeout) if no routee replies in time.
     ScatterGather {
-        /// How long an ask waits, for room as for the answer.
+        /// The ask timeout, including any wait for capacity.
         within: Duration,
     },
-    /// An ask goes to one, and a copy to the next one each time that there is still no answer after `interval`. The first
-    /// answer that is no failure counts; when all were tried and failed, the last failure. What is told goes to one.
+    /// Asks one routee, and another after each `interval` without a reply (request hedging).
+    ///
+    /// An ask returns the first successful reply, or the last failure if all fail. A tell goes to
+    /// one routee.
     TailChopping {
-        /// How long one routee may keep the asker waiting alone.
+        /// The delay before asking the next routee.
         interval: Duration,
-        /// How long an ask waits in all, for room as for the answer.
+        /// The overall ask timeout, including any wait for capacity.
         within: Duration,
     },
 }
@@ -58,7 +64,7 @@ impl Routing {
         matches!(self, Self::ConsistentHash | Self::BoundedHash { .. })
     }
 
-    /// How long an ask waits, of which copies are made over time.
+    /// Returns the strategy's ask timeout, if any.
     pub(super) fn within(self) -> Option<Duration> {
         match self {
             Self::ScatterGather { within } | Self::TailChopping { within, .. } => Some(within),
@@ -66,7 +72,7 @@ impl Routing {
         }
     }
 
-    /// Whether an ask may go to more than one.
+    /// Returns `true` if an ask may go to several routees.
     pub(super) fn copies(self) -> bool {
         matches!(
             self,
@@ -74,18 +80,18 @@ impl Routing {
         )
     }
 
-    /// Whether a message for a routee without room may go to another one instead.
+    /// Returns `true` if a full routee may be skipped.
     pub(super) fn passes_over_full(self) -> bool {
         self != Self::ConsistentHash
     }
 }
 
-/// What a routee has to do, in halves of a message.
+/// A routee's load, in half messages.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Load(usize);
 
 impl Load {
-    /// So many messages that wait, and whether there is one in work, if that is known.
+    /// Computes the load from the mailbox length and, if known, whether a handler is running.
     pub(super) fn new(waiting: usize, is_busy: Option<bool>) -> Self {
         let in_work = match is_busy {
             Some(false) => 0,
@@ -99,13 +105,13 @@ impl Load {
         self.0
     }
 
-    /// In messages; a half counts as one.
+    /// Returns the load in messages, rounded up.
     pub(super) fn messages(self) -> usize {
         self.0.div_ceil(2)
     }
 }
 
-/// A factor of bounded loads that makes sense.
+/// Returns `factor` if it is valid, or the default.
 pub(super) fn sound_factor(factor: f64) -> f64 {
     if factor >= 1.0 && factor.is_finite() {
         factor
@@ -114,7 +120,7 @@ pub(super) fn sound_factor(factor: f64) -> f64 {
     }
 }
 
-/// Whose turn it is, and the lots.
+/// Counters for round-robin and random selection.
 pub(super) struct Turns {
     turn: AtomicUsize,
     lot: AtomicU64,
@@ -128,14 +134,14 @@ impl Turns {
         }
     }
 
-    /// The next one of `routees`, which are not none.
+    /// Returns the next round-robin index. `routees` must be nonzero.
     pub(super) fn in_turn(&self, routees: usize) -> usize {
         self.turn.fetch_add(1, Ordering::Relaxed) % routees
     }
 
-    /// One of `routees`, which are not none, by lot.
+    /// Returns a random index. `routees` must be nonzero.
     pub(super) fn by_lot(&self, routees: usize) -> usize {
-        // One draw of a generator whose seed goes on by one each time: as good as a sequence, and without a lock.
+        // Seeding from an atomic counter gives a random sequence without a lock.
         let draw = Rng::seeded(self.lot.fetch_add(1, Ordering::Relaxed)).next_u64();
         let wide = u128::from(draw) * routees as u128;
         usize::try_from(wide >> 64).unwrap_or_default()
@@ -167,7 +173,8 @@ fn mean(sum: usize, known: usize) -> usize {
     sum.checked_div(known).unwrap_or_default()
 }
 
-/// The place of the least load, of equals the first one from `start` on; 0 if there are none.
+/// Returns the index of the lowest load, or 0 if there are none. Ties go to the first index from
+/// `start`.
 pub(super) fn least(loads: &[Option<usize>], start: usize) -> usize {
     let known = loads.iter().flatten();
     let mean = mean(known.clone().copied().sum(), known.count());

@@ -1,7 +1,7 @@
-//! The supervisor of a pool: an actor that does nothing but to be the parent of the routees.
+//! The pool's supervisor, an actor that serves only as the parent of the routees.
 //!
-//! It is written by hand, since the attributes are a feature and this is not. Only an actor's own context can spawn its
-//! children, so what the pool wants spawned comes as a closure.
+//! It is implemented manually because routers do not require the `macros` feature. Only an actor's
+//! own context can spawn its children, so the pool sends it closures.
 
 use std::convert::Infallible;
 use std::fmt;
@@ -12,14 +12,14 @@ use crate::actor::{
     local_only,
 };
 
-/// The actor.
+/// The supervisor actor.
 #[derive(Debug)]
 pub(super) struct Nursery;
 
-/// Something to do in its context.
+/// A closure to run in the supervisor's context.
 pub(super) type Job = Box<dyn FnOnce(&mut Ctx) + Send>;
 
-/// Its messages.
+/// The supervisor's messages.
 pub(super) enum Work {
     Do(Job),
     Signal(Signal),
@@ -81,7 +81,7 @@ impl WireProtocol for Work {
     }
 }
 
-/// Its reference.
+/// The supervisor's typed reference.
 #[derive(Clone, Debug)]
 pub(super) struct NurseryRef(ActorRef<Work>);
 

@@ -1,8 +1,8 @@
-//! The routees of one router, as senders see them.
+//! The copy-on-write routing table.
 //!
-//! Senders read one table, which never changes, without a lock. Whoever changes the routees makes a new table and puts it
-//! in the place of the old one. A table tells when the last sender has let go of it: only after that is a routee that
-//! was taken out drained, so that what is on its way to it at this moment is still handled.
+//! Senders read an immutable table without locking, and writers swap in a new one. A removed routee
+//! is drained only after all senders have released the old table, so concurrently sent messages are
+//! still handled.
 
 use std::convert::Infallible;
 use std::fmt;
@@ -21,13 +21,13 @@ use crate::pattern::router::strategy::{Load, Routing};
 /// One routee.
 pub(super) struct Routee<P> {
     pub(super) actor: ActorRef<P>,
-    /// The actor itself, if it is of this process.
+    /// Set if the routee is a local actor.
     local: Option<AnyRef>,
-    /// What its points on the ring are made from.
+    /// The seed for its points on the hash ring.
     pub(super) seed: u64,
-    /// Messages that it took from this router.
+    /// The number of messages it accepted from this router.
     routed: AtomicU64,
-    /// The task that waits for its end, if it is not of a pool.
+    /// The task that watches a group routee for termination.
     watch: OnceLock<task::AbortHandle>,
 }
 
@@ -43,7 +43,7 @@ impl<P: Protocol> Routee<P> {
         }
     }
 
-    /// What tells it from others.
+    /// Returns the routee's identity.
     pub(super) fn key(&self) -> (bool, u64) {
         key(&self.actor)
     }
@@ -56,14 +56,14 @@ impl<P: Protocol> Routee<P> {
         self.routed.load(Ordering::Relaxed)
     }
 
-    /// Hands a message over.
+    /// Sends a message without waiting.
     pub(super) fn offer(&self, message: P) -> Result<(), Unsent<P>> {
         self.actor.deliver(message)?;
         self.routed.fetch_add(1, Ordering::Relaxed);
         Ok(())
     }
 
-    /// [`offer`](Self::offer) that waits for room.
+    /// Like [`offer`](Self::offer), but waits for capacity.
     pub(super) async fn offer_waiting(&self, message: P) -> Result<(), Unsent<P>>
     where
         P: Send,
@@ -73,12 +73,13 @@ impl<P: Protocol> Routee<P> {
         Ok(())
     }
 
-    /// The incarnation of the actor itself, if it is of this process.
+    /// Returns the incarnation if the routee is a local actor.
     pub(super) fn local_uid(&self) -> Option<u64> {
         self.local.as_ref().map(AnyRef::uid)
     }
 
-    /// The actor `uid`, if it is this one, or is behind it and has taken the last message of this thread.
+    /// Returns actor `uid` if it is this routee, or a nested routee that accepted this thread's
+    /// last message.
     pub(super) fn taker(&self, uid: u64) -> Option<AnyRef> {
         match &self.local {
             Some(local) => (local.uid() == uid).then(|| local.clone()),
@@ -86,13 +87,13 @@ impl<P: Protocol> Routee<P> {
         }
     }
 
-    /// What it has to do: the messages that wait, and what is in work. `None` if that is not known.
+    /// Returns the load of queued and running messages, if known.
     pub(super) fn load(&self) -> Option<Load> {
         let local = self.local.as_ref()?;
         Some(Load::new(local.mailbox_len(), local.is_busy()))
     }
 
-    /// Has `watch` ended when the router lets go of this routee.
+    /// Registers a task to abort when this routee is dropped.
     pub(super) fn watched_by(&self, watch: task::AbortHandle) {
         if let Err(watch) = self.watch.set(watch) {
             watch.abort();
@@ -108,7 +109,7 @@ impl<P> Drop for Routee<P> {
     }
 }
 
-/// What tells one actor from others.
+/// Returns an actor's identity.
 pub(super) fn key<P: Protocol>(actor: &ActorRef<P>) -> (bool, u64) {
     (actor.is_local(), actor.uid())
 }
@@ -116,27 +117,27 @@ pub(super) fn key<P: Protocol>(actor: &ActorRef<P>) -> (bool, u64) {
 /// Several routees.
 pub(super) type Routees<P> = Vec<Arc<Routee<P>>>;
 
-/// The routees at some time.
+/// An immutable snapshot of the routees.
 pub(super) struct Table<P> {
     pub(super) routees: Routees<P>,
     /// Empty unless the router hashes.
     pub(super) ring: Ring,
-    /// The router takes nothing any more.
+    /// The router no longer accepts messages.
     pub(super) closed: bool,
     held: Arc<Held>,
 }
 
-/// Tells, when it is dropped, that no sender holds a table any more. The tables before it hold it as well: who still has
-/// one of those may send to the same routees.
+/// Signals on drop that no sender holds a table. Earlier tables keep it alive too, since they may
+/// contain the same routees.
 struct Held {
     _told: oneshot::Sender<Infallible>,
-    /// That of the next table, once there is one.
+    /// The guard of the next table, once it exists.
     next: OnceLock<Arc<Self>>,
 }
 
 impl Drop for Held {
     fn drop(&mut self) {
-        // One after the other, however many tables there were meanwhile.
+        // Drop the chain iteratively, since it can be arbitrarily long.
         let mut next = self.next.take();
         while let Some(mut last) = next.and_then(Arc::into_inner) {
             next = last.next.take();
@@ -144,17 +145,17 @@ impl Drop for Held {
     }
 }
 
-/// A table that is not read by new senders any more.
+/// A table that has been replaced.
 pub(super) struct Retired<P> {
     table: Arc<Table<P>>,
     released: oneshot::Receiver<Infallible>,
 }
 
 impl<P> Retired<P> {
-    /// Waits until no sender holds it, or one before it.
+    /// Waits until no sender holds this table or an earlier one.
     pub(super) async fn released(self) {
         drop(self.table);
-        // It is never sent: the sender goes with the table.
+        // No value is sent. The channel closes when the table is dropped.
         let _ = self.released.await;
     }
 }
@@ -165,7 +166,7 @@ struct Book<P> {
     released: oneshot::Receiver<Infallible>,
 }
 
-/// The table of now, and the list that it is made from.
+/// The current table and the routee list it is built from.
 pub(super) struct Tables<P> {
     now: ArcSwap<Table<P>>,
     book: Mutex<Book<P>>,
@@ -190,12 +191,12 @@ impl<P: Protocol> Tables<P> {
         self.routing
     }
 
-    /// The table of now. It must not be held while waiting.
+    /// Returns the current table. The guard must not be held across an await.
     pub(super) fn load(&self) -> arc_swap::Guard<Arc<Table<P>>> {
         self.now.load()
     }
 
-    /// Changes the list of routees, and puts the table that follows from it in place.
+    /// Modifies the routee list and publishes a new table.
     pub(super) fn change<R>(&self, act: impl FnOnce(&mut Routees<P>) -> R) -> (R, Retired<P>) {
         let mut book = self.book.lock();
         let done = act(&mut book.routees);
@@ -208,7 +209,7 @@ impl<P: Protocol> Tables<P> {
         (done, Retired { table, released })
     }
 
-    /// Takes nothing any more; gives back the routees. `None` when it was so before.
+    /// Closes the table and returns its routees, or `None` if it was already closed.
     pub(super) fn close(&self) -> Option<(Routees<P>, Retired<P>)> {
         let mut book = self.book.lock();
         if std::mem::replace(&mut book.closed, true) {

@@ -1,5 +1,5 @@
-//! What is behind the reference of a router: a message comes in on the sender's own thread and goes straight into the
-//! mailbox of a routee. There is no actor in between.
+//! The target of a router reference. Routing runs on the sender's thread and enqueues directly in a
+//! routee's mailbox, with no intermediate actor.
 
 use std::any::Any;
 use std::cell::Cell;
@@ -24,32 +24,32 @@ use crate::pattern::router::strategy::{Load, Routing, Turns, least, total};
 use crate::pattern::router::table::{Routee, Table, Tables};
 use crate::system::{ActorSystem, Publisher};
 
-/// What all references and handles of one router share.
+/// State shared by all references and handles of a router.
 pub(super) struct Core<P> {
     pub(super) system: ActorSystem,
     pub(super) path: ActorPath,
     pub(super) identity: u64,
     pub(super) tables: Tables<P>,
     pub(super) turns: Turns,
-    /// Whose turn it is among those where a message waits for room.
+    /// The round-robin counter for messages that wait for capacity.
     waits: Turns,
-    /// Copies that a message was missed by, since their routee had no room.
+    /// The number of fan-out copies that routees rejected.
     pub(super) missed: AtomicU64,
-    /// Room for asks that are held.
+    /// Permits for pending asks.
     pub(super) held: Arc<Semaphore>,
     pub(super) events: Publisher<RouterEvent>,
-    /// How the router was asked to end.
+    /// The requested kind of stop.
     pub(super) ending: watch::Sender<Option<StopKind>>,
     /// Whether it has ended.
     pub(super) ended: watch::Sender<bool>,
-    /// Whether it owns its routees: then a task ends it.
+    /// Whether the router owns its routees, in which case the pool task stops it.
     is_pool: bool,
     /// How many routees without a name have been added.
     unnamed: AtomicU64,
 }
 
 impl<P: Protocol> Core<P> {
-    /// `held` is how many asks it holds at the same time.
+    /// `held` is the maximum number of pending asks.
     pub(super) fn new(
         system: &ActorSystem,
         path: ActorPath,
@@ -74,9 +74,10 @@ impl<P: Protocol> Core<P> {
         }
     }
 
-    /// What the place of a routee among the keys is drawn from. That of a named actor is its path, so it has the same keys
-    /// when it comes back, and in other routers. Others have no name that lasts: of those, it is their number here, which
-    /// does not depend on what else is spawned in this process.
+    /// Returns a routee's hash ring seed.
+    ///
+    /// A named actor uses its path, so it keeps its keys across respawns and routers. An unnamed
+    /// actor uses a per-router counter, which is independent of other spawns in the process.
     pub(super) fn place_of(&self, actor: &ActorRef<P>) -> u64 {
         let path = actor.path();
         if path.name().starts_with('$') {
@@ -85,7 +86,7 @@ impl<P: Protocol> Core<P> {
         hash_of(path.as_str())
     }
 
-    /// Notes how the router is to end: what is asked for later counts only if it is harder.
+    /// Requests a stop. Later requests can only escalate, from drain to stop to kill.
     pub(super) fn end(&self, how: StopKind) {
         if !self.is_pool {
             self.close();
@@ -105,7 +106,7 @@ impl<P: Protocol> Core<P> {
         });
     }
 
-    /// The router has ended.
+    /// Closes the table and announces that the router has stopped.
     pub(super) fn close(&self) {
         drop(self.tables.close());
         if !self.ended.send_replace(true) {
@@ -114,7 +115,7 @@ impl<P: Protocol> Core<P> {
         }
     }
 
-    /// Sends to this one no longer.
+    /// Removes a routee from the table.
     pub(super) fn take_out(&self, key: (bool, u64)) -> Option<Arc<Routee<P>>> {
         let (gone, retired) = self.tables.change(|routees| {
             let place = routees.iter().position(|routee| routee.key() == key)?;
@@ -124,10 +125,10 @@ impl<P: Protocol> Core<P> {
         gone
     }
 
-    /// A routee misses a copy for want of room.
+    /// Records a rejected fan-out copy as a dead letter.
     #[cold]
     pub(super) fn missed(&self, routee: &Routee<P>, method: &'static str, fault: &SendFault) {
-        // One that has ended misses nothing.
+        // Copies for terminated routees are not counted.
         let reason = match fault {
             SendFault::Stopped | SendFault::NoSuchActor => return,
             SendFault::MailboxFull => DeadLetterReason::MailboxFull,
@@ -146,20 +147,20 @@ impl<P> fmt::Debug for Core<P> {
 }
 
 thread_local! {
-    /// The incarnation of the one actor that has taken the last message which this thread has given to a router; 0 if that
-    /// is not one of this process, or not one alone.
+    /// The incarnation of the actor that accepted this thread's last routed message, or 0 if it did
+    /// not go to exactly one local actor.
     static TAKER: Cell<u64> = const { Cell::new(0) };
 }
 
 /// A message that no routee took.
 pub(super) struct Refused<P> {
     pub(super) unsent: Unsent<P>,
-    /// The first one that had no room.
+    /// The first routee that was full.
     pub(super) full: Option<Arc<Routee<P>>>,
 }
 
-/// Collects why several routees did not take a message, and says one reason: no room before everything else, since that
-/// is worth waiting for, and that one has ended last.
+/// Reduces the faults of several routees to one. A full mailbox has the highest priority, since the
+/// sender can wait for it, and a stopped routee the lowest.
 pub(super) struct Reasons<P> {
     fault: SendFault,
     full: Option<Arc<Routee<P>>>,
@@ -193,7 +194,7 @@ impl<P> Reasons<P> {
     }
 }
 
-/// What each routee has to do, as far as that is known.
+/// Returns each routee's load, if known.
 fn loads<P: Protocol>(
     routees: &[Arc<Routee<P>>],
     count: fn(Load) -> usize,
@@ -202,14 +203,14 @@ fn loads<P: Protocol>(
     routees.map(|routee| routee.load().map(count)).collect()
 }
 
-/// A router, and the key by which all messages of this reference go, if they have one.
+/// A router and the optional key hash of one reference to it.
 pub(super) struct Target<P> {
     pub(super) core: Arc<Core<P>>,
     pub(super) hash: Option<u64>,
 }
 
 impl<P: Protocol + Send> Target<P> {
-    /// Hands a message to one routee: the one that is chosen, or the next one that takes it.
+    /// Sends a message to the selected routee, or to the next one that accepts it.
     pub(super) fn one(&self, table: &Table<P>, message: P) -> Result<(), Refused<P>> {
         let routees = &table.routees;
         let count = routees.len();
@@ -248,7 +249,7 @@ impl<P: Protocol + Send> Target<P> {
             let load = loads.get(place).copied().flatten();
             load.is_none_or(|load| load < bound)
         };
-        // Somebody is below the mean, so there is always one; the others come after them, for want of anybody else.
+        // At least one routee is below the bound. Overloaded routees are a last resort.
         let below = table.ring.walk(hash).filter(has_room);
         let above = table.ring.walk(hash).filter(|place| !has_room(place));
         self.along(routees, below.chain(above), message)
@@ -263,7 +264,7 @@ impl<P: Protocol + Send> Target<P> {
     ) -> Result<(), Refused<P>> {
         let passes_over_full = self.core.tables.routing().passes_over_full() || self.hash.is_none();
         let mut reasons = Reasons::new();
-        // Whether the message may reach routees that are not of this process.
+        // Whether the message can be sent to non-local routees.
         let mut travels = true;
         for routee in places.filter_map(|place| routees.get(place)) {
             if !travels && routee.local_uid().is_none() {
@@ -271,7 +272,7 @@ impl<P: Protocol + Send> Target<P> {
             }
             let unsent = match routee.offer(message) {
                 Ok(()) => {
-                    // A router among the routees has said it itself.
+                    // A nested router has already set `TAKER`.
                     if let Some(uid) = routee.local_uid() {
                         TAKER.set(uid);
                     }
@@ -290,8 +291,10 @@ impl<P: Protocol + Send> Target<P> {
         Err(reasons.refuse(message))
     }
 
-    /// Sends a message as the router does. An ask that copies are made of waits until `deadline`; without one, as long as
-    /// the router says from now on. It has the `room` that it waited for, or takes what there is.
+    /// Routes a message with the router's strategy.
+    ///
+    /// For fan-out asks, `deadline` defaults to the strategy's timeout from now, and `room` is a
+    /// permit that the caller has already acquired.
     fn route(
         &self,
         message: P,
@@ -315,8 +318,8 @@ impl<P: Protocol + Send> Target<P> {
         }
     }
 
-    /// Where the next message waits, unless that depends on its key. Those that wait spread over all, by turns of their
-    /// own: how often each was tried before would decide else.
+    /// Selects the routee at which to wait for capacity, unless the key determines it. A separate
+    /// counter keeps failed send attempts from skewing the distribution.
     fn waiting_place(&self) -> Option<Arc<Routee<P>>> {
         if self.hash.is_some() && self.core.tables.routing().hashes() {
             return None;
@@ -344,7 +347,7 @@ impl<P: Protocol + Send> Target<P> {
             }
             message = unsent.message;
             let Some(routee) = full else {
-                // The router itself holds as many asks as it may.
+                // The router has reached its limit of pending asks.
                 let deadline = deadline.unwrap_or_else(time::now);
                 room = self.room_by(deadline).await;
                 if room.is_none() {
@@ -381,7 +384,7 @@ impl<P: Protocol + Send> RefTarget<P> for Target<P> {
         TAKER.set(0);
         let routed = self.route(message, None, None);
         if self.core.tables.routing().copies() {
-            // Routers among the routees have set it.
+            // Nested routers may have set it.
             TAKER.set(0);
         }
         routed.map_err(|refused| refused.unsent)

@@ -1,27 +1,27 @@
-//! The token bucket, in whole numbers and without a clock.
+//! A token bucket that uses integer arithmetic and no clock.
 //!
-//! Time is passed in as the time since the bucket was made. A token is worth as many units as its period has
-//! nanoseconds, and a nanosecond brings as many units as the period has tokens: so nothing is ever rounded.
+//! Times are relative to the bucket's creation. To avoid rounding, a token costs one unit per
+//! nanosecond of the period, and each nanosecond adds `rate` units.
 
 use std::time::Duration;
 
 /// A bucket that starts full.
 #[derive(Debug, Clone)]
 pub(super) struct Bucket {
-    /// Units that a nanosecond brings.
+    /// Units added per nanosecond.
     rate: u128,
     /// Units of one token.
     cost: u128,
-    /// Units of a full bucket: its burst, and what a caller that is due between two nanoseconds finds too much, so that it
-    /// is not lost.
+    /// The capacity in units: the burst, plus the excess that accrues when a due time is rounded up
+    /// to a whole nanosecond.
     full: u128,
     level: u128,
-    /// The time at which `level` is true.
+    /// When `level` was last updated.
     at: Duration,
 }
 
 impl Bucket {
-    /// `rate` tokens each `per`, at most `burst` at once. None of them is zero.
+    /// Creates a bucket of `burst` tokens that gains `rate` every `per`. All must be nonzero.
     pub(super) fn new(rate: u32, per: Duration, burst: u32) -> Self {
         let cost = per.as_nanos().max(1);
         let rate = u128::from(rate.max(1));
@@ -43,9 +43,8 @@ impl Bucket {
         from.saturating_add(duration(nanos))
     }
 
-    /// From when on a caller that comes at `now` may count the time: since the last token, if that was given no longer
-    /// than `grain` ago. So a caller that takes one token after another, each a bit late because its timer was, loses no
-    /// time.
+    /// Returns a caller's effective arrival time, backdated to the last token if that was taken
+    /// within `grain`. This keeps late timers from lowering a sequential caller's rate.
     pub(super) fn arrival(&self, now: Duration, grain: Duration) -> Duration {
         if self.at >= now.saturating_sub(grain) {
             self.at
@@ -54,7 +53,7 @@ impl Bucket {
         }
     }
 
-    /// Takes a token at `at`, which is no earlier than [`due`](Self::due) said.
+    /// Takes a token at `at`, which must not be earlier than [`due`](Self::due).
     pub(super) fn take(&mut self, at: Duration) {
         let at = at.max(self.at);
         self.level = self.level_at(at).saturating_sub(self.cost);
@@ -68,7 +67,7 @@ impl Bucket {
     }
 }
 
-/// The longest one there is for what is longer.
+/// Converts nanoseconds to a duration, saturating on overflow.
 fn duration(nanos: u128) -> Duration {
     if nanos >= Duration::MAX.as_nanos() {
         Duration::MAX
@@ -138,7 +137,7 @@ mod tests {
     proptest! {
         #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
 
-        /// In any stretch of time no more than the burst and the rate.
+        /// No interval of length `t` yields more than `burst + rate * t` tokens.
         #[test]
         fn no_stretch_of_time_gives_too_much(
             rate in 1_u32..50, per in 1_u64..1000, burst in 1_u32..8,
@@ -154,7 +153,7 @@ mod tests {
             }
             for (first, start) in given.iter().enumerate() {
                 for (last, end) in given.iter().enumerate().skip(first) {
-                    // Both ends belong to the stretch, and it is a nanosecond too short.
+                    // The interval includes both ends, so add one nanosecond.
                     let most = u128::from(burst) * u128::from(per) + (end - start + 1) * u128::from(rate);
                     prop_assert!((last - first + 1) as u128 * u128::from(per) <= most);
                 }

@@ -1,4 +1,4 @@
-//! The throttle as users hold it: the bucket behind a lock, the clock, and the line of those who wait.
+//! The public throttle handle, which adds a lock, a clock and a wait queue to the token bucket.
 
 use std::fmt;
 use std::future::IntoFuture;
@@ -13,38 +13,39 @@ use crate::base::limits::{THROTTLE_TIMER_SLACK, THROTTLE_WAITING};
 use crate::base::time::{Instant, now, sleep};
 use crate::pattern::throttle::bucket::Bucket;
 
-/// A setting with which a throttle makes no sense.
+/// An invalid throttle setting.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum ThrottleConfigError {
-    /// Nothing would ever pass.
-    #[error("a rate of 0 lets nothing pass; give at least 1")]
+    /// The rate is zero.
+    #[error("throttle rate is 0; it must be at least 1")]
     Rate,
-    /// The rate has no time.
-    #[error("the rate is for no time; give it a period, such as a second")]
+    /// The period is zero.
+    #[error("throttle period is zero; set a positive duration")]
     Period,
-    /// The bucket could hold no token.
-    #[error("a burst of 0 lets nothing pass; give at least 1")]
+    /// The burst size is zero.
+    #[error("throttle burst is 0; it must be at least 1")]
     Burst,
 }
 
-/// There was no token: either the throttle enforces, or as many callers wait as may.
+/// The error returned when no token is available and the throttle is enforcing or its wait queue is
+/// full.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("the throttle lets nothing more pass now; try again in {retry_after:?}")]
+#[error("rate limit exceeded; retry in {retry_after:?}")]
 #[non_exhaustive]
 pub struct Rejected {
-    /// When there will be a token, if nobody else takes it.
+    /// The time until the next token, which another caller may take first.
     pub retry_after: Duration,
 }
 
-/// A call through a throttle that failed: not made, or made and failed.
+/// The error returned by a call through a throttle.
 #[derive(Clone, PartialEq, Eq)]
 pub enum ThrottleError<E, C> {
-    /// The call was not made, and is given back.
+    /// The throttle rejected the call without running it.
     Rejected {
-        /// When there will be a token, if nobody else takes it.
+        /// The time until the next token, which another caller may take first.
         retry_after: Duration,
-        /// The call, as it came.
+        /// The unsent call.
         call: C,
     },
     /// The call was made and failed.
@@ -52,13 +53,13 @@ pub enum ThrottleError<E, C> {
 }
 
 impl<E, C> ThrottleError<E, C> {
-    /// Whether the throttle rejected the call, so that it was not made.
+    /// Returns `true` if the throttle rejected the call.
     #[must_use]
     pub fn is_rejected(&self) -> bool {
         matches!(self, Self::Rejected { .. })
     }
 
-    /// The call's own error, if it was made.
+    /// Returns the underlying error, or `None` if the call was rejected.
     #[must_use]
     pub fn into_failed(self) -> Option<E> {
         match self {
@@ -94,7 +95,7 @@ impl<E: fmt::Display, C> fmt::Display for ThrottleError<E, C> {
 
 impl<E: fmt::Debug + fmt::Display, C> std::error::Error for ThrottleError<E, C> {}
 
-/// Lets at most so many calls pass in so much time. Clones share one bucket.
+/// A token-bucket rate limiter. Clones share one bucket.
 ///
 /// ```
 /// # let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
@@ -119,7 +120,7 @@ pub struct Throttle {
 
 struct Inner {
     state: Mutex<State>,
-    /// One permit: whoever has it is first in line. tokio gives it in the order of asking.
+    /// A FIFO semaphore with one permit, held by the first waiter.
     line: Semaphore,
     origin: Instant,
 }
@@ -131,14 +132,18 @@ struct State {
 }
 
 impl Throttle {
-    /// Lets `rate` calls pass each `per`, evenly spread, and up to `burst` at once when fewer passed before. The bucket
-    /// starts full. Shapes, until [`enforcing`](Self::enforcing).
+    /// Creates a throttle that admits `rate` calls every `per`, evenly spaced, with bursts of up to
+    /// `burst`.
     ///
-    /// Timers have steps of a millisecond; a throttle makes up for that, so that its rate is also kept when tokens are
-    /// due more often: then some pass at the same moment, at most those of [`THROTTLE_TIMER_SLACK`] beyond the burst.
+    /// The bucket starts full. Callers wait for a token unless they use
+    /// [`enforcing`](Self::enforcing).
+    ///
+    /// Timers have millisecond resolution. To sustain higher rates, the throttle may exceed the
+    /// burst by the tokens that accrue in [`THROTTLE_TIMER_SLACK`].
     ///
     /// # Errors
-    /// When one of the numbers is zero.
+    ///
+    /// Fails if any argument is zero.
     pub fn new(rate: u32, per: Duration, burst: u32) -> Result<Self, ThrottleConfigError> {
         if rate == 0 {
             return Err(ThrottleConfigError::Rate);
@@ -164,7 +169,7 @@ impl Throttle {
         })
     }
 
-    /// The same throttle for callers that do not wait: what finds no token is rejected. Shares the bucket with `self`.
+    /// Returns a handle to the same bucket that rejects calls when no token is available.
     #[must_use]
     pub fn enforcing(&self) -> Self {
         Self {
@@ -173,7 +178,7 @@ impl Throttle {
         }
     }
 
-    /// The same throttle for callers that wait. Shares the bucket with `self`.
+    /// Returns a handle to the same bucket that waits for tokens.
     #[must_use]
     pub fn shaping(&self) -> Self {
         Self {
@@ -182,8 +187,10 @@ impl Throttle {
         }
     }
 
-    /// The same throttle, whose callers are rejected when this many wait; [`THROTTLE_WAITING`] unless set. With 0, nobody
-    /// waits. All who share the bucket stand in one line.
+    /// Returns a handle to the same bucket that rejects calls when `callers` are already waiting.
+    ///
+    /// The default is [`THROTTLE_WAITING`], and 0 disables waiting. All handles share one wait
+    /// queue.
     #[must_use]
     pub fn max_waiting(&self, callers: usize) -> Self {
         Self {
@@ -197,10 +204,11 @@ impl Throttle {
         self.max_waiting(callers)
     }
 
-    /// Takes a token if there is one and nobody waits for it.
+    /// Takes a token without waiting.
     ///
     /// # Errors
-    /// When there is none.
+    ///
+    /// Fails if no token is available or other callers are waiting.
     pub fn try_acquire(&self) -> Result<(), Rejected> {
         let now = self.inner.time();
         let mut state = self.inner.state.lock();
@@ -214,19 +222,23 @@ impl Throttle {
         })
     }
 
-    /// Takes a token; waits for it when this throttle shapes.
+    /// Takes a token, waiting for one unless the throttle is enforcing.
     ///
     /// # Errors
-    /// When there is none and this throttle enforces, or as many callers wait as may.
+    ///
+    /// Fails if no token is available and the throttle is enforcing or its wait queue is full.
     ///
     /// # Ordering
-    /// Callers get their tokens in the order in which they were first polled; nobody overtakes those who wait.
+    ///
+    /// Callers receive tokens in the order they were first polled.
     ///
     /// # Cancellation
-    /// Dropping the future takes no token and leaves the line; nobody else waits longer for it.
+    ///
+    /// Dropping the future leaves the queue without consuming a token or delaying other callers.
     ///
     /// # Panics
-    /// When it has to wait without a tokio runtime around it, whose timer it needs.
+    ///
+    /// Panics if it must wait outside a tokio runtime.
     pub async fn acquire(&self) -> Result<(), Rejected> {
         if self.enforcing {
             return self.try_acquire();
@@ -238,13 +250,16 @@ impl Throttle {
         Ok(())
     }
 
-    /// Asks an actor when there is a token. The message is sent after that.
+    /// Acquires a token, then asks an actor.
     ///
     /// # Errors
-    /// `Rejected`, with the call, if the message was not sent; else why the ask failed.
+    ///
+    /// Returns `Rejected` with the call if no token was acquired, or `Failed` with the ask's error.
     ///
     /// # Cancellation
-    /// As for [`acquire`](Self::acquire) before the message is sent, and as for [`Ask`](crate::actor::Ask) after it.
+    ///
+    /// Behaves like [`acquire`](Self::acquire) until the message is sent, then like
+    /// [`Ask`](crate::actor::Ask).
     pub async fn ask<C, T, E>(&self, call: C) -> Result<T, ThrottleError<AskError<E>, C>>
     where
         C: IntoFuture<Output = Result<T, AskError<E>>>,
@@ -255,7 +270,7 @@ impl Throttle {
         }
     }
 
-    /// Tells an actor when there is a token.
+    /// Acquires a token, then sends the call as a tell.
     ///
     /// ```
     /// # use akt::prelude::*;
@@ -263,16 +278,19 @@ impl Throttle {
     /// # async fn example<P: Protocol + Send>(throttle: Throttle, call: akt::actor::Call<'_, P, u64>) {
     /// // `call` is what `counter.add(5)` returns.
     /// if let Err(error) = throttle.tell(call).await {
-    ///     println!("not sent: {error}"); // and has the call, or the message, in it
+    ///     println!("not sent: {error}"); // The error contains the call or message.
     /// }
     /// # }
     /// ```
     ///
     /// # Errors
-    /// `Rejected`, with the call, if there was no token; else why the message was not taken, with it.
+    ///
+    /// Returns `Rejected` with the call if no token was acquired, or `Failed` with the tell's
+    /// error, which contains the message.
     ///
     /// # Cancellation
-    /// Dropping the future before it is ready sends nothing.
+    ///
+    /// Nothing is sent if the future is dropped before it completes.
     pub async fn tell<'a, P, T, E>(
         &self,
         call: Call<'a, P, T, E>,
@@ -288,7 +306,7 @@ impl Throttle {
         }
     }
 
-    /// How many callers wait now.
+    /// Returns the number of waiting callers.
     #[must_use]
     pub fn waiting(&self) -> usize {
         self.inner.state.lock().waiting
@@ -310,7 +328,7 @@ impl Inner {
         now().saturating_duration_since(self.origin)
     }
 
-    /// Takes a token, or a place in the line.
+    /// Takes a token or joins the wait queue.
     fn line_up(&self, max_waiting: usize) -> Result<Option<Waiting<'_>>, Rejected> {
         let now = self.time();
         let mut state = self.state.lock();
@@ -329,7 +347,7 @@ impl Inner {
     }
 }
 
-/// A caller in the line. Leaves it when dropped.
+/// A waiting caller, which leaves the queue on drop.
 struct Waiting<'a> {
     inner: &'a Inner,
     since: Duration,
@@ -338,17 +356,17 @@ struct Waiting<'a> {
 impl Waiting<'_> {
     async fn wait(self) {
         let first = self.inner.line.acquire().await;
-        debug_assert!(first.is_ok(), "the line is never closed");
+        debug_assert!(first.is_ok(), "the semaphore is never closed");
         while let Some(rest) = self.take() {
             sleep(rest).await;
         }
     }
 
-    /// Takes a token as the first in line, or says how long there will be none.
+    /// Takes a token for the first waiter, or returns the time until the next one.
     fn take(&self) -> Option<Duration> {
         let now = self.inner.time();
         let mut state = self.inner.state.lock();
-        // The token may have been there since before the timer fired: what it missed meanwhile is made up for.
+        // Backdate the request to compensate for a late timer.
         let since = self.since.max(now.saturating_sub(THROTTLE_TIMER_SLACK));
         let due = state.bucket.due(since);
         if due > now {

@@ -1,11 +1,11 @@
-//! Throttle: at most so many calls in so much time, with a bounded burst.
+//! Rate limiting with a token bucket.
 //!
-//! The algorithm is the token bucket (Jonathan Turner, "New Directions in Communications", 1986): a bucket fills with
-//! tokens at an even rate and holds at most `burst` of them; each call takes one. So in any stretch of time `t` at most
-//! `burst + rate * t` calls pass. Tokens are counted in whole numbers, so that no rate drifts.
+//! The bucket refills at a constant rate and holds at most `burst` tokens (Jonathan Turner, "New
+//! Directions in Communications", 1986). Each call takes one, so at most `burst + rate * t` calls
+//! pass in any interval `t`. Integer arithmetic prevents drift.
 //!
-//! A throttle *shapes* unless it is told to *enforce*: shaping makes the caller wait for a token, in the order of asking
-//! and with a bounded number of callers; enforcing rejects at once what finds no token.
+//! By default a throttle is *shaping*: callers wait for tokens in a bounded FIFO queue. An
+//! *enforcing* throttle rejects calls immediately when no token is available.
 
 mod bucket;
 mod limiter;

@@ -1,4 +1,4 @@
-//! The handles of topics and patterns: what programs use.
+//! Public handles for topics and topic patterns.
 
 use std::any::type_name;
 use std::fmt;
@@ -14,11 +14,14 @@ use crate::pattern::topic::registry::{Inner, Registry, TopicError, Topics};
 use crate::system::ActorSystem;
 
 impl ActorSystem {
-    /// The topic of that name for messages of type `M`; the same one for the same name and type. It is made when there is
-    /// none, and forgotten when its last handle and its last subscriber are gone.
+    /// Returns the topic with this name and message type, creating it if necessary.
+    ///
+    /// The topic is removed once it has no handles or subscribers.
     ///
     /// # Errors
-    /// The name is not valid, or there are [too many](crate::base::limits::TOPICS) topics of that type.
+    ///
+    /// Fails if the name is invalid or there are [too many](crate::base::limits::TOPICS) topics of
+    /// this type.
     pub fn topic<M: Clone + Send + 'static>(&self, name: &str) -> Result<Topic<M>, TopicError> {
         let registry = Topics::of::<M>(self);
         Ok(Topic {
@@ -28,12 +31,14 @@ impl ActorSystem {
         })
     }
 
-    /// The topics for messages of type `M` whose name matches a pattern, those of later as well. In a pattern, `*` stands
-    /// for one word, and `>` at the end for one or more: `orders.*` matches `orders.eu`, `orders.>` matches
-    /// `orders.eu.placed` as well.
+    /// Returns a handle to all current and future topics of type `M` that match `pattern`.
+    ///
+    /// `*` matches one word, and a final `>` matches one or more. For example, `orders.*` matches
+    /// `orders.eu`, and `orders.>` also matches `orders.eu.placed`.
     ///
     /// # Errors
-    /// It is no pattern.
+    ///
+    /// Fails if the pattern is invalid.
     pub fn topics<M: Clone + Send + 'static>(
         &self,
         pattern: &str,
@@ -46,7 +51,7 @@ impl ActorSystem {
         })
     }
 
-    /// The names of the topics for messages of type `M` that there are now, in order.
+    /// Returns the sorted names of the current topics of type `M`.
     #[must_use]
     pub fn topic_names<M: Clone + Send + 'static>(&self) -> Vec<String> {
         Topics::of::<M>(self).names()
@@ -57,8 +62,9 @@ fn key<P: Accepts<M>, M>(actor: &ActorRef<P>) -> Key {
     (actor.is_local(), actor.uid())
 }
 
-/// A name under which messages of type `M` are published to actors of this process that subscribe to it; made by
-/// [`ActorSystem::topic`]. Cheap to clone.
+/// A named, process-local publish-subscribe topic for messages of type `M`.
+///
+/// Returned by [`ActorSystem::topic`]. It is cheap to clone.
 ///
 /// ```
 /// use akt::prelude::*;
@@ -82,24 +88,26 @@ pub struct Topic<M> {
 }
 
 impl<M: Clone + Send + 'static> Topic<M> {
-    /// The name.
+    /// Returns the topic's name.
     #[must_use]
     pub fn name(&self) -> &str {
         &self.inner.name
     }
 
-    /// Sends a copy of the message to every subscriber, and to one member of each group. Never waits.
+    /// Sends a clone of the message to every subscriber and to one member of each group. Never
+    /// waits.
     ///
-    /// A subscriber that does not take it, because its bounded mailbox is full or its node cannot be reached, misses it:
-    /// that is counted and becomes a dead letter. In a group the next member is tried then, and the message counts as
-    /// missed if none takes it. A subscriber that has ended is forgotten.
+    /// If a subscriber's mailbox is full or its node is unreachable, its copy is counted as dropped
+    /// and becomes a dead letter. A group's copy is dropped only if no member accepts it.
+    /// Terminated subscribers are removed.
     ///
     /// # Ordering
-    /// A subscriber handles the messages of one publisher in the order in which they were published; in a group, each
-    /// member those that it gets.
+    ///
+    /// Each subscriber or group member handles one publisher's messages in publication order.
     ///
     /// # Panics
-    /// When the clone of the message does; subscribers before that have got it.
+    ///
+    /// Panics if cloning the message panics. Earlier subscribers have already received it.
     pub fn publish(&self, message: M) -> Published {
         let routes = self.registry.routes(&self.inner);
         self.inner.published.fetch_add(1, Ordering::Relaxed);
@@ -161,7 +169,7 @@ impl<M: Clone + Send + 'static> Topic<M> {
         self.system.note_dead_letter(letter.sent_here());
     }
 
-    /// Forgets one that has ended.
+    /// Removes a terminated subscriber.
     #[cold]
     fn forget(&self, subscriber: &Subscriber<M>) {
         let is_it = |known: &Subscriber<M>| known.id == subscriber.id;
@@ -169,28 +177,34 @@ impl<M: Clone + Send + 'static> Topic<M> {
             .remove(&subscriber.subject, subscriber.key, is_it);
     }
 
-    /// Subscribes an actor, from now until it has ended. Doing so twice is once.
+    /// Subscribes an actor until it unsubscribes or terminates. Subscribing again has no effect.
     ///
     /// # Errors
-    /// There are [too many](crate::base::limits::TOPIC_SUBSCRIBERS) subscribers, or the system has shut down.
+    ///
+    /// Fails if there are [too many](crate::base::limits::TOPIC_SUBSCRIBERS) subscribers or the
+    /// system has shut down.
     pub fn subscribe<P: Accepts<M>>(&self, actor: &ActorRef<P>) -> Result<(), TopicError> {
         self.subscribe_recipient(actor.recipient())
     }
 
-    /// As [`subscribe`](Self::subscribe), for an actor whose type is not known.
+    /// Like [`subscribe`](Self::subscribe), but takes a type-erased recipient.
     ///
     /// # Errors
-    /// As [`subscribe`](Self::subscribe).
+    ///
+    /// See [`subscribe`](Self::subscribe).
     pub fn subscribe_recipient(&self, recipient: Recipient<M>) -> Result<(), TopicError> {
         self.registry
             .subscribe(&self.system, &self.subject(), recipient, None)
     }
 
-    /// Subscribes an actor as a member of a group, from now until it has ended: each message goes to one member, in turn.
-    /// Groups of the same name belong together only within one topic or pattern.
+    /// Subscribes an actor as a member of a group until it unsubscribes or terminates.
+    ///
+    /// Each message goes to one member, chosen round-robin. Group names are scoped to one topic or
+    /// pattern.
     ///
     /// # Errors
-    /// As [`subscribe`](Self::subscribe), and when the name of the group is not valid.
+    ///
+    /// Fails like [`subscribe`](Self::subscribe), or if the group name is invalid.
     pub fn subscribe_group<P: Accepts<M>>(
         &self,
         group: &str,
@@ -201,19 +215,21 @@ impl<M: Clone + Send + 'static> Topic<M> {
             .subscribe(&self.system, &self.subject(), recipient, Some(group))
     }
 
-    /// Ends what an actor subscribed to by this name, as a member of groups as well; false if there was nothing. What it
-    /// subscribed to by patterns stays. Messages that are in its mailbox already are still handled.
+    /// Unsubscribes an actor from this topic and its groups. Returns `false` if it was not
+    /// subscribed.
+    ///
+    /// Pattern subscriptions and messages already in its mailbox are unaffected.
     pub fn unsubscribe<P: Accepts<M>>(&self, actor: &ActorRef<P>) -> bool {
         self.registry.remove(&self.subject(), key(actor), |_| true)
     }
 
-    /// As [`unsubscribe`](Self::unsubscribe), for an actor whose type is not known.
+    /// Like [`unsubscribe`](Self::unsubscribe), but takes a type-erased recipient.
     pub fn unsubscribe_recipient(&self, recipient: &Recipient<M>) -> bool {
         self.registry
             .remove(&self.subject(), recipient.key(), |_| true)
     }
 
-    /// Counts since the topic was made.
+    /// Returns statistics since the topic was created.
     #[must_use]
     pub fn stats(&self) -> TopicStats {
         let routes = self.registry.routes(&self.inner);
@@ -224,7 +240,7 @@ impl<M: Clone + Send + 'static> Topic<M> {
         }
     }
 
-    /// Everyone whom a message of this topic may reach, by its name or by a pattern.
+    /// Returns all subscribers, including those of matching patterns.
     #[must_use]
     pub fn subscribers(&self) -> Vec<TopicSubscriber> {
         let routes = self.registry.routes(&self.inner);
@@ -265,7 +281,9 @@ impl<M> fmt::Debug for Topic<M> {
     }
 }
 
-/// All topics for messages of type `M` whose names match a pattern; made by [`ActorSystem::topics`]. Cheap to clone.
+/// A handle to all topics of type `M` that match a pattern.
+///
+/// Returned by [`ActorSystem::topics`]. It is cheap to clone.
 pub struct TopicPattern<M> {
     pattern: Pattern,
     registry: Arc<Registry<M>>,
@@ -273,34 +291,39 @@ pub struct TopicPattern<M> {
 }
 
 impl<M: Clone + Send + 'static> TopicPattern<M> {
-    /// Whether the pattern matches that name.
+    /// Returns `true` if the pattern matches `name`.
     #[must_use]
     pub fn matches(&self, name: &str) -> bool {
         self.pattern.matches(name)
     }
 
-    /// Subscribes an actor to all topics that match, from now until it has ended. Doing so twice is once.
+    /// Subscribes an actor to all matching topics until it unsubscribes or terminates. Subscribing
+    /// again has no effect.
     ///
     /// # Errors
-    /// There are [too many](crate::base::limits::TOPIC_SUBSCRIBERS) subscribers of this pattern, or
-    /// [too many](crate::base::limits::TOPIC_PATTERNS) patterns, or the system has shut down.
+    ///
+    /// Fails if the pattern has [too many](crate::base::limits::TOPIC_SUBSCRIBERS) subscribers,
+    /// there are [too many](crate::base::limits::TOPIC_PATTERNS) patterns, or the system has shut
+    /// down.
     pub fn subscribe<P: Accepts<M>>(&self, actor: &ActorRef<P>) -> Result<(), TopicError> {
         self.subscribe_recipient(actor.recipient())
     }
 
-    /// As [`subscribe`](Self::subscribe), for an actor whose type is not known.
+    /// Like [`subscribe`](Self::subscribe), but takes a type-erased recipient.
     ///
     /// # Errors
-    /// As [`subscribe`](Self::subscribe).
+    ///
+    /// See [`subscribe`](Self::subscribe).
     pub fn subscribe_recipient(&self, recipient: Recipient<M>) -> Result<(), TopicError> {
         self.registry
             .subscribe(&self.system, &self.subject(), recipient, None)
     }
 
-    /// As [`Topic::subscribe_group`], for all topics that match.
+    /// Like [`Topic::subscribe_group`], but for all matching topics.
     ///
     /// # Errors
-    /// As [`subscribe`](Self::subscribe), and when the name of the group is not valid.
+    ///
+    /// Fails like [`subscribe`](Self::subscribe), or if the group name is invalid.
     pub fn subscribe_group<P: Accepts<M>>(
         &self,
         group: &str,
@@ -311,12 +334,12 @@ impl<M: Clone + Send + 'static> TopicPattern<M> {
             .subscribe(&self.system, &self.subject(), recipient, Some(group))
     }
 
-    /// Ends what an actor subscribed to by this pattern; false if there was nothing.
+    /// Unsubscribes an actor from this pattern. Returns `false` if it was not subscribed.
     pub fn unsubscribe<P: Accepts<M>>(&self, actor: &ActorRef<P>) -> bool {
         self.registry.remove(&self.subject(), key(actor), |_| true)
     }
 
-    /// As [`unsubscribe`](Self::unsubscribe), for an actor whose type is not known.
+    /// Like [`unsubscribe`](Self::unsubscribe), but takes a type-erased recipient.
     pub fn unsubscribe_recipient(&self, recipient: &Recipient<M>) -> bool {
         self.registry
             .remove(&self.subject(), recipient.key(), |_| true)
@@ -344,25 +367,25 @@ impl<M> fmt::Debug for TopicPattern<M> {
     }
 }
 
-/// What became of a published message.
+/// The result of publishing a message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Published {
-    /// How many subscribers and groups took it into a mailbox.
+    /// The number of subscribers and groups that accepted the message.
     pub taken: usize,
-    /// How many subscribers and groups missed it.
+    /// The number of subscribers and groups for which it was dropped.
     pub dropped: usize,
 }
 
-/// Counts of a topic.
+/// Statistics for a topic.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct TopicStats {
-    /// How many subscribers it has, by its name and by patterns; members of groups count one each.
+    /// The number of direct and pattern subscribers, counting each group member.
     pub subscribers: usize,
-    /// How many messages were published.
+    /// The number of messages published.
     pub published: u64,
-    /// How often a subscriber or a group missed one.
+    /// The number of copies dropped for a subscriber or group.
     pub dropped: u64,
 }
 
@@ -370,10 +393,10 @@ pub struct TopicStats {
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct TopicSubscriber {
-    /// Where it is.
+    /// The subscriber's path.
     pub path: ActorPath,
-    /// The group of which it is a member, if it is one.
+    /// The subscriber's group, if any.
     pub group: Option<String>,
-    /// How many messages it missed, over all topics of the name or pattern that it subscribed to.
+    /// The number of messages dropped for this subscription, across all topics it matches.
     pub dropped: u64,
 }

@@ -1,4 +1,4 @@
-//! The subscribers of one name or pattern, and the routes that they make for a topic.
+//! Subscriber sets and the per-topic routes built from them.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
@@ -8,10 +8,10 @@ use crate::actor::{Recipient, SendFault};
 use crate::dispatch::task;
 use crate::pattern::topic::name::Pattern;
 
-/// What tells one actor from others.
+/// Identifies an actor by whether it is local and by its UID.
 pub(super) type Key = (bool, u64);
 
-/// To what an actor subscribes.
+/// The topic name or pattern of a subscription.
 #[derive(Clone)]
 pub(super) enum Subject {
     Name(Arc<str>),
@@ -20,23 +20,23 @@ pub(super) enum Subject {
 
 /// One subscription of one actor.
 pub(super) struct Subscriber<M> {
-    /// Tells this subscription from an earlier one of the same actor.
+    /// Distinguishes this subscription from earlier ones of the same actor.
     pub(super) id: u64,
     pub(super) subject: Subject,
     pub(super) key: Key,
     pub(super) recipient: Recipient<M>,
     pub(super) group: Option<Arc<str>>,
     dropped: AtomicU64,
-    /// The task that waits for the end of the actor.
+    /// The task that watches the actor for termination.
     watch: OnceLock<task::AbortHandle>,
 }
 
-/// What became of a message for one subscriber.
+/// The result of sending to one subscriber.
 pub(super) enum Sent<M> {
     Taken,
-    /// It was not taken this time.
+    /// The send failed, but the subscription remains.
     Refused(SendFault, M),
-    /// The actor is gone for good.
+    /// The actor has terminated.
     Gone(M),
 }
 
@@ -58,7 +58,7 @@ impl<M: Send + 'static> Subscriber<M> {
         }
     }
 
-    /// Sends without a dead letter: who has ended no longer subscribes.
+    /// Sends without recording a dead letter, since a terminated actor is no longer a subscriber.
     pub(super) fn send(&self, message: M) -> Sent<M> {
         match self.recipient.offer(message) {
             Ok(()) => Sent::Taken,
@@ -92,7 +92,7 @@ impl<M> Drop for Subscriber<M> {
 
 /// A group: each message goes to one of its members.
 struct Group<M> {
-    /// Whose turn it is; shared with the routes.
+    /// The round-robin counter, shared with the routes.
     turn: Arc<AtomicUsize>,
     members: BTreeMap<Key, Arc<Subscriber<M>>>,
 }
@@ -129,7 +129,7 @@ impl<M> Members<M> {
         }
     }
 
-    /// Adds one that [`holds`](Self::holds) does not know.
+    /// Adds a subscriber, for which [`holds`](Self::holds) must be `false`.
     pub(super) fn add(&mut self, subscriber: Arc<Subscriber<M>>) {
         self.count += 1;
         let members = match &subscriber.group {
@@ -146,7 +146,7 @@ impl<M> Members<M> {
         members.insert(subscriber.key, subscriber);
     }
 
-    /// Takes out every subscription of an actor for which `is_meant` says true.
+    /// Removes and returns an actor's subscriptions that match `is_meant`.
     pub(super) fn take(
         &mut self,
         key: Key,
@@ -165,7 +165,7 @@ impl<M> Members<M> {
     }
 }
 
-/// Where a message of one topic goes. Never changed, only made anew.
+/// An immutable snapshot of a topic's destinations.
 pub(super) struct Routes<M> {
     pub(super) singles: Vec<Arc<Subscriber<M>>>,
     pub(super) groups: Vec<Ring<M>>,
@@ -178,7 +178,7 @@ pub(super) struct Ring<M> {
 }
 
 impl<M> Ring<M> {
-    /// The members, from the one whose turn it is.
+    /// Iterates over the members, starting at the next round-robin position.
     pub(super) fn in_turn(&self) -> impl Iterator<Item = &Arc<Subscriber<M>>> {
         let first = self.turn.fetch_add(1, Ordering::Relaxed) % self.members.len().max(1);
         let members = self.members.iter();
@@ -192,7 +192,7 @@ impl<M> Routes<M> {
     where
         M: 'a,
     {
-        // By actor, so that one that subscribes several times gets a message once.
+        // Deduplicate by actor, so that overlapping subscriptions deliver a message once.
         let mut singles = BTreeMap::new();
         let mut groups = Vec::new();
         for members in all {
@@ -210,7 +210,7 @@ impl<M> Routes<M> {
         }
     }
 
-    /// Everyone that a message may reach.
+    /// Iterates over all subscribers, including group members.
     pub(super) fn subscribers(&self) -> impl Iterator<Item = &Arc<Subscriber<M>>> {
         let grouped = self.groups.iter().flat_map(|group| &group.members);
         self.singles.iter().chain(grouped)

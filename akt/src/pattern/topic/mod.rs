@@ -3,24 +3,19 @@
 //! ```text
 //!  topic("orders.eu").publish(order) ─┬─▶ each subscriber of `orders.eu`
 //!                                     ├─▶ each subscriber of a pattern that matches: `orders.*`, `orders.>`
-//!                                     └─▶ one member of each group, in turn
+//!                                     └─▶ one member of each group, round-robin
 //! ```
 //!
-//! | promise | how |
-//! |---|---|
-//! | publishing never waits, and one slow subscriber holds up no other | a full mailbox refuses the message, which is counted and becomes a dead letter |
-//! | a subscriber gets the messages of one publisher in their order | they go straight into its mailbox, one after another |
-//! | at most once | nothing is kept, so nothing is sent again, and nothing needs to be told apart |
-//! | an actor gets a message once, by however many names and patterns it subscribes | its memberships in groups are counted apart |
-//! | who has ended is forgotten | at its end, without anybody publishing |
-//! | an empty topic is forgotten | when its last handle and its last subscriber are gone |
+//! # Guarantees
 //!
-//! | file | holds |
-//! |---|---|
-//! | `name.rs` | names and patterns, and which match; pure |
-//! | `members.rs` | the subscribers of one name or pattern, and the routes that they make |
-//! | `registry.rs` | all topics of one message type |
-//! | `handle.rs` | [`Topic`] and [`TopicPattern`] |
+//! - Publishing never waits, so a slow subscriber does not delay others. A message for a full
+//!   mailbox is counted and becomes a dead letter.
+//! - Each subscriber receives one publisher's messages in order.
+//! - Delivery is at most once. Messages are neither retained nor resent.
+//! - An actor receives one copy even if several of its subscriptions match. Group memberships are
+//!   independent of this.
+//! - Local subscribers are removed when they terminate, even if nothing is published.
+//! - A topic is removed once it has no handles or subscribers.
 
 mod handle;
 mod members;

@@ -1,7 +1,7 @@
-//! Names of topics, and patterns over them.
+//! Topic names and wildcard patterns.
 //!
-//! A name is words with dots between: `orders.eu.placed`. In a pattern, `*` stands for one word, and `>` at the end for
-//! one or more.
+//! A name consists of dot-separated words, such as `orders.eu.placed`. In a pattern, `*` matches
+//! one word and a final `>` matches one or more.
 
 use std::sync::Arc;
 
@@ -27,7 +27,7 @@ fn is_word(word: &str) -> bool {
 pub(super) struct Pattern(Arc<str>);
 
 impl Pattern {
-    /// The pattern that `text` is, if it is one.
+    /// Parses a pattern, returning `None` if it is invalid.
     pub(super) fn parse(text: &str) -> Option<Self> {
         let words = text.strip_suffix(REST).map(|head| head.strip_suffix('.'));
         let words = match words {

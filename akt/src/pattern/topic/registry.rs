@@ -1,8 +1,8 @@
-//! All topics of one message type in one system.
+//! The registry of a system's topics for one message type.
 //!
-//! One lock guards who subscribes to what. Publishers do not take it: each topic keeps the routes that follow from it,
-//! which are thrown away when they change and made anew by the next publisher. Nothing of users runs or is dropped
-//! under the lock.
+//! One lock guards all subscriptions. Publishers normally avoid it by using each topic's cached
+//! routes, which are invalidated on change and rebuilt by the next publisher. No user code,
+//! including destructors, runs under the lock.
 
 use std::any::{Any, TypeId};
 use std::collections::BTreeMap;
@@ -17,34 +17,33 @@ use crate::pattern::topic::members::{Key, Members, Routes, Subject, Subscriber};
 use crate::pattern::topic::name::{Pattern, is_name};
 use crate::system::{ActorSystem, Bounds, Phase};
 
-/// A topic, a pattern or a subscription was refused.
+/// An error from creating a topic, pattern or subscription.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum TopicError {
-    /// No name of a topic or a group.
+    /// The topic or group name is invalid.
     #[error(
-        "`{0}` is no name for a topic or a group: it must be words with dots between, 256 bytes at most, without spaces, `*` \
-         and `>`"
+        "invalid topic or group name `{0}`: use dot-separated words without spaces, `*` or `>`, \
+         at most 256 bytes in total"
     )]
     NameInvalid(String),
-    /// No pattern over names.
+    /// The pattern is invalid.
     #[error(
-        "`{0}` is no pattern of topics: it must be words with dots between, with `*` for one word and `>` for the last ones"
+        "invalid topic pattern `{0}`: use dot-separated words, with `*` for one word and a final \
+         `>` for one or more"
     )]
     PatternInvalid(String),
-    /// There are as many topics or patterns of that message type as there may be: see
+    /// The limit on topics or patterns for this message type was reached. See
     /// [`max_topics`](crate::system::ActorSystemBuilder::max_topics) and
     /// [`max_topic_patterns`](crate::system::ActorSystemBuilder::max_topic_patterns).
-    #[error(
-        "there are {0} topics or patterns of this message type already; let go of some, or use fewer"
-    )]
+    #[error("too many topics or patterns for this message type (limit {0}); drop unused ones")]
     TooManyTopics(usize),
-    /// The topic or pattern has as many subscribers as it may have: see
+    /// The subscriber limit of the topic or pattern was reached. See
     /// [`max_topic_subscribers`](crate::system::ActorSystemBuilder::max_topic_subscribers).
-    #[error("there are {0} subscribers already; spread them over several topics")]
+    #[error("too many subscribers (limit {0}); spread them over several topics")]
     TooManySubscribers(usize),
     /// The system has shut down.
-    #[error("the system has shut down, so nobody can subscribe")]
+    #[error("cannot subscribe: the system has shut down")]
     ShutDown,
 }
 
@@ -82,7 +81,7 @@ impl Topics {
                     topics.close();
                 }
             };
-            // Subscribers of other nodes have no end that is seen here.
+            // Remote subscribers are not watched, so they must be released at shutdown.
             let hooked = system.on_shutdown_of_part(Phase::FLUSH, "topics", close);
             if hooked.is_err() {
                 topics.close();
@@ -91,13 +90,13 @@ impl Topics {
         let place = topics.registries.entry(TypeId::of::<M>());
         let registry = place.or_insert_with(|| Arc::new(Registry::<M>::new(system.bounds())));
         let registry = Arc::clone(registry.value());
-        // After it is in the map: of this look and the one of `close` at least one sees the other.
+        // Check after inserting, so that either this sees `closed` or `close` sees the registry.
         if topics.closed.load(Ordering::SeqCst) {
             registry.close();
         }
         match registry.into_any().downcast() {
             Ok(registry) => registry,
-            Err(_) => unreachable!("invariant: a registry stands under its own type"),
+            Err(_) => unreachable!("invariant: a registry is keyed by its message type"),
         }
     }
 
@@ -127,12 +126,12 @@ struct State<M> {
 /// A topic in the registry.
 struct Place<M> {
     topic: Weak<Inner<M>>,
-    /// The topic itself while it has subscribers of its own: it then lives without a handle.
+    /// Keeps the topic alive without a handle while it has direct subscribers.
     kept: Option<Arc<Inner<M>>>,
     members: Members<M>,
 }
 
-/// A topic as its handles share it.
+/// State shared by a topic's handles.
 pub(super) struct Inner<M> {
     pub(super) name: Arc<str>,
     registry: Arc<Registry<M>>,
@@ -154,8 +153,7 @@ impl<M> Drop for Inner<M> {
 }
 
 impl<M> State<M> {
-    /// The topics of a name, or of the names that a pattern matches, with their routes thrown away. What is given back is
-    /// to be dropped outside of the lock.
+    /// Invalidates the routes of all topics matching `subject`. Drop the result outside the lock.
     #[must_use]
     fn stale(&self, subject: &Subject) -> Stale<M> {
         let topics: Vec<Arc<Inner<M>>> = match subject {
@@ -191,7 +189,7 @@ impl<M> State<M> {
     }
 }
 
-/// What a change leaves over, to be dropped outside of the lock.
+/// Invalidated state that must be dropped outside the lock.
 struct Stale<M> {
     _routes: Vec<Option<Arc<Routes<M>>>>,
     _topics: Vec<Arc<Inner<M>>>,
@@ -210,7 +208,7 @@ impl<M: Send + 'static> Registry<M> {
         }
     }
 
-    /// The topic of that name, which is made if there is none.
+    /// Returns the topic with this name, creating it if necessary.
     pub(super) fn topic(self: &Arc<Self>, name: &str) -> Result<Arc<Inner<M>>, TopicError> {
         if !is_name(name) {
             return Err(TopicError::NameInvalid(name.to_owned()));
@@ -240,7 +238,7 @@ impl<M: Send + 'static> Registry<M> {
             kept: None,
             members: Members::default(),
         };
-        // What was there is a topic on its way out, without subscribers.
+        // Any previous entry has no subscribers, and its topic is being dropped.
         let old = state.topics.insert(name, place);
         drop(state);
         drop(old);
@@ -252,7 +250,7 @@ impl<M: Send + 'static> Registry<M> {
         state.topics.keys().map(|name| name.to_string()).collect()
     }
 
-    /// Where messages of a topic go.
+    /// Returns a topic's routes, rebuilding them if necessary.
     pub(super) fn routes(&self, topic: &Inner<M>) -> Arc<Routes<M>> {
         if let Some(routes) = &*topic.routes.read() {
             return Arc::clone(routes);
@@ -263,16 +261,16 @@ impl<M: Send + 'static> Registry<M> {
         let patterns = patterns.filter(|(pattern, _)| pattern.matches(&topic.name));
         let all = own.into_iter().chain(patterns.map(|(_, members)| members));
         let routes = Arc::new(Routes::to(all));
-        // Under the lock of the registry, so that no change can come between.
+        // Store under the registry lock, so that a concurrent invalidation is not lost.
         let old = topic.routes.write().replace(Arc::clone(&routes));
         drop(state);
         drop(old);
         routes
     }
 
-    /// Subscribes an actor, also as a member of a group. Nothing if it is subscribed so already.
+    /// Subscribes an actor, optionally to a group. Does nothing if the subscription exists.
     ///
-    /// A topic is held by its handle meanwhile.
+    /// The caller's handle keeps the topic alive during the call.
     pub(super) fn subscribe(
         self: &Arc<Self>,
         system: &ActorSystem,
@@ -347,7 +345,7 @@ impl<M: Send + 'static> Registry<M> {
         Ok(Some(state.stale(subject)))
     }
 
-    /// Takes out the subscriptions of an actor for which `is_meant` says true; whether there were any.
+    /// Removes an actor's subscriptions that match `is_meant`. Returns `true` if there were any.
     pub(super) fn remove(
         &self,
         subject: &Subject,
@@ -381,7 +379,7 @@ impl<M: Send + 'static> Registry<M> {
         true
     }
 
-    /// Lets go of every subscriber, now and later.
+    /// Removes all subscribers and rejects new ones.
     fn close(&self) {
         let mut state = self.state.lock();
         state.closed = true;

@@ -1,4 +1,4 @@
-//! The consumer's side: joins parts, puts messages in order, drops what it has had, hands out and retries.
+//! The consumer state machine: reassembly, ordering, deduplication, dispatch and retries.
 //!
 //! ```text
 //!          a part           the last part              handing             Confirmed
@@ -8,9 +8,9 @@
 //!                                             after a wait           └─────────────▶ Done and rejected, otherwise
 //! ```
 //!
-//! What is handed out next is the first message that is not out yet, and only if all before it are out or done, and it
-//! does not wait for another attempt. Numbers up to `confirmed + window` are kept, others are dropped: memory is bounded
-//! whatever the producer sends.
+//! A message is dispatched once all earlier ones are in flight or done and its retry delay has
+//! elapsed. Sequence numbers above `confirmed + window` are dropped, which bounds memory regardless
+//! of what the producer sends.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -22,7 +22,7 @@ use crate::pattern::delivery::proto::frame::{
     Answer, Body, Part, Rejection, Report, ToConsumer, ToProducer, What, fenced,
 };
 
-/// Names one handing out, so that the outcome of an earlier one of the same number changes nothing.
+/// Identifies one dispatch, so that stale outcomes for the same sequence number are ignored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Ticket {
     seq: u64,
@@ -39,7 +39,7 @@ pub(crate) struct Handing<T> {
     pub(crate) payload: T,
 }
 
-/// How the handling of a message went.
+/// The outcome of handling a message.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Outcome {
     Confirmed,
@@ -47,7 +47,7 @@ pub(crate) enum Outcome {
     Failed {
         reason: Arc<str>,
     },
-    /// It surely was not handled: no attempt.
+    /// The message was not handled, so this does not count as an attempt.
     NotHandled,
 }
 
@@ -63,7 +63,7 @@ pub(crate) struct Consumer<T> {
     confirmed: u64,
     entries: Entries<T>,
     rejected: BTreeMap<u64, Rejection>,
-    /// Messages that are with the handler, those of earlier logs included.
+    /// Messages in flight to the handler, including those of earlier logs.
     in_flight: usize,
     handings: u64,
     /// Failures in a row to reach the handler.
@@ -73,10 +73,10 @@ pub(crate) struct Consumer<T> {
     departed: bool,
 }
 
-/// Refusals that wait to be sent; a producer of an old session that hears none asks again.
+/// The maximum number of queued fencing replies. A stale producer that gets none retries.
 const REFUSALS_MAX: usize = 16;
 
-/// Beyond what any producer ever reaches, and far from where numbers end.
+/// A sequence number limit that is unreachable in practice and safe from overflow.
 const NUMBER_MAX: u64 = u64::MAX / 2;
 
 impl<T: Clone> Consumer<T> {
@@ -102,7 +102,7 @@ impl<T: Clone> Consumer<T> {
 
     // ---- getters
 
-    /// Whether the producer has said goodbye and nothing is with the handler.
+    /// Returns `true` if the producer has closed its session and no message is in flight.
     pub(crate) fn is_idle(&self) -> bool {
         self.departed && self.in_flight == 0
     }
@@ -112,13 +112,13 @@ impl<T: Clone> Consumer<T> {
         self.producer
     }
 
-    /// Messages, or beginnings of them, that are kept.
+    /// Returns the number of retained messages, including partial ones.
     #[cfg(test)]
     pub(crate) fn kept(&self) -> usize {
         self.entries.len() + self.rejected.len()
     }
 
-    /// Messages that were given up and that the producer may not know of.
+    /// Returns the rejections that the producer has not acknowledged.
     #[cfg(test)]
     pub(crate) fn given_up(&self) -> impl Iterator<Item = u64> {
         self.rejected.keys().copied()
@@ -126,7 +126,7 @@ impl<T: Clone> Consumer<T> {
 
     // ---- inputs
 
-    /// `intake` says how messages of the frame's session are taken. Without it, a session that is new is not heard.
+    /// Handles a frame. `intake` configures its session; without it, a new session is ignored.
     pub(crate) fn handle_frame(&mut self, frame: ToConsumer<T>, intake: Option<Intake<T>>) {
         if !self.admit((frame.session, frame.log), frame.base, intake) {
             return;
@@ -135,7 +135,7 @@ impl<T: Clone> Consumer<T> {
             What::Probe => self.report = true,
             What::Goodbye => {
                 self.departed = true;
-                // What is not out stays with the producer's queue; its next session sends it again.
+                // Drop undispatched messages. The next session resends them from its queue.
                 self.entries
                     .retain(|entry| matches!(entry, Entry::Handed { .. } | Entry::Done));
             }
@@ -146,7 +146,7 @@ impl<T: Clone> Consumer<T> {
         }
     }
 
-    /// Whether a frame is of the right session; brings the state up to what its head says.
+    /// Applies a frame's header and returns whether it belongs to the current session.
     fn admit(&mut self, producer: (u64, u64), base: u64, intake: Option<Intake<T>>) -> bool {
         let base = base.max(1);
         if base > NUMBER_MAX {
@@ -168,7 +168,7 @@ impl<T: Clone> Consumer<T> {
         if base > self.base {
             self.base = base;
             self.rejected = self.rejected.split_off(&base);
-            // Confirmed by an earlier life of this consumer.
+            // An earlier incarnation of this consumer confirmed these messages.
             if base - 1 > self.confirmed {
                 self.confirmed = base - 1;
                 self.entries.forget_below(base);
@@ -181,7 +181,7 @@ impl<T: Clone> Consumer<T> {
     /// A session of the producer begins.
     fn begin(&mut self, producer: (u64, u64), base: u64, intake: Intake<T>) {
         if self.producer.is_some_and(|(_, known)| known == producer.1) {
-            // It may cut its messages in other places than the one before.
+            // The new session may use different chunk boundaries.
             self.entries
                 .retain(|entry| !matches!(entry, Entry::Parts(_)));
         } else {
@@ -215,13 +215,13 @@ impl<T: Clone> Consumer<T> {
 
     fn take_part(&mut self, seq: u64, part: Part) {
         let Some(join) = self.intake.join else {
-            return self.reject(seq, 0, "it came in parts, and this consumer takes none");
+            return self.reject(seq, 0, "chunking is not enabled for this consumer");
         };
         if part.count == 0 || part.count > self.intake.parts {
-            return self.reject(seq, 0, "it has more parts than a message may have");
+            return self.reject(seq, 0, "message has too many chunks");
         }
-        // As many as an honest producer cuts a message into at least; smaller ones must not fill the memory with what is kept
-        // for each.
+        // Charge each chunk a minimum size, so that the overhead of tiny chunks cannot exhaust
+        // memory.
         let most = usize::try_from(self.intake.parts).unwrap_or(usize::MAX);
         let least = self.intake.message_bytes / most;
         let next = seq == self.confirmed + 1;
@@ -234,7 +234,7 @@ impl<T: Clone> Consumer<T> {
             return;
         };
         if bytes > self.intake.message_bytes {
-            return self.reject(seq, 0, "it has more bytes than a message may have");
+            return self.reject(seq, 0, "message too large");
         }
         let Some(parts) = whole else { return };
         match join(&parts) {
@@ -298,7 +298,7 @@ impl<T: Clone> Consumer<T> {
 
     // ---- outputs
 
-    /// The next message for the handler, if one may be handed out now.
+    /// Returns the next message that is ready for the handler.
     pub(crate) fn poll_handing(&mut self, now: Instant) -> Option<Handing<T>> {
         if self.in_flight >= self.intake.in_flight.max(1) {
             return None;
@@ -331,7 +331,7 @@ impl<T: Clone> Consumer<T> {
         })
     }
 
-    /// The next answer to a producer, if there is one. Drain it after every input.
+    /// Returns the next frame for a producer. Drain this after every input.
     pub(crate) fn poll_transmit(&mut self) -> Option<ToProducer> {
         if let Some(refusal) = self.refusals.pop_front() {
             return Some(refusal);
@@ -345,7 +345,7 @@ impl<T: Clone> Consumer<T> {
         Some(ToProducer { session, log, what })
     }
 
-    /// When a message may be handed out that waits for another attempt.
+    /// Returns when the next retry is due.
     pub(crate) fn poll_timeout(&self) -> Option<Instant> {
         if self.in_flight >= self.intake.in_flight.max(1) {
             return None;
@@ -353,7 +353,7 @@ impl<T: Clone> Consumer<T> {
         self.entries.first_ready().and_then(|(_, until)| until)
     }
 
-    // ---- inside
+    // ---- internals
 
     fn state(&self) -> Report {
         Report {
@@ -368,8 +368,8 @@ impl<T: Clone> Consumer<T> {
         }
     }
 
-    /// The last message that is taken now. The second bound is for a producer that never says what it needs no more: it
-    /// must not make this side remember ever more rejections.
+    /// Returns the highest acceptable sequence number. The second bound limits the rejections
+    /// retained for a producer that never advances its base.
     fn credit(&self) -> u64 {
         let window = self.intake.window;
         let needed = self.base.saturating_sub(1);
@@ -377,7 +377,7 @@ impl<T: Clone> Consumer<T> {
         self.confirmed.saturating_add(window).min(bound)
     }
 
-    /// Gives a message up.
+    /// Records a message as rejected.
     fn reject(&mut self, seq: u64, attempts: u32, reason: &str) {
         self.entries.put(seq, Entry::Done);
         let reason = Arc::from(reason);
@@ -390,7 +390,7 @@ impl<T: Clone> Consumer<T> {
         self.settle();
     }
 
-    /// Forgets what is done with nothing open before it.
+    /// Advances `confirmed` past the contiguous prefix of completed messages.
     fn settle(&mut self) {
         self.report = true;
         while self.entries.forget_done(self.confirmed + 1) {

@@ -1,5 +1,7 @@
-//! What a consumer keeps, by number. What each handing and each report ask for is kept up to date beside it: neither
-//! walks over all that is kept, so that ten thousand messages in flight cost ten thousand times what one costs.
+//! The consumer's message buffer, keyed by sequence number.
+//!
+//! Indexes are updated incrementally, so dispatches and reports never scan the buffer and the total
+//! cost stays linear in the number of messages in flight.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,7 +11,7 @@ use crate::base::time::Instant;
 use crate::pattern::delivery::proto::frame::{Assembly, Part, Partial};
 use crate::pattern::delivery::proto::ranges::{RangeSet, Ranges};
 
-/// A message, as far as it is here.
+/// The state of a buffered message.
 #[derive(Debug)]
 pub(super) enum Entry<T> {
     Parts(Assembly),
@@ -35,14 +37,14 @@ pub(super) struct Entries<T> {
     /// Ready or handed.
     held: RangeSet,
     done: RangeSet,
-    /// Room that parts take.
+    /// Buffer space charged to chunks.
     part_room: usize,
-    /// The first number that is not here as a whole.
+    /// The first sequence number not fully received.
     whole: u64,
 }
 
 impl<T> Entries<T> {
-    /// Nothing, from `first` on.
+    /// Creates an empty buffer that starts at `first`.
     pub(super) fn new(first: u64) -> Self {
         Self {
             entries: BTreeMap::new(),
@@ -66,12 +68,12 @@ impl<T> Entries<T> {
         self.entries.len()
     }
 
-    /// Room that parts take, in bytes.
+    /// Returns the buffer space charged to chunks, in bytes.
     pub(super) fn part_room(&self) -> usize {
         self.part_room
     }
 
-    /// The first message that is not out, if everything before it is here, and until when it waits.
+    /// Returns the first ready message and its retry time, if all earlier messages have arrived.
     pub(super) fn first_ready(&self) -> Option<(u64, Option<Instant>)> {
         let seq = *self.ready.first()?;
         match self.entries.get(&seq) {
@@ -88,7 +90,7 @@ impl<T> Entries<T> {
         self.done.ranges()
     }
 
-    /// The first message of which only some parts are here.
+    /// Returns the first partially received message.
     pub(super) fn partial(&self) -> Option<Partial> {
         let seq = *self.parts.first()?;
         match self.entries.get(&seq) {
@@ -102,7 +104,7 @@ impl<T> Entries<T> {
 
     // ---- changes
 
-    /// Puts a message where it belongs; what was there before.
+    /// Inserts an entry and returns the previous one.
     pub(super) fn put(&mut self, seq: u64, entry: Entry<T>) -> Option<Entry<T>> {
         let old = self.entries.insert(seq, entry);
         if let Some(old) = &old {
@@ -113,8 +115,8 @@ impl<T> Entries<T> {
         old
     }
 
-    /// Adds a part of a message of which not all is here, which takes the room of `least` bytes at least: how many bytes
-    /// the message has now, and if it is whole, its parts.
+    /// Adds a chunk, charging at least `least` bytes. Returns the message's size so far and, if it
+    /// is complete, its chunks.
     pub(super) fn add_part(
         &mut self,
         seq: u64,
@@ -135,7 +137,7 @@ impl<T> Entries<T> {
         Some((assembly.bytes(), assembly.complete()))
     }
 
-    /// Forgets a message.
+    /// Removes a message.
     pub(super) fn remove(&mut self, seq: u64) {
         if let Some(old) = self.entries.remove(&seq) {
             self.unlist(seq, &old);
@@ -143,7 +145,7 @@ impl<T> Entries<T> {
         }
     }
 
-    /// Forgets what `keep` says no to.
+    /// Retains only the entries that match `keep`.
     pub(super) fn retain(&mut self, keep: impl Fn(&Entry<T>) -> bool) {
         let entries = self.entries.iter();
         let dropped: Vec<_> = entries
@@ -155,7 +157,7 @@ impl<T> Entries<T> {
         }
     }
 
-    /// Forgets everything below a number.
+    /// Removes all entries below `first`.
     pub(super) fn forget_below(&mut self, first: u64) {
         let later = self.entries.split_off(&first);
         let earlier = std::mem::replace(&mut self.entries, later);
@@ -166,7 +168,7 @@ impl<T> Entries<T> {
         self.advance();
     }
 
-    /// Forgets a message if it is done.
+    /// Removes a message if it is done.
     pub(super) fn forget_done(&mut self, seq: u64) -> bool {
         let done = matches!(self.entries.get(&seq), Some(Entry::Done));
         if done {
@@ -176,7 +178,7 @@ impl<T> Entries<T> {
         done
     }
 
-    // ---- inside
+    // ---- internals
 
     fn list(&mut self, seq: u64) {
         match self.entries.get(&seq) {

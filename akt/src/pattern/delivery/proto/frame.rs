@@ -1,4 +1,6 @@
-//! What travels between a producer and a consumer: plain data, which a network can carry as it is.
+//! Transport-independent frames exchanged by a producer and a consumer.
+//!
+//! A message is *settled* once it has been confirmed or rejected.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -10,23 +12,23 @@ use crate::pattern::delivery::proto::ranges::Ranges;
 /// From a producer to its consumer.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct ToConsumer<T> {
-    /// Which run of the producer speaks. The greatest one is the right one.
+    /// The producer's epoch. The highest session wins.
     pub(crate) session: u64,
-    /// What the numbers of messages belong to: runs with the same log continue each other's numbers.
+    /// The sequence number space. Sessions with the same log continue the same sequence.
     pub(crate) log: u64,
-    /// The first message that the producer still needs an answer for.
+    /// The first message whose outcome the producer does not know.
     pub(crate) base: u64,
     pub(crate) what: What<T>,
 }
 
-/// What a producer says.
+/// The payload of a producer frame.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum What<T> {
     /// A message, or a part of one.
     Message { seq: u64, body: Body<T> },
-    /// Nothing but the head: asks for a report.
+    /// A header-only frame that requests a report.
     Probe,
-    /// The producer has ended and does not speak again in this session.
+    /// The last frame of a session.
     Goodbye,
 }
 
@@ -47,16 +49,16 @@ pub(crate) struct Part {
     pub(crate) bytes: Bytes,
 }
 
-/// From a consumer to one run of a producer.
+/// A frame from a consumer to one producer session.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct ToProducer {
-    /// Whom it is for. The log as well: queues that have nothing to do with each other may reach equal epochs.
+    /// The target session. `log` is also needed, since unrelated queues can have equal epochs.
     pub(crate) session: u64,
     pub(crate) log: u64,
     pub(crate) what: Answer,
 }
 
-/// What a consumer says.
+/// The payload of a consumer frame.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Answer {
     Report(Report),
@@ -64,33 +66,33 @@ pub(crate) enum Answer {
     Fenced {
         by: u64,
     },
-    /// The consumer has stopped for good.
+    /// The consumer has terminated.
     Gone,
 }
 
 /// The state of a consumer as a whole.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Report {
-    /// Which run of the consumer speaks; a later run has a greater one.
+    /// The consumer's incarnation number, which increases with each incarnation.
     pub(crate) life: u64,
-    /// Grows with each report of one life: an older report that comes late is known by it.
+    /// Increases with each report of an incarnation, so that stale reports can be detected.
     pub(crate) serial: u64,
-    /// Every message up to this one is through.
+    /// All messages up to and including this one are settled.
     pub(crate) confirmed: u64,
-    /// Messages beyond that are through as well.
+    /// Settled messages above `confirmed`.
     pub(crate) done: Ranges,
-    /// Messages that are here as a whole and not through.
+    /// Messages that are fully received but not settled.
     pub(crate) held: Ranges,
-    /// The first message of which only some parts are here.
+    /// The first partially received message.
     pub(crate) partial: Option<Partial>,
-    /// Which of those that are through were given up, as long as the producer does not know.
+    /// Rejections that the producer has not acknowledged.
     pub(crate) rejected: Vec<Rejection>,
     /// The last message that may be sent now.
     pub(crate) credit: u64,
 }
 
 impl Report {
-    /// The greatest number of which the consumer has, or had, anything.
+    /// Returns the highest sequence number the consumer has seen.
     pub(super) fn newest(&self) -> u64 {
         let partial = self.partial.as_ref().map(|partial| partial.seq);
         let beyond = [self.held.last(), self.done.last(), partial];
@@ -106,7 +108,7 @@ pub(crate) struct Partial {
     pub(crate) missing: Ranges,
 }
 
-/// A message that was given up.
+/// A rejected message.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Rejection {
     pub(crate) seq: u64,
@@ -123,13 +125,13 @@ pub(crate) fn cut(bytes: &Bytes, size: usize) -> Vec<Bytes> {
         .collect()
 }
 
-/// The parts of one message, as they come.
+/// The reassembly buffer of one message.
 #[derive(Debug)]
 pub(super) struct Assembly {
     count: u32,
     parts: BTreeMap<u32, Bytes>,
     bytes: usize,
-    /// What a part counts for at least, so that not even empty ones are for nothing.
+    /// The minimum charge per chunk, so that empty chunks also use buffer space.
     least: usize,
     room: usize,
 }
@@ -145,17 +147,17 @@ impl Assembly {
         }
     }
 
-    /// Bytes of the message that are here.
+    /// Returns the number of bytes received.
     pub(super) fn bytes(&self) -> usize {
         self.bytes
     }
 
-    /// What they count for in the buffer.
+    /// Returns the buffer space charged.
     pub(super) fn room(&self) -> usize {
         self.room
     }
 
-    /// Takes a part; one that is there already, or does not belong here, changes nothing.
+    /// Adds a chunk. Duplicate and inconsistent chunks are not counted.
     pub(super) fn add(&mut self, part: Part) {
         if part.count == self.count && part.index < self.count {
             let bytes = part.bytes.len();
@@ -178,13 +180,13 @@ impl Assembly {
     }
 }
 
-/// What a session hears when another one has taken over.
+/// Builds the frame that notifies a session that it is fenced.
 pub(crate) fn fenced(session: u64, log: u64, by: u64) -> ToProducer {
     let what = Answer::Fenced { by };
     ToProducer { session, log, what }
 }
 
-/// What the sessions of a consumer that has stopped for good hear.
+/// Builds the frame that notifies a session that its consumer has terminated.
 pub(crate) fn gone(session: u64, log: u64) -> ToProducer {
     let what = Answer::Gone;
     ToProducer { session, log, what }

@@ -3,21 +3,14 @@
 //! ```text
 //!                 ToConsumer: messages, parts of messages, probes
 //!   ┌──────────┐ ─────────────────────────────────────────────▶ ┌──────────┐  Handing ──▶ handler
-//!   │ Producer │        any link: it may lose, double, reorder   │ Consumer │
+//!   │ Producer │        may drop, duplicate and reorder frames   │ Consumer │
 //!   └──────────┘ ◀───────────────────────────────────────────── └──────────┘  ◀── Outcome
 //!                  ToProducer: state reports, refusals
 //! ```
 //!
-//! There is no handshake. Every frame to a consumer says whose it is (session, log) and what the producer needs no more
-//! (base); every report to a producer says the whole state of the consumer (confirmed, held, credit). So each side can
-//! start at any time, and any frame may be lost: the next one of its kind says the same and more.
-//!
-//! | file | holds |
-//! |---|---|
-//! | `frame.rs`, `ranges.rs` | what travels, as plain data |
-//! | `producer.rs` | numbers, keeps, sends and resends messages until they are confirmed |
-//! | `consumer.rs`, `entries.rs`, `intake.rs` | joins, orders, dedupes, hands out and retries messages; what it keeps; how it is set |
-//! | `work.rs` | spreads messages over many workers by their demand |
+//! There is no handshake. Every producer frame carries its session, log and base, and every report
+//! carries the consumer's full state (confirmed, held and credit). Either side can therefore start
+//! at any time, and a lost frame is superseded by the next of its kind.
 
 mod consumer;
 mod entries;

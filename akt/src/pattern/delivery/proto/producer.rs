@@ -1,13 +1,13 @@
-//! The producer's side: numbers messages, keeps them until they are confirmed, sends what there is credit for, and sends
-//! again what did not arrive.
+//! The producer state machine. It numbers messages, retains them until confirmed, sends them as
+//! credit allows and retransmits lost ones.
 //!
 //! ```text
-//!        offer                credit               report: held            report: through
+//!        offer                credit               report: held            report: settled
 //!  ───────────────▶ Waiting ─────────▶ Sent ─────────────────────▶ Held ─────────────────▶ gone
 //!                      ▲                │ ▲                          │
 //!                      │                └─┘ timer, or a later one    │
 //!                      │                    arrived before it        │
-//!                      └─────────────────────────────────────────────┘ another life of the consumer
+//!                      └─────────────────────────────────────────────┘ new consumer incarnation
 //! ```
 
 use std::collections::VecDeque;
@@ -22,7 +22,7 @@ use crate::pattern::delivery::proto::frame::{
 };
 use crate::pattern::delivery::proto::ranges::Ranges;
 
-/// Which run of which producer this is.
+/// The identity and starting sequence number of a producer session.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Session {
     pub(crate) session: u64,
@@ -31,12 +31,12 @@ pub(crate) struct Session {
     pub(crate) next: u64,
 }
 
-/// What became of a message, or of the whole delivery.
+/// The outcome of a message or of the session.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Event<T> {
-    /// A handler has confirmed it. Comes once for each message.
+    /// A handler confirmed the message. Emitted once per message.
     Confirmed { seq: u64 },
-    /// It was given up, and here it is. Comes once, instead of `Confirmed`.
+    /// The message was rejected. Emitted once, instead of `Confirmed`.
     Rejected {
         seq: u64,
         attempts: u32,
@@ -45,18 +45,18 @@ pub(crate) enum Event<T> {
     },
     /// Another session has taken over: this one ends.
     Fenced { by: u64 },
-    /// The consumer has stopped for good: this session ends.
+    /// The consumer has terminated, which ends the session.
     Gone,
-    /// The consumer has had numbers that were never given here: the queue has lost some, and messages under the same
-    /// numbers would be taken for old ones. This session ends.
+    /// The consumer has seen sequence numbers that the queue has lost. The session ends, because
+    /// new messages would be mistaken for duplicates.
     Behind { seen: u64 },
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum State {
-    /// Not sent in this life of the consumer.
+    /// Not yet sent to this incarnation of the consumer.
     Waiting,
-    /// On its way.
+    /// Sent but not acknowledged.
     Sent,
     /// The consumer has it.
     Held,
@@ -64,9 +64,9 @@ enum State {
 
 #[derive(Debug)]
 struct Slot<T> {
-    /// None when it is through while one before it is not.
+    /// `None` if the message is settled but an earlier one is not.
     payload: Option<T>,
-    /// Its bytes in parts, if it travels so.
+    /// The chunks, if the message is chunked.
     parts: Option<Vec<Bytes>>,
     state: State,
 }
@@ -115,23 +115,23 @@ pub(crate) struct Producer<T> {
     /// The number of the first slot.
     base: u64,
     slots: VecDeque<Slot<T>>,
-    /// The first number that this session gives itself; known with its first frame.
+    /// The first sequence number assigned by this session. Set when it sends its first frame.
     own: Option<u64>,
-    /// The first message that was not sent in this life of the consumer.
+    /// The first message not yet sent to this incarnation of the consumer.
     unsent: u64,
     credit: u64,
     life: u64,
     serial: u64,
-    /// What the last report of this life said: only what is new is looked at.
+    /// Ranges from this incarnation's last report, kept so that only changes are processed.
     held: Ranges,
     done: Ranges,
-    /// What is below it and was lost was sent again because a later one arrived; not twice before the timer.
+    /// Gaps below this number were fast-retransmitted and are not resent until the timer fires.
     hurried: u64,
     due: VecDeque<Due>,
     probe: bool,
     goodbye: bool,
     timer: Option<Instant>,
-    /// Timers in a row without progress.
+    /// Consecutive timeouts without progress.
     silent: u32,
     events: VecDeque<Event<T>>,
     ended: bool,
@@ -183,12 +183,12 @@ impl<T: Clone> Producer<T> {
 
     // ---- commands
 
-    /// Takes a message, with its bytes in parts if it is to travel so. Its number is what [`next`](Self::next) said.
+    /// Enqueues a message and its chunks, if any, with sequence number [`next`](Self::next).
     pub(crate) fn offer(&mut self, payload: T, parts: Option<Vec<Bytes>>) {
         self.slots.push_back(Slot::open(payload, parts));
     }
 
-    /// Takes a number whose message is through, before the first frame: it stands between others that are not.
+    /// Skips the sequence number of a settled message. Must be called before the first frame.
     pub(crate) fn offer_closed(&mut self) {
         if self.slots.is_empty() {
             self.base = self.base.saturating_add(1);
@@ -229,7 +229,7 @@ impl<T: Clone> Producer<T> {
         if report.life < self.life {
             return;
         }
-        // Nothing of this session is sent before it has heard the consumer: what that has is of earlier ones.
+        // No message is sent before the first report, so it covers only earlier sessions.
         let (seen, known) = match self.own {
             Some(own) if self.life == 0 => (report.newest(), own),
             _ => (report.confirmed, self.next()),
@@ -266,7 +266,7 @@ impl<T: Clone> Producer<T> {
         self.arm(now);
     }
 
-    /// The consumer has started anew: what it held is lost.
+    /// Resets the send state for a new consumer incarnation, whose buffer is empty.
     fn begin_life(&mut self, life: u64) {
         self.life = life;
         self.serial = 0;
@@ -280,7 +280,7 @@ impl<T: Clone> Producer<T> {
         }
     }
 
-    /// Takes what is through; true if anything was new.
+    /// Applies confirmations and rejections. Returns `true` if any were new.
     fn take_results(&mut self, report: &Report) -> bool {
         let mut any = false;
         for rejection in &report.rejected {
@@ -303,7 +303,7 @@ impl<T: Clone> Producer<T> {
                 self.events.push_back(Event::Confirmed { seq });
             }
         }
-        // A number may leave only when all before it have: the consumer counts on what base says.
+        // Release only a contiguous prefix: the consumer treats all below `base` as settled.
         while self
             .slots
             .front()
@@ -316,7 +316,7 @@ impl<T: Clone> Producer<T> {
         any
     }
 
-    /// What arrived later than something that did not is sent again at once, once.
+    /// Fast retransmit: resends, once, each message that a later one has overtaken.
     fn hurry(&mut self, report: &Report) {
         let newest = [report.held.last(), report.done.last()]
             .into_iter()
@@ -333,7 +333,7 @@ impl<T: Clone> Producer<T> {
         }
     }
 
-    /// Sends a message again: what is missing of it, if the report says so.
+    /// Retransmits a message, or only its missing chunks if the report lists them.
     fn resend_one(&mut self, seq: u64, report: &Report) {
         let Some(frames) = self.slot(seq).map(|slot| slot.frames()) else {
             return;
@@ -354,14 +354,14 @@ impl<T: Clone> Producer<T> {
         }
     }
 
-    /// What was sent and did not arrive is sent again; if there is nothing of that kind, the consumer is asked.
+    /// Retransmits unacknowledged messages, or probes the consumer if there are none.
     pub(crate) fn handle_timeout(&mut self, now: Instant) {
         if self.timer.is_none_or(|at| now < at) {
             return;
         }
         self.timer = None;
         self.silent = self.silent.saturating_add(1);
-        // What still waits here to be sent is not lost.
+        // Frames still queued locally have not been lost.
         if self.due.is_empty() {
             self.hurried = 0;
             let first = self.base;
@@ -418,7 +418,7 @@ impl<T: Clone> Producer<T> {
         self.events.pop_front()
     }
 
-    // ---- inside
+    // ---- internals
 
     /// Makes the next new message due, if there is credit for it.
     fn take_unsent(&mut self) -> bool {
@@ -436,7 +436,7 @@ impl<T: Clone> Producer<T> {
         true
     }
 
-    /// The frame `index` of a message; none when the consumer has it by now.
+    /// Returns frame `index` of a message, or `None` if the consumer has acknowledged it.
     fn body(&mut self, seq: u64, index: u32) -> Option<Body<T>> {
         let slot = self.slot(seq)?;
         if slot.state == State::Held {

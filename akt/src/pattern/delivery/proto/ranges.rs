@@ -1,8 +1,9 @@
-//! Sets of numbers as ranges: what a report says, and how a consumer keeps it up to date.
+//! Range-encoded sets of sequence numbers for consumer reports.
 
 use std::collections::BTreeMap;
 
-/// Ranges in one report at most. What is left out is told later; a producer only sends it once more than needed.
+/// The maximum number of ranges per report. The rest are reported later, at the cost of a redundant
+/// retransmission.
 const RANGES_MAX: usize = 64;
 
 /// A set of numbers, as inclusive ranges in ascending order.
@@ -52,7 +53,7 @@ impl Ranges {
                 }
                 from = high.checked_add(1).map(|behind| behind.max(start));
                 if high > last {
-                    // It may reach into the next one.
+                    // This known range may also overlap the next range.
                     break;
                 }
                 known.next();
@@ -65,8 +66,7 @@ impl Ranges {
     }
 }
 
-/// A set of numbers that changes one by one, as ranges: each change and each look costs about the same however many
-/// numbers are in it.
+/// A mutable set stored as ranges, so its cost depends on the number of ranges, not elements.
 #[derive(Debug, Default)]
 pub(super) struct RangeSet(BTreeMap<u64, u64>);
 

@@ -1,4 +1,4 @@
-//! Work pulling: one queue, many workers, each of which gets as much at once as it has asked for.
+//! The work-pulling state machine, which assigns jobs to workers up to their demand.
 //!
 //! ```text
 //!   offer            assign, to the least loaded worker             Confirmed
@@ -17,7 +17,7 @@ use crate::base::backoff::Backoff;
 use crate::base::time::{Instant, later};
 use crate::pattern::delivery::proto::consumer::Outcome;
 
-/// Names a worker, uniquely in one queue.
+/// A worker ID, unique within a queue.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct WorkerId(pub(crate) u64);
 
@@ -31,7 +31,7 @@ pub(crate) struct Assignment<T> {
     pub(crate) payload: T,
 }
 
-/// What became of a job. Comes once for each.
+/// The final outcome of a job, emitted once.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Verdict<T> {
     Confirmed {
@@ -49,20 +49,20 @@ pub(crate) enum Verdict<T> {
 struct Job<T> {
     payload: T,
     attempts: u32,
-    /// Who has it.
+    /// The assigned worker.
     with: Option<WorkerId>,
-    /// Who failed it last.
+    /// The worker of the last failed attempt.
     last: Option<WorkerId>,
-    /// Until when it waits.
+    /// When the next retry is due.
     until: Option<Instant>,
 }
 
 #[derive(Debug)]
 struct Worker {
-    /// 0 when it was removed and finishes what it has.
+    /// 0 if the worker was removed and is completing its jobs.
     demand: usize,
     jobs: BTreeSet<u64>,
-    /// When it got its last job, counted in assignments: those who waited longest come first.
+    /// The assignment counter at its last job. Ties go to the least recently used worker.
     turn: u64,
 }
 
@@ -83,7 +83,7 @@ pub(crate) struct WorkQueue<T> {
 }
 
 impl<T: Clone> WorkQueue<T> {
-    /// A queue whose jobs are given up after `attempts`, at least 1.
+    /// Creates a queue that rejects jobs after `attempts` attempts (at least 1).
     pub(crate) fn new(next: u64, attempts: u32, retry: Backoff) -> Self {
         Self {
             attempts: attempts.max(1),
@@ -117,7 +117,7 @@ impl<T: Clone> WorkQueue<T> {
 
     // ---- commands
 
-    /// Takes a job; its number is greater than every earlier one.
+    /// Enqueues a job. Sequence numbers must increase.
     pub(crate) fn offer(&mut self, seq: u64, payload: T) {
         debug_assert!(seq >= self.next, "jobs come in the order of their numbers");
         self.next = seq.saturating_add(1);
@@ -132,7 +132,7 @@ impl<T: Clone> WorkQueue<T> {
         self.ready.insert(seq);
     }
 
-    /// Takes a worker that may have `demand` jobs at once, or changes its demand: what it has counts.
+    /// Adds a worker or updates its demand. Assigned jobs count toward the demand.
     pub(crate) fn add_worker(&mut self, id: WorkerId, demand: usize) {
         let demand = demand.max(1);
         let worker = self.workers.entry(id).or_insert_with(|| Worker {
@@ -145,7 +145,7 @@ impl<T: Clone> WorkQueue<T> {
         self.list(id);
     }
 
-    /// Gives a worker no more jobs. It is known until it has finished those that it has.
+    /// Stops assigning jobs to a worker. It stays registered until its jobs complete.
     pub(crate) fn remove_worker(&mut self, id: WorkerId) {
         self.unlist(id);
         if let Some(worker) = self.workers.get_mut(&id) {
@@ -168,8 +168,8 @@ impl<T: Clone> WorkQueue<T> {
 
     // ---- inputs
 
-    /// What came of an assignment. One that has been taken back changes nothing, unless the job was confirmed: then
-    /// nobody has to do it again.
+    /// Records an outcome. For a revoked assignment only a confirmation counts, which avoids
+    /// repeating the job.
     pub(crate) fn handle_outcome(
         &mut self,
         now: Instant,
@@ -206,7 +206,7 @@ impl<T: Clone> WorkQueue<T> {
             Outcome::NotHandled if current => {
                 job.with = None;
                 job.attempts = job.attempts.saturating_sub(1);
-                // A worker that cannot be reached at the moment must not be asked without end.
+                // Back off to avoid spinning on a temporarily unreachable worker.
                 if self.workers.get(&worker).is_some_and(|one| one.demand > 0) {
                     let until = later(now, self.retry.delay(0, 0));
                     job.until = Some(until);
@@ -231,7 +231,7 @@ impl<T: Clone> WorkQueue<T> {
         }
         let seq = *self.ready.first()?;
         let last = self.jobs.get(&seq)?.last;
-        // Another worker than the one that failed it, if another one is free.
+        // Prefer a worker other than the one that last failed this job.
         let other = |free: &&(usize, u64, WorkerId)| Some(free.2) != last;
         let &(_, _, worker) = self.free.iter().find(other).or_else(|| self.free.first())?;
         self.unlist(worker);
@@ -254,7 +254,7 @@ impl<T: Clone> WorkQueue<T> {
         })
     }
 
-    /// When a job may be assigned that waits for another attempt.
+    /// Returns when the next retry is due.
     pub(crate) fn poll_timeout(&self) -> Option<Instant> {
         self.delayed.first().map(|&(until, _)| until)
     }
@@ -263,7 +263,7 @@ impl<T: Clone> WorkQueue<T> {
         self.verdicts.pop_front()
     }
 
-    // ---- inside
+    // ---- internals
 
     fn reject(&mut self, seq: u64, reason: Arc<str>) {
         if let Some(job) = self.jobs.remove(&seq) {
@@ -276,7 +276,7 @@ impl<T: Clone> WorkQueue<T> {
         }
     }
 
-    /// Takes a job off a worker's hands.
+    /// Unassigns a job from a worker.
     fn relieve(&mut self, id: WorkerId, seq: u64) {
         self.unlist(id);
         if let Some(worker) = self.workers.get_mut(&id) {
@@ -291,7 +291,7 @@ impl<T: Clone> WorkQueue<T> {
         }
     }
 
-    /// Lists a worker that may have more, and forgets one that is to have none and has none.
+    /// Marks a worker as free if it has spare demand, or drops it if it is removed and idle.
     fn list(&mut self, id: WorkerId) {
         let Some(worker) = self.workers.get(&id) else {
             return;

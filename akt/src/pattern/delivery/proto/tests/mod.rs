@@ -1,4 +1,4 @@
-//! Single rules of producer and consumer, one at a time; what other tests of them are made of.
+//! Unit tests and shared fixtures for the producer and consumer state machines.
 
 mod session;
 mod sim;
@@ -73,7 +73,7 @@ pub(super) fn part(seq: u64, index: u32, count: u32, bytes: &'static [u8]) -> Se
     frame(5, 9, 1, What::Message { seq, body })
 }
 
-/// Gives a consumer a frame of a session that is taken as all of these are.
+/// Passes a frame to a consumer with the default test settings.
 pub(super) fn hear(consumer: &mut Consumer<&'static str>, frame: Sent) {
     consumer.handle_frame(frame, Some(intake(4)));
 }
@@ -124,7 +124,7 @@ pub(super) fn last_report(consumer: &mut Consumer<&'static str>) -> Report {
     reports.last().expect("a report")
 }
 
-/// A producer with three messages on their way.
+/// Returns a producer with three messages in flight.
 pub(super) fn three_sent(now: Instant) -> Producer<&'static str> {
     let mut producer = producer(1);
     for text in ["a", "b", "c"] {

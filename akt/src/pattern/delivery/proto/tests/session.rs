@@ -1,4 +1,4 @@
-//! Sessions that follow each other, and messages in parts.
+//! Tests of session takeover and chunking.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -24,7 +24,7 @@ fn an_old_session_is_refused_and_a_new_one_goes_on_with_the_same_log() {
     let mut consumer = consumer();
     hear(&mut consumer, message(1, "a"));
     let handing = consumer.poll_handing(now).expect("a message");
-    // The next run of the producer takes over while the handler runs.
+    // The next session takes over while the handler runs.
     hear(&mut consumer, frame(6, 9, 1, What::Probe));
     hear(&mut consumer, message(2, "b"));
     consumer.handle_outcome(now, handing.ticket, Outcome::Confirmed);
@@ -141,8 +141,8 @@ fn parts_that_are_too_many_too_large_or_broken_are_given_up() {
     assert_eq!(
         reasons,
         [
-            "it has more bytes than a message may have",
-            "it has more parts than a message may have",
+            "message too large",
+            "message has too many chunks",
             "it is broken"
         ]
     );
@@ -184,7 +184,7 @@ fn a_session_is_taken_as_it_wants_from_its_first_frame_on() {
         join: None,
         ..intake(4)
     };
-    // The next run is connected and has not spoken: parts of this one are still taken.
+    // The next session has sent no frame yet, so this session's chunks are still accepted.
     hear(&mut consumer, part(2, 0, 2, b"b"));
     assert!(last_report(&mut consumer).rejected.is_empty());
     consumer.handle_frame(frame(6, 9, 1, What::Probe), Some(whole));
@@ -254,7 +254,7 @@ fn a_queue_that_has_lost_messages_is_noticed_by_whatever_the_consumer_has() {
     for told in told {
         let mut producer = producer(2);
         assert_eq!(sent(&mut producer, now), [What::Probe]);
-        // However many are new here, the consumer cannot have had one of them.
+        // The consumer cannot have seen any of these new messages.
         for _ in 0..10 {
             producer.offer("new", None);
         }
@@ -264,7 +264,7 @@ fn a_queue_that_has_lost_messages_is_noticed_by_whatever_the_consumer_has() {
     }
 }
 
-/// What a consumer says that has a beginning of message 5.
+/// Returns what a consumer reports after receiving the first chunk of message 5.
 fn last_partial() -> Option<crate::pattern::delivery::proto::frame::Partial> {
     let mut consumer = consumer();
     hear(&mut consumer, frame(5, 9, 2, What::Probe));
@@ -304,7 +304,7 @@ fn failed() -> Outcome {
     Outcome::Failed { reason }
 }
 
-/// As many as a window may have, all with the handler at once: a step for each that walks over all takes minutes.
+/// Puts the largest window in flight. A quadratic implementation would take minutes.
 #[test]
 fn ten_thousand_in_flight_cost_ten_thousand_times_what_one_costs() {
     let now = time::now();
@@ -333,7 +333,7 @@ fn ten_thousand_in_flight_cost_ten_thousand_times_what_one_costs() {
         }
     }
     handed.extend(std::iter::from_fn(|| consumer.poll_handing(now)));
-    // The first one takes longest: what is done behind it is told again and again.
+    // The first message completes last, so every report repeats the later ones.
     handed.rotate_left(1);
     let mut confirmed = 0;
     for handing in handed {

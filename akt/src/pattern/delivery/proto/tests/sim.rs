@@ -1,7 +1,7 @@
-//! Producer and consumer over a link that loses, doubles and reorders, with crashes of both sides, from seeds.
+//! A deterministic simulation with frame loss, duplication, reordering and crashes of both sides.
 //!
-//! Each run is a function of its seed, which is printed before it: the last one printed is the one that failed. Run it
-//! alone with `AKT_SEED=<seed>`.
+//! Each run prints its seed first. Reproduce a failure by setting `AKT_SEED=<seed>` to the last
+//! seed printed.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -24,21 +24,21 @@ const CRASHES: u32 = 8;
 /// Far longer than any run takes.
 const END: Duration = Duration::from_secs(4000);
 
-/// What a run may meet.
+/// Fault injection settings.
 #[derive(Debug, Clone, Copy)]
 struct Weather {
-    /// Frames of 100 that are lost, and that come twice.
+    /// The percentages of frames lost and duplicated.
     lost: u64,
     doubled: u64,
-    /// Longest time on the link, in milliseconds: what is longer than the gap between two frames reorders.
+    /// The maximum link delay in milliseconds. Delays above the gap between frames reorder them.
     delay: u64,
-    /// Handlings of 100 that fail.
+    /// The percentage of handler calls that fail.
     failing: u64,
-    /// Steps of 1000 at which a side crashes.
+    /// Crashes per 1000 steps.
     crashes: u64,
 }
 
-/// The durable queue: what was stored, and what is known to be through.
+/// A model of the durable queue.
 #[derive(Debug, Default)]
 struct Store {
     epoch: u64,
@@ -55,12 +55,12 @@ struct World {
     now: Instant,
     window: u64,
     in_flight: usize,
-    /// Bytes of the parts in which this run sends messages; none if it sends them whole.
+    /// This session's chunk size, or `None` if it sends whole messages.
     cut: Option<usize>,
-    /// How the messages of each session are taken.
+    /// The consumer settings of each session.
     intakes: BTreeMap<u64, Intake<u64>>,
     producer: Producer<u64>,
-    /// An earlier run that does not know that it is over.
+    /// An earlier producer that has not yet learned that it is fenced.
     zombie: Option<Producer<u64>>,
     consumer: Consumer<u64>,
     life: u64,
@@ -129,7 +129,7 @@ impl World {
         world
     }
 
-    /// Each run may send its messages in other parts: three to eight of them, or whole.
+    /// Chooses whether the session sends messages whole or in three to eight chunks.
     fn choose_cut(&mut self) {
         let size = usize::try_from(4 + self.rng.next_u64() % 7).unwrap();
         self.cut = self.chance(1, 2).then_some(size);
@@ -170,7 +170,7 @@ impl World {
             zombie.handle_timeout(self.now);
         }
         self.exchange();
-        // A few only: with ever more of them, what is stuck after one is set free by the next.
+        // Limit crashes, since a later crash could hide a stall caused by an earlier one.
         if self.crashed < CRASHES {
             if self.chance(self.weather.crashes, 1000) {
                 self.crash_producer();
@@ -182,7 +182,7 @@ impl World {
         self.check_memory();
     }
 
-    /// Moves what the sides want to send onto the link, as the weather is.
+    /// Moves outgoing frames onto the link, injecting faults.
     fn exchange(&mut self) {
         while let Some(frame) = self.producer.poll_transmit(self.now) {
             self.carry(frame);
@@ -316,7 +316,7 @@ impl World {
         }
     }
 
-    /// Everything before a message that is handed out is through, or is with the handler now, or was given up there.
+    /// Asserts that every message before `seq` is confirmed, in flight or rejected.
     fn check_order(&self, seq: u64) {
         let with_handler: BTreeSet<u64> =
             self.handling.iter().map(|(.., number)| *number).collect();
@@ -333,7 +333,7 @@ impl World {
         assert!(with_handler.len() < self.in_flight);
     }
 
-    /// What this consumer has given up, whether or not the producer knows.
+    /// Returns the consumer's rejections, whether or not the producer has seen them.
     fn consumer_through(&self) -> BTreeSet<u64> {
         self.consumer.given_up().collect()
     }
@@ -418,7 +418,7 @@ fn intake(window: u64, in_flight: usize, cut: Option<usize>) -> Intake<u64> {
     }
 }
 
-/// Runs many seeds, or the one of `AKT_SEED`, and says how many that were.
+/// Runs many seeds, or only `AKT_SEED`, and returns the number of runs.
 fn seeds(runs: u64, weather: Weather, check: impl Fn(&World)) -> u64 {
     // It has one thread, so the sanitizers learn little from it, and slow it down most.
     let runs = if cfg!(akt_sanitize) { runs / 20 } else { runs };

@@ -1,4 +1,4 @@
-//! The work queue: who gets what, what comes back, what is given up.
+//! Tests of job assignment, retries and rejection.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -162,7 +162,7 @@ fn a_wait_without_end_is_no_panic() {
     assert!(queue.poll_timeout() > Some(now + Duration::from_secs(365 * 24 * 3600)));
 }
 
-/// Random workers come, go, fail and confirm: every job ends once, and nobody has more than it demands.
+/// Under random worker churn and failures, each job settles once and demand is never exceeded.
 #[test]
 fn every_job_ends_exactly_once_whatever_the_workers_do() {
     for seed in 0..200 {
