@@ -17,8 +17,9 @@ mod diagnostic;
 mod expand;
 mod model;
 mod parse;
-mod place;
+mod span;
 mod subject;
+mod syntax;
 mod validate;
 
 pub use diagnostic::{CODES, ErrorCode};
@@ -39,8 +40,8 @@ pub fn message(args: TokenStream, item: TokenStream) -> TokenStream {
     let archivable = validate::message::message(&model, &mut diagnostics);
     let errors = diagnostics.finish();
     let item = if let (true, Some(codec)) = (archivable, &model.codec) {
-        let item = expand::serde::item(item, &model);
-        let archived = expand::coded::archived(&model, codec);
+        let item = expand::message::serde::item(item, &model);
+        let archived = expand::codec::archived(&model, codec);
         quote!(#item #archived)
     } else if archivable {
         expand::message::item(&item, &model, errors.is_none())
@@ -95,7 +96,7 @@ pub fn handlers(args: TokenStream, item: TokenStream) -> TokenStream {
             clippy::unused_self
         )]
     };
-    let completed = parse::unfinished::completed(&item);
+    let completed = parse::recovery::completed(&item);
     let is_complete = completed.is_none();
     let item = completed.unwrap_or(item);
     let stripped = parse::impl_block::without_helpers(&item, &lints);
@@ -104,23 +105,23 @@ pub fn handlers(args: TokenStream, item: TokenStream) -> TokenStream {
         return verbatim(diagnostics, stripped);
     };
     let stripped = parse::impl_block::inherent(stripped, &model);
-    let sound = validate::block::block(&model, &mut diagnostics);
+    let valid = validate::handlers::block(&model, &mut diagnostics);
     validate::hook::hooks(&model, &mut diagnostics);
     match diagnostics.finish() {
         None if is_complete => {
-            let expanded = expand::block::block(&model);
+            let expanded = expand::handlers::block(&model);
             quote!(#stripped #expanded)
         }
         errors => {
             let errors = errors.unwrap_or_default();
-            let stub = expand::stub::stub(&model, &sound, &errors);
+            let stub = expand::handlers::stub::stub(&model, &valid, &errors);
             // They stand in the stub, if there can be one.
             let errors = stub.is_empty().then_some(errors);
             let expanded = quote!(#stripped #errors #stub);
             if is_complete {
                 expanded
             } else {
-                parse::unfinished::named(expanded, &model.akt)
+                parse::recovery::named(expanded, &model.akt)
             }
         }
     }
@@ -134,13 +135,13 @@ pub fn protocol(args: TokenStream, item: TokenStream) -> TokenStream {
     let Some(model) = model else {
         return verbatim(diagnostics, item);
     };
-    let sound = validate::contract::contract(&model, &mut diagnostics);
+    let valid = validate::contract::contract(&model, &mut diagnostics);
     match diagnostics.finish() {
         None => {
             let expanded = expand::contract::contract(&model);
             quote!(#item #expanded)
         }
-        Some(errors) => expand::refused::contract(item, model, &sound, &errors),
+        Some(errors) => expand::contract_stub::contract(item, model, &valid, &errors),
     }
 }
 
@@ -153,7 +154,7 @@ pub fn implement(input: TokenStream) -> TokenStream {
     validate::implement::implementation(&model, &mut diagnostics);
     let (errors, implementation) = (
         diagnostics.finish(),
-        expand::implement::implementation(&model),
+        expand::handlers::implement::implementation(&model),
     );
     quote!(#errors #implementation)
 }

@@ -9,7 +9,7 @@
     reason = "a test may stop"
 )]
 
-mod places;
+mod spans;
 mod support;
 
 use std::collections::BTreeSet;
@@ -54,13 +54,13 @@ fn expansions_match() {
 fn references_stand_at_the_tokens_of_the_user() {
     let (mut seen, mut wrong) = (0, Vec::new());
     for case in cases() {
-        let path = beside(&case, "places.txt");
+        let path = beside(&case, "spans.txt");
         let Ok(expected) = fs::read_to_string(&path) else {
             continue;
         };
         let items = items(read(&case));
         let output = items.iter().map(|item| expand(item).output).collect();
-        let actual = places::places(&fs::read_to_string(&case).unwrap(), output);
+        let actual = spans::spans(&fs::read_to_string(&case).unwrap(), output);
         seen += 1;
         if std::env::var_os("BLESS").is_some() {
             fs::write(&path, actual).unwrap();
@@ -68,7 +68,7 @@ fn references_stand_at_the_tokens_of_the_user() {
             wrong.push(format!("── {}\n{actual}", path.display()));
         }
     }
-    assert!(seen > 0, "a case has a `.places.txt` beside it");
+    assert!(seen > 0, "a case has a `.spans.txt` beside it");
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 

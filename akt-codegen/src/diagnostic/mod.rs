@@ -39,15 +39,15 @@ impl Diagnostics {
         }
     }
 
-    /// Reports at the tokens of `place`; at the attribute itself when `place` has none.
+    /// Reports at the tokens of `span`; at the attribute itself when `span` has none.
     pub(crate) fn report(
         &mut self,
         code: &'static Code,
-        place: &dyn ToTokens,
+        span: &dyn ToTokens,
         message: impl Into<String>,
         help: impl Into<String>,
     ) {
-        let mut tokens = place.to_token_stream().into_iter();
+        let mut tokens = span.to_token_stream().into_iter();
         let first = tokens.next();
         let start = first.as_ref().map_or_else(Span::call_site, TokenTree::span);
         let end = tokens.last().as_ref().map_or(start, TokenTree::span);

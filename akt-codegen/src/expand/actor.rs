@@ -5,8 +5,8 @@ use quote::{ToTokens, format_ident, quote};
 use syn::spanned::Spanned;
 
 use crate::expand::{behavior, generics, reference};
-use crate::model::actor::{Actor, Capacity, Kind, Mailbox, Passivation, Period};
-use crate::place::{around, at};
+use crate::model::actor::{Actor, Capacity, DurationLit, Kind, Mailbox, Passivation};
+use crate::span::{around, at};
 
 pub(crate) fn actor(model: &Actor) -> TokenStream {
     // A lifetime would be refused again by every bound below; its own report says it best.
@@ -15,8 +15,8 @@ pub(crate) fn actor(model: &Actor) -> TokenStream {
     }
     let (reference, spec) = (reference::reference(model), spec(model));
     let (grain_spec, behavior) = (grain_spec(model), behavior::behavior(model));
-    let (reentrant, room) = (reentrant(model), room(model));
-    quote! { #reference #behavior #spec #room #reentrant #grain_spec }
+    let (reentrant, capacity_check) = (reentrant(model), capacity_check(model));
+    quote! { #reference #behavior #spec #capacity_check #reentrant #grain_spec }
 }
 
 fn spec(model: &Actor) -> TokenStream {
@@ -26,7 +26,7 @@ fn spec(model: &Actor) -> TokenStream {
         wire_name,
         ..
     } = model;
-    let conditions = &model.carried.conditions;
+    let conditions = &model.forwarded.conditions;
     let (declared, used, clause) = generics::split(&generics::sendable(&model.generics));
     let remoting = match model.kind {
         Kind::Actor { remote: false, .. } => quote!(RemoteNo),
@@ -51,7 +51,7 @@ fn spec(model: &Actor) -> TokenStream {
         quote!(const MAX_FUTURE: ::core::primitive::usize = #max_future;)
     });
     let (passivation, requires) = (passivation(model), requires(model));
-    let unrecommended = generics::unrecommended(&model.carried);
+    let unrecommended = generics::unrecommended(&model.forwarded);
     quote! {
         #conditions
         #unrecommended
@@ -80,12 +80,12 @@ fn mailbox(model: &Actor) -> TokenStream {
             Some(Literal::usize_unsuffixed(capacity).into_token_stream())
         }
         Capacity::Constant(constant) => {
-            let place = constant.span();
+            let span = constant.span();
             let (function, mut argument) = (
-                at(place, quote!(#akt::capacity)),
+                at(span, quote!(#akt::capacity)),
                 Group::new(Delimiter::Parenthesis, constant.to_token_stream()),
             );
-            argument.set_span(Span::call_site().located_at(place));
+            argument.set_span(Span::call_site().located_at(span));
             Some(quote!(#function #argument))
         }
     };
@@ -117,10 +117,10 @@ fn mailbox(model: &Actor) -> TokenStream {
 
 /// A capacity that only rustc knows is looked at where the actor is declared, and not where it is first spawned. Of an actor with
 /// generics there is one for each concrete type, which is not known here.
-fn room(model: &Actor) -> Option<TokenStream> {
+fn capacity_check(model: &Actor) -> Option<TokenStream> {
     let Actor { akt, ident, .. } = model;
     let constant = matches!(model.mailbox.capacity(), Some(Capacity::Constant(_)));
-    let conditions = &model.carried.conditions;
+    let conditions = &model.forwarded.conditions;
     (constant && model.generics.params.is_empty()).then(|| {
         quote! {
             #conditions
@@ -147,7 +147,7 @@ fn passivation(model: &Actor) -> Option<TokenStream> {
     Some(quote!(const PASSIVATION: #akt::Passivation = #akt::Passivation::#passivation;))
 }
 
-fn duration(idle: &Period) -> Option<TokenStream> {
+fn duration(idle: &DurationLit) -> Option<TokenStream> {
     let millis = Literal::u64_unsuffixed(idle.millis?);
     Some(quote!(::core::time::Duration::from_millis(#millis)))
 }
@@ -177,7 +177,7 @@ fn requires(model: &Actor) -> Option<TokenStream> {
 fn reentrant(model: &Actor) -> Option<TokenStream> {
     let Actor { akt, ident, .. } = model;
     let reentrancy = format_ident!("{}", model.requests.reentrancy?);
-    let conditions = &model.carried.conditions;
+    let conditions = &model.forwarded.conditions;
     let (declared, used, clause) = generics::split(&generics::sendable(&model.generics));
     Some(quote! {
         #conditions
@@ -201,7 +201,7 @@ fn grain_spec(model: &Actor) -> TokenStream {
     // As the macro's own, like the rest that is reported at this place: rustc then reports it once.
     let mut ident = ident.clone();
     ident.set_span(ident.span().resolved_at(Span::call_site()));
-    let conditions = &model.carried.conditions;
+    let conditions = &model.forwarded.conditions;
     let (declared, used, clause) = generics::split(&generics::sendable(&reference::handled(model)));
     let idle = match idle.as_ref().and_then(|idle| duration(idle)) {
         Some(idle) => idle,

@@ -30,7 +30,7 @@ pub(crate) fn behavior(model: &Actor) -> TokenStream {
         akt, ident, vis, ..
     } = model;
     let state = &states.ident;
-    let (attributes, conditions) = (&model.carried.on_types, &model.carried.conditions);
+    let (attributes, conditions) = (&model.forwarded.on_types, &model.forwarded.conditions);
     let (declared, used, clause) = generics::split(&generics::sendable(&model.generics));
     let texts: Vec<String> = names.iter().map(|name| name.unraw().to_string()).collect();
     let docs = texts.iter().map(|text| format!(" The state `{text}`."));

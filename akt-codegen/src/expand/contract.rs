@@ -10,21 +10,22 @@ use proc_macro2::TokenStream;
 use quote::quote;
 use syn::Visibility;
 
-use crate::expand::block::Block;
-use crate::expand::travelling::travelling;
-use crate::expand::wire::Identity;
-use crate::expand::{calls, protocol, reference, wire};
+use crate::expand::handlers::context::{Block, all_methods};
+use crate::expand::handlers::wire::Identity;
+use crate::expand::handlers::{calls, protocol, wire};
+use crate::expand::ref_codec::of_protocol;
+use crate::expand::reference;
 use crate::model::contract::Contract;
 use crate::model::handlers::Handler;
-use crate::parse::contract::shown;
-use crate::place::{at, own_visibility};
+use crate::parse::contract::signatures;
+use crate::span::{at, own_visibility};
 
 pub(crate) fn contract(model: &Contract) -> TokenStream {
-    let shown = shown(model);
-    let body = quote!($($private)*::implement! { { #shown } { $($private)* } $($rest)* });
+    let signatures = signatures(model);
+    let body = quote!($($private)*::implement! { { #signatures } { $($private)* } $($rest)* });
     let macro_ = macro_(model, &quote!($($sound)*), &body);
     let declared = declared(model);
-    let (conditions, key) = (&model.methods.carried.conditions, &model.methods.self_ty);
+    let (conditions, key) = (&model.methods.forwarded.conditions, &model.methods.self_ty);
     let methods = model.methods.handlers.iter();
     let methods = methods.map(|method| method.method.ident());
     quote! {
@@ -43,24 +44,24 @@ pub(super) fn declared(model: &Contract) -> TokenStream {
     };
     let block = Block::new(&model.methods, names);
     let (messages, reference) = (messages(model, &block), reference(model, &block));
-    let (checks, facts, from) = (
+    let (checks, contract_impls, from) = (
         checks(&block),
-        facts(model, &block),
+        contract_impls(model, &block),
         from_actor(model, &block),
     );
-    quote! { #checks #messages #reference #facts #from }
+    quote! { #checks #messages #reference #contract_impls #from }
 }
 
 /// That the types of the methods can be sent to an actor and back, also between nodes if the protocol is remote.
 fn checks(block: &Block<'_>) -> TokenStream {
     let conditions = block.conditions;
     let sends = wire::sends(block, block.model.handlers.iter());
-    let travels = wire::travels(block);
+    let serializable = wire::serializable_bounds(block);
     quote! {
         #conditions
         const _: () = {
             #[allow(clippy::too_many_arguments, clippy::type_complexity)]
-            fn __types(#sends #travels) {}
+            fn __types(#sends #serializable) {}
         };
     }
 }
@@ -88,8 +89,8 @@ fn reference(model: &Contract, block: &Block<'_>) -> TokenStream {
         reference,
         ..
     } = model;
-    let (carried, key, protocol) = (&model.methods.carried, block.self_ty, block.protocol);
-    let (attributes, docs) = (&carried.on_types, &carried.docs);
+    let (forwarded, key, protocol) = (&model.methods.forwarded, block.self_ty, block.protocol);
+    let (attributes, docs) = (&forwarded.on_types, &forwarded.docs);
     let summary = format!(" Reference to an actor that implements [`{ident}`].");
     let space = (!docs.is_empty()).then(|| quote!(#[doc = ""]));
     let methods = model.methods.handlers.iter();
@@ -139,12 +140,12 @@ fn method(model: &Contract, block: &Block<'_>, method: &Handler) -> TokenStream 
         calls::converted(block.akt, method),
     );
     let (call, message) = (calls::call(block, method), calls::message(block, method));
-    let carried = &method.method.carried;
-    let docs = carried.docs.is_empty().then(|| {
+    let forwarded = &method.method.forwarded;
+    let docs = forwarded.docs.is_empty().then(|| {
         let text = format!(" Sends `{}` to the actor.", method.name);
         quote!(#[doc = #text])
     });
-    let attributes = &carried.on_methods;
+    let attributes = &forwarded.on_methods;
     let (keyword, arrow) = (at(ident.span(), quote!(fn)), at(ident.span(), quote!(->)));
     quote! {
         #docs
@@ -157,7 +158,7 @@ fn method(model: &Contract, block: &Block<'_>, method: &Handler) -> TokenStream 
 }
 
 /// What the runtime finds by the type `dyn Ledger`, and how its messages leave the process.
-fn facts(model: &Contract, block: &Block<'_>) -> TokenStream {
+fn contract_impls(model: &Contract, block: &Block<'_>) -> TokenStream {
     let (akt, conditions, protocol) = (block.akt, block.conditions, block.protocol);
     let (reference, wire_name, key) = (&model.reference, &model.wire_name, block.self_ty);
     let remoting = if model.remote {
@@ -173,11 +174,8 @@ fn facts(model: &Contract, block: &Block<'_>) -> TokenStream {
     };
     let (methods, defaults) = (wire::methods(block), wire::defaults(block));
     let unique = wire::unique(block);
-    let (all, messages) = (
-        wire::all_methods(block),
-        wire::implementation(block, &identity),
-    );
-    let travelling = travelling(block, &identity, &quote!(#akt::NarrowReference));
+    let (all, messages) = (all_methods(block), wire::implementation(block, &identity));
+    let ref_codec = of_protocol(block, &identity, &quote!(#akt::NarrowReference));
     quote! {
         #conditions
         const _: () = {
@@ -185,7 +183,7 @@ fn facts(model: &Contract, block: &Block<'_>) -> TokenStream {
             #defaults
             #unique
             #messages
-            #travelling
+            #ref_codec
             #[automatically_derived]
             impl #akt::Contract for #key {
                 type Messages = #protocol;
@@ -226,15 +224,15 @@ fn from_actor(model: &Contract, block: &Block<'_>) -> TokenStream {
 /// The macro. One that other crates can call lies at the root of its crate, under a name that nobody writes; the `use`
 /// makes it as visible as the trait, under the name of the trait.
 ///
-/// `sound` is what it makes of what is only true of a protocol without errors, `body` what of the handlers of an actor.
-pub(super) fn macro_(model: &Contract, sound: &TokenStream, body: &TokenStream) -> TokenStream {
+/// `valid` is what it makes of what is only true of a protocol without errors, `body` what of the handlers of an actor.
+pub(super) fn macro_(model: &Contract, valid: &TokenStream, body: &TokenStream) -> TokenStream {
     let Contract {
         vis,
         ident,
         macro_name,
         ..
     } = model;
-    let conditions = &model.methods.carried.conditions;
+    let conditions = &model.methods.forwarded.conditions;
     let export = matches!(vis, Visibility::Public(_)).then(|| quote!(#[macro_export]));
     quote! {
         #conditions
@@ -243,7 +241,7 @@ pub(super) fn macro_(model: &Contract, sound: &TokenStream, body: &TokenStream) 
         #export
         macro_rules! #macro_name {
             (sound { $($sound:tt)* }) => {
-                #sound
+                #valid
             };
             ({ $($private:tt)* } $($rest:tt)*) => {
                 #body

@@ -5,7 +5,7 @@ use quote::{ToTokens, quote};
 use syn::punctuated::Punctuated;
 use syn::{Generics, Token, Type, TypeParamBound, WherePredicate, parse_quote};
 
-use crate::parse::attributes::Carried;
+use crate::model::item::ForwardedAttrs;
 
 /// The generics, with every type parameter bound by `bounds` as well.
 pub(crate) fn bounded(generics: &Generics, bounds: &TokenStream) -> Generics {
@@ -80,8 +80,8 @@ pub(crate) fn sendable(generics: &Generics) -> Generics {
 ///
 /// Other actors are no help to them, but the attribute cannot be put everywhere: it has no name where
 /// `#![no_implicit_prelude]` holds.
-pub(crate) fn unrecommended(carried: &Carried) -> Option<TokenStream> {
-    carried
+pub(crate) fn unrecommended(forwarded: &ForwardedAttrs) -> Option<TokenStream> {
+    forwarded
         .is_unrecommended
         .then(|| quote!(#[diagnostic::do_not_recommend]))
 }

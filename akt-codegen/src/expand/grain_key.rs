@@ -6,14 +6,14 @@ use syn::spanned::Spanned;
 
 use crate::expand::generics;
 use crate::model::grain_key::GrainKey;
-use crate::place::at;
+use crate::span::at;
 
 pub(crate) fn grain_key(model: &GrainKey) -> TokenStream {
     let GrainKey { akt, ident, .. } = model;
     if model.generics.lifetimes().next().is_some() {
         return TokenStream::new();
     }
-    let conditions = &model.carried.conditions;
+    let conditions = &model.forwarded.conditions;
     let (declared, used, clause) =
         generics::split(&generics::bounded(&model.generics, &quote!(#akt::GrainKey)));
     let (encoded, decoded, shown) = bodies(model);

@@ -11,9 +11,9 @@ use syn::ext::IdentExt;
 use syn::{Generics, parse_quote};
 
 use crate::expand::generics;
-use crate::expand::travelling::of_reference;
+use crate::expand::ref_codec::of_reference;
 use crate::model::actor::{Actor, Kind};
-use crate::place::at;
+use crate::span::at;
 
 pub(crate) fn reference(model: &Actor) -> TokenStream {
     let Actor {
@@ -23,8 +23,8 @@ pub(crate) fn reference(model: &Actor) -> TokenStream {
         reference,
         ..
     } = model;
-    let carried = &model.carried;
-    let (attributes, docs) = (&carried.on_types, &carried.docs);
+    let forwarded = &model.forwarded;
+    let (attributes, docs) = (&forwarded.on_types, &forwarded.docs);
     let bounds = generics::sendable(&model.generics);
     let (_, _, clause) = generics::split(&bounds);
     let name = ident.unraw().to_string();
@@ -41,9 +41,9 @@ pub(crate) fn reference(model: &Actor) -> TokenStream {
     };
     // All that needs the handlers stands at the name of the actor, so that rustc reports there, and once, that they are
     // missing.
-    let place = ident.span();
+    let span = ident.span();
     let protocol = protocol(model);
-    let inner = at(place, quote!(#akt::ActorRef<#protocol>));
+    let inner = at(span, quote!(#akt::ActorRef<#protocol>));
     let impls = impls(model, &inner);
     quote! {
         #attributes
@@ -77,7 +77,7 @@ fn impls(model: &Actor, inner: &TokenStream) -> TokenStream {
         reference,
         ..
     } = model;
-    let conditions = &model.carried.conditions;
+    let conditions = &model.forwarded.conditions;
     let (declared, used, clause) = generics::split(&generics::sendable(&model.generics));
     let handled = handled(model);
     let implemented = |(trait_, body): (TokenStream, TokenStream)| {
@@ -98,7 +98,7 @@ fn impls(model: &Actor, inner: &TokenStream) -> TokenStream {
     );
     let typed_ref = typed(model, inner, &handled);
     let spec = quote!(<#ident #used as #akt::ActorSpec>);
-    let travelling = of_reference(
+    let ref_codec = of_reference(
         (akt, conditions),
         (&quote!(#reference #used), &handled),
         (&quote!(#spec::Remoting), &quote!(#spec::NAME)),
@@ -109,7 +109,7 @@ fn impls(model: &Actor, inner: &TokenStream) -> TokenStream {
         .chain(conversions(inner))
         .chain([declared_ref])
         .map(implemented)
-        .chain([at(ident.span(), quote!(#typed_ref #travelling))])
+        .chain([at(ident.span(), quote!(#typed_ref #ref_codec))])
         .collect()
 }
 
@@ -133,7 +133,7 @@ pub(crate) fn handled(model: &Actor) -> Generics {
 /// `impl TypedRef`
 fn typed(model: &Actor, inner: &TokenStream, handled: &Generics) -> TokenStream {
     let Actor { akt, reference, .. } = model;
-    let conditions = &model.carried.conditions;
+    let conditions = &model.forwarded.conditions;
     let (declared, used, clause) = generics::split(&generics::sendable(handled));
     let protocol = protocol(model);
     quote! {

@@ -3,15 +3,14 @@
 use proc_macro2::{Ident, TokenStream};
 use syn::{Expr, Generics, LitInt, LitStr, Type, Visibility};
 
-use crate::parse::attributes::Carried;
-use crate::parse::head::Keyword;
+use crate::model::item::{ForwardedAttrs, ItemKind};
 
 pub(crate) struct Actor {
     /// `::akt::__private`
     pub(crate) akt: TokenStream,
-    pub(crate) carried: Carried,
+    pub(crate) forwarded: ForwardedAttrs,
     pub(crate) vis: Visibility,
-    pub(crate) keyword: Keyword,
+    pub(crate) keyword: ItemKind,
     pub(crate) ident: Ident,
     pub(crate) generics: Generics,
     /// `AccountRef`
@@ -65,7 +64,7 @@ pub(crate) enum Kind {
         key: Option<Box<Type>>,
         /// Whether the option was written at all.
         key_given: bool,
-        idle: Option<Box<Period>>,
+        idle: Option<Box<DurationLit>>,
     },
 }
 
@@ -108,7 +107,7 @@ pub(crate) enum Capacity {
 
 /// When an actor leaves memory by itself.
 pub(crate) enum Passivation {
-    Idle(Period),
+    Idle(DurationLit),
     Messages(u64),
 }
 
@@ -121,7 +120,7 @@ pub(crate) struct Requests {
 }
 
 /// How long something may take, as it is written.
-pub(crate) struct Period {
+pub(crate) struct DurationLit {
     pub(crate) text: LitStr,
     /// `None` when the text is no duration.
     pub(crate) millis: Option<u64>,

@@ -15,13 +15,13 @@ pub(crate) struct Contract {
     pub(crate) macro_name: Ident,
     /// `LedgerRef`
     pub(crate) reference: Ident,
-    pub(crate) refused: Refused,
+    pub(crate) unsupported: Unsupported,
     /// The methods, as if they were handlers of `dyn Ledger`.
     pub(crate) methods: Handlers,
 }
 
 /// What stands in the trait and may not.
-pub(crate) struct Refused {
+pub(crate) struct Unsupported {
     pub(crate) safety: Option<Token![unsafe]>,
     pub(crate) auto: Option<Token![auto]>,
     pub(crate) generics: Generics,

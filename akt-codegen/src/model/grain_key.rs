@@ -3,14 +3,13 @@
 use proc_macro2::{Ident, TokenStream};
 use syn::{Generics, Type};
 
-use crate::parse::attributes::Carried;
-use crate::parse::head::Keyword;
+use crate::model::item::{ForwardedAttrs, ItemKind};
 
 pub(crate) struct GrainKey {
     /// `::akt::__private`
     pub(crate) akt: TokenStream,
-    pub(crate) carried: Carried,
-    pub(crate) keyword: Keyword,
+    pub(crate) forwarded: ForwardedAttrs,
+    pub(crate) keyword: ItemKind,
     pub(crate) ident: Ident,
     pub(crate) generics: Generics,
     /// `None` when it is not a struct.

@@ -4,14 +4,14 @@ use proc_macro2::{Ident, Span, TokenStream};
 use syn::ext::IdentExt;
 use syn::{Attribute, Expr, Generics, LitStr, Path, Signature, Type};
 
-use crate::model::actor::Period;
+use crate::model::actor::DurationLit;
+use crate::model::item::ForwardedAttrs;
 use crate::model::message::names;
-use crate::parse::attributes::Carried;
 
 pub(crate) struct Handlers {
     /// `::akt::__private`
     pub(crate) akt: TokenStream,
-    pub(crate) carried: Carried,
+    pub(crate) forwarded: ForwardedAttrs,
     pub(crate) generics: Generics,
     pub(crate) trait_: Option<Path>,
     pub(crate) self_ty: Type,
@@ -46,31 +46,31 @@ pub(crate) struct Handler {
     pub(crate) name: String,
     /// Whether the reference has the method for everyone.
     pub(crate) public: bool,
-    pub(crate) wire: Wire,
+    pub(crate) wire: WireOptions,
     /// `#[handler(message)]`
     pub(crate) message: bool,
-    pub(crate) manner: Manner,
+    pub(crate) dispatch_options: DispatchOptions,
     pub(crate) reply: Reply,
-    pub(crate) answer: Answer,
+    pub(crate) answer: ReplyMode,
     /// Also `#[on(…)]`: refused.
     pub(crate) also_hook: Option<Attribute>,
 }
 
 impl Handler {
     /// Whether other nodes can call it.
-    pub(crate) fn travels(&self) -> bool {
+    pub(crate) fn is_remote(&self) -> bool {
         self.public && self.wire.local.is_none()
     }
 
     /// The first argument that is too many for a call from another node.
-    pub(crate) fn beyond_a_call(&self) -> Option<&Parameter> {
+    pub(crate) fn excess_argument(&self) -> Option<&Parameter> {
         self.method.sent().nth(ARGUMENTS)
     }
 }
 
 /// What `#[handler(…)]` says about how a handler is known between nodes.
 #[derive(Default)]
-pub(crate) struct Wire {
+pub(crate) struct WireOptions {
     /// `name = "add"`
     pub(crate) name: Option<LitStr>,
     /// `alias = "add"`, `alias("add", "put")`
@@ -82,15 +82,15 @@ pub(crate) struct Wire {
     /// `local`, where it is written.
     pub(crate) local: Option<Ident>,
     /// The first option that is for calls from other nodes, where it is written.
-    pub(crate) for_others: Option<Ident>,
+    pub(crate) remote_option: Option<Ident>,
 }
 
 /// What `#[handler(…)]` says about how its messages are treated.
 #[derive(Default)]
-pub(crate) struct Manner {
+pub(crate) struct DispatchOptions {
     /// `in(Locked, Open)`
     pub(crate) states: Option<Vec<Ident>>,
-    pub(crate) otherwise: Option<Otherwise>,
+    pub(crate) otherwise: Option<WrongStatePolicy>,
     /// `reentrant`, where it is written.
     pub(crate) reentrant: Option<Ident>,
     /// `blocking`, where it is written.
@@ -98,27 +98,27 @@ pub(crate) struct Manner {
     /// `priority = 3`, with the place of the option.
     pub(crate) priority: Option<(Ident, u8)>,
     /// `timeout = "5s"`
-    pub(crate) timeout: Option<Period>,
+    pub(crate) timeout: Option<DurationLit>,
     /// `boxed`, where it is written: its future has memory of its own.
     pub(crate) boxed: Option<Ident>,
 }
 
-impl Manner {
+impl DispatchOptions {
     pub(crate) fn is_plain(&self) -> bool {
         self.states.is_none()
             && self.reentrant.is_none()
             && self.blocking.is_none()
-            && self.urgency().is_none()
+            && self.raised_priority().is_none()
             && self.timeout.is_none()
     }
 
     /// How urgent its messages are, if that is more than others, and where it is said.
-    pub(crate) fn urgency(&self) -> Option<&(Ident, u8)> {
+    pub(crate) fn raised_priority(&self) -> Option<&(Ident, u8)> {
         self.priority.as_ref().filter(|(_, priority)| *priority > 0)
     }
 }
 
-pub(crate) struct Otherwise {
+pub(crate) struct WrongStatePolicy {
     /// `otherwise`, where it is written.
     pub(crate) key: Ident,
     /// `DeadLetter`
@@ -128,12 +128,12 @@ pub(crate) struct Otherwise {
 /// A method that the runtime calls at a moment of the actor's life.
 pub(crate) struct Hook {
     pub(crate) method: Method,
-    pub(crate) moment: Moment,
+    pub(crate) event: HookEvent,
     pub(crate) attribute: Attribute,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Moment {
+pub(crate) enum HookEvent {
     Start,
     Started,
     Stop,
@@ -143,7 +143,7 @@ pub(crate) enum Moment {
     Terminated,
 }
 
-impl Moment {
+impl HookEvent {
     pub(crate) const ALL: [Self; 7] = [
         Self::Start,
         Self::Started,
@@ -169,7 +169,7 @@ impl Moment {
 
 /// What handlers and hooks have in common.
 pub(crate) struct Method {
-    pub(crate) carried: Carried,
+    pub(crate) forwarded: ForwardedAttrs,
     pub(crate) vis: TokenStream,
     pub(crate) signature: Signature,
     pub(crate) receiver: Receiver,
@@ -194,7 +194,7 @@ impl Method {
 
     /// What these arguments are called between nodes, each with its earlier names. That a handler does not use one, and calls it
     /// `_to`, is its own matter.
-    pub(crate) fn names_between_nodes(&self) -> Vec<String> {
+    pub(crate) fn wire_names(&self) -> Vec<String> {
         let plain = |sent: &Parameter| {
             let name = sent.ident.unraw().to_string();
             name.trim_start_matches('_').to_owned()
@@ -231,7 +231,7 @@ pub(crate) enum Receiver {
     Value(syn::Receiver),
     Typed(syn::Receiver),
     /// `&self` or `&mut self`
-    Lent,
+    Borrowed,
 }
 
 /// One argument, except `self`.
@@ -247,7 +247,7 @@ pub(crate) struct Parameter {
     /// The type that the message holds, with `Self` written out.
     pub(crate) sent_ty: TokenStream,
     pub(crate) role: Role,
-    pub(crate) loan: Option<Loan>,
+    pub(crate) borrow: Option<BorrowKind>,
     /// The trait of what the reference takes for an argument that the handler borrows: `Lends<str>`.
     pub(crate) taken: Option<TokenStream>,
     /// `#[default(…)]`: what an older caller, who does not know the argument, is taken to mean.
@@ -260,7 +260,7 @@ pub(crate) struct Parameter {
 
 /// What a handler borrows of its message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Loan {
+pub(crate) enum BorrowKind {
     /// `&str`, `&[u8]`
     Raw,
     /// `&Archived<T>`
@@ -281,13 +281,13 @@ pub(crate) enum Role {
 
 /// By what a handler answers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Answer {
+pub(crate) enum ReplyMode {
     /// What it returns.
     Returned,
     /// The reply that it takes.
     Token,
     /// What the future gives that it returns; the actor goes on meanwhile.
-    Later,
+    Deferred,
 }
 
 /// What a handler answers. All types have `Self` written out.

@@ -3,14 +3,13 @@
 use proc_macro2::{Ident, TokenStream};
 use syn::{Attribute, Expr, Generics, LitStr, Type};
 
-use crate::parse::attributes::Carried;
-use crate::parse::head::Keyword;
+use crate::model::item::{ForwardedAttrs, ItemKind};
 
 pub(crate) struct Message {
     /// `::akt::__private`
     pub(crate) akt: TokenStream,
-    pub(crate) carried: Carried,
-    pub(crate) keyword: Keyword,
+    pub(crate) forwarded: ForwardedAttrs,
+    pub(crate) keyword: ItemKind,
     pub(crate) ident: Ident,
     pub(crate) generics: Generics,
     pub(crate) name: Option<LitStr>,
@@ -90,7 +89,7 @@ pub(crate) struct Field {
     pub(crate) described_ty: TokenStream,
     pub(crate) writer: Writer,
     /// `<SystemTime as StandIn<…>>`: how its type travels, if its name is that of one that cannot.
-    pub(crate) stand_in: Option<TokenStream>,
+    pub(crate) surrogate: Option<TokenStream>,
     /// Whether rkyv's derives put no bound on the type: one of a type that holds the message would never be proved.
     pub(crate) unbound: bool,
 }
@@ -98,7 +97,7 @@ pub(crate) struct Field {
 /// What writes a field.
 pub(crate) enum Writer {
     /// Its type, if all fields of the message can travel, which is asked once. Messages with parameters cannot ask.
-    TypeThatTravels,
+    Probed,
     /// Its type, or what the user says to rkyv.
     Type,
 }

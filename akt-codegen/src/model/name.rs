@@ -32,7 +32,7 @@ pub(crate) fn resolver(message: &Ident) -> Ident {
 }
 
 /// `Transfer` → `__TransferTravels`
-pub(crate) fn travels(message: &Ident) -> Ident {
+pub(crate) fn serializable(message: &Ident) -> Ident {
     generated(&format!("__{}Travels", message.unraw()), message)
 }
 
@@ -41,8 +41,8 @@ fn derived(actor: &Ident, suffix: &str) -> Ident {
 }
 
 /// A name at the place of the user's: errors point there, and yet lints know that the token was generated.
-fn generated(name: &str, place: &Ident) -> Ident {
-    Ident::new(name, Span::call_site().located_at(place.span()))
+fn generated(name: &str, span: &Ident) -> Ident {
+    Ident::new(name, Span::call_site().located_at(span.span()))
 }
 
 /// `on_transfer` → `OnTransfer`, at the place of the method.

@@ -5,10 +5,10 @@ use syn::parse::{ParseStream, Parser};
 use syn::{Ident, LitInt, LitStr, Type, parenthesized};
 
 use crate::diagnostic::{Code, Diagnostics, source};
-use crate::model::actor::{Actor, Kind, Passivation, Period, Requests, States};
+use crate::model::actor::{Actor, DurationLit, Kind, Passivation, Requests, States};
+use crate::model::item::ForwardedAttrs;
 use crate::model::name;
 use crate::parse::args::{Options, Spec, bad_value, number_in};
-use crate::parse::attributes::Carried;
 use crate::parse::head::Head;
 use crate::parse::mailbox::mailbox;
 
@@ -68,7 +68,7 @@ const GRAIN: Spec = Spec {
 };
 
 /// The largest number of messages.
-const FITS: u64 = usize::MAX as u64;
+const USIZE_MAX: u64 = usize::MAX as u64;
 
 pub(crate) fn actor(
     args: TokenStream,
@@ -127,10 +127,10 @@ fn with_head(
     let akt = options.akt(diagnostics);
     let name = options.string("name", "name = \"bank.Account\"", diagnostics);
     let mailbox = mailbox(&mut options, diagnostics);
-    let stash = options.number("stash", 1..=FITS, "stash = 100", diagnostics);
+    let stash = options.number("stash", 1..=USIZE_MAX, "stash = 100", diagnostics);
     let requests = requests(&mut options, diagnostics);
     let example = "max_future = 1024";
-    let max_future = options.number("max_future", 1..=FITS, example, diagnostics);
+    let max_future = options.number("max_future", 1..=USIZE_MAX, example, diagnostics);
     let fault = options.ty("fails", "fails = WorkerError", diagnostics);
     let states = options.list(
         "states",
@@ -142,7 +142,7 @@ fn with_head(
     let state = name::states(&head.ident);
     Some(Actor {
         akt,
-        carried: Carried::from(&head.attributes).using(item),
+        forwarded: ForwardedAttrs::from(&head.attributes).allow_deprecated(item),
         vis: head.vis,
         keyword: head.keyword,
         reference: name::reference(&head.ident),
@@ -234,8 +234,8 @@ fn requests(options: &mut Options, diagnostics: &mut Diagnostics) -> Requests {
     }
 }
 
-pub(crate) fn period(text: LitStr) -> Period {
-    Period {
+pub(crate) fn period(text: LitStr) -> DurationLit {
+    DurationLit {
         millis: millis(&text),
         text,
     }

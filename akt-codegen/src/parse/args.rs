@@ -130,7 +130,7 @@ impl Options {
             .assigned()
             .and_then(|value| syn::parse2::<Type>(value.clone()).ok());
         if ty.is_none() {
-            unlike::<Type>(&entry, |_| true, "takes a type", example, diagnostics);
+            bad_or_quoted_value::<Type>(&entry, |_| true, "takes a type", example, diagnostics);
         }
         ty
     }
@@ -166,7 +166,7 @@ impl Options {
             let takes = format!("takes one of {}", listed(words));
             let is_meant = |name: &Ident| words.iter().any(|word| name == word);
             let example = format!("{key} = {}", words.first().copied().unwrap_or_default());
-            unlike(&entry, is_meant, &takes, &example, diagnostics);
+            bad_or_quoted_value(&entry, is_meant, &takes, &example, diagnostics);
             return None;
         };
         let word = known_word(&written, key, words, diagnostics)?;
@@ -186,7 +186,7 @@ impl Options {
             .assigned()
             .and_then(|value| syn::parse2::<LitInt>(value.clone()).ok());
         let Some(literal) = literal else {
-            unlike::<LitInt>(&entry, |_| true, "takes a number", example, diagnostics);
+            bad_or_quoted_value::<LitInt>(&entry, |_| true, "takes a number", example, diagnostics);
             return None;
         };
         number_in(&literal, key, range, example, diagnostics)
@@ -292,7 +292,7 @@ pub(crate) fn bad_value(entry: &Entry, takes: &str, example: &str, diagnostics: 
 }
 
 /// Reports a value of the wrong kind, which may be one of the right kind in quotes: `in = "Locked"`.
-pub(crate) fn unlike<T: Parse>(
+pub(crate) fn bad_or_quoted_value<T: Parse>(
     entry: &Entry,
     is_meant: impl Fn(&T) -> bool,
     takes: &str,

@@ -9,10 +9,11 @@ use syn::punctuated::Punctuated;
 use syn::{Attribute, LitStr, Meta, Token, parse_quote};
 
 use crate::diagnostic::nearest;
-use crate::parse::message::mentions;
+use crate::model::item::ForwardedAttrs;
+use crate::syntax::mentions;
 
 /// What the method of the reference gets from the handler.
-const CARRIED_BY_METHODS: &[&str] = &[
+const FORWARDED_TO_METHODS: &[&str] = &[
     "doc",
     "allow",
     "warn",
@@ -24,35 +25,20 @@ const CARRIED_BY_METHODS: &[&str] = &[
     "must_use",
 ];
 /// What the reference gets from the actor, besides its documentation.
-const CARRIED_BY_TYPES: &[&str] = &["cfg", "cfg_attr", "deprecated"];
+const FORWARDED_TO_TYPES: &[&str] = &["cfg", "cfg_attr", "deprecated"];
 /// What decides whether an item exists at all.
 const CONDITIONS: &[&str] = &["cfg", "cfg_attr"];
 const DOCS: &[&str] = &["doc"];
 /// Keeps an implementation out of what rustc proposes.
 const UNRECOMMENDED: [&str; 2] = ["diagnostic", "do_not_recommend"];
 
-/// The attributes of one item, sorted by use.
-#[derive(Default)]
-pub(crate) struct Carried {
-    /// What goes on everything that is made from the item: `cfg`s, and what [`using`](Self::using) adds.
-    pub(crate) conditions: TokenStream,
-    /// Documentation.
-    pub(crate) docs: TokenStream,
-    /// For the type made from a type: `cfg` and `deprecated`.
-    pub(crate) on_types: TokenStream,
-    /// For the method made from a method: the whole whitelist.
-    pub(crate) on_methods: TokenStream,
-    /// Whether rustc is not to propose to others what is implemented for the type: `diagnostic::do_not_recommend`.
-    pub(crate) is_unrecommended: bool,
-}
-
-impl Carried {
+impl ForwardedAttrs {
     pub(crate) fn from(attributes: &[Attribute]) -> Self {
         Self {
             conditions: keep(attributes, CONDITIONS),
             docs: keep(attributes, DOCS),
-            on_types: keep(attributes, CARRIED_BY_TYPES),
-            on_methods: keep(attributes, CARRIED_BY_METHODS),
+            on_types: keep(attributes, FORWARDED_TO_TYPES),
+            on_methods: keep(attributes, FORWARDED_TO_METHODS),
             is_unrecommended: attributes.iter().any(is_unrecommended),
         }
     }
@@ -60,7 +46,7 @@ impl Carried {
     /// Of an item that says of anything that it is deprecated, or may be: what is made from it uses that, and nobody is to be warned.
     ///
     /// Other items allow nothing, because `#![forbid(deprecated)]` would refuse it.
-    pub(crate) fn using(mut self, item: &TokenStream) -> Self {
+    pub(crate) fn allow_deprecated(mut self, item: &TokenStream) -> Self {
         if mentions(item, &|word| word == "deprecated") {
             let allowed = quote!(#[allow(deprecated)]);
             self.conditions.extend(allowed.clone());
@@ -325,12 +311,12 @@ pub(crate) fn strip_helpers(item: TokenStream) -> TokenStream {
 fn with_views(arguments: TokenStream) -> TokenStream {
     let mut tokens: Vec<TokenTree> = arguments.into_iter().collect();
     for index in 1..tokens.len() {
-        if let Some([TokenTree::Punct(loan), TokenTree::Ident(name)]) =
+        if let Some([TokenTree::Punct(borrow), TokenTree::Ident(name)]) =
             tokens.get_mut(index - 1..=index)
-            && loan.as_char() == '&'
+            && borrow.as_char() == '&'
             && name == "Archived"
         {
-            loan.set_span(loan.span().located_at(name.span()));
+            borrow.set_span(borrow.span().located_at(name.span()));
         }
     }
     tokens.into_iter().collect()

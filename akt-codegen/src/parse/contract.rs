@@ -7,15 +7,17 @@ use syn::parse::{Parse, ParseStream};
 use syn::{Attribute, Generics, Token, Visibility};
 
 use crate::diagnostic::{Code, Diagnostics};
-use crate::model::contract::{Contract, Refused};
+use crate::model::contract::{Contract, Unsupported};
 use crate::model::handlers::{Handler, Handlers, Names};
+use crate::model::item::ForwardedAttrs;
 use crate::model::name;
 use crate::parse::actor::check_name;
 use crate::parse::args::{Options, Spec};
-use crate::parse::attributes::{Carried, OF_ARGUMENTS, strip_handler, strip_named};
+use crate::parse::attributes::{OF_ARGUMENTS, strip_handler, strip_named};
 use crate::parse::handlers::{declared_wire, plain_handler};
 use crate::parse::head::{expected, wrong_item};
-use crate::parse::impl_block::{self, Item};
+use crate::parse::impl_block;
+use crate::parse::impl_block::Item;
 
 const PROTOCOL: Spec = Spec {
     attribute: "`#[protocol]`",
@@ -28,7 +30,7 @@ struct Trait {
     attributes: Vec<Attribute>,
     vis: Visibility,
     ident: Ident,
-    refused: Refused,
+    unsupported: Unsupported,
     items: Vec<Item>,
 }
 
@@ -55,7 +57,7 @@ impl Parse for Trait {
             vis,
             ident,
             items: impl_block::items(body.parse()?),
-            refused: Refused {
+            unsupported: Unsupported {
                 safety,
                 auto,
                 generics,
@@ -90,14 +92,14 @@ pub(crate) fn contract(
         attributes,
         vis,
         ident,
-        mut refused,
+        mut unsupported,
         items,
     } = read;
     let reference = name::reference(&ident);
     let wire_name = name::wire_name(name.as_ref(), &ident);
     let mut methods = Handlers {
         akt,
-        carried: Carried::from(&attributes).using(item),
+        forwarded: ForwardedAttrs::from(&attributes).allow_deprecated(item),
         generics: Generics::default(),
         trait_: None,
         self_ty: syn::parse_quote!(dyn #ident),
@@ -110,7 +112,7 @@ pub(crate) fn contract(
         handlers: Vec::new(),
         hooks: Vec::new(),
     };
-    read_methods(items, remote, &mut methods, &mut refused, diagnostics);
+    read_methods(items, remote, &mut methods, &mut unsupported, diagnostics);
     Some(Contract {
         macro_name: macro_name(&ident, item),
         remote,
@@ -118,7 +120,7 @@ pub(crate) fn contract(
         vis,
         ident,
         reference,
-        refused,
+        unsupported,
         methods,
     })
 }
@@ -128,14 +130,14 @@ fn read_methods(
     items: Vec<Item>,
     remote: bool,
     methods: &mut Handlers,
-    refused: &mut Refused,
+    unsupported: &mut Unsupported,
     diagnostics: &mut Diagnostics,
 ) {
     for item in items {
         match item {
             Item::Method(raw) => {
                 if raw.body.to_string() != ";" {
-                    refused
+                    unsupported
                         .bodies
                         .push((methods.handlers.len(), raw.body.clone()));
                 }
@@ -147,7 +149,7 @@ fn read_methods(
             }
             Item::Other(other) => match other.error {
                 Some(error) => {
-                    refused.is_unread = true;
+                    unsupported.is_unread = true;
                     diagnostics.report_at(
                         &Code::UNREADABLE,
                         error.span(),
@@ -158,7 +160,7 @@ fn read_methods(
                         "finish its signature",
                     );
                 }
-                None => refused.items.push(other.tokens),
+                None => unsupported.items.push(other.tokens),
             },
         }
     }
@@ -198,12 +200,12 @@ fn inside(
 fn macro_name(ident: &Ident, item: &TokenStream) -> Ident {
     let mut text = item.to_string();
     if proc_macro::is_available() {
-        let place = Span::call_site().unwrap();
+        let span = Span::call_site().unwrap();
         text.push_str(&format!(
-            "{}:{}:{}:{place:?}",
-            place.file(),
-            place.line(),
-            place.column()
+            "{}:{}:{}:{span:?}",
+            span.file(),
+            span.line(),
+            span.column()
         ));
     }
     let name = format!("__protocol_{}_{:016x}", ident.unraw(), fnv(&text));
@@ -218,7 +220,7 @@ fn fnv(text: &str) -> u64 {
 }
 
 /// What the macro of the protocol shows of itself: the trait with its signatures, as `#[remote] trait` if it is that.
-pub(crate) fn shown(model: &Contract) -> TokenStream {
+pub(crate) fn signatures(model: &Contract) -> TokenStream {
     let ident = &model.ident;
     let remote = model.remote.then(|| quote!(#[remote]));
     let signatures = model

@@ -6,9 +6,9 @@ use syn::{Data, DeriveInput, Index, Meta};
 
 use crate::diagnostic::{Code, Diagnostics};
 use crate::model::grain_key::{GrainKey, KeyField};
+use crate::model::item::{ForwardedAttrs, ItemKind};
 use crate::parse::args::{Options, Spec};
-use crate::parse::attributes::Carried;
-use crate::parse::head::{Head, Keyword, expected};
+use crate::parse::head::{Head, expected};
 
 const GRAIN_KEY: Spec = Spec {
     attribute: "`#[grain_key]`",
@@ -19,8 +19,8 @@ const GRAIN_KEY: Spec = Spec {
 pub(crate) fn grain_key(item: &TokenStream, diagnostics: &mut Diagnostics) -> Option<GrainKey> {
     let head = Head::read(item, "`#[derive(GrainKey)]`", diagnostics)?;
     let fields = match head.keyword {
-        Keyword::Struct => fields(item, diagnostics),
-        Keyword::Enum | Keyword::Union(_) => None,
+        ItemKind::Struct => fields(item, diagnostics),
+        ItemKind::Enum | ItemKind::Union(_) => None,
     };
     let arguments: TokenStream = head
         .attributes
@@ -33,7 +33,7 @@ pub(crate) fn grain_key(item: &TokenStream, diagnostics: &mut Diagnostics) -> Op
         .collect();
     Some(GrainKey {
         akt: Options::parse(arguments, &GRAIN_KEY, diagnostics).akt(diagnostics),
-        carried: Carried::from(&head.attributes).using(item),
+        forwarded: ForwardedAttrs::from(&head.attributes).allow_deprecated(item),
         keyword: head.keyword,
         ident: head.ident,
         generics: head.generics,
@@ -57,7 +57,7 @@ fn fields(item: &TokenStream, diagnostics: &mut Diagnostics) -> Option<Vec<KeyFi
         return None;
     };
     let describe = |(index, field): (usize, syn::Field)| KeyField {
-        conditions: Carried::from(&field.attrs).conditions,
+        conditions: ForwardedAttrs::from(&field.attrs).conditions,
         member: field.ident.map_or_else(
             || Index::from(index).into_token_stream(),
             ToTokens::into_token_stream,

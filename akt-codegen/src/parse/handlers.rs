@@ -6,15 +6,19 @@ use syn::ext::IdentExt;
 use syn::{Attribute, Meta, Path, Type, Visibility};
 
 use crate::diagnostic::{Code, Diagnostics, nearest, source};
-use crate::model::handlers::{Handler, Handlers, Hook, Manner, Moment, Names, Wire};
+use crate::model::handlers::{
+    DispatchOptions, Handler, Handlers, Hook, HookEvent, Names, WireOptions,
+};
+use crate::model::item::ForwardedAttrs;
 use crate::model::name;
 use crate::parse::args::{Options, Spec, guess, listed, split_at_commas};
-use crate::parse::attributes::{Carried, Helper, conditional_helper, fits_argument, meant};
+use crate::parse::attributes::{Helper, conditional_helper, fits_argument, meant};
 use crate::parse::head::{expected, wrong_item};
 use crate::parse::impl_block::{ImplBlock, Item, Other, RawMethod};
-use crate::parse::manner::{manner, wire};
 use crate::parse::method::method;
-use crate::parse::reply::{answer, peeled};
+use crate::parse::options::{dispatch_options, wire};
+use crate::parse::reply::answer;
+use crate::syntax::peeled;
 
 const HANDLERS: Spec = Spec {
     attribute: "`#[handlers]`",
@@ -83,7 +87,7 @@ pub(crate) fn block(
     };
     let mut model = Handlers {
         akt,
-        carried: Carried::from(&block.attributes).using(&attributes(&block)),
+        forwarded: ForwardedAttrs::from(&block.attributes).allow_deprecated(&attributes(&block)),
         generics: block.generics,
         trait_: block.trait_,
         names: names(&block.self_ty),
@@ -194,20 +198,20 @@ fn sort(raw: RawMethod, model: &mut Handlers, diagnostics: &mut Diagnostics) {
     let hook = the_one(&raw.attributes, Helper::On, diagnostics);
     match (handler, hook) {
         (Some(attribute), also_hook) => {
-            let (message, wire, manner) = handler_options(&attribute, diagnostics);
+            let (message, wire, dispatch_options) = handler_options(&attribute, diagnostics);
             model.handlers.push(Handler {
                 message,
                 wire,
-                manner,
+                dispatch_options,
                 also_hook,
                 ..plain_handler(raw, &model.self_ty, &model.akt)
             });
         }
         (None, Some(attribute)) => {
-            if let Some(moment) = moment(&attribute, diagnostics) {
+            if let Some(event) = event(&attribute, diagnostics) {
                 model.hooks.push(Hook {
                     method: method(raw, &model.self_ty, &model.akt),
-                    moment,
+                    event,
                     attribute,
                 });
             }
@@ -224,10 +228,10 @@ pub(crate) fn plain_handler(raw: RawMethod, self_ty: &Type, akt: &TokenStream) -
     Handler {
         variant: name::variant(method.ident()),
         name: method.ident().unraw().to_string(),
-        wire: Wire::default(),
+        wire: WireOptions::default(),
         public,
         message: false,
-        manner: Manner::default(),
+        dispatch_options: DispatchOptions::default(),
         reply,
         answer,
         also_hook: None,
@@ -260,14 +264,17 @@ fn the_one(
 }
 
 /// Whether it is a message handler, how it is known between nodes, and how its messages are treated.
-fn handler_options(attribute: &Attribute, diagnostics: &mut Diagnostics) -> (bool, Wire, Manner) {
+fn handler_options(
+    attribute: &Attribute,
+    diagnostics: &mut Diagnostics,
+) -> (bool, WireOptions, DispatchOptions) {
     let example = "#[handler(message)]";
     let Some(mut options) = options_of(attribute, &HANDLER, example, diagnostics) else {
         return Default::default();
     };
     let message = options.flag("message", diagnostics);
     let wire = wire(&mut options, diagnostics);
-    (message, wire, manner(options, diagnostics))
+    (message, wire, dispatch_options(options, diagnostics))
 }
 
 fn options_of(
@@ -292,7 +299,10 @@ fn options_of(
 }
 
 /// What a protocol says of a method for other nodes; the rest is up to the handler of each actor.
-pub(crate) fn declared_wire(attributes: &[Attribute], diagnostics: &mut Diagnostics) -> Wire {
+pub(crate) fn declared_wire(
+    attributes: &[Attribute],
+    diagnostics: &mut Diagnostics,
+) -> WireOptions {
     let example = "#[handler(alias = \"add\")]";
     the_one(attributes, Helper::Handler, diagnostics)
         .and_then(|attribute| options_of(&attribute, &DECLARED, example, diagnostics))
@@ -300,7 +310,7 @@ pub(crate) fn declared_wire(attributes: &[Attribute], diagnostics: &mut Diagnost
         .unwrap_or_default()
 }
 
-fn moment(attribute: &Attribute, diagnostics: &mut Diagnostics) -> Option<Moment> {
+fn event(attribute: &Attribute, diagnostics: &mut Diagnostics) -> Option<HookEvent> {
     let tokens = match &attribute.meta {
         Meta::List(list) => list.tokens.clone(),
         Meta::Path(_) | Meta::NameValue(_) => TokenStream::new(),
@@ -311,7 +321,9 @@ fn moment(attribute: &Attribute, diagnostics: &mut Diagnostics) -> Option<Moment
         .as_ref()
         .map(TokenTree::to_string)
         .unwrap_or_default();
-    let known = Moment::ALL.into_iter().find(|known| known.name() == name);
+    let known = HookEvent::ALL
+        .into_iter()
+        .find(|known| known.name() == name);
     match (known, extra) {
         (Some(known), None) => return Some(known),
         (Some(_), Some(_)) => {
@@ -326,11 +338,11 @@ fn moment(attribute: &Attribute, diagnostics: &mut Diagnostics) -> Option<Moment
         }
         (None, _) => {}
     }
-    let moments = Moment::ALL.map(Moment::name);
-    let help = format!("write `#[on(start)]`; the moments are {}", listed(&moments));
+    let events = HookEvent::ALL.map(HookEvent::name);
+    let help = format!("write `#[on(start)]`; the moments are {}", listed(&events));
     match written {
         Some(written) => {
-            let guess = nearest(&name, &moments)
+            let guess = nearest(&name, &events)
                 .map(|guess| format!("; did you mean `{guess}`?"))
                 .unwrap_or_default();
             diagnostics.report(

@@ -1,25 +1,19 @@
 //! The head of a struct, an enum or a union: all that `#[actor]` and `#[grain]` need to know of it.
 
-use proc_macro2::{Delimiter, Ident, Span, TokenStream, TokenTree};
+use proc_macro2::{Delimiter, Ident, TokenStream, TokenTree};
 use syn::parse::{Parse, ParseStream};
 use syn::{Attribute, Generics, Token, Visibility};
 
 use crate::diagnostic::{Code, Diagnostics};
+use crate::model::item::ItemKind;
 
 /// `#[doc = "…"] pub struct Account<T> where T: Clone`
 pub(crate) struct Head {
     pub(crate) attributes: Vec<Attribute>,
     pub(crate) vis: Visibility,
-    pub(crate) keyword: Keyword,
+    pub(crate) keyword: ItemKind,
     pub(crate) ident: Ident,
     pub(crate) generics: Generics,
-}
-
-#[derive(Debug, Clone, Copy)]
-pub(crate) enum Keyword {
-    Struct,
-    Enum,
-    Union(Span),
 }
 
 impl Head {
@@ -93,12 +87,12 @@ impl Parse for Head {
         let vis = input.parse()?;
         let keyword = if input.peek(Token![struct]) {
             input.parse::<Token![struct]>()?;
-            Keyword::Struct
+            ItemKind::Struct
         } else if input.peek(Token![enum]) {
             input.parse::<Token![enum]>()?;
-            Keyword::Enum
+            ItemKind::Enum
         } else if input.peek(Token![union]) {
-            Keyword::Union(input.parse::<Token![union]>()?.span)
+            ItemKind::Union(input.parse::<Token![union]>()?.span)
         } else {
             return Err(input.error("expected `struct` or `enum`"));
         };

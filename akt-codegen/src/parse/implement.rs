@@ -44,16 +44,16 @@ pub(crate) fn implementation(input: TokenStream) -> Option<Implementation> {
 }
 
 /// What `#[handlers]` shows of itself: the block with the signatures of its handlers.
-pub(crate) fn shown(model: &Handlers) -> TokenStream {
+pub(crate) fn signatures(model: &Handlers) -> TokenStream {
     let Handlers {
         generics, self_ty, ..
     } = model;
     let clause = &generics.where_clause;
-    let conditions = &model.carried.conditions;
+    let conditions = &model.forwarded.conditions;
     let signatures = model.handlers.iter().map(|handler| {
         let method = &handler.method;
         let (conditions, vis, signature) =
-            (&method.carried.conditions, &method.vis, &method.signature);
+            (&method.forwarded.conditions, &method.vis, &method.signature);
         let local = handler.wire.local.as_ref().map(|local| quote!((#local)));
         quote!(#conditions #[handler #local] #vis #signature;)
     });

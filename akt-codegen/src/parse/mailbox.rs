@@ -19,7 +19,7 @@ const OVERFLOWS: &[(&str, &str)] = &[
 const ORDERS: &[&str] = &["stable", "unstable"];
 
 /// `bounded`, `bounded(1024, reject)`
-struct Written {
+struct MailboxSyntax {
     kind: Ident,
     arguments: Option<Punctuated<Argument, Token![,]>>,
 }
@@ -30,7 +30,7 @@ enum Argument {
     Word(Ident),
 }
 
-impl Parse for Written {
+impl Parse for MailboxSyntax {
     fn parse(input: ParseStream<'_>) -> syn::Result<Self> {
         let kind = input.parse()?;
         if input.is_empty() {
@@ -80,8 +80,8 @@ pub(crate) fn mailbox(options: &mut Options, diagnostics: &mut Diagnostics) -> M
 fn read(entry: &Entry, diagnostics: &mut Diagnostics) -> Option<Mailbox> {
     let written = entry
         .assigned()
-        .and_then(|value| syn::parse2::<Written>(value.clone()).ok());
-    let Some(Written { kind, arguments }) = written else {
+        .and_then(|value| syn::parse2::<MailboxSyntax>(value.clone()).ok());
+    let Some(MailboxSyntax { kind, arguments }) = written else {
         let takes = "takes `unbounded`, `bounded(capacity)`, `priority` or `fair`";
         bad_value(entry, takes, "mailbox = bounded(1024)", diagnostics);
         return None;

@@ -10,16 +10,17 @@ use syn::{
 };
 
 use crate::diagnostic::{Code, Diagnostics};
+use crate::model::item::ForwardedAttrs;
 use crate::model::message::{
     Codec, Comparison, Field, FieldDefault, Message, Shape, Variant, Writer,
 };
 use crate::model::name;
 use crate::parse::args::{Options, Spec, bad_value};
-use crate::parse::attributes::{Carried, conditional, earlier_names, is_named, strip_named};
+use crate::parse::attributes::{conditional, earlier_names, is_named, strip_named};
 use crate::parse::head::{Head, expected};
-use crate::parse::reply::peeled;
 use crate::parse::self_type;
-use crate::place::{around, at, item_of};
+use crate::span::{around, at, item_of};
+use crate::syntax::{mentions, peeled};
 
 const MESSAGE: Spec = Spec {
     attribute: "`#[message]`",
@@ -60,7 +61,7 @@ pub(crate) fn message(
     };
     Some(Message {
         akt,
-        carried: Carried::from(&head.attributes).using(item),
+        forwarded: ForwardedAttrs::from(&head.attributes).allow_deprecated(item),
         keyword: head.keyword,
         wire_name: name::wire_name(name.as_ref(), &head.ident),
         hidden: hidden(&head),
@@ -98,7 +99,7 @@ fn compared(head: &Head) -> Vec<Comparison> {
     if has(&rkyv, "archived") || has(&derived, "PartialEq") && !has(&derived, "Eq") {
         return Vec::new();
     }
-    let said = |name: &str| mentions(&rkyv, &|ident| ident == name);
+    let declared = |name: &str| mentions(&rkyv, &|ident| ident == name);
     let all = [
         ("PartialEq", Comparison::PartialEq),
         ("Eq", Comparison::Eq),
@@ -106,17 +107,17 @@ fn compared(head: &Head) -> Vec<Comparison> {
         ("PartialOrd", Comparison::PartialOrd),
         ("Ord", Comparison::Ord),
     ];
-    let open = all.into_iter().filter(|(name, _)| !said(name));
+    let open = all.into_iter().filter(|(name, _)| !declared(name));
     open.map(|(_, comparison)| comparison).collect()
 }
 
 /// What rkyv's types are called, unless `#[rkyv(archived = ArchivedTransfer)]` says it.
 fn hidden(head: &Head) -> Vec<TokenStream> {
     let rkyv = listed(head, "rkyv");
-    let said = |key: &str| has(&rkyv, key);
+    let declared = |key: &str| has(&rkyv, key);
     let (archived, resolver) = (name::archived(&head.ident), name::resolver(&head.ident));
-    let archived = (!said("archived")).then(|| quote!(archived = #archived));
-    let resolver = (!said("resolver")).then(|| quote!(resolver = #resolver));
+    let archived = (!declared("archived")).then(|| quote!(archived = #archived));
+    let resolver = (!declared("resolver")).then(|| quote!(resolver = #resolver));
     archived.into_iter().chain(resolver).collect()
 }
 
@@ -157,7 +158,7 @@ fn codec(options: &mut Options, akt: &TokenStream, diagnostics: &mut Diagnostics
 }
 
 /// The attributes of fields and variants that `#[message]` reads.
-pub(crate) const OURS: [&str; 2] = ["default", "rename_from"];
+pub(crate) const FIELD_HELPERS: [&str; 2] = ["default", "rename_from"];
 
 /// The item as it is written, without our attributes on its fields; of those on variants, `#[default]` belongs to the derive
 /// of that name.
@@ -169,11 +170,11 @@ pub(crate) fn without_helpers(item: &TokenStream) -> TokenStream {
     let within = |token: TokenTree| match token {
         TokenTree::Group(group) if group.delimiter() != Delimiter::Bracket => {
             if is_enum {
-                let variants = strip_named(group.stream(), &OURS[1..]);
+                let variants = strip_named(group.stream(), &FIELD_HELPERS[1..]);
                 let variants = variants.into_iter().map(stripped_fields).collect();
                 regrouped(&group, variants)
             } else {
-                regrouped(&group, strip_named(group.stream(), &OURS))
+                regrouped(&group, strip_named(group.stream(), &FIELD_HELPERS))
             }
         }
         other => other,
@@ -184,7 +185,7 @@ pub(crate) fn without_helpers(item: &TokenStream) -> TokenStream {
 fn stripped_fields(token: TokenTree) -> TokenTree {
     match token {
         TokenTree::Group(group) if group.delimiter() != Delimiter::Bracket => {
-            regrouped(&group, strip_named(group.stream(), &OURS))
+            regrouped(&group, strip_named(group.stream(), &FIELD_HELPERS))
         }
         other => other,
     }
@@ -198,7 +199,7 @@ fn regrouped(group: &Group, tokens: TokenStream) -> TokenTree {
 
 /// What our attributes say of a field.
 #[derive(Default)]
-struct Said {
+struct HelperAttrs {
     earlier: Vec<LitStr>,
     default: Option<FieldDefault>,
     unread: Vec<Attribute>,
@@ -212,28 +213,28 @@ pub(crate) fn under_a_condition(attribute: &Attribute, ours: &[&str]) -> Option<
 }
 
 /// What the attributes say that are `ours` here.
-fn said(attributes: &[Attribute], ours: &[&str]) -> Said {
-    let mut said = Said::default();
+fn declared(attributes: &[Attribute], ours: &[&str]) -> HelperAttrs {
+    let mut declared = HelperAttrs::default();
     for attribute in attributes {
         if attribute.path().is_ident("rename_from") {
             match earlier_names(&attribute.meta) {
-                Some(names) => said.earlier.extend(names),
-                None => said.unread.push(attribute.clone()),
+                Some(names) => declared.earlier.extend(names),
+                None => declared.unread.push(attribute.clone()),
             }
         } else if attribute.path().is_ident("default") && ours.contains(&"default") {
             match &attribute.meta {
-                Meta::Path(_) => said.default = Some(FieldDefault::OfType),
+                Meta::Path(_) => declared.default = Some(FieldDefault::OfType),
                 Meta::List(list) => match list.parse_args() {
-                    Ok(value) => said.default = Some(FieldDefault::Value(Box::new(value))),
-                    Err(_) => said.unread.push(attribute.clone()),
+                    Ok(value) => declared.default = Some(FieldDefault::Value(Box::new(value))),
+                    Err(_) => declared.unread.push(attribute.clone()),
                 },
-                Meta::NameValue(_) => said.unread.push(attribute.clone()),
+                Meta::NameValue(_) => declared.unread.push(attribute.clone()),
             }
         } else if under_a_condition(attribute, ours).is_some() {
-            said.unread.push(attribute.clone());
+            declared.unread.push(attribute.clone());
         }
     }
-    said
+    declared
 }
 
 fn shape(input: &DeriveInput, akt: &TokenStream) -> Shape {
@@ -244,13 +245,13 @@ fn shape(input: &DeriveInput, akt: &TokenStream) -> Shape {
             data.variants
                 .iter()
                 .map(|variant| {
-                    let said = said(&variant.attrs, &OURS[1..]);
+                    let declared = declared(&variant.attrs, &FIELD_HELPERS[1..]);
                     Variant {
-                        conditions: Carried::from(&variant.attrs).conditions,
+                        conditions: ForwardedAttrs::from(&variant.attrs).conditions,
                         ident: variant.ident.clone(),
                         name: variant.ident.unraw().to_string(),
-                        earlier: said.earlier,
-                        unread: said.unread,
+                        earlier: declared.earlier,
+                        unread: declared.unread,
                         fields: fields(&variant.fields, input, &self_ty, akt),
                     }
                 })
@@ -267,7 +268,7 @@ pub(crate) fn self_type(ident: &Ident, generics: &Generics) -> Type {
 
 /// `<SystemTime as StandIn<…>>`: how a type of this name travels, or an option or a list of it. The standard library's type cannot have
 /// rkyv's traits; whether it is that one, rustc is asked, and only where the name says so.
-pub(crate) fn stand_in(ty: &Type, akt: &TokenStream) -> Option<TokenStream> {
+pub(crate) fn surrogate(ty: &Type, akt: &TokenStream) -> Option<TokenStream> {
     let ty = peeled(ty);
     let time = time(ty)?;
     let end = ty.to_token_stream().into_iter().last()?.span();
@@ -300,32 +301,32 @@ fn time(ty: &Type) -> Option<&Type> {
 
 fn fields(fields: &Fields, owner: &DeriveInput, self_ty: &Type, akt: &TokenStream) -> Vec<Field> {
     let describe = |(index, field): (usize, &syn::Field)| {
-        let Said {
+        let HelperAttrs {
             earlier,
             default,
             unread,
-        } = said(&field.attrs, &OURS);
-        let says = |option: &str| {
-            let mut said = field.attrs.iter().filter(|one| one.path().is_ident("rkyv"));
-            said.any(|one| mentions(&one.meta.to_token_stream(), &|ident| ident == option))
+        } = declared(&field.attrs, &FIELD_HELPERS);
+        let has_option = |option: &str| {
+            let mut declared = field.attrs.iter().filter(|one| one.path().is_ident("rkyv"));
+            declared.any(|one| mentions(&one.meta.to_token_stream(), &|ident| ident == option))
         };
-        let is_plain = owner.generics.params.is_empty() && !says("with");
+        let is_plain = owner.generics.params.is_empty() && !has_option("with");
         let writer = if is_plain {
-            Writer::TypeThatTravels
+            Writer::Probed
         } else {
             Writer::Type
         };
-        let stand_in = stand_in(&field.ty, akt);
-        let described_ty = match &stand_in {
-            Some(stand_in) => item_of(stand_in, &quote!(Sent)),
-            None => self_type::written_out(&field.ty, self_ty),
+        let surrogate = surrogate(&field.ty, akt);
+        let described_ty = match &surrogate {
+            Some(surrogate) => item_of(surrogate, &quote!(Sent)),
+            None => self_type::resolve(&field.ty, self_ty),
         };
         let (name, member) = match &field.ident {
             Some(ident) => (ident.unraw().to_string(), ident.to_token_stream()),
             None => (index.to_string(), Index::from(index).to_token_stream()),
         };
         Field {
-            conditions: Carried::from(&field.attrs).conditions,
+            conditions: ForwardedAttrs::from(&field.attrs).conditions,
             name,
             member,
             earlier,
@@ -333,8 +334,8 @@ fn fields(fields: &Fields, owner: &DeriveInput, self_ty: &Type, akt: &TokenStrea
             unread,
             described_ty,
             writer,
-            stand_in,
-            unbound: is_unbound(&field.ty, owner) || says("omit_bounds"),
+            surrogate,
+            unbound: is_unbound(&field.ty, owner) || has_option("omit_bounds"),
             ty: field.ty.clone(),
         }
     };
@@ -350,12 +351,4 @@ fn is_unbound(ty: &Type, owner: &DeriveInput) -> bool {
         .type_params()
         .any(|parameter| mentions(&ty, &|ident| *ident == parameter.ident));
     !depends || mentions(&ty, &|ident| *ident == owner.ident || ident == "Self")
-}
-
-pub(crate) fn mentions(tokens: &TokenStream, wanted: &dyn Fn(&Ident) -> bool) -> bool {
-    tokens.clone().into_iter().any(|token| match token {
-        TokenTree::Ident(ident) => wanted(&ident),
-        TokenTree::Group(group) => mentions(&group.stream(), wanted),
-        TokenTree::Punct(_) | TokenTree::Literal(_) => false,
-    })
 }

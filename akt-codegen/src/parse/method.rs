@@ -7,13 +7,15 @@ use syn::{
     TypeReference,
 };
 
-use crate::model::handlers::{Loan, Method, Parameter, Receiver, Role};
-use crate::parse::attributes::{Carried, Helper, earlier_names};
+use crate::model::handlers::{BorrowKind, Method, Parameter, Receiver, Role};
+use crate::model::item::ForwardedAttrs;
+use crate::parse::attributes::{Helper, earlier_names};
 use crate::parse::impl_block::RawMethod;
-use crate::parse::reply::{peeled, token_types};
+use crate::parse::recovery::is_missing;
+use crate::parse::reply::token_types;
 use crate::parse::self_type;
-use crate::parse::unfinished::is_missing;
-use crate::place::{around, own};
+use crate::span::{around, own};
+use crate::syntax::peeled;
 
 pub(crate) fn method(raw: RawMethod, self_ty: &Type, akt: &TokenStream) -> Method {
     let mut receiver = Receiver::Missing;
@@ -28,7 +30,7 @@ pub(crate) fn method(raw: RawMethod, self_ty: &Type, akt: &TokenStream) -> Metho
         }
     }
     Method {
-        carried: Carried::from(&raw.attributes),
+        forwarded: ForwardedAttrs::from(&raw.attributes),
         vis: raw.vis.to_token_stream(),
         signature: raw.signature,
         receiver,
@@ -38,11 +40,11 @@ pub(crate) fn method(raw: RawMethod, self_ty: &Type, akt: &TokenStream) -> Metho
 
 fn read_receiver(written: &syn::Receiver) -> Receiver {
     match &written.kind {
-        ReceiverKind::Reference(..) => Receiver::Lent,
+        ReceiverKind::Reference(..) => Receiver::Borrowed,
         ReceiverKind::Value => Receiver::Value(written.clone()),
         // `self: &Self` is unusual, but it is a loan.
         ReceiverKind::Typed(_, ty) if matches!(&**ty, Type::Reference(reference) if is_self(&reference.elem)) => {
-            Receiver::Lent
+            Receiver::Borrowed
         }
         _ => Receiver::Typed(written.clone()),
     }
@@ -68,22 +70,22 @@ fn parameter(
         ),
     };
     let role = role(typed);
-    let lent = lent(&ty).filter(|_| role == Role::Sent);
-    let (loan, sent_ty, taken) = match lent {
-        Some((loan, ty)) => {
-            let ty = self_type::written_out(ty, self_ty);
-            let (holder, taken) = match loan {
-                Loan::Raw => (quote!(#akt::Lent), quote!(#akt::Lends)),
-                Loan::Archived => (quote!(#akt::Offered), quote!(#akt::Offers)),
+    let borrowed = borrowed(&ty).filter(|_| role == Role::Sent);
+    let (borrow, sent_ty, taken) = match borrowed {
+        Some((borrow, ty)) => {
+            let ty = self_type::resolve(ty, self_ty);
+            let (holder, taken) = match borrow {
+                BorrowKind::Raw => (quote!(#akt::Lent), quote!(#akt::Lends)),
+                BorrowKind::Archived => (quote!(#akt::Offered), quote!(#akt::Offers)),
             };
             let of = |name| around(name, &TokenStream::new(), &ty);
-            (Some(loan), of(holder), Some(of(taken)))
+            (Some(borrow), of(holder), Some(of(taken)))
         }
         None if is_missing(&ty) => {
             let sized = quote!(::core::marker::Sized);
             (None, quote!(()), Some(sized))
         }
-        None => (None, self_type::written_out(&ty, self_ty), None),
+        None => (None, self_type::resolve(&ty, self_ty), None),
     };
     let named = |name: &str| {
         let mut attributes = typed.attrs.iter();
@@ -96,7 +98,7 @@ fn parameter(
         attributes: typed.attrs.clone(),
         sent_ty,
         role,
-        loan,
+        borrow,
         taken,
         default: named("default").and_then(|attribute| attribute.parse_args().ok()),
         earlier: named("rename_from")
@@ -126,7 +128,7 @@ fn elided(ty: &Type, own: &Generics) -> Type {
 }
 
 /// What a handler may borrow, and of what: `&str`, `&[u8]`, `&Archived<T>`.
-fn lent(ty: &Type) -> Option<(Loan, &Type)> {
+fn borrowed(ty: &Type) -> Option<(BorrowKind, &Type)> {
     let Type::Reference(reference) = peeled(ty) else {
         return None;
     };
@@ -134,15 +136,15 @@ fn lent(ty: &Type) -> Option<(Loan, &Type)> {
         return None;
     }
     match peeled(&reference.elem) {
-        text @ Type::Path(path) if path.path.is_ident("str") => Some((Loan::Raw, text)),
-        bytes @ Type::Slice(slice) if is_byte(&slice.elem) => Some((Loan::Raw, bytes)),
+        text @ Type::Path(path) if path.path.is_ident("str") => Some((BorrowKind::Raw, text)),
+        bytes @ Type::Slice(slice) if is_byte(&slice.elem) => Some((BorrowKind::Raw, bytes)),
         Type::Path(path) => {
             let last = path.path.segments.last()?;
             let PathArguments::AngleBracketed(list) = &last.arguments else {
                 return None;
             };
             match (last.ident == "Archived", list.args.first(), list.args.len()) {
-                (true, Some(GenericArgument::Type(ty)), 1) => Some((Loan::Archived, ty)),
+                (true, Some(GenericArgument::Type(ty)), 1) => Some((BorrowKind::Archived, ty)),
                 _ => None,
             }
         }
@@ -170,7 +172,7 @@ fn role(typed: &PatType) -> Role {
         .attrs
         .iter()
         .any(|attribute| Helper::of(attribute) == Some(Helper::Ctx));
-    let (target, is_lent) = match peeled(&typed.ty) {
+    let (target, is_borrowed) = match peeled(&typed.ty) {
         Type::Reference(reference) => (peeled(&reference.elem), true),
         other => (other, false),
     };
@@ -178,14 +180,15 @@ fn role(typed: &PatType) -> Role {
         Type::Path(path) => path.path.segments.last(),
         _ => None,
     };
-    if !is_lent && !marked && last.is_some_and(|last| token_types(last).is_some()) {
+    if !is_borrowed && !marked && last.is_some_and(|last| token_types(last).is_some()) {
         return Role::Token;
     }
-    let named = last.is_some_and(|last| last.ident == "Ctx" || is_lent && last.ident == "Context");
+    let named =
+        last.is_some_and(|last| last.ident == "Ctx" || is_borrowed && last.ident == "Context");
     if !named && !marked {
         return Role::Sent;
     }
-    if is_lent {
+    if is_borrowed {
         Role::Context
     } else {
         Role::OwnedContext

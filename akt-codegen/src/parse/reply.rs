@@ -9,26 +9,30 @@ use syn::{
     TypeParamBound,
 };
 
-use crate::model::handlers::{Answer, Method, Reply};
+use crate::model::handlers::{Method, Reply, ReplyMode};
 use crate::parse::self_type;
+use crate::syntax::peeled;
 
 /// By what a handler answers, and what.
-pub(crate) fn answer(method: &Method, self_ty: &Type) -> (Answer, Reply) {
+pub(crate) fn answer(method: &Method, self_ty: &Type) -> (ReplyMode, Reply) {
     if let Some(token) = method.tokens().next() {
         let reply = match segment(&token.ty).and_then(token_types).as_deref() {
             Some([ok, err]) => Reply::Sides {
-                ok: self_type::written_out(ok, self_ty),
-                err: self_type::written_out(err, self_ty),
+                ok: self_type::resolve(ok, self_ty),
+                err: self_type::resolve(err, self_ty),
                 named: None,
             },
             Some([ok, ..]) => plain(ok, self_ty),
             _ => Reply::Nothing,
         };
-        return (Answer::Token, reply);
+        return (ReplyMode::Token, reply);
     }
-    match later(&method.signature.output) {
-        Some(later) => (Answer::Later, of_type(later.output, self_ty)),
-        None => (Answer::Returned, reply(&method.signature.output, self_ty)),
+    match deferred(&method.signature.output) {
+        Some(deferred) => (ReplyMode::Deferred, of_type(deferred.output, self_ty)),
+        None => (
+            ReplyMode::Returned,
+            reply(&method.signature.output, self_ty),
+        ),
     }
 }
 
@@ -58,7 +62,7 @@ pub(crate) fn token_types(last: &PathSegment) -> Option<Vec<&Type>> {
 }
 
 /// A future that a handler returns.
-pub(crate) struct Later<'a> {
+pub(crate) struct Deferred<'a> {
     /// Its type as it is written.
     pub(crate) written: &'a Type,
     /// What it gives.
@@ -68,7 +72,7 @@ pub(crate) struct Later<'a> {
 }
 
 /// `impl Future<Output = T> + Send + 'static`, and the same in a box.
-pub(crate) fn later(output: &ReturnType) -> Option<Later<'_>> {
+pub(crate) fn deferred(output: &ReturnType) -> Option<Deferred<'_>> {
     let ReturnType::Type(_, written) = output else {
         return None;
     };
@@ -85,7 +89,7 @@ pub(crate) fn later(output: &ReturnType) -> Option<Later<'_>> {
             .any(|param| matches!(param, CapturedParam::Lifetime(_))),
         _ => false,
     });
-    Some(Later {
+    Some(Deferred {
         written,
         output,
         owned,
@@ -94,7 +98,7 @@ pub(crate) fn later(output: &ReturnType) -> Option<Later<'_>> {
 
 /// `Pin<Box<dyn Future<Output = T> + Send>>`, which borrows nothing unless it says so, and what `futures` calls
 /// `BoxFuture<'static, T>`. Both are known by their names.
-fn boxed(written: &Type) -> Option<Later<'_>> {
+fn boxed(written: &Type) -> Option<Deferred<'_>> {
     let last = segment(written)?;
     let (output, lifetime) = if last.ident == "BoxFuture" {
         let PathArguments::AngleBracketed(list) = &last.arguments else {
@@ -116,7 +120,7 @@ fn boxed(written: &Type) -> Option<Later<'_>> {
         });
         (object.bounds.iter().find_map(output_of)?, lifetime)
     };
-    Some(Later {
+    Some(Deferred {
         written,
         output,
         owned: lifetime.is_none_or(|lifetime| lifetime.ident == "static"),
@@ -178,7 +182,7 @@ pub(crate) fn reply(output: &ReturnType, self_ty: &Type) -> Reply {
 fn plain(ty: &Type, self_ty: &Type) -> Reply {
     match peeled(ty) {
         Type::Tuple(tuple) if tuple.elems.is_empty() => Reply::Nothing,
-        ty => Reply::Plain(self_type::written_out(ty, self_ty)),
+        ty => Reply::Plain(self_type::resolve(ty, self_ty)),
     }
 }
 
@@ -207,20 +211,11 @@ fn sides(last: &PathSegment, ty: &Type, self_ty: &Type) -> Reply {
             && list.args.len() == types.len()
         {
             return Reply::Sides {
-                ok: self_type::written_out(ok, self_ty),
-                err: self_type::written_out(err, self_ty),
+                ok: self_type::resolve(ok, self_ty),
+                err: self_type::resolve(err, self_ty),
                 named: Some(last.ident.span()),
             };
         }
     }
-    Reply::Alias(self_type::written_out(&ty.to_token_stream(), self_ty))
-}
-
-/// The type without parentheses and the invisible groups of `macro_rules!`.
-pub(crate) fn peeled(ty: &Type) -> &Type {
-    match ty {
-        Type::Paren(inner) => peeled(&inner.elem),
-        Type::Group(inner) => peeled(&inner.elem),
-        other => other,
-    }
+    Reply::Alias(self_type::resolve(&ty.to_token_stream(), self_ty))
 }

@@ -4,10 +4,10 @@ use proc_macro2::{Group, TokenStream, TokenTree};
 use quote::{ToTokens, quote};
 use syn::Type;
 
-use crate::place::at;
+use crate::span::at;
 
 /// The type with every `Self` written out, at the place of the `Self` so that errors point there.
-pub(crate) fn written_out(ty: &dyn ToTokens, self_ty: &Type) -> TokenStream {
+pub(crate) fn resolve(ty: &dyn ToTokens, self_ty: &Type) -> TokenStream {
     rewrite(ty.to_token_stream(), &self_ty.to_token_stream())
 }
 

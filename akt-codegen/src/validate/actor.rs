@@ -3,26 +3,26 @@
 use syn::ext::IdentExt;
 
 use crate::diagnostic::{Code, Diagnostics};
-use crate::model::actor::{Actor, Capacity, Kind, Passivation, Period, States};
+use crate::model::actor::{Actor, Capacity, DurationLit, Kind, Passivation, States};
+use crate::model::item::ItemKind;
 use crate::model::name;
 use crate::parse::actor::check_name;
-use crate::parse::head::Keyword;
 
 pub(crate) fn actor(model: &Actor, diagnostics: &mut Diagnostics) {
     is_no_union(model, diagnostics);
     owns_its_state(model, diagnostics);
     check_name(model.name.as_ref(), diagnostics);
-    mailbox_has_room(model, diagnostics);
+    capacity_is_valid(model, diagnostics);
     grain_has_a_key(model, diagnostics);
     idle_is_a_duration(model, diagnostics);
     if let Some(states) = &model.states {
-        states_are_a_choice(states, diagnostics);
+        state_count_is_valid(states, diagnostics);
         states_are_variants(states, diagnostics);
     }
 }
 
 fn is_no_union(model: &Actor, diagnostics: &mut Diagnostics) {
-    if let Keyword::Union(span) = model.keyword {
+    if let ItemKind::Union(span) = model.keyword {
         diagnostics.report_at(
             &Code::WRONG_ITEM,
             span,
@@ -43,7 +43,7 @@ fn owns_its_state(model: &Actor, diagnostics: &mut Diagnostics) {
     }
 }
 
-fn mailbox_has_room(model: &Actor, diagnostics: &mut Diagnostics) {
+fn capacity_is_valid(model: &Actor, diagnostics: &mut Diagnostics) {
     let Some(Capacity::Number { literal, value }) = model.mailbox.capacity() else {
         return;
     };
@@ -92,7 +92,7 @@ fn idle_is_a_duration(model: &Actor, diagnostics: &mut Diagnostics) {
 }
 
 /// `example` is how the option is written.
-pub(crate) fn is_a_duration(example: &str, period: &Period, diagnostics: &mut Diagnostics) {
+pub(crate) fn is_a_duration(example: &str, period: &DurationLit, diagnostics: &mut Diagnostics) {
     if period.millis.is_none() {
         diagnostics.report(
             &Code::BAD_DURATION,
@@ -106,7 +106,7 @@ pub(crate) fn is_a_duration(example: &str, period: &Period, diagnostics: &mut Di
 /// One bit of a number stands for each state.
 const STATES_MAX: usize = 64;
 
-fn states_are_a_choice(states: &States, diagnostics: &mut Diagnostics) {
+fn state_count_is_valid(states: &States, diagnostics: &mut Diagnostics) {
     let count = states.names.len();
     let (message, help) = if count < 2 {
         (

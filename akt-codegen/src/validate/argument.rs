@@ -5,14 +5,14 @@ use syn::ext::IdentExt;
 use crate::diagnostic::{Code, Diagnostics, source};
 use crate::model::handlers::{Method, Parameter, Role};
 use crate::parse::attributes::OF_ARGUMENTS;
-use crate::validate::answer::error_moves;
-use crate::validate::renamed::have_names_of_their_own;
+use crate::validate::renamed::names_are_unique;
+use crate::validate::returns::error_is_send;
 use crate::validate::types::{Part, is_static, owned_throughout, parts};
 
 pub(crate) fn arguments(method: &Method, diagnostics: &mut Diagnostics) {
     sent(method, diagnostics);
     has_one_context(method, diagnostics);
-    context_is_lent(method, diagnostics);
+    context_is_borrowed(method, diagnostics);
 }
 
 /// The rules on the arguments that are part of the message.
@@ -30,7 +30,7 @@ pub(crate) fn sent(method: &Method, diagnostics: &mut Diagnostics) {
         let name = sent.ident.unraw().to_string();
         (name.trim_start_matches('_').to_owned(), &*sent.earlier)
     });
-    have_names_of_their_own(&names.collect::<Vec<_>>(), diagnostics);
+    names_are_unique(&names.collect::<Vec<_>>(), diagnostics);
 }
 
 fn is_a_name(parameter: &Parameter, diagnostics: &mut Diagnostics) {
@@ -115,7 +115,7 @@ fn has_its_options(parameter: &Parameter, diagnostics: &mut Diagnostics) {
 const CONTEXTS: [&str; 3] = ["ctx", "context", "cx"];
 
 fn is_owned(parameter: &Parameter, diagnostics: &mut Diagnostics) {
-    if parameter.loan.is_some() {
+    if parameter.borrow.is_some() {
         return;
     }
     for part in parts(&parameter.ty) {
@@ -147,7 +147,7 @@ fn is_owned(parameter: &Parameter, diagnostics: &mut Diagnostics) {
                 "an argument needs a type with a name, because the message holds it",
                 "write a concrete type, a `Box<dyn …>`, or a parameter of the actor",
             ),
-            Part::Dyn(ty) => error_moves(ty, diagnostics),
+            Part::Dyn(ty) => error_is_send(ty, diagnostics),
             Part::Reference(_) | Part::MachineInteger(_) | Part::Pointer(_) | Part::Function(_) => {
             }
         }
@@ -155,7 +155,7 @@ fn is_owned(parameter: &Parameter, diagnostics: &mut Diagnostics) {
 }
 
 fn peel(ty: &syn::Type) -> *const syn::TypeReference {
-    match crate::parse::reply::peeled(ty) {
+    match crate::syntax::peeled(ty) {
         syn::Type::Reference(reference) => reference,
         _ => std::ptr::null(),
     }
@@ -172,7 +172,7 @@ fn has_one_context(method: &Method, diagnostics: &mut Diagnostics) {
     }
 }
 
-fn context_is_lent(method: &Method, diagnostics: &mut Diagnostics) {
+fn context_is_borrowed(method: &Method, diagnostics: &mut Diagnostics) {
     for context in method.contexts() {
         if context.role == Role::OwnedContext {
             let ty = source(&context.ty);

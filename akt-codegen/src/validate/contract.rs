@@ -5,51 +5,51 @@ use quote::ToTokens;
 use syn::{GenericParam, Generics, ReturnType, Signature};
 
 use crate::diagnostic::{Code, Diagnostics, source};
-use crate::model::contract::{Contract, Refused};
+use crate::model::contract::{Contract, Unsupported};
 use crate::model::handlers::{Method, Role};
-use crate::parse::message::mentions;
-use crate::parse::reply::later;
-use crate::validate::signature::{Noun, signature};
-use crate::validate::{answer, argument, block, wire};
+use crate::parse::reply::deferred;
+use crate::syntax::mentions;
+use crate::validate::signature::{MethodKind, signature};
+use crate::validate::{argument, handlers, returns, wire};
 
 /// Returns for each method whether a call of it can be generated.
 pub(crate) fn contract(model: &Contract, diagnostics: &mut Diagnostics) -> Vec<bool> {
-    is_plain(&model.ident, &model.refused, diagnostics);
-    let mut sound = Vec::new();
+    is_plain(&model.ident, &model.unsupported, diagnostics);
+    let mut valid = Vec::new();
     let all = &model.methods.handlers;
     for (index, declared) in all.iter().enumerate() {
         let before = diagnostics.count();
         let (earlier, method) = (all.get(..index).unwrap_or_default(), &declared.method);
-        block::name_is_free(declared, diagnostics);
-        block::name_is_new(declared, earlier, diagnostics);
+        handlers::name_is_free(declared, diagnostics);
+        handlers::name_is_new(declared, earlier, diagnostics);
         wire::declared(declared, earlier, diagnostics);
-        signature(method, Noun::Method, diagnostics);
+        signature(method, MethodKind::Method, diagnostics);
         is_unconditional(method, diagnostics);
         is_not_async(method, diagnostics);
         names_no_actor(method, diagnostics);
         is_only_message(method, diagnostics);
         argument::sent(method, diagnostics);
-        answers_a_value(method, diagnostics);
-        let body = model.refused.bodies.iter().find(|(at, _)| *at == index);
+        returns_a_value(method, diagnostics);
+        let body = model.unsupported.bodies.iter().find(|(at, _)| *at == index);
         if let Some((_, body)) = body {
             has_no_body(method, body, diagnostics);
         }
-        let is_sound = diagnostics.count() == before;
-        sound.push(is_sound && !names_parameters(&model.refused.generics, &method.signature));
+        let is_valid = diagnostics.count() == before;
+        valid.push(is_valid && !names_parameters(&model.unsupported.generics, &method.signature));
     }
-    sound
+    valid
 }
 
 /// Whether rustc has a `dyn Ledger` of the trait as it is written.
 pub(crate) fn can_be_dyn(model: &Contract) -> bool {
-    let refused = &model.refused;
-    let generics = &refused.generics;
+    let unsupported = &model.unsupported;
+    let generics = &unsupported.generics;
     let is_list = generics.params.is_empty()
         && generics.where_clause.is_none()
-        && refused.auto.is_none()
-        && refused.supertraits.is_empty()
-        && refused.items.is_empty()
-        && !refused.is_unread;
+        && unsupported.auto.is_none()
+        && unsupported.supertraits.is_empty()
+        && unsupported.items.is_empty()
+        && !unsupported.is_unread;
     is_list
         && model.methods.handlers.iter().all(|declared| {
             let signature = &declared.method.signature;
@@ -63,37 +63,37 @@ pub(crate) fn can_be_dyn(model: &Contract) -> bool {
         })
 }
 
-fn is_plain(ident: &Ident, refused: &Refused, diagnostics: &mut Diagnostics) {
-    let mut refuse = |place: &dyn ToTokens, what: &str, help: &str| {
+fn is_plain(ident: &Ident, unsupported: &Unsupported, diagnostics: &mut Diagnostics) {
+    let mut refuse = |span: &dyn ToTokens, what: &str, help: &str| {
         let message = format!("protocol `{ident}` {what}");
-        diagnostics.report(&Code::PROTOCOL_SHAPE, place, message, help);
+        diagnostics.report(&Code::PROTOCOL_SHAPE, span, message, help);
     };
-    if let Some(token) = &refused.safety {
+    if let Some(token) = &unsupported.safety {
         refuse(token, "cannot be `unsafe`", "remove `unsafe`");
     }
-    if let Some(token) = &refused.auto {
+    if let Some(token) = &unsupported.auto {
         refuse(token, "cannot be `auto`", "remove `auto`");
     }
-    let generics = &refused.generics;
+    let generics = &unsupported.generics;
     if !generics.params.is_empty() {
         let help = "write a protocol for each type, or an enum of the types that can occur";
         refuse(&generics.params, "has generics", help);
     } else if let Some(clause) = &generics.where_clause {
         refuse(clause, "has a where-clause", "remove it");
     }
-    if !refused.supertraits.is_empty() {
+    if !unsupported.supertraits.is_empty() {
         let help =
             "remove it; an actor that has several protocols names them all in `#[handlers(…)]`";
-        refuse(&refused.supertraits, "has a supertrait", help);
+        refuse(&unsupported.supertraits, "has a supertrait", help);
     }
-    for item in &refused.items {
+    for item in &unsupported.items {
         let help = "move it out of the trait";
         refuse(item, "has something that is no method", help);
     }
 }
 
-fn refuse(place: &dyn ToTokens, message: String, help: &str, diagnostics: &mut Diagnostics) {
-    diagnostics.report(&Code::PROTOCOL_METHOD, place, message, help);
+fn refuse(span: &dyn ToTokens, message: String, help: &str, diagnostics: &mut Diagnostics) {
+    diagnostics.report(&Code::PROTOCOL_METHOD, span, message, help);
 }
 
 fn has_no_body(method: &Method, body: &TokenStream, diagnostics: &mut Diagnostics) {
@@ -103,7 +103,7 @@ fn has_no_body(method: &Method, body: &TokenStream, diagnostics: &mut Diagnostic
 }
 
 fn is_unconditional(method: &Method, diagnostics: &mut Diagnostics) {
-    let conditions = &method.carried.conditions;
+    let conditions = &method.forwarded.conditions;
     if !conditions.is_empty() {
         let message = format!(
             "method `{}` of a protocol depends on `cfg`, but actors of other crates have it always or never",
@@ -123,12 +123,12 @@ fn is_not_async(method: &Method, diagnostics: &mut Diagnostics) {
 }
 
 fn names_no_actor(method: &Method, diagnostics: &mut Diagnostics) {
-    if let Some(place) = own_type(&method.signature) {
+    if let Some(span) = own_type(&method.signature) {
         let message = format!(
             "method `{}` of a protocol speaks of `Self`, but actors of many types have it",
             method.ident()
         );
-        refuse(&place, message, "write a type", diagnostics);
+        refuse(&span, message, "write a type", diagnostics);
     }
 }
 
@@ -177,15 +177,15 @@ fn is_only_message(method: &Method, diagnostics: &mut Diagnostics) {
     }
 }
 
-fn answers_a_value(method: &Method, diagnostics: &mut Diagnostics) {
-    if let Some(later) = later(&method.signature.output) {
+fn returns_a_value(method: &Method, diagnostics: &mut Diagnostics) {
+    if let Some(deferred) = deferred(&method.signature.output) {
         let message = format!("method `{}` of a protocol answers a future", method.ident());
         let help = format!(
             "write `-> {}`: every call is awaited, and the handler may return a future or not",
-            source(later.output)
+            source(deferred.output)
         );
-        refuse(&later.written, message, &help, diagnostics);
+        refuse(&deferred.written, message, &help, diagnostics);
     } else if let ReturnType::Type(_, ty) = &method.signature.output {
-        answer::is_owned(ty, method, Noun::Method, diagnostics);
+        returns::is_owned(ty, method, MethodKind::Method, diagnostics);
     }
 }

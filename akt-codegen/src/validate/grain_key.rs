@@ -2,7 +2,7 @@
 
 use crate::diagnostic::{Code, Diagnostics};
 use crate::model::grain_key::GrainKey;
-use crate::parse::head::Keyword;
+use crate::model::item::ItemKind;
 
 pub(crate) fn grain_key(model: &GrainKey, diagnostics: &mut Diagnostics) {
     is_a_struct(model, diagnostics);
@@ -12,9 +12,9 @@ pub(crate) fn grain_key(model: &GrainKey, diagnostics: &mut Diagnostics) {
 
 fn is_a_struct(model: &GrainKey, diagnostics: &mut Diagnostics) {
     let kind = match model.keyword {
-        Keyword::Struct => return,
-        Keyword::Enum => "an enum",
-        Keyword::Union(_) => "a union",
+        ItemKind::Struct => return,
+        ItemKind::Enum => "an enum",
+        ItemKind::Union(_) => "a union",
     };
     diagnostics.report(
         &Code::KEY_SHAPE,

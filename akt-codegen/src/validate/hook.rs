@@ -4,69 +4,72 @@ use syn::ext::IdentExt;
 use syn::{ReturnType, Type};
 
 use crate::diagnostic::{Code, Diagnostics};
-use crate::model::handlers::{Handlers, Hook, Moment, Reply};
-use crate::parse::reply::{peeled, reply};
-use crate::validate::answer;
+use crate::model::handlers::{Handlers, Hook, HookEvent, Reply};
+use crate::parse::reply::reply;
+use crate::syntax::peeled;
 use crate::validate::argument::arguments;
-use crate::validate::signature::{Noun, signature};
+use crate::validate::returns;
+use crate::validate::signature::{MethodKind, signature};
 
 /// Returns for each hook whether it can be called.
 pub(crate) fn hooks(model: &Handlers, diagnostics: &mut Diagnostics) -> Vec<bool> {
-    let sound: Vec<bool> = model
+    let valid: Vec<bool> = model
         .hooks
         .iter()
         .map(|hook| {
             let before = diagnostics.count();
-            signature(&hook.method, Noun::Hook, diagnostics);
-            answer::hook(&hook.method, diagnostics);
+            signature(&hook.method, MethodKind::Hook, diagnostics);
+            returns::hook(&hook.method, diagnostics);
             arguments(&hook.method, diagnostics);
-            takes_what_there_is(hook, model, diagnostics);
-            answers_nothing(hook, model, diagnostics);
+            has_expected_arguments(hook, model, diagnostics);
+            has_valid_return_type(hook, model, diagnostics);
             diagnostics.count() == before
         })
         .collect();
-    one_for_each_moment(model, diagnostics);
-    sound
+    one_per_event(model, diagnostics);
+    valid
 }
 
-fn takes_what_there_is(hook: &Hook, model: &Handlers, diagnostics: &mut Diagnostics) {
-    let (moment, name) = (hook.moment.name(), hook.method.ident());
+fn has_expected_arguments(hook: &Hook, model: &Handlers, diagnostics: &mut Diagnostics) {
+    let (event, name) = (hook.event.name(), hook.method.ident());
     let sent: Vec<_> = hook.method.sent().collect();
     let states = states(model);
-    let argument = match hook.moment {
-        Moment::Terminated => Some((
+    let argument = match hook.event {
+        HookEvent::Terminated => Some((
             "the news of one actor's end",
             "terminated: Terminated".to_owned(),
             String::new(),
         )),
-        Moment::StateChange => Some((
+        HookEvent::StateChange => Some((
             "the state that was left",
             format!("before: {states}"),
             format!("; `#[actor(states(…))]` on the struct declares `{states}`"),
         )),
-        Moment::Start | Moment::Started | Moment::Stop | Moment::Restart | Moment::Passivate => {
-            None
-        }
+        HookEvent::Start
+        | HookEvent::Started
+        | HookEvent::Stop
+        | HookEvent::Restart
+        | HookEvent::Passivate => None,
     };
     match (argument, sent.as_slice()) {
         (None, []) | (Some(_), [_]) => {}
         (None, [extra, ..]) => diagnostics.report(
             &Code::HOOK_SIGNATURE,
             &extra.ty,
-            format!("there is nothing to pass here: `#[on({moment})]` takes a context at most"),
+            format!("there is nothing to pass here: `#[on({event})]` takes a context at most"),
             format!("write `fn {name}(&mut self, ctx: &mut Ctx)`"),
         ),
         (Some((what, written, declared)), _) => diagnostics.report(
             &Code::HOOK_SIGNATURE,
             name,
-            format!("`#[on({moment})]` takes {what}, and a context at most"),
+            format!("`#[on({event})]` takes {what}, and a context at most"),
             format!("write `fn {name}(&mut self, {written}, ctx: &mut Ctx)`{declared}"),
         ),
     }
-    for lent in sent.iter().filter(|sent| sent.loan.is_some()) {
+    for borrowed in sent.iter().filter(|sent| sent.borrow.is_some()) {
         let message = "a hook borrows nothing but the actor and its context";
         let help = "take the argument by value";
-        diagnostics.report(&Code::BORROWED_ARGUMENT, &lent.ty, message, help);
+        diagnostics.report(&Code::BORROWED_ARGUMENT, &borrowed.ty, message, help);
     }
 }
 
@@ -79,11 +82,11 @@ fn states(model: &Handlers) -> String {
     name.map_or_else(|| "State".to_owned(), |name| format!("{name}State"))
 }
 
-fn answers_nothing(hook: &Hook, model: &Handlers, diagnostics: &mut Diagnostics) {
+fn has_valid_return_type(hook: &Hook, model: &Handlers, diagnostics: &mut Diagnostics) {
     let ReturnType::Type(_, ty) = &hook.method.signature.output else {
         return;
     };
-    let may_fail = hook.moment != Moment::Terminated;
+    let may_fail = hook.event != HookEvent::Terminated;
     let fits = match reply(&hook.method.signature.output, &model.self_ty) {
         Reply::Nothing => true,
         Reply::Sides { .. } | Reply::Alias(_) => may_fail,
@@ -106,12 +109,12 @@ fn answers_nothing(hook: &Hook, model: &Handlers, diagnostics: &mut Diagnostics)
     diagnostics.report(&Code::HOOK_SIGNATURE, ty, message, help);
 }
 
-fn one_for_each_moment(model: &Handlers, diagnostics: &mut Diagnostics) {
+fn one_per_event(model: &Handlers, diagnostics: &mut Diagnostics) {
     for (index, hook) in model.hooks.iter().enumerate() {
-        let conditional = !hook.method.carried.conditions.is_empty();
+        let conditional = !hook.method.forwarded.conditions.is_empty();
         let earlier = model.hooks.iter().take(index).find(|earlier| {
-            earlier.moment == hook.moment
-                && (!conditional || earlier.method.carried.conditions.is_empty())
+            earlier.event == hook.event
+                && (!conditional || earlier.method.forwarded.conditions.is_empty())
         });
         if let Some(earlier) = earlier {
             diagnostics.report(
@@ -119,7 +122,7 @@ fn one_for_each_moment(model: &Handlers, diagnostics: &mut Diagnostics) {
                 &hook.attribute,
                 format!(
                     "there is already a hook for `{}`: `{}`",
-                    hook.moment.name(),
+                    hook.event.name(),
                     earlier.method.ident()
                 ),
                 format!("keep one, and call `{}` from it", hook.method.ident()),

@@ -2,7 +2,7 @@
 
 use crate::diagnostic::{Code, Diagnostics, nearest, source};
 use crate::model::contract::Implementation;
-use crate::model::handlers::{Handler, Loan, Parameter};
+use crate::model::handlers::{BorrowKind, Handler, Parameter};
 use crate::parse::attributes::if_none;
 use crate::validate::signature::with_receiver;
 
@@ -14,15 +14,16 @@ pub(crate) fn implementation(model: &Implementation, diagnostics: &mut Diagnosti
             takes_the_same(model, declared, handler, diagnostics);
             is_public(model, handler, diagnostics);
             is_not_local(model, handler, diagnostics);
-            diagnostics.only_if(before, &handler.method.carried.conditions);
+            diagnostics.only_if(before, &handler.method.forwarded.conditions);
         }
     }
-    diagnostics.only_if(0, &model.handlers.carried.conditions);
+    diagnostics.only_if(0, &model.handlers.forwarded.conditions);
 }
 
 fn is_there(model: &Implementation, declared: &Handler, diagnostics: &mut Diagnostics) {
     let handlers = model.handlers_of(declared);
-    let Some(missing) = if_none(handlers.map(|handler| &handler.method.carried.conditions)) else {
+    let Some(missing) = if_none(handlers.map(|handler| &handler.method.forwarded.conditions))
+    else {
         return;
     };
     let before = diagnostics.count();
@@ -31,12 +32,12 @@ fn is_there(model: &Implementation, declared: &Handler, diagnostics: &mut Diagno
     let message = format!("`{actor}` has no handler `{name}`, which `{protocol}` declares");
     let written = written(declared);
     match meant(model, name) {
-        Some(slip) => {
-            let slip = slip.method.ident();
+        Some(misspelled) => {
+            let misspelled = misspelled.method.ident();
             let help = format!(
-                "rename `{slip}` to `{name}`; if it is another handler, write `#[handler] pub {written}` beside it"
+                "rename `{misspelled}` to `{name}`; if it is another handler, write `#[handler] pub {written}` beside it"
             );
-            diagnostics.report(&Code::HANDLER_MISSING, slip, message, help);
+            diagnostics.report(&Code::HANDLER_MISSING, misspelled, message, help);
         }
         None => {
             let help = format!("write `#[handler] pub {written}`");
@@ -92,7 +93,7 @@ fn borrows_the_same(
     diagnostics: &mut Diagnostics,
 ) {
     for (wanted, taken) in declared.method.sent().zip(handler.method.sent()) {
-        if !is_lent_alike(wanted, taken) {
+        if !borrows_match(wanted, taken) {
             let (declares, takes) = (source(&wanted.ty), source(&taken.ty));
             let (name, protocol) = (&taken.ident, source(&model.path));
             diagnostics.report(
@@ -106,10 +107,10 @@ fn borrows_the_same(
 }
 
 /// Whether both borrow the same, or both own what they take. Of other types rustc knows whether they are the same.
-pub(crate) fn is_lent_alike(wanted: &Parameter, taken: &Parameter) -> bool {
-    match (wanted.loan, taken.loan) {
-        (None, None) | (Some(Loan::Archived), Some(Loan::Archived)) => true,
-        (Some(Loan::Raw), Some(Loan::Raw)) => source(&wanted.ty) == source(&taken.ty),
+pub(crate) fn borrows_match(wanted: &Parameter, taken: &Parameter) -> bool {
+    match (wanted.borrow, taken.borrow) {
+        (None, None) | (Some(BorrowKind::Archived), Some(BorrowKind::Archived)) => true,
+        (Some(BorrowKind::Raw), Some(BorrowKind::Raw)) => source(&wanted.ty) == source(&taken.ty),
         _ => false,
     }
 }

@@ -37,11 +37,11 @@ fn has_no_arguments(model: &MainFn, diagnostics: &mut Diagnostics) {
 
 fn is_ordinary(model: &MainFn, diagnostics: &mut Diagnostics) {
     let signature = &model.signature;
-    let mut refuse = |place: &dyn ToTokens, what: &str| {
+    let mut refuse = |span: &dyn ToTokens, what: &str| {
         let message = format!("the entry point of a program cannot be {what}");
         diagnostics.report(
             &Code::MAIN_QUALIFIED,
-            place,
+            span,
             message,
             format!("write `async fn {}()`", signature.ident),
         );

@@ -3,11 +3,12 @@
 use quote::ToTokens;
 
 use crate::diagnostic::{Code, Diagnostics, source};
+use crate::model::item::ItemKind;
 use crate::model::message::{Field, Message, Shape};
 use crate::parse::actor::check_name;
-use crate::parse::head::Keyword;
-use crate::parse::message::{OURS, mentions, under_a_condition};
-use crate::validate::renamed::have_names_of_their_own;
+use crate::parse::message::{FIELD_HELPERS, under_a_condition};
+use crate::syntax::mentions;
+use crate::validate::renamed::names_are_unique;
 use crate::validate::types::{Part, owned, parts};
 
 /// Variants that a byte tells apart.
@@ -17,7 +18,7 @@ const VARIANTS: usize = 256;
 pub(crate) fn message(model: &Message, diagnostics: &mut Diagnostics) -> bool {
     check_name(model.name.as_ref(), diagnostics);
     comes_from_an_earlier_version(model, diagnostics);
-    is_written_by_one(model, diagnostics);
+    codec_has_no_evolution(model, diagnostics);
     attributes_are_read(model, diagnostics);
     names_are_known(model, diagnostics);
     integers_have_one_width(model, diagnostics);
@@ -25,7 +26,7 @@ pub(crate) fn message(model: &Message, diagnostics: &mut Diagnostics) -> bool {
     let before = diagnostics.count();
     is_no_union(model, diagnostics);
     has_a_value(model, diagnostics);
-    variants_are_counted_by_a_byte(model, diagnostics);
+    variant_tag_fits(model, diagnostics);
     has_no_lifetime(model, diagnostics);
     for field in model.fields() {
         for part in parts(&field.ty) {
@@ -64,15 +65,15 @@ fn comes_from_an_earlier_version(model: &Message, diagnostics: &mut Diagnostics)
 }
 
 /// Another codec than rkyv has its own ways to evolve.
-fn is_written_by_one(model: &Message, diagnostics: &mut Diagnostics) {
+fn codec_has_no_evolution(model: &Message, diagnostics: &mut Diagnostics) {
     let Some(codec) = &model.codec else { return };
-    let said = model.version.is_some()
+    let declared = model.version.is_some()
         || model.from.is_some()
         || model
             .fields()
             .iter()
             .any(|field| field.default.is_some() || !field.earlier.is_empty());
-    if said {
+    if declared {
         diagnostics.report(
             &Code::CODEC_EVOLVES,
             &codec.key,
@@ -90,7 +91,7 @@ fn attributes_are_read(model: &Message, diagnostics: &mut Diagnostics) {
     let of_variants = variants.iter().flat_map(|variant| &variant.unread);
     let of_fields = model.fields().into_iter().flat_map(|field| &field.unread);
     for attribute in of_variants.chain(of_fields) {
-        if let Some(ours) = under_a_condition(attribute, &OURS) {
+        if let Some(ours) = under_a_condition(attribute, &FIELD_HELPERS) {
             let ours = source(&ours);
             diagnostics.report(
                 &Code::HELPER_OUTSIDE,
@@ -120,7 +121,7 @@ fn names_are_known(model: &Message, diagnostics: &mut Diagnostics) {
         let names = fields
             .iter()
             .map(|field| (field.name.clone(), &*field.earlier));
-        have_names_of_their_own(&names.collect::<Vec<_>>(), diagnostics);
+        names_are_unique(&names.collect::<Vec<_>>(), diagnostics);
     };
     match &model.shape {
         Shape::Struct(parts) => fields(parts),
@@ -129,7 +130,7 @@ fn names_are_known(model: &Message, diagnostics: &mut Diagnostics) {
             let names = variants
                 .iter()
                 .map(|variant| (variant.name.clone(), &*variant.earlier));
-            have_names_of_their_own(&names.collect::<Vec<_>>(), diagnostics);
+            names_are_unique(&names.collect::<Vec<_>>(), diagnostics);
         }
         Shape::Unknown => {}
     }
@@ -169,7 +170,7 @@ fn positions_are_fixed(model: &Message, diagnostics: &mut Diagnostics) {
 }
 
 fn is_no_union(model: &Message, diagnostics: &mut Diagnostics) {
-    if let Keyword::Union(span) = model.keyword {
+    if let ItemKind::Union(span) = model.keyword {
         diagnostics.report_at(
             &Code::UNION_MESSAGE,
             span,
@@ -190,7 +191,7 @@ fn has_a_value(model: &Message, diagnostics: &mut Diagnostics) {
     }
 }
 
-fn variants_are_counted_by_a_byte(model: &Message, diagnostics: &mut Diagnostics) {
+fn variant_tag_fits(model: &Message, diagnostics: &mut Diagnostics) {
     // Another codec than rkyv has its own way to say which it is.
     let (Shape::Enum(variants), None) = (&model.shape, &model.codec) else {
         return;

@@ -5,10 +5,7 @@ use syn::LitStr;
 use crate::diagnostic::{Code, Diagnostics};
 
 /// Compares the parts of one thing, or its variants: the present name of each, and its earlier ones.
-pub(crate) fn have_names_of_their_own(
-    parts: &[(String, &[LitStr])],
-    diagnostics: &mut Diagnostics,
-) {
+pub(crate) fn names_are_unique(parts: &[(String, &[LitStr])], diagnostics: &mut Diagnostics) {
     for (index, (name, earlier)) in parts.iter().enumerate() {
         for earlier in *earlier {
             let value = earlier.value();

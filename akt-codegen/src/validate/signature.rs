@@ -10,14 +10,14 @@ use crate::validate::types::borrows;
 
 /// What the method is called in messages.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Noun {
+pub(crate) enum MethodKind {
     Handler,
     Hook,
     /// One of a protocol.
     Method,
 }
 
-impl Noun {
+impl MethodKind {
     pub(crate) fn text(self) -> &'static str {
         match self {
             Self::Handler => "handler",
@@ -27,22 +27,22 @@ impl Noun {
     }
 }
 
-pub(crate) fn signature(method: &Method, noun: Noun, diagnostics: &mut Diagnostics) {
+pub(crate) fn signature(method: &Method, noun: MethodKind, diagnostics: &mut Diagnostics) {
     borrows_the_actor(method, noun, diagnostics);
     has_no_generics(method, noun, diagnostics);
     is_safe_rust(method, noun, diagnostics);
     runs_at_run_time(method, noun, diagnostics);
 }
 
-fn borrows_the_actor(method: &Method, noun: Noun, diagnostics: &mut Diagnostics) {
+fn borrows_the_actor(method: &Method, noun: MethodKind, diagnostics: &mut Diagnostics) {
     let receiver = match noun {
-        Noun::Handler | Noun::Hook => "&mut self",
-        Noun::Method => "&self",
+        MethodKind::Handler | MethodKind::Hook => "&mut self",
+        MethodKind::Method => "&self",
     };
     let (name, noun) = (method.ident(), noun.text());
     let help = format!("write `{}`", with_receiver(&method.signature, receiver));
     match &method.receiver {
-        Receiver::Lent => {}
+        Receiver::Borrowed => {}
         Receiver::Missing => {
             let message = format!("{noun} `{name}` must take `&mut self` or `&self`");
             diagnostics.report(&Code::NO_RECEIVER, name, message, help);
@@ -87,7 +87,7 @@ pub(crate) fn with_receiver(signature: &Signature, receiver: &str) -> String {
     )
 }
 
-fn has_no_generics(method: &Method, noun: Noun, diagnostics: &mut Diagnostics) {
+fn has_no_generics(method: &Method, noun: MethodKind, diagnostics: &mut Diagnostics) {
     let generics = &method.signature.generics;
     let noun = noun.text();
     let help = "put the parameter on the actor, or write one method for each type";
@@ -110,7 +110,7 @@ fn has_no_generics(method: &Method, noun: Noun, diagnostics: &mut Diagnostics) {
 /// A lifetime says nothing of what is borrowed for one message. If something else is borrowed by it, that is what is wrong.
 fn has_no_lifetimes(method: &Method, noun: &str, diagnostics: &mut Diagnostics) {
     let generics = &method.signature.generics;
-    let of_arguments = method.sent().filter(|sent| sent.loan.is_none());
+    let of_arguments = method.sent().filter(|sent| sent.borrow.is_none());
     let of_arguments = of_arguments.map(|sent| &sent.ty);
     let of_answer = match &method.signature.output {
         ReturnType::Type(_, ty) => Some(&**ty),
@@ -165,13 +165,13 @@ fn without_lifetimes(tokens: TokenStream, generics: &Generics) -> TokenStream {
     kept
 }
 
-fn is_safe_rust(method: &Method, noun: Noun, diagnostics: &mut Diagnostics) {
+fn is_safe_rust(method: &Method, noun: MethodKind, diagnostics: &mut Diagnostics) {
     let signature = &method.signature;
     let noun = noun.text();
-    let mut refuse = |place: &dyn ToTokens, what: &str| {
+    let mut refuse = |span: &dyn ToTokens, what: &str| {
         let message = format!("{noun} `{}` cannot be {what}", signature.ident);
         let help = "write an ordinary method; keep what is special inside its body";
-        diagnostics.report(&Code::FOREIGN_FUNCTION, place, message, help);
+        diagnostics.report(&Code::FOREIGN_FUNCTION, span, message, help);
     };
     if let Safety::Unsafe(token) = &signature.safety {
         refuse(token, "`unsafe`");
@@ -184,7 +184,7 @@ fn is_safe_rust(method: &Method, noun: Noun, diagnostics: &mut Diagnostics) {
     }
 }
 
-fn runs_at_run_time(method: &Method, noun: Noun, diagnostics: &mut Diagnostics) {
+fn runs_at_run_time(method: &Method, noun: MethodKind, diagnostics: &mut Diagnostics) {
     if let Some(token) = &method.signature.constness {
         diagnostics.report(
             &Code::CONST_HANDLER,

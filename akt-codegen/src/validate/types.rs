@@ -7,7 +7,7 @@ use syn::{
 };
 
 use crate::diagnostic::source;
-use crate::parse::unfinished::is_missing;
+use crate::parse::recovery::is_missing;
 
 /// A part of a type that some rule may refuse.
 #[derive(Clone, Copy)]
@@ -97,7 +97,7 @@ fn walk_argument<'a>(argument: &'a GenericArgument, found: &mut Vec<Part<'a>>) {
 }
 
 /// Whether a trait object is an error that may stay in its thread: `dyn Error`.
-pub(crate) fn is_error_that_stays(ty: &Type) -> bool {
+pub(crate) fn is_non_send_error(ty: &Type) -> bool {
     let Type::TraitObject(object) = ty else {
         return false;
     };

@@ -10,31 +10,31 @@ use crate::parse::actor::is_not_empty;
 
 /// The same for a method of a protocol.
 pub(crate) fn declared(method: &Handler, earlier: &[Handler], diagnostics: &mut Diagnostics) {
-    names_say_something(method, diagnostics);
-    if method.travels() {
-        is_called_by_new_names(method, earlier, diagnostics);
+    names_are_not_empty(method, diagnostics);
+    if method.is_remote() {
+        wire_names_are_unique(method, earlier, diagnostics);
         has_few_arguments(method, diagnostics);
     } else {
-        has_nothing_for_others(method, "the protocol is not `remote`", diagnostics);
+        has_no_remote_options(method, "the protocol is not `remote`", diagnostics);
     }
 }
 
 pub(crate) fn wire(handler: &Handler, earlier: &[Handler], diagnostics: &mut Diagnostics) {
-    names_say_something(handler, diagnostics);
+    names_are_not_empty(handler, diagnostics);
     has_one_identity(handler, diagnostics);
-    if handler.travels() {
-        is_called_by_new_names(handler, earlier, diagnostics);
+    if handler.is_remote() {
+        wire_names_are_unique(handler, earlier, diagnostics);
     } else {
         let why = if handler.public {
             "it is `local`"
         } else {
             "it is private"
         };
-        has_nothing_for_others(handler, why, diagnostics);
+        has_no_remote_options(handler, why, diagnostics);
     }
 }
 
-fn names_say_something(handler: &Handler, diagnostics: &mut Diagnostics) {
+fn names_are_not_empty(handler: &Handler, diagnostics: &mut Diagnostics) {
     if let Some(name) = &handler.wire.name {
         let help = "leave `name` out to use that of the method, or write `name = \"deposit\"`";
         is_not_empty(name, help, diagnostics);
@@ -60,9 +60,9 @@ fn has_one_identity(handler: &Handler, diagnostics: &mut Diagnostics) {
 }
 
 /// What a handler answers to, and where it is written.
-struct Called {
+struct WireKey {
     by: By,
-    place: TokenStream,
+    span: TokenStream,
 }
 
 #[derive(PartialEq)]
@@ -71,31 +71,31 @@ enum By {
     Id(u32),
 }
 
-fn called(handler: &Handler) -> Vec<Called> {
+fn called(handler: &Handler) -> Vec<WireKey> {
     let wire = &handler.wire;
-    let by_name = |name: &LitStr| Called {
+    let by_name = |name: &LitStr| WireKey {
         by: By::Name(name.value()),
-        place: name.to_token_stream(),
+        span: name.to_token_stream(),
     };
     let own = match (&wire.name, &wire.id) {
-        (_, Some((key, id))) => Called {
+        (_, Some((key, id))) => WireKey {
             by: By::Id(*id),
-            place: key.to_token_stream(),
+            span: key.to_token_stream(),
         },
         (Some(name), None) => by_name(name),
-        (None, None) => Called {
+        (None, None) => WireKey {
             by: By::Name(handler.name.clone()),
-            place: handler.method.ident().to_token_stream(),
+            span: handler.method.ident().to_token_stream(),
         },
     };
     let aliases = wire.aliases.iter().map(by_name);
     [own].into_iter().chain(aliases).collect()
 }
 
-fn is_called_by_new_names(handler: &Handler, earlier: &[Handler], diagnostics: &mut Diagnostics) {
-    let conditional = !handler.method.carried.conditions.is_empty();
+fn wire_names_are_unique(handler: &Handler, earlier: &[Handler], diagnostics: &mut Diagnostics) {
+    let conditional = !handler.method.forwarded.conditions.is_empty();
     let others = earlier.iter().filter(|other| {
-        other.travels() && (!conditional || other.method.carried.conditions.is_empty())
+        other.is_remote() && (!conditional || other.method.forwarded.conditions.is_empty())
     });
     for other in others {
         // Equal names of methods have a report of their own.
@@ -106,15 +106,15 @@ fn is_called_by_new_names(handler: &Handler, earlier: &[Handler], diagnostics: &
         let twice = called(handler)
             .into_iter()
             .find(|called| known.iter().any(|known| known.by == called.by));
-        if let Some(Called { by, place }) = twice {
+        if let Some(WireKey { by, span }) = twice {
             let (first, second) = (other.method.ident(), handler.method.ident());
             let (what, help) = match by {
                 By::Name(name) => (format!("are both called `{name}`"), "name"),
                 By::Id(id) => (format!("both have the id {id}"), "id"),
             };
             diagnostics.report(
-                &Code::CALLED_TWICE,
-                &place,
+                &Code::DUPLICATE_WIRE_NAME,
+                &span,
                 format!("between nodes, `{first}` and `{second}` {what}"),
                 format!("give one of them another {help}"),
             );
@@ -124,7 +124,7 @@ fn is_called_by_new_names(handler: &Handler, earlier: &[Handler], diagnostics: &
 
 /// Whether an actor is remote is not seen at its handlers: there it is the runtime that says the same.
 fn has_few_arguments(method: &Handler, diagnostics: &mut Diagnostics) {
-    if let Some(beyond) = method.beyond_a_call() {
+    if let Some(beyond) = method.excess_argument() {
         diagnostics.report(
             &Code::MANY_ARGUMENTS,
             &beyond.written,
@@ -137,25 +137,25 @@ fn has_few_arguments(method: &Handler, diagnostics: &mut Diagnostics) {
     }
 }
 
-fn has_nothing_for_others(handler: &Handler, why: &str, diagnostics: &mut Diagnostics) {
+fn has_no_remote_options(handler: &Handler, why: &str, diagnostics: &mut Diagnostics) {
     let ident = handler.method.ident();
-    if let Some(place) = &handler.wire.for_others {
+    if let Some(span) = &handler.wire.remote_option {
         diagnostics.report(
-            &Code::NOT_CALLED,
-            place,
+            &Code::NOT_REMOTE,
+            span,
             format!("no other node calls `{ident}`: {why}"),
             "remove what is said for other nodes, or let them call it",
         );
         return;
     }
     let mut attributes = handler.method.sent().flat_map(|sent| &sent.attributes);
-    let for_others = attributes.find_map(|attribute| {
+    let remote_option = attributes.find_map(|attribute| {
         let name = attribute.path().get_ident()?;
         (name == "default" || name == "rename_from").then_some((attribute, name))
     });
-    if let Some((attribute, name)) = for_others {
+    if let Some((attribute, name)) = remote_option {
         diagnostics.report(
-            &Code::NOT_CALLED,
+            &Code::NOT_REMOTE,
             attribute,
             format!(
                 "`#[{name}]` is for older callers on other nodes, and no other node calls `{ident}`: {why}"

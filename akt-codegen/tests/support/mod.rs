@@ -23,7 +23,7 @@ pub(crate) struct Expansion {
 }
 
 pub(crate) struct Error {
-    place: LineColumn,
+    location: LineColumn,
     pub(crate) code: String,
     text: String,
     /// Whether it stands under a `#[cfg(…)]`.
@@ -33,12 +33,12 @@ pub(crate) struct Error {
 impl fmt::Display for Error {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut lines = self.text.lines();
-        let (first, place) = (lines.next().unwrap_or_default(), self.place);
+        let (first, location) = (lines.next().unwrap_or_default(), self.location);
         writeln!(
             formatter,
             "{}:{} {} {first}",
-            place.line,
-            place.column + 1,
+            location.line,
+            location.column + 1,
             self.code
         )?;
         lines
@@ -177,7 +177,7 @@ pub(crate) fn expand(item: &Item) -> Expansion {
     Expansion { output }
 }
 
-/// The `compile_error!`s, with the places of their tokens.
+/// The `compile_error!`s, with the spans of their tokens.
 pub(crate) fn errors(output: &TokenStream) -> Vec<Error> {
     let mut errors = Vec::new();
     let mut tokens = output.clone().into_iter().peekable();
@@ -192,7 +192,7 @@ pub(crate) fn errors(output: &TokenStream) -> Vec<Error> {
                 let text = literal.value();
                 let code = text.rsplit('#').next().unwrap_or_default().to_uppercase();
                 errors.push(Error {
-                    place: ident.span().start(),
+                    location: ident.span().start(),
                     code,
                     text,
                     is_conditional,

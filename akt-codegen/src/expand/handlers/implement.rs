@@ -8,28 +8,27 @@ use quote::{ToTokens, format_ident, quote};
 use syn::spanned::Spanned;
 use syn::{Path, ReturnType};
 
-use crate::expand::block::{Block, sent};
-use crate::expand::wire;
+use crate::expand::handlers::context::{Block, all_methods, sent};
 use crate::model::contract::Implementation;
-use crate::model::handlers::{Handler, Loan, Method};
+use crate::model::handlers::{BorrowKind, Handler, Method};
 use crate::parse::attributes::if_none;
-use crate::parse::implement::shown;
-use crate::place::at;
-use crate::validate::implement::is_lent_alike;
+use crate::parse::implement::signatures;
+use crate::span::at;
+use crate::validate::implement::borrows_match;
 
 /// For each protocol, the call of its macro.
 pub(crate) fn calls(block: &Block<'_>) -> TokenStream {
     let akt = block.akt;
     let paths = block.model.protocols.iter();
-    let shown = (!block.model.protocols.is_empty()).then(|| shown(block.model));
+    let signatures = (!block.model.protocols.is_empty()).then(|| signatures(block.model));
     paths
-        .map(|path| quote!(#path! { { #akt } { #path } { #shown } }))
+        .map(|path| quote!(#path! { { #akt } { #path } { #signatures } }))
         .collect()
 }
 
 /// What each protocol is asked for by the block itself: the macro of one that is as it should be gives the tokens back, and
 /// that of another one `None`.
-fn asked<'a>(
+fn query_protocols<'a>(
     block: &'a Block<'_>,
     question: impl Fn(&Path) -> TokenStream + 'a,
 ) -> impl Iterator<Item = TokenStream> + 'a {
@@ -47,7 +46,7 @@ pub(crate) fn known(block: &Block<'_>) -> (TokenStream, TokenStream) {
         let unknown = quote!(::core::result::Result::Err(__call.unknown_method()));
         return (TokenStream::new(), unknown);
     }
-    let protocols = asked(block, |path| quote!(#akt::Implemented::of::<dyn #path>()));
+    let protocols = query_protocols(block, |path| quote!(#akt::Implemented::of::<dyn #path>()));
     let protocols = quote! {
         const PROTOCOLS: &'static [::core::option::Option<#akt::Implemented<Self>>] =
             &[#(#protocols),*];
@@ -58,7 +57,7 @@ pub(crate) fn known(block: &Block<'_>) -> (TokenStream, TokenStream) {
 /// What each protocol keeps out of logs.
 pub(crate) fn hidden(block: &Block<'_>) -> Vec<TokenStream> {
     let akt = block.akt;
-    asked(
+    query_protocols(
         block,
         |path| quote!(<Self as #akt::Implements<dyn #path>>::hides),
     )
@@ -66,16 +65,16 @@ pub(crate) fn hidden(block: &Block<'_>) -> Vec<TokenStream> {
 }
 
 /// The proof that the methods of each protocol have numbers that neither the handlers nor an earlier protocol has, at its name.
-pub(crate) fn apart(block: &Block<'_>) -> TokenStream {
-    let (akt, conditions, own) = (block.akt, block.conditions, wire::all_methods(block));
-    let protocols = asked(block, |path| quote!(<dyn #path as #akt::Contract>::METHODS));
+pub(crate) fn assert_disjoint_ids(block: &Block<'_>) -> TokenStream {
+    let (akt, conditions, own) = (block.akt, block.conditions, all_methods(block));
+    let protocols = query_protocols(block, |path| quote!(<dyn #path as #akt::Contract>::METHODS));
     let mut before = quote!(::core::option::Option::Some(#own));
     let mut proofs = TokenStream::new();
     for (path, protocol) in block.model.protocols.iter().zip(protocols) {
-        let place = path.span();
-        let call = at(place, quote!(#akt::assert_protocol_apart));
+        let span = path.span();
+        let call = at(span, quote!(#akt::assert_protocol_apart));
         let mut arguments = Group::new(Delimiter::Parenthesis, quote!(#protocol, &[#before]));
-        arguments.set_span(Span::call_site().located_at(place));
+        arguments.set_span(Span::call_site().located_at(span));
         proofs.extend(quote!(#conditions const _: () = #call #arguments;));
         before.extend(quote!(, #protocol));
     }
@@ -101,13 +100,13 @@ pub(crate) fn implementation(model: &Implementation) -> TokenStream {
     let (akt, path) = (block.akt, &model.path);
     let methods = || model.contract.methods.handlers.iter();
     let pairs = methods().flat_map(|method| {
-        let handlers = alike(model, method);
+        let handlers = matching_handlers(model, method);
         handlers.map(move |handler| (method, handler))
     });
     // What has no handler is reported, and rustc would do so again.
     let missing = methods().filter_map(|method| {
-        let handlers = alike(model, method);
-        let missing = if_none(handlers.map(|handler| &handler.method.carried.conditions))?;
+        let handlers = matching_handlers(model, method);
+        let missing = if_none(handlers.map(|handler| &handler.method.forwarded.conditions))?;
         let variant = &method.variant;
         Some(quote!(#missing __Declared::#variant { .. } => ::core::unreachable!(),))
     });
@@ -145,7 +144,10 @@ pub(crate) fn implementation(model: &Implementation) -> TokenStream {
 }
 
 /// The handlers for a method of the protocol that take as many arguments.
-fn alike<'a>(model: &'a Implementation, method: &'a Handler) -> impl Iterator<Item = &'a Handler> {
+fn matching_handlers<'a>(
+    model: &'a Implementation,
+    method: &'a Handler,
+) -> impl Iterator<Item = &'a Handler> {
     let count = method.method.sent().count();
     let handlers = model.handlers_of(method);
     handlers.filter(move |handler| handler.method.sent().count() == count)
@@ -162,7 +164,7 @@ fn hides(block: &Block<'_>, pairs: &[(&Handler, &Handler)]) -> Option<TokenStrea
                 .filter(|(_, sent)| sent.redacted)
                 .map(|(index, _)| Literal::usize_unsuffixed(index))
                 .collect();
-            let (conditions, variant) = (&handler.method.carried.conditions, &handler.variant);
+            let (conditions, variant) = (&handler.method.forwarded.conditions, &handler.variant);
             (!redacted.is_empty()).then(|| {
                 quote! {
                     #conditions
@@ -222,7 +224,7 @@ struct Pair {
 impl Pair {
     fn new(block: &Block<'_>, index: usize, method: &Handler, handler: &Handler) -> Self {
         let (akt, protocol) = (block.akt, block.protocol);
-        let conditions = &handler.method.carried.conditions;
+        let conditions = &handler.method.forwarded.conditions;
         let (declared, taken) = (sent(method).0, sent(handler).0);
         let local = |name: &str, number: usize| {
             format_ident!("__{name}{index}_{number}", span = Span::call_site())
@@ -231,18 +233,20 @@ impl Pair {
         let values: Vec<Ident> = (0..taken.len()).map(|at| local("value", at)).collect();
         let both = method.method.sent().zip(handler.method.sent());
         let arguments = both.zip(&agreed).map(|((wanted, parameter), name)| {
-            let agreement = match parameter.loan {
+            let agreement = match parameter.borrow {
                 // It is reported that these differ, and rustc would do so again.
-                _ if !is_lent_alike(wanted, parameter) => {
+                _ if !borrows_match(wanted, parameter) => {
                     quote!((|_| ::core::unreachable!(), |_| ::core::unreachable!()))
                 }
-                Some(Loan::Archived) => agreement(&quote!(#akt::declared_view), &parameter.ty),
+                Some(BorrowKind::Archived) => {
+                    agreement(&quote!(#akt::declared_view), &parameter.ty)
+                }
                 _ => agreement(&quote!(#akt::declared_argument), &parameter.ty),
             };
             quote!(#conditions let #name = #agreement;)
         });
         let replied = local("replied", 0);
-        let reply = agreement(&quote!(#akt::declared_reply), &answered(&handler.method));
+        let reply = agreement(&quote!(#akt::declared_reply), &reply_type(&handler.method));
         let (from, to) = (&method.variant, &handler.variant);
         Self {
             agreements: quote! {
@@ -273,14 +277,14 @@ impl Pair {
 }
 
 /// The two ways between a type of the protocol and one of the actor, at the place of the latter.
-fn agreement(ways: &TokenStream, ty: &dyn ToTokens) -> TokenStream {
+fn agreement(conversions: &TokenStream, ty: &dyn ToTokens) -> TokenStream {
     let first = ty.to_token_stream().into_iter().next();
-    let place = first.map_or_else(Span::call_site, |token| token.span());
-    at(place, quote!(#ways()))
+    let span = first.map_or_else(Span::call_site, |token| token.span());
+    at(span, quote!(#conversions()))
 }
 
 /// Where it is written what the handler answers.
-fn answered(method: &Method) -> TokenStream {
+fn reply_type(method: &Method) -> TokenStream {
     match (method.tokens().next(), &method.signature.output) {
         (Some(token), _) => token.ty.to_token_stream(),
         (None, ReturnType::Type(_, ty)) => ty.to_token_stream(),

@@ -4,8 +4,9 @@ use proc_macro2::{Literal, TokenStream};
 use quote::quote;
 use syn::ext::IdentExt;
 
-use crate::expand::block::{Block, sent};
-use crate::expand::{generics, implement, manner};
+use crate::expand::generics;
+use crate::expand::handlers::context::{Block, sent};
+use crate::expand::handlers::{implement, options};
 use crate::model::handlers::Handler;
 
 /// The enum.
@@ -44,7 +45,7 @@ pub(crate) fn variants(
     let akt = block.akt;
     let variants = handlers.iter().map(|handler| {
         let (arguments, types) = sent(handler);
-        let (conditions, variant) = (&handler.method.carried.conditions, &handler.variant);
+        let (conditions, variant) = (&handler.method.forwarded.conditions, &handler.variant);
         let reply = block.reply_arguments(&handler.reply);
         quote!(#conditions #variant { #(#arguments: #types,)* __reply: #akt::Reply<#reply> })
     });
@@ -70,18 +71,21 @@ pub(crate) fn implementation(block: &Block<'_>, handlers: &[Handler]) -> TokenSt
         clause,
         ..
     } = block;
-    let (head, carried) = (block.head(), carried(block));
-    let (manners, duplicate) = (manner::manners(block, handlers), duplicate(block, handlers));
+    let (head, envelope) = (block.head(), envelope(block));
+    let (option_items, duplicate) = (
+        options::option_items(block, handlers),
+        duplicate(block, handlers),
+    );
     let (argument, shown) = (argument(block, handlers), shown(block, handlers));
     let refused = refused(block, handlers);
     let names = handlers.iter().map(|handler| {
-        let (conditions, variant) = (&handler.method.carried.conditions, &handler.variant);
+        let (conditions, variant) = (&handler.method.forwarded.conditions, &handler.variant);
         let name = &handler.name;
         quote!(#conditions #protocol::#variant { .. } => #name)
     });
     quote! {
         #head #akt::Protocol for #protocol_ty #clause {
-            #manners
+            #option_items
             fn method(&self) -> &'static ::core::primitive::str {
                 match self {
                     #(#names,)*
@@ -111,7 +115,7 @@ pub(crate) fn implementation(block: &Block<'_>, handlers: &[Handler]) -> TokenSt
                     __other => #akt::std::result::Result::Err(__other),
                 }
             }
-            #carried
+            #envelope
             #duplicate
             #refused
             #argument
@@ -128,7 +132,7 @@ fn shown(block: &Block<'_>, handlers: &[Handler]) -> TokenStream {
         .iter()
         .filter(|handler| handler.method.sent().next().is_some())
         .map(|handler| {
-            let (conditions, variant) = (&handler.method.carried.conditions, &handler.variant);
+            let (conditions, variant) = (&handler.method.forwarded.conditions, &handler.variant);
             let (idents, _) = sent(handler);
             let shown = handler.method.sent().enumerate().map(|(index, sent)| {
                 let (ident, name) = (&sent.ident, sent.ident.unraw().to_string());
@@ -177,7 +181,7 @@ fn shown(block: &Block<'_>, handlers: &[Handler]) -> TokenStream {
 
 /// The context around a message: the newest one counts, so that a message that is passed on again and again stays as
 /// deep as it was.
-fn carried(block: &Block<'_>) -> TokenStream {
+fn envelope(block: &Block<'_>) -> TokenStream {
     let (akt, protocol) = (block.akt, block.protocol);
     let context = quote!(#akt::std::boxed::Box<#akt::MessageContext>);
     quote! {
@@ -209,7 +213,7 @@ fn duplicate(block: &Block<'_>, handlers: &[Handler]) -> TokenStream {
         return TokenStream::new();
     }
     let arms = handlers.iter().map(|handler| {
-        let (conditions, variant) = (&handler.method.carried.conditions, &handler.variant);
+        let (conditions, variant) = (&handler.method.forwarded.conditions, &handler.variant);
         let (arguments, _) = sent(handler);
         quote! {
             #conditions
@@ -240,7 +244,7 @@ fn refused(block: &Block<'_>, handlers: &[Handler]) -> TokenStream {
         return TokenStream::new();
     }
     let arms = handlers.iter().map(|handler| {
-        let (conditions, variant) = (&handler.method.carried.conditions, &handler.variant);
+        let (conditions, variant) = (&handler.method.forwarded.conditions, &handler.variant);
         quote!(#conditions #protocol::#variant { __reply, .. } => __reply.is_refused(),)
     });
     quote! {
@@ -260,7 +264,7 @@ fn argument(block: &Block<'_>, handlers: &[Handler]) -> TokenStream {
     let arms: Vec<TokenStream> = handlers
         .iter()
         .flat_map(|handler| {
-            let (conditions, variant) = (&handler.method.carried.conditions, &handler.variant);
+            let (conditions, variant) = (&handler.method.forwarded.conditions, &handler.variant);
             let (arguments, _) = sent(handler);
             arguments.into_iter().map(move |argument| {
                 let name = argument.unraw().to_string();

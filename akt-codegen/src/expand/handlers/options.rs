@@ -8,35 +8,37 @@ use syn::spanned::Spanned;
 use syn::{Attribute, Type};
 
 use crate::diagnostic::Code;
-use crate::expand::block::Block;
-use crate::model::handlers::{Answer, Handler};
-use crate::place::at;
-use crate::validate::manner::otherwise_without_use;
+use crate::expand::handlers::context::Block;
+use crate::model::handlers::{Handler, ReplyMode};
+use crate::span::at;
+use crate::validate::options::otherwise_without_use;
 
-/// `MANNERS` and `manner`; nothing when no handler has an option, as the trait's own say so. The methods of a protocol have
+/// `MANNERS` and `dispatch_options`; nothing when no handler has an option, as the trait's own say so. The methods of a protocol have
 /// none: an asker looks at those of the handlers.
-pub(crate) fn manners(block: &Block<'_>, handlers: &[Handler]) -> TokenStream {
+pub(crate) fn option_items(block: &Block<'_>, handlers: &[Handler]) -> TokenStream {
     let (akt, protocol) = (block.akt, block.protocol);
     if matches!(block.self_ty, Type::TraitObject(_)) {
         return quote!(
             const DECLARED: ::core::primitive::bool = true;
         );
     }
-    let treated: Vec<&Handler> = handlers
+    let configured: Vec<&Handler> = handlers
         .iter()
-        .filter(|handler| !handler.manner.is_plain() || handler.answer == Answer::Later)
+        .filter(|handler| {
+            !handler.dispatch_options.is_plain() || handler.answer == ReplyMode::Deferred
+        })
         .collect();
-    if treated.is_empty() {
+    if configured.is_empty() {
         return TokenStream::new();
     }
-    let arms = treated.iter().map(|handler| {
-        let (conditions, variant) = (&handler.method.carried.conditions, &handler.variant);
-        let manner = manner(block, handler);
-        quote!(#conditions #protocol::#variant { .. } => #manner,)
+    let arms = configured.iter().map(|handler| {
+        let (conditions, variant) = (&handler.method.forwarded.conditions, &handler.variant);
+        let dispatch_options = dispatch_options(block, handler);
+        quote!(#conditions #protocol::#variant { .. } => #dispatch_options,)
     });
-    let (there_are, timeouts) = (there_are(&treated), timeouts(&treated));
+    let (any_enabled, timeouts) = (any_enabled(&configured), timeouts(&configured));
     quote! {
-        const MANNERS: ::core::primitive::bool = #there_are;
+        const MANNERS: ::core::primitive::bool = #any_enabled;
         #timeouts
         fn manner(&self) -> #akt::Manner {
             match self {
@@ -49,13 +51,13 @@ pub(crate) fn manners(block: &Block<'_>, handlers: &[Handler]) -> TokenStream {
 }
 
 /// How long askers wait, for those who do not have the message; nothing where no handler says it.
-fn timeouts(treated: &[&Handler]) -> TokenStream {
-    let timeouts: Vec<TokenStream> = treated
+fn timeouts(configured: &[&Handler]) -> TokenStream {
+    let timeouts: Vec<TokenStream> = configured
         .iter()
         .filter_map(|handler| {
-            let millis = handler.manner.timeout.as_ref()?.millis?;
+            let millis = handler.dispatch_options.timeout.as_ref()?.millis?;
             let millis = Literal::u32_unsuffixed(u32::try_from(millis).unwrap_or(u32::MAX));
-            let (conditions, name) = (&handler.method.carried.conditions, &handler.name);
+            let (conditions, name) = (&handler.method.forwarded.conditions, &handler.name);
             Some(quote!(#conditions (#name, #millis)))
         })
         .collect();
@@ -69,10 +71,10 @@ fn timeouts(treated: &[&Handler]) -> TokenStream {
 }
 
 /// Whether `cfg` leaves one of the handlers.
-fn there_are(treated: &[&Handler]) -> TokenStream {
-    let conditions: Vec<&TokenStream> = treated
+fn any_enabled(configured: &[&Handler]) -> TokenStream {
+    let conditions: Vec<&TokenStream> = configured
         .iter()
-        .map(|handler| &handler.method.carried.conditions)
+        .map(|handler| &handler.method.forwarded.conditions)
         .collect();
     if conditions.iter().any(|conditions| conditions.is_empty()) {
         return quote!(true);
@@ -83,33 +85,45 @@ fn there_are(treated: &[&Handler]) -> TokenStream {
     })
 }
 
-fn manner(block: &Block<'_>, handler: &Handler) -> TokenStream {
-    let (akt, manner) = (block.akt, &handler.manner);
-    let states = manner.states.as_ref().map(|states| {
+fn dispatch_options(block: &Block<'_>, handler: &Handler) -> TokenStream {
+    let (akt, dispatch_options) = (block.akt, &handler.dispatch_options);
+    let states = dispatch_options.states.as_ref().map(|states| {
         let bits = bits(block, states);
-        let variant = manner.otherwise.as_ref().map_or("Stash", |it| it.variant);
+        let variant = dispatch_options
+            .otherwise
+            .as_ref()
+            .map_or("Stash", |it| it.variant);
         let otherwise = format_ident!("{variant}");
         // Of an actor with generics it is known only here which states it has.
         let applies = applies(block, handler).filter(|_| block.is_generic());
         let applies = applies.map(|applies| quote!(const { #applies };));
         quote!(.states({ #applies #bits }, #akt::Otherwise::#otherwise))
     });
-    let reentrant = manner.reentrant.is_some().then(|| quote!(.reentrant()));
-    let later = (handler.answer == Answer::Later).then(|| quote!(.later()));
-    let blocking = manner.blocking.is_some().then(|| quote!(.blocking()));
-    let priority = manner.urgency().map(|(key, priority)| {
+    let reentrant = dispatch_options
+        .reentrant
+        .is_some()
+        .then(|| quote!(.reentrant()));
+    let deferred = (handler.answer == ReplyMode::Deferred).then(|| quote!(.later()));
+    let blocking = dispatch_options
+        .blocking
+        .is_some()
+        .then(|| quote!(.blocking()));
+    let priority = dispatch_options.raised_priority().map(|(key, priority)| {
         let priority = Literal::u8_unsuffixed(*priority);
         // Of an actor with generics it is known only here which mailbox it has.
         let orders = block.is_generic().then(|| orders_messages(block, key));
         let orders = orders.map(|orders| quote!(const { #orders };));
         quote!(.priority({ #orders #priority }))
     });
-    let timeout = manner.timeout.as_ref().and_then(|timeout| timeout.millis);
+    let timeout = dispatch_options
+        .timeout
+        .as_ref()
+        .and_then(|timeout| timeout.millis);
     let timeout = timeout.map(|millis| {
         let millis = Literal::u64_unsuffixed(millis);
         quote!(.timeout(::core::time::Duration::from_millis(#millis)))
     });
-    quote!(#akt::Manner::PLAIN #states #reentrant #blocking #later #priority #timeout)
+    quote!(#akt::Manner::PLAIN #states #reentrant #blocking #deferred #priority #timeout)
 }
 
 /// One bit for each state.
@@ -133,19 +147,19 @@ pub(crate) fn obligations(block: &Block<'_>) -> TokenStream {
     let mut seen = BTreeSet::new();
     let mut obligations = TokenStream::new();
     for handler in &block.model.handlers {
-        let conditions = &handler.method.carried.conditions;
-        let place = handler.wire.for_others.as_ref().map(Spanned::span);
-        if let Some(place) = place.or_else(|| of_an_argument(block, handler)) {
+        let conditions = &handler.method.forwarded.conditions;
+        let span = handler.wire.remote_option.as_ref().map(Spanned::span);
+        if let Some(span) = span.or_else(|| of_an_argument(block, handler)) {
             let remoting = quote!(<#spec as #akt::ActorSpec>::Remoting);
-            let obligation = at(place, quote!(#akt::ForOtherNodes<#remoting>));
+            let obligation = at(span, quote!(#akt::ForOtherNodes<#remoting>));
             obligations.extend(quote!(#conditions _: #obligation,));
         }
-        if let Some(place) = &handler.manner.reentrant {
-            let obligation = at(place.span(), quote!(#akt::MakesRequests<#spec>));
+        if let Some(span) = &handler.dispatch_options.reentrant {
+            let obligation = at(span.span(), quote!(#akt::MakesRequests<#spec>));
             obligations.extend(quote!(#conditions _: #obligation,));
         }
         let state = handler
-            .manner
+            .dispatch_options
             .states
             .as_ref()
             .and_then(|states| states.first());
@@ -170,25 +184,25 @@ fn of_an_argument(block: &Block<'_>, handler: &Handler) -> Option<Span> {
         .parameters
         .iter()
         .flat_map(|parameter| &parameter.attributes);
-    let is_for_others = |attribute: &&Attribute| {
+    let is_remote_option = |attribute: &&Attribute| {
         let path = attribute.path();
         path.is_ident("default") || path.is_ident("rename_from")
     };
     attributes
-        .find(is_for_others)
+        .find(is_remote_option)
         .map(|attribute| attribute.path().span())
 }
 
 /// That there is a mailbox for messages that are more urgent than others, reported where a handler says that its are.
-pub(crate) fn urgencies(block: &Block<'_>) -> TokenStream {
+pub(crate) fn priority_checks(block: &Block<'_>) -> TokenStream {
     if block.is_generic() {
         return TokenStream::new();
     }
     let handlers = block.model.handlers.iter();
     handlers
         .filter_map(|handler| {
-            let (key, _) = handler.manner.urgency()?;
-            let conditions = &handler.method.carried.conditions;
+            let (key, _) = handler.dispatch_options.raised_priority()?;
+            let conditions = &handler.method.forwarded.conditions;
             let orders = orders_messages(block, key);
             Some(quote!(#conditions const _: () = #orders;))
         })
@@ -196,14 +210,14 @@ pub(crate) fn urgencies(block: &Block<'_>) -> TokenStream {
 }
 
 /// That there is a state for which a handler says `otherwise`, reported there.
-pub(crate) fn otherwises(block: &Block<'_>) -> TokenStream {
+pub(crate) fn otherwise_checks(block: &Block<'_>) -> TokenStream {
     if block.is_generic() {
         return TokenStream::new();
     }
     let handlers = block.model.handlers.iter();
     handlers
         .filter_map(|handler| {
-            let conditions = &handler.method.carried.conditions;
+            let conditions = &handler.method.forwarded.conditions;
             let applies = applies(block, handler)?;
             Some(quote!(#conditions const _: () = #applies;))
         })
@@ -213,8 +227,8 @@ pub(crate) fn otherwises(block: &Block<'_>) -> TokenStream {
 /// No actor has one state alone, so one that is named is not all of them.
 fn applies(block: &Block<'_>, handler: &Handler) -> Option<TokenStream> {
     let (akt, spec) = (block.akt, block.spec());
-    let otherwise = handler.manner.otherwise.as_ref()?;
-    let states = handler.manner.states.as_ref()?;
+    let otherwise = handler.dispatch_options.otherwise.as_ref()?;
+    let states = handler.dispatch_options.states.as_ref()?;
     let states = Some(states).filter(|states| states.len() > 1)?;
     let text = Code::OTHERWISE_ALONE.text(
         &otherwise_without_use(handler),
@@ -228,10 +242,10 @@ fn applies(block: &Block<'_>, handler: &Handler) -> Option<TokenStream> {
     ))
 }
 
-fn orders_messages(block: &Block<'_>, place: &Ident) -> TokenStream {
+fn orders_messages(block: &Block<'_>, span: &Ident) -> TokenStream {
     let (akt, spec) = (block.akt, block.spec());
     at(
-        place.span(),
+        span.span(),
         quote!(#akt::assert_orders_by_urgency(<#spec as #akt::ActorSpec>::MAILBOX)),
     )
 }

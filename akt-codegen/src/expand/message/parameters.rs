@@ -5,15 +5,15 @@ use proc_macro2::{Ident, Span, TokenStream, TokenTree};
 use quote::{ToTokens, quote};
 use syn::{GenericArgument, Generics, PathArguments, Type, TypeParam, parse_quote};
 
-use crate::expand::{coded, generics};
+use crate::expand::{codec, generics};
 use crate::model::message::Message;
-use crate::parse::message::mentions;
+use crate::syntax::mentions;
 
 /// The generics with the bounds under which the fields are described.
 pub(crate) fn described(model: &Message) -> Generics {
     let akt = &model.akt;
     if model.codec.is_some() {
-        return generics::sendable(&coded::generics(model));
+        return generics::sendable(&codec::generics(model));
     }
     let (mut data, mut marks, mut keys) = (TokenStream::new(), TokenStream::new(), Vec::new());
     for field in model.fields() {
@@ -28,7 +28,7 @@ pub(crate) fn described(model: &Message) -> Generics {
     let bounds = |parameter: &Ident| {
         let kinds = keys.iter().filter(|key| parameter == &key.ty);
         let kinds: Vec<Ident> = kinds.map(Key::bound).collect();
-        let travels = if !kinds.is_empty() {
+        let serializable = if !kinds.is_empty() {
             quote!(#(#akt::#kinds)+*)
         } else if model.fields().is_empty() || mentions(&data, &|ident| ident == parameter) {
             quote!(#akt::Schema)
@@ -38,7 +38,7 @@ pub(crate) fn described(model: &Message) -> Generics {
         // The archived message holds the mark, and whoever reads one in place may do so on any thread.
         let marks = mentions(&marks, &|ident| ident == parameter);
         let shared = marks.then(|| quote!(+ ::core::marker::Sync));
-        quote!(#travels #shared)
+        quote!(#serializable #shared)
     };
     let mut described = generics::bounded_each(&model.generics, bounds);
     // `(T, u8)`

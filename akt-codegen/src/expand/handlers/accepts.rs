@@ -3,7 +3,7 @@
 use proc_macro2::TokenStream;
 use quote::quote;
 
-use crate::expand::block::{Block, sent};
+use crate::expand::handlers::context::{Block, sent};
 use crate::model::handlers::Handler;
 
 pub(crate) fn accepts(block: &Block<'_>) -> TokenStream {
@@ -32,7 +32,7 @@ fn accepts_one(block: &Block<'_>, handler: &Handler) -> TokenStream {
     let (head, variant, conditions) = (
         block.head(),
         &handler.variant,
-        &handler.method.carried.conditions,
+        &handler.method.forwarded.conditions,
     );
     let (ok, err) = block.reply_sides(&handler.reply);
     quote! {

@@ -8,7 +8,7 @@ use quote::ToTokens;
 use syn::{Attribute, Data, DeriveInput, Field, Type, TypeParam, WherePredicate, parse_quote};
 
 use crate::model::message::Message;
-use crate::parse::message::mentions;
+use crate::syntax::mentions;
 
 /// The item, with what serde has to know of its fields.
 pub(crate) fn item(item: TokenStream, model: &Message) -> TokenStream {
@@ -21,14 +21,16 @@ pub(crate) fn item(item: TokenStream, model: &Message) -> TokenStream {
     let Ok(mut input) = syn::parse2::<DeriveInput>(item.clone()) else {
         return item;
     };
-    if !says(&input.attrs, "derive", "Deserialize") || says(&input.attrs, "serde", "bound") {
+    if !has_option(&input.attrs, "derive", "Deserialize")
+        || has_option(&input.attrs, "serde", "bound")
+    {
         return item;
     }
     for field in fields(&mut input.data) {
         let ty = field.ty.to_token_stream();
         let holds =
             |all: &[&TypeParam]| mentions(&ty, &|it| all.iter().any(|one| one.ident == *it));
-        if holds(&owned) && !holds(&others) && !says(&field.attrs, "serde", "bound") {
+        if holds(&owned) && !holds(&others) && !has_option(&field.attrs, "serde", "bound") {
             field
                 .attrs
                 .push(parse_quote!(#[serde(bound(deserialize = ""))]));
@@ -54,7 +56,7 @@ fn is_owned(model: &Message, parameter: &Ident) -> bool {
 }
 
 /// Whether one of the attributes of that name speaks of `word`.
-fn says(attributes: &[Attribute], name: &str, word: &str) -> bool {
+fn has_option(attributes: &[Attribute], name: &str, word: &str) -> bool {
     attributes.iter().any(|attribute| {
         let tokens = attribute.meta.to_token_stream();
         attribute.path().is_ident(name) && mentions(&tokens, &|ident| ident == word)

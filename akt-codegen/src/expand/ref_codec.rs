@@ -8,13 +8,13 @@ use proc_macro2::TokenStream;
 use quote::quote;
 use syn::{Generics, parse_quote};
 
-use crate::expand::block::Block;
-use crate::expand::coded::{self, Coded};
-use crate::expand::generics;
-use crate::expand::wire::Identity;
+use crate::expand::codec::Coded;
+use crate::expand::handlers::context::Block;
+use crate::expand::handlers::wire::Identity;
+use crate::expand::{codec, generics};
 
 /// The reference of a protocol, which the block is about.
-pub(crate) fn travelling(
+pub(crate) fn of_protocol(
     block: &Block<'_>,
     identity: &Identity,
     codec: &TokenStream,
@@ -38,7 +38,7 @@ pub(crate) fn of_reference(
     let mut generics = generics.clone();
     let crosses = parse_quote!(for<'__r> #remoting: #akt::Crosses<'__r>);
     generics.make_where_clause().predicates.push(crosses);
-    let traits = coded::traits(&Coded {
+    let traits = codec::traits(&Coded {
         akt,
         conditions,
         archived: &generics,
@@ -48,7 +48,7 @@ pub(crate) fn of_reference(
         codec,
     });
     let (declared, _, clause) = generics::split(&generics::sendable(&generics));
-    let (described, functions) = coded::functions(akt);
+    let (described, functions) = codec::functions(akt);
     quote! {
         #traits
         #conditions

@@ -4,11 +4,11 @@ use syn::ext::IdentExt;
 
 use crate::diagnostic::{Code, Diagnostics, source};
 use crate::model::handlers::{Handler, Handlers};
-use crate::parse::given::{for_all_types, given};
-use crate::validate::answer;
+use crate::parse::specialization::{concrete_argument, for_all_types};
 use crate::validate::argument::arguments;
-use crate::validate::manner::manner;
-use crate::validate::signature::{Noun, signature};
+use crate::validate::options::dispatch_options;
+use crate::validate::returns;
+use crate::validate::signature::{MethodKind, signature};
 use crate::validate::wire::wire;
 
 /// Methods that a reference has through the standard traits it implements: one of the user's would hide them.
@@ -57,23 +57,23 @@ pub(crate) fn block(model: &Handlers, diagnostics: &mut Diagnostics) -> Vec<bool
     is_of_a_named_type(model, diagnostics);
     owns_its_state(model, diagnostics);
     is_for_all_types(model, diagnostics);
-    let mut sound = Vec::new();
+    let mut valid = Vec::new();
     for (index, handler) in model.handlers.iter().enumerate() {
         let before = diagnostics.count();
         let earlier = model.handlers.get(..index).unwrap_or_default();
         name_is_free(handler, diagnostics);
         name_is_new(handler, earlier, diagnostics);
         is_no_hook(handler, diagnostics);
-        signature(&handler.method, Noun::Handler, diagnostics);
-        answer::handler(handler, diagnostics);
+        signature(&handler.method, MethodKind::Handler, diagnostics);
+        returns::handler(handler, diagnostics);
         arguments(&handler.method, diagnostics);
         takes_one_message(handler, diagnostics);
-        manner(handler, diagnostics);
+        dispatch_options(handler, diagnostics);
         wire(handler, earlier, diagnostics);
         message_is_new(handler, earlier, diagnostics);
-        sound.push(diagnostics.count() == before);
+        valid.push(diagnostics.count() == before);
     }
-    sound
+    valid
 }
 
 fn is_inherent(model: &Handlers, diagnostics: &mut Diagnostics) {
@@ -112,11 +112,11 @@ fn owns_its_state(model: &Handlers, diagnostics: &mut Diagnostics) {
 
 /// The reference was declared for every type of the actor.
 fn is_for_all_types(model: &Handlers, diagnostics: &mut Diagnostics) {
-    if let Some(given) = given(model) {
+    if let Some(concrete_argument) = concrete_argument(model) {
         let (all, generics) = for_all_types(&model.self_ty, &model.generics);
         diagnostics.report(
-            &Code::SOME_TYPES,
-            &given,
+            &Code::SPECIALIZED_IMPL,
+            &concrete_argument,
             format!(
                 "all types of a generic actor have the same handlers, and these are for `{}` alone",
                 source(&model.self_ty)
@@ -131,7 +131,7 @@ fn is_for_all_types(model: &Handlers, diagnostics: &mut Diagnostics) {
 }
 
 /// Whether a call of that name is rather one of the reference than one of the handler.
-pub(crate) fn is_called_otherwise(handler: &Handler) -> bool {
+pub(crate) fn shadows_common_method(handler: &Handler) -> bool {
     CALLED.contains(&handler.name.as_str())
 }
 
@@ -151,7 +151,7 @@ pub(crate) fn name_is_free(handler: &Handler, diagnostics: &mut Diagnostics) {
 
 /// Two handlers may share a name when `cfg` picks one of them.
 fn both_conditional(left: &Handler, right: &Handler) -> bool {
-    !left.method.carried.conditions.is_empty() && !right.method.carried.conditions.is_empty()
+    !left.method.forwarded.conditions.is_empty() && !right.method.forwarded.conditions.is_empty()
 }
 
 pub(crate) fn name_is_new(handler: &Handler, earlier: &[Handler], diagnostics: &mut Diagnostics) {
@@ -201,11 +201,11 @@ fn is_no_hook(handler: &Handler, diagnostics: &mut Diagnostics) {
 
 fn takes_one_message(handler: &Handler, diagnostics: &mut Diagnostics) {
     let count = handler.method.sent().count();
-    let lent = handler.method.sent().find(|sent| sent.loan.is_some());
-    if let (true, Some(lent)) = (handler.message, lent) {
+    let borrowed = handler.method.sent().find(|sent| sent.borrow.is_some());
+    if let (true, Some(borrowed)) = (handler.message, borrowed) {
         let message = "a message handler takes its message whole";
         let help = "take it by value, or write `#[handler]`";
-        diagnostics.report(&Code::BORROWED_ARGUMENT, &lent.ty, message, help);
+        diagnostics.report(&Code::BORROWED_ARGUMENT, &borrowed.ty, message, help);
     }
     if handler.message && count != 1 {
         diagnostics.report(

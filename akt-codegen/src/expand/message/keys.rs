@@ -6,7 +6,8 @@ use proc_macro2::TokenStream;
 use quote::quote;
 use syn::parse_quote;
 
-use crate::expand::{generics, parameters};
+use crate::expand::generics;
+use crate::expand::message::parameters;
 use crate::model::message::{Comparison, Message};
 use crate::model::name;
 
@@ -22,7 +23,7 @@ pub(crate) fn comparisons(model: &Message) -> TokenStream {
         let bound = parse_quote!(for<'__r> #ident #used: #akt::#by<'__r, Self>);
         bounded.make_where_clause().predicates.push(bound);
         let (declared, used, clause) = generics::split(&bounded);
-        let conditions = &model.carried.conditions;
+        let conditions = &model.forwarded.conditions;
         quote! {
             #conditions
             #[automatically_derived]

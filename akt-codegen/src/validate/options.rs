@@ -4,7 +4,7 @@ use crate::diagnostic::{Code, Diagnostics};
 use crate::model::handlers::Handler;
 use crate::validate::actor::is_a_duration;
 
-pub(crate) fn manner(handler: &Handler, diagnostics: &mut Diagnostics) {
+pub(crate) fn dispatch_options(handler: &Handler, diagnostics: &mut Diagnostics) {
     states_are_different(handler, diagnostics);
     otherwise_has_an_in(handler, diagnostics);
     blocking_is_sync(handler, diagnostics);
@@ -13,7 +13,7 @@ pub(crate) fn manner(handler: &Handler, diagnostics: &mut Diagnostics) {
 }
 
 fn states_are_different(handler: &Handler, diagnostics: &mut Diagnostics) {
-    let Some(states) = &handler.manner.states else {
+    let Some(states) = &handler.dispatch_options.states else {
         return;
     };
     for (index, name) in states.iter().enumerate() {
@@ -29,8 +29,8 @@ fn states_are_different(handler: &Handler, diagnostics: &mut Diagnostics) {
 }
 
 fn otherwise_has_an_in(handler: &Handler, diagnostics: &mut Diagnostics) {
-    let manner = &handler.manner;
-    if let (None, Some(otherwise)) = (&manner.states, &manner.otherwise) {
+    let dispatch_options = &handler.dispatch_options;
+    if let (None, Some(otherwise)) = (&dispatch_options.states, &dispatch_options.otherwise) {
         diagnostics.report(
             &Code::OTHERWISE_ALONE,
             &otherwise.key,
@@ -48,7 +48,7 @@ pub(crate) fn otherwise_without_use(handler: &Handler) -> String {
 }
 
 fn boxed_is_async(handler: &Handler, diagnostics: &mut Diagnostics) {
-    let (Some(boxed), false) = (&handler.manner.boxed, handler.method.is_async()) else {
+    let (Some(boxed), false) = (&handler.dispatch_options.boxed, handler.method.is_async()) else {
         return;
     };
     let ident = handler.method.ident();
@@ -61,13 +61,16 @@ fn boxed_is_async(handler: &Handler, diagnostics: &mut Diagnostics) {
 }
 
 fn timeout_is_a_duration(handler: &Handler, diagnostics: &mut Diagnostics) {
-    if let Some(timeout) = &handler.manner.timeout {
+    if let Some(timeout) = &handler.dispatch_options.timeout {
         is_a_duration("timeout = \"5s\"", timeout, diagnostics);
     }
 }
 
 fn blocking_is_sync(handler: &Handler, diagnostics: &mut Diagnostics) {
-    let (Some(blocking), true) = (&handler.manner.blocking, handler.method.is_async()) else {
+    let (Some(blocking), true) = (
+        &handler.dispatch_options.blocking,
+        handler.method.is_async(),
+    ) else {
         return;
     };
     let ident = handler.method.ident();

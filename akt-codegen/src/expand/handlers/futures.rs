@@ -4,10 +4,10 @@ use proc_macro2::TokenStream;
 use quote::{ToTokens, quote};
 use syn::Type;
 
-use crate::expand::block::Block;
+use crate::expand::handlers::context::Block;
 use crate::model::handlers::{Handler, Parameter, Role};
-use crate::parse::reply::peeled;
-use crate::place::at;
+use crate::span::at;
+use crate::syntax::peeled;
 
 /// `FUTURES` and `BOXED` of the trait; nothing without async handlers.
 pub(crate) fn sizes(block: &Block<'_>) -> TokenStream {
@@ -18,9 +18,9 @@ pub(crate) fn sizes(block: &Block<'_>) -> TokenStream {
         return TokenStream::new();
     }
     let boxed: Vec<TokenStream> = handlers(block)
-        .filter(|handler| handler.manner.boxed.is_some())
+        .filter(|handler| handler.dispatch_options.boxed.is_some())
         .map(|handler| {
-            let (conditions, name) = (&handler.method.carried.conditions, &handler.name);
+            let (conditions, name) = (&handler.method.forwarded.conditions, &handler.name);
             quote!(#conditions #name)
         })
         .collect();
@@ -41,7 +41,7 @@ fn handlers<'a>(block: &'a Block<'_>) -> impl Iterator<Item = &'a Handler> {
 fn size(block: &Block<'_>, handler: &Handler) -> TokenStream {
     let akt = block.akt;
     let (conditions, name, ident) = (
-        &handler.method.carried.conditions,
+        &handler.method.forwarded.conditions,
         &handler.name,
         handler.method.ident(),
     );
@@ -59,16 +59,16 @@ fn size(block: &Block<'_>, handler: &Handler) -> TokenStream {
 
 /// The type of an argument as that of a value that lives for ever.
 fn ty(parameter: &Parameter) -> TokenStream {
-    let lent = match peeled(&parameter.ty) {
+    let borrowed = match peeled(&parameter.ty) {
         Type::Reference(reference) => {
             let (mutability, target) = (&reference.mutability, &reference.elem);
             Some((quote!(&'static #mutability), target.to_token_stream()))
         }
         _ => None,
     };
-    match (parameter.role, lent) {
+    match (parameter.role, borrowed) {
         (Role::Sent, None) => parameter.sent_ty.clone(),
-        (_, Some((lent, target))) => quote!(#lent #target),
+        (_, Some((borrowed, target))) => quote!(#borrowed #target),
         (_, None) => parameter.ty.to_token_stream(),
     }
 }
@@ -81,11 +81,11 @@ pub(crate) fn limits(block: &Block<'_>) -> TokenStream {
     }
     let (akt, self_ty) = (block.akt, block.self_ty);
     handlers(block)
-        .filter(|handler| handler.manner.boxed.is_none())
+        .filter(|handler| handler.dispatch_options.boxed.is_none())
         .map(|handler| {
-            let (conditions, name) = (&handler.method.carried.conditions, &handler.name);
-            let place = handler.method.ident().span();
-            let fits = at(place, quote!(#akt::assert_future_fits::<#self_ty>(#name)));
+            let (conditions, name) = (&handler.method.forwarded.conditions, &handler.name);
+            let span = handler.method.ident().span();
+            let fits = at(span, quote!(#akt::assert_future_fits::<#self_ty>(#name)));
             quote!(#conditions const _: () = #fits;)
         })
         .collect()

@@ -4,30 +4,31 @@ use syn::{ReturnType, Type};
 
 use crate::diagnostic::{Code, Diagnostics, source};
 use crate::model::handlers::{Handler, Method};
-use crate::parse::reply::{Later, later, peeled, segment, token_types, values_of};
-use crate::validate::signature::Noun;
-use crate::validate::types::{Part, is_error_that_stays, is_static, owned_throughout, parts};
+use crate::parse::reply::{Deferred, deferred, segment, token_types, values_of};
+use crate::syntax::peeled;
+use crate::validate::signature::MethodKind;
+use crate::validate::types::{Part, is_non_send_error, is_static, owned_throughout, parts};
 
 /// The rules on the answer of a handler.
 pub(crate) fn handler(handler: &Handler, diagnostics: &mut Diagnostics) {
     let method = &handler.method;
-    if let Some(ty) = answered(method) {
-        is_owned(ty, method, Noun::Handler, diagnostics);
+    if let Some(ty) = reply_type(method) {
+        is_owned(ty, method, MethodKind::Handler, diagnostics);
     }
-    has_one_way_back(method, diagnostics);
+    has_one_reply(method, diagnostics);
     returns_nothing_beside_a_token(method, diagnostics);
     if method.tokens().next().is_none()
-        && let Some(later) = later(&method.signature.output)
+        && let Some(deferred) = deferred(&method.signature.output)
     {
         makes_one_future(method, diagnostics);
-        future_is_owned(method, &later, diagnostics);
+        future_is_owned(method, &deferred, diagnostics);
     }
 }
 
 /// The rules on the answer of a hook.
 pub(crate) fn hook(method: &Method, diagnostics: &mut Diagnostics) {
     if let ReturnType::Type(_, ty) = &method.signature.output {
-        is_owned(ty, method, Noun::Hook, diagnostics);
+        is_owned(ty, method, MethodKind::Hook, diagnostics);
     }
     for token in method.tokens() {
         diagnostics.report(
@@ -40,18 +41,23 @@ pub(crate) fn hook(method: &Method, diagnostics: &mut Diagnostics) {
 }
 
 /// The type that the answer is in: that of the reply, what the future gives, or what is returned.
-fn answered(method: &Method) -> Option<&Type> {
+fn reply_type(method: &Method) -> Option<&Type> {
     if let Some(token) = method.tokens().next() {
         return Some(&token.ty);
     }
-    match (later(&method.signature.output), &method.signature.output) {
-        (Some(later), _) => Some(later.output),
+    match (deferred(&method.signature.output), &method.signature.output) {
+        (Some(deferred), _) => Some(deferred.output),
         (None, ReturnType::Type(_, ty)) => Some(ty),
         (None, ReturnType::Default) => None,
     }
 }
 
-pub(crate) fn is_owned(ty: &Type, method: &Method, noun: Noun, diagnostics: &mut Diagnostics) {
+pub(crate) fn is_owned(
+    ty: &Type,
+    method: &Method,
+    noun: MethodKind,
+    diagnostics: &mut Diagnostics,
+) {
     let (text, name) = (noun.text(), method.ident());
     for part in parts(ty) {
         match part {
@@ -72,7 +78,7 @@ pub(crate) fn is_owned(ty: &Type, method: &Method, noun: Noun, diagnostics: &mut
                 format!("{text} `{name}` answers with a borrow, but the reply leaves the actor"),
                 "return an owned value, or use `'static`",
             ),
-            Part::Dyn(ty) if noun != Noun::Hook => error_moves(ty, diagnostics),
+            Part::Dyn(ty) if noun != MethodKind::Hook => error_is_send(ty, diagnostics),
             Part::Reference(_) | Part::MachineInteger(_) | Part::Pointer(_) | Part::Function(_) | Part::Dyn(_) => {}
         }
     }
@@ -96,11 +102,11 @@ fn named(ty: &Type) -> String {
 }
 
 /// A trait object in an argument or an answer moves between threads.
-pub(crate) fn error_moves(ty: &Type, diagnostics: &mut Diagnostics) {
-    if is_error_that_stays(ty) {
+pub(crate) fn error_is_send(ty: &Type, diagnostics: &mut Diagnostics) {
+    if is_non_send_error(ty) {
         let written = source(ty);
         diagnostics.report(
-            &Code::ERROR_STAYS,
+            &Code::ERROR_NOT_SEND,
             ty,
             format!(
                 "a `{written}` cannot be in a message or an answer, which are sent between threads"
@@ -112,7 +118,7 @@ pub(crate) fn error_moves(ty: &Type, diagnostics: &mut Diagnostics) {
 
 /// Whether the type of the reply can be written in another place.
 pub(crate) fn is_named(method: &Method) -> bool {
-    answered(method).is_none_or(has_name)
+    reply_type(method).is_none_or(has_name)
 }
 
 /// The same of any type.
@@ -124,7 +130,7 @@ pub(crate) fn has_name(ty: &Type) -> bool {
     })
 }
 
-fn has_one_way_back(method: &Method, diagnostics: &mut Diagnostics) {
+fn has_one_reply(method: &Method, diagnostics: &mut Diagnostics) {
     for second in method.tokens().skip(1) {
         diagnostics.report(
             &Code::TWO_TOKENS,
@@ -171,14 +177,14 @@ fn makes_one_future(method: &Method, diagnostics: &mut Diagnostics) {
     }
 }
 
-fn future_is_owned(method: &Method, later: &Later<'_>, diagnostics: &mut Diagnostics) {
-    if later.owned {
+fn future_is_owned(method: &Method, deferred: &Deferred<'_>, diagnostics: &mut Diagnostics) {
+    if deferred.owned {
         return;
     }
-    let output = source(later.output);
+    let output = source(deferred.output);
     diagnostics.report(
         &Code::BORROWING_FUTURE,
-        later.written,
+        deferred.written,
         format!(
             "the future of `{}` may not borrow the actor, which goes on with the next message",
             method.ident()

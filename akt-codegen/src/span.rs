@@ -22,8 +22,8 @@ pub(crate) fn at(span: Span, tokens: TokenStream) -> TokenStream {
 /// `ty::Item`, where `ty` ends.
 pub(crate) fn item_of(ty: &TokenStream, item: &TokenStream) -> TokenStream {
     let end = ty.clone().into_iter().last();
-    let place = end.map_or_else(Span::call_site, |token| token.span());
-    let item = at(place, quote!(::#item));
+    let span = end.map_or_else(Span::call_site, |token| token.span());
+    let item = at(span, quote!(::#item));
     quote!(#ty #item)
 }
 
@@ -39,14 +39,14 @@ pub(crate) fn around(name: TokenStream, before: &TokenStream, ty: &TokenStream) 
     quote!(#open #before #ty #close)
 }
 
-/// `function(arguments)` from the first token of `place` to its last, as if the user had written it there: what rustc says of it and of
-/// `place`, it says once. The arguments stay where they are.
+/// `function(arguments)` from the first token of `span` to its last, as if the user had written it there: what rustc says of it and of
+/// `span`, it says once. The arguments stay where they are.
 pub(crate) fn call_over(
-    place: &TokenStream,
+    span: &TokenStream,
     function: TokenStream,
     arguments: TokenStream,
 ) -> TokenStream {
-    let mut ends = place.clone().into_iter().map(|token| token.span());
+    let mut ends = span.clone().into_iter().map(|token| token.span());
     let first = ends.next().unwrap_or_else(Span::call_site);
     let last = ends.last().unwrap_or(first);
     let function = function.into_iter().map(|mut token| {
@@ -63,12 +63,12 @@ pub(crate) fn call_over(
 ///
 /// `gen` is a name in the edition of some users, and none in that of the macro.
 pub(crate) fn own(name: &Ident) -> Ident {
-    let place = Span::call_site().located_at(name.span());
+    let span = Span::call_site().located_at(name.span());
     if name == "gen" {
-        return Ident::new_raw("gen", place);
+        return Ident::new_raw("gen", span);
     }
     let mut own = name.clone();
-    own.set_span(place);
+    own.set_span(span);
     own
 }
 
@@ -88,7 +88,7 @@ pub(crate) fn own_visibility(visibility: &dyn ToTokens) -> TokenStream {
 ///
 /// It proposes a type parameter for a type in angle brackets, if the item is not that of a macro. Generated fields stand in such brackets
 /// all of them, those of the user only some.
-pub(crate) fn beside(
+pub(crate) fn field_groups(
     item: &Ident,
     is_generic: bool,
     fields: impl Iterator<Item = (TokenStream, TokenStream)>,
@@ -105,9 +105,9 @@ pub(crate) fn beside(
         .into_iter()
         .filter(|(_, _, fields)| !fields.is_empty());
     groups
-        .map(|(name, place, fields)| {
+        .map(|(name, span, fields)| {
             let fields = fields.into_iter().map(|(_, field)| field).collect();
-            (Ident::new(name, place), fields)
+            (Ident::new(name, span), fields)
         })
         .collect()
 }

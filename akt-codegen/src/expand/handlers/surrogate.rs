@@ -5,43 +5,43 @@
 use proc_macro2::{Ident, TokenStream};
 use quote::quote;
 
-use crate::expand::block::{Block, sent};
+use crate::expand::handlers::context::{Block, sent};
 use crate::model::handlers::Handler;
-use crate::parse::message::stand_in;
-use crate::place::item_of;
+use crate::parse::message::surrogate;
+use crate::span::item_of;
 
 /// The type as it travels.
-pub(crate) fn travelling(akt: &TokenStream, ty: &TokenStream) -> TokenStream {
+pub(crate) fn wire_type(akt: &TokenStream, ty: &TokenStream) -> TokenStream {
     sent_for(akt, ty).unwrap_or_else(|| ty.clone())
 }
 
 /// `<SystemTime as StandIn<…>>`
-fn stood_in(akt: &TokenStream, ty: &TokenStream) -> Option<TokenStream> {
-    stand_in(&syn::parse2(ty.clone()).ok()?, akt)
+fn surrogate_of(akt: &TokenStream, ty: &TokenStream) -> Option<TokenStream> {
+    surrogate(&syn::parse2(ty.clone()).ok()?, akt)
 }
 
 fn sent_for(akt: &TokenStream, ty: &TokenStream) -> Option<TokenStream> {
-    stood_in(akt, ty).map(|stand_in| item_of(&stand_in, &quote!(Sent)))
+    surrogate_of(akt, ty).map(|surrogate| item_of(&surrogate, &quote!(Sent)))
 }
 
 /// A value of this type as it travels.
-pub(crate) fn leaving(akt: &TokenStream, value: &TokenStream, ty: &TokenStream) -> TokenStream {
-    match stood_in(akt, ty) {
-        Some(stand_in) => quote!(#stand_in::leave(#value)),
+pub(crate) fn to_wire(akt: &TokenStream, value: &TokenStream, ty: &TokenStream) -> TokenStream {
+    match surrogate_of(akt, ty) {
+        Some(surrogate) => quote!(#surrogate::leave(#value)),
         None => value.clone(),
     }
 }
 
 /// The value of this type that has come in under this name.
-fn coming(akt: &TokenStream, name: &Ident, ty: &TokenStream) -> TokenStream {
-    match stood_in(akt, ty) {
-        Some(stand_in) => quote!(#stand_in::back(#name)),
+fn from_wire(akt: &TokenStream, name: &Ident, ty: &TokenStream) -> TokenStream {
+    match surrogate_of(akt, ty) {
+        Some(surrogate) => quote!(#surrogate::back(#name)),
         None => quote!(#name),
     }
 }
 
 /// How the messages of a handler leave and come in, if something stands in for one of its types.
-pub(crate) fn ways(
+pub(crate) fn converters(
     block: &Block<'_>,
     handler: &Handler,
     remoting: &TokenStream,
@@ -49,20 +49,20 @@ pub(crate) fn ways(
     let akt = block.akt;
     let (names, types) = sent(handler);
     let (ok, _) = block.reply_sides(&handler.reply);
-    let answer = stood_in(akt, &ok);
-    if answer.is_none() && types.iter().all(|ty| stood_in(akt, ty).is_none()) {
+    let answer = surrogate_of(akt, &ok);
+    if answer.is_none() && types.iter().all(|ty| surrogate_of(akt, ty).is_none()) {
         return None;
     }
     let arguments = || names.iter().zip(&types);
-    let leaving = arguments().map(|(name, ty)| leaving(akt, &quote!(#name), ty));
-    let back = arguments().map(|(name, ty)| coming(akt, name, ty));
-    let coming = arguments().map(|(name, ty)| coming(akt, name, ty));
+    let to_wire = arguments().map(|(name, ty)| to_wire(akt, &quote!(#name), ty));
+    let back = arguments().map(|(name, ty)| from_wire(akt, name, ty));
+    let from_wire = arguments().map(|(name, ty)| from_wire(akt, name, ty));
     let through = |turn: TokenStream| {
         let answer = answer.as_ref();
-        answer.map(|stand_in| quote!(.through(#stand_in::#turn)))
+        answer.map(|surrogate| quote!(.through(#surrogate::#turn)))
     };
     // The asker's reply takes what comes, the handler's one what leaves.
-    let (asker, handler) = (through(quote!(back)), through(quote!(leave)));
+    let (caller, handler) = (through(quote!(back)), through(quote!(leave)));
     let back_reply = &handler;
     // The others are known by what is made of them.
     let shown = |ty: Option<TokenStream>| ty.unwrap_or_else(|| quote!(_));
@@ -72,8 +72,8 @@ pub(crate) fn ways(
         |__out, __method, (#(#names,)*), __reply| match #akt::send_call::<#remoting, _, _, _>(
             __out,
             __method,
-            (#(#leaving,)*),
-            __reply #asker,
+            (#(#to_wire,)*),
+            __reply #caller,
         ) {
             ::core::result::Result::Ok(()) => ::core::result::Result::Ok(()),
             ::core::result::Result::Err(#akt::Unsent { fault: __fault, message: ((#(#names,)*), __reply) }) => {
@@ -87,7 +87,7 @@ pub(crate) fn ways(
     let open = quote! {
         |__call, __method| __call
             .open::<#remoting, (#(#types,)*), #ok, _>(__method)
-            .map(|((#(#names,)*), __reply)| ((#(#coming,)*), __reply #handler))
+            .map(|((#(#names,)*), __reply)| ((#(#from_wire,)*), __reply #handler))
     };
     Some((send, open))
 }

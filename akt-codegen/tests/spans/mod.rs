@@ -1,6 +1,6 @@
 //! Where an editor goes from a call: the tokens of the user at which the generated reference and its methods stand.
 //!
-//! A golden case with a `.places.txt` beside it says so for each name, argument and documentation.
+//! A golden case with a `.spans.txt` beside it says so for each name, argument and documentation.
 
 use std::fmt::Write;
 
@@ -9,23 +9,23 @@ use quote::ToTokens;
 use syn::spanned::Spanned;
 use syn::{Attribute, Expr, FnArg, ImplItem, ImplItemFn, Item, ItemImpl, Pat, Stmt};
 
-/// The places in `source` of the references in generated code, and those of their methods.
-pub(crate) fn places(source: &str, output: TokenStream) -> String {
+/// The spans in `source` of the references in generated code, and those of their methods.
+pub(crate) fn spans(source: &str, output: TokenStream) -> String {
     let file: syn::File = syn::parse2(output).unwrap();
-    let mut places = Places {
+    let mut spans = Spans {
         source: source.lines().collect(),
         text: String::new(),
     };
-    file.items.iter().for_each(|item| places.item(item));
-    places.text
+    file.items.iter().for_each(|item| spans.item(item));
+    spans.text
 }
 
-struct Places<'a> {
+struct Spans<'a> {
     source: Vec<&'a str>,
     text: String,
 }
 
-impl Places<'_> {
+impl Spans<'_> {
     fn item(&mut self, item: &Item) {
         match item {
             Item::Struct(reference) if reference.ident.to_string().ends_with("Ref") => {
@@ -81,12 +81,12 @@ impl Places<'_> {
         let (start, token) = (span.start(), span.source_text().unwrap_or_default());
         let line = self.source.get(start.line - 1).copied().unwrap_or_default();
         let there: String = line.chars().skip(start.column).collect();
-        let place = if !token.is_empty() && there.starts_with(&token) {
+        let location = if !token.is_empty() && there.starts_with(&token) {
             format!("{}:{} {token}", start.line, start.column + 1)
         } else {
             "generated".to_owned()
         };
-        writeln!(self.text, "{what}: {place}").unwrap();
+        writeln!(self.text, "{what}: {location}").unwrap();
     }
 }
 

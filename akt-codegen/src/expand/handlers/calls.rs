@@ -3,9 +3,9 @@
 use proc_macro2::{TokenStream, TokenTree};
 use quote::quote;
 
-use crate::expand::block::{Block, sent};
-use crate::model::handlers::{Handler, Loan};
-use crate::place::{at, own_visibility};
+use crate::expand::handlers::context::{Block, sent};
+use crate::model::handlers::{BorrowKind, Handler};
+use crate::span::{at, own_visibility};
 
 pub(crate) fn calls(block: &Block<'_>) -> TokenStream {
     let methods = block
@@ -69,14 +69,14 @@ pub(crate) fn parameters(handler: &Handler) -> TokenStream {
 
 /// What is lent, as the message holds it.
 pub(crate) fn converted(akt: &TokenStream, handler: &Handler) -> TokenStream {
-    let lent = handler.method.sent().filter_map(|sent| {
-        let (ident, convert) = match sent.loan? {
-            Loan::Raw => (&sent.ident, quote!(#akt::Lends::lend)),
-            Loan::Archived => (&sent.ident, quote!(#akt::Offers::offer)),
+    let borrowed = handler.method.sent().filter_map(|sent| {
+        let (ident, convert) = match sent.borrow? {
+            BorrowKind::Raw => (&sent.ident, quote!(#akt::Lends::lend)),
+            BorrowKind::Archived => (&sent.ident, quote!(#akt::Offers::offer)),
         };
         Some(quote!(let #ident = #convert(#ident);))
     });
-    lent.collect()
+    borrowed.collect()
 }
 
 /// The message of a call, and where its reply goes.
@@ -94,13 +94,13 @@ pub(crate) fn message(block: &Block<'_>, handler: &Handler) -> TokenStream {
 
 /// The attributes of the method; one without documentation gets a sentence, for `missing_docs`.
 pub(crate) fn head(block: &Block<'_>, handler: &Handler) -> TokenStream {
-    let carried = &handler.method.carried;
-    let docs = carried.docs.is_empty().then(|| {
+    let forwarded = &handler.method.forwarded;
+    let docs = forwarded.docs.is_empty().then(|| {
         let actor = crate::diagnostic::source(block.self_ty);
         let text = format!(" Sends `{}` to the `{actor}`.", handler.name);
         quote!(#[doc = #text])
     });
-    let attributes = &carried.on_methods;
+    let attributes = &forwarded.on_methods;
     quote!(#docs #attributes)
 }
 
@@ -115,10 +115,10 @@ fn public(akt: &TokenStream, path: &TokenStream) -> TokenStream {
 pub(crate) fn call(block: &Block<'_>, handler: &Handler) -> TokenStream {
     let (call, protocol_ty) = (public(block.akt, &quote!(actor::Call)), &block.protocol_ty);
     let reply = block.reply_arguments(&handler.reply);
-    let place = handler.method.ident().span();
+    let span = handler.method.ident().span();
     let (open, close) = (
-        at(place, quote!(#call<'_, #protocol_ty,)),
-        at(place, quote!(>)),
+        at(span, quote!(#call<'_, #protocol_ty,)),
+        at(span, quote!(>)),
     );
     quote!(#open #reply #close)
 }

@@ -8,7 +8,7 @@ use syn::{Expr, ExprLit, Lit};
 use crate::diagnostic::{Code, source};
 use crate::model::message::{Field, FieldDefault, Message, Shape, Writer};
 use crate::model::name;
-use crate::place::{at, item_of};
+use crate::span::{at, item_of};
 
 pub(crate) fn functions(model: &Message) -> TokenStream {
     let akt = &model.akt;
@@ -135,7 +135,7 @@ fn local(index: usize) -> Ident {
 /// What the runtime knows of the field's type.
 fn part(model: &Message, field: &Field) -> TokenStream {
     let akt = &model.akt;
-    match (&field.stand_in, writer(model, field)) {
+    match (&field.surrogate, writer(model, field)) {
         (Some(_), Some(writer)) => quote!(#akt::part_by::<#writer, _>()),
         _ => described(model, field),
     }
@@ -154,17 +154,17 @@ pub(crate) fn described(model: &Message, field: &Field) -> TokenStream {
 pub(crate) fn writer(model: &Message, field: &Field) -> Option<TokenStream> {
     let akt = &model.akt;
     let own = directly(model, field);
-    let Some(stand_in) = &field.stand_in else {
+    let Some(surrogate) = &field.surrogate else {
         return own;
     };
     let own = own.unwrap_or_else(|| quote!(#akt::Directly<true>));
-    Some(item_of(stand_in, &quote!(Writer<#own>)))
+    Some(item_of(surrogate, &quote!(Writer<#own>)))
 }
 
 /// What writes the fields of a message that can ask whether all of them travel.
 fn directly(model: &Message, field: &Field) -> Option<TokenStream> {
-    let (akt, travels) = (&model.akt, name::travels(&model.ident));
-    matches!(field.writer, Writer::TypeThatTravels).then(|| quote!(#akt::Directly<{ #travels }>))
+    let (akt, serializable) = (&model.akt, name::serializable(&model.ident));
+    matches!(field.writer, Writer::Probed).then(|| quote!(#akt::Directly<{ #serializable }>))
 }
 
 /// `to: __part0, amount: __part1`

@@ -6,44 +6,44 @@
 use proc_macro2::TokenStream;
 use quote::quote;
 
-use crate::expand::block::{Block, enclosed, sent};
-use crate::expand::unknown::Unknown;
-use crate::expand::{calls, implement, protocol};
+use crate::expand::error_type::ErrorType;
+use crate::expand::handlers::context::{Block, enclosed, sent};
+use crate::expand::handlers::{calls, implement, protocol};
 use crate::model::handlers::{Handler, Handlers};
-use crate::parse::given::given;
-use crate::validate::answer::{has_name, is_named};
+use crate::parse::specialization::concrete_argument;
+use crate::validate::returns::{has_name, is_named};
 
-/// `sound` says for each handler whether its reply and its name can be used as they are.
-pub(crate) fn stub(model: &Handlers, sound: &[bool], errors: &TokenStream) -> TokenStream {
+/// `valid` says for each handler whether its reply and its name can be used as they are.
+pub(crate) fn stub(model: &Handlers, valid: &[bool], errors: &TokenStream) -> TokenStream {
     let Some(names) = &model.names else {
         return TokenStream::new();
     };
     // What stands here is for the whole actor, and bounds of the struct are not known.
-    if model.generics.lifetimes().next().is_some() || given(model).is_some() {
+    if model.generics.lifetimes().next().is_some() || concrete_argument(model).is_some() {
         return TokenStream::new();
     }
     let block = Block::new(model, names);
-    let unknown = Unknown::of(block.protocol);
+    let error_type = ErrorType::of(block.protocol);
     let mut seen = Vec::new();
     let mut methods = TokenStream::new();
     let mut accepted = TokenStream::new();
-    for (handler, sound) in model.handlers.iter().zip(sound) {
-        let conditional = !handler.method.carried.conditions.is_empty();
+    for (handler, valid) in model.handlers.iter().zip(valid) {
+        let conditional = !handler.method.forwarded.conditions.is_empty();
         if seen.contains(&&handler.name) && !conditional
-            || crate::validate::block::is_called_otherwise(handler)
+            || crate::validate::handlers::shadows_common_method(handler)
         {
             continue;
         }
         seen.push(&handler.name);
-        methods.extend(method(&block, handler, *sound, &unknown));
-        if handler.message && *sound {
+        methods.extend(method(&block, handler, *valid, &error_type));
+        if handler.message && *valid {
             accepted.extend(accepts(&block, handler));
         }
     }
     enclosed(
         &block,
         [
-            unknown.declaration(errors),
+            error_type.declaration(errors),
             protocol::declaration(&block, &[]),
             impls(&block),
             calls::implementation(&block, methods),
@@ -53,23 +53,28 @@ pub(crate) fn stub(model: &Handlers, sound: &[bool], errors: &TokenStream) -> To
     )
 }
 
-fn method(block: &Block<'_>, handler: &Handler, sound: bool, unknown: &Unknown) -> TokenStream {
+fn method(
+    block: &Block<'_>,
+    handler: &Handler,
+    valid: bool,
+    error_type: &ErrorType,
+) -> TokenStream {
     let parameters = handler.method.sent().map(|parameter| {
         let (ident, ty) = (&parameter.ident, &parameter.sent_ty);
         match &parameter.taken {
             Some(taken) => quote!(#ident: impl #taken),
             None if has_name(&parameter.ty) => quote!(#ident: #ty),
-            None => quote!(#ident: #unknown),
+            None => quote!(#ident: #error_type),
         }
     });
     let (vis, ident) = (&handler.method.vis, handler.method.ident());
     let (declared, _, clause) = crate::expand::generics::split(&handler.method.signature.generics);
     let head = calls::head(block, handler);
-    let call = if sound || is_named(&handler.method) {
+    let call = if valid || is_named(&handler.method) {
         calls::call(block, handler)
     } else {
         let (akt, protocol_ty) = (block.akt, &block.protocol_ty);
-        quote!(#akt::Call<'_, #protocol_ty, #unknown, #unknown>)
+        quote!(#akt::Call<'_, #protocol_ty, #error_type, #error_type>)
     };
     quote! {
         #head
@@ -87,7 +92,7 @@ fn accepts(block: &Block<'_>, handler: &Handler) -> TokenStream {
         ..
     } = block;
     let (_, types) = sent(handler);
-    let (head, conditions) = (block.head(), &handler.method.carried.conditions);
+    let (head, conditions) = (block.head(), &handler.method.forwarded.conditions);
     let (ok, err) = block.reply_sides(&handler.reply);
     quote! {
         #conditions

@@ -1,13 +1,10 @@
 //! All that `#[handlers]` generates, and the pieces that its parts share.
 
-use proc_macro2::{Ident, TokenStream};
-use quote::quote;
+use proc_macro2::{Ident, Span, TokenStream};
+use quote::{format_ident, quote};
 use syn::Type;
 
-use crate::expand::wire::Identity;
-use crate::expand::{
-    accepts, calls, dispatch, futures, generics, implement, manner, protocol, wire,
-};
+use crate::expand::generics;
 use crate::model::handlers::{Handler, Handlers, Names, Reply};
 
 /// The model with the pieces that every generated item names.
@@ -35,7 +32,7 @@ impl<'a> Block<'a> {
         Self {
             model,
             akt: &model.akt,
-            conditions: &model.carried.conditions,
+            conditions: &model.forwarded.conditions,
             self_ty: &model.self_ty,
             reference: &names.reference,
             protocol,
@@ -53,7 +50,7 @@ impl<'a> Block<'a> {
 
     /// The start of `impl Actor`.
     pub(crate) fn actor_head(&self) -> TokenStream {
-        let unrecommended = generics::unrecommended(&self.model.carried);
+        let unrecommended = generics::unrecommended(&self.model.forwarded);
         let head = self.head();
         quote!(#unrecommended #head)
     }
@@ -97,32 +94,6 @@ impl<'a> Block<'a> {
     }
 }
 
-pub(crate) fn block(model: &Handlers) -> TokenStream {
-    let Some(names) = &model.names else {
-        return TokenStream::new();
-    };
-    let block = Block::new(model, names);
-    enclosed(
-        &block,
-        [
-            wire::checks(&block),
-            wire::methods(&block),
-            wire::defaults(&block),
-            protocol::declaration(&block, &model.handlers),
-            protocol::implementation(&block, &model.handlers),
-            calls::calls(&block),
-            dispatch::actor(&block),
-            futures::limits(&block),
-            manner::urgencies(&block),
-            manner::otherwises(&block),
-            wire::implementation(&block, &Identity::of_actor(&block)),
-            wire::unique(&block),
-            accepts::accepts(&block),
-            implement::calls(&block),
-        ],
-    )
-}
-
 /// The generated items, in a place of their own: two blocks of one actor then have no names in common, and rustc has
 /// one thing to say, at both of them: that there are two implementations of `Actor`.
 ///
@@ -147,4 +118,21 @@ pub(crate) fn sent(handler: &Handler) -> (Vec<&Ident>, Vec<&TokenStream>) {
         .sent()
         .map(|parameter| (&parameter.ident, &parameter.sent_ty))
         .unzip()
+}
+
+/// The name of what is known of a handler between nodes: `__method_deposit`.
+pub(crate) fn method_name(handler: &Handler) -> Ident {
+    format_ident!("__method_{}", handler.name, span = Span::call_site())
+}
+
+/// All that [`methods`] declares.
+pub(crate) fn all_methods(block: &Block<'_>) -> TokenStream {
+    let handlers = block.model.handlers.iter();
+    let methods = handlers
+        .filter(|handler| handler.is_remote())
+        .map(|handler| {
+            let (conditions, method) = (&handler.method.forwarded.conditions, method_name(handler));
+            quote!(#conditions #method)
+        });
+    quote!(&[#(#methods),*])
 }

@@ -7,18 +7,18 @@ use syn::{Expr, GenericArgument, Generics, PathArguments, Token, Type, parse_quo
 use crate::model::handlers::Handlers;
 
 /// The first argument of the actor that is a type or a value, and no parameter of the block.
-pub(crate) fn given(model: &Handlers) -> Option<GenericArgument> {
+pub(crate) fn concrete_argument(model: &Handlers) -> Option<GenericArgument> {
     let mut self_ty = model.self_ty.clone();
     let mut arguments = arguments(&mut self_ty).into_iter().flatten();
-    let given = arguments.find(|argument| is_given(argument, &model.generics))?;
-    Some(given.clone())
+    let concrete_argument = arguments.find(|argument| is_concrete(argument, &model.generics))?;
+    Some(concrete_argument.clone())
 }
 
 /// The block with a parameter in place of each such argument.
 pub(crate) fn for_all_types(self_ty: &Type, generics: &Generics) -> (Type, Generics) {
     let (mut self_ty, mut all) = (self_ty.clone(), generics.clone());
     for argument in arguments(&mut self_ty).into_iter().flatten() {
-        if !is_given(argument, generics) {
+        if !is_concrete(argument, generics) {
             continue;
         }
         let (letters, is_value) = match argument {
@@ -52,7 +52,7 @@ fn arguments(ty: &mut Type) -> Option<&mut Punctuated<GenericArgument, Token![,]
     }
 }
 
-fn is_given(argument: &GenericArgument, generics: &Generics) -> bool {
+fn is_concrete(argument: &GenericArgument, generics: &Generics) -> bool {
     match argument {
         GenericArgument::Type(Type::Path(path)) => match path.path.get_ident() {
             Some(name) => !is_parameter(name, generics),

@@ -4,9 +4,9 @@ use proc_macro2::Ident;
 use syn::LitStr;
 
 use crate::diagnostic::Diagnostics;
-use crate::model::handlers::{Manner, Otherwise, Wire};
+use crate::model::handlers::{DispatchOptions, WireOptions, WrongStatePolicy};
 use crate::parse::actor::period;
-use crate::parse::args::{Options, bad_value, unlike};
+use crate::parse::args::{Options, bad_or_quoted_value, bad_value};
 
 /// What `otherwise` takes, and what it is in the runtime.
 const OTHERWISE: &[(&str, &str)] = &[
@@ -16,18 +16,21 @@ const OTHERWISE: &[(&str, &str)] = &[
 ];
 
 /// The options that say something to other nodes.
-const FOR_OTHERS: [&str; 4] = ["name", "alias", "id", "idempotent"];
+const REMOTE_OPTIONS: [&str; 4] = ["name", "alias", "id", "idempotent"];
 
-pub(crate) fn manner(mut options: Options, diagnostics: &mut Diagnostics) -> Manner {
-    let urgent = options.key("priority");
-    Manner {
+pub(crate) fn dispatch_options(
+    mut options: Options,
+    diagnostics: &mut Diagnostics,
+) -> DispatchOptions {
+    let priority_key = options.key("priority");
+    DispatchOptions {
         states: states(&mut options, diagnostics),
         otherwise: otherwise(&mut options, diagnostics),
         reentrant: options.marked("reentrant", diagnostics),
         blocking: options.marked("blocking", diagnostics),
         priority: options
             .number("priority", 0..=255, "priority = 3", diagnostics)
-            .and_then(|number| Some((urgent?, u8::try_from(number).ok()?))),
+            .and_then(|number| Some((priority_key?, u8::try_from(number).ok()?))),
         timeout: options
             .string("timeout", "timeout = \"5s\"", diagnostics)
             .map(period),
@@ -35,10 +38,10 @@ pub(crate) fn manner(mut options: Options, diagnostics: &mut Diagnostics) -> Man
     }
 }
 
-pub(crate) fn wire(options: &mut Options, diagnostics: &mut Diagnostics) -> Wire {
+pub(crate) fn wire(options: &mut Options, diagnostics: &mut Diagnostics) -> WireOptions {
     let numbered = options.key("id");
-    Wire {
-        for_others: FOR_OTHERS.iter().find_map(|key| options.key(key)),
+    WireOptions {
+        remote_option: REMOTE_OPTIONS.iter().find_map(|key| options.key(key)),
         name: options.string("name", "name = \"add\"", diagnostics),
         aliases: aliases(options, diagnostics),
         id: options
@@ -75,14 +78,14 @@ fn states(options: &mut Options, diagnostics: &mut Diagnostics) -> Option<Vec<Id
     if names.is_none() {
         let example = "in = Locked` or `in(Locked, Open)";
         let takes = "takes one state or several";
-        unlike::<Ident>(&entry, |_| true, takes, example, diagnostics);
+        bad_or_quoted_value::<Ident>(&entry, |_| true, takes, example, diagnostics);
     }
     names
 }
 
-fn otherwise(options: &mut Options, diagnostics: &mut Diagnostics) -> Option<Otherwise> {
+fn otherwise(options: &mut Options, diagnostics: &mut Diagnostics) -> Option<WrongStatePolicy> {
     let words: Vec<&str> = OTHERWISE.iter().map(|(word, _)| *word).collect();
     let (key, written) = options.word("otherwise", &words, diagnostics)?;
     let (_, variant) = OTHERWISE.iter().find(|(word, _)| *word == written)?;
-    Some(Otherwise { key, variant })
+    Some(WrongStatePolicy { key, variant })
 }

@@ -1,17 +1,22 @@
 //! What `#[message]` adds to a type: rkyv's derives, the description of its fields, and its name.
 
+mod keys;
+pub(crate) mod named;
+mod parameters;
+pub(crate) mod serde;
+
 use proc_macro2::{Literal, Span, TokenStream};
 use quote::quote;
 use syn::{Attribute, Data, DeriveInput, Type, parse_quote};
 
-use crate::expand::{coded, generics, keys, named, parameters};
+use crate::expand::{codec, generics};
 use crate::model::message::{Field, Message, Shape, Writer};
 use crate::model::name;
 use crate::parse::attributes::{except, for_rkyv};
-use crate::parse::reply::peeled;
-use crate::place::{around, beside, own};
+use crate::span::{around, field_groups, own};
+use crate::syntax::peeled;
 
-/// The item, and what rkyv's derives make of it; that the fields of a message that is not `sound` cannot travel is said already.
+/// The item, and what rkyv's derives make of it; that the fields of a message that is not `valid` cannot travel is said already.
 ///
 /// The derives see a copy of the item, which is there for them alone. It stands in a place of its own: there is the `Sized` that they
 /// name without a path, whatever the user's crate has for a prelude, and nobody has to document what they make. Who gives that a name
@@ -19,14 +24,14 @@ use crate::place::{around, beside, own};
 ///
 /// Most fields are left out of the derived bounds, because a bound on a type that holds the one that is being derived is never
 /// proved. What all types that travel ask of a serializer is said instead.
-pub(crate) fn item(item: &TokenStream, model: &Message, sound: bool) -> TokenStream {
+pub(crate) fn item(item: &TokenStream, model: &Message, valid: bool) -> TokenStream {
     let Message { akt, hidden, .. } = model;
     let Ok(input) = syn::parse2::<DeriveInput>(item.clone()) else {
         return item.clone();
     };
     let unbound = model.fields().iter().any(|field| field.unbound);
     let bounds = unbound.then(|| explicit_bounds(akt));
-    let copy = said_to_rkyv(input.clone(), model);
+    let copy = rkyv_input(input.clone(), model);
     let copy = quote! {
         #[rkyv(crate = #akt::rkyv, #(#hidden,)* attr(doc(hidden)) #bounds)]
         #[#akt::for_derives]
@@ -43,10 +48,10 @@ pub(crate) fn item(item: &TokenStream, model: &Message, sound: bool) -> TokenStr
         quote!(#akt::rkyv::Deserialize),
     ]);
     let item = without_rkyv(input);
-    let (travelling, conditions) = (travelling(model, sound), &model.carried.conditions);
-    let comparisons = sound.then(|| keys::comparisons(model));
+    let (field_checks, conditions) = (field_checks(model, valid), &model.forwarded.conditions);
+    let comparisons = valid.then(|| keys::comparisons(model));
     quote! {
-        #travelling
+        #field_checks
         #item
         #seen
         #conditions
@@ -61,8 +66,8 @@ pub(crate) fn item(item: &TokenStream, model: &Message, sound: bool) -> TokenStr
 
 /// Says of every field that its type travels, before rkyv's derives: of all that rustc says about a type that cannot, the sentence at
 /// the field comes first. Of a message without parameters it is the only one, because the derives see whether all do.
-fn travelling(model: &Message, sound: bool) -> TokenStream {
-    let (akt, conditions) = (&model.akt, &model.carried.conditions);
+fn field_checks(model: &Message, valid: bool) -> TokenStream {
+    let (akt, conditions) = (&model.akt, &model.forwarded.conditions);
     let fields = match &model.shape {
         Shape::Struct(fields) => with_conditions(&TokenStream::new(), fields),
         Shape::Enum(variants) => variants
@@ -74,40 +79,41 @@ fn travelling(model: &Message, sound: bool) -> TokenStream {
     if fields.is_empty() {
         return TokenStream::new();
     }
-    let said = sound.then(|| {
+    let assertions = valid.then(|| {
         let (declared, _, clause) = generics::split(&parameters::described(model));
-        let travels = fields.iter().map(|(conditions, field)| {
+        let checks = fields.iter().map(|(conditions, field)| {
             let ty = &field.described_ty;
-            let travels = around(quote!(#akt::Travels), &TokenStream::new(), ty);
-            (ty.clone(), quote!(#conditions #travels))
+            let checks = around(quote!(#akt::Travels), &TokenStream::new(), ty);
+            (ty.clone(), quote!(#conditions #checks))
         });
         let is_generic = !model.generics.params.is_empty();
-        let structs = beside(&model.ident, is_generic, travels);
+        let structs = field_groups(&model.ident, is_generic, checks);
         let structs = structs
             .iter()
-            .map(|(name, travels)| quote!(struct #name #declared(#(#travels),*) #clause;));
+            .map(|(name, checks)| quote!(struct #name #declared(#(#checks),*) #clause;));
         quote!(#(#structs)*)
     });
-    let asked = fields.iter().filter_map(|(conditions, field)| {
+    let probes = fields.iter().filter_map(|(conditions, field)| {
         let ty = &field.described_ty;
-        let asks = matches!(field.writer, Writer::TypeThatTravels);
-        asks.then(|| quote!(#conditions let __all = __all && #akt::TravelProbe::<#ty>::TRAVELS;))
+        let is_probed = matches!(field.writer, Writer::Probed);
+        is_probed
+            .then(|| quote!(#conditions let __all = __all && #akt::TravelProbe::<#ty>::TRAVELS;))
     });
-    let asked: Vec<TokenStream> = asked.collect();
-    if asked.is_empty() {
-        return said.map_or_else(
+    let probes: Vec<TokenStream> = probes.collect();
+    if probes.is_empty() {
+        return assertions.map_or_else(
             TokenStream::new,
-            |said| quote!(#conditions const _: () = { #said };),
+            |assertions| quote!(#conditions const _: () = { #assertions };),
         );
     }
-    let name = name::travels(&model.ident);
+    let name = name::serializable(&model.ident);
     quote! {
         #conditions
         const #name: ::core::primitive::bool = {
-            #said
+            #assertions
             use #akt::NotTravelling as _;
             let __all = true;
-            #(#asked)*
+            #(#probes)*
             __all
         };
     }
@@ -123,7 +129,7 @@ fn with_conditions<'a>(outer: &TokenStream, fields: &'a [Field]) -> Vec<(TokenSt
 }
 
 /// What stands in for bounds on the types of fields: what all types that travel ask for. That each of them travels is said once,
-/// by [`travelling`]; as a bound of rkyv's implementations it would be proved in each of them, which took a third of the time that
+/// by [`field_checks`]; as a bound of rkyv's implementations it would be proved in each of them, which took a third of the time that
 /// rustc has for a message.
 fn explicit_bounds(akt: &TokenStream) -> TokenStream {
     quote! {
@@ -144,8 +150,8 @@ fn explicit_bounds(akt: &TokenStream) -> TokenStream {
 /// Nor do they see discriminants: they would write these as the byte that tells the variants apart, and not each fits into one.
 ///
 /// They bind the fields of a variant by name, beside a `serializer` of their own. Names of the macro are no variables of theirs.
-fn said_to_rkyv(mut input: DeriveInput, model: &Message) -> DeriveInput {
-    // For what [`beside`] says of types that do not exist: here all of them stand in angle brackets.
+fn rkyv_input(mut input: DeriveInput, model: &Message) -> DeriveInput {
+    // For what [`field_groups`] says of types that do not exist: here all of them stand in angle brackets.
     if model.fields().iter().any(|field| is_a_name(&field.ty)) {
         input.ident = own(&input.ident);
     }
@@ -219,7 +225,7 @@ pub(crate) fn archive_stub(model: &Message) -> TokenStream {
         return TokenStream::new();
     }
     let Message { akt, ident, .. } = model;
-    let conditions = &model.carried.conditions;
+    let conditions = &model.forwarded.conditions;
     let mut serializing = model.generics.clone();
     serializing
         .params
@@ -247,8 +253,8 @@ pub(crate) fn archive_stub(model: &Message) -> TokenStream {
     }
 }
 
-/// `impl Schema` and `impl Message`; the fields of a message that is not `sound` are not described.
-pub(crate) fn impls(model: &Message, sound: bool) -> TokenStream {
+/// `impl Schema` and `impl Message`; the fields of a message that is not `valid` are not described.
+pub(crate) fn impls(model: &Message, valid: bool) -> TokenStream {
     if model.generics.lifetimes().next().is_some() {
         return TokenStream::new();
     }
@@ -258,12 +264,12 @@ pub(crate) fn impls(model: &Message, sound: bool) -> TokenStream {
         wire_name,
         ..
     } = model;
-    let conditions = &model.carried.conditions;
+    let conditions = &model.forwarded.conditions;
     let head = quote!(#conditions #[automatically_derived]);
     let (declared, used, clause) = generics::split(&parameters::described(model));
-    let (described, named) = if sound && model.codec.is_some() {
-        coded::functions(akt)
-    } else if sound {
+    let (described, named) = if valid && model.codec.is_some() {
+        codec::functions(akt)
+    } else if valid {
         (described(model), named::functions(model))
     } else {
         (quote!(let _ = __schema;), named::stubs(model))

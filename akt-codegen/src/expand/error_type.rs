@@ -6,11 +6,11 @@
 use proc_macro2::{Ident, Span, TokenStream};
 use quote::{ToTokens, format_ident, quote};
 
-pub(crate) struct Unknown {
+pub(crate) struct ErrorType {
     constant: Ident,
 }
 
-impl Unknown {
+impl ErrorType {
     /// Of the actor or the protocol of that name.
     pub(crate) fn of(name: &Ident) -> Self {
         Self {
@@ -29,7 +29,7 @@ impl Unknown {
 }
 
 /// The type.
-impl ToTokens for Unknown {
+impl ToTokens for ErrorType {
     fn to_tokens(&self, tokens: &mut TokenStream) {
         let constant = &self.constant;
         tokens.extend(quote!([(); #constant]));

@@ -7,12 +7,13 @@ use proc_macro2::{Delimiter, Group, Span, TokenStream};
 use quote::{ToTokens, quote};
 use syn::spanned::Spanned;
 
-use crate::expand::block::{Block, sent};
-use crate::expand::futures;
-use crate::model::handlers::{Answer, Handler, Hook, Loan, Method, Moment, Reply, Role};
-use crate::parse::message::mentions;
-use crate::parse::reply::peeled;
-use crate::place::{at, call_over};
+use crate::expand::handlers::context::{Block, sent};
+use crate::expand::handlers::futures;
+use crate::model::handlers::{
+    BorrowKind, Handler, Hook, HookEvent, Method, Reply, ReplyMode, Role,
+};
+use crate::span::{at, call_over};
+use crate::syntax::{mentions, peeled};
 
 pub(crate) fn actor(block: &Block<'_>) -> TokenStream {
     let Block {
@@ -35,14 +36,14 @@ pub(crate) fn actor(block: &Block<'_>) -> TokenStream {
         .model
         .hooks
         .iter()
-        .filter_map(|hook| life(block, hook));
-    let (moments, futures) = (moments(block), futures::sizes(block));
+        .filter_map(|hook| lifecycle_method(block, hook));
+    let (events, futures) = (events(block), futures::sizes(block));
     quote! {
         #head #akt::Actor for #self_ty #clause {
             type Protocol = #protocol_ty;
             type Ref = #reference;
             #(#hooks)*
-            #moments
+            #events
             #futures
             fn dispatch<'__a>(
                 &'__a mut self,
@@ -69,7 +70,7 @@ pub(crate) fn actor(block: &Block<'_>) -> TokenStream {
 fn arm(block: &Block<'_>, handler: &Handler) -> TokenStream {
     let protocol = block.protocol;
     let (arguments, _) = sent(handler);
-    let (conditions, variant) = (&handler.method.carried.conditions, &handler.variant);
+    let (conditions, variant) = (&handler.method.forwarded.conditions, &handler.variant);
     let call = call(block, &handler.method);
     let akt = block.akt;
     let result = |answer: TokenStream| match &handler.reply {
@@ -77,11 +78,11 @@ fn arm(block: &Block<'_>, handler: &Handler) -> TokenStream {
         Reply::Sides { named: None, .. } => answer,
         // The name is that of the standard `Result`. Whether the type is, rustc knows, and says it there.
         Reply::Sides {
-            named: Some(place), ..
-        } => parted(akt, *place, &answer),
+            named: Some(span), ..
+        } => into_result(akt, *span, &answer),
         Reply::Alias(ty) => {
             let first = ty.clone().into_iter().next();
-            parted(
+            into_result(
                 akt,
                 first.map_or_else(Span::call_site, |first| first.span()),
                 &answer,
@@ -91,9 +92,9 @@ fn arm(block: &Block<'_>, handler: &Handler) -> TokenStream {
     let answer = result(quote!(__answer));
     // A handler may keep its reply or give it away, which those are to know who wait for the answer.
     let hand = quote!(let __reply = #akt::Ctx::hand(__ctx, __reply););
-    let opened = opened(block, handler);
+    let open_views = open_views(block, handler);
     let body = match (handler.answer, handler.method.is_async()) {
-        (Answer::Returned, true) if sees_its_asker(&handler.method) => {
+        (ReplyMode::Returned, true) if takes_context(&handler.method) => {
             let future = quote! {
                 let __answer = {
                     let __handler = ::core::pin::pin!(#call);
@@ -103,19 +104,19 @@ fn arm(block: &Block<'_>, handler: &Handler) -> TokenStream {
             };
             run(block, handler, &future)
         }
-        (Answer::Returned, true) => {
+        (ReplyMode::Returned, true) => {
             let future = quote!(let __answer = #call.await; __reply.send(#answer););
             run(block, handler, &future)
         }
-        (Answer::Returned, false) => {
+        (ReplyMode::Returned, false) => {
             quote! { let __answer = #call; __reply.send(#answer); __slot.done() }
         }
-        (Answer::Token, true) => {
+        (ReplyMode::Token, true) => {
             let run = run(block, handler, &quote!(#call.await;));
             quote!(#hand #run)
         }
-        (Answer::Token, false) => quote! { #hand #call; __slot.done() },
-        (Answer::Later, _) => {
+        (ReplyMode::Token, false) => quote! { #hand #call; __slot.done() },
+        (ReplyMode::Deferred, _) => {
             let future = match &handler.reply {
                 Reply::Sides { .. } => quote!(__future),
                 _ => {
@@ -124,23 +125,23 @@ fn arm(block: &Block<'_>, handler: &Handler) -> TokenStream {
                 }
             };
             // At the place of the method's name, as `run` does.
-            let place = handler.method.ident().span();
-            let detach = at(place, quote!(#akt::Ctx::detach(__ctx, #future, __reply)));
+            let span = handler.method.ident().span();
+            let detach = at(span, quote!(#akt::Ctx::detach(__ctx, #future, __reply)));
             quote! { let __future = #call; #detach; __slot.done() }
         }
     };
-    quote!(#conditions #protocol::#variant { #(#arguments,)* __reply } => { #opened #body })
+    quote!(#conditions #protocol::#variant { #(#arguments,)* __reply } => { #open_views #body })
 }
 
-fn parted(akt: &TokenStream, place: Span, answer: &TokenStream) -> TokenStream {
-    at(place, quote!(#akt::ResultParts::into_result(#answer)))
+fn into_result(akt: &TokenStream, span: Span, answer: &TokenStream) -> TokenStream {
+    at(span, quote!(#akt::ResultParts::into_result(#answer)))
 }
 
 /// The views that the handler borrows. One that could not be written is what its sender is told.
-fn opened(block: &Block<'_>, handler: &Handler) -> TokenStream {
+fn open_views(block: &Block<'_>, handler: &Handler) -> TokenStream {
     let akt = block.akt;
     let views = handler.method.sent();
-    let views = views.filter(|sent| sent.loan == Some(Loan::Archived));
+    let views = views.filter(|sent| sent.borrow == Some(BorrowKind::Archived));
     let views: Vec<_> = views.map(|sent| &sent.ident).collect();
     if views.is_empty() {
         return TokenStream::new();
@@ -158,7 +159,7 @@ fn opened(block: &Block<'_>, handler: &Handler) -> TokenStream {
 }
 
 /// Whether a handler can ask its context if somebody waits for its answer.
-fn sees_its_asker(method: &Method) -> bool {
+fn takes_context(method: &Method) -> bool {
     method
         .parameters
         .iter()
@@ -167,7 +168,7 @@ fn sees_its_asker(method: &Method) -> bool {
 
 fn run(block: &Block<'_>, handler: &Handler, body: &TokenStream) -> TokenStream {
     let akt = block.akt;
-    let boxed = handler.manner.boxed.as_ref();
+    let boxed = handler.dispatch_options.boxed.as_ref();
     let boxed = boxed.map(|_| quote!(#akt::std::boxed::Box::pin));
     run_as(akt, boxed, &handler.method, body)
 }
@@ -180,18 +181,18 @@ fn run_as(
     method: &Method,
     body: &TokenStream,
 ) -> TokenStream {
-    let place = method.ident().span();
+    let span = method.ident().span();
     let mut body = Group::new(Delimiter::Brace, body.clone());
-    body.set_span(Span::call_site().located_at(place));
-    let future = at(place, quote!(async move));
+    body.set_span(Span::call_site().located_at(span));
+    let future = at(span, quote!(async move));
     let mut future = quote!(#future #body);
     if let Some(boxed) = boxed {
-        let boxed = at(place, boxed);
+        let boxed = at(span, boxed);
         future = quote!(#boxed(#future));
     }
     let mut argument = Group::new(Delimiter::Parenthesis, future);
-    argument.set_span(Span::call_site().located_at(place));
-    let call = at(place, quote!(__slot.run_on_any_thread));
+    argument.set_span(Span::call_site().located_at(span));
+    let call = at(span, quote!(__slot.run_on_any_thread));
     let shared = shared(akt, method);
     quote!(#shared #call #argument)
 }
@@ -208,8 +209,8 @@ fn shared(akt: &TokenStream, method: &Method) -> Option<TokenStream> {
             };
         });
     }
-    let place = receiver.into_iter().last()?.span();
-    let slot = at(place, quote!(#akt::ShareProbe::<Self>::NEW.slot(__slot)));
+    let span = receiver.into_iter().last()?.span();
+    let slot = at(span, quote!(#akt::ShareProbe::<Self>::NEW.slot(__slot)));
     Some(quote! {
         let __slot = {
             use #akt::{NotMoved as _, NotShared as _};
@@ -227,10 +228,10 @@ fn call(block: &Block<'_>, method: &Method) -> TokenStream {
         .map(|parameter| match parameter.role {
             Role::Sent => {
                 let ident = &parameter.ident;
-                match parameter.loan {
-                    Some(Loan::Raw) => quote!(::core::ops::Deref::deref(&#ident)),
-                    Some(Loan::Archived) => {
-                        call_over(&viewed(&parameter.ty), quote!(#ident.lend), quote!())
+                match parameter.borrow {
+                    Some(BorrowKind::Raw) => quote!(::core::ops::Deref::deref(&#ident)),
+                    Some(BorrowKind::Archived) => {
+                        call_over(&archived_type(&parameter.ty), quote!(#ident.lend), quote!())
                     }
                     None => quote!(#ident),
                 }
@@ -241,14 +242,17 @@ fn call(block: &Block<'_>, method: &Method) -> TokenStream {
         });
     let ident = method.ident();
     let (handler, arguments) = (quote!(Self::#ident), quote!(self, #(#arguments),*));
-    match method.sent().find(|sent| sent.loan == Some(Loan::Archived)) {
-        Some(view) => call_over(&viewed(&view.ty), handler, arguments),
+    match method
+        .sent()
+        .find(|sent| sent.borrow == Some(BorrowKind::Archived))
+    {
+        Some(view) => call_over(&archived_type(&view.ty), handler, arguments),
         None => quote!(#handler(#arguments)),
     }
 }
 
 /// `Archived<Rows>` of `&Archived<Rows>`, which is where rustc says, and then once, that it cannot be read in place.
-fn viewed(ty: &syn::Type) -> TokenStream {
+fn archived_type(ty: &syn::Type) -> TokenStream {
     match peeled(ty) {
         syn::Type::Reference(reference) => reference.elem.to_token_stream(),
         other => other.to_token_stream(),
@@ -257,7 +261,7 @@ fn viewed(ty: &syn::Type) -> TokenStream {
 
 /// `ctx` as the type that is written, at which rustc reports a context of another actor.
 fn context(akt: &TokenStream, ty: &syn::Type) -> TokenStream {
-    let (target, lent) = match peeled(ty) {
+    let (target, borrowed) = match peeled(ty) {
         syn::Type::Reference(reference) if reference.mutability.is_some() => {
             (peeled(&reference.elem), quote!(lent_mut))
         }
@@ -266,7 +270,7 @@ fn context(akt: &TokenStream, ty: &syn::Type) -> TokenStream {
     };
     let function = at(
         target.span(),
-        quote!(<#target as #akt::ContextOf<Self>>::#lent),
+        quote!(<#target as #akt::ContextOf<Self>>::#borrowed),
     );
     quote!(#function(__ctx))
 }
@@ -277,9 +281,9 @@ fn signals(block: &Block<'_>) -> TokenStream {
         .model
         .hooks
         .iter()
-        .filter(|hook| hook.moment == Moment::Terminated)
+        .filter(|hook| hook.event == HookEvent::Terminated)
         .map(|hook| {
-            let conditions = &hook.method.carried.conditions;
+            let conditions = &hook.method.forwarded.conditions;
             let argument = hook.method.sent().map(|parameter| &parameter.ident);
             let call = call(block, &hook.method);
             let body = if hook.method.is_async() {
@@ -299,18 +303,21 @@ fn signals(block: &Block<'_>) -> TokenStream {
 }
 
 /// `fn start`, `fn started` and `fn stop` of the trait.
-fn life(block: &Block<'_>, hook: &Hook) -> Option<TokenStream> {
+fn lifecycle_method(block: &Block<'_>, hook: &Hook) -> Option<TokenStream> {
     let akt = block.akt;
-    let (flag, name) = match hook.moment {
-        Moment::Start => (quote!(HAS_START), quote!(start)),
-        Moment::Started => (quote!(HAS_STARTED), quote!(started)),
-        Moment::Stop => (quote!(HAS_STOP), quote!(stop)),
-        Moment::Restart | Moment::Passivate | Moment::StateChange | Moment::Terminated => {
+    let (flag, name) = match hook.event {
+        HookEvent::Start => (quote!(HAS_START), quote!(start)),
+        HookEvent::Started => (quote!(HAS_STARTED), quote!(started)),
+        HookEvent::Stop => (quote!(HAS_STOP), quote!(stop)),
+        HookEvent::Restart
+        | HookEvent::Passivate
+        | HookEvent::StateChange
+        | HookEvent::Terminated => {
             return None;
         }
     };
-    let conditions = &hook.method.carried.conditions;
-    let body = hooked(block, hook);
+    let conditions = &hook.method.forwarded.conditions;
+    let body = hook_body(block, hook);
     Some(quote! {
         #conditions
         const #flag: ::core::primitive::bool = true;
@@ -326,14 +333,14 @@ fn life(block: &Block<'_>, hook: &Hook) -> Option<TokenStream> {
 }
 
 /// Runs a hook in its slot.
-fn hooked(block: &Block<'_>, hook: &Hook) -> TokenStream {
+fn hook_body(block: &Block<'_>, hook: &Hook) -> TokenStream {
     let akt = block.akt;
     let call = call(block, &hook.method);
-    let place = match &hook.method.signature.output {
+    let span = match &hook.method.signature.output {
         syn::ReturnType::Type(_, ty) => ty.span(),
         syn::ReturnType::Default => Span::call_site(),
     };
-    let result = |call: TokenStream| at(place, quote!(#akt::HookResult::into_result(#call)));
+    let result = |call: TokenStream| at(span, quote!(#akt::HookResult::into_result(#call)));
     if hook.method.is_async() {
         let result = result(quote!(#call.await));
         run_as(akt, None, &hook.method, &result)
@@ -344,23 +351,25 @@ fn hooked(block: &Block<'_>, hook: &Hook) -> TokenStream {
 }
 
 /// `fn moment` of the trait: the hooks for what happens in the middle of a life.
-fn moments(block: &Block<'_>) -> TokenStream {
+fn events(block: &Block<'_>) -> TokenStream {
     let akt = block.akt;
     let hooks = block.model.hooks.iter().filter_map(|hook| {
-        let (flag, moment) = match hook.moment {
-            Moment::Restart => (quote!(HAS_RESTART), quote!(Restart)),
-            Moment::Passivate => (quote!(HAS_PASSIVATE), quote!(Passivate)),
-            Moment::StateChange => {
+        let (flag, event) = match hook.event {
+            HookEvent::Restart => (quote!(HAS_RESTART), quote!(Restart)),
+            HookEvent::Passivate => (quote!(HAS_PASSIVATE), quote!(Passivate)),
+            HookEvent::StateChange => {
                 let before = hook.method.sent().map(|parameter| &parameter.ident);
                 (quote!(HAS_STATE_CHANGE), quote!(StateChange(#(#before)*)))
             }
-            Moment::Start | Moment::Started | Moment::Stop | Moment::Terminated => return None,
+            HookEvent::Start | HookEvent::Started | HookEvent::Stop | HookEvent::Terminated => {
+                return None;
+            }
         };
-        let conditions = &hook.method.carried.conditions;
-        let body = hooked(block, hook);
+        let conditions = &hook.method.forwarded.conditions;
+        let body = hook_body(block, hook);
         Some((
             quote!(#conditions const #flag: ::core::primitive::bool = true;),
-            quote!(#conditions #akt::Moment::#moment => { #body }),
+            quote!(#conditions #akt::Moment::#event => { #body }),
         ))
     });
     let (flags, arms): (Vec<_>, Vec<_>) = hooks.unzip();

@@ -2,7 +2,7 @@
 //!
 //! The functions exist for local actors too: `RemoteNo` takes every type and compiles to nothing.
 //!
-//! Whether the types of the handlers can travel is asked once, and said once of each that cannot: at the type, by [`travels`]. All else
+//! Whether the types of the handlers can travel is asked once, and said once of each that cannot: at the type, by [`serializable`]. All else
 //! depends on the answer. What a type parameter is in it is not known here: all that needs such a type to travel is in one constant.
 
 use std::collections::BTreeSet;
@@ -11,12 +11,12 @@ use proc_macro2::{Ident, Literal, Span, TokenStream};
 use quote::{ToTokens, format_ident, quote};
 use syn::spanned::Spanned;
 
-use crate::expand::block::{Block, sent};
-use crate::expand::named::default_value;
-use crate::expand::{implement, manner, stand_in};
-use crate::model::handlers::{Handler, Loan, Reply};
-use crate::parse::message::mentions;
-use crate::place::{around, at};
+use crate::expand::handlers::context::{Block, all_methods, method_name, sent};
+use crate::expand::handlers::{implement, options, surrogate};
+use crate::expand::message::named::default_value;
+use crate::model::handlers::{BorrowKind, Handler, Reply};
+use crate::span::{around, at};
+use crate::syntax::mentions;
 
 /// What messages are between nodes.
 pub(crate) struct Identity {
@@ -66,15 +66,15 @@ pub(crate) fn implementation(block: &Block<'_>, identity: &Identity) -> TokenStr
         .model
         .handlers
         .iter()
-        .filter(|handler| handler.travels())
+        .filter(|handler| handler.is_remote())
         .collect();
-    let all_travel = (!public.is_empty()).then(|| all_travel(block));
+    let all_serializable = (!public.is_empty()).then(|| all_serializable(block));
     let codecs = public.iter().map(|handler| codec(block, handler));
     let infos = public.iter().map(|handler| info(handler));
     let encoded = public.iter().map(|handler| encode(block, handler));
     let decoded = public.iter().map(|handler| decode(block, handler));
     quote! {
-        #all_travel
+        #all_serializable
         #conditions
         #[allow(clippy::result_large_err, clippy::type_complexity)]
         impl #declared #protocol_ty #clause {
@@ -112,11 +112,6 @@ fn codec_name(handler: &Handler) -> Ident {
     format_ident!("__wire_{}", handler.name, span = Span::call_site())
 }
 
-/// The name of what is known of a handler between nodes: `__method_deposit`.
-fn method_name(handler: &Handler) -> Ident {
-    format_ident!("__method_{}", handler.name, span = Span::call_site())
-}
-
 /// The name of the function that knows the defaults of a handler's arguments: `__defaults_of_deposit`.
 fn defaults_name(handler: &Handler) -> Ident {
     format_ident!("__defaults_of_{}", handler.name, span = Span::call_site())
@@ -126,9 +121,9 @@ fn defaults_name(handler: &Handler) -> Ident {
 pub(crate) fn methods(block: &Block<'_>) -> TokenStream {
     let handlers = block.model.handlers.iter();
     handlers
-        .filter(|handler| handler.travels())
+        .filter(|handler| handler.is_remote())
         .map(|handler| {
-            let conditions = &handler.method.carried.conditions;
+            let conditions = &handler.method.forwarded.conditions;
             let (name, method) = (method_name(handler), method(block, handler, None));
             let akt = block.akt;
             quote! {
@@ -155,7 +150,7 @@ fn method(block: &Block<'_>, handler: &Handler, defaults: Option<TokenStream>) -
         (None, Some(given)) => of(given),
         (None, None) => of(name),
     };
-    let arguments = handler.method.names_between_nodes();
+    let arguments = handler.method.wire_names();
     let defaults = defaults.map(|defaults| quote!(.or(#defaults)));
     let aliases = (!wire.aliases.is_empty()).then(|| {
         let aliases = wire.aliases.iter().map(|alias| of(alias));
@@ -187,7 +182,7 @@ pub(crate) fn defaults(block: &Block<'_>) -> TokenStream {
     } = block;
     let handlers = block.model.handlers.iter();
     let functions: Vec<TokenStream> = handlers
-        .filter(|handler| handler.travels() && has_defaults(handler))
+        .filter(|handler| handler.is_remote() && has_defaults(handler))
         .map(|handler| defaults_of(block, handler))
         .collect();
     if functions.is_empty() {
@@ -202,8 +197,8 @@ pub(crate) fn defaults(block: &Block<'_>) -> TokenStream {
 }
 
 fn defaults_of(block: &Block<'_>, handler: &Handler) -> TokenStream {
-    let (akt, conditions) = (block.akt, &handler.method.carried.conditions);
-    let names = handler.method.names_between_nodes();
+    let (akt, conditions) = (block.akt, &handler.method.forwarded.conditions);
+    let names = handler.method.wire_names();
     let defaults: Vec<TokenStream> = handler
         .method
         .sent()
@@ -211,7 +206,7 @@ fn defaults_of(block: &Block<'_>, handler: &Handler) -> TokenStream {
         .filter_map(|(sent, name)| {
             let default = sent.default.as_ref()?;
             let ty = &sent.sent_ty;
-            let value = match sent.loan {
+            let value = match sent.borrow {
                 // What is no such default is reported where it stands.
                 Some(_) => {
                     let made = quote!(<#ty as #akt::BorrowedDefault<_>>::default_of);
@@ -221,8 +216,8 @@ fn defaults_of(block: &Block<'_>, handler: &Handler) -> TokenStream {
                 None => default_value(akt, default),
             };
             let (value, ty) = (
-                stand_in::leaving(akt, &value, ty),
-                stand_in::travelling(akt, ty),
+                surrogate::to_wire(akt, &value, ty),
+                surrogate::wire_type(akt, ty),
             );
             Some(quote! {
                 #name => {
@@ -251,7 +246,7 @@ fn codec(block: &Block<'_>, handler: &Handler) -> TokenStream {
         <#akt::IfAllTravel<{ __ALL_TRAVEL }> as #akt::Reach<<Self as #akt::WireProtocol>::Remoting>>::Remoting
     };
     let (_, types) = sent(handler);
-    let conditions = &handler.method.carried.conditions;
+    let conditions = &handler.method.forwarded.conditions;
     let (codec, (ok, err)) = (codec_name(handler), block.reply_sides(&handler.reply));
     let name = method_name(handler);
     // Defaults may depend on the actor's parameters, which the constant beside the protocol does not know.
@@ -264,14 +259,14 @@ fn codec(block: &Block<'_>, handler: &Handler) -> TokenStream {
         (quote!(#name), None)
     };
     // The types stay where the user wrote them: one that does not exist is reported there.
-    let place = place(block, handler);
-    let wire_method = match stand_in::ways(block, handler, &remoting) {
-        None => at(place, quote!(#akt::WireMethod::new::<#remoting>(#method))),
+    let span = span(block, handler);
+    let wire_method = match surrogate::converters(block, handler, &remoting) {
+        None => at(span, quote!(#akt::WireMethod::new::<#remoting>(#method))),
         Some((send, open)) => {
-            let described = types.iter().map(|ty| stand_in::travelling(akt, ty));
-            let answer = stand_in::travelling(akt, &ok);
-            let (send, open) = (at(place, send), at(place, open));
-            let info = at(place, quote!(#akt::MethodInfo::new::<#remoting,));
+            let described = types.iter().map(|ty| surrogate::wire_type(akt, ty));
+            let answer = surrogate::wire_type(akt, &ok);
+            let (send, open) = (at(span, send), at(span, open));
+            let info = at(span, quote!(#akt::MethodInfo::new::<#remoting,));
             quote! {
                 #akt::WireMethod {
                     method: #method,
@@ -290,20 +285,20 @@ fn codec(block: &Block<'_>, handler: &Handler) -> TokenStream {
 }
 
 /// Whether all types of the handlers can travel, as far as that is known for each actor of the block.
-fn all_travel(block: &Block<'_>) -> TokenStream {
+fn all_serializable(block: &Block<'_>) -> TokenStream {
     let (akt, conditions) = (block.akt, block.conditions);
     let handlers = block.model.handlers.iter();
-    let public = handlers.filter(|handler| handler.travels());
+    let public = handlers.filter(|handler| handler.is_remote());
     let mut seen = BTreeSet::new();
-    let mut asked = TokenStream::new();
+    let mut probes = TokenStream::new();
     for handler in public {
-        let conditions = &handler.method.carried.conditions;
-        if handler.beyond_a_call().is_some() {
-            asked.extend(quote!(#conditions let __all = false;));
+        let conditions = &handler.method.forwarded.conditions;
+        if handler.excess_argument().is_some() {
+            probes.extend(quote!(#conditions let __all = false;));
         }
-        for ty in travelling(block, handler) {
+        for ty in wire_types(block, handler) {
             if !depends(block, &ty) && seen.insert((conditions.to_string(), ty.to_string())) {
-                asked.extend(quote! {
+                probes.extend(quote! {
                     #conditions
                     let __all = __all && #akt::TravelProbe::<#ty>::TRAVELS;
                 });
@@ -315,7 +310,7 @@ fn all_travel(block: &Block<'_>) -> TokenStream {
         const __ALL_TRAVEL: ::core::primitive::bool = {
             use #akt::NotTravelling as _;
             let __all = true;
-            #asked
+            #probes
             __all
         };
     }
@@ -331,21 +326,21 @@ fn depends(block: &Block<'_>, ty: &TokenStream) -> bool {
 }
 
 /// Where to report that the types cannot travel: at the only type, or else at the handler.
-fn place(block: &Block<'_>, handler: &Handler) -> Span {
-    match travelling(block, handler).as_slice() {
+fn span(block: &Block<'_>, handler: &Handler) -> Span {
+    match wire_types(block, handler).as_slice() {
         [only] => only.span(),
         _ => handler.method.ident().span(),
     }
 }
 
 fn info(handler: &Handler) -> TokenStream {
-    let (conditions, codec) = (&handler.method.carried.conditions, codec_name(handler));
+    let (conditions, codec) = (&handler.method.forwarded.conditions, codec_name(handler));
     quote!(#conditions (Self::#codec.info)(Self::#codec.method))
 }
 
 fn encode(block: &Block<'_>, handler: &Handler) -> TokenStream {
     let (akt, protocol) = (block.akt, block.protocol);
-    let (conditions, variant) = (&handler.method.carried.conditions, &handler.variant);
+    let (conditions, variant) = (&handler.method.forwarded.conditions, &handler.variant);
     let (codec, (arguments, _)) = (codec_name(handler), sent(handler));
     quote! {
         #conditions
@@ -367,7 +362,7 @@ fn decode(block: &Block<'_>, handler: &Handler) -> TokenStream {
     let protocol = block.protocol;
     let (arguments, _) = sent(handler);
     let (conditions, method, variant) = (
-        &handler.method.carried.conditions,
+        &handler.method.forwarded.conditions,
         method_name(handler),
         &handler.variant,
     );
@@ -385,22 +380,12 @@ fn decode(block: &Block<'_>, handler: &Handler) -> TokenStream {
     }
 }
 
-/// All that [`methods`] declares.
-pub(crate) fn all_methods(block: &Block<'_>) -> TokenStream {
-    let handlers = block.model.handlers.iter();
-    let methods = handlers.filter(|handler| handler.travels()).map(|handler| {
-        let (conditions, method) = (&handler.method.carried.conditions, method_name(handler));
-        quote!(#conditions #method)
-    });
-    quote!(&[#(#methods),*])
-}
-
 /// The proof that no two methods share a number, those of the actor's protocols included.
 pub(crate) fn unique(block: &Block<'_>) -> TokenStream {
     let Block {
         akt, conditions, ..
     } = block;
-    let (methods, apart) = (all_methods(block), implement::apart(block));
+    let (methods, apart) = (all_methods(block), implement::assert_disjoint_ids(block));
     quote! {
         #conditions
         const _: () = #akt::assert_unique_methods(#methods);
@@ -419,46 +404,49 @@ pub(crate) fn checks(block: &Block<'_>) -> TokenStream {
         clause,
         ..
     } = block;
-    let (sent, travel) = (sends(block, block.model.handlers.iter()), travels(block));
-    let states = manner::obligations(block);
+    let (sent, serializable) = (
+        sends(block, block.model.handlers.iter()),
+        serializable_bounds(block),
+    );
+    let states = options::obligations(block);
     quote! {
         #conditions
         const _: () = {
             #[allow(clippy::too_many_arguments, clippy::type_complexity)]
-            fn __types #declared(#sent #travel #states) #clause {}
+            fn __types #declared(#sent #serializable #states) #clause {}
         };
     }
 }
 
 /// Parameters of a function, for each type that has to be one that can travel between nodes.
-pub(crate) fn travels(block: &Block<'_>) -> TokenStream {
+pub(crate) fn serializable_bounds(block: &Block<'_>) -> TokenStream {
     let (akt, protocol_ty) = (block.akt, &block.protocol_ty);
     // Where an argument is the only type and depends on a parameter, the constant reports it; an answer is part of a `Result` there.
     let handlers = block.model.handlers.iter();
-    let told = handlers.filter(|handler| {
+    let checked = handlers.filter(|handler| {
         let answers = !matches!(handler.reply, Reply::Nothing);
         let by_constant = |types: &[TokenStream]| matches!(types, [only] if depends(block, only));
-        handler.travels() && (answers || !by_constant(&travelling(block, handler)))
+        handler.is_remote() && (answers || !by_constant(&wire_types(block, handler)))
     });
     let remoting = quote!(<#protocol_ty as #akt::WireProtocol>::Remoting);
     let too_many = block.model.handlers.iter().filter_map(|handler| {
-        let beyond = handler.beyond_a_call().filter(|_| handler.travels())?;
-        let conditions = &handler.method.carried.conditions;
-        let place = beyond.ident.span();
-        let obligation = at(place, quote!(#akt::ManyArguments<#remoting>));
+        let beyond = handler.excess_argument().filter(|_| handler.is_remote())?;
+        let conditions = &handler.method.forwarded.conditions;
+        let span = beyond.ident.span();
+        let obligation = at(span, quote!(#akt::ManyArguments<#remoting>));
         Some(quote!(#conditions _: #obligation,))
     });
     let too_many: TokenStream = too_many.collect();
     // Of a view that is of no message, rustc says so at the argument of the handler itself.
     let sent = block.model.handlers.iter();
     let sent = sent.flat_map(|handler| handler.method.sent());
-    let views = sent.filter(|sent| sent.loan == Some(Loan::Archived));
+    let views = sent.filter(|sent| sent.borrow == Some(BorrowKind::Archived));
     let views: BTreeSet<String> = views.map(|sent| sent.sent_ty.to_string()).collect();
-    let travel = obligations(block, told, |ty| {
+    let serializable = obligations(block, checked, |ty| {
         let is_view = views.contains(&ty.to_string());
         (!is_view).then(|| around(quote!(#akt::TravelsBetweenNodes), &quote!(#remoting,), ty))
     });
-    quote!(#travel #too_many)
+    quote!(#serializable #too_many)
 }
 
 /// Parameters of a function, for each type that has to be one that can be sent between threads.
@@ -473,7 +461,7 @@ pub(crate) fn sends<'a>(
 }
 
 /// The types of one handler that must be able to travel.
-fn travelling(block: &Block<'_>, handler: &Handler) -> Vec<TokenStream> {
+fn wire_types(block: &Block<'_>, handler: &Handler) -> Vec<TokenStream> {
     let mut types: Vec<TokenStream> = sent(handler).1.into_iter().cloned().collect();
     match &handler.reply {
         Reply::Nothing => {}
@@ -483,8 +471,8 @@ fn travelling(block: &Block<'_>, handler: &Handler) -> Vec<TokenStream> {
             types.extend([ok, err]);
         }
     }
-    let travelling = |ty: &TokenStream| stand_in::travelling(block.akt, ty);
-    types.iter().map(travelling).collect()
+    let wire_types = |ty: &TokenStream| surrogate::wire_type(block.akt, ty);
+    types.iter().map(wire_types).collect()
 }
 
 /// One parameter for each type, at the first place where it stands.
@@ -496,8 +484,8 @@ fn obligations<'a>(
     let mut seen = BTreeSet::new();
     let mut obligations = TokenStream::new();
     for handler in handlers {
-        let conditions = &handler.method.carried.conditions;
-        for ty in travelling(block, handler) {
+        let conditions = &handler.method.forwarded.conditions;
+        for ty in wire_types(block, handler) {
             if seen.insert((conditions.to_string(), ty.to_string())) {
                 let obligation = obligation(&ty);
                 obligations.extend(obligation.map(|it| quote!(#conditions _: #it,)));

@@ -27,7 +27,7 @@ pub(crate) fn archived(model: &Message, codec: &Codec) -> TokenStream {
     let ident = &model.ident;
     traits(&Coded {
         akt: &model.akt,
-        conditions: &model.carried.conditions,
+        conditions: &model.forwarded.conditions,
         archived: &model.generics,
         written: &generics(model),
         ty: &quote!(#ident #used),

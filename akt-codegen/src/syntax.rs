@@ -1,0 +1,22 @@
+//! Syntax queries that all stages share.
+
+use proc_macro2::{Ident, TokenStream, TokenTree};
+use syn::Type;
+
+/// Returns `true` if an identifier at any depth matches `wanted`.
+pub(crate) fn mentions(tokens: &TokenStream, wanted: &dyn Fn(&Ident) -> bool) -> bool {
+    tokens.clone().into_iter().any(|token| match token {
+        TokenTree::Ident(ident) => wanted(&ident),
+        TokenTree::Group(group) => mentions(&group.stream(), wanted),
+        TokenTree::Punct(_) | TokenTree::Literal(_) => false,
+    })
+}
+
+/// The type without parentheses and the invisible groups of `macro_rules!`.
+pub(crate) fn peeled(ty: &Type) -> &Type {
+    match ty {
+        Type::Paren(inner) => peeled(&inner.elem),
+        Type::Group(inner) => peeled(&inner.elem),
+        other => other,
+    }
+}
