@@ -1,14 +1,13 @@
-//! The code generator of akt: parse → model → validate → expand.
+//! The code generator behind akt's macros.
 //!
-//! An ordinary library of functions from tokens to tokens, so that it is tested without a compiler. Each attribute of
-//! `akt-macros` is one call of a function here.
+//! This is an ordinary library of functions from tokens to tokens, so it can be tested without
+//! running the compiler. Each macro in `akt-macros` calls one function here.
 //!
-//! - `parse` is total: it returns what it understood and reports the rest.
-//! - `model` is plain data, with every derived name computed once.
-//! - `validate` has one function for each rule, and each rule has a code (`AKT0012`).
-//! - `expand` cannot fail.
+//! `parse` builds the plain data types in `model`, recovering from errors. `validate` checks the
+//! model with one function per rule and reports error codes such as `AKT0012`. `expand` generates
+//! the code and cannot fail.
 //!
-//! The user's item is always emitted again, so that an error in it never hides it from the rest of the program.
+//! The user's item is always emitted, so an error never hides it from the rest of the program.
 #![forbid(unsafe_code)]
 
 extern crate proc_macro;
@@ -29,7 +28,7 @@ use quote::quote;
 
 use diagnostic::{Code, Diagnostics};
 
-/// `#[message]` on a struct or an enum.
+/// Expands `#[message]` on a struct or an enum.
 pub fn message(args: TokenStream, item: TokenStream) -> TokenStream {
     let mut diagnostics = Diagnostics::new();
     let model = parse::message::message(args, &item, &mut diagnostics);
@@ -49,27 +48,28 @@ pub fn message(args: TokenStream, item: TokenStream) -> TokenStream {
         let stub = expand::message::archive_stub(&model);
         quote!(#item #stub)
     };
-    // A message that cannot leave its thread is none; that is said at the field, and not again by the traits of messages.
+    // A non-`Send` field is already reported. Skip the impls, which would report it again.
     let impls = (archivable || validate::message::moves(&model))
         .then(|| expand::message::impls(&model, errors.is_none()));
     quote!(#item #errors #impls)
 }
 
-/// `#[actor]` on a struct or an enum.
+/// Expands `#[actor]` on a struct or an enum.
 pub fn actor(args: TokenStream, item: TokenStream) -> TokenStream {
     let mut diagnostics = Diagnostics::new();
     let model = parse::actor::actor(args, &item, &mut diagnostics);
     finish_actor(model, diagnostics, item)
 }
 
-/// `#[grain]` on a struct or an enum.
+/// Expands `#[grain]` on a struct or an enum.
 pub fn grain(args: TokenStream, item: TokenStream) -> TokenStream {
     let mut diagnostics = Diagnostics::new();
     let model = parse::actor::grain(args, &item, &mut diagnostics);
     finish_actor(model, diagnostics, item)
 }
 
-/// What was not understood of an actor has a default, so its reference exists beside the errors.
+/// Validates and expands an actor. Invalid options fall back to defaults, so the reference type
+/// exists despite errors.
 fn finish_actor(
     model: Option<model::actor::Actor>,
     mut diagnostics: Diagnostics,
@@ -84,9 +84,9 @@ fn finish_actor(
     quote!(#item #errors #expanded)
 }
 
-/// `#[handlers]` on an `impl` block.
+/// Expands `#[handlers]` on an `impl` block.
 pub fn handlers(args: TokenStream, item: TokenStream) -> TokenStream {
-    // The form of a handler is ours, so lints about the form are not the user's.
+    // akt dictates the shape of a handler's signature, so users cannot act on these lints.
     let lints = quote! {
         #[allow(
             clippy::boxed_local,
@@ -115,7 +115,7 @@ pub fn handlers(args: TokenStream, item: TokenStream) -> TokenStream {
         errors => {
             let errors = errors.unwrap_or_default();
             let stub = expand::handlers::stub::stub(&model, &valid, &errors);
-            // They stand in the stub, if there can be one.
+            // A non-empty stub already contains the errors.
             let errors = stub.is_empty().then_some(errors);
             let expanded = quote!(#stripped #errors #stub);
             if is_complete {
@@ -127,7 +127,7 @@ pub fn handlers(args: TokenStream, item: TokenStream) -> TokenStream {
     }
 }
 
-/// `#[protocol]` on a trait.
+/// Expands `#[protocol]` on a trait.
 pub fn protocol(args: TokenStream, item: TokenStream) -> TokenStream {
     let mut diagnostics = Diagnostics::new();
     let model = parse::contract::contract(args, &item, &mut diagnostics);
@@ -145,7 +145,8 @@ pub fn protocol(args: TokenStream, item: TokenStream) -> TokenStream {
     }
 }
 
-/// What `#[handlers(Ledger)]` calls by way of the macro of the protocol.
+/// Implements a protocol for an actor. `#[handlers(Ledger)]` calls this through the protocol's
+/// callback macro.
 pub fn implement(input: TokenStream) -> TokenStream {
     let Some(model) = parse::implement::implementation(input) else {
         return TokenStream::new();
@@ -159,7 +160,7 @@ pub fn implement(input: TokenStream) -> TokenStream {
     quote!(#errors #implementation)
 }
 
-/// `#[derive(GrainKey)]` on a struct. The item itself is not emitted: a derive only adds.
+/// Expands `#[derive(GrainKey)]` on a struct. The output does not include the struct.
 pub fn grain_key_derive(item: TokenStream) -> TokenStream {
     let mut diagnostics = Diagnostics::new();
     let Some(model) = parse::grain_key::grain_key(&item, &mut diagnostics) else {
@@ -172,7 +173,7 @@ pub fn grain_key_derive(item: TokenStream) -> TokenStream {
     }
 }
 
-/// `#[akt::main]` on an async function.
+/// Expands `#[akt::main]` on an async function.
 pub fn main(args: TokenStream, item: TokenStream) -> TokenStream {
     let mut diagnostics = Diagnostics::new();
     let Some(model) = parse::main_fn::main_fn(args, &item, &mut diagnostics) else {
@@ -185,7 +186,7 @@ pub fn main(args: TokenStream, item: TokenStream) -> TokenStream {
     }
 }
 
-/// `#[handler]` or `#[on(…)]` where no `#[handlers]` reads it.
+/// Reports a `#[handler]` or `#[on(…)]` outside a `#[handlers]` block.
 pub fn lone_helper(helper: &str, item: TokenStream) -> TokenStream {
     let mut diagnostics = Diagnostics::new();
     diagnostics.report_at(
@@ -197,7 +198,7 @@ pub fn lone_helper(helper: &str, item: TokenStream) -> TokenStream {
     verbatim(diagnostics, item)
 }
 
-/// The name of the type that an item declares, or that an `impl` block is for.
+/// Returns the name of the type that an item declares or implements.
 #[must_use]
 pub fn subject(item: TokenStream) -> Option<String> {
     subject::subject(item)

@@ -1,9 +1,9 @@
-//! Where rustc reports what is wrong with generated code: at a token of the user's.
+//! Span helpers that make errors in generated code point to the user's tokens.
 
 use proc_macro2::{Delimiter, Group, Ident, Span, TokenStream, TokenTree};
 use quote::{ToTokens, quote};
 
-/// The tokens at the place of `span`. Names keep their meaning; only their location changes.
+/// Moves the tokens to the location of `span` without changing their hygiene.
 pub(crate) fn at(span: Span, tokens: TokenStream) -> TokenStream {
     let moved = |token: TokenTree| match token {
         TokenTree::Group(group) => {
@@ -19,7 +19,7 @@ pub(crate) fn at(span: Span, tokens: TokenStream) -> TokenStream {
     tokens.into_iter().map(moved).collect()
 }
 
-/// `ty::Item`, where `ty` ends.
+/// Generates `ty::Item`, located at the end of `ty`.
 pub(crate) fn item_of(ty: &TokenStream, item: &TokenStream) -> TokenStream {
     let end = ty.clone().into_iter().last();
     let span = end.map_or_else(Span::call_site, |token| token.span());
@@ -27,10 +27,10 @@ pub(crate) fn item_of(ty: &TokenStream, item: &TokenStream) -> TokenStream {
     quote!(#ty #item)
 }
 
-/// `Name<before, ty>` at the place of `ty`, from its first token to its last: rustc then marks the whole of it.
+/// Generates `Name<before, ty>` so that it spans exactly `ty`.
 ///
-/// A span of several tokens cannot be made in a macro, but rustc takes the place of a type from its ends. `ty` itself is
-/// as the user wrote it, so that what is wrong inside of it is no other error than where it is written.
+/// A macro cannot join spans, but rustc derives a type's span from its first and last tokens. `ty`
+/// keeps its own spans, so errors inside it are deduplicated.
 pub(crate) fn around(name: TokenStream, before: &TokenStream, ty: &TokenStream) -> TokenStream {
     let mut ends = ty.clone().into_iter().map(|token| token.span());
     let first = ends.next().unwrap_or_else(Span::call_site);
@@ -39,8 +39,8 @@ pub(crate) fn around(name: TokenStream, before: &TokenStream, ty: &TokenStream) 
     quote!(#open #before #ty #close)
 }
 
-/// `function(arguments)` from the first token of `span` to its last, as if the user had written it there: what rustc says of it and of
-/// `span`, it says once. The arguments stay where they are.
+/// Generates `function(arguments)` with the span and hygiene of the user's tokens, so that rustc
+/// deduplicates their errors. The arguments keep their spans.
 pub(crate) fn call_over(
     span: &TokenStream,
     function: TokenStream,
@@ -59,9 +59,11 @@ pub(crate) fn call_over(
     quote!(#function #arguments)
 }
 
-/// A name of the user's as the macro's own, at its place: what rustc proposes and warns of there is for the user's item alone.
+/// Gives a name the macro's hygiene but keeps its location, so that lints and suggestions apply
+/// only to the user's item.
 ///
-/// `gen` is a name in the edition of some users, and none in that of the macro.
+/// `gen` becomes a raw identifier, because it is a keyword in the macro's edition but may not be in
+/// the user's.
 pub(crate) fn own(name: &Ident) -> Ident {
     let span = Span::call_site().located_at(name.span());
     if name == "gen" {
@@ -72,8 +74,8 @@ pub(crate) fn own(name: &Ident) -> Ident {
     own
 }
 
-/// The words of a visibility as the macro's own, and the path in it as the user's: rustc then knows the method behind it as generated,
-/// and does not warn when nobody calls it. It takes the first word for it, if that comes from a macro too.
+/// Gives a visibility the macro's hygiene, except for a path inside it. rustc uses an item's first
+/// token to decide that it is generated and exempt from dead code warnings.
 pub(crate) fn own_visibility(visibility: &dyn ToTokens) -> TokenStream {
     let own = |mut token: TokenTree| {
         token.set_span(Span::call_site().located_at(token.span()));
@@ -83,11 +85,12 @@ pub(crate) fn own_visibility(visibility: &dyn ToTokens) -> TokenStream {
     tokens.into_iter().map(own).collect()
 }
 
-/// Names for structs that hold fields of the user's item once more, each with those that it takes: what rustc says of a type that does not
-/// exist is then the same for both, and is said once.
+/// Groups copies of the user's fields into named structs, so that an unknown type causes identical
+/// errors in the copy and the original, which rustc deduplicates.
 ///
-/// It proposes a type parameter for a type in angle brackets, if the item is not that of a macro. Generated fields stand in such brackets
-/// all of them, those of the user only some.
+/// rustc suggests a type parameter for an unknown type in angle brackets, unless the struct is
+/// generated. Every copy is in angle brackets, so the struct's hygiene must reflect whether the
+/// original is.
 pub(crate) fn field_groups(
     item: &Ident,
     is_generic: bool,

@@ -1,8 +1,8 @@
-//! What an item is about, without parsing it: the name of the type that it declares, or adds to.
+//! Finds the name of the type that an item declares or implements, without parsing the item.
 
 use proc_macro2::{Delimiter, TokenStream, TokenTree};
 
-/// `Account` of `pub struct Account<T> { … }` and of `impl<T> bank::Account<T> { … }`.
+/// Returns `Account` for `pub struct Account<T> { … }` and for `impl<T> bank::Account<T> { … }`.
 pub(crate) fn subject(item: TokenStream) -> Option<String> {
     let mut tokens = item
         .into_iter()

@@ -12,7 +12,7 @@ pub(crate) fn mentions(tokens: &TokenStream, wanted: &dyn Fn(&Ident) -> bool) ->
     })
 }
 
-/// The type without parentheses and the invisible groups of `macro_rules!`.
+/// Strips parentheses and the invisible groups of `macro_rules!` from a type.
 pub(crate) fn peeled(ty: &Type) -> &Type {
     match ty {
         Type::Paren(inner) => peeled(&inner.elem),

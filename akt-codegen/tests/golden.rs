@@ -1,12 +1,13 @@
-//! Golden tests: each `tests/golden/<macro>/<case>.in.rs` against the `.out.rs` or the `.err.txt` beside it.
+//! Expands each `tests/golden/<macro>/<case>.in.rs` and compares the result with its `.out.rs` or
+//! `.err.txt`.
 //!
-//! `BLESS=1` rewrites them. No compiler runs, so all cases take milliseconds; that the outputs compile is the matter
-//! of `ui-tests`.
+//! Set `BLESS=1` to update the files. These tests do not run the compiler; `ui-tests` checks that
+//! generated code compiles.
 #![allow(
     clippy::unwrap_used,
     clippy::panic,
     clippy::indexing_slicing,
-    reason = "a test may stop"
+    reason = "tests may panic"
 )]
 
 mod spans;
@@ -44,12 +45,12 @@ fn expansions_match() {
     }
     assert!(
         wrong.is_empty(),
-        "run with BLESS=1 and look at the difference:\n{}",
+        "run with BLESS=1 and review the diff:\n{}",
         wrong.join("\n")
     );
 }
 
-/// What leads an editor from a call to its handler.
+/// Checks the spans that go-to-definition relies on.
 #[test]
 fn references_stand_at_the_tokens_of_the_user() {
     let (mut seen, mut wrong) = (0, Vec::new());
@@ -68,7 +69,7 @@ fn references_stand_at_the_tokens_of_the_user() {
             wrong.push(format!("── {}\n{actual}", path.display()));
         }
     }
-    assert!(seen > 0, "a case has a `.spans.txt` beside it");
+    assert!(seen > 0, "no case has a `.spans.txt` file");
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 
@@ -77,7 +78,7 @@ fn every_code_has_a_case() {
     let mut seen = BTreeSet::new();
     for case in cases() {
         for item in items(read(&case)) {
-            // As an error, or in a constant that rustc has to prove.
+            // A code appears in a `compile_error!` or in a const assertion.
             let output = expand(&item).output.to_string();
             let codes = output.split("akt::docs::errors#").skip(1);
             seen.extend(codes.filter_map(|code| Some(code.get(..7)?.to_uppercase())));
@@ -93,12 +94,12 @@ fn every_code_has_a_case() {
     }
 }
 
-/// The examples compile, or do not, by the doctests of akt; here it is that the wrong ones are wrong for their reason.
+/// Checks that each failing example in `errors.md` reports its own code. The corrected examples are
+/// also compiled as doctests of akt.
 #[test]
 fn the_manual_shows_what_it_explains() {
     let manual = include_str!("../../akt/docs/errors.md");
-    // These come to light when rustc calls what stands inside of an item, an attribute of a method or the macro of a protocol, and
-    // when it knows the other types.
+    // These need nested macro expansion or type information. `ui-tests/fail` covers them.
     let by_rustc = ["AKT0008", "AKT0082", "AKT0083", "AKT0084", "AKT0093"];
     for section in manual.split("\n## ").filter(|text| text.starts_with("AKT")) {
         let code = &section[..7];
@@ -111,12 +112,12 @@ fn the_manual_shows_what_it_explains() {
         let is_actor = wrong.contains("#[actor") && wrong.contains("struct ");
         assert!(
             !is_actor || wrong.contains("#[handlers"),
-            "{code}: rustc finds fault with the handlers that are not there"
+            "{code}: the example also lacks a `#[handlers]` block"
         );
     }
 }
 
-/// The code of an example, with the lines that readers do not see.
+/// Returns the code of an example, including hidden lines.
 fn example(section: &str, part: &str) -> String {
     let code = section.split(part).nth(1).unwrap();
     let lines = code.lines().skip_while(|line| !line.starts_with("```"));
@@ -127,7 +128,7 @@ fn example(section: &str, part: &str) -> String {
     lines.join("\n").replace("#[akt::", "#[")
 }
 
-/// Each code that the macros report, once.
+/// Returns the distinct codes that the macros report.
 fn codes_of(source: &str) -> Vec<String> {
     let codes: BTreeSet<String> = items(source.parse().unwrap())
         .iter()
@@ -137,7 +138,7 @@ fn codes_of(source: &str) -> Vec<String> {
     codes.into_iter().collect()
 }
 
-/// Thousands of expansions, so all processors share them; the large cases come first, that none is left alone with one at the end.
+/// Runs thousands of expansions in parallel, largest first to balance the load.
 #[test]
 fn an_unfinished_item_is_emitted_again() {
     let mut cases = cases();
@@ -163,7 +164,7 @@ fn is_emitted_again(case: &Path, item: &Item) {
         let Expansion { output, .. } = expand(&unfinished);
         if let Err(missing) = remaining(&unfinished, &output) {
             panic!(
-                "{}: `{missing}` is lost of\n{}",
+                "{}: `{missing}` is missing from the expansion of\n{}",
                 case.display(),
                 unfinished.tokens()
             );
@@ -237,7 +238,7 @@ fn read(case: &Path) -> TokenStream {
     fs::read_to_string(case).unwrap().parse().unwrap()
 }
 
-/// The formatted code, or, when something is wrong whatever `cfg` says, all errors.
+/// Returns the formatted expansion, or all errors if any is unconditional.
 fn render(case: &Path) -> (&'static str, String) {
     let outputs: Vec<TokenStream> = items(read(case))
         .iter()

@@ -1,4 +1,4 @@
-//! `AKT_DUMP=Account cargo build` prints what the attributes of `Account` make, as formatted code.
+//! Support for `AKT_DUMP=Account cargo build`, which prints the code generated for `Account`.
 
 use std::env;
 use std::io::Write;
@@ -6,14 +6,14 @@ use std::process::{Command, Stdio};
 
 use proc_macro::TokenStream;
 
-/// What generated code is printed for: the name of a type.
+/// The environment variable that names the type to print.
 const VARIABLE: &str = "AKT_DUMP";
 
-/// Gives out what an attribute has made of an item, and prints it if it is wanted.
+/// Returns the expansion, and prints it if `AKT_DUMP` names the item.
 ///
-/// The code asks for the variable as well: so cargo knows that it is to be built anew when that changes. Not that of akt, which would
-/// be built anew with all that use it.
-#[allow(clippy::print_stderr, reason = "cargo shows it between its own lines")]
+/// An `option_env!` is appended so that Cargo rebuilds the crate when the variable changes. akt
+/// itself is exempt, because rebuilding it would rebuild all of its dependents.
+#[allow(clippy::print_stderr, reason = "Cargo forwards stderr to the user")]
 pub(crate) fn dumped(attribute: &str, item: &TokenStream, made: TokenStream) -> TokenStream {
     let wanted = env::var(VARIABLE).unwrap_or_default();
     if !wanted.is_empty()
@@ -33,7 +33,7 @@ pub(crate) fn dumped(attribute: &str, item: &TokenStream, made: TokenStream) -> 
     made.into_iter().chain(asks).collect()
 }
 
-/// The code as rustfmt has it; as it is where there is none.
+/// Formats the code with rustfmt, or returns it unchanged if that fails.
 fn formatted(code: String) -> String {
     let run = || {
         let mut rustfmt = Command::new(env::var_os("RUSTFMT").unwrap_or_else(|| "rustfmt".into()))
@@ -42,7 +42,8 @@ fn formatted(code: String) -> String {
             .stdout(Stdio::piped())
             .stderr(Stdio::null())
             .spawn()?;
-        // It reads all of its input before it writes, and the pipe is closed behind it.
+        // rustfmt reads all input before writing, so this cannot deadlock. Dropping `input` closes
+        // the pipe.
         if let Some(mut input) = rustfmt.stdin.take() {
             input.write_all(code.as_bytes())?;
         }

@@ -1,19 +1,19 @@
-//! The attributes of akt: each is one call into `akt-codegen`, which does the work and is tested there.
+//! The procedural macros of akt. Each is a thin wrapper around `akt-codegen`.
 //!
-//! Use them through the crate `akt`, which exports them beside the types that the generated code needs.
+//! Use them through the `akt` crate, which also provides the types that the generated code needs.
 //!
-//! | on | attribute | makes |
+//! | Item | Macro | Defines |
 //! |---|---|---|
-//! | a struct or an enum | [`macro@actor`] | an actor and its reference |
-//! | a struct or an enum | [`macro@grain`] | an actor that lives where the cluster wants it, found by a key |
-//! | an `impl` block | [`macro@handlers`] | the messages, and the methods of the reference |
-//! | a trait | [`macro@protocol`] | what several actors can be asked alike, and a reference for it |
-//! | a struct or an enum | [`macro@message`] | a type that can travel between nodes |
-//! | a struct | [`macro@GrainKey`] | a type that grains are found by |
-//! | `async fn main` | [`macro@main`] | an ordinary `main` that runs it |
+//! | struct or enum | [`macro@actor`] | An actor and its reference type |
+//! | struct or enum | [`macro@grain`] | A virtual actor, addressed by key |
+//! | `impl` block | [`macro@handlers`] | An actor's messages and reference methods |
+//! | trait | [`macro@protocol`] | An interface that several actors can implement |
+//! | struct or enum | [`macro@message`] | A type that can be sent between nodes |
+//! | struct | [`macro@GrainKey`] | A grain key |
+//! | `async fn main` | [`macro@main`] | A `main` function that starts the runtime |
 //!
-//! Errors have a code, `AKT0012`, and the text to write instead. `AKT_DUMP=Account cargo build` prints the code that is generated
-//! for `Account`.
+//! Each error has a code, such as `AKT0012`, which `akt::docs::errors` explains. To print the code
+//! generated for `Account`, run `AKT_DUMP=Account cargo build`.
 #![forbid(unsafe_code)]
 
 mod dump;
@@ -22,25 +22,30 @@ use proc_macro::TokenStream;
 
 use dump::dumped;
 
-/// Makes a struct an actor, and declares its reference.
+/// Declares a struct or an enum as an actor and generates its reference type.
 ///
-/// The struct stays as it is. Beside it appears `{Struct}Ref`, with the struct's visibility and documentation: a small
-/// value that is cloned, compared and sent at will. Its methods come from [`macro@handlers`].
+/// The item is unchanged. The macro adds `{Name}Ref`, a handle with the same visibility and
+/// documentation that is cheap to clone, compare and send. [`macro@handlers`] generates its
+/// methods.
 ///
-/// | option | default | meaning |
+/// # Options
+///
+/// | Option | Default | Description |
 /// |---|---|---|
-/// | `remote` | off | references travel between nodes; every public handler's types must be able to |
-/// | `name = "bank.Account"` | `package.Struct` | identity between nodes; keep it when the struct is renamed |
-/// | `mailbox = …` | `unbounded` | how many messages wait and in which order, see below |
-/// | `states(Locked, Open)` | none | the states of its behaviours, see below |
-/// | `stash = 100` | `limits::STASH` | how many messages may wait in the stash, 1 at least |
-/// | `passivate = "5m"` | never | it leaves memory when it has handled no message for so long: `ms`, `s`, `m` or `h`; `after(1000)`: when it has handled so many messages |
-/// | `requires(Database, Cache)` | nothing | the types of which its spawn has to give it a value each |
-/// | `reentrancy = all` | makes no requests | what it does with other messages while a request of its own is in flight: `all`, it handles them; `exclusive`, they wait |
-/// | `in_flight = 32` | `limits::IN_FLIGHT` | how many requests, pipes and later answers may be in flight at once, 1 at least |
-/// | `fails = WorkerError` | none | the error that it fails with, for its decider |
-/// | `max_future = 1024` | any | how many bytes the future of each async handler may have; a larger one is a compile error, of an actor with generics a panic of the first spawn |
-/// | `crate = path` | `::akt` | where akt is, when it was renamed |
+/// | `remote` | off | Allows calls from other nodes. The types of all public handlers must be serializable. |
+/// | `name = "bank.Account"` | `package.Struct` | The wire name. Keep it when renaming the type. |
+/// | `mailbox = …` | `unbounded` | The capacity and ordering of the [mailbox](#mailboxes). |
+/// | `states(Locked, Open)` | none | The states for [behaviors](#behaviors). |
+/// | `stash = 100` | `limits::STASH` | The capacity of the stash, at least 1. |
+/// | `passivate = "5m"` | never | Passivates the actor after this idle time (`ms`, `s`, `m` or `h`), or with `after(1000)` after that many messages. |
+/// | `requires(Database, Cache)` | none | Dependencies that must be supplied at spawn. |
+/// | `reentrancy = all` | off | Allows the actor to make requests. While one is in flight, `all` handles other messages and `exclusive` defers them. |
+/// | `in_flight = 32` | `limits::IN_FLIGHT` | The limit on concurrent requests, pipes and deferred replies, at least 1. |
+/// | `fails = WorkerError` | none | The failure type passed to the supervision decider. |
+/// | `max_future = 1024` | unlimited | The size limit for each async handler's future, in bytes. Exceeding it is a compile error, or for a generic actor a panic at the first spawn. |
+/// | `crate = path` | `::akt` | The path to akt, if it is renamed or re-exported. |
+///
+/// # Examples
 ///
 /// ```
 /// # use akt::prelude::*;
@@ -52,29 +57,41 @@ use dump::dumped;
 /// # #[handlers] impl Account {}
 /// ```
 ///
-/// Other nodes know an actor by `name` alone. Two structs of one package that are called the same, in different modules, need
-/// different ones: in one system, the second of them does not start under a name, and the error says so.
+/// # Names and generics
 ///
-/// An actor may have type and const parameters, with the bounds of its `impl` block; type parameters are `Send` and
-/// `'static`. It has no lifetime parameters, because it outlives the code that spawns it. Between nodes each concrete type is called
-/// by its parameters as well, `bank.Shelf<Vec<u8>>`, without their modules: so these are not renamed while nodes of both versions run.
-/// Each of its fields is `Send` and `'static` by itself: what is made of raw pointers, and may move between threads all the
-/// same, lies in a type of its own that says so.
+/// Other nodes identify an actor type only by `name`. Two types with the same identifier in
+/// different modules of a package need distinct names. Otherwise, spawning a named actor of the
+/// second type in the same system fails.
+///
+/// An actor can have type and const parameters, with the same bounds as its `impl` block. Type
+/// parameters must be `Send + 'static`, and lifetime parameters are not allowed. The wire name
+/// includes the generic arguments without their module paths, as in `bank.Shelf<Vec<u8>>`, so do
+/// not rename those types during a rolling upgrade.
+///
+/// Every field must be `Send + 'static`. Wrap a raw pointer that is safe to send in a type that
+/// implements `Send`.
 ///
 /// # Mailboxes
 ///
-/// | mailbox | holds | gives out |
+/// | Mailbox | Capacity | Order |
 /// |---|---|---|
-/// | `unbounded`, `segmented` | any number of messages, in segments that are given back as they empty | in the order of arrival |
-/// | `bounded(1024)`, `bounded(limits::ROOM)` | so many at most; any capacity here may be a constant expression | in the order of arrival |
-/// | `bounded(1024, drop_oldest)` | the same; one more takes the place of the oldest. `drop_newest` drops it instead, `reject` refuses it, `backpressure` is the default: `tell` is refused, `send` and asks wait | in the order of arrival |
-/// | `priority`, `priority(1024)` | any number, or so many at most | the most urgent first, equals in the order of arrival; `priority(unstable)` and `priority(1024, unstable)` keep no order among equals |
-/// | `fair`, `fair(1024)` | any number, or so many of each sender | one of each sender in turn |
+/// | `unbounded`, `segmented` | Unlimited; empty segments are released | FIFO |
+/// | `bounded(1024)`, `bounded(1024, drop_oldest)` | Fixed | FIFO |
+/// | `priority`, `priority(1024)` | Unlimited or fixed | Highest priority first, then FIFO |
+/// | `fair`, `fair(1024)` | Unlimited, or fixed per sender | Round-robin across senders |
 ///
-/// # Behaviours
+/// A capacity can be any constant expression. `priority(unstable)` and `priority(1024, unstable)`
+/// do not preserve the order of messages with equal priority.
 ///
-/// An actor whose handlers are not always there declares states, 2 to 64 of them. They become an enum, `DoorState` for
-/// `Door`, with the struct's visibility; the actor begins in the first one. A handler says in which states it is there.
+/// The second argument of `bounded` sets the overflow policy. With the default, `backpressure`, a
+/// `tell` to a full mailbox fails, while `send` and asks wait for capacity. `reject` refuses the
+/// new message, `drop_newest` drops it, and `drop_oldest` drops the oldest queued message.
+///
+/// # Behaviors
+///
+/// An actor can declare 2 to 64 states and enable handlers in only some of them. The states become
+/// an enum with the actor's visibility, such as `DoorState` for `Door`. The actor starts in the
+/// first state.
 ///
 /// ```
 /// use akt::prelude::*;
@@ -94,7 +111,7 @@ use dump::dumped;
 ///         }
 ///     }
 ///
-///     /// Who comes while the door is locked waits in the stash.
+///     /// Calls are stashed while the door is locked.
 ///     #[handler(in = Open)]
 ///     pub fn enter(&mut self, who: String) -> usize {
 ///         self.inside.push(who);
@@ -118,18 +135,22 @@ pub fn actor(args: TokenStream, item: TokenStream) -> TokenStream {
     dumped("actor", &item, made.into())
 }
 
-/// Makes a struct a grain: an actor that is found by its key, and lives while it is used.
+/// Declares a grain: a virtual actor that is addressed by key and activated on demand.
 ///
-/// The same as [`macro@actor`] with `remote`, and the runtime makes the value with `Default`: load state in
-/// `#[on(start)]`.
+/// A grain is like an [`macro@actor`] with `remote`, except that the runtime creates it with
+/// `Default`. Load its state in `#[on(start)]`.
 ///
-/// | option | default | meaning |
+/// # Options
+///
+/// | Option | Default | Description |
 /// |---|---|---|
-/// | `key = AccountId` | needed | the type of the key: an integer, a `String`, a tuple, or a [`macro@GrainKey`] |
-/// | `idle = "5m"` | the runtime's | how long it stays in memory without messages: `ms`, `s`, `m` or `h` |
-/// | `name = "bank.Account"` | `package.Struct` | identity between nodes |
-/// | `mailbox`, `stash`, `states`, `reentrancy`, `in_flight`, `max_future`, `fails` | as for [`macro@actor`] | as for [`macro@actor`] |
-/// | `crate = path` | `::akt` | where akt is, when it was renamed |
+/// | `key = AccountId` | required | The key type: an integer, a `String`, a tuple or a [`macro@GrainKey`]. |
+/// | `idle = "5m"` | `limits::GRAIN_IDLE` | The idle time before passivation (`ms`, `s`, `m` or `h`). |
+/// | `name = "bank.Account"` | `package.Struct` | The wire name. Keep it when renaming the type. |
+/// | `mailbox`, `stash`, `states`, `reentrancy`, `in_flight`, `max_future`, `fails` | | See [`macro@actor`]. |
+/// | `crate = path` | `::akt` | The path to akt, if it is renamed or re-exported. |
+///
+/// # Examples
 ///
 /// ```
 /// # use akt::prelude::*;
@@ -138,7 +159,7 @@ pub fn actor(args: TokenStream, item: TokenStream) -> TokenStream {
 /// pub struct Account { balance: u64 }
 /// # #[handlers] impl Account {}
 ///
-/// /// Each node starts the service that runs grains. Before, calls fail with `NotSent(NoGrains)`.
+/// /// Starts the grain service on this node. Until then, calls fail with `NotSent(NoGrains)`.
 /// async fn start(system: &ActorSystem) -> Result<Grains, Box<dyn std::error::Error>> {
 ///     let identity = Identity::development("a phrase")?;
 ///     let remote = Remote::builder().identity(identity).start(system).await?;
@@ -152,40 +173,45 @@ pub fn grain(args: TokenStream, item: TokenStream) -> TokenStream {
     dumped("grain", &item, made.into())
 }
 
-/// Makes methods of an actor answer messages.
+/// Declares an actor's message handlers and lifecycle hooks.
 ///
-/// The block stays as it is, so that handlers are tested as ordinary methods. The reference gets a method for each
-/// handler, with its documentation and visibility, that returns the call: `.await` it for the answer, or `.tell()` it.
+/// The methods are unchanged, so tests can call them directly. For each handler, the actor's
+/// reference gets a method with the same documentation and visibility. It returns a call: use
+/// `.await` to wait for the reply, or `.tell()` to send it without waiting.
 ///
-/// | on a method | meaning |
+/// # Attributes and options
+///
+/// | Method attribute | Description |
 /// |---|---|
-/// | `#[handler]` | a message calls it; `pub` ones can be called from other nodes when the actor is `remote` |
-/// | `#[handler(message)]` | the same, and the actor accepts the type of its one argument as an open message |
-/// | `#[on(start)]`, `#[on(stop)]` | called before the first and after the last message |
-/// | `#[on(started)]` | called when the start hook is through and others can find the actor, before its first message; again after each restart. It may take as long as a start hook, and what it fails with is a failure of the actor |
-/// | `#[on(restart)]` | called on a state that is given up for a fresh one, also after a panic |
-/// | `#[on(passivate)]` | called before the actor leaves memory because it was idle; after it comes `stop` |
-/// | `#[on(state_change)]` | called with the state that was left, before the next message |
-/// | `#[on(terminated)]` | called when a watched actor has ended |
+/// | `#[handler]` | Handles a message. Other nodes can call the `pub` handlers of a `remote` actor. |
+/// | `#[handler(message)]` | Also accepts its single argument as a standalone message, dispatched by type. |
+/// | `#[on(start)]`, `#[on(stop)]` | Run before the first message and after the last. |
+/// | `#[on(started)]` | Runs after `start`, once the actor can be looked up and before its first message, and again after each restart. The start timeout applies, and an error fails the actor. |
+/// | `#[on(restart)]` | Runs on the old instance before a restart replaces it, even after a panic. |
+/// | `#[on(passivate)]` | Runs before passivation, followed by `stop`. |
+/// | `#[on(state_change)]` | Receives the previous state, before the next message. |
+/// | `#[on(terminated)]` | Runs when a watched actor terminates. |
 ///
-/// | in `#[handler(…)]` | default | meaning |
+/// | `#[handler(…)]` option | Default | Description |
 /// |---|---|---|
-/// | `in = Locked`, `in(Locked, Open)` | every state | the handler is there in these states of the actor only |
-/// | `otherwise = …` | `stash` | what becomes of its messages in the other states: `stash` keeps them until the state changes, `reject` tells the asker, `dead_letter` makes them dead letters; only with `in` |
-/// | `blocking` | off | it runs on a thread that may block; not for an async one, which waits without a thread |
-/// | `reentrant` | off | it is there also while the actor waits for an exclusive request of its own |
-/// | `priority = 3` | 0 | 0 to 255: how urgent its messages are, of an actor that is declared with a priority mailbox; more is sooner |
-/// | `timeout = "5s"` | none | how long an ask for it waits, also by the reference of a protocol, and on other nodes; `.timeout(…)` at the call replaces it |
-/// | `boxed` | off | its future has memory of its own, for which `max_future` is no limit; for a large one that is rarely needed |
-/// | `local` | off | other nodes cannot call it, and its types need not travel |
-/// | `name = "add"` | the method's name | what it is called between nodes |
-/// | `alias = "add"`, `alias("add", "plus")` | none | what it was called before: callers of an earlier version still find it. On nodes that know only the earlier name it is found by a lookup; calls of grains, and by references that came in a message, have the present name |
-/// | `id = 7` | from the name | the number that it has between nodes |
-/// | `idempotent` | off | handling a message twice does no harm: an ask is sent again, once, when its connection is lost before the answer; it may then come behind later messages |
+/// | `in = Locked`, `in(Locked, Open)` | all states | Enables the handler only in these states. |
+/// | `otherwise = …` | `stash` | The policy in other states: `stash` until the state changes, `reject` with an error, or `dead_letter`. Requires `in`. |
+/// | `blocking` | off | Runs a synchronous handler on a thread that may block. |
+/// | `reentrant` | off | Keeps the handler enabled during an exclusive request. |
+/// | `priority = 3` | 0 | From 0 to 255; higher runs first. Requires a priority mailbox. |
+/// | `timeout = "5s"` | none | The default ask timeout, including for protocol and remote calls. `.timeout(…)` on the call overrides it. |
+/// | `boxed` | off | Boxes the future and exempts it from `max_future`. Suits large, rarely used futures. |
+/// | `local` | off | Disallows remote calls, so the types need not be serializable. |
+/// | `name = "add"` | method name | The wire name. |
+/// | `alias = "add"`, `alias("add", "plus")` | none | Former wire names, which older callers can still use. A reference from a lookup also uses them to call older nodes. Grain calls and references received in messages use only the current name. |
+/// | `id = 7` | hash of the name | The wire ID. |
+/// | `idempotent` | off | Retries an ask once if the connection is lost before the reply. The message may be handled twice, or after later messages. |
 ///
-/// | option | default | meaning |
+/// | `#[handlers(…)]` option | Default | Description |
 /// |---|---|---|
-/// | `crate = path` | `::akt` | where akt is, when it was renamed |
+/// | `crate = path` | `::akt` | The path to akt, if it is renamed or re-exported. |
+///
+/// # Examples
 ///
 /// ```
 /// # use akt::prelude::*;
@@ -215,34 +241,36 @@ pub fn grain(args: TokenStream, item: TokenStream) -> TokenStream {
 /// }
 /// ```
 ///
-/// The block names the protocols of the actor, if it has some: `#[handlers(Ledger, bank::Audit)]`. Every method of a
-/// [`macro@protocol`] has its handler then, of the same name, types and answer.
+/// # Signatures
 ///
-/// An actor has one such block, with all of its handlers and hooks, since together they are its protocol. Methods that are
-/// neither may also stand in ordinary blocks.
+/// All handlers and hooks of an actor must be in one block. Other methods can be in any `impl`
+/// block. To implement protocols, list them: `#[handlers(Ledger, bank::Audit)]`. Each
+/// [`macro@protocol`] method needs a handler with the same name, argument types and reply type.
 ///
-/// A handler takes `&mut self` or `&self` and its arguments, see below. One argument may be the context, `&mut Ctx`, `&Ctx` or
-/// `&mut Ctx<Self>`, which is not sent; when its type has another name, mark it with `#[ctx]`. A handler without
-/// `async` makes no future.
+/// A handler takes `&mut self` or `&self`, followed by its arguments. One argument can be the
+/// context (`&mut Ctx`, `&Ctx` or `&mut Ctx<Self>`), which the runtime supplies. Mark it `#[ctx]`
+/// if its type is an alias. A synchronous handler runs without creating a future.
 ///
-/// Of a handler that returns a `Result`, the caller gets the error as `AskError::Handler`. It is known by that name, as in
-/// `io::Result<u64>`: what an alias of another name stands for, no macro sees. So of a handler that returns a `Booked<u64>`, where
-/// `type Booked<T> = Result<T, Short>`, the answer is the `Result` itself, and its caller writes `.await??`.
+/// If a handler returns a `Result`, the caller receives the error as `AskError::Handler`. The macro
+/// recognizes `Result` by name, as in `io::Result<u64>`, and cannot resolve other aliases. Given
+/// `type Booked<T> = Result<T, Short>`, a handler that returns `Booked<u64>` replies with the whole
+/// `Result`, and the caller writes `.await??`.
 ///
 /// # Arguments
 ///
-/// | argument | callers give | the handler has |
+/// | Argument | The caller passes | The handler receives |
 /// |---|---|---|
-/// | `amount: u64` | a `u64` | the value |
-/// | `name: &str`, `bytes: &[u8]` | a `String` or a loan of any text, a `Vec<u8>` or a loan of any bytes | a loan, also while it awaits; of a message from another node it lies in the frame |
-/// | `rows: &Archived<Rows>` | a `&Rows`, or a `View<Rows>` | the message as it lies in its bytes, which nobody reads as a whole |
-/// | `rows: View<Rows>` | a `View<Rows>`, made by `View::new(&rows)?` | the same, to be kept or handed on |
+/// | `amount: u64` | A `u64` | The value |
+/// | `name: &str`, `bytes: &[u8]` | A `String` or `Vec<u8>`, or a borrowed string or bytes | A borrow that is valid across `.await`. For a remote call, it points into the received frame. |
+/// | `rows: &Archived<Rows>` | A `&Rows` or a `View<Rows>` | Zero-copy access to the serialized value |
+/// | `rows: View<Rows>` | The result of `View::new(&rows)?` | A zero-copy view that can be stored or forwarded |
 ///
-/// Of what is read in place, `.to_native()` gives a number and `.as_str()` a text; `rows.to_value()?` of a `View<Rows>` gives it all.
+/// Read archived numbers with `.to_native()` and strings with `.as_str()`. To deserialize a whole
+/// `View`, call `.to_value()?`.
 ///
-/// Between nodes, arguments are known by their names, as the fields of a message are: two of one type may change places.
-/// `#[rename_from = "sum"]` on one says what it was called before, and `#[default(1)]` what callers are taken to mean that do not know
-/// it yet: nodes of an earlier version. `#[redact]` keeps its value out of spans and logs.
+/// Remote calls match arguments by name, so arguments can be reordered between versions.
+/// `#[rename_from = "sum"]` declares a former name, and `#[default(1)]` supplies a value when an
+/// older node omits the argument. `#[redact]` keeps the value out of spans and logs.
 ///
 /// ```
 /// use akt::prelude::*;
@@ -269,17 +297,18 @@ pub fn grain(args: TokenStream, item: TokenStream) -> TokenStream {
 /// # Ok(()) }
 /// ```
 ///
-/// # Answering later
+/// # Deferred replies
 ///
-/// While a handler runs, async or not, the actor handles no other message. Two kinds of handlers answer when it has gone
-/// on:
+/// An actor handles no other message while a handler runs, even if the handler is async. There are
+/// two ways to reply after the handler returns:
 ///
-/// - One that takes the reply, an argument of type `Reply<T>` or `Reply<T, E>`, which is not sent. It returns nothing;
-///   the reply may be kept, handed on, and answered from anywhere. The ask fails when it is dropped. The type is known by
-///   its name, so a generic type of the user's own should have another one.
-/// - One that returns `impl Future<Output = T> + Send + 'static`. The body runs with `&mut self`; the future owns what it
-///   needs, runs beside the actor, and what it gives is the answer. It is dropped when the actor ends or is restarted; its
-///   panic is one of the ask, and not of the actor.
+/// - Take a `Reply<T>` or `Reply<T, E>` argument, which the runtime supplies, and return nothing.
+///   The `Reply` can be stored, forwarded and completed from anywhere. Dropping it fails the ask.
+///   The macro recognizes the type by name, so avoid naming your own generic type `Reply`.
+///
+/// - Return `impl Future<Output = T> + Send + 'static`. The handler's body has `&mut self`. The
+///   future then runs concurrently with the actor, and its output is the reply. It is dropped when
+///   the actor stops or restarts. A panic in the future fails the ask, but not the actor.
 ///
 /// ```
 /// use std::future::Future;
@@ -294,7 +323,7 @@ pub fn grain(args: TokenStream, item: TokenStream) -> TokenStream {
 ///
 /// #[handlers]
 /// impl Desk {
-///     /// Answered by [`Desk::call`].
+///     /// [`Desk::call`] sends the reply.
 ///     #[handler]
 ///     fn next(&mut self, reply: Reply<u64>) {
 ///         self.waiting.push(reply);
@@ -308,7 +337,7 @@ pub fn grain(args: TokenStream, item: TokenStream) -> TokenStream {
 ///         }
 ///     }
 ///
-///     /// The actor goes on while the future runs.
+///     /// The actor handles other messages while the future runs.
 ///     #[handler]
 ///     fn report(&mut self) -> impl Future<Output = String> + Send + 'static {
 ///         let served = self.served;
@@ -332,18 +361,22 @@ pub fn handlers(args: TokenStream, item: TokenStream) -> TokenStream {
     dumped("handlers", &item, made.into())
 }
 
-/// Makes a trait a protocol: what can be asked of an actor, without the actor.
+/// Declares a protocol: an interface that several actors can implement.
 ///
-/// The trait stays as it is, and nobody implements it as a trait: an actor does by `#[handlers(Ledger)]`, and there may be
-/// any number of such actors. Beside the trait appears `{Trait}Ref`, with the trait's visibility and documentation: a
-/// reference to one of them, whichever it is, that has the methods of the protocol and no others. Of an actor's own
-/// reference it is made by `narrow()`, or by `LedgerRef::from(account)`.
+/// An actor implements it with `#[handlers(Ledger)]`, not with a trait impl. The macro adds
+/// `{Trait}Ref`, with the trait's visibility and documentation, which refers to any such actor and
+/// exposes only the protocol's methods. Create one from an actor reference with `narrow()` or
+/// `LedgerRef::from(account)`.
 ///
-/// | option | default | meaning |
+/// # Options
+///
+/// | Option | Default | Description |
 /// |---|---|---|
-/// | `remote` | off | other nodes can call actors by it, and `LedgerRef` can be in messages; every type of its methods must be able to travel |
-/// | `name = "bank.Ledger"` | `package.Trait` | its identity between nodes; keep it when the trait is renamed |
-/// | `crate = path` | `::akt` | where akt is, when it was renamed |
+/// | `remote` | off | Allows remote calls through the protocol, and `LedgerRef` in messages. All argument and reply types must be serializable. |
+/// | `name = "bank.Ledger"` | `package.Trait` | The wire name. Keep it when renaming the trait. |
+/// | `crate = path` | `::akt` | The path to akt, if it is renamed or re-exported. |
+///
+/// # Examples
 ///
 /// ```
 /// use akt::prelude::*;
@@ -351,7 +384,7 @@ pub fn handlers(args: TokenStream, item: TokenStream) -> TokenStream {
 /// #[derive(Debug, PartialEq)]
 /// pub struct Short;
 ///
-/// /// Where money is booked.
+/// /// Records transactions.
 /// #[protocol]
 /// pub trait Ledger {
 ///     /// Adds money and returns the balance.
@@ -375,7 +408,7 @@ pub fn handlers(args: TokenStream, item: TokenStream) -> TokenStream {
 ///     }
 /// }
 ///
-/// /// In a test, any small actor stands in for a ledger.
+/// /// A fake ledger for tests.
 /// #[actor]
 /// pub struct Empty;
 ///
@@ -405,46 +438,49 @@ pub fn handlers(args: TokenStream, item: TokenStream) -> TokenStream {
 /// # Ok(()) }
 /// ```
 ///
-/// A method takes `&self` and owned arguments, and says what is answered: it has no body, is not `async` and has no
-/// generics. How it is handled is up to the actor: by a sync or an async handler, with a context, later, in some states
-/// only. The names of the arguments may differ there; what is `#[redact]`ed here is kept out of spans and logs in each actor that
-/// implements the protocol. The trait has no generics and no supertraits; an actor that promises
-/// more names several protocols.
+/// # Methods
 ///
-/// The actor may be in another crate, and protocols are imported like traits; what `use bank::Ledger` brings is all that
-/// `#[handlers(Ledger)]` needs.
+/// A method takes `&self` and declares its arguments and reply type. It cannot have a body, be
+/// `async` or be generic. Each actor chooses how to handle it: the handler can be async, take a
+/// context, defer its reply, be limited to some states, and rename the arguments. `#[redact]` on a
+/// protocol argument applies to every implementer.
 ///
-/// # Facets of an actor
+/// The trait cannot have generics or supertraits, but an actor can implement several protocols. To
+/// implement a protocol from another module or crate, import the trait: `use bank::Ledger`.
 ///
-/// Each protocol of an actor is a facet of it: a side by which it can be called, and nothing else can be done to it. Whoever has
-/// the actor's own reference chooses by `narrow()` what others get. `dyn Ledger` stands for the facet where no reference is at
-/// hand yet, and no type of an actor is needed:
+/// # Facets
 ///
-/// | call | gives |
+/// Each protocol is a facet of the actor: its reference permits those calls and nothing else. Use
+/// `narrow()` to limit what other code can do with an actor. The type `dyn Ledger` names the facet
+/// in APIs that would otherwise need the actor's type:
+///
+/// | Call | Result |
 /// |---|---|
-/// | `system.find::<dyn Ledger>("till")` | the `LedgerRef` of the actor of that name, if it implements the protocol |
-/// | `remote.lookup::<dyn Ledger>(addr, "till")` | the same on another node, for a `remote` protocol |
-/// | `kit.mock::<dyn Ledger>()` | a `LedgerRef` that a test answers |
-/// | `SchemaLock::new().protocol::<dyn Ledger>()` | the ids and types of a `remote` protocol, compared with a file |
+/// | `system.find::<dyn Ledger>("till")` | A `LedgerRef`, if the named actor implements the protocol |
+/// | `remote.lookup::<dyn Ledger>(addr, "till")` | The same on another node, for a `remote` protocol |
+/// | `kit.mock::<dyn Ledger>()` | A mock whose replies the test supplies |
+/// | `SchemaLock::new().protocol::<dyn Ledger>()` | A check of a `remote` protocol's IDs and types against a file |
 ///
-/// # Between nodes
+/// # Remoting
 ///
-/// A program that has the crate with a `remote` protocol calls any actor of another node that implements it, and sends and gets
-/// `LedgerRef`s in messages. The actor may be `remote` itself or not: if it is not, its remote protocols are all that other nodes
-/// can call, and they cannot end it.
+/// A program needs only the definition of a `remote` protocol to call its implementers on other
+/// nodes and to exchange `LedgerRef`s in messages. If the actor is not itself `remote`, other nodes
+/// can call only its remote protocols and cannot stop it.
 ///
-/// Messages have the types and the names of arguments that the protocol declares, whatever they are called in the actor. A
-/// method is known by the names of the protocol and of itself, so an actor may have several protocols with methods of one name,
-/// which its one handler answers. One that is renamed says what it was called, `#[handler(alias = "book")]`, or keeps its name
-/// between nodes, `#[handler(name = "book")]`. Nodes with different versions of the crate understand each other as for
-/// [`macro@handlers`]: new methods harm nobody, and `#[default(1)]` on an argument is what callers mean that do not know it yet.
+/// Remote calls use the argument names and types that the protocol declares. A method's ID is
+/// derived from the protocol name and the method name, so one handler can serve methods of the same
+/// name in several protocols. When renaming a method, declare the former name with
+/// `#[handler(alias = "book")]`, or keep the wire name with `#[handler(name = "book")]`.
+///
+/// Schema evolution works as for [`macro@handlers`]: adding a method is backward compatible, and
+/// `#[default(1)]` supplies an argument that older callers omit.
 ///
 /// ```
 /// # use akt::prelude::*;
 /// #[protocol(remote, name = "bank.Ledger")]
 /// pub trait Ledger {
 ///     fn post(&self, amount: u64, #[default(1)] times: u32) -> u64;
-///     /// Wherever the other one is.
+///     /// `other` can be on any node.
 ///     fn merge(&self, other: LedgerRef) -> u64;
 /// }
 /// ```
@@ -454,39 +490,44 @@ pub fn protocol(args: TokenStream, item: TokenStream) -> TokenStream {
     dumped("protocol", &item, made.into())
 }
 
-/// What `#[handlers(Ledger)]` calls by way of the protocol, which knows its methods. Not API.
+/// Implements a protocol for `#[handlers(Ledger)]`. Not public API.
 #[doc(hidden)]
 #[proc_macro]
 pub fn implement(input: TokenStream) -> TokenStream {
     akt_codegen::implement(input.into()).into()
 }
 
-/// Takes an item away once its derives have seen it. Not API.
+/// Removes an item after its derives have run. Not public API.
 #[doc(hidden)]
 #[proc_macro_attribute]
 pub fn for_derives(_args: TokenStream, _item: TokenStream) -> TokenStream {
     TokenStream::new()
 }
 
-/// Makes a type one that travels between nodes, in arguments and replies, or as an open message.
+/// Makes a type serializable, for use as an argument, a reply or a standalone message.
 ///
-/// | option | default | meaning |
+/// # Options
+///
+/// | Option | Default | Description |
 /// |---|---|---|
-/// | `name = "bank.Transfer"` | `package.Type` | identity between nodes |
-/// | `version = 2` | 1 | counted up when a value means something else than before; nodes that know only an earlier version refuse it |
-/// | `from(TransferV1)` | none | the version just before, from which a value is made by `From`; it has the same `name` and is a `part` |
-/// | `part` | off | it only occurs in other types, and is no open message by itself |
-/// | `codec = json`, `cbor` | rkyv | who writes its bytes: of a type with serde's traits, with the feature of that name; or a type of yours with `akt::wire::MessageCodec` |
-/// | `crate = path` | `::akt` | where akt is, when it was renamed |
+/// | `name = "bank.Transfer"` | `package.Type` | The wire name. |
+/// | `version = 2` | 1 | Increment it when the meaning of a value changes. Nodes with an older version reject the value. |
+/// | `from(TransferV1)` | none | The preceding version, converted with `From`. Give that type the same `name` and mark it `part`. |
+/// | `part` | off | The type is used only inside other types, not as a standalone message. |
+/// | `codec = json`, `cbor` | rkyv | The serialization format. `json` and `cbor` need serde's traits and the feature of that name. Also accepts a type that implements `akt::wire::MessageCodec`. |
+/// | `crate = path` | `::akt` | The path to akt, if it is renamed or re-exported. |
 ///
-/// | on a field or a variant | meaning |
+/// | Attribute | Description |
 /// |---|---|
-/// | `#[default]`, `#[default(5)]` | its value if the sender does not know it yet; an `Option` is `None` without it |
-/// | `#[rename_from = "sum"]`, `#[rename_from("sum", "value")]` | what it was called before; nodes of both versions find it |
-/// | `#[rkyv(omit_bounds)]` | of two messages with type parameters that hold each other, one has it at the field with the other; otherwise rustc tells of an overflow (E0275) |
+/// | `#[default]`, `#[default(5)]` | The value of a field that the sender omits. An `Option` defaults to `None`. |
+/// | `#[rename_from = "sum"]`, `#[rename_from("sum", "value")]` | Former names of a field or variant. Both old and new nodes can decode it. |
+/// | `#[rkyv(omit_bounds)]` | Avoids an overflow (E0275) in mutually recursive generic messages. Put it on one of the recursive fields. |
 ///
-/// `#[message]` stands above `#[derive(…)]`. In the other order derives see these attributes, which are none of theirs:
-/// `#[derive(Default)]` then says that "the `#[default]` attribute may only be used on unit enum variants".
+/// Put `#[message]` above `#[derive(…)]`. Otherwise the derives see these attributes, and
+/// `#[derive(Default)]` fails with "the `#[default]` attribute may only be used on unit enum
+/// variants".
+///
+/// # Examples
 ///
 /// ```
 /// use akt::prelude::*;
@@ -512,36 +553,47 @@ pub fn for_derives(_args: TokenStream, _item: TokenStream) -> TokenStream {
 /// }
 /// ```
 ///
-/// Nodes compare what the types of a call look like. Where that is equal, the bytes of rkyv travel, which are read in place.
-/// Where it is not, values travel with the names of their parts, and what cannot be read so is refused with the reason.
+/// # Schema evolution
 ///
-/// In a rolling upgrade, nodes that read a value of a new `version` are upgraded before those that write it. Until then, who sends it
-/// as an argument gets `AskError::Incompatible`, and nothing was handled. Who is sent it as an answer gets `AskError::Decode`, and the
-/// handler has run. Where all nodes do both, leave the `version`, and take two releases: the first has the new part beside the old one
-/// and fills both, the second drops the old one.
+/// Nodes compare the schemas of each call. If they match, values are sent as rkyv archives and read
+/// in place. If they differ, values are encoded with their field names, and a value that cannot be
+/// decoded is rejected with the reason.
 ///
-/// A message owns its parts, and they mean the same on every machine: no references, no pointers, no functions, no
-/// `usize`. It may hold itself, in a `Box` or a `Vec`; numbers, texts, lists, sets, maps, tuples and options; durations, moments and
-/// addresses; `bytes::Bytes`, and with the feature `uuid` a `uuid::Uuid`. A `PhantomData` costs no bytes, whatever it names.
+/// In a rolling upgrade, upgrade the nodes that read a new `version` before those that write it. If
+/// an old node receives it as an argument, the caller gets `AskError::Incompatible` and the handler
+/// does not run. If an old node receives it as a reply, the ask fails with `AskError::Decode` after
+/// the handler has run. If all nodes both read and write the type, keep `version` and use two
+/// releases: first add the new field and fill in both, then remove the old field.
 ///
-/// A message with `Eq` and `Hash` can be the key of a `HashMap` in another one, and with `Ord` that of a `BTreeMap`: see
-/// `akt::wire::HashKey`.
+/// # Field types
 ///
-/// What a handler borrows as `&Archived<Transfer>` has no name that could be in the way of others. `#[rkyv(archived = ArchivedTransfer)]`
-/// on the message gives it one, for methods; so named, it is a key if `#[rkyv(derive(PartialEq, Eq, Hash))]` says so.
+/// Fields must be owned and platform independent, which excludes references, pointers, functions
+/// and `usize`. Supported types include numbers, strings, lists, sets, maps, tuples, options,
+/// durations, `SystemTime`, network addresses, `bytes::Bytes` and, with the `uuid` feature,
+/// `uuid::Uuid`. A message can contain itself through a `Box` or a `Vec`. `PhantomData` of any type
+/// takes no space.
 ///
-/// References to `remote` actors and to grains are data as well: `pub to: AccountRef`. They lead to the same actor from every
-/// node, and whoever has one may call it.
+/// A field can also be a reference to a `remote` actor or a grain, such as `pub to: AccountRef`. It
+/// refers to the same actor on every node, and any holder can call it.
+///
+/// A message can be a `HashMap` key in another message if it implements `Eq` and `Hash`, or a
+/// `BTreeMap` key if it implements `Ord`. See `akt::wire::HashKey`.
+///
+/// The type behind `Archived<Transfer>` is hidden. To add methods to it, name it with
+/// `#[rkyv(archived = ArchivedTransfer)]`. It then needs `#[rkyv(derive(PartialEq, Eq, Hash))]` to
+/// be a map key.
 #[proc_macro_attribute]
 pub fn message(args: TokenStream, item: TokenStream) -> TokenStream {
     let made = akt_codegen::message(args.into(), item.clone().into());
     dumped("message", &item, made.into())
 }
 
-/// Makes a struct the key of grains.
+/// Derives `GrainKey` for a struct whose fields all implement it.
 ///
-/// The bytes of the key are those of its fields in order, the same on every machine; the text is that of its fields,
-/// joined by `/`. Every field is itself a key.
+/// The key is encoded as its fields in order, identically on every platform. It is displayed as its
+/// fields separated by `/`.
+///
+/// # Examples
 ///
 /// ```
 /// # use akt::prelude::*;
@@ -552,13 +604,15 @@ pub fn message(args: TokenStream, item: TokenStream) -> TokenStream {
 /// }
 /// ```
 ///
-/// `#[grain_key(crate = path)]` says where akt is, when it was renamed.
+/// If akt is renamed or re-exported, set its path with `#[grain_key(crate = path)]`.
 #[proc_macro_derive(GrainKey, attributes(grain_key))]
 pub fn grain_key(item: TokenStream) -> TokenStream {
     akt_codegen::grain_key_derive(item.into()).into()
 }
 
 /// Runs an async `main` on akt's runtime.
+///
+/// # Examples
 ///
 /// ```
 /// use akt::prelude::*;
@@ -574,24 +628,23 @@ pub fn grain_key(item: TokenStream) -> TokenStream {
 /// }
 /// ```
 ///
-/// `#[akt::main(crate = path)]` says where akt is, when it was renamed.
+/// If akt is renamed or re-exported, set its path with `#[akt::main(crate = path)]`.
 #[proc_macro_attribute]
 pub fn main(args: TokenStream, item: TokenStream) -> TokenStream {
     akt_codegen::main(args.into(), item.into()).into()
 }
 
-/// Marks a method that a message calls. [`macro@handlers`] on the `impl` block reads it.
+/// Marks a method as a message handler.
 ///
-/// On its own it is an error that says so.
+/// Valid only inside a [`macro@handlers`] block. See that macro for the options.
 #[proc_macro_attribute]
 pub fn handler(_args: TokenStream, item: TokenStream) -> TokenStream {
     akt_codegen::lone_helper("handler", item.into()).into()
 }
 
-/// Marks a method that the runtime calls at a moment of the actor's life. [`macro@handlers`] on the `impl` block
-/// reads it.
+/// Marks a method as a lifecycle hook.
 ///
-/// On its own it is an error that says so.
+/// Valid only inside a [`macro@handlers`] block. See that macro for the events.
 #[proc_macro_attribute]
 pub fn on(_args: TokenStream, item: TokenStream) -> TokenStream {
     akt_codegen::lone_helper("on", item.into()).into()

@@ -1,4 +1,4 @@
-//! Every number of a diagnostic is shown as users see it, and explained in the manual.
+//! Checks that every error code has a compile-fail test and a section in the error index.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +7,8 @@ use crate::workspace::{File, Violation, Workspace};
 const CODES: &str = "akt-codegen/src/diagnostic/codes.rs";
 const MANUAL: &str = "akt/docs/errors.md";
 
-/// Each code appears in what rustc says of a program. That each has a golden case, the golden tests see to.
+/// Checks that each code appears in a `.stderr` snapshot. The golden tests check their own
+/// coverage.
 fn codes_are_shown(workspace: &Workspace) -> Vec<Violation> {
     let shown: Vec<String> = workspace
         .files
@@ -24,14 +25,11 @@ fn codes_are_shown(workspace: &Workspace) -> Vec<Violation> {
     found
 }
 
-/// Each code has a section with its title, and each section a code.
+/// Checks that codes and sections correspond one to one, with matching titles.
 fn codes_are_explained(workspace: &Workspace) -> Vec<Violation> {
     let codes = codes(workspace);
     let Some(manual) = workspace.get(MANUAL) else {
-        return vec![Violation::of(
-            MANUAL,
-            "the manual of the diagnostics is missing",
-        )];
+        return vec![Violation::of(MANUAL, "the error index is missing")];
     };
     let sections = sections(manual);
     let mut found = Vec::new();
@@ -63,7 +61,7 @@ fn codes_are_explained(workspace: &Workspace) -> Vec<Violation> {
     found
 }
 
-/// Each program that must not compile has its expected text, and each text a program.
+/// Checks that each compile-fail program has a snapshot, and each snapshot a program.
 fn failures_have_texts(workspace: &Workspace) -> Vec<Violation> {
     let mut found = Vec::new();
     for file in workspace
@@ -83,7 +81,7 @@ fn failures_have_texts(workspace: &Workspace) -> Vec<Violation> {
     found
 }
 
-/// Each code with its place and its title. A code stands in quotes, and its title in the next ones.
+/// Returns each code with its location and title, which is the next string literal.
 fn codes(workspace: &Workspace) -> BTreeMap<&str, (&File, usize, &str)> {
     let mut codes = BTreeMap::new();
     let Some(file) = workspace.get(CODES) else {
@@ -106,7 +104,7 @@ fn codes(workspace: &Workspace) -> BTreeMap<&str, (&File, usize, &str)> {
     codes
 }
 
-/// The sections `## AKT0001` of the manual, with their places and texts.
+/// Returns the offset and text of each `## AKT0001` section.
 fn sections(manual: &File) -> BTreeMap<&str, (usize, &str)> {
     let starts = manual.text.match_indices("\n## ").map(|(at, _)| at + 1);
     starts

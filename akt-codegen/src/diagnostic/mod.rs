@@ -1,6 +1,6 @@
-//! Collects what is wrong with the user's code, and turns it into `compile_error!`s: all of them at once.
+//! Collects errors in the user's code and emits them together as `compile_error!` calls.
 //!
-//! A collector that is dropped without being read panics, so that no stage can lose a report on its way out.
+//! Dropping a collector without calling `finish` panics, so errors cannot be lost.
 
 mod codes;
 mod nearest;
@@ -14,18 +14,18 @@ pub(crate) use source::source;
 use proc_macro2::{Span, TokenStream, TokenTree};
 use quote::{ToTokens, quote, quote_spanned};
 
-/// One thing that is wrong: which rule, where, what, and what to write instead.
+/// One error, with its code, location, message and suggested fix.
 struct Report {
     code: &'static Code,
     start: Span,
     end: Span,
     message: String,
     help: String,
-    /// The `cfg`s under which it is wrong at all.
+    /// The `cfg` attributes under which the error applies.
     conditions: TokenStream,
 }
 
-/// The reports of one expansion, in the order in which they were found.
+/// The errors of one expansion, in the order they were found.
 pub(crate) struct Diagnostics {
     reports: Vec<Report>,
     read: bool,
@@ -39,7 +39,7 @@ impl Diagnostics {
         }
     }
 
-    /// Reports at the tokens of `span`; at the attribute itself when `span` has none.
+    /// Reports an error that spans the given tokens, or the attribute if there are none.
     pub(crate) fn report(
         &mut self,
         code: &'static Code,
@@ -61,7 +61,7 @@ impl Diagnostics {
         });
     }
 
-    /// Reports at one span, for places that have no tokens of their own.
+    /// Reports an error at a single span.
     pub(crate) fn report_at(
         &mut self,
         code: &'static Code,
@@ -79,21 +79,21 @@ impl Diagnostics {
         });
     }
 
-    /// How many reports there are: a rule compares it before and after.
+    /// Returns the number of errors so far.
     pub(crate) fn count(&self) -> usize {
         self.reports.len()
     }
 
-    /// Makes all reports but the first `before` depend on these attributes: `#[cfg(…)]` and `#[cfg_attr(…, cfg(…))]`.
+    /// Puts the `cfg` attributes in `conditions` on all errors except the first `before`.
     ///
-    /// A macro does not know what `cfg` removes; rustc decides about the report as it does about the item.
+    /// A macro cannot evaluate `cfg`, so rustc keeps or removes the error along with the item.
     pub(crate) fn only_if(&mut self, before: usize, conditions: &TokenStream) {
         for report in self.reports.iter_mut().skip(before) {
             report.conditions.extend(conditions.clone());
         }
     }
 
-    /// The `compile_error!`s; `None` when nothing is wrong.
+    /// Returns the `compile_error!` calls, or `None` if there are no errors.
     pub(crate) fn finish(mut self) -> Option<TokenStream> {
         self.read = true;
         if self.reports.is_empty() {
@@ -107,15 +107,14 @@ impl Drop for Diagnostics {
     fn drop(&mut self) {
         assert!(
             self.read || std::thread::panicking(),
-            "invariant: every collector of diagnostics is read by finish()"
+            "invariant: `Diagnostics` must be consumed by `finish`"
         );
     }
 }
 
 impl Code {
-    /// What users read of one break of the rule.
-    ///
-    /// rustc indents every line after the first by the width of `error: `, so the text has no indentation of its own.
+    /// Formats an error message. The text is not indented, because rustc indents continuation
+    /// lines.
     pub(crate) fn text(&self, message: &str, help: &str) -> String {
         let anchor = self.id.to_ascii_lowercase();
         format!("{message}\n\nhelp: {help}\nsee:  akt::docs::errors#{anchor}")
@@ -123,7 +122,8 @@ impl Code {
 }
 
 impl Report {
-    /// The first token of the macro call has the first span and the last one the last: rustc underlines all between.
+    /// Gives the first and last tokens the start and end spans, so that rustc underlines the whole
+    /// range.
     fn to_compile_error(&self) -> TokenStream {
         let text = proc_macro2::Literal::string(&self.code.text(&self.message, &self.help));
         let path = quote_spanned!(self.start=> ::core::compile_error!);

@@ -1,6 +1,6 @@
-//! Finds the name that the user probably meant.
+//! Spelling suggestions.
 
-/// The known name that is closest to `written`, when it is close enough to be a slip.
+/// Returns the known name closest to `written`, if the difference is likely to be a typo.
 pub(crate) fn nearest<'a>(written: &str, known: &[&'a str]) -> Option<&'a str> {
     let limit = (written.chars().count() / 3).max(1);
     known
@@ -12,7 +12,7 @@ pub(crate) fn nearest<'a>(written: &str, known: &[&'a str]) -> Option<&'a str> {
         .map(|(_, name)| name)
 }
 
-/// The number of letters to insert, remove, replace or swap with the next one (optimal string alignment).
+/// Returns the edit distance, counting adjacent transpositions (optimal string alignment).
 fn distance(left: &str, right: &str) -> usize {
     let left: Vec<char> = left.to_lowercase().chars().collect();
     let right: Vec<char> = right.to_lowercase().chars().collect();

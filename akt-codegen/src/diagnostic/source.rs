@@ -1,9 +1,9 @@
-//! Writes tokens as a person would, for the `help: write …` lines.
+//! Formats tokens for use in diagnostics.
 
 use proc_macro2::{Delimiter, Spacing, TokenStream, TokenTree};
 use quote::ToTokens;
 
-/// The tokens as source text. Only spaces are decided here; the words are the user's.
+/// Returns the tokens as source text with conventional spacing.
 pub(crate) fn source(tokens: &dyn ToTokens) -> String {
     let mut text = String::new();
     write(tokens.to_token_stream(), &mut text);

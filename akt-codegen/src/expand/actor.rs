@@ -1,4 +1,4 @@
-//! What `#[actor]` and `#[grain]` add to the struct: the reference, and the facts that the runtime asks for.
+//! Expands `#[actor]` and `#[grain]` into the reference type and the `ActorSpec` impl.
 
 use proc_macro2::{Delimiter, Group, Literal, Span, TokenStream};
 use quote::{ToTokens, format_ident, quote};
@@ -9,7 +9,7 @@ use crate::model::actor::{Actor, Capacity, DurationLit, Kind, Mailbox, Passivati
 use crate::span::{around, at};
 
 pub(crate) fn actor(model: &Actor) -> TokenStream {
-    // A lifetime would be refused again by every bound below; its own report says it best.
+    // The lifetime is already reported, and every bound below would report it again.
     if model.generics.lifetimes().next().is_some() {
         return TokenStream::new();
     }
@@ -71,7 +71,8 @@ fn spec(model: &Actor) -> TokenStream {
     }
 }
 
-/// The mailbox; one that cannot hold a message was reported, and is none.
+/// Generates the `MailboxKind`. An invalid capacity is already reported and is treated as
+/// unbounded.
 fn mailbox(model: &Actor) -> TokenStream {
     let akt = &model.akt;
     let number = |capacity: &Capacity| match capacity {
@@ -115,8 +116,8 @@ fn mailbox(model: &Actor) -> TokenStream {
     quote!(#akt::MailboxKind::#mailbox)
 }
 
-/// A capacity that only rustc knows is looked at where the actor is declared, and not where it is first spawned. Of an actor with
-/// generics there is one for each concrete type, which is not known here.
+/// Evaluates a constant capacity at the actor's declaration, so that errors appear there and not at
+/// the first spawn. This is not possible for a generic actor.
 fn capacity_check(model: &Actor) -> Option<TokenStream> {
     let Actor { akt, ident, .. } = model;
     let constant = matches!(model.mailbox.capacity(), Some(Capacity::Constant(_)));
@@ -160,7 +161,7 @@ fn requires(model: &Actor) -> Option<TokenStream> {
         return None;
     }
     let akt = &model.akt;
-    // Around the type, so that rustc reports there a type that cannot be shared.
+    // Use the type's span, so that unmet bounds are reported there.
     let required = requires.iter().map(|ty| {
         let ty = ty.to_token_stream();
         let of = around(quote!(#akt::Requirement::of::), &TokenStream::new(), &ty);
@@ -173,7 +174,7 @@ fn requires(model: &Actor) -> Option<TokenStream> {
     })
 }
 
-/// That the actor may make requests.
+/// Generates the `Reentrant` impl, which allows the actor to make requests.
 fn reentrant(model: &Actor) -> Option<TokenStream> {
     let Actor { akt, ident, .. } = model;
     let reentrancy = format_ident!("{}", model.requests.reentrancy?);
@@ -198,7 +199,8 @@ fn grain_spec(model: &Actor) -> TokenStream {
         return TokenStream::new();
     };
     let Actor { akt, ident, .. } = model;
-    // As the macro's own, like the rest that is reported at this place: rustc then reports it once.
+    // Use the same hygiene as the other items at this span, so that rustc deduplicates their
+    // errors.
     let mut ident = ident.clone();
     ident.set_span(ident.span().resolved_at(Span::call_site()));
     let conditions = &model.forwarded.conditions;
@@ -207,7 +209,7 @@ fn grain_spec(model: &Actor) -> TokenStream {
         Some(idle) => idle,
         None => quote!(#akt::limits::GRAIN_IDLE),
     };
-    // From its first word to its last at the key, which rustc marks if it is private.
+    // Span the whole item over the key type, so that rustc highlights the key if it is private.
     let tokens = key.to_token_stream();
     let end = tokens
         .into_iter()

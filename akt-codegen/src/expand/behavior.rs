@@ -1,4 +1,4 @@
-//! The states of an actor with behaviours: the enum, and that it is the actor's.
+//! Generates the state enum for `#[actor(states(…))]`.
 
 use proc_macro2::{Ident, TokenStream};
 use quote::quote;
@@ -7,7 +7,7 @@ use syn::ext::IdentExt;
 use crate::expand::generics;
 use crate::model::actor::{Actor, States};
 
-/// The type of the states: the enum's name, or the runtime's type for actors without states.
+/// Returns the state type: the generated enum, or `NoStates`.
 pub(crate) fn state(model: &Actor) -> TokenStream {
     match named(model) {
         Some((states, _)) => {
@@ -21,7 +21,7 @@ pub(crate) fn state(model: &Actor) -> TokenStream {
     }
 }
 
-/// The enum, and what the runtime and the handlers ask about it. Nothing if there are no states.
+/// Generates the enum and its impls, if the actor has states.
 pub(crate) fn behavior(model: &Actor) -> TokenStream {
     let Some((states, names)) = named(model) else {
         return TokenStream::new();
@@ -33,7 +33,7 @@ pub(crate) fn behavior(model: &Actor) -> TokenStream {
     let (attributes, conditions) = (&model.forwarded.on_types, &model.forwarded.conditions);
     let (declared, used, clause) = generics::split(&generics::sendable(&model.generics));
     let texts: Vec<String> = names.iter().map(|name| name.unraw().to_string()).collect();
-    let docs = texts.iter().map(|text| format!(" The state `{text}`."));
+    let docs = texts.iter().map(|text| format!(" The `{text}` state."));
     let summary = format!(" The states of [`{}`].", ident.unraw());
     quote! {
         #attributes
@@ -69,7 +69,7 @@ pub(crate) fn behavior(model: &Actor) -> TokenStream {
     }
 }
 
-/// The states, if there is one at least: an enum without variants is no choice.
+/// Returns the distinct states, or `None` if there are none.
 fn named(model: &Actor) -> Option<(&States, Vec<&Ident>)> {
     let states = model.states.as_ref()?;
     let names = states.distinct();

@@ -1,4 +1,5 @@
-//! What another codec than rkyv writes: messages with `codec = json`, and references. In messages that rkyv writes they are bytes.
+//! Serialization through a codec other than rkyv, for `#[message(codec = …)]` and for actor
+//! references. Inside an rkyv archive, such a value is stored as bytes.
 
 use proc_macro2::TokenStream;
 use quote::quote;
@@ -7,13 +8,13 @@ use syn::{Generics, parse_quote};
 use crate::expand::generics::{sendable, split};
 use crate::model::message::{Codec, Message};
 
-/// A type that a codec writes.
+/// A type that is serialized by a codec.
 pub(crate) struct Coded<'a> {
     pub(crate) akt: &'a TokenStream,
     pub(crate) conditions: &'a TokenStream,
-    /// The generics with which it is archived: its bytes look the same whether somebody can write them or not.
+    /// The generics for the `Archive` impl, which does not need the codec's bounds.
     pub(crate) archived: &'a Generics,
-    /// The generics with which its codec writes it.
+    /// The generics with the codec's bounds.
     pub(crate) written: &'a Generics,
     /// The type, with its generics.
     pub(crate) ty: &'a TokenStream,
@@ -21,7 +22,7 @@ pub(crate) struct Coded<'a> {
     pub(crate) codec: &'a TokenStream,
 }
 
-/// rkyv's traits of a message by way of its codec, and which one that is.
+/// Implements `Coded` and rkyv's traits for a message with a codec.
 pub(crate) fn archived(model: &Message, codec: &Codec) -> TokenStream {
     let (_, used, _) = model.generics.split_for_impl();
     let ident = &model.ident;
@@ -36,8 +37,7 @@ pub(crate) fn archived(model: &Message, codec: &Codec) -> TokenStream {
     })
 }
 
-/// The generics of a message, and that its codec writes it: of one with type parameters that is known only where it is used, and
-/// depends on what they are.
+/// Returns the message's generics, adding a `MessageCodec` bound if it has type parameters.
 pub(crate) fn generics(model: &Message) -> Generics {
     let mut generics = model.generics.clone();
     let (akt, ident, codec) = (&model.akt, &model.ident, &model.codec);
@@ -98,7 +98,7 @@ pub(crate) fn traits(coded: &Coded<'_>) -> TokenStream {
     }
 }
 
-/// What `describe` does, and the other functions of `Schema`.
+/// Returns the body of `Schema::describe`, and the other `Schema` methods.
 pub(crate) fn functions(akt: &TokenStream) -> (TokenStream, TokenStream) {
     (
         quote!(#akt::describe_coded::<Self>(__schema);),

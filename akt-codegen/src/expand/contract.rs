@@ -1,10 +1,10 @@
-//! What `#[protocol]` adds to the trait: the messages, the reference with the methods, and the macro by which
-//! `#[handlers(Ledger)]` gets to know them.
+//! Expands `#[protocol]` into a message enum, a reference type and a callback macro.
 //!
-//! A proc macro sees one item. So that one sees both the methods of a protocol and the handlers of an actor, the protocol
-//! is also a `macro_rules!` macro of the same name, which a `use` of the trait brings along: `#[handlers(Ledger)]` calls
-//! it with the handlers, and it adds the methods and hands both to the proc macro `implement`. Everything else is found by
-//! way of the type `dyn Ledger`, so that nothing has to be imported but the trait.
+//! A proc macro sees one item, but implementing a protocol needs both the trait and the actor's
+//! handlers. Each protocol therefore defines a `macro_rules!` macro with the trait's name, which is
+//! imported along with the trait. `#[handlers(Ledger)]` passes its handlers to that macro, which
+//! adds the trait's methods and calls the `implement` proc macro. Everything else is reached
+//! through the type `dyn Ledger`, so users import only the trait.
 
 use proc_macro2::TokenStream;
 use quote::quote;
@@ -31,13 +31,13 @@ pub(crate) fn contract(model: &Contract) -> TokenStream {
     quote! {
         #declared
         #macro_
-        // The trait is a declaration: its methods are of use though nobody calls them.
+        // The trait's methods are never called; mention them to avoid dead code warnings.
         #conditions
         const _: () = { #(let _ = <#key>::#methods;)* };
     }
 }
 
-/// All but the trait and its macro.
+/// Generates everything except the trait and its macro.
 pub(super) fn declared(model: &Contract) -> TokenStream {
     let Some(names) = &model.methods.names else {
         return TokenStream::new();
@@ -52,7 +52,7 @@ pub(super) fn declared(model: &Contract) -> TokenStream {
     quote! { #checks #messages #reference #contract_impls #from }
 }
 
-/// That the types of the methods can be sent to an actor and back, also between nodes if the protocol is remote.
+/// Asserts that argument and reply types are `Send`, and serializable if the protocol is remote.
 fn checks(block: &Block<'_>) -> TokenStream {
     let conditions = block.conditions;
     let sends = wire::sends(block, block.model.handlers.iter());
@@ -66,7 +66,7 @@ fn checks(block: &Block<'_>) -> TokenStream {
     }
 }
 
-/// The messages: an enum as that of an actor.
+/// Generates the message enum, which has the same shape as an actor's.
 fn messages(model: &Contract, block: &Block<'_>) -> TokenStream {
     let (vis, conditions, protocol) = (&model.vis, block.conditions, block.protocol);
     let handlers = &model.methods.handlers;
@@ -80,7 +80,7 @@ fn messages(model: &Contract, block: &Block<'_>) -> TokenStream {
     }
 }
 
-/// The reference, its methods, and the traits that it has.
+/// Generates the reference type with its methods and trait impls.
 fn reference(model: &Contract, block: &Block<'_>) -> TokenStream {
     let (akt, conditions) = (block.akt, block.conditions);
     let Contract {
@@ -91,7 +91,7 @@ fn reference(model: &Contract, block: &Block<'_>) -> TokenStream {
     } = model;
     let (forwarded, key, protocol) = (&model.methods.forwarded, block.self_ty, block.protocol);
     let (attributes, docs) = (&forwarded.on_types, &forwarded.docs);
-    let summary = format!(" Reference to an actor that implements [`{ident}`].");
+    let summary = format!(" A reference to an actor that implements [`{ident}`].");
     let space = (!docs.is_empty()).then(|| quote!(#[doc = ""]));
     let methods = model.methods.handlers.iter();
     let methods = methods.map(|method| self::method(model, block, method));
@@ -142,7 +142,7 @@ fn method(model: &Contract, block: &Block<'_>, method: &Handler) -> TokenStream 
     let (call, message) = (calls::call(block, method), calls::message(block, method));
     let forwarded = &method.method.forwarded;
     let docs = forwarded.docs.is_empty().then(|| {
-        let text = format!(" Sends `{}` to the actor.", method.name);
+        let text = format!(" Creates a call to the actor's `{}` handler.", method.name);
         quote!(#[doc = #text])
     });
     let attributes = &forwarded.on_methods;
@@ -157,7 +157,7 @@ fn method(model: &Contract, block: &Block<'_>, method: &Handler) -> TokenStream 
     }
 }
 
-/// What the runtime finds by the type `dyn Ledger`, and how its messages leave the process.
+/// Generates the impls for `dyn Ledger` and the serialization of its messages.
 fn contract_impls(model: &Contract, block: &Block<'_>) -> TokenStream {
     let (akt, conditions, protocol) = (block.akt, block.conditions, block.protocol);
     let (reference, wire_name, key) = (&model.reference, &model.wire_name, block.self_ty);
@@ -168,7 +168,7 @@ fn contract_impls(model: &Contract, block: &Block<'_>) -> TokenStream {
     };
     let identity = Identity {
         remoting: quote!(#akt::#remoting),
-        // No actor has a name that begins so.
+        // The prefix keeps protocol names distinct from actor names.
         name: quote!(::core::concat!("dyn ", #wire_name)),
         concrete: None,
     };
@@ -191,7 +191,7 @@ fn contract_impls(model: &Contract, block: &Block<'_>) -> TokenStream {
                 const NAME: &'static ::core::primitive::str = #wire_name;
                 const METHODS: &'static [&'static #akt::Method] = #all;
             }
-            // For every lifetime, since rustc forgets which one it was inside of futures.
+            // Implemented for every lifetime, because rustc erases lifetimes inside futures.
             #[automatically_derived]
             impl<'__a> #akt::Facet for #key + '__a {
                 type Protocol = #protocol;
@@ -204,7 +204,7 @@ fn contract_impls(model: &Contract, block: &Block<'_>) -> TokenStream {
     }
 }
 
-/// The way from the actor's own reference.
+/// Generates the conversion from an actor reference.
 fn from_actor(model: &Contract, block: &Block<'_>) -> TokenStream {
     let (akt, conditions) = (block.akt, block.conditions);
     let (reference, key) = (&model.reference, block.self_ty);
@@ -221,10 +221,11 @@ fn from_actor(model: &Contract, block: &Block<'_>) -> TokenStream {
     }
 }
 
-/// The macro. One that other crates can call lies at the root of its crate, under a name that nobody writes; the `use`
-/// makes it as visible as the trait, under the name of the trait.
+/// Generates the callback macro. Exported macros live at the crate root, so it has a unique name
+/// and is re-exported with the trait's name and visibility.
 ///
-/// `valid` is what it makes of what is only true of a protocol without errors, `body` what of the handlers of an actor.
+/// `valid` is the expansion of a query that only a valid protocol can resolve. `body` is the
+/// expansion for an actor's handlers.
 pub(super) fn macro_(model: &Contract, valid: &TokenStream, body: &TokenStream) -> TokenStream {
     let Contract {
         vis,

@@ -1,4 +1,5 @@
-//! What `#[protocol]` emits beside errors: all that actors and callers ask of a protocol, so that nobody but the trait has errors.
+//! Fallback expansion for a `#[protocol]` with errors. It prevents follow-on errors in implementers
+//! and callers.
 
 use proc_macro2::TokenStream;
 use quote::quote;
@@ -12,7 +13,7 @@ use crate::parse::contract::signatures;
 use crate::validate::contract::can_be_dyn;
 use crate::validate::handlers::shadows_common_method;
 
-/// `valid` says of each method whether it can be called as it is written.
+/// Generates the fallback. `valid` indicates which methods are valid.
 pub(crate) fn contract(
     trait_: TokenStream,
     mut model: Contract,
@@ -33,11 +34,11 @@ pub(crate) fn contract(
     let error_type = ErrorType::of(&model.ident);
     let invalid: Vec<Handler> = invalid.into_iter().map(|(method, _)| method).collect();
     let methods = methods(&model, &invalid, &error_type);
-    // Actors are told what they lack of the methods that are right.
+    // Implementers are still checked against the valid methods.
     let signatures = signatures(&model);
     let body = quote!($($private)*::implement! { { #signatures } { $($private)* } $($rest)* });
     let macro_ = macro_(&model, &quote!(::core::option::Option::None), &body);
-    // The error may be in the word `remote`.
+    // The error may be a misspelled `remote`.
     model.remote = true;
     let (declared, errors) = (declared(&model), error_type.declaration(errors));
     quote! {
@@ -49,7 +50,7 @@ pub(crate) fn contract(
     }
 }
 
-/// A trait that there is a `dyn` of, in place of one that there may be none of. That one stands where nobody finds it.
+/// Replaces the trait with a dyn-compatible one, and moves the original into an anonymous scope.
 fn replaced(trait_: &TokenStream, model: &Contract) -> TokenStream {
     let Contract { vis, ident, .. } = model;
     let conditions = &model.methods.forwarded.conditions;
@@ -62,7 +63,7 @@ fn replaced(trait_: &TokenStream, model: &Contract) -> TokenStream {
     }
 }
 
-/// The methods of the reference that cannot be called as they are written.
+/// Generates placeholder reference methods for the invalid protocol methods.
 fn methods(model: &Contract, invalid: &[Handler], error_type: &ErrorType) -> TokenStream {
     let Some(names) = &model.methods.names else {
         return TokenStream::new();

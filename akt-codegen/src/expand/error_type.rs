@@ -1,7 +1,7 @@
-//! Types that nobody knows, since what the user wrote for them was refused.
+//! A placeholder for types that failed validation.
 //!
-//! Each is an array whose length is the constant that the errors stand in. rustc knows that this length is an error, and has nothing to say
-//! of what is done with such a value: whoever calls a refused method has no errors of his own.
+//! The placeholder is an array whose length is a constant that contains the `compile_error!` calls.
+//! rustc treats it as an error type and suppresses errors at its uses.
 
 use proc_macro2::{Ident, Span, TokenStream};
 use quote::{ToTokens, format_ident, quote};
@@ -11,14 +11,14 @@ pub(crate) struct ErrorType {
 }
 
 impl ErrorType {
-    /// Of the actor or the protocol of that name.
+    /// Creates the placeholder for the named actor or protocol.
     pub(crate) fn of(name: &Ident) -> Self {
         Self {
             constant: format_ident!("__{}_is_refused", name, span = Span::call_site()),
         }
     }
 
-    /// The constant, which has to stand where the type is used.
+    /// Declares the constant, which must be in scope wherever the type is used.
     pub(crate) fn declaration(&self, errors: &TokenStream) -> TokenStream {
         let constant = &self.constant;
         quote! {
@@ -28,7 +28,7 @@ impl ErrorType {
     }
 }
 
-/// The type.
+/// Emits the array type.
 impl ToTokens for ErrorType {
     fn to_tokens(&self, tokens: &mut TokenStream) {
         let constant = &self.constant;

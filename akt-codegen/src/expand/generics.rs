@@ -1,4 +1,4 @@
-//! The user's generics on generated items.
+//! Applies the user's generics to generated items.
 
 use proc_macro2::{Ident, TokenStream};
 use quote::{ToTokens, quote};
@@ -7,12 +7,12 @@ use syn::{Generics, Token, Type, TypeParamBound, WherePredicate, parse_quote};
 
 use crate::model::item::ForwardedAttrs;
 
-/// The generics, with every type parameter bound by `bounds` as well.
+/// Adds `bounds` to every type parameter.
 pub(crate) fn bounded(generics: &Generics, bounds: &TokenStream) -> Generics {
     bounded_each(generics, |_| bounds.clone())
 }
 
-/// The generics, with every type parameter bound by what `bounds` says of it as well.
+/// Adds the result of `bounds` to each type parameter.
 pub(crate) fn bounded_each(
     generics: &Generics,
     bounds: impl Fn(&Ident) -> TokenStream,
@@ -29,7 +29,7 @@ pub(crate) fn bounded_each(
         };
         let bounds = bounds(&parameter.ident);
         let more: Punctuated<TypeParamBound, Token![+]> = parse_quote!(#bounds);
-        // The bounds go where the user's are: a second place for them is a lint of clippy.
+        // Extend the existing bounds, because clippy warns about bounds in two locations.
         let clause = where_clause
             .iter_mut()
             .flat_map(|clause| &mut clause.predicates);
@@ -45,7 +45,7 @@ pub(crate) fn bounded_each(
     bounded
 }
 
-/// The bounds of a predicate `T: …` on the parameter.
+/// Returns the bounds of `predicate` if it constrains `parameter`.
 fn bounds_of<'a>(
     predicate: &'a mut WherePredicate,
     parameter: &Ident,
@@ -61,12 +61,12 @@ fn bounds_of<'a>(
     }
 }
 
-/// The bounds that let a type live in an actor.
+/// Adds `Send + 'static` to every type parameter.
 pub(crate) fn sendable(generics: &Generics) -> Generics {
     let mut sendable = bounded(generics, &quote!(::core::marker::Send + 'static));
     for (written, parameter) in generics.type_params().zip(sendable.type_params_mut()) {
-        // rustc proposes a missing bound behind the last one of the user's, and behind `#[actor]` if there is none. So
-        // the last of ours stands at a parameter that has no other.
+        // rustc suggests a missing bound after the user's last bound, or after `#[actor]` if there
+        // is none. This span moves the suggestion to the parameter.
         if let Some(TypeParamBound::Lifetime(last)) = parameter.bounds.last_mut()
             && written.bounds.is_empty()
         {
@@ -76,17 +76,16 @@ pub(crate) fn sendable(generics: &Generics) -> Generics {
     sendable
 }
 
-/// Keeps an implementation out of what rustc proposes to somebody who has forgotten theirs, if the user says so.
+/// Forwards `#[diagnostic::do_not_recommend]`, which hides an impl from rustc's suggestions.
 ///
-/// Other actors are no help to them, but the attribute cannot be put everywhere: it has no name where
-/// `#![no_implicit_prelude]` holds.
+/// It cannot be added unconditionally, because it does not resolve under `#![no_implicit_prelude]`.
 pub(crate) fn unrecommended(forwarded: &ForwardedAttrs) -> Option<TokenStream> {
     forwarded
         .is_unrecommended
         .then(|| quote!(#[diagnostic::do_not_recommend]))
 }
 
-/// The three places where generics are written: `impl<…>`, `Type<…>`, `where …`.
+/// Splits generics into the tokens for `impl<…>`, `Type<…>` and `where …`.
 pub(crate) fn split(generics: &Generics) -> (TokenStream, TokenStream, TokenStream) {
     let (declared, used, clause) = generics.split_for_impl();
     (

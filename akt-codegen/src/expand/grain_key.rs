@@ -1,4 +1,4 @@
-//! `impl GrainKey`: the fields in order. As text they are joined by `/`.
+//! Generates the `GrainKey` impl. Fields are encoded in order, and displayed separated by `/`.
 
 use proc_macro2::TokenStream;
 use quote::quote;
@@ -44,7 +44,7 @@ fn bodies(model: &GrainKey) -> (TokenStream, TokenStream, TokenStream) {
         (TokenStream::new(), TokenStream::new(), TokenStream::new());
     for (index, field) in model.fields.iter().flatten().enumerate() {
         let (conditions, member, ty) = (&field.conditions, &field.member, &field.ty);
-        // At the type, so that rustc reports a type that is no key there.
+        // Use the field type's span, so that a missing `GrainKey` impl is reported there.
         let key = at(ty.span(), quote!(<#ty as #akt::GrainKey>));
         encoded.extend(quote!(#conditions #key::encode_key(&self.#member, __out);));
         decoded.extend(quote!(#conditions #member: #key::decode_key(__input)?,));

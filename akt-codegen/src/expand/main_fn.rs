@@ -1,6 +1,6 @@
-//! `fn main` that runs the user's async one to its end.
+//! Generates a `main` that runs the user's async function to completion.
 //!
-//! The user's function stays whole, as an inner function: so the errors in its body are those of any function.
+//! The user's function is nested unchanged, so errors in its body are reported as usual.
 
 use proc_macro2::TokenStream;
 use quote::quote;

@@ -1,7 +1,7 @@
-//! Model → tokens. Cannot fail: whatever is wrong was reported before.
+//! Generates code from the model. This stage cannot fail.
 //!
-//! All paths are absolute, so that nothing depends on what the user imported or named; the order is that of the
-//! source, so that two builds give the same code; there is no `unsafe`.
+//! Generated code uses absolute paths so that it is independent of the user's imports, follows
+//! source order so that builds are reproducible, and contains no `unsafe`.
 
 pub(crate) mod actor;
 pub(crate) mod behavior;

@@ -1,8 +1,6 @@
-//! References as data: `AccountRef` can be in messages, if other nodes reach the actor, and `LedgerRef` if they can call by the
-//! protocol.
+//! Makes references to remote actors and protocols serializable, so that messages can contain them.
 //!
-//! `#[handlers]` says it, and not `#[actor]`: without handlers rustc then has one thing to report. It does not know whether the
-//! actor is `remote`, so it says it of every reference, under a condition that only the runtime can fulfil.
+//! The impls are generated for every reference, with a bound that holds only for remote ones.
 
 use proc_macro2::TokenStream;
 use quote::quote;
@@ -13,7 +11,7 @@ use crate::expand::handlers::context::Block;
 use crate::expand::handlers::wire::Identity;
 use crate::expand::{codec, generics};
 
-/// The reference of a protocol, which the block is about.
+/// Generates the impls for a protocol's reference type.
 pub(crate) fn of_protocol(
     block: &Block<'_>,
     identity: &Identity,
@@ -28,7 +26,7 @@ pub(crate) fn of_protocol(
     )
 }
 
-/// The traits of a type, with its generics, that is written by `codec` under a name where messages cross.
+/// Generates the impls that serialize `reference` with `codec`, conditional on `remoting`.
 pub(crate) fn of_reference(
     (akt, conditions): (&TokenStream, &TokenStream),
     (reference, generics): (&TokenStream, &Generics),

@@ -1,9 +1,8 @@
-//! The reference of an actor: `AccountRef`, and the standard traits it has.
+//! Generates the actor reference, such as `AccountRef`, and its trait impls.
 //!
-//! The protocol is named through the actor: where `#[handlers]` declares it, nobody sees it by name, and when the
-//! handlers were forgotten the error is the runtime's text about them. For the same reason it is a `TypedRef`, and can be in
-//! messages, under the condition that there are handlers: rustc then has one thing to report, and not each trait that the reference
-//! lacks.
+//! The message enum is not nameable outside its `#[handlers]` expansion, so it is reached through
+//! the actor. The `TypedRef` and serialization impls are conditional on the actor having handlers.
+//! A missing `#[handlers]` block therefore causes one error, with a message defined by the runtime.
 
 use proc_macro2::TokenStream;
 use quote::quote;
@@ -33,14 +32,13 @@ pub(crate) fn reference(model: &Actor) -> TokenStream {
     } else {
         "a"
     };
-    let summary = format!(" Reference to {article} [`{name}`].");
+    let summary = format!(" A reference to {article} [`{name}`] actor.");
     let space = if docs.is_empty() {
         TokenStream::new()
     } else {
         quote!(#[doc = ""])
     };
-    // All that needs the handlers stands at the name of the actor, so that rustc reports there, and once, that they are
-    // missing.
+    // Everything that needs the handlers shares this span, so that their absence is reported once.
     let span = ident.span();
     let protocol = protocol(model);
     let inner = at(span, quote!(#akt::ActorRef<#protocol>));
@@ -55,10 +53,10 @@ pub(crate) fn reference(model: &Actor) -> TokenStream {
     }
 }
 
-/// The messages of the actor.
+/// Names the actor's message enum.
 ///
-/// By `Handles`, which asks nothing of its state: that it cannot be sent is said where it becomes an `Actor`. Of an actor with parameters
-/// rustc would say a forgotten bound twice.
+/// `Handles` has no `Send` bound, so a non-`Send` actor is reported only at its `Actor` impl.
+/// Generic actors use `Actor`, because rustc would otherwise report a missing bound twice.
 fn protocol(model: &Actor) -> TokenStream {
     let Actor { akt, ident, .. } = model;
     let (_, used, _) = generics::split(&model.generics);
@@ -69,7 +67,7 @@ fn protocol(model: &Actor) -> TokenStream {
     }
 }
 
-/// The traits of the reference. Like its field they stand at the name of the actor, all but the generics.
+/// Generates the trait impls. Except for their generics, they have the span of the actor's name.
 fn impls(model: &Actor, inner: &TokenStream) -> TokenStream {
     let Actor {
         akt,
@@ -113,7 +111,8 @@ fn impls(model: &Actor, inner: &TokenStream) -> TokenStream {
         .collect()
 }
 
-/// The generics, and that there are handlers: what needs these is not there without them, and rustc has nothing to say of it.
+/// Returns the generics with a `HasHandlers` bound, which silently disables an impl if the handlers
+/// are missing.
 pub(crate) fn handled(model: &Actor) -> Generics {
     let Actor {
         akt,
@@ -151,7 +150,7 @@ fn typed(model: &Actor, inner: &TokenStream, handled: &Generics) -> TokenStream 
     }
 }
 
-/// A reference is equal to another one when both lead to the same actor.
+/// Returns the standard trait impls. Two references are equal if they point to the same actor.
 pub(crate) fn standard() -> [(TokenStream, TokenStream); 5] {
     let clone = quote! {{
         fn clone(&self) -> Self {
@@ -182,7 +181,7 @@ pub(crate) fn standard() -> [(TokenStream, TokenStream); 5] {
     ]
 }
 
-/// The way to the reference inside, and from it.
+/// Returns the `Deref` and `From` impls for the inner reference.
 fn conversions(inner: &TokenStream) -> [(TokenStream, TokenStream); 2] {
     let deref = quote! {{
         type Target = #inner;

@@ -23,7 +23,7 @@ pub(crate) struct Actor {
     pub(crate) requests: Requests,
     /// `max_future = 1024`, in bytes.
     pub(crate) max_future: Option<u64>,
-    /// The actor's own error: `fails = WorkerError`.
+    /// The actor's failure type: `fails = WorkerError`.
     pub(crate) fault: Option<Type>,
     pub(crate) states: Option<States>,
     pub(crate) kind: Kind,
@@ -31,7 +31,7 @@ pub(crate) struct Actor {
 
 /// `states(Locked, Open)`
 pub(crate) struct States {
-    /// `states`, where it is written.
+    /// The `states` token.
     pub(crate) key: Ident,
     /// `DoorState`
     pub(crate) ident: Ident,
@@ -39,7 +39,7 @@ pub(crate) struct States {
 }
 
 impl States {
-    /// Each state once, so that a state that is named twice is reported by us alone.
+    /// Returns the states without duplicates, which rustc would report a second time.
     pub(crate) fn distinct(&self) -> Vec<&Ident> {
         let mut distinct: Vec<&Ident> = Vec::new();
         for name in &self.names {
@@ -53,16 +53,16 @@ impl States {
 
 pub(crate) enum Kind {
     Actor {
-        /// Whether references to it travel between nodes.
+        /// Whether other nodes can call the actor.
         remote: bool,
         passivation: Option<Box<Passivation>>,
         /// `requires(Database, Cache)`
         requires: Vec<Type>,
     },
     Grain {
-        /// `None` when it was forgotten or cannot be read.
+        /// `None` if the key is missing or invalid.
         key: Option<Box<Type>>,
-        /// Whether the option was written at all.
+        /// Whether the `key` option is present.
         key_given: bool,
         idle: Option<Box<DurationLit>>,
     },
@@ -94,18 +94,18 @@ impl Mailbox {
     }
 }
 
-/// How many messages may wait.
+/// The capacity of a mailbox.
 pub(crate) enum Capacity {
     Number {
         literal: LitInt,
-        /// `None` when the number does not fit.
+        /// `None` if the number does not fit in a `usize`.
         value: Option<usize>,
     },
-    /// `limits::ROOM`, `4 * 1024`: only rustc knows how many that are.
+    /// A constant expression, such as `4 * 1024`, which the macro cannot evaluate.
     Constant(Box<Expr>),
 }
 
-/// When an actor leaves memory by itself.
+/// The condition for passivating an actor.
 pub(crate) enum Passivation {
     Idle(DurationLit),
     Messages(u64),
@@ -115,13 +115,13 @@ pub(crate) enum Passivation {
 pub(crate) struct Requests {
     /// `All`
     pub(crate) reentrancy: Option<&'static str>,
-    /// How many, with pipes and later answers.
+    /// The limit on concurrent requests, pipes and deferred replies.
     pub(crate) in_flight: Option<u64>,
 }
 
-/// How long something may take, as it is written.
+/// A duration literal, such as `"5m"`.
 pub(crate) struct DurationLit {
     pub(crate) text: LitStr,
-    /// `None` when the text is no duration.
+    /// `None` if the literal is invalid.
     pub(crate) millis: Option<u64>,
 }

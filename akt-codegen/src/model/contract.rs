@@ -8,19 +8,19 @@ use crate::model::handlers::{Handler, Handlers};
 pub(crate) struct Contract {
     pub(crate) vis: syn::Visibility,
     pub(crate) ident: Ident,
-    /// Whether other nodes can call the actors by it.
+    /// Whether other nodes can call actors through this protocol.
     pub(crate) remote: bool,
     pub(crate) wire_name: TokenStream,
-    /// `__protocol_Ledger_0123456789abcdef`: the macro that knows the methods.
+    /// The name of the callback macro: `__protocol_Ledger_0123456789abcdef`.
     pub(crate) macro_name: Ident,
     /// `LedgerRef`
     pub(crate) reference: Ident,
     pub(crate) unsupported: Unsupported,
-    /// The methods, as if they were handlers of `dyn Ledger`.
+    /// The methods, modeled as handlers of `dyn Ledger`.
     pub(crate) methods: Handlers,
 }
 
-/// What stands in the trait and may not.
+/// The parts of a trait that a protocol does not allow.
 pub(crate) struct Unsupported {
     pub(crate) safety: Option<Token![unsafe]>,
     pub(crate) auto: Option<Token![auto]>,
@@ -28,13 +28,13 @@ pub(crate) struct Unsupported {
     pub(crate) supertraits: TokenStream,
     /// Constants, types and macro calls.
     pub(crate) items: Vec<TokenStream>,
-    /// Methods with a body, by their places.
+    /// Method bodies, each with the index of its method.
     pub(crate) bodies: Vec<(usize, TokenStream)>,
-    /// Whether there is a method that is not finished.
+    /// Whether a method failed to parse.
     pub(crate) is_unread: bool,
 }
 
-/// What the macro of a protocol brings together: the protocol, and the handlers of an actor.
+/// A protocol and the handlers of an actor that implements it.
 pub(crate) struct Implementation {
     pub(crate) path: Path,
     pub(crate) contract: Contract,
@@ -42,7 +42,8 @@ pub(crate) struct Implementation {
 }
 
 impl Implementation {
-    /// The handlers for a method of the protocol: one, unless `cfg` picks one of several.
+    /// Returns the handlers for a protocol method. There can be several under different `cfg`
+    /// conditions.
     pub(crate) fn handlers_of<'a>(
         &'a self,
         method: &'a Handler,

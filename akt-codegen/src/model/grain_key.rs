@@ -12,13 +12,13 @@ pub(crate) struct GrainKey {
     pub(crate) keyword: ItemKind,
     pub(crate) ident: Ident,
     pub(crate) generics: Generics,
-    /// `None` when it is not a struct.
+    /// `None` if the item is not a struct.
     pub(crate) fields: Option<Vec<KeyField>>,
 }
 
 pub(crate) struct KeyField {
     pub(crate) conditions: TokenStream,
-    /// The name, or the position.
+    /// The field's name or index.
     pub(crate) member: TokenStream,
     pub(crate) ty: Type,
 }

@@ -15,36 +15,37 @@ pub(crate) struct Handlers {
     pub(crate) generics: Generics,
     pub(crate) trait_: Option<Path>,
     pub(crate) self_ty: Type,
-    /// `None` when the type has no name.
+    /// `None` if the self type is not a plain path.
     pub(crate) names: Option<Names>,
     /// `#[handlers(Ledger, bank::Audit)]`
     pub(crate) protocols: Vec<Path>,
-    /// Of a protocol: its name, which the ids of its methods are made of as well. An actor may have several protocols with
-    /// methods of the same name.
+    /// For a protocol, its wire name. Method IDs include it, so that an actor's protocols can share
+    /// method names.
     pub(crate) scope: Option<TokenStream>,
     pub(crate) handlers: Vec<Handler>,
     pub(crate) hooks: Vec<Hook>,
 }
 
-/// Names derived from the actor's.
+/// Names derived from the actor's name.
 pub(crate) struct Names {
-    /// `bank::AccountRef<T>`: where the actor is, with the arguments that it has in the block.
+    /// The reference type, with the actor's path and generic arguments: `bank::AccountRef<T>`.
     pub(crate) reference: TokenStream,
     /// `__AccountProtocol`
     pub(crate) protocol: Ident,
 }
 
-/// Arguments that travel together: the tuples of the runtime end there.
+/// The maximum number of arguments in a remote call, which is the largest tuple the runtime
+/// supports.
 pub(crate) const ARGUMENTS: usize = 12;
 
-/// A method that a message calls.
+/// A method that handles a message.
 pub(crate) struct Handler {
     pub(crate) method: Method,
     /// `Deposit`
     pub(crate) variant: Ident,
-    /// `deposit`, as it is shown.
+    /// The method name without `r#`.
     pub(crate) name: String,
-    /// Whether the reference has the method for everyone.
+    /// Whether the method is visible outside its module.
     pub(crate) public: bool,
     pub(crate) wire: WireOptions,
     /// `#[handler(message)]`
@@ -52,54 +53,54 @@ pub(crate) struct Handler {
     pub(crate) dispatch_options: DispatchOptions,
     pub(crate) reply: Reply,
     pub(crate) answer: ReplyMode,
-    /// Also `#[on(…)]`: refused.
+    /// An `#[on(…)]` on the same method, which is an error.
     pub(crate) also_hook: Option<Attribute>,
 }
 
 impl Handler {
-    /// Whether other nodes can call it.
+    /// Returns `true` if other nodes can call the handler, provided that the actor is remote.
     pub(crate) fn is_remote(&self) -> bool {
         self.public && self.wire.local.is_none()
     }
 
-    /// The first argument that is too many for a call from another node.
+    /// Returns the first argument beyond the limit for remote calls.
     pub(crate) fn excess_argument(&self) -> Option<&Parameter> {
         self.method.sent().nth(ARGUMENTS)
     }
 }
 
-/// What `#[handler(…)]` says about how a handler is known between nodes.
+/// The remoting options in `#[handler(…)]`.
 #[derive(Default)]
 pub(crate) struct WireOptions {
     /// `name = "add"`
     pub(crate) name: Option<LitStr>,
     /// `alias = "add"`, `alias("add", "put")`
     pub(crate) aliases: Vec<LitStr>,
-    /// `id = 7`, with the place of the option.
+    /// The key and value of `id = 7`.
     pub(crate) id: Option<(Ident, u32)>,
-    /// `idempotent`, where it is written.
+    /// The `idempotent` token.
     pub(crate) idempotent: Option<Ident>,
-    /// `local`, where it is written.
+    /// The `local` token.
     pub(crate) local: Option<Ident>,
-    /// The first option that is for calls from other nodes, where it is written.
+    /// The first option that affects only remote calls.
     pub(crate) remote_option: Option<Ident>,
 }
 
-/// What `#[handler(…)]` says about how its messages are treated.
+/// The dispatch options in `#[handler(…)]`.
 #[derive(Default)]
 pub(crate) struct DispatchOptions {
     /// `in(Locked, Open)`
     pub(crate) states: Option<Vec<Ident>>,
     pub(crate) otherwise: Option<WrongStatePolicy>,
-    /// `reentrant`, where it is written.
+    /// The `reentrant` token.
     pub(crate) reentrant: Option<Ident>,
-    /// `blocking`, where it is written.
+    /// The `blocking` token.
     pub(crate) blocking: Option<Ident>,
-    /// `priority = 3`, with the place of the option.
+    /// The key and value of `priority = 3`.
     pub(crate) priority: Option<(Ident, u8)>,
     /// `timeout = "5s"`
     pub(crate) timeout: Option<DurationLit>,
-    /// `boxed`, where it is written: its future has memory of its own.
+    /// The `boxed` token.
     pub(crate) boxed: Option<Ident>,
 }
 
@@ -112,20 +113,20 @@ impl DispatchOptions {
             && self.timeout.is_none()
     }
 
-    /// How urgent its messages are, if that is more than others, and where it is said.
+    /// Returns the `priority` option if it is above the default of 0.
     pub(crate) fn raised_priority(&self) -> Option<&(Ident, u8)> {
         self.priority.as_ref().filter(|(_, priority)| *priority > 0)
     }
 }
 
 pub(crate) struct WrongStatePolicy {
-    /// `otherwise`, where it is written.
+    /// The `otherwise` token.
     pub(crate) key: Ident,
     /// `DeadLetter`
     pub(crate) variant: &'static str,
 }
 
-/// A method that the runtime calls at a moment of the actor's life.
+/// A method that the runtime calls on a lifecycle event.
 pub(crate) struct Hook {
     pub(crate) method: Method,
     pub(crate) event: HookEvent,
@@ -167,7 +168,7 @@ impl HookEvent {
     }
 }
 
-/// What handlers and hooks have in common.
+/// The parts common to handlers and hooks.
 pub(crate) struct Method {
     pub(crate) forwarded: ForwardedAttrs,
     pub(crate) vis: TokenStream,
@@ -185,15 +186,15 @@ impl Method {
         self.signature.asyncness.is_some()
     }
 
-    /// The arguments that are sent: all but the context.
+    /// Returns the message arguments, which exclude the context and the `Reply`.
     pub(crate) fn sent(&self) -> impl Iterator<Item = &Parameter> {
         self.parameters
             .iter()
             .filter(|parameter| matches!(parameter.role, Role::Sent))
     }
 
-    /// What these arguments are called between nodes, each with its earlier names. That a handler does not use one, and calls it
-    /// `_to`, is its own matter.
+    /// Returns each message argument's wire name, with its former names. Leading underscores are
+    /// dropped where unambiguous, so marking an argument unused does not rename it.
     pub(crate) fn wire_names(&self) -> Vec<String> {
         let plain = |sent: &Parameter| {
             let name = sent.ident.unraw().to_string();
@@ -218,7 +219,7 @@ impl Method {
             .filter(|parameter| !matches!(parameter.role, Role::Sent | Role::Token))
     }
 
-    /// The replies that it takes: one, or it is refused.
+    /// Returns the `Reply` arguments. A valid handler has at most one.
     pub(crate) fn tokens(&self) -> impl Iterator<Item = &Parameter> {
         self.parameters
             .iter()
@@ -236,21 +237,21 @@ pub(crate) enum Receiver {
 
 /// One argument, except `self`.
 pub(crate) struct Parameter {
-    /// The user's name as the macro's own, or `__arg0` in place of a pattern.
+    /// The name with the macro's hygiene, or `__arg0` for a pattern.
     pub(crate) ident: Ident,
-    /// The same as it is written, for reports.
+    /// The name with its original span, for diagnostics.
     pub(crate) written: Ident,
-    /// The pattern, when the argument is not just a name: refused.
+    /// The pattern, if it is not a plain identifier. This is an error.
     pub(crate) pattern: Option<TokenStream>,
     pub(crate) attributes: Vec<Attribute>,
     pub(crate) ty: Type,
-    /// The type that the message holds, with `Self` written out.
+    /// The type that the message stores, with `Self` resolved.
     pub(crate) sent_ty: TokenStream,
     pub(crate) role: Role,
     pub(crate) borrow: Option<BorrowKind>,
-    /// The trait of what the reference takes for an argument that the handler borrows: `Lends<str>`.
+    /// For a borrowed argument, the bound on what callers pass, such as `Lends<str>`.
     pub(crate) taken: Option<TokenStream>,
-    /// `#[default(…)]`: what an older caller, who does not know the argument, is taken to mean.
+    /// `#[default(…)]`: the value to use when an older caller omits the argument.
     pub(crate) default: Option<Expr>,
     /// `#[rename_from = "old"]`
     pub(crate) earlier: Vec<LitStr>,
@@ -258,7 +259,7 @@ pub(crate) struct Parameter {
     pub(crate) redacted: bool,
 }
 
-/// What a handler borrows of its message.
+/// How an argument borrows from the message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum BorrowKind {
     /// `&str`, `&[u8]`
@@ -271,26 +272,26 @@ pub(crate) enum BorrowKind {
 pub(crate) enum Role {
     /// Part of the message.
     Sent,
-    /// `Reply<T, E>`: the way back to the asker.
+    /// `Reply<T, E>`
     Token,
     /// `&mut Ctx`, `&Ctx<Self>`
     Context,
-    /// `Ctx`: refused.
+    /// `Ctx` by value, which is an error.
     OwnedContext,
 }
 
-/// By what a handler answers.
+/// How a handler delivers its reply.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ReplyMode {
-    /// What it returns.
+    /// As its return value.
     Returned,
-    /// The reply that it takes.
+    /// Through a `Reply` argument.
     Token,
-    /// What the future gives that it returns; the actor goes on meanwhile.
+    /// As the output of a returned future, which runs concurrently with the actor.
     Deferred,
 }
 
-/// What a handler answers. All types have `Self` written out.
+/// A handler's reply type, with `Self` resolved.
 pub(crate) enum Reply {
     Nothing,
     Plain(TokenStream),
@@ -298,9 +299,9 @@ pub(crate) enum Reply {
     Sides {
         ok: TokenStream,
         err: TokenStream,
-        /// Where its name stands, which may be that of another type; nothing of a `Reply<T, E>`.
+        /// The span of the name `Result`, or `None` for a `Reply<T, E>`.
         named: Option<Span>,
     },
-    /// `io::Result<T>`: a `Result` whose sides are not all written.
+    /// A `Result` alias that does not spell out both types, such as `io::Result<T>`.
     Alias(TokenStream),
 }

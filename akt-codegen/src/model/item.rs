@@ -2,18 +2,18 @@
 
 use proc_macro2::{Span, TokenStream};
 
-/// The attributes of one item, sorted by use.
+/// The attributes that generated items inherit from the user's item.
 #[derive(Default)]
 pub(crate) struct ForwardedAttrs {
-    /// What goes on everything that is made from the item: `cfg`s, and what [`allow_deprecated`](Self::using) adds.
+    /// For every generated item: `cfg`, and `allow(deprecated)` if needed.
     pub(crate) conditions: TokenStream,
     /// Documentation.
     pub(crate) docs: TokenStream,
-    /// For the type made from a type: `cfg` and `deprecated`.
+    /// For generated types: `cfg` and `deprecated`.
     pub(crate) on_types: TokenStream,
-    /// For the method made from a method: the whole whitelist.
+    /// For generated methods: docs, lint levels, `cfg`, `deprecated` and `must_use`.
     pub(crate) on_methods: TokenStream,
-    /// Whether rustc is not to propose to others what is implemented for the type: `diagnostic::do_not_recommend`.
+    /// Whether the item has `#[diagnostic::do_not_recommend]`.
     pub(crate) is_unrecommended: bool,
 }
 

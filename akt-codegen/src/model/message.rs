@@ -15,22 +15,23 @@ pub(crate) struct Message {
     pub(crate) name: Option<LitStr>,
     /// The expression for `Message::NAME`.
     pub(crate) wire_name: TokenStream,
-    /// What rkyv's two types for it are called, as far as the user does not say it: `archived = __ArchivedTransfer`.
+    /// Default names for the rkyv types that the user has not named:
+    /// `archived = __ArchivedTransfer`.
     pub(crate) hidden: Vec<TokenStream>,
-    /// How its archived form can be compared, so that it can be the key of a map.
+    /// The traits to implement for the archived type, so that it can be a map key.
     pub(crate) compared: Vec<Comparison>,
     /// `version = 2`
     pub(crate) version: Option<u32>,
-    /// `from(TransferV1)`, where the option is written.
+    /// The key and type of `from(TransferV1)`.
     pub(crate) from: Option<(Ident, Type)>,
-    /// `part`: it travels in others only.
+    /// `part`: the type is not a standalone message.
     pub(crate) part: bool,
     /// `codec = json`
     pub(crate) codec: Option<Codec>,
     pub(crate) shape: Shape,
 }
 
-/// The traits of keys.
+/// A trait that map keys need.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Comparison {
     PartialEq,
@@ -40,18 +41,18 @@ pub(crate) enum Comparison {
     Ord,
 }
 
-/// What writes the value, instead of rkyv.
+/// A codec that replaces rkyv.
 pub(crate) struct Codec {
-    /// `codec`, where it is written.
+    /// The `codec` token.
     pub(crate) key: Ident,
-    /// The type of the runtime, or of the user.
+    /// The built-in or user-defined codec type.
     pub(crate) ty: TokenStream,
 }
 
 pub(crate) enum Shape {
     Struct(Vec<Field>),
     Enum(Vec<Variant>),
-    /// Fields that cannot be read, or a union's.
+    /// A union, or an item whose fields failed to parse.
     Unknown,
 }
 
@@ -61,13 +62,13 @@ pub(crate) struct Variant {
     pub(crate) name: String,
     /// `#[rename_from = "old"]`
     pub(crate) earlier: Vec<LitStr>,
-    /// As that of a [`Field`].
+    /// Helper attributes that failed to parse.
     pub(crate) unread: Vec<Attribute>,
     pub(crate) fields: Vec<Field>,
 }
 
 impl Variant {
-    /// As [`names`] says.
+    /// Returns the current and former names, formatted by [`names`].
     pub(crate) fn names(&self) -> String {
         names(&self.name, &self.earlier)
     }
@@ -75,46 +76,46 @@ impl Variant {
 
 pub(crate) struct Field {
     pub(crate) conditions: TokenStream,
-    /// The name, or the position.
+    /// The field's name or index.
     pub(crate) name: String,
-    /// The same, as code.
+    /// The name or index as tokens.
     pub(crate) member: TokenStream,
     /// `#[rename_from = "old"]`
     pub(crate) earlier: Vec<LitStr>,
     pub(crate) default: Option<FieldDefault>,
-    /// What is said of it by our attributes and cannot be read.
+    /// Helper attributes that failed to parse.
     pub(crate) unread: Vec<Attribute>,
     pub(crate) ty: Type,
-    /// The type as it is described: with `Self` written out, or what stands in for it on the wire.
+    /// The type in the schema: the surrogate, or the declared type with `Self` resolved.
     pub(crate) described_ty: TokenStream,
     pub(crate) writer: Writer,
-    /// `<SystemTime as StandIn<…>>`: how its type travels, if its name is that of one that cannot.
+    /// `<SystemTime as StandIn<…>>`, if the type may need a surrogate on the wire.
     pub(crate) surrogate: Option<TokenStream>,
-    /// Whether rkyv's derives put no bound on the type: one of a type that holds the message would never be proved.
+    /// Whether to omit the field from rkyv's derived bounds, which overflow for recursive types.
     pub(crate) unbound: bool,
 }
 
-/// What writes a field.
+/// How a field is serialized.
 pub(crate) enum Writer {
-    /// Its type, if all fields of the message can travel, which is asked once. Messages with parameters cannot ask.
+    /// Through a wrapper that depends on a probe of all fields. Generic messages cannot be probed.
     Probed,
-    /// Its type, or what the user says to rkyv.
+    /// Directly, or through the user's `#[rkyv(with = …)]`.
     Type,
 }
 
 impl Field {
-    /// Whether it is known by its position.
+    /// Returns `true` for a tuple field.
     pub(crate) fn is_nameless(&self) -> bool {
         self.name.starts_with(|first: char| first.is_ascii_digit())
     }
 
-    /// As [`names`] says.
+    /// Returns the current and former names, formatted by [`names`].
     pub(crate) fn names(&self) -> String {
         names(&self.name, &self.earlier)
     }
 }
 
-/// What something is and was called, as it is written between nodes: `title|item`.
+/// Joins a current name and its former names in the wire format: `title|item`.
 pub(crate) fn names(name: &str, earlier: &[LitStr]) -> String {
     let earlier = earlier
         .iter()
@@ -122,16 +123,16 @@ pub(crate) fn names(name: &str, earlier: &[LitStr]) -> String {
     name.to_owned() + &earlier.collect::<String>()
 }
 
-/// What stands in for a field that an older version does not know.
+/// The value of a field that an older sender omits.
 pub(crate) enum FieldDefault {
-    /// `#[default]`: that of its type.
+    /// `#[default]`, which uses `Default::default`.
     OfType,
     /// `#[default(5)]`
     Value(Box<Expr>),
 }
 
 impl Message {
-    /// In which version the type is.
+    /// Returns the version, which defaults to 1.
     pub(crate) fn version(&self) -> u32 {
         self.version.unwrap_or(1)
     }

@@ -1,7 +1,7 @@
-//! What the macros know of the user's item: plain owned data.
+//! Plain data types that describe the user's item.
 //!
-//! Every derived name is computed once, when the model is made, so that two files can never spell it differently.
-//! The model also describes what is not allowed; `validate` refuses it there.
+//! Derived names are computed once, when the model is built. The model can also represent invalid
+//! input, which `validate` rejects.
 
 pub(crate) mod actor;
 pub(crate) mod contract;

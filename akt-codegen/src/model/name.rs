@@ -1,27 +1,26 @@
-//! Every derived name and text.
+//! The names of generated items.
 
 use proc_macro2::{Ident, Span, TokenStream};
 use quote::quote;
 use syn::LitStr;
 use syn::ext::IdentExt;
 
-/// `Account` → `AccountRef`, at the place of `Account`.
+/// `Account` → `AccountRef`
 pub(crate) fn reference(actor: &Ident) -> Ident {
     derived(actor, "Ref")
 }
 
-/// `Account` → `__AccountProtocol`, its messages, at the place of `Account`: `AccountProtocol` is a name that users give to a
-/// protocol of theirs.
+/// `Account` → `__AccountProtocol`. The prefix leaves `AccountProtocol` available to users.
 pub(crate) fn protocol(actor: &Ident) -> Ident {
     generated(&format!("__{}Protocol", actor.unraw()), actor)
 }
 
-/// `Door` → `DoorState`, at the place of `Door`.
+/// `Door` → `DoorState`
 pub(crate) fn states(actor: &Ident) -> Ident {
     derived(actor, "State")
 }
 
-/// `Transfer` → `__ArchivedTransfer`: what rkyv makes for a message is not to be in the way of the user's names.
+/// `Transfer` → `__ArchivedTransfer`. The prefix avoids clashes with the user's names.
 pub(crate) fn archived(message: &Ident) -> Ident {
     generated(&format!("__Archived{}", message.unraw()), message)
 }
@@ -40,12 +39,13 @@ fn derived(actor: &Ident, suffix: &str) -> Ident {
     generated(&format!("{}{suffix}", actor.unraw()), actor)
 }
 
-/// A name at the place of the user's: errors point there, and yet lints know that the token was generated.
+/// Creates an identifier located at the user's token. Errors point there, but lints treat it as
+/// generated.
 fn generated(name: &str, span: &Ident) -> Ident {
     Ident::new(name, Span::call_site().located_at(span.span()))
 }
 
-/// `on_transfer` → `OnTransfer`, at the place of the method.
+/// Names a handler's variant in the message enum.
 pub(crate) fn variant(method: &Ident) -> Ident {
     generated(&camel(&method.unraw().to_string()), method)
 }
@@ -60,14 +60,14 @@ pub(crate) fn camel(snake: &str) -> String {
             name.push_str(letters.as_str());
         }
     }
-    // `_1` has no letter to begin with, and `self_` would become a keyword.
+    // `_1` would start with a digit, and `self_` would become a keyword.
     if name == "Self" || !name.starts_with(|first: char| first.is_alphabetic()) {
         name.insert(0, '_');
     }
     name
 }
 
-/// `name = "…"`, or the package and the type.
+/// Returns the explicit `name`, or `package.Type` by default.
 pub(crate) fn wire_name(given: Option<&LitStr>, ident: &Ident) -> TokenStream {
     match given {
         Some(name) => quote!(#name),

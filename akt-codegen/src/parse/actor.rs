@@ -1,4 +1,4 @@
-//! `#[actor]` and `#[grain]`: the options, and the head of the struct. The fields are read for their types alone.
+//! Parses `#[actor]` and `#[grain]`: the options and the item's header.
 
 use proc_macro2::TokenStream;
 use syn::parse::{ParseStream, Parser};
@@ -29,10 +29,10 @@ const ACTOR: Spec = Spec {
         "crate",
     ],
     foreign: &[
-        ("key", "only a grain has a key: write `#[grain(key = …)]`"),
+        ("key", "only grains have keys: use `#[grain(key = …)]`"),
         (
             "idle",
-            "write `passivate = \"5m\"` for an actor; `#[grain(key = …, idle = \"5m\")]` is for grains",
+            "use `passivate = \"5m\"` for an actor, or `#[grain(key = …, idle = \"5m\")]` for a grain",
         ),
     ],
 };
@@ -52,22 +52,19 @@ const GRAIN: Spec = Spec {
         "crate",
     ],
     foreign: &[
-        (
-            "remote",
-            "leave it out: a grain can always be called from other nodes",
-        ),
+        ("remote", "remove `remote`: grains are always remote"),
         (
             "passivate",
-            "a grain leaves memory when it is idle: write `idle = \"5m\"`",
+            "use `idle = \"5m\"` to passivate an idle grain",
         ),
         (
             "requires",
-            "a grain has no spawn that could give it something: take an extension of the system in `#[on(start)]`",
+            "grains have no spawn call to supply dependencies: read a system extension in `#[on(start)]`",
         ),
     ],
 };
 
-/// The largest number of messages.
+/// The upper bound for `usize` options.
 const USIZE_MAX: u64 = usize::MAX as u64;
 
 pub(crate) fn actor(
@@ -100,7 +97,7 @@ pub(crate) fn grain(
     let before = diagnostics.count();
     let mut options = Options::parse(args, &GRAIN, diagnostics);
     let key = options.ty("key", "key = AccountId", diagnostics);
-    // A key that was given and could not be read is already reported.
+    // An invalid key is already reported, so do not also report it as missing.
     let key_given = key.is_some() || diagnostics.count() > before;
     let idle = options.string("idle", "idle = \"5m\"", diagnostics);
     let idle = idle.map(|text| Box::new(period(text)));
@@ -134,7 +131,7 @@ fn with_head(
     let fault = options.ty("fails", "fails = WorkerError", diagnostics);
     let states = options.list(
         "states",
-        "takes the names of the states",
+        "expects a list of state names",
         "states(Locked, Open)",
         diagnostics,
     );
@@ -178,14 +175,14 @@ fn passivation(options: &mut Options, diagnostics: &mut Diagnostics) -> Option<P
     }
     bad_value(
         &entry,
-        "takes a duration, or a number of messages",
+        "expects a duration or a message count",
         &format!("passivate = \"5m\"` or `{example}"),
         diagnostics,
     );
     None
 }
 
-/// The number in `after(1000)`.
+/// Parses `after(1000)`.
 fn read_after(input: ParseStream<'_>) -> syn::Result<LitInt> {
     let after: Ident = input.parse()?;
     if after != "after" {
@@ -204,15 +201,15 @@ fn read_after(input: ParseStream<'_>) -> syn::Result<LitInt> {
 /// `requires(Database, Cache)`
 fn requires(options: &mut Options, diagnostics: &mut Diagnostics) -> Vec<Type> {
     let example = "requires(Database, Cache)";
-    let listed = options.list::<Type>("requires", "takes types", example, diagnostics);
+    let listed = options.list::<Type>("requires", "expects a list of types", example, diagnostics);
     let mut required: Vec<Type> = Vec::new();
     for ty in listed.map(|(_, types)| types).unwrap_or_default() {
         if required
             .iter()
             .any(|earlier| source(earlier) == source(&ty))
         {
-            let message = format!("`{}` is required twice", source(&ty));
-            diagnostics.report(&Code::OPTION_TWICE, &ty, message, "keep one of the two");
+            let message = format!("duplicate requirement `{}`", source(&ty));
+            diagnostics.report(&Code::OPTION_TWICE, &ty, message, "remove the duplicate");
         } else {
             required.push(ty);
         }
@@ -260,17 +257,16 @@ fn millis(text: &LitStr) -> Option<u64> {
         .filter(|millis| *millis > 0)
 }
 
-/// Reports an empty `name`; messages have one too.
+/// Reports an empty `name` option.
 pub(crate) fn check_name(name: Option<&LitStr>, diagnostics: &mut Diagnostics) {
     if let Some(name) = name {
-        let help =
-            "leave `name` out to use the package and the type, or write `name = \"bank.Account\"`";
+        let help = "omit `name` to use `package.Type`, or write `name = \"bank.Account\"`";
         is_not_empty(name, help, diagnostics);
     }
 }
 
 pub(crate) fn is_not_empty(name: &LitStr, help: &str, diagnostics: &mut Diagnostics) {
     if name.value().trim().is_empty() {
-        diagnostics.report(&Code::EMPTY_NAME, name, "the name is empty", help);
+        diagnostics.report(&Code::EMPTY_NAME, name, "name cannot be empty", help);
     }
 }

@@ -1,6 +1,6 @@
-//! The arguments of an attribute: `key = value`, `key(list)` or `key`, with the span of each key.
+//! Parses attribute options of the form `key`, `key = value` or `key(list)`.
 //!
-//! A wrong argument never hides the right ones: it is reported and left out.
+//! An invalid option is reported and skipped, and the others still apply.
 
 use std::ops::RangeInclusive;
 
@@ -12,16 +12,16 @@ use syn::{LitInt, LitStr, Path, Token, Type};
 
 use crate::diagnostic::{Code, Diagnostics, nearest};
 
-/// What an attribute can be given.
+/// The options that an attribute accepts.
 pub(crate) struct Spec {
-    /// How the attribute is written in messages: `#[actor]`.
+    /// The attribute's name in diagnostics, such as `#[actor]`.
     pub(crate) attribute: &'static str,
     pub(crate) known: &'static [&'static str],
-    /// Options of a sister attribute, with what to say about them.
+    /// Options of related attributes, each with a help message.
     pub(crate) foreign: &'static [(&'static str, &'static str)],
 }
 
-/// One argument that is known and given once.
+/// A recognized option.
 pub(crate) struct Entry {
     pub(crate) key: Ident,
     value: Value,
@@ -30,7 +30,7 @@ pub(crate) struct Entry {
 enum Value {
     Flag,
     Assigned(TokenStream),
-    /// With its parentheses, so that they are marked where they stand.
+    /// Includes the parentheses, so that diagnostics can highlight them.
     List(Group),
 }
 
@@ -45,7 +45,7 @@ impl ToTokens for Entry {
     }
 }
 
-/// The arguments that were understood.
+/// The successfully parsed options.
 pub(crate) struct Options {
     entries: Vec<Entry>,
 }
@@ -62,8 +62,8 @@ impl Options {
                 diagnostics.report(
                     &Code::OPTION_TWICE,
                     &entry.key,
-                    format!("option `{key}` is given twice"),
-                    "keep one of the two",
+                    format!("duplicate option `{key}`"),
+                    "remove the duplicate",
                 );
                 continue;
             }
@@ -72,13 +72,13 @@ impl Options {
         Self { entries }
     }
 
-    /// Takes the argument named `key`.
+    /// Removes and returns the option named `key`.
     pub(crate) fn take(&mut self, key: &str) -> Option<Entry> {
         let index = self.entries.iter().position(|entry| entry.key == key)?;
         Some(self.entries.remove(index))
     }
 
-    /// The word of the argument named `key`, where it is written.
+    /// Returns the key token of the option named `key`.
     pub(crate) fn key(&self, key: &str) -> Option<Ident> {
         let entry = self.entries.iter().find(|entry| entry.key == key)?;
         Some(entry.key.clone())
@@ -90,12 +90,12 @@ impl Options {
             return false;
         };
         if !matches!(entry.value, Value::Flag) {
-            bad_value(&entry, "takes no value", key, diagnostics);
+            bad_value(&entry, "does not take a value", key, diagnostics);
         }
         true
     }
 
-    /// `remote`, where it is written.
+    /// Takes a flag and returns its token.
     pub(crate) fn marked(&mut self, key: &str, diagnostics: &mut Diagnostics) -> Option<Ident> {
         let written = self.key(key);
         self.flag(key, diagnostics).then_some(written).flatten()
@@ -113,7 +113,7 @@ impl Options {
             .assigned()
             .and_then(|value| syn::parse2::<LitStr>(value.clone()).ok());
         if text.is_none() {
-            bad_value(&entry, "takes a text", example, diagnostics);
+            bad_value(&entry, "expects a string literal", example, diagnostics);
         }
         text
     }
@@ -130,7 +130,7 @@ impl Options {
             .assigned()
             .and_then(|value| syn::parse2::<Type>(value.clone()).ok());
         if ty.is_none() {
-            bad_or_quoted_value::<Type>(&entry, |_| true, "takes a type", example, diagnostics);
+            bad_or_quoted_value::<Type>(&entry, |_| true, "expects a type", example, diagnostics);
         }
         ty
     }
@@ -151,7 +151,7 @@ impl Options {
         Some((entry.key, values?))
     }
 
-    /// `otherwise = reject`: one of the words, where it stands.
+    /// Takes an option whose value is one of `words`, such as `otherwise = reject`.
     pub(crate) fn word(
         &mut self,
         key: &str,
@@ -163,7 +163,7 @@ impl Options {
             .assigned()
             .and_then(|value| syn::parse2::<Ident>(value.clone()).ok());
         let Some(written) = written else {
-            let takes = format!("takes one of {}", listed(words));
+            let takes = format!("expects one of {}", listed(words));
             let is_meant = |name: &Ident| words.iter().any(|word| name == word);
             let example = format!("{key} = {}", words.first().copied().unwrap_or_default());
             bad_or_quoted_value(&entry, is_meant, &takes, &example, diagnostics);
@@ -186,13 +186,19 @@ impl Options {
             .assigned()
             .and_then(|value| syn::parse2::<LitInt>(value.clone()).ok());
         let Some(literal) = literal else {
-            bad_or_quoted_value::<LitInt>(&entry, |_| true, "takes a number", example, diagnostics);
+            bad_or_quoted_value::<LitInt>(
+                &entry,
+                |_| true,
+                "expects an integer",
+                example,
+                diagnostics,
+            );
             return None;
         };
         number_in(&literal, key, range, example, diagnostics)
     }
 
-    /// `crate = path`; the tokens of `path::__private`, by default those of akt.
+    /// Takes `crate = path` and returns `path::__private`. The default path is `::akt`.
     pub(crate) fn akt(&mut self, diagnostics: &mut Diagnostics) -> TokenStream {
         let default = quote!(::akt::__private);
         let Some(entry) = self.take("crate") else {
@@ -202,7 +208,12 @@ impl Options {
             .assigned()
             .and_then(|value| Path::parse_mod_style.parse2(value.clone()).ok());
         let Some(path) = path else {
-            bad_value(&entry, "takes a path", "crate = ::renamed_akt", diagnostics);
+            bad_value(
+                &entry,
+                "expects a path",
+                "crate = ::renamed_akt",
+                diagnostics,
+            );
             return default;
         };
         quote!(#path::__private)
@@ -217,7 +228,7 @@ impl Entry {
         }
     }
 
-    /// The values of the list, if each can be read.
+    /// Parses the value as a comma-separated list of `T`.
     pub(crate) fn listed_as<T: Parse>(&self) -> Option<Vec<T>> {
         let Value::List(list) = &self.value else {
             return None;
@@ -228,7 +239,7 @@ impl Entry {
     }
 }
 
-/// The word that is written, if it is one of those that the option takes.
+/// Looks up `written` in `words`, and reports an error if it is not found.
 pub(crate) fn known_word(
     written: &Ident,
     key: &str,
@@ -241,14 +252,14 @@ pub(crate) fn known_word(
         diagnostics.report(
             &Code::BAD_VALUE,
             written,
-            format!("option `{key}` does not take `{written}`{guess}"),
+            format!("invalid value `{written}` for option `{key}`{guess}"),
             format!("write one of {}", listed(words)),
         );
     }
     found.copied()
 }
 
-/// The number, if it lies in the range.
+/// Parses an integer, and reports an error if it is outside `range`.
 pub(crate) fn number_in(
     literal: &LitInt,
     key: &str,
@@ -257,12 +268,12 @@ pub(crate) fn number_in(
     diagnostics: &mut Diagnostics,
 ) -> Option<u64> {
     let number = literal.base10_parse::<u64>().ok();
-    let at_least = format!("`{key}` is {} at least", range.start());
+    let at_least = format!("`{key}` must be at least {}", range.start());
     let message = match number {
         Some(number) if range.contains(&number) => return Some(number),
         Some(number) if number < *range.start() => at_least,
         None if literal.base10_digits().starts_with('-') => at_least,
-        Some(_) | None => format!("`{key}` is {} at most", range.end()),
+        Some(_) | None => format!("`{key}` must be at most {}", range.end()),
     };
     diagnostics.report(
         &Code::BAD_NUMBER,
@@ -273,7 +284,7 @@ pub(crate) fn number_in(
     None
 }
 
-/// What to say behind the name of something unknown.
+/// Returns a "did you mean" suffix, or an empty string.
 pub(crate) fn guess(name: &str, known: &[&'static str]) -> String {
     nearest(name, known)
         .map(|guess| format!("; did you mean `{guess}`?"))
@@ -291,7 +302,7 @@ pub(crate) fn bad_value(entry: &Entry, takes: &str, example: &str, diagnostics: 
     );
 }
 
-/// Reports a value of the wrong kind, which may be one of the right kind in quotes: `in = "Locked"`.
+/// Like [`bad_value`], but detects a valid value in quotes, such as `in = "Locked"`.
 pub(crate) fn bad_or_quoted_value<T: Parse>(
     entry: &Entry,
     is_meant: impl Fn(&T) -> bool,
@@ -308,7 +319,7 @@ pub(crate) fn bad_or_quoted_value<T: Parse>(
             diagnostics.report(
                 &Code::BAD_VALUE,
                 entry,
-                format!("option `{key}` {takes}, and no text"),
+                format!("option `{key}` {takes}, found a string literal"),
                 format!("write `{key} = {value}`, without quotes"),
             );
         }
@@ -323,7 +334,7 @@ fn read(argument: TokenStream, spec: &Spec, diagnostics: &mut Diagnostics) -> Op
         diagnostics.report(
             &Code::BAD_VALUE,
             &argument,
-            format!("{} takes named options", spec.attribute),
+            format!("{} expects named options", spec.attribute),
             format!("the options are {options}"),
         );
         return None;
@@ -347,8 +358,8 @@ fn read(argument: TokenStream, spec: &Spec, diagnostics: &mut Diagnostics) -> Op
             diagnostics.report(
                 &Code::BAD_VALUE,
                 &argument,
-                format!("option `{name}` is not finished"),
-                "a value stands behind `=`, and a comma before the next option",
+                format!("malformed option `{name}`"),
+                "put the value after `=`, and separate options with commas",
             );
             return None;
         }
@@ -380,7 +391,7 @@ pub(crate) fn listed(names: &[&str]) -> String {
         .join(", ")
 }
 
-/// Splits at the commas that separate arguments: not those in groups, nor those between `<` and `>`.
+/// Splits at commas outside groups and angle brackets.
 pub(crate) fn split_at_commas(tokens: TokenStream) -> Vec<TokenStream> {
     let mut arguments = vec![TokenStream::new()];
     let mut depth = 0usize;

@@ -1,6 +1,7 @@
-//! Attributes of the user's items: which ones generated items carry on, and which ones are ours.
+//! Recognizes helper attributes and selects the attributes to forward to generated items.
 //!
-//! Only a whitelist is carried on, so that `#[instrument]` and friends stay on the user's own function.
+//! Only listed attributes are forwarded, so that others, such as `#[instrument]`, apply only to the
+//! user's function.
 
 use proc_macro2::{Delimiter, Group, TokenStream, TokenTree};
 use quote::{ToTokens, quote};
@@ -12,7 +13,7 @@ use crate::diagnostic::nearest;
 use crate::model::item::ForwardedAttrs;
 use crate::syntax::mentions;
 
-/// What the method of the reference gets from the handler.
+/// Attributes forwarded from a handler to its reference method.
 const FORWARDED_TO_METHODS: &[&str] = &[
     "doc",
     "allow",
@@ -24,12 +25,12 @@ const FORWARDED_TO_METHODS: &[&str] = &[
     "deprecated",
     "must_use",
 ];
-/// What the reference gets from the actor, besides its documentation.
+/// Attributes other than docs forwarded from an actor to its reference type.
 const FORWARDED_TO_TYPES: &[&str] = &["cfg", "cfg_attr", "deprecated"];
-/// What decides whether an item exists at all.
+/// Conditional compilation attributes.
 const CONDITIONS: &[&str] = &["cfg", "cfg_attr"];
 const DOCS: &[&str] = &["doc"];
-/// Keeps an implementation out of what rustc proposes.
+/// The attribute that hides an impl from rustc's suggestions.
 const UNRECOMMENDED: [&str; 2] = ["diagnostic", "do_not_recommend"];
 
 impl ForwardedAttrs {
@@ -43,9 +44,10 @@ impl ForwardedAttrs {
         }
     }
 
-    /// Of an item that says of anything that it is deprecated, or may be: what is made from it uses that, and nobody is to be warned.
+    /// Adds `#[allow(deprecated)]` if `item` mentions `deprecated`, because generated code uses the
+    /// item.
     ///
-    /// Other items allow nothing, because `#![forbid(deprecated)]` would refuse it.
+    /// Adding it unconditionally would conflict with `#![forbid(deprecated)]`.
     pub(crate) fn allow_deprecated(mut self, item: &TokenStream) -> Self {
         if mentions(item, &|word| word == "deprecated") {
             let allowed = quote!(#[allow(deprecated)]);
@@ -61,7 +63,7 @@ fn is_unrecommended(attribute: &Attribute) -> bool {
     segments.iter().map(|part| &part.ident).eq(UNRECOMMENDED)
 }
 
-/// The attributes with one of these names; of a `cfg_attr` those attributes in it that have one.
+/// Keeps the attributes listed in `names`, including those inside `cfg_attr`.
 fn keep(attributes: &[Attribute], names: &[&str]) -> TokenStream {
     attributes
         .iter()
@@ -90,7 +92,8 @@ fn keep_one(attribute: &Attribute, names: &[&str]) -> Option<TokenStream> {
     Some(quote!(#[#path(#condition, #(#kept),*)]))
 }
 
-/// When there is none of several items that have these conditions each, as an attribute; `None` if one of them has no condition.
+/// Returns a `cfg` attribute that holds if none of the items is enabled, or `None` if one is
+/// unconditional.
 pub(crate) fn if_none<'a>(items: impl Iterator<Item = &'a TokenStream>) -> Option<TokenStream> {
     let each: Option<Vec<TokenStream>> = items
         .map(|conditions| {
@@ -103,7 +106,8 @@ pub(crate) fn if_none<'a>(items: impl Iterator<Item = &'a TokenStream>) -> Optio
     each.map(|each| quote!(#[cfg(not(any(#(#each),*)))]))
 }
 
-/// `unix` of `cfg(unix)`, and `any(not(unix), all(test))` of `cfg_attr(unix, cfg(test))`.
+/// Extracts the predicate: `unix` from `cfg(unix)`, or `any(not(unix), all(test))` from
+/// `cfg_attr(unix, cfg(test))`.
 fn predicate(attribute: &Meta) -> Option<TokenStream> {
     let Meta::List(list) = attribute else {
         return None;
@@ -118,13 +122,13 @@ fn predicate(attribute: &Meta) -> Option<TokenStream> {
     (!all.is_empty()).then(|| quote!(any(not(#condition), all(#(#all),*))))
 }
 
-/// What rkyv's derives have to see, also under a condition.
+/// Keeps the attributes that rkyv's derives need.
 pub(crate) fn for_rkyv(attributes: &[Attribute]) -> Vec<Attribute> {
     let kept = keep(attributes, &["cfg", "cfg_attr", "rkyv"]);
     Attribute::parse_outer.parse2(kept).unwrap_or_default()
 }
 
-/// The attributes without those of this name, also under a condition.
+/// Removes the attributes called `name`, including those inside `cfg_attr`.
 pub(crate) fn except(attributes: &[Attribute], name: &str) -> Vec<Attribute> {
     let except = |attribute: &Attribute| match &attribute.meta {
         meta if meta.path().is_ident(name) => None,
@@ -174,7 +178,7 @@ pub(crate) enum Helper {
 }
 
 impl Helper {
-    /// Whether the attribute is ours: `#[handler]` and also `#[akt::handler]`.
+    /// Recognizes a helper attribute, such as `#[handler]` or `#[akt::handler]`.
     pub(crate) fn of(attribute: &Attribute) -> Option<Self> {
         Self::named(attribute.path().to_token_stream())
     }
@@ -218,12 +222,12 @@ pub(crate) fn earlier_names(meta: &Meta) -> Option<Vec<LitStr>> {
     }
 }
 
-/// `handler` in `cfg_attr(test, handler)`: what is between the brackets of an attribute.
+/// Finds a helper inside `cfg_attr`, such as `handler` in `cfg_attr(test, handler)`.
 pub(crate) fn conditional_helper(attribute: TokenStream) -> Option<TokenStream> {
     conditional(attribute, |part| Helper::named(part.clone()).is_some())
 }
 
-/// `default(5)` in `cfg_attr(test, default(5))`: the first attribute that is `wanted` of those under a condition.
+/// Returns the first attribute inside a `cfg_attr` that matches `wanted`.
 pub(crate) fn conditional(
     attribute: TokenStream,
     wanted: impl Fn(&TokenStream) -> bool,
@@ -237,10 +241,10 @@ pub(crate) fn conditional(
     }
 }
 
-/// Ours on arguments, all but `ctx`.
+/// The helper attributes for message arguments.
 pub(crate) const OF_ARGUMENTS: [&str; 3] = ["default", "redact", "rename_from"];
 
-/// Attributes that Rust allows on an argument, and ours.
+/// The built-in and helper attributes allowed on an argument.
 const ON_ARGUMENTS: &[&str] = &[
     "ctx",
     "default",
@@ -256,12 +260,12 @@ const ON_ARGUMENTS: &[&str] = &[
     "doc",
 ];
 
-/// Whether an attribute may stand on an argument of a handler.
+/// Returns `true` if the attribute is allowed on a handler argument.
 pub(crate) fn fits_argument(name: &str) -> bool {
     ON_ARGUMENTS.contains(&name)
 }
 
-/// The helper that was probably meant by an attribute on a method.
+/// Suggests a helper for a misspelled method attribute.
 pub(crate) fn meant(name: &str) -> Option<&'static str> {
     match name {
         "on_start" | "start" => Some("on(start)"),
@@ -275,10 +279,10 @@ pub(crate) fn meant(name: &str) -> Option<&'static str> {
     }
 }
 
-/// Removes our helper attributes from the head of a method: those before it and those on its arguments; also those
-/// that are reported as unknown, because rustc would report them again.
+/// Removes helper attributes from a method and its arguments. Misspelled helpers are removed too,
+/// so that rustc does not report them again.
 ///
-/// Works on tokens, so that it also works on what cannot be parsed.
+/// This operates on tokens, so it works on methods that fail to parse.
 pub(crate) fn strip_helpers(item: TokenStream) -> TokenStream {
     let mut ours = false;
     let head = strip(item, |attribute| {
@@ -306,8 +310,8 @@ pub(crate) fn strip_helpers(item: TokenStream) -> TokenStream {
     head.into_iter().map(strip_arguments).collect()
 }
 
-/// `&Archived<Rows>` as if it began with the name: of a type that cannot be read in place rustc says so for the loan as well, and says
-/// it once if both stand at one place.
+/// Gives the `&` of `&Archived<Rows>` the location of `Archived`. rustc reports an invalid type for
+/// both the reference and its target, and deduplicates errors with equal spans.
 fn with_views(arguments: TokenStream) -> TokenStream {
     let mut tokens: Vec<TokenTree> = arguments.into_iter().collect();
     for index in 1..tokens.len() {
@@ -322,7 +326,7 @@ fn with_views(arguments: TokenStream) -> TokenStream {
     tokens.into_iter().collect()
 }
 
-/// Removes the attributes of these names, and what is reported because one of them stands under a condition.
+/// Removes the attributes listed in `names`, and any `cfg_attr` that contains one.
 pub(crate) fn strip_named(tokens: TokenStream, names: &[&str]) -> TokenStream {
     strip(tokens, |attribute| {
         conditional(attribute.clone(), |part| is_named(part, names)).is_some()
@@ -330,7 +334,7 @@ pub(crate) fn strip_named(tokens: TokenStream, names: &[&str]) -> TokenStream {
     })
 }
 
-/// Whether an attribute has one of these names; it is what is between the brackets.
+/// Returns `true` if the attribute, given without brackets, is listed in `names`.
 pub(crate) fn is_named(attribute: &TokenStream, names: &[&str]) -> bool {
     only_name(attribute.clone()).is_some_and(|name| names.contains(&name.as_str()))
 }
@@ -342,7 +346,7 @@ pub(crate) fn strip_handler(tokens: TokenStream) -> TokenStream {
     })
 }
 
-/// Removes the attributes that are `unwanted`; it sees what is between the brackets.
+/// Removes the attributes whose contents match `unwanted`.
 fn strip(tokens: TokenStream, mut unwanted: impl FnMut(TokenStream) -> bool) -> TokenStream {
     let mut stripped = TokenStream::new();
     let mut tokens = tokens.into_iter().peekable();
@@ -360,7 +364,7 @@ fn strip(tokens: TokenStream, mut unwanted: impl FnMut(TokenStream) -> bool) -> 
     stripped
 }
 
-/// What a `macro_rules!` was given as `$m:meta` comes in an invisible group.
+/// Unwraps the invisible group that `macro_rules!` puts around a `$m:meta`.
 pub(crate) fn bare(tokens: TokenStream) -> TokenStream {
     let mut all = tokens.clone().into_iter();
     match (all.next(), all.next()) {
@@ -371,7 +375,7 @@ pub(crate) fn bare(tokens: TokenStream) -> TokenStream {
     }
 }
 
-/// The name of an attribute that is no path.
+/// Returns the attribute's name if it is a single identifier.
 fn only_name(attribute: TokenStream) -> Option<String> {
     let mut tokens = attribute.into_iter();
     match (tokens.next(), tokens.next()) {

@@ -1,4 +1,4 @@
-//! `#[protocol]`: the trait, and its methods as if they were handlers.
+//! Parses `#[protocol]`. The trait's methods are modeled as handlers.
 
 use proc_macro2::{Delimiter, Group, Ident, Span, TokenStream, TokenTree};
 use quote::{ToTokens, quote};
@@ -125,7 +125,7 @@ pub(crate) fn contract(
     })
 }
 
-/// The methods of the trait, and what else stands there. Those of a remote protocol can be called from other nodes.
+/// Sorts the trait's items into methods and unsupported items.
 fn read_methods(
     items: Vec<Item>,
     remote: bool,
@@ -154,10 +154,10 @@ fn read_methods(
                         &Code::UNREADABLE,
                         error.span(),
                         format!(
-                            "`#[protocol]` cannot read this method: {}",
+                            "`#[protocol]` cannot parse this method: {}",
                             expected(&error)
                         ),
-                        "finish its signature",
+                        "complete the signature",
                     );
                 }
                 None => unsupported.items.push(other.tokens),
@@ -166,7 +166,7 @@ fn read_methods(
     }
 }
 
-/// The trait without our attributes on its methods and their arguments, which rustc does not know there.
+/// Removes helper attributes from the trait's methods and their arguments.
 pub(crate) fn without_helpers(item: TokenStream) -> TokenStream {
     inside(item, Delimiter::Brace, &|body| {
         inside(strip_handler(body), Delimiter::Parenthesis, &|arguments| {
@@ -175,7 +175,7 @@ pub(crate) fn without_helpers(item: TokenStream) -> TokenStream {
     })
 }
 
-/// The tokens with another content in the groups that are delimited so.
+/// Applies `change` to the contents of each top-level group with this delimiter.
 fn inside(
     tokens: TokenStream,
     delimiter: Delimiter,
@@ -192,11 +192,11 @@ fn inside(
     changed.collect()
 }
 
-/// A name that no other protocol of the crate has: macros that other crates can call all lie in one place.
+/// Returns a macro name that is unique in the crate, because exported macros share one namespace.
 ///
-/// The same tokens at the same place are more than one protocol where a macro of the user's makes them. What tells these apart
-/// is the expansion that the call site belongs to, which only the debug form of a span shows. It counts expansions, so it is the
-/// same in each build of the same source.
+/// A user's macro can generate several protocols with the same tokens and location. They differ
+/// only in the call site's expansion ID, which only the span's `Debug` output exposes. The ID is a
+/// counter, so it is stable across builds of the same source.
 fn macro_name(ident: &Ident, item: &TokenStream) -> Ident {
     let mut text = item.to_string();
     if proc_macro::is_available() {
@@ -212,14 +212,15 @@ fn macro_name(ident: &Ident, item: &TokenStream) -> Ident {
     Ident::new(&name, Span::call_site())
 }
 
-/// The hash FNV-1a, which is the same in every build.
+/// Computes the FNV-1a hash, which is stable across builds.
 fn fnv(text: &str) -> u64 {
     text.bytes().fold(0xcbf2_9ce4_8422_2325, |hash, byte| {
         (hash ^ u64::from(byte)).wrapping_mul(0x0000_0100_0000_01b3)
     })
 }
 
-/// What the macro of the protocol shows of itself: the trait with its signatures, as `#[remote] trait` if it is that.
+/// Returns the trait's signatures as input for `implement`, marked `#[remote]` for a remote
+/// protocol.
 pub(crate) fn signatures(model: &Contract) -> TokenStream {
     let ident = &model.ident;
     let remote = model.remote.then(|| quote!(#[remote]));

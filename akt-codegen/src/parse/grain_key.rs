@@ -1,4 +1,4 @@
-//! `#[derive(GrainKey)]`: the fields in order.
+//! Parses `#[derive(GrainKey)]`.
 
 use proc_macro2::TokenStream;
 use quote::ToTokens;
@@ -46,10 +46,15 @@ fn fields(item: &TokenStream, diagnostics: &mut Diagnostics) -> Option<Vec<KeyFi
         Ok(input) => input,
         Err(error) => {
             let message = format!(
-                "`#[derive(GrainKey)]` cannot read the fields: {}",
+                "`#[derive(GrainKey)]` cannot parse the fields: {}",
                 expected(&error)
             );
-            diagnostics.report_at(&Code::UNREADABLE, error.span(), message, "finish the item");
+            diagnostics.report_at(
+                &Code::UNREADABLE,
+                error.span(),
+                message,
+                "complete the item",
+            );
             return None;
         }
     };

@@ -1,4 +1,4 @@
-//! `#[handlers]`: which methods of the block are handlers, which are hooks, and which are neither.
+//! Parses `#[handlers]`, classifying methods as handlers, hooks or ordinary methods.
 
 use proc_macro2::{TokenStream, TokenTree};
 use quote::{ToTokens, quote};
@@ -44,7 +44,7 @@ const HANDLER: Spec = Spec {
     ],
     foreign: &[(
         "states",
-        "the states are named at the struct, `#[actor(states(Locked, Open))]`; a handler says `in = Locked`",
+        "declare states with `#[actor(states(Locked, Open))]`, and use `in = Locked` on the handler",
     )],
 };
 
@@ -64,7 +64,7 @@ pub(crate) fn handlers(
     block(akt, protocols, item, diagnostics)
 }
 
-/// The block, with what its attribute says.
+/// Parses the `impl` block, given the attribute's parsed arguments.
 pub(crate) fn block(
     akt: TokenStream,
     protocols: Vec<Path>,
@@ -124,7 +124,7 @@ fn attributes(block: &ImplBlock) -> TokenStream {
     all.map(ToTokens::to_token_stream).collect()
 }
 
-/// The protocols among the arguments, and the options: a path is a protocol, and so is a name that begins like one.
+/// Separates protocols from options. A qualified path or a capitalized name is a protocol.
 fn protocols(args: TokenStream, diagnostics: &mut Diagnostics) -> (Vec<Path>, TokenStream) {
     let mut protocols: Vec<Path> = Vec::new();
     let mut options = TokenStream::new();
@@ -136,11 +136,16 @@ fn protocols(args: TokenStream, diagnostics: &mut Diagnostics) -> (Vec<Path>, To
         };
         let name = source(&path);
         if protocols.iter().any(|first| source(first) == name) {
-            let message = format!("protocol `{name}` is named twice");
-            diagnostics.report(&Code::OPTION_TWICE, &path, message, "keep one of the two");
+            let message = format!("duplicate protocol `{name}`");
+            diagnostics.report(&Code::OPTION_TWICE, &path, message, "remove the duplicate");
         } else if path.segments.iter().any(|part| !part.arguments.is_none()) {
-            let message = format!("`{name}` is no protocol: protocols have no generics");
-            diagnostics.report(&Code::BAD_VALUE, &path, message, "write its name alone");
+            let message = format!("invalid protocol `{name}`: protocols cannot be generic");
+            diagnostics.report(
+                &Code::BAD_VALUE,
+                &path,
+                message,
+                "remove the generic arguments",
+            );
         } else {
             protocols.push(path);
         }
@@ -148,7 +153,7 @@ fn protocols(args: TokenStream, diagnostics: &mut Diagnostics) -> (Vec<Path>, To
     (protocols, options)
 }
 
-/// `Ledger` for `dyn Ledger`, as it is called elsewhere.
+/// Reports and removes the `dyn` in `dyn Ledger`.
 fn without_dyn(argument: TokenStream, diagnostics: &mut Diagnostics) -> TokenStream {
     let mut rest = argument.clone().into_iter();
     let is_dyn = matches!(rest.next(), Some(TokenTree::Ident(word)) if word == "dyn");
@@ -157,7 +162,7 @@ fn without_dyn(argument: TokenStream, diagnostics: &mut Diagnostics) -> TokenStr
         return argument;
     }
     let (written, name) = (source(&argument), source(&rest));
-    let message = format!("`#[handlers]` takes the name of a protocol, and `{written}` is a type");
+    let message = format!("`#[handlers]` expects a protocol name, found the type `{written}`");
     diagnostics.report(
         &Code::BAD_VALUE,
         &argument,
@@ -191,7 +196,7 @@ fn names(self_ty: &Type) -> Option<Names> {
     })
 }
 
-/// Puts a method where its helper attributes say it belongs.
+/// Adds a method to the handlers or the hooks, according to its attributes.
 fn sort(raw: RawMethod, model: &mut Handlers, diagnostics: &mut Diagnostics) {
     unknown_helpers(&raw, diagnostics);
     let handler = the_one(&raw.attributes, Helper::Handler, diagnostics);
@@ -220,7 +225,7 @@ fn sort(raw: RawMethod, model: &mut Handlers, diagnostics: &mut Diagnostics) {
     }
 }
 
-/// A handler without options.
+/// Builds a handler with default options.
 pub(crate) fn plain_handler(raw: RawMethod, self_ty: &Type, akt: &TokenStream) -> Handler {
     let public = !matches!(raw.vis, Visibility::Inherited) && !is_private(&raw.vis);
     let method = method(raw, self_ty, akt);
@@ -239,7 +244,7 @@ pub(crate) fn plain_handler(raw: RawMethod, self_ty: &Type, akt: &TokenStream) -
     }
 }
 
-/// `pub(self)` is a way to write a private method.
+/// Returns `true` for `pub(self)`, which is equivalent to private.
 fn is_private(vis: &Visibility) -> bool {
     matches!(vis, Visibility::Restricted(restricted) if restricted.path.is_ident("self"))
 }
@@ -255,15 +260,15 @@ fn the_one(
     let first = found.next()?;
     for second in found {
         let text = match helper {
-            Helper::Handler => "`#[handler]` stands twice on this method",
-            Helper::On | Helper::Ctx => "`#[on(…)]` stands twice on this method",
+            Helper::Handler => "duplicate `#[handler]` attribute",
+            Helper::On | Helper::Ctx => "duplicate `#[on(…)]` attribute",
         };
-        diagnostics.report(&Code::OPTION_TWICE, second, text, "keep one of the two");
+        diagnostics.report(&Code::OPTION_TWICE, second, text, "remove the duplicate");
     }
     Some(first.clone())
 }
 
-/// Whether it is a message handler, how it is known between nodes, and how its messages are treated.
+/// Parses the `message` flag, the remoting options and the dispatch options.
 fn handler_options(
     attribute: &Attribute,
     diagnostics: &mut Diagnostics,
@@ -290,7 +295,7 @@ fn options_of(
             diagnostics.report(
                 &Code::BAD_VALUE,
                 attribute,
-                "`#[handler]` takes no value",
+                "`#[handler]` does not take a value",
                 format!("write `#[handler]` or `{example}`"),
             );
             None
@@ -298,7 +303,7 @@ fn options_of(
     }
 }
 
-/// What a protocol says of a method for other nodes; the rest is up to the handler of each actor.
+/// Parses `name` and `alias` on a protocol method. Other options belong on the handler.
 pub(crate) fn declared_wire(
     attributes: &[Attribute],
     diagnostics: &mut Diagnostics,
@@ -327,11 +332,11 @@ fn event(attribute: &Attribute, diagnostics: &mut Diagnostics) -> Option<HookEve
     match (known, extra) {
         (Some(known), None) => return Some(known),
         (Some(_), Some(_)) => {
-            let help = format!("write `#[on({name})]`, and another method for each other moment");
+            let help = format!("write `#[on({name})]`, and add a method for each other event");
             diagnostics.report(
                 &Code::UNKNOWN_HOOK,
                 &tokens,
-                "a hook is for one moment",
+                "a hook can handle only one event",
                 help,
             );
             return None;
@@ -339,7 +344,7 @@ fn event(attribute: &Attribute, diagnostics: &mut Diagnostics) -> Option<HookEve
         (None, _) => {}
     }
     let events = HookEvent::ALL.map(HookEvent::name);
-    let help = format!("write `#[on(start)]`; the moments are {}", listed(&events));
+    let help = format!("write `#[on(start)]`; the events are {}", listed(&events));
     match written {
         Some(written) => {
             let guess = nearest(&name, &events)
@@ -355,15 +360,15 @@ fn event(attribute: &Attribute, diagnostics: &mut Diagnostics) -> Option<HookEve
         None => diagnostics.report(
             &Code::UNKNOWN_HOOK,
             attribute,
-            "`#[on]` does not say when",
+            "missing event in `#[on]`",
             help,
         ),
     }
     None
 }
 
-/// Names that are nearly ours would otherwise be reported by rustc as attributes that it cannot find; and ours behind a condition
-/// as if they stood outside of the block.
+/// Reports misspelled helpers and helpers inside `cfg_attr`. They would otherwise be reported as
+/// unknown attributes, or as being outside a `#[handlers]` block.
 fn unknown_helpers(raw: &RawMethod, diagnostics: &mut Diagnostics) {
     for attribute in &raw.attributes {
         if let Some(helper) = conditional_helper(attribute.meta.to_token_stream()) {
@@ -371,8 +376,8 @@ fn unknown_helpers(raw: &RawMethod, diagnostics: &mut Diagnostics) {
             diagnostics.report(
                 &Code::HELPER_OUTSIDE,
                 attribute,
-                format!("`#[{helper}]` cannot stand in a `cfg_attr`, which is read after it"),
-                format!("write `#[{helper}]` without a condition, and `#[cfg(…)]` beside it if the whole method has one"),
+                format!("`#[{helper}]` cannot be used inside `cfg_attr`"),
+                format!("write `#[{helper}]` directly; use `#[cfg(…)]` to make the whole method conditional"),
             );
         }
         let Some(ident) = attribute.path().get_ident() else {
@@ -405,7 +410,7 @@ fn unknown_helpers(raw: &RawMethod, diagnostics: &mut Diagnostics) {
             if !fits_argument(&name) {
                 let guess = guess(&name, &["ctx", "default", "redact", "rename_from"]);
                 let message = format!("unknown helper attribute `#[{name}]` on an argument{guess}");
-                let help = "there are `#[default(…)]`, `#[rename_from]`, `#[redact]`, and `#[ctx]` for a context whose type has another name than `Ctx`";
+                let help = "use `#[default(…)]`, `#[rename_from]`, `#[redact]`, or `#[ctx]` for an alias of `Ctx`";
                 diagnostics.report(&Code::UNKNOWN_HELPER, attribute, message, help);
             }
         }
@@ -421,13 +426,16 @@ fn check_other(other: &Other, diagnostics: &mut Diagnostics) {
         (Some(error), Some(_)) => diagnostics.report_at(
             &Code::UNREADABLE,
             error.span(),
-            format!("`#[handlers]` cannot read this method: {}", expected(error)),
-            "finish its signature",
+            format!(
+                "`#[handlers]` cannot parse this method: {}",
+                expected(error)
+            ),
+            "complete the signature",
         ),
         (None, Some(attribute)) => diagnostics.report(
             &Code::HELPER_OUTSIDE,
             attribute,
-            "this helper attribute stands on something that is no method",
+            "this attribute can only be applied to a method",
             "move it to a method with `&mut self` or `&self`",
         ),
         (_, None) => {}

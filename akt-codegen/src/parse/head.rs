@@ -1,4 +1,4 @@
-//! The head of a struct, an enum or a union: all that `#[actor]` and `#[grain]` need to know of it.
+//! Parses the header of a struct, enum or union, skipping its fields.
 
 use proc_macro2::{Delimiter, Ident, TokenStream, TokenTree};
 use syn::parse::{Parse, ParseStream};
@@ -17,7 +17,7 @@ pub(crate) struct Head {
 }
 
 impl Head {
-    /// Reads the head; reports and returns `None` when the item is something else.
+    /// Parses the header. Reports an error and returns `None` for any other item.
     pub(crate) fn read(
         item: &TokenStream,
         attribute: &str,
@@ -40,7 +40,7 @@ impl Head {
     }
 }
 
-/// Reports that an item is another one than the attribute stands on, or is one but cannot be read.
+/// Reports that an item is of the wrong kind or failed to parse.
 pub(crate) fn wrong_item(
     item: &TokenStream,
     error: &syn::Error,
@@ -54,8 +54,8 @@ pub(crate) fn wrong_item(
         diagnostics.report_at(
             &Code::UNREADABLE,
             error.span(),
-            format!("{attribute} cannot read this item: {}", expected(error)),
-            "finish the item",
+            format!("{attribute} cannot parse this item: {}", expected(error)),
+            "complete the item",
         );
     } else {
         let first: Option<TokenTree> = item
@@ -65,13 +65,13 @@ pub(crate) fn wrong_item(
         diagnostics.report(
             &Code::WRONG_ITEM,
             &first,
-            format!("{attribute} must stand on {wanted}"),
+            format!("{attribute} can only be applied to {wanted}"),
             format!("move it to {wanted}, or remove it"),
         );
     }
 }
 
-/// What the parser expected; a list of all tokens that begin a type is no help.
+/// Formats a parse error, shortening syn's list of the tokens that can start a type.
 pub(crate) fn expected(error: &syn::Error) -> String {
     let text = error.to_string();
     if text.contains("expected one of: `for`") {
@@ -113,7 +113,7 @@ impl Parse for Head {
     }
 }
 
-/// Reads the where-clause in front of the fields, and passes over what follows it.
+/// Parses a `where` clause that precedes the fields, and skips the rest.
 fn skip_fields(input: ParseStream<'_>, generics: &mut Generics) -> syn::Result<TokenStream> {
     if !input.peek(Token![where]) {
         return Ok(TokenStream::new());
@@ -122,7 +122,7 @@ fn skip_fields(input: ParseStream<'_>, generics: &mut Generics) -> syn::Result<T
     input.parse()
 }
 
-/// The where-clause of a tuple struct stands behind its fields.
+/// Parses the `where` clause that follows the fields of a tuple struct.
 fn where_after_fields(rest: TokenStream) -> syn::Result<Option<syn::WhereClause>> {
     let mut tokens = rest.into_iter().peekable();
     let is_fields = |token: &TokenTree| matches!(token, TokenTree::Group(group) if group.delimiter() == Delimiter::Parenthesis);

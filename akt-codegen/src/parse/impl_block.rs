@@ -1,4 +1,4 @@
-//! An `impl` block whose function bodies stay raw tokens.
+//! Parses an `impl` block, leaving function bodies as tokens.
 
 use proc_macro2::{Delimiter, Group, Span, TokenStream, TokenTree};
 use quote::{ToTokens, quote};
@@ -19,11 +19,11 @@ pub(crate) struct ImplBlock {
 /// One item of the block.
 pub(crate) enum Item {
     Method(Box<RawMethod>),
-    /// A constant, a macro call, or something that is not finished.
+    /// A constant, a macro call or an incomplete item.
     Other(Other),
 }
 
-/// A function without its body.
+/// A method with an unparsed body.
 pub(crate) struct RawMethod {
     pub(crate) attributes: Vec<Attribute>,
     pub(crate) vis: Visibility,
@@ -32,10 +32,10 @@ pub(crate) struct RawMethod {
     pub(crate) body: TokenStream,
 }
 
-/// An item that is no function, or cannot be read as one.
+/// An item that is not a function or failed to parse.
 pub(crate) struct Other {
     pub(crate) attributes: Vec<Attribute>,
-    /// Why it cannot be read as a function, when it looks like one.
+    /// The parse error, if the item looks like a function.
     pub(crate) error: Option<syn::Error>,
     pub(crate) tokens: TokenStream,
 }
@@ -76,20 +76,20 @@ impl Parse for ImplBlock {
     }
 }
 
-/// The items of the body of an `impl` or a trait.
+/// Parses the items in the body of an `impl` or a trait.
 pub(crate) fn items(body: TokenStream) -> Vec<Item> {
     split(body).into_iter().map(read).collect()
 }
 
-/// Tells `impl<T> Account<T>` from `impl <Alias as Trait>::Actor`.
+/// Distinguishes `impl<T> Account<T>` from `impl <Alias as Trait>::Actor`.
 fn opens_generics(input: ParseStream<'_>) -> bool {
     input.fork().parse::<Generics>().is_ok()
 }
 
-/// The tokens of each item of the block.
+/// Splits a block into items.
 ///
-/// An item ends with a `;`, or with a group in braces that is neither the value of a constant nor an argument
-/// between `<` and `>`.
+/// An item ends at a `;`, or at a braced group that is neither a constant's value nor a generic
+/// argument.
 pub(crate) fn split(body: TokenStream) -> Vec<TokenStream> {
     let mut items = Vec::new();
     let mut item = TokenStream::new();
@@ -122,7 +122,7 @@ pub(crate) fn split(body: TokenStream) -> Vec<TokenStream> {
     items
 }
 
-/// `{ … }`, also as a `$body:block` of a `macro_rules!`, which comes in an invisible group.
+/// Returns `true` for `{ … }`, including a `$body:block` in an invisible group.
 fn is_body(group: &Group) -> bool {
     match group.delimiter() {
         Delimiter::Brace => true,
@@ -180,11 +180,12 @@ fn attributes_of(item: TokenStream) -> Vec<Attribute> {
     parser.parse2(item).unwrap_or_default()
 }
 
-/// The block as it is written, without our helper attributes; `with` is put before each method that has one.
+/// Removes the helper attributes, and prepends `with` to each method that had one.
 pub(crate) fn without_helpers(item: &TokenStream, with: &TokenStream) -> TokenStream {
     let mut tokens: Vec<TokenTree> = item.clone().into_iter().collect();
-    // rustc proposes a type parameter behind an `impl` of the user's for a type that does not exist. It says of the same type in generated
-    // code that it does not exist, and twice what differs.
+    // For an unknown type, rustc suggests adding a type parameter only to a user-written `impl`.
+    // Marking the keyword as generated makes the error identical to the one in generated code, so
+    // it is reported once.
     let keyword = tokens
         .iter_mut()
         .find(|token| matches!(token, TokenTree::Ident(word) if word == "impl"));
@@ -205,8 +206,8 @@ pub(crate) fn without_helpers(item: &TokenStream, with: &TokenStream) -> TokenSt
     tokens.into_iter().collect()
 }
 
-/// `impl Account { … }` for `impl Ledger for Account { … }`, if one of its handlers is `pub`: it is none of a trait then, and rustc would
-/// refuse each of them once more.
+/// Turns a trait impl with `pub` handlers into an inherent impl, so that rustc does not also reject
+/// each `pub`.
 pub(crate) fn inherent(block: TokenStream, model: &Handlers) -> TokenStream {
     let is_own = |handler: &Handler| !handler.method.vis.is_empty();
     if model.trait_.is_none() || !model.handlers.iter().any(is_own) {
@@ -234,7 +235,7 @@ fn stripped(item: TokenStream, with: &TokenStream) -> TokenStream {
     marked
 }
 
-/// An inner attribute belongs to the block and must stay its first token.
+/// Detects an inner attribute, which must remain first in the block.
 fn opens_with_inner_attribute(item: &TokenStream) -> bool {
     matches!(item.clone().into_iter().nth(1), Some(TokenTree::Punct(punct)) if punct.as_char() == '!')
 }

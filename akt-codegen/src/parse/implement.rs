@@ -1,8 +1,11 @@
-//! What `#[handlers(Ledger)]` calls by way of the macro of the protocol: both sides as they are written.
+//! Parses the input of the `implement` macro, which is four braced groups.
+//!
+//! The protocol's callback macro supplies the first, and `#[handlers(Ledger)]` the others:
 //!
 //! ```text
-//! { trait Ledger { fn post(&self, amount: u64) -> u64; } }        added by the macro of the protocol; `#[remote] trait` of a remote one
-//! { ::akt::__private } { bank::Ledger }                           the rest comes from `#[handlers]`
+//! { #[remote] trait Ledger { fn post(&self, amount: u64) -> u64; } }
+//! { ::akt::__private }
+//! { bank::Ledger }
 //! { impl Account { #[handler] pub fn post(&mut self, amount: u64) -> u64; } }
 //! ```
 
@@ -14,7 +17,8 @@ use crate::model::contract::Implementation;
 use crate::model::handlers::Handlers;
 use crate::parse::{contract, handlers};
 
-/// `None` when the input is not what `#[handlers]` makes. What is wrong on each side is reported there.
+/// Parses the input, or returns `None` if it is invalid. The trait and the block report their own
+/// errors.
 pub(crate) fn implementation(input: TokenStream) -> Option<Implementation> {
     let mut parts = input.into_iter().filter_map(|token| match token {
         TokenTree::Group(group) if group.delimiter() == Delimiter::Brace => Some(group.stream()),
@@ -43,7 +47,7 @@ pub(crate) fn implementation(input: TokenStream) -> Option<Implementation> {
     diagnostics.finish().is_none().then_some(read).flatten()
 }
 
-/// What `#[handlers]` shows of itself: the block with the signatures of its handlers.
+/// Returns the block's handler signatures as input for `implement`.
 pub(crate) fn signatures(model: &Handlers) -> TokenStream {
     let Handlers {
         generics, self_ty, ..

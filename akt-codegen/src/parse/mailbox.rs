@@ -1,4 +1,4 @@
-//! `mailbox = bounded(1024, drop_oldest)`: which mailbox an actor gets.
+//! Parses the `mailbox` option, such as `mailbox = bounded(1024, drop_oldest)`.
 
 use syn::parse::{Parse, ParseStream};
 use syn::punctuated::Punctuated;
@@ -9,7 +9,7 @@ use crate::model::actor::{Capacity, Mailbox};
 use crate::parse::args::{Entry, Options, bad_value, known_word};
 
 const KINDS: &[&str] = &["unbounded", "bounded", "priority", "fair", "segmented"];
-/// What a full bounded mailbox does, and what that is in the runtime.
+/// The overflow policies and their runtime variants.
 const OVERFLOWS: &[(&str, &str)] = &[
     ("backpressure", "Backpressure"),
     ("reject", "Reject"),
@@ -48,7 +48,7 @@ impl Parse for MailboxSyntax {
 
 impl Parse for Argument {
     fn parse(input: ParseStream<'_>) -> syn::Result<Self> {
-        // Words are small, and constants are not.
+        // Keywords are lowercase, unlike constants.
         let ahead = input.fork();
         if let Ok(word) = ahead.parse::<Ident>()
             && (ahead.is_empty() || ahead.peek(Token![,]))
@@ -64,7 +64,7 @@ impl Parse for Argument {
                 value: literal.base10_parse().ok(),
                 literal,
             })),
-            Expr::Lit(other) => Err(Error::new_spanned(other, "no capacity")),
+            Expr::Lit(other) => Err(Error::new_spanned(other, "expected a capacity")),
             constant => Ok(Self::Capacity(Capacity::Constant(Box::new(constant)))),
         }
     }
@@ -82,7 +82,7 @@ fn read(entry: &Entry, diagnostics: &mut Diagnostics) -> Option<Mailbox> {
         .assigned()
         .and_then(|value| syn::parse2::<MailboxSyntax>(value.clone()).ok());
     let Some(MailboxSyntax { kind, arguments }) = written else {
-        let takes = "takes `unbounded`, `bounded(capacity)`, `priority` or `fair`";
+        let takes = "expects `unbounded`, `bounded(capacity)`, `priority` or `fair`";
         bad_value(entry, takes, "mailbox = bounded(1024)", diagnostics);
         return None;
     };
@@ -96,7 +96,7 @@ fn read(entry: &Entry, diagnostics: &mut Diagnostics) -> Option<Mailbox> {
             Argument::Capacity(_) | Argument::Word(_) => wrong = true,
         }
     }
-    // An empty list is a value that was forgotten.
+    // Empty parentheses indicate a missing value.
     wrong |= given && number.is_none() && word.is_none();
     let (takes, example) = match (kind, number, word) {
         ("bounded", Some(capacity), word) if !wrong => {
@@ -116,19 +116,19 @@ fn read(entry: &Entry, diagnostics: &mut Diagnostics) -> Option<Mailbox> {
         ("fair", capacity, None) if !wrong => return Some(Mailbox::Fair { capacity }),
         ("unbounded" | "segmented", None, None) if !wrong => return Some(Mailbox::Unbounded),
         ("bounded", ..) => (
-            "takes with `bounded` a capacity, and what to do with one more message",
+            "expects a capacity and an optional overflow policy for `bounded`",
             "mailbox = bounded(1024)` or `mailbox = bounded(1024, drop_oldest)",
         ),
         ("priority", ..) => (
-            "takes with `priority` a capacity, and whether equals keep their order",
+            "expects an optional capacity and ordering for `priority`",
             "mailbox = priority` or `mailbox = priority(1024, unstable)",
         ),
         ("fair", ..) => (
-            "takes with `fair` a capacity for each sender",
+            "expects an optional per-sender capacity for `fair`",
             "mailbox = fair` or `mailbox = fair(1024)",
         ),
         _ => (
-            "takes nothing with `unbounded` and `segmented`",
+            "expects no arguments for `unbounded` or `segmented`",
             "mailbox = unbounded",
         ),
     };

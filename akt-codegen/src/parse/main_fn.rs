@@ -1,4 +1,4 @@
-//! `#[akt::main]`: a function whose body stays raw tokens.
+//! Parses `#[akt::main]`, leaving the function body as tokens.
 
 use proc_macro2::{Delimiter, TokenStream, TokenTree};
 use syn::Attribute;

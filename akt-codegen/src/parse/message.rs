@@ -1,4 +1,4 @@
-//! `#[message]`: the fields and variants, with their types.
+//! Parses `#[message]`: its options, fields and variants.
 
 use proc_macro2::{Delimiter, Group, Ident, TokenStream, TokenTree};
 use quote::{ToTokens, quote};
@@ -27,7 +27,7 @@ const MESSAGE: Spec = Spec {
     known: &["name", "version", "from", "part", "codec", "crate"],
     foreign: &[],
 };
-/// The codecs that akt brings, and what they are in the runtime.
+/// The built-in codecs and their runtime types.
 const CODECS: [(&str, &str); 2] = [("json", "Json"), ("cbor", "Cbor")];
 
 pub(crate) fn message(
@@ -50,11 +50,11 @@ pub(crate) fn message(
                 &Code::UNREADABLE,
                 error.span(),
                 format!(
-                    "`#[message]` cannot read the fields of `{}`: {}",
+                    "`#[message]` cannot parse the fields of `{}`: {}",
                     head.ident,
                     expected(&error)
                 ),
-                "finish the item",
+                "complete the item",
             );
             Shape::Unknown
         }
@@ -77,7 +77,7 @@ pub(crate) fn message(
     })
 }
 
-/// What stands in all attributes `#[name(…)]`.
+/// Concatenates the contents of all `#[name(…)]` attributes.
 fn listed(head: &Head, name: &str) -> TokenStream {
     let lists = head.attributes.iter().filter_map(|attribute| {
         let list = attribute.meta.require_list().ok()?;
@@ -86,14 +86,17 @@ fn listed(head: &Head, name: &str) -> TokenStream {
     lists.collect()
 }
 
-/// Whether the name stands in the tokens, not in a group of them.
+/// Returns `true` if `name` occurs in the tokens outside any group.
 fn has(tokens: &TokenStream, name: &str) -> bool {
     let mut tokens = tokens.clone().into_iter();
     tokens.any(|token| matches!(&token, TokenTree::Ident(ident) if ident == name))
 }
 
-/// What is to be implemented for the archived form of a key. `PartialEq` alone makes none; derives above `#[message]` are not seen
-/// here, nor what is written by hand. Who names the archived form, or says `#[rkyv(derive(Hash))]`, decides for themselves.
+/// Selects the comparison traits for the archived type.
+///
+/// Manual impls and derives above `#[message]` are not visible, so any type may be a key unless it
+/// derives `PartialEq` without `Eq`. Users who name the archived type or write `#[rkyv(derive(…))]`
+/// supply the impls themselves.
 fn compared(head: &Head) -> Vec<Comparison> {
     let (derived, rkyv) = (listed(head, "derive"), listed(head, "rkyv"));
     if has(&rkyv, "archived") || has(&derived, "PartialEq") && !has(&derived, "Eq") {
@@ -111,7 +114,7 @@ fn compared(head: &Head) -> Vec<Comparison> {
     open.map(|(_, comparison)| comparison).collect()
 }
 
-/// What rkyv's types are called, unless `#[rkyv(archived = ArchivedTransfer)]` says it.
+/// Names the archived and resolver types, unless `#[rkyv(…)]` already does.
 fn hidden(head: &Head) -> Vec<TokenStream> {
     let rkyv = listed(head, "rkyv");
     let declared = |key: &str| has(&rkyv, key);
@@ -128,7 +131,7 @@ fn from(options: &mut Options, diagnostics: &mut Diagnostics) -> Option<(Ident, 
     match (types.next(), types.next()) {
         (Some(ty), None) => Some((entry.key, ty)),
         _ => {
-            let takes = "takes the type of the version before";
+            let takes = "expects the type of the previous version";
             bad_value(&entry, takes, "from(TransferV1)", diagnostics);
             None
         }
@@ -143,7 +146,7 @@ fn codec(options: &mut Options, akt: &TokenStream, diagnostics: &mut Diagnostics
         .and_then(|value| syn::parse2::<Path>(value.clone()).ok());
     let Some(path) = path else {
         let example = "codec = json` or `codec = codecs::Protobuf";
-        bad_value(&entry, "takes a codec", example, diagnostics);
+        bad_value(&entry, "expects a codec", example, diagnostics);
         return None;
     };
     let known = CODECS.iter().find(|(word, _)| path.is_ident(word));
@@ -160,8 +163,7 @@ fn codec(options: &mut Options, akt: &TokenStream, diagnostics: &mut Diagnostics
 /// The attributes of fields and variants that `#[message]` reads.
 pub(crate) const FIELD_HELPERS: [&str; 2] = ["default", "rename_from"];
 
-/// The item as it is written, without our attributes on its fields; of those on variants, `#[default]` belongs to the derive
-/// of that name.
+/// Removes the helper attributes. `#[default]` on a variant is kept for `#[derive(Default)]`.
 pub(crate) fn without_helpers(item: &TokenStream) -> TokenStream {
     let is_enum = item
         .clone()
@@ -197,7 +199,7 @@ fn regrouped(group: &Group, tokens: TokenStream) -> TokenTree {
     TokenTree::Group(again)
 }
 
-/// What our attributes say of a field.
+/// The parsed helper attributes of a field or variant.
 #[derive(Default)]
 struct HelperAttrs {
     earlier: Vec<LitStr>,
@@ -212,7 +214,7 @@ pub(crate) fn under_a_condition(attribute: &Attribute, ours: &[&str]) -> Option<
     })
 }
 
-/// What the attributes say that are `ours` here.
+/// Parses the helper attributes listed in `ours`.
 fn declared(attributes: &[Attribute], ours: &[&str]) -> HelperAttrs {
     let mut declared = HelperAttrs::default();
     for attribute in attributes {
@@ -266,8 +268,9 @@ pub(crate) fn self_type(ident: &Ident, generics: &Generics) -> Type {
     parse_quote!(#ident #arguments)
 }
 
-/// `<SystemTime as StandIn<…>>`: how a type of this name travels, or an option or a list of it. The standard library's type cannot have
-/// rkyv's traits; whether it is that one, rustc is asked, and only where the name says so.
+/// Returns `<T as StandIn<…>>` for a type named `SystemTime`, or an `Option` or `Vec` of one. The
+/// standard type cannot implement rkyv's traits. The generated code checks whether the name refers
+/// to it.
 pub(crate) fn surrogate(ty: &Type, akt: &TokenStream) -> Option<TokenStream> {
     let ty = peeled(ty);
     let time = time(ty)?;
@@ -277,7 +280,7 @@ pub(crate) fn surrogate(ty: &Type, akt: &TokenStream) -> Option<TokenStream> {
     Some(around(nothing.clone(), &nothing, &quote!(#ty as #asked)))
 }
 
-/// The `SystemTime` of a type. That of a parameter or of a trait, as `C::SystemTime`, is not the one that is meant.
+/// Finds `SystemTime` in a type, ignoring associated types such as `C::SystemTime`.
 fn time(ty: &Type) -> Option<&Type> {
     let Type::Path(path) = peeled(ty) else {
         return None;
@@ -342,8 +345,9 @@ fn fields(fields: &Fields, owner: &DeriveInput, self_ty: &Type, akt: &TokenStrea
     fields.iter().enumerate().map(describe).collect()
 }
 
-/// A type may hold the message by way of any other one, which nobody sees here. So there are bounds of rkyv's only where the type
-/// depends on a parameter of the message, and does not name the message itself.
+/// Returns `true` if rkyv's bounds must be omitted for the field. Indirect recursion is invisible
+/// to the macro, so bounds are kept only for types that use a type parameter and do not mention the
+/// message.
 fn is_unbound(ty: &Type, owner: &DeriveInput) -> bool {
     let ty = ty.to_token_stream();
     let depends = owner

@@ -1,4 +1,4 @@
-//! The signature of a handler or a hook → which arguments are sent, and which one is the context.
+//! Parses the signature of a handler or hook and classifies its arguments.
 
 use proc_macro2::{Ident, TokenStream};
 use quote::{ToTokens, format_ident, quote};
@@ -42,7 +42,7 @@ fn read_receiver(written: &syn::Receiver) -> Receiver {
     match &written.kind {
         ReceiverKind::Reference(..) => Receiver::Borrowed,
         ReceiverKind::Value => Receiver::Value(written.clone()),
-        // `self: &Self` is unusual, but it is a loan.
+        // `self: &Self` is equivalent to `&self`.
         ReceiverKind::Typed(_, ty) if matches!(&**ty, Type::Reference(reference) if is_self(&reference.elem)) => {
             Receiver::Borrowed
         }
@@ -109,7 +109,8 @@ fn parameter(
     }
 }
 
-/// `&str` for `&'_ str`, which is the same, and for `&'a str` of a method with a lifetime `'a` of its own, which is refused.
+/// Removes a reference's lifetime if it is `'_` or is declared by the method. The latter is
+/// reported separately.
 fn elided(ty: &Type, own: &Generics) -> Type {
     let is_elided = |reference: &TypeReference| {
         let lifetime = reference.lifetime.as_ref();
@@ -127,7 +128,7 @@ fn elided(ty: &Type, own: &Generics) -> Type {
     }
 }
 
-/// What a handler may borrow, and of what: `&str`, `&[u8]`, `&Archived<T>`.
+/// Recognizes `&str`, `&[u8]` and `&Archived<T>`, and returns the borrowed type.
 fn borrowed(ty: &Type) -> Option<(BorrowKind, &Type)> {
     let Type::Reference(reference) = peeled(ty) else {
         return None;
@@ -165,8 +166,8 @@ fn name(pattern: &Pat) -> Option<Ident> {
     }
 }
 
-/// A context is known by its name, `Ctx` or a borrowed `Context`, or by `#[ctx]` when it has another one. A `Context` that is not
-/// borrowed is somebody else's, and part of the message.
+/// Classifies an argument. A context is a `Ctx`, a borrowed `Context`, or an argument marked
+/// `#[ctx]`. An owned `Context` is assumed to be a user type and is part of the message.
 fn role(typed: &PatType) -> Role {
     let marked = typed
         .attrs

@@ -1,6 +1,6 @@
-//! Tokens → model. Parsing is total: it returns what it understood and reports the rest.
+//! Builds the model from tokens. Parsers report errors and return as much as they could parse.
 //!
-//! Bodies of functions are never parsed, so that code which is being typed keeps its completion.
+//! Function bodies are never parsed, so editor completion works in incomplete code.
 
 pub(crate) mod actor;
 pub(crate) mod args;

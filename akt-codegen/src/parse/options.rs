@@ -1,4 +1,4 @@
-//! `#[handler(in = Locked, blocking, name = "add")]`: how messages are treated, and how a handler is known between nodes.
+//! Parses the dispatch and remoting options in `#[handler(…)]`.
 
 use proc_macro2::Ident;
 use syn::LitStr;
@@ -8,14 +8,14 @@ use crate::model::handlers::{DispatchOptions, WireOptions, WrongStatePolicy};
 use crate::parse::actor::period;
 use crate::parse::args::{Options, bad_or_quoted_value, bad_value};
 
-/// What `otherwise` takes, and what it is in the runtime.
+/// The values of `otherwise` and their runtime variants.
 const OTHERWISE: &[(&str, &str)] = &[
     ("stash", "Stash"),
     ("reject", "Reject"),
     ("dead_letter", "DeadLetter"),
 ];
 
-/// The options that say something to other nodes.
+/// The options that affect only remote calls.
 const REMOTE_OPTIONS: [&str; 4] = ["name", "alias", "id", "idempotent"];
 
 pub(crate) fn dispatch_options(
@@ -63,7 +63,7 @@ fn aliases(options: &mut Options, diagnostics: &mut Diagnostics) -> Vec<LitStr> 
     };
     if names.is_none() {
         let example = "alias = \"add\"` or `alias(\"add\", \"put\")";
-        bad_value(&entry, "takes one name or several", example, diagnostics);
+        bad_value(&entry, "expects one or more names", example, diagnostics);
     }
     names.unwrap_or_default()
 }
@@ -77,7 +77,7 @@ fn states(options: &mut Options, diagnostics: &mut Diagnostics) -> Option<Vec<Id
     };
     if names.is_none() {
         let example = "in = Locked` or `in(Locked, Open)";
-        let takes = "takes one state or several";
+        let takes = "expects one or more states";
         bad_or_quoted_value::<Ident>(&entry, |_| true, takes, example, diagnostics);
     }
     names

@@ -1,8 +1,9 @@
-//! Signatures that are being typed: `fn add(&mut self, n: )`, `fn add(&mut self, n)`, `fn add(&self) -> { … }`.
+//! Recovers from incomplete signatures, such as `fn add(&mut self, n: )` or
+//! `fn add(&self) -> { … }`.
 //!
-//! rustc has said where a type is missing before a macro sees the item. Here one is put there, so that this stays the only error: the
-//! reference has the method, and its callers are not told that it has none. What the method does cannot be compiled without the type,
-//! so rustc does not see it. Editors do, which complete what stands there.
+//! rustc reports the missing type before the macro runs. Inserting a placeholder keeps the method
+//! on the reference and prevents follow-on errors. The body cannot compile without the type, so it
+//! is hidden from rustc but kept for editor completion.
 
 use proc_macro2::{Delimiter, Group, Ident, Punct, Spacing, Span, TokenStream, TokenTree};
 use quote::quote;
@@ -10,12 +11,12 @@ use syn::Type;
 
 use crate::parse::impl_block::split;
 
-/// Stands for the type of an argument: `impl __Anything`.
+/// The placeholder for an argument type: `impl __Anything`.
 const ARGUMENT: &str = "__Anything";
-/// Stands for the type of an answer.
+/// The placeholder for a return type.
 const ANSWER: &str = "__Nothing";
 
-/// The block with something in place of each type that is missing; nothing if none is.
+/// Inserts a placeholder for each missing type. Returns `None` if no type is missing.
 pub(crate) fn completed(item: &TokenStream) -> Option<TokenStream> {
     let mut tokens: Vec<TokenTree> = item.clone().into_iter().collect();
     let TokenTree::Group(body) = tokens.last_mut()? else {
@@ -36,7 +37,7 @@ pub(crate) fn completed(item: &TokenStream) -> Option<TokenStream> {
     (!is_complete).then(|| tokens.into_iter().collect())
 }
 
-/// Whether this is what stands for the type of an argument.
+/// Returns `true` if `ty` is the argument placeholder.
 pub(crate) fn is_missing(ty: &Type) -> bool {
     match ty {
         Type::ImplTrait(_) => mentions(quote!(#ty), ARGUMENT),
@@ -49,7 +50,7 @@ fn mentions(tokens: TokenStream, name: &str) -> bool {
     tokens.any(|token| matches!(token, TokenTree::Ident(ident) if ident == name))
 }
 
-/// The tokens with types that exist for what stands for one.
+/// Replaces the placeholders with real types.
 pub(crate) fn named(tokens: TokenStream, akt: &TokenStream) -> TokenStream {
     let mut all = TokenStream::new();
     for token in tokens {
@@ -105,7 +106,7 @@ fn is_punct(token: Option<&TokenTree>, letter: char) -> bool {
     matches!(token, Some(TokenTree::Punct(punct)) if punct.as_char() == letter)
 }
 
-/// What comes behind the type of the answer.
+/// Returns `true` for a token that follows the return type.
 fn ends_signature(token: &TokenTree) -> bool {
     match token {
         TokenTree::Group(group) => group.delimiter() == Delimiter::Brace,
@@ -114,7 +115,7 @@ fn ends_signature(token: &TokenTree) -> bool {
     }
 }
 
-/// The arguments, each with a type; nothing if they had one.
+/// Completes the argument list, or returns `None` if every argument has a type.
 fn arguments(written: &Group) -> Option<Group> {
     let mut completed = TokenStream::new();
     let (mut argument, mut missing, mut depth) = (Vec::new(), false, 0_usize);
@@ -145,7 +146,7 @@ fn arguments(written: &Group) -> Option<Group> {
     missing.then_some(group)
 }
 
-/// What an argument lacks: `n:` a type, and `n` the colon as well.
+/// Returns the tokens that complete `n:` or `n`.
 fn missing_type(argument: &[TokenTree]) -> Option<TokenStream> {
     let ty = Ident::new(ARGUMENT, Span::call_site());
     let is_name = |token: &TokenTree| matches!(token, TokenTree::Ident(name) if name != "self" && name != "mut");
@@ -158,7 +159,7 @@ fn missing_type(argument: &[TokenTree]) -> Option<TokenStream> {
     }
 }
 
-/// The body as editors see it, which set this `cfg`.
+/// Makes the body visible only to rust-analyzer.
 fn for_editors(body: &Group) -> Group {
     let mut seen = Group::new(
         Delimiter::Brace,

@@ -1,7 +1,7 @@
-//! What a handler answers: the two sides of a `Result`, or a plain value.
+//! Determines a handler's reply type: a `Result` or a plain value.
 //!
-//! The macro decides by how the type is written, because a trait cannot: an implementation for every type and
-//! one for `Result` overlap.
+//! The decision is syntactic. A trait cannot make it, because a blanket impl would overlap the impl
+//! for `Result`.
 
 use quote::ToTokens;
 use syn::{
@@ -13,7 +13,7 @@ use crate::model::handlers::{Method, Reply, ReplyMode};
 use crate::parse::self_type;
 use crate::syntax::peeled;
 
-/// By what a handler answers, and what.
+/// Returns how a handler replies, and the reply type.
 pub(crate) fn answer(method: &Method, self_ty: &Type) -> (ReplyMode, Reply) {
     if let Some(token) = method.tokens().next() {
         let reply = match segment(&token.ty).and_then(token_types).as_deref() {
@@ -44,7 +44,8 @@ pub(crate) fn segment(ty: &Type) -> Option<&PathSegment> {
     }
 }
 
-/// The types of `Reply<T>` or `Reply<T, E>`, which is known by its name; a type named so without arguments is another.
+/// Returns the type arguments of `Reply<T>` or `Reply<T, E>`. A `Reply` without arguments is a user
+/// type.
 pub(crate) fn token_types(last: &PathSegment) -> Option<Vec<&Type>> {
     let PathArguments::AngleBracketed(list) = &last.arguments else {
         return None;
@@ -63,15 +64,15 @@ pub(crate) fn token_types(last: &PathSegment) -> Option<Vec<&Type>> {
 
 /// A future that a handler returns.
 pub(crate) struct Deferred<'a> {
-    /// Its type as it is written.
+    /// The declared return type.
     pub(crate) written: &'a Type,
-    /// What it gives.
+    /// The future's output type.
     pub(crate) output: &'a Type,
-    /// Whether its type says that it borrows nothing.
+    /// Whether the declared type rules out borrowing.
     pub(crate) owned: bool,
 }
 
-/// `impl Future<Output = T> + Send + 'static`, and the same in a box.
+/// Recognizes an `impl Future<Output = T>` or a boxed future.
 pub(crate) fn deferred(output: &ReturnType) -> Option<Deferred<'_>> {
     let ReturnType::Type(_, written) = output else {
         return None;
@@ -96,8 +97,8 @@ pub(crate) fn deferred(output: &ReturnType) -> Option<Deferred<'_>> {
     })
 }
 
-/// `Pin<Box<dyn Future<Output = T> + Send>>`, which borrows nothing unless it says so, and what `futures` calls
-/// `BoxFuture<'static, T>`. Both are known by their names.
+/// Recognizes `Pin<Box<dyn Future<Output = T>>>` and `BoxFuture<'_, T>` by name. The lifetime
+/// defaults to `'static`.
 fn boxed(written: &Type) -> Option<Deferred<'_>> {
     let last = segment(written)?;
     let (output, lifetime) = if last.ident == "BoxFuture" {
@@ -145,7 +146,7 @@ fn output_of(bound: &TypeParamBound) -> Option<&Type> {
     associated(bound, "Future", "Output")
 }
 
-/// The `T` of `impl Stream<Item = T>` or of `impl Iterator<Item = T>`, as `name` says.
+/// The `T` of `impl Name<Item = T>`, such as a `Stream` or an `Iterator`.
 pub(crate) fn values_of<'a>(ty: &'a Type, name: &str) -> Option<&'a Type> {
     let Type::ImplTrait(TypeImplTrait { bounds, .. }) = ty else {
         return None;

@@ -1,4 +1,4 @@
-//! `Self` in a handler's signature means the actor; in generated items it would mean something else.
+//! Resolves `Self` in the user's types, because it has a different meaning in generated items.
 
 use proc_macro2::{Group, TokenStream, TokenTree};
 use quote::{ToTokens, quote};
@@ -6,7 +6,7 @@ use syn::Type;
 
 use crate::span::at;
 
-/// The type with every `Self` written out, at the place of the `Self` so that errors point there.
+/// Replaces each `Self` with `self_ty`, keeping its span.
 pub(crate) fn resolve(ty: &dyn ToTokens, self_ty: &Type) -> TokenStream {
     rewrite(ty.to_token_stream(), &self_ty.to_token_stream())
 }

@@ -1,4 +1,5 @@
-//! `impl Shelf<u8>`: a block for one type of a generic actor, which is refused.
+//! Detects a block for one instantiation of a generic actor, such as `impl Shelf<u8>`, which is an
+//! error.
 
 use proc_macro2::{Ident, Span};
 use syn::punctuated::Punctuated;
@@ -6,7 +7,7 @@ use syn::{Expr, GenericArgument, Generics, PathArguments, Token, Type, parse_quo
 
 use crate::model::handlers::Handlers;
 
-/// The first argument of the actor that is a type or a value, and no parameter of the block.
+/// Returns the first generic argument that is a concrete type or value.
 pub(crate) fn concrete_argument(model: &Handlers) -> Option<GenericArgument> {
     let mut self_ty = model.self_ty.clone();
     let mut arguments = arguments(&mut self_ty).into_iter().flatten();
@@ -14,7 +15,7 @@ pub(crate) fn concrete_argument(model: &Handlers) -> Option<GenericArgument> {
     Some(concrete_argument.clone())
 }
 
-/// The block with a parameter in place of each such argument.
+/// Replaces each concrete argument with a new parameter, for the suggested fix.
 pub(crate) fn for_all_types(self_ty: &Type, generics: &Generics) -> (Type, Generics) {
     let (mut self_ty, mut all) = (self_ty.clone(), generics.clone());
     for argument in arguments(&mut self_ty).into_iter().flatten() {

@@ -1,4 +1,4 @@
-//! Rules of `#[actor]` and `#[grain]`.
+//! Validates `#[actor]` and `#[grain]`.
 
 use syn::ext::IdentExt;
 
@@ -37,8 +37,8 @@ fn owns_its_state(model: &Actor, diagnostics: &mut Diagnostics) {
         diagnostics.report(
             &Code::ACTOR_LIFETIME,
             &lifetime.lifetime,
-            format!("actor `{}` has a lifetime parameter, but an actor outlives the code that spawns it", model.ident),
-            "own the data: `String` for `&str`, `Arc<T>` for `&T`",
+            format!("actor `{}` cannot have a lifetime parameter", model.ident),
+            "use owned types: `String` for `&str`, `Arc<T>` for `&T`",
         );
     }
 }
@@ -48,9 +48,9 @@ fn capacity_is_valid(model: &Actor, diagnostics: &mut Diagnostics) {
         return;
     };
     let message = match value {
-        Some(0) => "a mailbox of capacity 0 never holds a message",
+        Some(0) => "mailbox capacity must be at least 1",
         Some(_) => return,
-        None => "the capacity is too large",
+        None => "mailbox capacity is too large",
     };
     diagnostics.report(
         &Code::BAD_MAILBOX,
@@ -69,7 +69,7 @@ fn grain_has_a_key(model: &Actor, diagnostics: &mut Diagnostics) {
             &Code::NO_KEY,
             &model.ident,
             format!("grain `{}` has no key", model.ident),
-            "name the type of the key: `#[grain(key = u64)]`",
+            "specify the key type: `#[grain(key = u64)]`",
         );
     }
 }
@@ -91,32 +91,32 @@ fn idle_is_a_duration(model: &Actor, diagnostics: &mut Diagnostics) {
     is_a_duration(example, idle, diagnostics);
 }
 
-/// `example` is how the option is written.
+/// Reports an invalid duration, with `example` as the suggested fix.
 pub(crate) fn is_a_duration(example: &str, period: &DurationLit, diagnostics: &mut Diagnostics) {
     if period.millis.is_none() {
         diagnostics.report(
             &Code::BAD_DURATION,
             &period.text,
-            format!("`{}` is no duration", period.text.value()),
-            format!("write a whole number with `ms`, `s`, `m` or `h`: `{example}`"),
+            format!("invalid duration `{}`", period.text.value()),
+            format!("write a positive integer followed by `ms`, `s`, `m` or `h`: `{example}`"),
         );
     }
 }
 
-/// One bit of a number stands for each state.
+/// Sets of states are stored as 64-bit masks.
 const STATES_MAX: usize = 64;
 
 fn state_count_is_valid(states: &States, diagnostics: &mut Diagnostics) {
     let count = states.names.len();
     let (message, help) = if count < 2 {
         (
-            "an actor with states has two or more".to_owned(),
-            "write `states(Locked, Open)`, or leave `states` out",
+            "`states` requires at least two states".to_owned(),
+            "write `states(Locked, Open)`, or remove `states`",
         )
     } else if count > STATES_MAX {
         (
-            format!("an actor has {STATES_MAX} states at most, and here are {count}"),
-            "keep in a field what is more than how messages are treated",
+            format!("too many states ({count}, limit {STATES_MAX})"),
+            "use states only to enable handlers, and keep other data in fields",
         )
     } else {
         return;
@@ -135,8 +135,8 @@ fn states_are_variants(states: &States, diagnostics: &mut Diagnostics) {
             diagnostics.report(
                 &Code::STATE_TWICE,
                 name,
-                format!("the state `{name}` is named twice"),
-                "keep one of the two",
+                format!("duplicate state `{name}`"),
+                "remove the duplicate",
             );
             continue;
         }
@@ -147,7 +147,7 @@ fn states_are_variants(states: &States, diagnostics: &mut Diagnostics) {
                 &Code::STATE_NAME,
                 name,
                 format!(
-                    "the state `{name}` becomes a variant of `{}`, and is not named like one",
+                    "state `{name}` of `{}` must be UpperCamelCase",
                     states.ident
                 ),
                 format!("write `{camel}`"),

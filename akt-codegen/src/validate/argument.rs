@@ -1,4 +1,4 @@
-//! Rules on the arguments of handlers and hooks.
+//! Validates the arguments of handlers and hooks.
 
 use syn::ext::IdentExt;
 
@@ -15,7 +15,7 @@ pub(crate) fn arguments(method: &Method, diagnostics: &mut Diagnostics) {
     context_is_borrowed(method, diagnostics);
 }
 
-/// The rules on the arguments that are part of the message.
+/// Validates the arguments that are part of the message.
 pub(crate) fn sent(method: &Method, diagnostics: &mut Diagnostics) {
     for parameter in &method.parameters {
         has_its_options(parameter, diagnostics);
@@ -41,12 +41,12 @@ fn is_a_name(parameter: &Parameter, diagnostics: &mut Diagnostics) {
     let help = if pattern.to_string() == "_" {
         format!("give it a name: `_value: {ty}`")
     } else {
-        format!("write `value: {ty}` and take it apart in the body")
+        format!("write `value: {ty}` and destructure it in the body")
     };
     diagnostics.report(
         &Code::PATTERN_ARGUMENT,
         pattern,
-        "an argument of a handler is a name, because the reference's method shows it",
+        "handler arguments must be identifiers, not patterns",
         help,
     );
 }
@@ -57,7 +57,7 @@ fn is_not_reserved(parameter: &Parameter, diagnostics: &mut Diagnostics) {
             &Code::RESERVED_ARGUMENT,
             &parameter.written,
             format!(
-                "the name `{}` may be used by generated code",
+                "argument name `{}` is reserved for generated code",
                 parameter.ident
             ),
             format!(
@@ -74,14 +74,15 @@ fn is_unconditional(parameter: &Parameter, diagnostics: &mut Diagnostics) {
             diagnostics.report(
                 &Code::ARGUMENT_CFG,
                 attribute,
-                "an argument is part of the protocol, so it cannot depend on `cfg`",
+                "handler arguments cannot use `cfg`",
                 "put `cfg` on the handler, or write two handlers",
             );
         }
     }
 }
 
-/// What `#[default(…)]`, `#[redact]` and `#[rename_from]` say is said of something that is sent.
+/// Checks that `#[default(…)]`, `#[redact]` and `#[rename_from]` are well formed and on a message
+/// argument.
 fn has_its_options(parameter: &Parameter, diagnostics: &mut Diagnostics) {
     for attribute in &parameter.attributes {
         let path = attribute.path();
@@ -90,28 +91,28 @@ fn has_its_options(parameter: &Parameter, diagnostics: &mut Diagnostics) {
             diagnostics.report(
                 &Code::NOT_SENT,
                 attribute,
-                format!("`{}` is no part of the message", parameter.ident),
+                format!("`{}` is not a message argument", parameter.ident),
                 "remove the attribute",
             );
         } else if path.is_ident("default") && parameter.default.is_none() {
             diagnostics.report(
                 &Code::BAD_VALUE,
                 attribute,
-                "`#[default]` on an argument takes a value",
+                "`#[default]` on an argument requires a value",
                 "write `#[default(0)]`",
             );
         } else if path.is_ident("rename_from") && parameter.earlier.is_empty() {
             diagnostics.report(
                 &Code::BAD_VALUE,
                 attribute,
-                "`#[rename_from]` takes the earlier name",
+                "`#[rename_from]` requires the previous name",
                 "write `#[rename_from = \"sum\"]`",
             );
         }
     }
 }
 
-/// What a context is usually called. Its type may be an alias, which nobody sees here.
+/// Common names for a context argument, used to guess that its type is an alias of `Ctx`.
 const CONTEXTS: [&str; 3] = ["ctx", "context", "cx"];
 
 fn is_owned(parameter: &Parameter, diagnostics: &mut Diagnostics) {
@@ -127,25 +128,25 @@ fn is_owned(parameter: &Parameter, diagnostics: &mut Diagnostics) {
                 let name = parameter.ident.to_string();
                 let help = if is_whole && CONTEXTS.contains(&name.trim_start_matches('_')) {
                     format!(
-                        "write `#[ctx] {written}` if it is the context of the actor, and `{instead}` if it is sent"
+                        "write `#[ctx] {written}` if this is the actor's context, or `{instead}` if it is a message argument"
                     )
                 } else {
-                    format!("write `{instead}` for `{written}`")
+                    format!("replace `{written}` with `{instead}`")
                 };
-                let message = "a handler can borrow `&str`, `&[u8]` and `&Archived<T>` of its message, and nothing else";
+                let message = "a handler can borrow only `&str`, `&[u8]` and `&Archived<T>`";
                 diagnostics.report(&Code::BORROWED_ARGUMENT, reference, message, help);
             }
             Part::Lifetime(lifetime) => diagnostics.report(
                 &Code::BORROWED_ARGUMENT,
                 lifetime,
-                "a message outlives the call that sends it, so it has no lifetime",
+                "handler arguments cannot have non-static lifetimes",
                 "use a type without a lifetime, or `'static`",
             ),
             Part::Impl(ty) => diagnostics.report(
                 &Code::IMPL_ARGUMENT,
                 ty,
-                "an argument needs a type with a name, because the message holds it",
-                "write a concrete type, a `Box<dyn …>`, or a parameter of the actor",
+                "handler arguments cannot use `impl Trait`",
+                "use a concrete type, a `Box<dyn …>`, or a type parameter of the actor",
             ),
             Part::Dyn(ty) => error_is_send(ty, diagnostics),
             Part::Reference(_) | Part::MachineInteger(_) | Part::Pointer(_) | Part::Function(_) => {
@@ -166,7 +167,7 @@ fn has_one_context(method: &Method, diagnostics: &mut Diagnostics) {
         diagnostics.report(
             &Code::TWO_CONTEXTS,
             &second.ty,
-            format!("`{}` takes two contexts", method.ident()),
+            format!("`{}` takes more than one context", method.ident()),
             "keep one: `ctx: &mut Ctx`",
         );
     }
@@ -179,10 +180,7 @@ fn context_is_borrowed(method: &Method, diagnostics: &mut Diagnostics) {
             diagnostics.report(
                 &Code::OWNED_CONTEXT,
                 &context.ty,
-                format!(
-                    "`{}` takes the context by value, but it is lent for one message",
-                    method.ident()
-                ),
+                format!("`{}` must take the context by reference", method.ident()),
                 format!("write `{}: &mut {ty}`", context.ident),
             );
         }

@@ -1,4 +1,4 @@
-//! Rules of `#[protocol]`: a protocol is a list of what can be asked, and no more.
+//! Validates `#[protocol]`, which may contain only method signatures.
 
 use proc_macro2::{Ident, TokenStream, TokenTree};
 use quote::ToTokens;
@@ -12,7 +12,7 @@ use crate::syntax::mentions;
 use crate::validate::signature::{MethodKind, signature};
 use crate::validate::{argument, handlers, returns, wire};
 
-/// Returns for each method whether a call of it can be generated.
+/// Validates the trait and returns whether each method is valid.
 pub(crate) fn contract(model: &Contract, diagnostics: &mut Diagnostics) -> Vec<bool> {
     is_plain(&model.ident, &model.unsupported, diagnostics);
     let mut valid = Vec::new();
@@ -40,7 +40,7 @@ pub(crate) fn contract(model: &Contract, diagnostics: &mut Diagnostics) -> Vec<b
     valid
 }
 
-/// Whether rustc has a `dyn Ledger` of the trait as it is written.
+/// Returns `true` if the trait is known to be dyn compatible.
 pub(crate) fn can_be_dyn(model: &Contract) -> bool {
     let unsupported = &model.unsupported;
     let generics = &unsupported.generics;
@@ -76,19 +76,18 @@ fn is_plain(ident: &Ident, unsupported: &Unsupported, diagnostics: &mut Diagnost
     }
     let generics = &unsupported.generics;
     if !generics.params.is_empty() {
-        let help = "write a protocol for each type, or an enum of the types that can occur";
-        refuse(&generics.params, "has generics", help);
+        let help = "write one protocol per type, or use an enum of the possible types";
+        refuse(&generics.params, "cannot be generic", help);
     } else if let Some(clause) = &generics.where_clause {
-        refuse(clause, "has a where-clause", "remove it");
+        refuse(clause, "cannot have a `where` clause", "remove it");
     }
     if !unsupported.supertraits.is_empty() {
-        let help =
-            "remove it; an actor that has several protocols names them all in `#[handlers(…)]`";
-        refuse(&unsupported.supertraits, "has a supertrait", help);
+        let help = "remove it, and list each protocol in the actor's `#[handlers(…)]`";
+        refuse(&unsupported.supertraits, "cannot have supertraits", help);
     }
     for item in &unsupported.items {
         let help = "move it out of the trait";
-        refuse(item, "has something that is no method", help);
+        refuse(item, "can contain only methods", help);
     }
 }
 
@@ -97,42 +96,36 @@ fn refuse(span: &dyn ToTokens, message: String, help: &str, diagnostics: &mut Di
 }
 
 fn has_no_body(method: &Method, body: &TokenStream, diagnostics: &mut Diagnostics) {
-    let message = format!("method `{}` of a protocol has a body", method.ident());
-    let help = "write `;` in its place: what is done is up to the handler of each actor";
+    let message = format!("protocol method `{}` cannot have a body", method.ident());
+    let help = "replace the body with `;` and implement it in each actor's handler";
     refuse(body, message, help, diagnostics);
 }
 
 fn is_unconditional(method: &Method, diagnostics: &mut Diagnostics) {
     let conditions = &method.forwarded.conditions;
     if !conditions.is_empty() {
-        let message = format!(
-            "method `{}` of a protocol depends on `cfg`, but actors of other crates have it always or never",
-            method.ident()
-        );
-        let help = "put `cfg` on the protocol, or write two";
+        let message = format!("protocol method `{}` cannot use `cfg`", method.ident());
+        let help = "put `cfg` on the protocol, or split it into two protocols";
         refuse(conditions, message, help, diagnostics);
     }
 }
 
 fn is_not_async(method: &Method, diagnostics: &mut Diagnostics) {
     if let Some(token) = &method.signature.asyncness {
-        let message = format!("method `{}` of a protocol is `async`", method.ident());
-        let help = "remove `async`: every call is awaited, and the handler may be async or not";
+        let message = format!("protocol method `{}` cannot be `async`", method.ident());
+        let help = "remove `async`; the handler can still be async";
         refuse(token, message, help, diagnostics);
     }
 }
 
 fn names_no_actor(method: &Method, diagnostics: &mut Diagnostics) {
     if let Some(span) = own_type(&method.signature) {
-        let message = format!(
-            "method `{}` of a protocol speaks of `Self`, but actors of many types have it",
-            method.ident()
-        );
-        refuse(&span, message, "write a type", diagnostics);
+        let message = format!("protocol method `{}` cannot use `Self`", method.ident());
+        refuse(&span, message, "use a concrete type", diagnostics);
     }
 }
 
-/// Whether the method depends on the parameters that the protocol cannot have.
+/// Returns `true` if the signature mentions a generic parameter of the trait.
 fn names_parameters(generics: &Generics, signature: &Signature) -> bool {
     let names = generics.params.iter().map(|parameter| match parameter {
         GenericParam::Lifetime(parameter) => &parameter.lifetime.ident,
@@ -145,7 +138,7 @@ fn names_parameters(generics: &Generics, signature: &Signature) -> bool {
     })
 }
 
-/// `Self` in the types of a signature.
+/// Finds `Self` in the argument and return types.
 fn own_type(signature: &Signature) -> Option<Ident> {
     let typed = signature.inputs.iter().filter_map(|input| match input {
         syn::FnArg::Typed(typed) => Some(typed.ty.to_token_stream()),
@@ -168,20 +161,23 @@ fn is_only_message(method: &Method, diagnostics: &mut Diagnostics) {
     for parameter in &method.parameters {
         let what = match parameter.role {
             Role::Sent => continue,
-            Role::Token => "a reply, which is not sent",
-            Role::Context | Role::OwnedContext => "a context, which is not sent",
+            Role::Token => "a `Reply`",
+            Role::Context | Role::OwnedContext => "a context",
         };
-        let message = format!("method `{}` of a protocol takes {what}", method.ident());
-        let help = "remove it; the handlers of actors may take it all the same";
+        let message = format!("protocol method `{}` cannot take {what}", method.ident());
+        let help = "remove the argument; the handler can still take it";
         refuse(&parameter.ty, message, help, diagnostics);
     }
 }
 
 fn returns_a_value(method: &Method, diagnostics: &mut Diagnostics) {
     if let Some(deferred) = deferred(&method.signature.output) {
-        let message = format!("method `{}` of a protocol answers a future", method.ident());
+        let message = format!(
+            "protocol method `{}` cannot return a future",
+            method.ident()
+        );
         let help = format!(
-            "write `-> {}`: every call is awaited, and the handler may return a future or not",
+            "write `-> {}`; the handler can still return a future",
             source(deferred.output)
         );
         refuse(&deferred.written, message, &help, diagnostics);

@@ -1,4 +1,4 @@
-//! Rules of `#[derive(GrainKey)]`.
+//! Validates `#[derive(GrainKey)]`.
 
 use crate::diagnostic::{Code, Diagnostics};
 use crate::model::grain_key::GrainKey;
@@ -19,9 +19,9 @@ fn is_a_struct(model: &GrainKey, diagnostics: &mut Diagnostics) {
     diagnostics.report(
         &Code::KEY_SHAPE,
         &model.ident,
-        format!("`{}` is {kind}, but a grain key is a struct", model.ident),
+        format!("grain key `{}` must be a struct, found {kind}", model.ident),
         format!(
-            "write `struct {}(u64);`, or a struct with a field for each part",
+            "write `struct {}(u64);`, or a struct with several fields",
             model.ident
         ),
     );
@@ -32,11 +32,8 @@ fn has_a_field(model: &GrainKey, diagnostics: &mut Diagnostics) {
         diagnostics.report(
             &Code::EMPTY_KEY,
             &model.ident,
-            format!(
-                "grain key `{}` has no fields, so all its values are one",
-                model.ident
-            ),
-            format!("give it a field: `struct {}(u64);`", model.ident),
+            format!("grain key `{}` must have at least one field", model.ident),
+            format!("add a field: `struct {}(u64);`", model.ident),
         );
     }
 }
@@ -47,10 +44,10 @@ fn has_no_lifetime(model: &GrainKey, diagnostics: &mut Diagnostics) {
             &Code::KEY_LIFETIME,
             &lifetime.lifetime,
             format!(
-                "grain key `{}` has a lifetime parameter, but the runtime keeps keys",
+                "grain key `{}` cannot have a lifetime parameter",
                 model.ident
             ),
-            "own the data: `String` for `&str`",
+            "use owned types: `String` for `&str`",
         );
     }
 }

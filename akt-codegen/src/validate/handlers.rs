@@ -1,4 +1,4 @@
-//! Rules of `#[handlers]` and of its handlers among each other.
+//! Validates a `#[handlers]` block and detects conflicts between its handlers.
 
 use syn::ext::IdentExt;
 
@@ -11,7 +11,7 @@ use crate::validate::returns;
 use crate::validate::signature::{MethodKind, signature};
 use crate::validate::wire::wire;
 
-/// Methods that a reference has through the standard traits it implements: one of the user's would hide them.
+/// Standard trait methods of the reference type, which a handler must not shadow.
 const RESERVED: &[&str] = &[
     "as_ref",
     "borrow",
@@ -38,7 +38,8 @@ const RESERVED: &[&str] = &[
     "type_id",
 ];
 
-/// Those of them that callers mean by `reference.clone()` and `AccountRef::from(…)`: a stub for a handler would take these calls.
+/// Reserved names that callers commonly use, as in `reference.clone()`. They get no stub, because
+/// it would capture those calls.
 const CALLED: &[&str] = &[
     "as_ref",
     "borrow",
@@ -51,7 +52,7 @@ const CALLED: &[&str] = &[
     "try_into",
 ];
 
-/// Returns for each handler whether a call of it can be generated.
+/// Validates the block and returns whether each handler is valid.
 pub(crate) fn block(model: &Handlers, diagnostics: &mut Diagnostics) -> Vec<bool> {
     is_inherent(model, diagnostics);
     is_of_a_named_type(model, diagnostics);
@@ -82,8 +83,8 @@ fn is_inherent(model: &Handlers, diagnostics: &mut Diagnostics) {
         diagnostics.report(
             &Code::TRAIT_IMPL,
             trait_,
-            "`#[handlers]` must stand on a block of the actor's own methods, not on the implementation of a trait",
-            format!("write a second block, `#[handlers] impl {ty} {{ … }}`, and call the trait's methods from it; if `{name}` is a protocol, write `#[handlers({name})] impl {ty} {{ … }}` instead"),
+            "`#[handlers]` cannot be applied to a trait impl",
+            format!("add `#[handlers] impl {ty} {{ … }}` and call the trait's methods from it; if `{name}` is a protocol, write `#[handlers({name})] impl {ty} {{ … }}` instead"),
         );
     }
 }
@@ -93,8 +94,8 @@ fn is_of_a_named_type(model: &Handlers, diagnostics: &mut Diagnostics) {
         diagnostics.report(
             &Code::NOT_AN_ACTOR_TYPE,
             &model.self_ty,
-            "an actor is a struct or an enum with a name",
-            "write the name of the type that has `#[actor]`: `impl Account { … }`",
+            "`#[handlers]` requires a named struct or enum",
+            "name the type that is marked `#[actor]`: `impl Account { … }`",
         );
     }
 }
@@ -104,13 +105,13 @@ fn owns_its_state(model: &Handlers, diagnostics: &mut Diagnostics) {
         diagnostics.report(
             &Code::ACTOR_LIFETIME,
             &lifetime.lifetime,
-            "an actor outlives the code that spawns it, so it has no lifetime parameters",
-            "own the data: `String` for `&str`, `Arc<T>` for `&T`",
+            "an actor cannot have a lifetime parameter",
+            "use owned types: `String` for `&str`, `Arc<T>` for `&T`",
         );
     }
 }
 
-/// The reference was declared for every type of the actor.
+/// Checks that the block covers every instantiation of the actor, as the reference type does.
 fn is_for_all_types(model: &Handlers, diagnostics: &mut Diagnostics) {
     if let Some(concrete_argument) = concrete_argument(model) {
         let (all, generics) = for_all_types(&model.self_ty, &model.generics);
@@ -118,11 +119,11 @@ fn is_for_all_types(model: &Handlers, diagnostics: &mut Diagnostics) {
             &Code::SPECIALIZED_IMPL,
             &concrete_argument,
             format!(
-                "all types of a generic actor have the same handlers, and these are for `{}` alone",
+                "handlers of a generic actor cannot be specialized for `{}`",
                 source(&model.self_ty)
             ),
             format!(
-                "write `impl<{}> {}`, with the bounds that the struct has",
+                "write `impl<{}> {}`, with the same bounds as the struct",
                 source(&generics.params),
                 source(&all)
             ),
@@ -130,7 +131,7 @@ fn is_for_all_types(model: &Handlers, diagnostics: &mut Diagnostics) {
     }
 }
 
-/// Whether a call of that name is rather one of the reference than one of the handler.
+/// Returns `true` if a call with this name probably refers to a standard trait method.
 pub(crate) fn shadows_common_method(handler: &Handler) -> bool {
     CALLED.contains(&handler.name.as_str())
 }
@@ -141,9 +142,7 @@ pub(crate) fn name_is_free(handler: &Handler, diagnostics: &mut Diagnostics) {
         diagnostics.report(
             &Code::RESERVED_NAME,
             handler.method.ident(),
-            format!(
-                "a handler cannot be named `{name}`: it would hide the reference's own `{name}`"
-            ),
+            format!("handler `{name}` would shadow a standard method of the actor reference"),
             format!("rename it, for example `{name}_state`"),
         );
     }
@@ -167,7 +166,7 @@ pub(crate) fn name_is_new(handler: &Handler, earlier: &[Handler], diagnostics: &
     }
     let first = first.method.ident();
     if first.unraw() == ident.unraw() {
-        let message = format!("there are two handlers named `{ident}`");
+        let message = format!("duplicate handler `{ident}`");
         diagnostics.report(
             &Code::DUPLICATE_HANDLER,
             ident,
@@ -179,7 +178,7 @@ pub(crate) fn name_is_new(handler: &Handler, earlier: &[Handler], diagnostics: &
             &Code::VARIANT_COLLISION,
             ident,
             format!(
-                "handlers `{first}` and `{ident}` are both `{}` in the protocol",
+                "handlers `{first}` and `{ident}` both generate the variant `{}`",
                 handler.variant
             ),
             "rename one of them, so that they differ in more than underscores",
@@ -193,7 +192,7 @@ fn is_no_hook(handler: &Handler, diagnostics: &mut Diagnostics) {
         diagnostics.report(
             &Code::HANDLER_AND_HOOK,
             attribute,
-            format!("`{ident}` is a handler and a hook"),
+            format!("`{ident}` cannot be both a handler and a hook"),
             format!("remove one of the attributes; a handler may call the hook `{ident}`"),
         );
     }
@@ -203,7 +202,7 @@ fn takes_one_message(handler: &Handler, diagnostics: &mut Diagnostics) {
     let count = handler.method.sent().count();
     let borrowed = handler.method.sent().find(|sent| sent.borrow.is_some());
     if let (true, Some(borrowed)) = (handler.message, borrowed) {
-        let message = "a message handler takes its message whole";
+        let message = "`#[handler(message)]` cannot borrow its message";
         let help = "take it by value, or write `#[handler]`";
         diagnostics.report(&Code::BORROWED_ARGUMENT, &borrowed.ty, message, help);
     }
@@ -241,7 +240,7 @@ fn message_is_new(handler: &Handler, earlier: &[Handler], diagnostics: &mut Diag
     }
 }
 
-/// The type of the message, when the handler is one of `#[handler(message)]`.
+/// Returns the message type of a `#[handler(message)]`.
 fn the_message(handler: &Handler) -> Option<&proc_macro2::TokenStream> {
     if handler.message {
         handler

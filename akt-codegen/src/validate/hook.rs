@@ -1,4 +1,4 @@
-//! Rules of `#[on(…)]`.
+//! Validates `#[on(…)]` hooks.
 
 use syn::ext::IdentExt;
 use syn::{ReturnType, Type};
@@ -11,7 +11,7 @@ use crate::validate::argument::arguments;
 use crate::validate::returns;
 use crate::validate::signature::{MethodKind, signature};
 
-/// Returns for each hook whether it can be called.
+/// Validates the hooks and returns whether each is valid.
 pub(crate) fn hooks(model: &Handlers, diagnostics: &mut Diagnostics) -> Vec<bool> {
     let valid: Vec<bool> = model
         .hooks
@@ -36,12 +36,12 @@ fn has_expected_arguments(hook: &Hook, model: &Handlers, diagnostics: &mut Diagn
     let states = states(model);
     let argument = match hook.event {
         HookEvent::Terminated => Some((
-            "the news of one actor's end",
+            "a `Terminated`",
             "terminated: Terminated".to_owned(),
             String::new(),
         )),
         HookEvent::StateChange => Some((
-            "the state that was left",
+            "the previous state",
             format!("before: {states}"),
             format!("; `#[actor(states(…))]` on the struct declares `{states}`"),
         )),
@@ -56,24 +56,24 @@ fn has_expected_arguments(hook: &Hook, model: &Handlers, diagnostics: &mut Diagn
         (None, [extra, ..]) => diagnostics.report(
             &Code::HOOK_SIGNATURE,
             &extra.ty,
-            format!("there is nothing to pass here: `#[on({event})]` takes a context at most"),
+            format!("unexpected argument: `#[on({event})]` takes only an optional context"),
             format!("write `fn {name}(&mut self, ctx: &mut Ctx)`"),
         ),
         (Some((what, written, declared)), _) => diagnostics.report(
             &Code::HOOK_SIGNATURE,
             name,
-            format!("`#[on({event})]` takes {what}, and a context at most"),
+            format!("`#[on({event})]` must take {what} and an optional context"),
             format!("write `fn {name}(&mut self, {written}, ctx: &mut Ctx)`{declared}"),
         ),
     }
     for borrowed in sent.iter().filter(|sent| sent.borrow.is_some()) {
-        let message = "a hook borrows nothing but the actor and its context";
+        let message = "a hook can borrow only the actor and its context";
         let help = "take the argument by value";
         diagnostics.report(&Code::BORROWED_ARGUMENT, &borrowed.ty, message, help);
     }
 }
 
-/// The enum of the actor's states: `DoorState` for `Door`.
+/// Returns the name of the state enum: `DoorState` for `Door`.
 fn states(model: &Handlers) -> String {
     let name = match peeled(&model.self_ty) {
         Type::Path(path) => path.path.segments.last().map(|last| last.ident.unraw()),
@@ -97,12 +97,12 @@ fn has_valid_return_type(hook: &Hook, model: &Handlers, diagnostics: &mut Diagno
     }
     let (message, help) = if may_fail {
         (
-            "nobody waits for the answer of a hook",
+            "invalid return type for a hook",
             "return nothing, or `Result<(), StartError>`",
         )
     } else {
         (
-            "nobody waits for the answer of `#[on(terminated)]`",
+            "`#[on(terminated)]` cannot return a value",
             "return nothing; handle the error in the body",
         )
     };
@@ -121,7 +121,7 @@ fn one_per_event(model: &Handlers, diagnostics: &mut Diagnostics) {
                 &Code::HOOK_TWICE,
                 &hook.attribute,
                 format!(
-                    "there is already a hook for `{}`: `{}`",
+                    "duplicate `{}` hook, already defined by `{}`",
                     hook.event.name(),
                     earlier.method.ident()
                 ),

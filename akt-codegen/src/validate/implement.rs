@@ -1,4 +1,4 @@
-//! Rules on the handlers of an actor that names protocols. That their types agree is found by rustc, which knows them.
+//! Validates an actor's handlers against its protocols. Type equality is left to rustc.
 
 use crate::diagnostic::{Code, Diagnostics, nearest, source};
 use crate::model::contract::Implementation;
@@ -29,18 +29,17 @@ fn is_there(model: &Implementation, declared: &Handler, diagnostics: &mut Diagno
     let before = diagnostics.count();
     let (name, protocol) = (&declared.name, source(&model.path));
     let actor = source(&model.handlers.self_ty);
-    let message = format!("`{actor}` has no handler `{name}`, which `{protocol}` declares");
+    let message = format!("`{actor}` is missing handler `{name}`, required by `{protocol}`");
     let written = written(declared);
     match meant(model, name) {
         Some(misspelled) => {
             let misspelled = misspelled.method.ident();
-            let help = format!(
-                "rename `{misspelled}` to `{name}`; if it is another handler, write `#[handler] pub {written}` beside it"
-            );
+            let help =
+                format!("rename `{misspelled}` to `{name}`, or add `#[handler] pub {written}`");
             diagnostics.report(&Code::HANDLER_MISSING, misspelled, message, help);
         }
         None => {
-            let help = format!("write `#[handler] pub {written}`");
+            let help = format!("add `#[handler] pub {written}`");
             diagnostics.report(&Code::HANDLER_MISSING, &model.path, message, help);
         }
     }
@@ -49,7 +48,7 @@ fn is_there(model: &Implementation, declared: &Handler, diagnostics: &mut Diagno
     }
 }
 
-/// The handler that is probably meant to be this method of the protocol: its name is close, and no other method's.
+/// Finds a likely misspelling of `name` among the handlers that match no protocol method.
 fn meant<'a>(model: &'a Implementation, name: &str) -> Option<&'a Handler> {
     let declared = &model.contract.methods.handlers;
     let is_free = |handler: &&Handler| !declared.iter().any(|it| it.name == handler.name);
@@ -85,7 +84,7 @@ fn takes_the_same(
     );
 }
 
-/// What is borrowed has another type on its way, which rustc would name.
+/// Reports mismatched borrows, for which rustc's error would name internal wrapper types.
 fn borrows_the_same(
     model: &Implementation,
     declared: &Handler,
@@ -106,7 +105,7 @@ fn borrows_the_same(
     }
 }
 
-/// Whether both borrow the same, or both own what they take. Of other types rustc knows whether they are the same.
+/// Returns `true` if both arguments are owned, or both are borrowed in the same way.
 pub(crate) fn borrows_match(wanted: &Parameter, taken: &Parameter) -> bool {
     match (wanted.borrow, taken.borrow) {
         (None, None) | (Some(BorrowKind::Archived), Some(BorrowKind::Archived)) => true,
@@ -117,7 +116,7 @@ pub(crate) fn borrows_match(wanted: &Parameter, taken: &Parameter) -> bool {
 
 fn arguments(count: usize) -> String {
     match count {
-        0 => "no argument".to_owned(),
+        0 => "no arguments".to_owned(),
         1 => "one argument".to_owned(),
         count => format!("{count} arguments"),
     }
@@ -132,12 +131,12 @@ fn is_public(model: &Implementation, handler: &Handler, diagnostics: &mut Diagno
     diagnostics.report(
         &Code::HANDLER_HIDDEN,
         ident,
-        format!("handler `{ident}` is private, but `{protocol}` lets others call it"),
-        "write `pub` in front of it",
+        format!("handler `{ident}` must be public to implement `{protocol}`"),
+        "add `pub`",
     );
 }
 
-/// Whoever has a reference of a remote protocol can call from any node.
+/// Checks that a handler for a remote protocol is not `local`.
 fn is_not_local(model: &Implementation, handler: &Handler, diagnostics: &mut Diagnostics) {
     let (true, Some(local)) = (model.contract.remote, &handler.wire.local) else {
         return;
@@ -146,12 +145,12 @@ fn is_not_local(model: &Implementation, handler: &Handler, diagnostics: &mut Dia
     diagnostics.report(
         &Code::HANDLER_HIDDEN,
         local,
-        format!("handler `{ident}` is `local`, but `{protocol}` lets other nodes call it"),
-        format!("leave `local` out, or take `{ident}` out of the protocol"),
+        format!("handler `{ident}` cannot be `local` because `{protocol}` is remote"),
+        format!("remove `local`, or remove `{ident}` from the protocol"),
     );
 }
 
-/// The handler that the protocol asks for, as the user would write it.
+/// Formats the handler signature that a protocol method requires.
 fn written(declared: &Handler) -> String {
     with_receiver(&declared.method.signature, "&mut self")
 }

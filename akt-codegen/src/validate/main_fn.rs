@@ -1,4 +1,4 @@
-//! Rules of `#[akt::main]`.
+//! Validates `#[akt::main]`.
 
 use quote::ToTokens;
 use syn::Safety;
@@ -18,7 +18,7 @@ fn is_async(model: &MainFn, diagnostics: &mut Diagnostics) {
         diagnostics.report(
             &Code::MAIN_NOT_ASYNC,
             &signature.fn_token,
-            "`#[akt::main]` must stand on an async function",
+            "`#[akt::main]` requires an async function",
             format!("write `async fn {}()`", signature.ident),
         );
     }
@@ -29,8 +29,8 @@ fn has_no_arguments(model: &MainFn, diagnostics: &mut Diagnostics) {
         diagnostics.report(
             &Code::MAIN_ARGUMENTS,
             &model.signature.inputs,
-            "nobody passes arguments to this function",
-            "remove them; `std::env::args()` gives those of the command line",
+            "the `#[akt::main]` function cannot take arguments",
+            "remove them and use `std::env::args()`",
         );
     }
 }
@@ -38,7 +38,7 @@ fn has_no_arguments(model: &MainFn, diagnostics: &mut Diagnostics) {
 fn is_ordinary(model: &MainFn, diagnostics: &mut Diagnostics) {
     let signature = &model.signature;
     let mut refuse = |span: &dyn ToTokens, what: &str| {
-        let message = format!("the entry point of a program cannot be {what}");
+        let message = format!("the `#[akt::main]` function cannot be {what}");
         diagnostics.report(
             &Code::MAIN_QUALIFIED,
             span,

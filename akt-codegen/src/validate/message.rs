@@ -1,4 +1,4 @@
-//! Rules of `#[message]`: what cannot travel because of its form. Whether a named type can travel, rustc knows.
+//! Validates `#[message]` syntactically. rustc checks whether named types are serializable.
 
 use quote::ToTokens;
 
@@ -11,10 +11,10 @@ use crate::syntax::mentions;
 use crate::validate::renamed::names_are_unique;
 use crate::validate::types::{Part, owned, parts};
 
-/// Variants that a byte tells apart.
+/// The number of variants that a one-byte tag can represent.
 const VARIANTS: usize = 256;
 
-/// Returns whether rkyv can derive for the item all the same, so that its users see no further errors.
+/// Validates the message and returns whether rkyv's derives can run on it.
 pub(crate) fn message(model: &Message, diagnostics: &mut Diagnostics) -> bool {
     check_name(model.name.as_ref(), diagnostics);
     comes_from_an_earlier_version(model, diagnostics);
@@ -37,7 +37,7 @@ pub(crate) fn message(model: &Message, diagnostics: &mut Diagnostics) -> bool {
     readable && diagnostics.count() == before
 }
 
-/// Whether all fields move between threads, as far as their form says: a trait object does so if that is written.
+/// Returns `false` if a field contains a raw pointer or a trait object without `Send`.
 pub(crate) fn moves(model: &Message) -> bool {
     let stays = |part: Part<'_>| match part {
         Part::Dyn(ty) => !mentions(&ty.to_token_stream(), &|word| word == "Send"),
@@ -58,13 +58,13 @@ fn comes_from_an_earlier_version(model: &Message, diagnostics: &mut Diagnostics)
         diagnostics.report(
             &Code::FIRST_VERSION,
             key,
-            format!("`{ident}` is in its first version, and comes from none before"),
+            format!("`{ident}` cannot use `from` in version 1"),
             format!("write `version = 2, from({ty})`"),
         );
     }
 }
 
-/// Another codec than rkyv has its own ways to evolve.
+/// Rejects schema evolution options on a message with a custom codec.
 fn codec_has_no_evolution(model: &Message, diagnostics: &mut Diagnostics) {
     let Some(codec) = &model.codec else { return };
     let declared = model.version.is_some()
@@ -77,8 +77,8 @@ fn codec_has_no_evolution(model: &Message, diagnostics: &mut Diagnostics) {
         diagnostics.report(
             &Code::CODEC_EVOLVES,
             &codec.key,
-            format!("how `{}` changes is up to its codec", model.ident),
-            "remove `version`, `from`, `#[default]` and `#[rename_from]`, and say it to the codec, as by `#[serde(default)]`",
+            format!("`{}` cannot combine `codec` with schema evolution options", model.ident),
+            "remove `version`, `from`, `#[default]` and `#[rename_from]`, and use the codec's equivalent, such as `#[serde(default)]`",
         );
     }
 }
@@ -96,19 +96,19 @@ fn attributes_are_read(model: &Message, diagnostics: &mut Diagnostics) {
             diagnostics.report(
                 &Code::HELPER_OUTSIDE,
                 attribute,
-                format!("`#[{ours}]` cannot stand in a `cfg_attr`, which is read after it"),
-                format!("write `#[{ours}]` without a condition: it changes nothing for nodes that know the field"),
+                format!("`#[{ours}]` cannot be used inside `cfg_attr`"),
+                format!("write `#[{ours}]` unconditionally; it does not affect nodes with the same schema"),
             );
             continue;
         }
         let (message, help) = if attribute.path().is_ident("default") {
             (
-                "`#[default]` takes a value or nothing",
+                "malformed `#[default]` attribute",
                 "write `#[default]` or `#[default(5)]`",
             )
         } else {
             (
-                "`#[rename_from]` takes the earlier name",
+                "`#[rename_from]` requires the previous name",
                 "write `#[rename_from = \"sum\"]`",
             )
         };
@@ -137,7 +137,7 @@ fn names_are_known(model: &Message, diagnostics: &mut Diagnostics) {
 }
 
 fn integers_have_one_width(model: &Message, diagnostics: &mut Diagnostics) {
-    // Another codec than rkyv writes them as they are.
+    // Only rkyv truncates these types.
     let fields = model.fields().into_iter();
     for field in fields.filter(|_| model.codec.is_none()) {
         for part in parts(&field.ty) {
@@ -148,7 +148,7 @@ fn integers_have_one_width(model: &Message, diagnostics: &mut Diagnostics) {
             diagnostics.report(
                 &Code::MACHINE_INTEGER,
                 ident,
-                format!("`{ident}` is not the same on every machine, so it cannot be in a message"),
+                format!("a message cannot contain `{ident}`, whose size depends on the platform"),
                 format!("write `{instead}`"),
             );
         }
@@ -162,8 +162,8 @@ fn positions_are_fixed(model: &Message, diagnostics: &mut Diagnostics) {
             diagnostics.report(
                 &Code::POSITION_CFG,
                 &field.ty,
-                "without a name, a field is known by its position, which cannot depend on `cfg`",
-                "give the fields names: `{ amount: u64 }` for `(u64)`",
+                "tuple fields of a message cannot use `cfg`",
+                "use named fields: `{ amount: u64 }` instead of `(u64)`",
             );
         }
     }
@@ -185,18 +185,18 @@ fn has_a_value(model: &Message, diagnostics: &mut Diagnostics) {
         diagnostics.report(
             &Code::EMPTY_ENUM,
             &model.ident,
-            format!("`{}` has no variant, so nobody can send it", model.ident),
-            format!("give it a variant, or write `struct {};`", model.ident),
+            format!("message `{}` must have at least one variant", model.ident),
+            format!("add a variant, or write `struct {};`", model.ident),
         );
     }
 }
 
 fn variant_tag_fits(model: &Message, diagnostics: &mut Diagnostics) {
-    // Another codec than rkyv has its own way to say which it is.
+    // The limit applies only to rkyv.
     let (Shape::Enum(variants), None) = (&model.shape, &model.codec) else {
         return;
     };
-    // Of the others, `cfg` may leave few.
+    // Conditional variants may be disabled, so they are not counted.
     let always = variants
         .iter()
         .filter(|variant| variant.conditions.is_empty());
@@ -205,10 +205,10 @@ fn variant_tag_fits(model: &Message, diagnostics: &mut Diagnostics) {
             &Code::LARGE_ENUM,
             &model.ident,
             format!(
-                "`{}` has more than {VARIANTS} variants, and only a byte to tell them apart",
+                "message `{}` has more than {VARIANTS} variants",
                 model.ident
             ),
-            "put those that belong together into an enum of their own, and that into one variant",
+            "group related variants in a nested enum",
         );
     }
 }
@@ -218,11 +218,8 @@ fn has_no_lifetime(model: &Message, diagnostics: &mut Diagnostics) {
         diagnostics.report(
             &Code::BORROWED_FIELD,
             &lifetime.lifetime,
-            format!(
-                "message `{}` has a lifetime parameter, but a message outlives its sender's call",
-                model.ident
-            ),
-            "own the data: `String` for `&str`, `Vec<T>` for `&[T]`",
+            format!("message `{}` cannot have a lifetime parameter", model.ident),
+            "use owned types: `String` for `&str`, `Vec<T>` for `&[T]`",
         );
     }
 }
@@ -232,43 +229,43 @@ fn field_is_data(part: Part<'_>, diagnostics: &mut Diagnostics) {
         Part::MachineInteger(_) => {}
         Part::Reference(reference) => {
             let instead = owned(reference);
-            let help = format!("own the data: write `{instead}`");
+            let help = format!("use an owned type: `{instead}`");
             diagnostics.report(
                 &Code::BORROWED_FIELD,
                 reference,
-                "a message cannot borrow",
+                "a message cannot contain borrowed data",
                 help,
             );
         }
         Part::Lifetime(lifetime) => diagnostics.report(
             &Code::BORROWED_FIELD,
             lifetime,
-            "a message cannot borrow",
+            "a message cannot contain borrowed data",
             "use a type without a lifetime, or `'static`",
         ),
         Part::Pointer(ty) => diagnostics.report(
             &Code::POINTER_FIELD,
             ty,
-            "an address means nothing to another node",
+            "a message cannot contain a raw pointer",
             "send the value that it points to",
         ),
         Part::Function(ty) => diagnostics.report(
             &Code::FUNCTION_FIELD,
             ty,
-            "a function cannot travel between nodes",
-            "send an enum that names what to do",
+            "a message cannot contain a function pointer",
+            "send an enum that identifies the operation",
         ),
         Part::Impl(ty) => diagnostics.report(
             &Code::IMPL_FIELD,
             ty,
-            "a field needs a type with a name",
+            "a message cannot contain `impl Trait`",
             "give the message a type parameter with this bound",
         ),
         Part::Dyn(ty) => diagnostics.report(
             &Code::DYN_FIELD,
             ty,
-            "a trait object cannot travel: the receiver does not know the type behind it",
-            "write an enum of the types that can occur",
+            "a message cannot contain a trait object",
+            "use an enum of the possible types",
         ),
     }
 }

@@ -1,6 +1,7 @@
-//! The rules: one function each, which reads the model and reports with its own code.
+//! Checks the model, with one function and one error code per rule.
 //!
-//! What rustc says better is left to rustc: bounds become obligations at the user's type, with texts from the runtime.
+//! Checks that need type information are left to rustc: `expand` emits bounds at the user's types,
+//! and the runtime's traits supply the error messages.
 
 pub(crate) mod actor;
 pub(crate) mod argument;

@@ -1,4 +1,4 @@
-//! Rules on how the messages of a handler are treated.
+//! Validates the dispatch options in `#[handler(…)]`.
 
 use crate::diagnostic::{Code, Diagnostics};
 use crate::model::handlers::Handler;
@@ -21,8 +21,8 @@ fn states_are_different(handler: &Handler, diagnostics: &mut Diagnostics) {
             diagnostics.report(
                 &Code::STATE_TWICE,
                 name,
-                format!("the state `{name}` is named twice"),
-                "keep one of the two",
+                format!("duplicate state `{name}`"),
+                "remove the duplicate",
             );
         }
     }
@@ -35,14 +35,14 @@ fn otherwise_has_an_in(handler: &Handler, diagnostics: &mut Diagnostics) {
             &Code::OTHERWISE_ALONE,
             &otherwise.key,
             otherwise_without_use(handler),
-            "say in which states it is handled, `in = Locked`, or leave `otherwise` out",
+            "restrict the handler with `in = Locked`, or remove `otherwise`",
         );
     }
 }
 
 pub(crate) fn otherwise_without_use(handler: &Handler) -> String {
     format!(
-        "`otherwise` has no meaning here: `{}` is handled in every state",
+        "`otherwise` has no effect: `{}` is handled in every state",
         handler.method.ident()
     )
 }
@@ -55,8 +55,8 @@ fn boxed_is_async(handler: &Handler, diagnostics: &mut Diagnostics) {
     diagnostics.report(
         &Code::BOXED_SYNC,
         boxed,
-        format!("`{ident}` is not async, so it has no future that could be `boxed`"),
-        "leave `boxed` out",
+        format!("`{ident}` cannot be `boxed` because it is not async"),
+        "remove `boxed`",
     );
 }
 
@@ -77,9 +77,7 @@ fn blocking_is_sync(handler: &Handler, diagnostics: &mut Diagnostics) {
     diagnostics.report(
         &Code::BLOCKING_ASYNC,
         blocking,
-        format!("`{ident}` is async, so it cannot be `blocking`"),
-        format!(
-            "write `fn {ident}` without `async` if it blocks its thread, or leave `blocking` out"
-        ),
+        format!("async handler `{ident}` cannot be `blocking`"),
+        format!("remove `async` if `{ident}` blocks its thread, or remove `blocking`"),
     );
 }

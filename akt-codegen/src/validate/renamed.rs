@@ -1,10 +1,10 @@
-//! What was renamed is known by its earlier names as well, so nothing else may have them.
+//! Detects conflicts between `#[rename_from]` names and other names.
 
 use syn::LitStr;
 
 use crate::diagnostic::{Code, Diagnostics};
 
-/// Compares the parts of one thing, or its variants: the present name of each, and its earlier ones.
+/// Checks sibling fields, variants or arguments, given as their current and former names.
 pub(crate) fn names_are_unique(parts: &[(String, &[LitStr])], diagnostics: &mut Diagnostics) {
     for (index, (name, earlier)) in parts.iter().enumerate() {
         for earlier in *earlier {
@@ -17,8 +17,8 @@ pub(crate) fn names_are_unique(parts: &[(String, &[LitStr])], diagnostics: &mut 
                 diagnostics.report(
                     &Code::NAME_AGAIN,
                     earlier,
-                    format!("`{name}` was called `{value}` before, as another one is or was"),
-                    "give the other one a name that nothing had before",
+                    format!("previous name `{value}` of `{name}` is already in use"),
+                    "give the other field, variant or argument a name that has not been used",
                 );
             }
         }

@@ -1,4 +1,4 @@
-//! Rules on what a handler or a hook answers, and by what.
+//! Validates reply types and `Reply` arguments.
 
 use syn::{ReturnType, Type};
 
@@ -9,7 +9,7 @@ use crate::syntax::peeled;
 use crate::validate::signature::MethodKind;
 use crate::validate::types::{Part, is_non_send_error, is_static, owned_throughout, parts};
 
-/// The rules on the answer of a handler.
+/// Validates a handler's reply.
 pub(crate) fn handler(handler: &Handler, diagnostics: &mut Diagnostics) {
     let method = &handler.method;
     if let Some(ty) = reply_type(method) {
@@ -25,7 +25,7 @@ pub(crate) fn handler(handler: &Handler, diagnostics: &mut Diagnostics) {
     }
 }
 
-/// The rules on the answer of a hook.
+/// Validates a hook's return type and rejects `Reply` arguments.
 pub(crate) fn hook(method: &Method, diagnostics: &mut Diagnostics) {
     if let ReturnType::Type(_, ty) = &method.signature.output {
         is_owned(ty, method, MethodKind::Hook, diagnostics);
@@ -34,13 +34,14 @@ pub(crate) fn hook(method: &Method, diagnostics: &mut Diagnostics) {
         diagnostics.report(
             &Code::HOOK_SIGNATURE,
             &token.ty,
-            "nobody asked for a hook, so there is no reply to take",
+            "a hook cannot take a `Reply`",
             format!("remove `{}`", token.ident),
         );
     }
 }
 
-/// The type that the answer is in: that of the reply, what the future gives, or what is returned.
+/// Returns the type that contains the reply: the `Reply` argument, the future's output or the
+/// return type.
 fn reply_type(method: &Method) -> Option<&Type> {
     if let Some(token) = method.tokens().next() {
         return Some(&token.ty);
@@ -64,64 +65,69 @@ pub(crate) fn is_owned(
             Part::Impl(ty) => diagnostics.report(
                 &Code::IMPL_REPLY,
                 ty,
-                format!("{text} `{name}` answers with `impl Trait`, but a reply needs a type with a name"),
+                format!("{text} `{name}` cannot return `impl Trait`"),
                 named(ty),
             ),
             Part::Reference(reference) if !is_static(reference) => {
                 let owned = owned_throughout(ty);
-                let message = format!("{text} `{name}` answers with a borrow, but the reply leaves the actor");
-                diagnostics.report(&Code::BORROWED_REPLY, reference, message, format!("write an owned type: `{owned}`"));
+                let message = format!("{text} `{name}` cannot return borrowed data");
+                diagnostics.report(
+                    &Code::BORROWED_REPLY,
+                    reference,
+                    message,
+                    format!("write an owned type: `{owned}`"),
+                );
             }
             Part::Lifetime(lifetime) => diagnostics.report(
                 &Code::BORROWED_REPLY,
                 lifetime,
-                format!("{text} `{name}` answers with a borrow, but the reply leaves the actor"),
+                format!("{text} `{name}` cannot return borrowed data"),
                 "return an owned value, or use `'static`",
             ),
             Part::Dyn(ty) if noun != MethodKind::Hook => error_is_send(ty, diagnostics),
-            Part::Reference(_) | Part::MachineInteger(_) | Part::Pointer(_) | Part::Function(_) | Part::Dyn(_) => {}
+            Part::Reference(_)
+            | Part::MachineInteger(_)
+            | Part::Pointer(_)
+            | Part::Function(_)
+            | Part::Dyn(_) => {}
         }
     }
 }
 
-/// What to write for an `impl Trait`.
+/// Suggests a replacement for an `impl Trait` reply.
 fn named(ty: &Type) -> String {
     if let Some(value) = values_of(ty, "Stream") {
         let value = source(value);
-        format!(
-            "write `-> Streaming<{value}>`, which `Streaming::from_stream(…)` makes of any stream"
-        )
+        format!("return `Streaming<{value}>`, created with `Streaming::from_stream(…)`")
     } else if let Some(value) = values_of(ty, "Iterator") {
         let value = source(value);
         format!(
-            "write `-> Vec<{value}>`, or `-> Streaming<{value}>` to send one after the other; `.collect()` makes both"
+            "use `.collect()` to return a `Vec<{value}>`, or a `Streaming<{value}>` to send items one at a time"
         )
     } else {
         "return the concrete type, or a `Box<dyn …>`".to_owned()
     }
 }
 
-/// A trait object in an argument or an answer moves between threads.
+/// Rejects a `dyn Error` without `Send` in an argument or a reply.
 pub(crate) fn error_is_send(ty: &Type, diagnostics: &mut Diagnostics) {
     if is_non_send_error(ty) {
         let written = source(ty);
         diagnostics.report(
             &Code::ERROR_NOT_SEND,
             ty,
-            format!(
-                "a `{written}` cannot be in a message or an answer, which are sent between threads"
-            ),
+            format!("`{written}` cannot be sent between threads in a message or a reply"),
             format!("write `{written} + Send + Sync`"),
         );
     }
 }
 
-/// Whether the type of the reply can be written in another place.
+/// Returns `true` if the reply type can be named outside the method.
 pub(crate) fn is_named(method: &Method) -> bool {
     reply_type(method).is_none_or(has_name)
 }
 
-/// The same of any type.
+/// Returns `true` if the type contains no `impl Trait` and no non-static lifetime.
 pub(crate) fn has_name(ty: &Type) -> bool {
     !parts(ty).into_iter().any(|part| match part {
         Part::Impl(_) | Part::Lifetime(_) => true,
@@ -135,8 +141,8 @@ fn has_one_reply(method: &Method, diagnostics: &mut Diagnostics) {
         diagnostics.report(
             &Code::TWO_TOKENS,
             &second.ty,
-            format!("`{}` takes two replies", method.ident()),
-            "keep one; a reply that is part of a message goes into a struct",
+            format!("`{}` takes more than one `Reply`", method.ident()),
+            "keep one; to send a `Reply` as data, wrap it in a struct",
         );
     }
 }
@@ -149,7 +155,7 @@ fn returns_nothing_beside_a_token(method: &Method, diagnostics: &mut Diagnostics
     if matches!(peeled(ty), Type::Tuple(tuple) if tuple.elems.is_empty()) {
         return;
     }
-    // `Reply<T, E>` takes a result at once.
+    // For `Reply<T, E>`, suggest `send`, which takes a `Result`.
     let types = segment(&token.ty).and_then(token_types);
     let sends = types.is_some_and(|types| types.len() > 1);
     let answers = if sends { "send" } else { "ok" };
@@ -157,11 +163,8 @@ fn returns_nothing_beside_a_token(method: &Method, diagnostics: &mut Diagnostics
     diagnostics.report(
         &Code::TOKEN_AND_REPLY,
         ty,
-        format!("the answer of `{name}` goes through `{token}`"),
-        format!(
-            "remove `-> {}`, and answer by `{token}.{answers}(…)`",
-            source(ty)
-        ),
+        format!("`{name}` cannot both take a `Reply` and return a value"),
+        format!("remove `-> {}` and call `{token}.{answers}(…)`", source(ty)),
     );
 }
 
@@ -171,8 +174,8 @@ fn makes_one_future(method: &Method, diagnostics: &mut Diagnostics) {
         diagnostics.report(
             &Code::ASYNC_FUTURE,
             token,
-            format!("`{name}` is async and returns a future, which would be two"),
-            "remove `async` if the actor is to go on while the future runs, or return what the future gives",
+            format!("async handler `{name}` cannot return a future"),
+            "remove `async` to handle other messages while the future runs, or await the future and return its output",
         );
     }
 }
@@ -186,11 +189,9 @@ fn future_is_owned(method: &Method, deferred: &Deferred<'_>, diagnostics: &mut D
         &Code::BORROWING_FUTURE,
         deferred.written,
         format!(
-            "the future of `{}` may not borrow the actor, which goes on with the next message",
+            "the future returned by `{}` must not borrow the actor",
             method.ident()
         ),
-        format!(
-            "write `impl Future<Output = {output}> + Send + 'static`; `+ use<>` says it as well"
-        ),
+        format!("write `impl Future<Output = {output}> + Send + 'static`, or add `+ use<>`"),
     );
 }

@@ -1,4 +1,4 @@
-//! Rules on the form of handlers and hooks: everything but their arguments.
+//! Validates the receiver, generics and qualifiers of handlers and hooks.
 
 use proc_macro2::{Group, TokenStream, TokenTree};
 use quote::ToTokens;
@@ -8,12 +8,12 @@ use crate::diagnostic::{Code, Diagnostics, source};
 use crate::model::handlers::{Method, Receiver};
 use crate::validate::types::borrows;
 
-/// What the method is called in messages.
+/// The kind of method, as named in diagnostics.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum MethodKind {
     Handler,
     Hook,
-    /// One of a protocol.
+    /// A protocol method.
     Method,
 }
 
@@ -48,21 +48,18 @@ fn borrows_the_actor(method: &Method, noun: MethodKind, diagnostics: &mut Diagno
             diagnostics.report(&Code::NO_RECEIVER, name, message, help);
         }
         Receiver::Value(receiver) => {
-            let message = format!(
-                "{noun} `{name}` takes the actor away; it must take `&mut self` or `&self`"
-            );
-            let help = format!("{help}; to end the actor, call `ctx.stop()`");
+            let message = format!("{noun} `{name}` cannot take `self` by value");
+            let help = format!("{help}; to stop the actor, call `ctx.stop()`");
             diagnostics.report(&Code::SELF_BY_VALUE, receiver, message, help);
         }
         Receiver::Typed(receiver) => {
-            let message =
-                format!("{noun} `{name}` must take `&mut self` or `&self`, without a type");
+            let message = format!("{noun} `{name}` has an unsupported `self` type");
             diagnostics.report(&Code::TYPED_SELF, receiver, message, help);
         }
     }
 }
 
-/// The signature with another receiver, as the user would write it.
+/// Formats the signature with a different receiver.
 pub(crate) fn with_receiver(signature: &Signature, receiver: &str) -> String {
     let arguments = signature.inputs.iter().filter_map(|input| match input {
         syn::FnArg::Receiver(_) => None,
@@ -94,10 +91,10 @@ fn has_no_generics(method: &Method, noun: MethodKind, diagnostics: &mut Diagnost
     if !generics.params.is_empty() && generics.lifetimes().count() == generics.params.len() {
         has_no_lifetimes(method, noun, diagnostics);
     } else if !generics.params.is_empty() {
-        let message = format!("{noun} `{}` has generics of its own", method.ident());
+        let message = format!("{noun} `{}` cannot be generic", method.ident());
         diagnostics.report(&Code::GENERIC_HANDLER, &generics.params, message, help);
     } else if let Some(clause) = &generics.where_clause {
-        let message = format!("{noun} `{}` has a where-clause of its own", method.ident());
+        let message = format!("{noun} `{}` cannot have a `where` clause", method.ident());
         diagnostics.report(
             &Code::GENERIC_HANDLER,
             clause,
@@ -107,7 +104,7 @@ fn has_no_generics(method: &Method, noun: MethodKind, diagnostics: &mut Diagnost
     }
 }
 
-/// A lifetime says nothing of what is borrowed for one message. If something else is borrowed by it, that is what is wrong.
+/// Reports lifetime parameters, unless an invalid borrow is reported instead.
 fn has_no_lifetimes(method: &Method, noun: &str, diagnostics: &mut Diagnostics) {
     let generics = &method.signature.generics;
     let of_arguments = method.sent().filter(|sent| sent.borrow.is_none());
@@ -130,14 +127,14 @@ fn has_no_lifetimes(method: &Method, noun: &str, diagnostics: &mut Diagnostics) 
         &Code::GENERIC_HANDLER,
         &generics.params,
         format!(
-            "{noun} `{}` needs no lifetime of its own: what it borrows, it borrows for one message",
+            "{noun} `{}` cannot have lifetime parameters",
             method.ident()
         ),
-        format!("leave {} out: `{}`", names.join(" and "), source(&plain)),
+        format!("remove {}: `{}`", names.join(" and "), source(&plain)),
     );
 }
 
-/// The tokens without the lifetimes that the generics declare.
+/// Removes the lifetimes that `generics` declares.
 fn without_lifetimes(tokens: TokenStream, generics: &Generics) -> TokenStream {
     let is_own = |token: Option<&TokenTree>| {
         let TokenTree::Ident(name) = token? else {
@@ -170,7 +167,7 @@ fn is_safe_rust(method: &Method, noun: MethodKind, diagnostics: &mut Diagnostics
     let noun = noun.text();
     let mut refuse = |span: &dyn ToTokens, what: &str| {
         let message = format!("{noun} `{}` cannot be {what}", signature.ident);
-        let help = "write an ordinary method; keep what is special inside its body";
+        let help = "use a plain method, and move unsafe or foreign calls into its body";
         diagnostics.report(&Code::FOREIGN_FUNCTION, span, message, help);
     };
     if let Safety::Unsafe(token) = &signature.safety {
@@ -190,7 +187,7 @@ fn runs_at_run_time(method: &Method, noun: MethodKind, diagnostics: &mut Diagnos
             &Code::CONST_HANDLER,
             token,
             format!("{} `{}` cannot be `const`", noun.text(), method.ident()),
-            "remove `const`; a handler runs when a message arrives",
+            "remove `const`",
         );
     }
 }

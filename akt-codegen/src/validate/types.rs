@@ -1,4 +1,4 @@
-//! Looks through a type for parts that may not stand in a message or in an argument.
+//! Finds the components of a type that messages and arguments may not contain.
 
 use proc_macro2::Ident;
 use syn::{
@@ -9,7 +9,7 @@ use syn::{
 use crate::diagnostic::source;
 use crate::parse::recovery::is_missing;
 
-/// A part of a type that some rule may refuse.
+/// A component of a type that a rule may reject.
 #[derive(Clone, Copy)]
 pub(crate) enum Part<'a> {
     /// `usize`, `isize`
@@ -23,7 +23,7 @@ pub(crate) enum Part<'a> {
     Dyn(&'a Type),
 }
 
-/// Finds all parts, from left to right. What is inside of functions and trait objects does not count.
+/// Collects the components from left to right, without entering function pointers or trait objects.
 pub(crate) fn parts(ty: &Type) -> Vec<Part<'_>> {
     let mut found = Vec::new();
     walk(ty, &mut found);
@@ -68,7 +68,7 @@ fn walk_path<'a>(path: &'a syn::Path, found: &mut Vec<Part<'a>>) {
     }
     for segment in &path.segments {
         match &segment.arguments {
-            // It holds nothing of what it names.
+            // `PhantomData` stores no value of its argument.
             _ if segment.ident == "PhantomData" => {}
             PathArguments::None => {}
             PathArguments::AngleBracketed(list) => list
@@ -96,7 +96,7 @@ fn walk_argument<'a>(argument: &'a GenericArgument, found: &mut Vec<Part<'a>>) {
     }
 }
 
-/// Whether a trait object is an error that may stay in its thread: `dyn Error`.
+/// Returns `true` for a `dyn Error` with no other trait bound.
 pub(crate) fn is_non_send_error(ty: &Type) -> bool {
     let Type::TraitObject(object) = ty else {
         return false;
@@ -108,7 +108,7 @@ pub(crate) fn is_non_send_error(ty: &Type) -> bool {
     traits.next().is_some_and(|first| first.ident == "Error") && traits.next().is_none()
 }
 
-/// Whether a part of the type lives only for a while.
+/// Returns `true` if the type has a non-static reference or lifetime.
 pub(crate) fn borrows(ty: &Type) -> bool {
     parts(ty).into_iter().any(|part| match part {
         Part::Lifetime(_) => true,
@@ -117,7 +117,7 @@ pub(crate) fn borrows(ty: &Type) -> bool {
     })
 }
 
-/// Whether the reference lives for ever, so that it is as good as owned.
+/// Returns `true` for a `'static` reference.
 pub(crate) fn is_static(reference: &TypeReference) -> bool {
     reference
         .lifetime
@@ -125,7 +125,7 @@ pub(crate) fn is_static(reference: &TypeReference) -> bool {
         .is_some_and(|lifetime| lifetime.ident == "static")
 }
 
-/// `Option<String>` for `Option<&str>`: the type with an owned one for each that it borrows.
+/// Suggests a fully owned type, such as `Option<String>` for `Option<&str>`.
 pub(crate) fn owned_throughout(ty: &Type) -> String {
     parts(ty)
         .into_iter()
@@ -137,7 +137,7 @@ pub(crate) fn owned_throughout(ty: &Type) -> String {
         })
 }
 
-/// The owned type to write instead of a reference.
+/// Suggests an owned replacement for a reference.
 pub(crate) fn owned(reference: &TypeReference) -> String {
     match &*reference.elem {
         Type::Path(path) => owned_path(path),
@@ -156,7 +156,7 @@ pub(crate) fn owned(reference: &TypeReference) -> String {
     }
 }
 
-/// `std::ffi::OsString` for `std::ffi::OsStr`; a type that is owned itself stays as it is.
+/// Maps an unsized standard type to its owned counterpart, such as `OsStr` to `OsString`.
 fn owned_path(path: &TypePath) -> String {
     let text = source(path);
     let Some(last) = path.path.segments.last() else {

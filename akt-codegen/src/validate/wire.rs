@@ -1,4 +1,4 @@
-//! Rules on how handlers are known between nodes.
+//! Validates the remoting options of handlers and protocol methods.
 
 use proc_macro2::TokenStream;
 use quote::ToTokens;
@@ -8,7 +8,7 @@ use crate::diagnostic::{Code, Diagnostics};
 use crate::model::handlers::{ARGUMENTS, Handler};
 use crate::parse::actor::is_not_empty;
 
-/// The same for a method of a protocol.
+/// Validates a protocol method.
 pub(crate) fn declared(method: &Handler, earlier: &[Handler], diagnostics: &mut Diagnostics) {
     names_are_not_empty(method, diagnostics);
     if method.is_remote() {
@@ -36,30 +36,27 @@ pub(crate) fn wire(handler: &Handler, earlier: &[Handler], diagnostics: &mut Dia
 
 fn names_are_not_empty(handler: &Handler, diagnostics: &mut Diagnostics) {
     if let Some(name) = &handler.wire.name {
-        let help = "leave `name` out to use that of the method, or write `name = \"deposit\"`";
+        let help = "omit `name` to use the method's name, or write `name = \"deposit\"`";
         is_not_empty(name, help, diagnostics);
     }
     for alias in &handler.wire.aliases {
-        let help = "write what the method was called, as `alias = \"add\"`, or leave `alias` out";
+        let help = "give the method's previous name, as in `alias = \"add\"`, or remove `alias`";
         is_not_empty(alias, help, diagnostics);
     }
 }
 
 fn has_one_identity(handler: &Handler, diagnostics: &mut Diagnostics) {
-    if let (Some(name), Some((_, id))) = (&handler.wire.name, &handler.wire.id) {
+    if let (Some(name), Some(_)) = (&handler.wire.name, &handler.wire.id) {
         diagnostics.report(
             &Code::TWO_IDENTITIES,
             name,
-            format!(
-                "the name `{}` has no meaning beside `id = {id}`",
-                name.value()
-            ),
-            "keep one of the two; other names go into `alias`",
+            "`name` and `id` cannot be used together",
+            "remove one of them; use `alias` for additional names",
         );
     }
 }
 
-/// What a handler answers to, and where it is written.
+/// A wire name or ID of a handler, with the tokens that declare it.
 struct WireKey {
     by: By,
     span: TokenStream,
@@ -98,7 +95,7 @@ fn wire_names_are_unique(handler: &Handler, earlier: &[Handler], diagnostics: &m
         other.is_remote() && (!conditional || other.method.forwarded.conditions.is_empty())
     });
     for other in others {
-        // Equal names of methods have a report of their own.
+        // Duplicate method names are reported separately.
         if other.variant == handler.variant {
             continue;
         }
@@ -109,30 +106,31 @@ fn wire_names_are_unique(handler: &Handler, earlier: &[Handler], diagnostics: &m
         if let Some(WireKey { by, span }) = twice {
             let (first, second) = (other.method.ident(), handler.method.ident());
             let (what, help) = match by {
-                By::Name(name) => (format!("are both called `{name}`"), "name"),
-                By::Id(id) => (format!("both have the id {id}"), "id"),
+                By::Name(name) => (format!("have the same wire name `{name}`"), "name"),
+                By::Id(id) => (format!("have the same wire ID {id}"), "id"),
             };
             diagnostics.report(
                 &Code::DUPLICATE_WIRE_NAME,
                 &span,
-                format!("between nodes, `{first}` and `{second}` {what}"),
-                format!("give one of them another {help}"),
+                format!("`{first}` and `{second}` {what}"),
+                format!("give one of them a different `{help}`"),
             );
         }
     }
 }
 
-/// Whether an actor is remote is not seen at its handlers: there it is the runtime that says the same.
+/// Limits the arguments of a protocol method. Handlers are checked by a trait bound, because
+/// `#[handlers]` cannot see whether the actor is remote.
 fn has_few_arguments(method: &Handler, diagnostics: &mut Diagnostics) {
     if let Some(beyond) = method.excess_argument() {
         diagnostics.report(
             &Code::MANY_ARGUMENTS,
             &beyond.written,
             format!(
-                "`{}` can be called from other nodes, so it takes {ARGUMENTS} arguments at most",
+                "remote method `{}` has more than {ARGUMENTS} arguments",
                 method.method.ident()
             ),
-            "put those that belong together into a struct with `#[message]`",
+            "group related arguments in a `#[message]` struct",
         );
     }
 }
@@ -143,8 +141,8 @@ fn has_no_remote_options(handler: &Handler, why: &str, diagnostics: &mut Diagnos
         diagnostics.report(
             &Code::NOT_REMOTE,
             span,
-            format!("no other node calls `{ident}`: {why}"),
-            "remove what is said for other nodes, or let them call it",
+            format!("remoting option has no effect on `{ident}` because {why}"),
+            "remove the option, or make the method remotely callable",
         );
         return;
     }
@@ -157,10 +155,8 @@ fn has_no_remote_options(handler: &Handler, why: &str, diagnostics: &mut Diagnos
         diagnostics.report(
             &Code::NOT_REMOTE,
             attribute,
-            format!(
-                "`#[{name}]` is for older callers on other nodes, and no other node calls `{ident}`: {why}"
-            ),
-            format!("remove `#[{name}]`; whoever calls `{ident}` gives all arguments"),
+            format!("`#[{name}]` has no effect on `{ident}` because {why}"),
+            format!("remove `#[{name}]`; it applies only to remote calls from older nodes"),
         );
     }
 }

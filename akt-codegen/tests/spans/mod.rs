@@ -1,6 +1,6 @@
-//! Where an editor goes from a call: the tokens of the user at which the generated reference and its methods stand.
+//! Lists the spans of generated references and their methods, which editors use for navigation.
 //!
-//! A golden case with a `.spans.txt` beside it says so for each name, argument and documentation.
+//! A golden case's `.spans.txt` records the span of each name, argument and doc comment.
 
 use std::fmt::Write;
 
@@ -9,7 +9,7 @@ use quote::ToTokens;
 use syn::spanned::Spanned;
 use syn::{Attribute, Expr, FnArg, ImplItem, ImplItemFn, Item, ItemImpl, Pat, Stmt};
 
-/// The spans in `source` of the references in generated code, and those of their methods.
+/// Returns the locations in `source` of the generated references and their methods.
 pub(crate) fn spans(source: &str, output: TokenStream) -> String {
     let file: syn::File = syn::parse2(output).unwrap();
     let mut spans = Spans {

@@ -1,11 +1,11 @@
-//! Splits a file into items, expands our attributes in it, and reads the errors out of the result.
+//! Splits a file into items, expands akt's attributes, and extracts the errors.
 
 use std::fmt;
 use std::iter::Peekable;
 
 use proc_macro2::{Delimiter, Group, LineColumn, TokenStream, TokenTree, token_stream};
 
-/// An item with its attribute of ours, if it has one.
+/// An item and its akt attribute, if any.
 #[derive(Clone)]
 pub(crate) struct Item {
     macro_: Option<Macro>,
@@ -26,7 +26,7 @@ pub(crate) struct Error {
     location: LineColumn,
     pub(crate) code: String,
     text: String,
-    /// Whether it stands under a `#[cfg(…)]`.
+    /// Whether the error has a `#[cfg(…)]` attribute.
     pub(crate) is_conditional: bool,
 }
 
@@ -52,8 +52,8 @@ impl Item {
         self.item.to_string()
     }
 
-    /// The same with a few methods at a time, for a block or a trait that has many: whatever is done to one of them costs as much as
-    /// all that stand beside it.
+    /// Splits a block or trait into items with a few methods each, because mutating every token
+    /// takes quadratic time.
     pub(crate) fn in_parts(&self) -> Vec<Self> {
         const TOGETHER: usize = 4;
         let mut head: Vec<TokenTree> = self.item.clone().into_iter().collect();
@@ -99,7 +99,7 @@ fn split(file: TokenStream) -> Vec<Vec<TokenTree>> {
             items.push(std::mem::take(&mut tokens));
         }
     }
-    assert!(tokens.is_empty(), "the last item ends");
+    assert!(tokens.is_empty(), "the last item is incomplete");
     items
 }
 
@@ -177,7 +177,7 @@ pub(crate) fn expand(item: &Item) -> Expansion {
     Expansion { output }
 }
 
-/// The `compile_error!`s, with the spans of their tokens.
+/// Extracts the `compile_error!` calls and their locations.
 pub(crate) fn errors(output: &TokenStream) -> Vec<Error> {
     let mut errors = Vec::new();
     let mut tokens = output.clone().into_iter().peekable();
@@ -212,7 +212,7 @@ pub(crate) fn errors(output: &TokenStream) -> Vec<Error> {
     errors
 }
 
-/// The item without one of its tokens, for each of them, in groups too.
+/// Returns every variation of the item with one token removed, at any depth.
 pub(crate) fn remove_each_token(item: &Item) -> Vec<Item> {
     let mut all = Vec::new();
     for tokens in without_one(&item.item) {
@@ -262,7 +262,7 @@ fn without_one(tokens: &TokenStream) -> Vec<TokenStream> {
     all
 }
 
-/// Whether the tokens of the item, except for our helper attributes, are in the output in their order.
+/// Checks that the output contains the item's tokens in order, except for helper attributes.
 pub(crate) fn remaining(item: &Item, output: &TokenStream) -> Result<(), String> {
     let mut output = Flat::of(output);
     match Flat::of(&item.item).find(|wanted| !output.any(|token| is_same(&token, wanted))) {
@@ -283,8 +283,8 @@ fn is_same(left: &TokenTree, right: &TokenTree) -> bool {
     }
 }
 
-/// Each token, a group before what is in it, without our helper attributes. Of an output only the beginning is looked at, where the
-/// user's item is.
+/// A pre-order token iterator that skips helper attributes. It is lazy because the user's item is
+/// at the start of the output.
 struct Flat {
     open: Vec<Peekable<token_stream::IntoIter>>,
 }
@@ -323,7 +323,8 @@ impl Iterator for Flat {
     }
 }
 
-/// Our helper attributes, the slips in the golden cases that are reported as such, and what is said to rkyv, whose derives see a copy.
+/// The attributes that expansion removes: helpers, their misspellings in the golden cases, and
+/// `rkyv`.
 const HELPERS: &[&str] = &[
     "handler",
     "Handler",
@@ -350,7 +351,7 @@ fn is_helper(group: &Group) -> bool {
     });
     let words: Vec<String> = words.take(2).collect();
     let helper = match words.as_slice() {
-        // One behind a condition is reported.
+        // A helper inside `cfg_attr` is reported and removed.
         [cfg_attr, ..] if cfg_attr == "cfg_attr" => {
             let stream = group.stream().to_string();
             return ["handler", ", default", "rename_from", ", rkyv"]

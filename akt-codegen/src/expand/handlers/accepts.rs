@@ -1,4 +1,4 @@
-//! Open messages: the protocol accepts the message type of each `#[handler(message)]`.
+//! Generates an `Accepts` impl for the message type of each `#[handler(message)]`.
 
 use proc_macro2::TokenStream;
 use quote::quote;

@@ -1,4 +1,4 @@
-//! The methods of the reference: one for each handler, with its documentation and its visibility.
+//! Generates a method on the actor reference for each handler, with the same docs and visibility.
 
 use proc_macro2::{TokenStream, TokenTree};
 use quote::quote;
@@ -16,7 +16,7 @@ pub(crate) fn calls(block: &Block<'_>) -> TokenStream {
     implementation(block, methods.collect())
 }
 
-/// The inherent implementation of the reference.
+/// Wraps `methods` in an inherent impl of the reference type.
 pub(crate) fn implementation(block: &Block<'_>, methods: TokenStream) -> TokenStream {
     let Block {
         conditions,
@@ -41,7 +41,7 @@ fn method(block: &Block<'_>, handler: &Handler) -> TokenStream {
     let (vis, ident) = (own_visibility(&handler.method.vis), handler.method.ident());
     let call = call(block, handler);
     let message = message(block, handler);
-    // The method stands at the handler's name, where rustc shows it.
+    // Use the span of the handler's name, so that diagnostics point to the handler.
     let (keyword, arrow) = (at(ident.span(), quote!(fn)), at(ident.span(), quote!(->)));
     quote! {
         #head
@@ -55,7 +55,7 @@ fn method(block: &Block<'_>, handler: &Handler) -> TokenStream {
     }
 }
 
-/// The parameters of the reference's method. What the handler borrows is taken in any form that can be lent.
+/// Generates the method's parameters. A borrowed argument accepts any type that converts to it.
 pub(crate) fn parameters(handler: &Handler) -> TokenStream {
     let parameters = handler.method.sent().map(|parameter| {
         let (ident, ty) = (&parameter.ident, &parameter.sent_ty);
@@ -67,7 +67,7 @@ pub(crate) fn parameters(handler: &Handler) -> TokenStream {
     quote!(#(#parameters),*)
 }
 
-/// What is lent, as the message holds it.
+/// Converts borrowed arguments to the types that the message stores.
 pub(crate) fn converted(akt: &TokenStream, handler: &Handler) -> TokenStream {
     let borrowed = handler.method.sent().filter_map(|sent| {
         let (ident, convert) = match sent.borrow? {
@@ -79,7 +79,7 @@ pub(crate) fn converted(akt: &TokenStream, handler: &Handler) -> TokenStream {
     borrowed.collect()
 }
 
-/// The message of a call, and where its reply goes.
+/// Generates the message and a closure that accesses its `Reply`.
 pub(crate) fn message(block: &Block<'_>, handler: &Handler) -> TokenStream {
     let (akt, protocol, variant) = (block.akt, block.protocol, &handler.variant);
     let (arguments, _) = sent(handler);
@@ -92,19 +92,23 @@ pub(crate) fn message(block: &Block<'_>, handler: &Handler) -> TokenStream {
     }
 }
 
-/// The attributes of the method; one without documentation gets a sentence, for `missing_docs`.
+/// Generates the method's attributes, with a default doc comment to satisfy `missing_docs`.
 pub(crate) fn head(block: &Block<'_>, handler: &Handler) -> TokenStream {
     let forwarded = &handler.method.forwarded;
     let docs = forwarded.docs.is_empty().then(|| {
         let actor = crate::diagnostic::source(block.self_ty);
-        let text = format!(" Sends `{}` to the `{actor}`.", handler.name);
+        let text = format!(
+            " Creates a call to the `{}` handler of `{actor}`.",
+            handler.name
+        );
         quote!(#[doc = #text])
     });
     let attributes = &forwarded.on_methods;
     quote!(#docs #attributes)
 }
 
-/// `::akt::actor::Call` for `::akt::__private`: what editors show is named as users find it.
+/// Replaces `__private` with `path`, so that editors show a public path such as
+/// `::akt::actor::Call`.
 fn public(akt: &TokenStream, path: &TokenStream) -> TokenStream {
     let mut root: Vec<TokenTree> = akt.clone().into_iter().collect();
     root.pop();

@@ -1,4 +1,4 @@
-//! All that `#[handlers]` generates, and the pieces that its parts share.
+//! State and helpers shared by the generators for `#[handlers]`.
 
 use proc_macro2::{Ident, Span, TokenStream};
 use quote::{format_ident, quote};
@@ -7,7 +7,7 @@ use syn::Type;
 use crate::expand::generics;
 use crate::model::handlers::{Handler, Handlers, Names, Reply};
 
-/// The model with the pieces that every generated item names.
+/// The model, with the tokens that most generated items need.
 pub(crate) struct Block<'a> {
     pub(crate) model: &'a Handlers,
     pub(crate) akt: &'a TokenStream,
@@ -42,26 +42,26 @@ impl<'a> Block<'a> {
         }
     }
 
-    /// The start of each generated implementation.
+    /// Returns the attributes and `impl<…>` that start a generated impl.
     pub(crate) fn head(&self) -> TokenStream {
         let (conditions, declared) = (self.conditions, &self.declared);
         quote!(#conditions #[automatically_derived] impl #declared)
     }
 
-    /// The start of `impl Actor`.
+    /// Like [`head`](Self::head), for the `Actor` impl.
     pub(crate) fn actor_head(&self) -> TokenStream {
         let unrecommended = generics::unrecommended(&self.model.forwarded);
         let head = self.head();
         quote!(#unrecommended #head)
     }
 
-    /// `Account`, by way of its reference, which is missing when `#[actor]` is.
+    /// Names the actor through its reference type, which exists only if `#[actor]` is present.
     pub(crate) fn spec(&self) -> TokenStream {
         let (akt, reference) = (self.akt, self.reference);
         quote!(<#reference as #akt::DeclaredRef>::Actor)
     }
 
-    /// Whether there is something that is known only of each concrete actor.
+    /// Returns `true` if the actor has type or const parameters.
     pub(crate) fn is_generic(&self) -> bool {
         let generics = &self.model.generics;
         generics.type_params().next().is_some() || generics.const_params().next().is_some()
@@ -79,7 +79,7 @@ impl<'a> Block<'a> {
         }
     }
 
-    /// What a handler answers when all is well, and what otherwise.
+    /// Returns the success and error types of a reply.
     pub(crate) fn reply_sides(&self, reply: &Reply) -> (TokenStream, TokenStream) {
         let akt = self.akt;
         match reply {
@@ -94,10 +94,10 @@ impl<'a> Block<'a> {
     }
 }
 
-/// The generated items, in a place of their own: two blocks of one actor then have no names in common, and rustc has
-/// one thing to say, at both of them: that there are two implementations of `Actor`.
+/// Wraps the items in an anonymous constant. Two `#[handlers]` blocks for one actor then cause a
+/// single error, the conflicting `Actor` impls, and no name clashes.
 ///
-/// The protocol is reached by `<Account as Actor>::Protocol`.
+/// The message enum stays reachable as `<Account as Actor>::Protocol`.
 pub(crate) fn enclosed(
     block: &Block<'_>,
     parts: impl IntoIterator<Item = TokenStream>,
@@ -111,7 +111,7 @@ pub(crate) fn enclosed(
     }
 }
 
-/// Names and types of the arguments that a handler is sent.
+/// Returns the names and types of a handler's message arguments.
 pub(crate) fn sent(handler: &Handler) -> (Vec<&Ident>, Vec<&TokenStream>) {
     handler
         .method
@@ -120,12 +120,12 @@ pub(crate) fn sent(handler: &Handler) -> (Vec<&Ident>, Vec<&TokenStream>) {
         .unzip()
 }
 
-/// The name of what is known of a handler between nodes: `__method_deposit`.
+/// Names a handler's `Method` constant: `__method_deposit`.
 pub(crate) fn method_name(handler: &Handler) -> Ident {
     format_ident!("__method_{}", handler.name, span = Span::call_site())
 }
 
-/// All that [`methods`] declares.
+/// Generates a slice of all `Method` constants.
 pub(crate) fn all_methods(block: &Block<'_>) -> TokenStream {
     let handlers = block.model.handlers.iter();
     let methods = handlers

@@ -1,7 +1,7 @@
-//! `impl Actor`: one `match` that calls the handlers, and the hooks.
+//! Generates the `Actor` impl: a `match` that dispatches to the handlers, and the hooks.
 //!
-//! A handler that is not async runs inside of the `match`: no future is made. The others run in a future that lives
-//! in the slot of the actor's cell.
+//! A synchronous handler runs directly in its match arm. An async handler's future is stored in the
+//! slot of the actor's cell.
 
 use proc_macro2::{Delimiter, Group, Span, TokenStream};
 use quote::{ToTokens, quote};
@@ -76,7 +76,7 @@ fn arm(block: &Block<'_>, handler: &Handler) -> TokenStream {
     let result = |answer: TokenStream| match &handler.reply {
         Reply::Nothing | Reply::Plain(_) => quote!(::core::result::Result::Ok(#answer)),
         Reply::Sides { named: None, .. } => answer,
-        // The name is that of the standard `Result`. Whether the type is, rustc knows, and says it there.
+        // A type named `Result` may not be the standard one. Let rustc check it at that span.
         Reply::Sides {
             named: Some(span), ..
         } => into_result(akt, *span, &answer),
@@ -90,7 +90,7 @@ fn arm(block: &Block<'_>, handler: &Handler) -> TokenStream {
         }
     };
     let answer = result(quote!(__answer));
-    // A handler may keep its reply or give it away, which those are to know who wait for the answer.
+    // The handler may store or forward the `Reply`, so the runtime must track who holds it.
     let hand = quote!(let __reply = #akt::Ctx::hand(__ctx, __reply););
     let open_views = open_views(block, handler);
     let body = match (handler.answer, handler.method.is_async()) {
@@ -124,7 +124,7 @@ fn arm(block: &Block<'_>, handler: &Handler) -> TokenStream {
                     quote!(async move { #result })
                 }
             };
-            // At the place of the method's name, as `run` does.
+            // Use the span of the method's name, as `run` does.
             let span = handler.method.ident().span();
             let detach = at(span, quote!(#akt::Ctx::detach(__ctx, #future, __reply)));
             quote! { let __future = #call; #detach; __slot.done() }
@@ -137,7 +137,7 @@ fn into_result(akt: &TokenStream, span: Span, answer: &TokenStream) -> TokenStre
     at(span, quote!(#akt::ResultParts::into_result(#answer)))
 }
 
-/// The views that the handler borrows. One that could not be written is what its sender is told.
+/// Opens the archived arguments. If one could not be serialized, the caller receives the error.
 fn open_views(block: &Block<'_>, handler: &Handler) -> TokenStream {
     let akt = block.akt;
     let views = handler.method.sent();
@@ -158,7 +158,8 @@ fn open_views(block: &Block<'_>, handler: &Handler) -> TokenStream {
     }
 }
 
-/// Whether a handler can ask its context if somebody waits for its answer.
+/// Returns `true` if the handler takes a context, through which it can check whether the caller is
+/// still waiting.
 fn takes_context(method: &Method) -> bool {
     method
         .parameters
@@ -173,8 +174,8 @@ fn run(block: &Block<'_>, handler: &Handler, body: &TokenStream) -> TokenStream 
     run_as(akt, boxed, &handler.method, body)
 }
 
-/// The slot is asked to run the future at the place of the method's name, so that rustc reports there what the
-/// future must not hold.
+/// Runs `body` as a future in the slot. The call has the span of the method's name, so that `Send`
+/// errors point to the method.
 fn run_as(
     akt: &TokenStream,
     boxed: Option<TokenStream>,
@@ -197,8 +198,8 @@ fn run_as(
     quote!(#shared #call #argument)
 }
 
-/// A handler that waits with `&self` has others read the state: rustc says at the `self` if they cannot. Of a state that cannot even
-/// leave its thread it says so once, and not at each handler that waits.
+/// Checks that the actor is `Sync` if an async handler takes `&self`, reporting at `self`. An actor
+/// that is not `Send` is reported once, not at every async handler.
 fn shared(akt: &TokenStream, method: &Method) -> Option<TokenStream> {
     let receiver = method.signature.receiver()?.to_token_stream();
     if mentions(&receiver, &|ident| ident == "mut") {
@@ -251,7 +252,7 @@ fn call(block: &Block<'_>, method: &Method) -> TokenStream {
     }
 }
 
-/// `Archived<Rows>` of `&Archived<Rows>`, which is where rustc says, and then once, that it cannot be read in place.
+/// Returns the target of `&Archived<Rows>`. Errors that share its span are reported once.
 fn archived_type(ty: &syn::Type) -> TokenStream {
     match peeled(ty) {
         syn::Type::Reference(reference) => reference.elem.to_token_stream(),
@@ -259,7 +260,7 @@ fn archived_type(ty: &syn::Type) -> TokenStream {
     }
 }
 
-/// `ctx` as the type that is written, at which rustc reports a context of another actor.
+/// Converts the context to the declared type. A context of another actor is reported at that type.
 fn context(akt: &TokenStream, ty: &syn::Type) -> TokenStream {
     let (target, borrowed) = match peeled(ty) {
         syn::Type::Reference(reference) if reference.mutability.is_some() => {
@@ -302,7 +303,7 @@ fn signals(block: &Block<'_>) -> TokenStream {
     quote! { #(#hooks)* #protocol::__Signal(_) => __slot.done(), }
 }
 
-/// `fn start`, `fn started` and `fn stop` of the trait.
+/// Generates `Actor::start`, `Actor::started` or `Actor::stop`.
 fn lifecycle_method(block: &Block<'_>, hook: &Hook) -> Option<TokenStream> {
     let akt = block.akt;
     let (flag, name) = match hook.event {
@@ -350,7 +351,7 @@ fn hook_body(block: &Block<'_>, hook: &Hook) -> TokenStream {
     }
 }
 
-/// `fn moment` of the trait: the hooks for what happens in the middle of a life.
+/// Generates `Actor::moment`, which runs the restart, passivate and state change hooks.
 fn events(block: &Block<'_>) -> TokenStream {
     let akt = block.akt;
     let hooks = block.model.hooks.iter().filter_map(|hook| {

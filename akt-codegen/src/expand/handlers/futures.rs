@@ -1,4 +1,4 @@
-//! How large the futures of the async handlers are: for `max_future`, and for those who ask.
+//! Measures the futures of async handlers and enforces `max_future`.
 
 use proc_macro2::TokenStream;
 use quote::{ToTokens, quote};
@@ -9,7 +9,7 @@ use crate::model::handlers::{Handler, Parameter, Role};
 use crate::span::at;
 use crate::syntax::peeled;
 
-/// `FUTURES` and `BOXED` of the trait; nothing without async handlers.
+/// Generates `Actor::FUTURES` and `Actor::BOXED`, if there are async handlers.
 pub(crate) fn sizes(block: &Block<'_>) -> TokenStream {
     let sizes: Vec<TokenStream> = handlers(block)
         .map(|handler| size(block, handler))
@@ -37,7 +37,7 @@ fn handlers<'a>(block: &'a Block<'_>) -> impl Iterator<Item = &'a Handler> {
     handlers.filter(|handler| handler.method.is_async())
 }
 
-/// The name of a handler, and the bytes of what it returns when it is called, which it never is.
+/// Pairs a handler's name with the size of its future. The closure is never called.
 fn size(block: &Block<'_>, handler: &Handler) -> TokenStream {
     let akt = block.akt;
     let (conditions, name, ident) = (
@@ -57,7 +57,7 @@ fn size(block: &Block<'_>, handler: &Handler) -> TokenStream {
     }
 }
 
-/// The type of an argument as that of a value that lives for ever.
+/// Returns the argument's type, with a `'static` lifetime if it is a reference.
 fn ty(parameter: &Parameter) -> TokenStream {
     let borrowed = match peeled(&parameter.ty) {
         Type::Reference(reference) => {
@@ -73,8 +73,8 @@ fn ty(parameter: &Parameter) -> TokenStream {
     }
 }
 
-/// That each future is as small as the actor says, reported at the handler; one with memory of its own may be larger. Of an actor with generics the runtime asks it when the
-/// actor is spawned.
+/// Asserts that each unboxed future fits in `max_future`. Generic actors are checked at spawn
+/// instead.
 pub(crate) fn limits(block: &Block<'_>) -> TokenStream {
     if block.is_generic() {
         return TokenStream::new();

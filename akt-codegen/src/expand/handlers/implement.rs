@@ -1,7 +1,8 @@
-//! That an actor implements the protocols which its handlers name.
+//! Implements the protocols listed in `#[handlers(…)]`.
 //!
-//! Each message of the protocol is one of the actor's and back. The arguments and the reply are handed on as they are:
-//! what is not of the same type in both is reported by rustc, at the user's type, in the words of the runtime.
+//! The impl converts between the protocol's messages and the actor's. Arguments and replies are
+//! moved unchanged, so rustc reports a type mismatch at the user's type, with a message defined by
+//! the runtime.
 
 use proc_macro2::{Delimiter, Group, Ident, Literal, Span, TokenStream};
 use quote::{ToTokens, format_ident, quote};
@@ -16,7 +17,7 @@ use crate::parse::implement::signatures;
 use crate::span::at;
 use crate::validate::implement::borrows_match;
 
-/// For each protocol, the call of its macro.
+/// Invokes the callback macro of each protocol.
 pub(crate) fn calls(block: &Block<'_>) -> TokenStream {
     let akt = block.akt;
     let paths = block.model.protocols.iter();
@@ -26,8 +27,8 @@ pub(crate) fn calls(block: &Block<'_>) -> TokenStream {
         .collect()
 }
 
-/// What each protocol is asked for by the block itself: the macro of one that is as it should be gives the tokens back, and
-/// that of another one `None`.
+/// Passes an expression through each protocol's macro. It expands to `Some(expression)`, or to
+/// `None` if the protocol has errors.
 fn query_protocols<'a>(
     block: &'a Block<'_>,
     question: impl Fn(&Path) -> TokenStream + 'a,
@@ -38,8 +39,8 @@ fn query_protocols<'a>(
     })
 }
 
-/// The protocols as a constant of the messages, and what becomes of a call that is for none of the handlers: it may be for
-/// a method of a protocol.
+/// Returns the `PROTOCOLS` constant and the decoding fallback, which tries the protocols when a
+/// call matches no handler.
 pub(crate) fn known(block: &Block<'_>) -> (TokenStream, TokenStream) {
     let akt = block.akt;
     if block.model.protocols.is_empty() {
@@ -54,7 +55,7 @@ pub(crate) fn known(block: &Block<'_>) -> (TokenStream, TokenStream) {
     (protocols, quote!(#akt::decode_implemented(__call)))
 }
 
-/// What each protocol keeps out of logs.
+/// Returns each protocol's redaction function.
 pub(crate) fn hidden(block: &Block<'_>) -> Vec<TokenStream> {
     let akt = block.akt;
     query_protocols(
@@ -64,7 +65,8 @@ pub(crate) fn hidden(block: &Block<'_>) -> Vec<TokenStream> {
     .collect()
 }
 
-/// The proof that the methods of each protocol have numbers that neither the handlers nor an earlier protocol has, at its name.
+/// Asserts that each protocol's method IDs differ from those of the handlers and of earlier
+/// protocols.
 pub(crate) fn assert_disjoint_ids(block: &Block<'_>) -> TokenStream {
     let (akt, conditions, own) = (block.akt, block.conditions, all_methods(block));
     let protocols = query_protocols(block, |path| quote!(<dyn #path as #akt::Contract>::METHODS));
@@ -81,7 +83,7 @@ pub(crate) fn assert_disjoint_ids(block: &Block<'_>) -> TokenStream {
     proofs
 }
 
-/// For each protocol, that the actor implements it, when it is not known how.
+/// Generates placeholder protocol impls for a block with errors.
 pub(crate) fn stubs(block: &Block<'_>) -> TokenStream {
     let paths = block.model.protocols.iter();
     paths.map(|path| stub(block, path)).collect()
@@ -91,7 +93,8 @@ fn stub(block: &Block<'_>, path: &Path) -> TokenStream {
     implements(block, path, &quote!(::core::unreachable!()), None)
 }
 
-/// Also beside errors, for the handlers that are there: what is wrong with their types is reported along.
+/// Generates the `Implements` impl. This also runs after errors, so that type mismatches are
+/// reported in the same build.
 pub(crate) fn implementation(model: &Implementation) -> TokenStream {
     let Some(names) = &model.handlers.names else {
         return TokenStream::new();
@@ -103,7 +106,7 @@ pub(crate) fn implementation(model: &Implementation) -> TokenStream {
         let handlers = matching_handlers(model, method);
         handlers.map(move |handler| (method, handler))
     });
-    // What has no handler is reported, and rustc would do so again.
+    // Missing handlers are already reported. Cover their variants to avoid a second error.
     let missing = methods().filter_map(|method| {
         let handlers = matching_handlers(model, method);
         let missing = if_none(handlers.map(|handler| &handler.method.forwarded.conditions))?;
@@ -143,7 +146,7 @@ pub(crate) fn implementation(model: &Implementation) -> TokenStream {
     implements(&block, path, &body, hides)
 }
 
-/// The handlers for a method of the protocol that take as many arguments.
+/// Returns the handlers that match a protocol method by name and arity.
 fn matching_handlers<'a>(
     model: &'a Implementation,
     method: &'a Handler,
@@ -153,7 +156,7 @@ fn matching_handlers<'a>(
     handlers.filter(move |handler| handler.method.sent().count() == count)
 }
 
-/// What the methods of the protocol keep out of logs, of the messages of the actor: whoever implements it need not say so again.
+/// Applies the protocol's `#[redact]` attributes to the actor's messages.
 fn hides(block: &Block<'_>, pairs: &[(&Handler, &Handler)]) -> Option<TokenStream> {
     let protocol = block.protocol;
     let arms: Vec<TokenStream> = pairs
@@ -213,11 +216,11 @@ fn implements(
 
 /// A method of the protocol and its handler.
 struct Pair {
-    /// That the types agree: once for both ways, so that rustc reports once that they do not.
+    /// The type checks. Both directions share them, so that a mismatch is reported once.
     agreements: TokenStream,
-    /// The message of the protocol, as one of the actor.
+    /// The match arm that converts the protocol's message to the actor's.
     handled: TokenStream,
-    /// The message of the actor, as one of the protocol.
+    /// The match arm that converts the actor's message to the protocol's.
     declared: TokenStream,
 }
 
@@ -234,7 +237,7 @@ impl Pair {
         let both = method.method.sent().zip(handler.method.sent());
         let arguments = both.zip(&agreed).map(|((wanted, parameter), name)| {
             let agreement = match parameter.borrow {
-                // It is reported that these differ, and rustc would do so again.
+                // This mismatch is already reported.
                 _ if !borrows_match(wanted, parameter) => {
                     quote!((|_| ::core::unreachable!(), |_| ::core::unreachable!()))
                 }
@@ -276,14 +279,15 @@ impl Pair {
     }
 }
 
-/// The two ways between a type of the protocol and one of the actor, at the place of the latter.
+/// Generates the pair of conversions between a protocol type and a handler type, at the latter's
+/// span.
 fn agreement(conversions: &TokenStream, ty: &dyn ToTokens) -> TokenStream {
     let first = ty.to_token_stream().into_iter().next();
     let span = first.map_or_else(Span::call_site, |token| token.span());
     at(span, quote!(#conversions()))
 }
 
-/// Where it is written what the handler answers.
+/// Returns the tokens at which to report a mismatched reply type.
 fn reply_type(method: &Method) -> TokenStream {
     match (method.tokens().next(), &method.signature.output) {
         (Some(token), _) => token.ty.to_token_stream(),

@@ -1,4 +1,4 @@
-//! How messages are treated, for those whose handler says something about it.
+//! Generates the per-handler dispatch options and their compile-time checks.
 
 use std::collections::BTreeSet;
 
@@ -13,8 +13,8 @@ use crate::model::handlers::{Handler, ReplyMode};
 use crate::span::at;
 use crate::validate::options::otherwise_without_use;
 
-/// `MANNERS` and `dispatch_options`; nothing when no handler has an option, as the trait's own say so. The methods of a protocol have
-/// none: an asker looks at those of the handlers.
+/// Generates `Protocol::MANNERS` and `Protocol::manner` if any handler has options. Protocol
+/// methods have none: callers use the options of the implementing handler.
 pub(crate) fn option_items(block: &Block<'_>, handlers: &[Handler]) -> TokenStream {
     let (akt, protocol) = (block.akt, block.protocol);
     if matches!(block.self_ty, Type::TraitObject(_)) {
@@ -50,7 +50,7 @@ pub(crate) fn option_items(block: &Block<'_>, handlers: &[Handler]) -> TokenStre
     }
 }
 
-/// How long askers wait, for those who do not have the message; nothing where no handler says it.
+/// Generates `Protocol::TIMEOUTS`, for looking up a timeout without a message.
 fn timeouts(configured: &[&Handler]) -> TokenStream {
     let timeouts: Vec<TokenStream> = configured
         .iter()
@@ -70,7 +70,7 @@ fn timeouts(configured: &[&Handler]) -> TokenStream {
     }
 }
 
-/// Whether `cfg` leaves one of the handlers.
+/// Generates an expression that is true if any of the handlers is enabled by `cfg`.
 fn any_enabled(configured: &[&Handler]) -> TokenStream {
     let conditions: Vec<&TokenStream> = configured
         .iter()
@@ -94,7 +94,7 @@ fn dispatch_options(block: &Block<'_>, handler: &Handler) -> TokenStream {
             .as_ref()
             .map_or("Stash", |it| it.variant);
         let otherwise = format_ident!("{variant}");
-        // Of an actor with generics it is known only here which states it has.
+        // A generic actor's states can be checked only inside the impl.
         let applies = applies(block, handler).filter(|_| block.is_generic());
         let applies = applies.map(|applies| quote!(const { #applies };));
         quote!(.states({ #applies #bits }, #akt::Otherwise::#otherwise))
@@ -110,7 +110,7 @@ fn dispatch_options(block: &Block<'_>, handler: &Handler) -> TokenStream {
         .then(|| quote!(.blocking()));
     let priority = dispatch_options.raised_priority().map(|(key, priority)| {
         let priority = Literal::u8_unsuffixed(*priority);
-        // Of an actor with generics it is known only here which mailbox it has.
+        // A generic actor's mailbox can be checked only inside the impl.
         let orders = block.is_generic().then(|| orders_messages(block, key));
         let orders = orders.map(|orders| quote!(const { #orders };));
         quote!(.priority({ #orders #priority }))
@@ -126,22 +126,21 @@ fn dispatch_options(block: &Block<'_>, handler: &Handler) -> TokenStream {
     quote!(#akt::Manner::PLAIN #states #reentrant #blocking #deferred #priority #timeout)
 }
 
-/// One bit for each state.
+/// Generates a bit mask of the states.
 fn bits(block: &Block<'_>, states: &[Ident]) -> TokenStream {
     let bits = states.iter().map(|name| bit(block, name));
     quote!(#(#bits)|*)
 }
 
-/// The state is reached through the actor, and at the place of its name: so rustc says there that it is none, and which
-/// one is meant.
+/// Generates a state's bit, at the span of its name so that rustc reports typos there.
 fn bit(block: &Block<'_>, name: &Ident) -> TokenStream {
     let (akt, spec) = (block.akt, block.spec());
     let path = at(name.span(), quote!(<<#spec as #akt::ActorSpec>::State>::));
     quote!((1 << (#path #name as ::core::primitive::u32)))
 }
 
-/// That the actor has what its handlers speak of: states, at the first one that a handler names, callers on other nodes, and
-/// requests during which it handles some messages and not others.
+/// Asserts that the actor has the features that its handlers' options need: states, remoting and
+/// reentrancy.
 pub(crate) fn obligations(block: &Block<'_>) -> TokenStream {
     let (akt, spec) = (block.akt, block.spec());
     let mut seen = BTreeSet::new();
@@ -173,8 +172,8 @@ pub(crate) fn obligations(block: &Block<'_>) -> TokenStream {
     obligations
 }
 
-/// Where an argument says what callers of an earlier version leave out. If they know a protocol instead of the actor, it is for that
-/// one to say.
+/// Finds a `#[default]` or `#[rename_from]` argument of an actor that implements protocols. It
+/// affects only direct remote calls; calls through a protocol use the protocol's attributes.
 fn of_an_argument(block: &Block<'_>, handler: &Handler) -> Option<Span> {
     if block.model.protocols.is_empty() {
         return None;
@@ -193,7 +192,7 @@ fn of_an_argument(block: &Block<'_>, handler: &Handler) -> Option<Span> {
         .map(|attribute| attribute.path().span())
 }
 
-/// That there is a mailbox for messages that are more urgent than others, reported where a handler says that its are.
+/// Asserts that the actor has a priority mailbox if a handler sets `priority`.
 pub(crate) fn priority_checks(block: &Block<'_>) -> TokenStream {
     if block.is_generic() {
         return TokenStream::new();
@@ -209,7 +208,7 @@ pub(crate) fn priority_checks(block: &Block<'_>) -> TokenStream {
         .collect()
 }
 
-/// That there is a state for which a handler says `otherwise`, reported there.
+/// Asserts that each `otherwise` applies in at least one state.
 pub(crate) fn otherwise_checks(block: &Block<'_>) -> TokenStream {
     if block.is_generic() {
         return TokenStream::new();
@@ -224,7 +223,8 @@ pub(crate) fn otherwise_checks(block: &Block<'_>) -> TokenStream {
         .collect()
 }
 
-/// No actor has one state alone, so one that is named is not all of them.
+/// Asserts that `in` does not list every state. A single state needs no check, because an actor has
+/// at least two.
 fn applies(block: &Block<'_>, handler: &Handler) -> Option<TokenStream> {
     let (akt, spec) = (block.akt, block.spec());
     let otherwise = handler.dispatch_options.otherwise.as_ref()?;
@@ -232,7 +232,7 @@ fn applies(block: &Block<'_>, handler: &Handler) -> Option<TokenStream> {
     let states = Some(states).filter(|states| states.len() > 1)?;
     let text = Code::OTHERWISE_ALONE.text(
         &otherwise_without_use(handler),
-        "leave `otherwise` out, and `in` as well",
+        "remove both `otherwise` and `in`",
     );
     let named = Literal::usize_unsuffixed(states.len());
     let all = quote!(<<#spec as #akt::ActorSpec>::State as #akt::BehaviorState>::ALL.len());

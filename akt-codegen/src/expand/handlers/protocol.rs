@@ -1,4 +1,4 @@
-//! The protocol: an enum with a variant for each handler, which is what lies in the mailbox.
+//! Generates the message enum that the mailbox stores, with one variant per handler.
 
 use proc_macro2::{Literal, TokenStream};
 use quote::quote;
@@ -9,11 +9,11 @@ use crate::expand::handlers::context::{Block, sent};
 use crate::expand::handlers::{implement, options};
 use crate::model::handlers::Handler;
 
-/// The enum.
+/// Declares the enum.
 ///
-/// It is `pub` whatever the actor is, because `#[handlers]` does not see the actor's visibility. So that its
-/// implementations may name a private actor all the same, it carries the actor as a parameter: an implementation is as
-/// visible as the least visible type in its head. The parameter has a default, so nobody else meets it.
+/// It is always `pub`, because `#[handlers]` cannot see the actor's visibility. It takes the actor
+/// as a defaulted type parameter so that its impls can mention a private actor: an impl is only as
+/// visible as the least visible type in its header.
 pub(crate) fn declaration(block: &Block<'_>, handlers: &[Handler]) -> TokenStream {
     let Block {
         conditions,
@@ -36,7 +36,8 @@ pub(crate) fn declaration(block: &Block<'_>, handlers: &[Handler]) -> TokenStrea
     }
 }
 
-/// The variants: one for each handler, and those that the runtime needs; `parameters` are types to be named in them.
+/// Generates the handler variants and the runtime's own. `parameters` are stored in a
+/// `PhantomData`.
 pub(crate) fn variants(
     block: &Block<'_>,
     handlers: &[Handler],
@@ -51,7 +52,7 @@ pub(crate) fn variants(
     });
     quote! {
         #(#variants,)*
-        // What is special stands side by side, so that telling it from the rest is one comparison.
+        // These variants are adjacent so that `is_special` is a single comparison.
         __Signal(#akt::Signal),
         __Inbound(#akt::std::boxed::Box<#akt::InboundCall>),
         __Carried(#akt::std::boxed::Box<(Self, #akt::std::boxed::Box<#akt::MessageContext>)>),
@@ -62,7 +63,7 @@ pub(crate) fn variants(
     }
 }
 
-/// What the runtime asks of every protocol.
+/// Generates the `Protocol` impl.
 pub(crate) fn implementation(block: &Block<'_>, handlers: &[Handler]) -> TokenStream {
     let Block {
         akt,
@@ -124,7 +125,7 @@ pub(crate) fn implementation(block: &Block<'_>, handlers: &[Handler]) -> TokenSt
     }
 }
 
-/// The arguments of the message for logs, all but those that are to be kept out of them.
+/// Generates `Protocol::show`, which formats the unredacted arguments for logs.
 fn shown(block: &Block<'_>, handlers: &[Handler]) -> TokenStream {
     let (akt, protocol) = (block.akt, block.protocol);
     let hidden = implement::hidden(block);
@@ -179,8 +180,8 @@ fn shown(block: &Block<'_>, handlers: &[Handler]) -> TokenStream {
     }
 }
 
-/// The context around a message: the newest one counts, so that a message that is passed on again and again stays as
-/// deep as it was.
+/// Generates the methods that attach and detach a message context. A new context replaces the old
+/// one, so forwarding does not nest envelopes.
 fn envelope(block: &Block<'_>) -> TokenStream {
     let (akt, protocol) = (block.akt, block.protocol);
     let context = quote!(#akt::std::boxed::Box<#akt::MessageContext>);
@@ -206,7 +207,8 @@ fn envelope(block: &Block<'_>) -> TokenStream {
     }
 }
 
-/// A copy of the message, if each of its arguments has one; the reply is split last, when nothing can be in its way.
+/// Generates `Protocol::duplicate`, which clones a message if all arguments are `Clone`. The reply
+/// is split last, after every other step that can fail.
 fn duplicate(block: &Block<'_>, handlers: &[Handler]) -> TokenStream {
     let (akt, protocol) = (block.akt, block.protocol);
     if handlers.is_empty() {
@@ -237,7 +239,7 @@ fn duplicate(block: &Block<'_>, handlers: &[Handler]) -> TokenStream {
     }
 }
 
-/// Whether the asker was told that there can be no answer, which the reply knows.
+/// Generates `Protocol::is_refused`, which checks whether deadlock detection has failed the ask.
 fn refused(block: &Block<'_>, handlers: &[Handler]) -> TokenStream {
     let (akt, protocol) = (block.akt, block.protocol);
     if handlers.is_empty() {
@@ -258,7 +260,7 @@ fn refused(block: &Block<'_>, handlers: &[Handler]) -> TokenStream {
     }
 }
 
-/// An argument of the message by its name, for tests that look into one.
+/// Generates `Protocol::argument`, which lets tests read an argument by name.
 fn argument(block: &Block<'_>, handlers: &[Handler]) -> TokenStream {
     let (akt, protocol) = (block.akt, block.protocol);
     let arms: Vec<TokenStream> = handlers

@@ -1,7 +1,7 @@
-//! What `#[handlers]` emits beside errors: the protocol and the reference's methods, without their work.
+//! Fallback expansion for a `#[handlers]` block with errors.
 //!
-//! Every method whose signature can be read gets its stub, also a refused one, so that its callers see no error
-//! of their own.
+//! Every handler whose signature parses gets a placeholder method on the reference, even an invalid
+//! one. This prevents follow-on errors in callers.
 
 use proc_macro2::TokenStream;
 use quote::quote;
@@ -13,12 +13,13 @@ use crate::model::handlers::{Handler, Handlers};
 use crate::parse::specialization::concrete_argument;
 use crate::validate::returns::{has_name, is_named};
 
-/// `valid` says for each handler whether its reply and its name can be used as they are.
+/// Generates the fallback. `valid` indicates which handlers are valid.
 pub(crate) fn stub(model: &Handlers, valid: &[bool], errors: &TokenStream) -> TokenStream {
     let Some(names) = &model.names else {
         return TokenStream::new();
     };
-    // What stands here is for the whole actor, and bounds of the struct are not known.
+    // The impls must cover every instantiation of the actor, and the struct's bounds are unknown
+    // here.
     if model.generics.lifetimes().next().is_some() || concrete_argument(model).is_some() {
         return TokenStream::new();
     }

@@ -1,6 +1,7 @@
-//! Handlers with types that cannot travel and have a stand-in that can: moments. Their messages hold the types as they are written;
-//! what stands in for them is made on the way to another node, and back where it comes in. Which types these are, their names say; that
-//! one of them is another type after all, rustc knows, and then it stands for itself.
+//! Serializes `SystemTime` arguments and replies through a surrogate type.
+//!
+//! Messages store the declared type, which is converted only for remote calls. The macro detects
+//! candidates by name. An unrelated type with the same name is its own surrogate.
 
 use proc_macro2::{Ident, TokenStream};
 use quote::quote;
@@ -10,7 +11,7 @@ use crate::model::handlers::Handler;
 use crate::parse::message::surrogate;
 use crate::span::item_of;
 
-/// The type as it travels.
+/// Returns the type that represents `ty` on the wire.
 pub(crate) fn wire_type(akt: &TokenStream, ty: &TokenStream) -> TokenStream {
     sent_for(akt, ty).unwrap_or_else(|| ty.clone())
 }
@@ -24,7 +25,7 @@ fn sent_for(akt: &TokenStream, ty: &TokenStream) -> Option<TokenStream> {
     surrogate_of(akt, ty).map(|surrogate| item_of(&surrogate, &quote!(Sent)))
 }
 
-/// A value of this type as it travels.
+/// Converts `value` to its wire type.
 pub(crate) fn to_wire(akt: &TokenStream, value: &TokenStream, ty: &TokenStream) -> TokenStream {
     match surrogate_of(akt, ty) {
         Some(surrogate) => quote!(#surrogate::leave(#value)),
@@ -32,7 +33,7 @@ pub(crate) fn to_wire(akt: &TokenStream, value: &TokenStream, ty: &TokenStream) 
     }
 }
 
-/// The value of this type that has come in under this name.
+/// Converts the variable `name` from its wire type.
 fn from_wire(akt: &TokenStream, name: &Ident, ty: &TokenStream) -> TokenStream {
     match surrogate_of(akt, ty) {
         Some(surrogate) => quote!(#surrogate::back(#name)),
@@ -40,7 +41,7 @@ fn from_wire(akt: &TokenStream, name: &Ident, ty: &TokenStream) -> TokenStream {
     }
 }
 
-/// How the messages of a handler leave and come in, if something stands in for one of its types.
+/// Generates a handler's `send` and `open` closures, if any of its types has a surrogate.
 pub(crate) fn converters(
     block: &Block<'_>,
     handler: &Handler,
@@ -61,10 +62,10 @@ pub(crate) fn converters(
         let answer = answer.as_ref();
         answer.map(|surrogate| quote!(.through(#surrogate::#turn)))
     };
-    // The asker's reply takes what comes, the handler's one what leaves.
+    // The caller's reply converts from the wire type, and the handler's converts to it.
     let (caller, handler) = (through(quote!(back)), through(quote!(leave)));
     let back_reply = &handler;
-    // The others are known by what is made of them.
+    // Types without a surrogate are inferred.
     let shown = |ty: Option<TokenStream>| ty.unwrap_or_else(|| quote!(_));
     let types = types.iter().map(|ty| shown(sent_for(akt, ty)));
     let ok = shown(sent_for(akt, &ok));

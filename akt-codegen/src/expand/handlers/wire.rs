@@ -1,9 +1,10 @@
-//! How messages leave the process and come in, and what rustc checks for it.
+//! Generates the encoding and decoding of remote calls, and the related compile-time checks.
 //!
-//! The functions exist for local actors too: `RemoteNo` takes every type and compiles to nothing.
+//! Local actors get the same code: `RemoteNo` accepts every type and compiles to nothing.
 //!
-//! Whether the types of the handlers can travel is asked once, and said once of each that cannot: at the type, by [`serializable`]. All else
-//! depends on the answer. What a type parameter is in it is not known here: all that needs such a type to travel is in one constant.
+//! [`serializable_bounds`] reports each unserializable type once, at its span. The remaining code
+//! depends on one probe of all types, which avoids follow-on errors. Generic types cannot be
+//! probed, so their bounds are confined to one constant per handler.
 
 use std::collections::BTreeSet;
 
@@ -18,13 +19,13 @@ use crate::model::handlers::{BorrowKind, Handler, Reply};
 use crate::span::{around, at};
 use crate::syntax::mentions;
 
-/// What messages are between nodes.
+/// The wire identity of a message enum.
 pub(crate) struct Identity {
-    /// Whether they leave the process: a type with `Remoting`.
+    /// The `Remoting` type, which determines whether remote calls are allowed.
     pub(crate) remoting: TokenStream,
-    /// Whose they are.
+    /// The wire name of the actor or protocol.
     pub(crate) name: TokenStream,
-    /// The function that says so for each type of a generic actor.
+    /// For a generic actor, the function that names each instantiation.
     pub(crate) concrete: Option<TokenStream>,
 }
 
@@ -107,17 +108,17 @@ pub(crate) fn implementation(block: &Block<'_>, identity: &Identity) -> TokenStr
     }
 }
 
-/// The name of a handler's constant: `__wire_deposit`.
+/// Names a handler's codec constant: `__wire_deposit`.
 fn codec_name(handler: &Handler) -> Ident {
     format_ident!("__wire_{}", handler.name, span = Span::call_site())
 }
 
-/// The name of the function that knows the defaults of a handler's arguments: `__defaults_of_deposit`.
+/// Names the function that returns a handler's argument defaults: `__defaults_of_deposit`.
 fn defaults_name(handler: &Handler) -> Ident {
     format_ident!("__defaults_of_{}", handler.name, span = Span::call_site())
 }
 
-/// What each handler is called between nodes, and its arguments.
+/// Declares a `Method` constant for each remotely callable handler.
 pub(crate) fn methods(block: &Block<'_>) -> TokenStream {
     let handlers = block.model.handlers.iter();
     handlers
@@ -134,7 +135,7 @@ pub(crate) fn methods(block: &Block<'_>) -> TokenStream {
         .collect()
 }
 
-/// What is known of a handler between nodes; `defaults` is a function for its arguments.
+/// Generates a handler's `Method` descriptor. `defaults` names its defaults function.
 fn method(block: &Block<'_>, handler: &Handler, defaults: Option<TokenStream>) -> TokenStream {
     let akt = block.akt;
     let (name, wire) = (&handler.name, &handler.wire);
@@ -170,8 +171,8 @@ fn has_defaults(handler: &Handler) -> bool {
     handler.method.sent().any(|sent| sent.default.is_some())
 }
 
-/// What stands in for arguments that an older caller does not send. It stands in a block of the actor, so that `Self` and the
-/// actor's parameters mean what they do in the handler.
+/// Generates the defaults for arguments that older callers omit. They are in an impl of the actor,
+/// so that `Self` and generic parameters resolve as in the handler.
 pub(crate) fn defaults(block: &Block<'_>) -> TokenStream {
     let Block {
         conditions,
@@ -207,7 +208,7 @@ fn defaults_of(block: &Block<'_>, handler: &Handler) -> TokenStream {
             let default = sent.default.as_ref()?;
             let ty = &sent.sent_ty;
             let value = match sent.borrow {
-                // What is no such default is reported where it stands.
+                // Report a mismatched default at its own span.
                 Some(_) => {
                     let made = quote!(<#ty as #akt::BorrowedDefault<_>>::default_of);
                     let made = at(default.span(), made);
@@ -239,7 +240,7 @@ fn defaults_of(block: &Block<'_>, handler: &Handler) -> TokenStream {
     }
 }
 
-/// How a handler's arguments leave, how they come in, and what they look like.
+/// Generates the `WireMethod` constant that encodes, decodes and describes a handler's arguments.
 fn codec(block: &Block<'_>, handler: &Handler) -> TokenStream {
     let akt = block.akt;
     let remoting = quote! {
@@ -249,7 +250,7 @@ fn codec(block: &Block<'_>, handler: &Handler) -> TokenStream {
     let conditions = &handler.method.forwarded.conditions;
     let (codec, (ok, err)) = (codec_name(handler), block.reply_sides(&handler.reply));
     let name = method_name(handler);
-    // Defaults may depend on the actor's parameters, which the constant beside the protocol does not know.
+    // Defaults may use the actor's generic parameters, so they need an associated constant.
     let (method, defaulted) = if has_defaults(handler) {
         let (self_ty, defaults) = (block.self_ty, defaults_name(handler));
         let method = method(block, handler, Some(quote!(<#self_ty>::#defaults)));
@@ -258,7 +259,7 @@ fn codec(block: &Block<'_>, handler: &Handler) -> TokenStream {
     } else {
         (quote!(#name), None)
     };
-    // The types stay where the user wrote them: one that does not exist is reported there.
+    // The types keep their spans, so that an unknown type is reported where it is written.
     let span = span(block, handler);
     let wire_method = match surrogate::converters(block, handler, &remoting) {
         None => at(span, quote!(#akt::WireMethod::new::<#remoting>(#method))),
@@ -284,7 +285,7 @@ fn codec(block: &Block<'_>, handler: &Handler) -> TokenStream {
     }
 }
 
-/// Whether all types of the handlers can travel, as far as that is known for each actor of the block.
+/// Generates a constant that is true if all non-generic argument and reply types are serializable.
 fn all_serializable(block: &Block<'_>) -> TokenStream {
     let (akt, conditions) = (block.akt, block.conditions);
     let handlers = block.model.handlers.iter();
@@ -316,7 +317,7 @@ fn all_serializable(block: &Block<'_>) -> TokenStream {
     }
 }
 
-/// Whether a type is another one for each actor of the block.
+/// Returns `true` if the type mentions a generic parameter of the actor.
 fn depends(block: &Block<'_>, ty: &TokenStream) -> bool {
     let generics = &block.model.generics;
     let types = generics.type_params().map(|parameter| &parameter.ident);
@@ -325,7 +326,8 @@ fn depends(block: &Block<'_>, ty: &TokenStream) -> bool {
     mentions(ty, &|ident| parameters.contains(&ident))
 }
 
-/// Where to report that the types cannot travel: at the only type, or else at the handler.
+/// Returns the span for serialization errors: the type if there is only one, or else the handler's
+/// name.
 fn span(block: &Block<'_>, handler: &Handler) -> Span {
     match wire_types(block, handler).as_slice() {
         [only] => only.span(),
@@ -380,7 +382,7 @@ fn decode(block: &Block<'_>, handler: &Handler) -> TokenStream {
     }
 }
 
-/// The proof that no two methods share a number, those of the actor's protocols included.
+/// Asserts that method IDs are unique across the actor and its protocols.
 pub(crate) fn unique(block: &Block<'_>) -> TokenStream {
     let Block {
         akt, conditions, ..
@@ -393,10 +395,10 @@ pub(crate) fn unique(block: &Block<'_>) -> TokenStream {
     }
 }
 
-/// A function that takes each type of the handlers as what can be sent, and as what can travel: rustc reports there,
-/// at the user's type, what it would otherwise find in the depth of the protocol.
+/// Generates a function whose parameters assert the bounds on each handler type, so that errors
+/// point to the user's types.
 ///
-/// It stands before all other generated items, so that its errors come first.
+/// It is emitted before the other items so that its errors come first.
 pub(crate) fn checks(block: &Block<'_>) -> TokenStream {
     let Block {
         conditions,
@@ -418,10 +420,11 @@ pub(crate) fn checks(block: &Block<'_>) -> TokenStream {
     }
 }
 
-/// Parameters of a function, for each type that has to be one that can travel between nodes.
+/// Generates parameters that assert that the types of remote calls are serializable.
 pub(crate) fn serializable_bounds(block: &Block<'_>) -> TokenStream {
     let (akt, protocol_ty) = (block.akt, &block.protocol_ty);
-    // Where an argument is the only type and depends on a parameter, the constant reports it; an answer is part of a `Result` there.
+    // The codec constant already reports a sole generic argument. It cannot do so for a reply,
+    // which it wraps in a `Result`.
     let handlers = block.model.handlers.iter();
     let checked = handlers.filter(|handler| {
         let answers = !matches!(handler.reply, Reply::Nothing);
@@ -437,7 +440,7 @@ pub(crate) fn serializable_bounds(block: &Block<'_>) -> TokenStream {
         Some(quote!(#conditions _: #obligation,))
     });
     let too_many: TokenStream = too_many.collect();
-    // Of a view that is of no message, rustc says so at the argument of the handler itself.
+    // rustc already reports an invalid `Archived<T>` at the handler's argument.
     let sent = block.model.handlers.iter();
     let sent = sent.flat_map(|handler| handler.method.sent());
     let views = sent.filter(|sent| sent.borrow == Some(BorrowKind::Archived));
@@ -449,7 +452,7 @@ pub(crate) fn serializable_bounds(block: &Block<'_>) -> TokenStream {
     quote!(#serializable #too_many)
 }
 
-/// Parameters of a function, for each type that has to be one that can be sent between threads.
+/// Generates parameters that assert that the handlers' types are `Send`.
 pub(crate) fn sends<'a>(
     block: &Block<'_>,
     handlers: impl Iterator<Item = &'a Handler>,
@@ -460,7 +463,7 @@ pub(crate) fn sends<'a>(
     })
 }
 
-/// The types of one handler that must be able to travel.
+/// Returns the wire types of a handler's arguments and reply.
 fn wire_types(block: &Block<'_>, handler: &Handler) -> Vec<TokenStream> {
     let mut types: Vec<TokenStream> = sent(handler).1.into_iter().cloned().collect();
     match &handler.reply {
@@ -475,7 +478,7 @@ fn wire_types(block: &Block<'_>, handler: &Handler) -> Vec<TokenStream> {
     types.iter().map(wire_types).collect()
 }
 
-/// One parameter for each type, at the first place where it stands.
+/// Generates one parameter per distinct type, with the span of its first use.
 fn obligations<'a>(
     block: &Block<'_>,
     handlers: impl Iterator<Item = &'a Handler>,

@@ -1,6 +1,7 @@
-//! What lets a message be the key of a map: its archived form is compared and hashed as the message itself, if that can be.
+//! Implements comparison and hashing for archived messages, so that messages can be map keys.
 //!
-//! Whether it can, rustc decides for each use: a bound that speaks of a lifetime may be false.
+//! The impls use higher-ranked bounds, which rustc checks at each use and not at the definition.
+//! They therefore compile even if the message lacks the trait.
 
 use proc_macro2::TokenStream;
 use quote::quote;
@@ -11,7 +12,7 @@ use crate::expand::message::parameters;
 use crate::model::message::{Comparison, Message};
 use crate::model::name;
 
-/// `impl Hash for __ArchivedSeat` and its like.
+/// Generates impls such as `Hash for __ArchivedSeat`.
 pub(crate) fn comparisons(model: &Message) -> TokenStream {
     let described = parameters::described(model);
     let one = |comparison: &Comparison| {
@@ -33,7 +34,7 @@ pub(crate) fn comparisons(model: &Message) -> TokenStream {
     model.compared.iter().map(one).collect()
 }
 
-/// Which trait of ours knows how, which one is implemented, and its function.
+/// Returns the helper trait, the trait to implement, and its method.
 fn work(
     comparison: Comparison,
     akt: &TokenStream,

@@ -1,4 +1,4 @@
-//! What `#[message]` adds to a type: rkyv's derives, the description of its fields, and its name.
+//! Expands `#[message]` into rkyv's derives and the `Schema` and `Message` impls.
 
 mod keys;
 pub(crate) mod named;
@@ -16,14 +16,15 @@ use crate::parse::attributes::{except, for_rkyv};
 use crate::span::{around, field_groups, own};
 use crate::syntax::peeled;
 
-/// The item, and what rkyv's derives make of it; that the fields of a message that is not `valid` cannot travel is said already.
+/// Emits the item and rkyv's derives. Unless the item is `valid`, the field checks are skipped
+/// because errors are already reported.
 ///
-/// The derives see a copy of the item, which is there for them alone. It stands in a place of its own: there is the `Sized` that they
-/// name without a path, whatever the user's crate has for a prelude, and nobody has to document what they make. Who gives that a name
-/// gets it beside the item.
+/// The derives run on a copy of the item inside an anonymous constant. That scope imports `Sized`,
+/// which they use unqualified, and exempts their output from `missing_docs`. If the user names the
+/// archived type, it is emitted next to the item instead.
 ///
-/// Most fields are left out of the derived bounds, because a bound on a type that holds the one that is being derived is never
-/// proved. What all types that travel ask of a serializer is said instead.
+/// Most fields are omitted from the derived bounds, which would overflow for recursive types.
+/// [`explicit_bounds`] replaces them.
 pub(crate) fn item(item: &TokenStream, model: &Message, valid: bool) -> TokenStream {
     let Message { akt, hidden, .. } = model;
     let Ok(input) = syn::parse2::<DeriveInput>(item.clone()) else {
@@ -64,8 +65,9 @@ pub(crate) fn item(item: &TokenStream, model: &Message, valid: bool) -> TokenStr
     }
 }
 
-/// Says of every field that its type travels, before rkyv's derives: of all that rustc says about a type that cannot, the sentence at
-/// the field comes first. Of a message without parameters it is the only one, because the derives see whether all do.
+/// Asserts that every field is serializable. The assertions precede rkyv's derives so that the
+/// error at the field comes first. For a non-generic message it is the only error, because the
+/// derives depend on the result.
 fn field_checks(model: &Message, valid: bool) -> TokenStream {
     let (akt, conditions) = (&model.akt, &model.forwarded.conditions);
     let fields = match &model.shape {
@@ -119,7 +121,7 @@ fn field_checks(model: &Message, valid: bool) -> TokenStream {
     }
 }
 
-/// Each field with what decides whether it exists.
+/// Pairs each field with its `cfg` attributes.
 fn with_conditions<'a>(outer: &TokenStream, fields: &'a [Field]) -> Vec<(TokenStream, &'a Field)> {
     let with = |field: &'a Field| {
         let conditions = &field.conditions;
@@ -128,9 +130,9 @@ fn with_conditions<'a>(outer: &TokenStream, fields: &'a [Field]) -> Vec<(TokenSt
     fields.iter().map(with).collect()
 }
 
-/// What stands in for bounds on the types of fields: what all types that travel ask for. That each of them travels is said once,
-/// by [`field_checks`]; as a bound of rkyv's implementations it would be proved in each of them, which took a third of the time that
-/// rustc has for a message.
+/// Returns the serializer bounds that replace per-field bounds. [`field_checks`] checks the fields
+/// once. Proving them in each of rkyv's impls would account for a third of a message's compile
+/// time.
 fn explicit_bounds(akt: &TokenStream) -> TokenStream {
     quote! {
         , serialize_bounds(
@@ -145,13 +147,13 @@ fn explicit_bounds(akt: &TokenStream) -> TokenStream {
     }
 }
 
-/// The item with what rkyv's derives have to know of its fields, and nothing that is for others.
+/// Prepares the copy for rkyv's derives: adds field attributes and removes unrelated ones.
 ///
-/// Nor do they see discriminants: they would write these as the byte that tells the variants apart, and not each fits into one.
-///
-/// They bind the fields of a variant by name, beside a `serializer` of their own. Names of the macro are no variables of theirs.
+/// Discriminants are removed because they may not fit in rkyv's one-byte tag. Variant fields get
+/// mixed-site hygiene so that they cannot clash with the derives' `serializer` variable.
 fn rkyv_input(mut input: DeriveInput, model: &Message) -> DeriveInput {
-    // For what [`field_groups`] says of types that do not exist: here all of them stand in angle brackets.
+    // Deduplicates errors about unknown types, which all appear in angle brackets here. See
+    // `field_groups`.
     if model.fields().iter().any(|field| is_a_name(&field.ty)) {
         input.ident = own(&input.ident);
     }
@@ -177,7 +179,8 @@ fn rkyv_input(mut input: DeriveInput, model: &Message) -> DeriveInput {
     input
 }
 
-/// Whether a type is a name alone that may be missing, as `Amount` is, and `u64` or `String` are not.
+/// Returns `true` for a plain type name that might not resolve, such as `Amount` but not `u64` or
+/// `String`.
 fn is_a_name(ty: &Type) -> bool {
     let Type::Path(path) = peeled(ty) else {
         return false;
@@ -188,7 +191,7 @@ fn is_a_name(ty: &Type) -> bool {
     })
 }
 
-/// The item as its user sees it: what is said to rkyv is said to the copy.
+/// Removes the `rkyv` attributes, which only the copy needs.
 fn without_rkyv(mut input: DeriveInput) -> DeriveInput {
     for_each_attributes(&mut input, |attributes| except(attributes, "rkyv"));
     input
@@ -205,7 +208,7 @@ fn fields_of(data: &mut Data) -> Vec<&mut syn::Field> {
     }
 }
 
-/// Changes the attributes of the item, of its variants and of its fields.
+/// Applies `change` to the attributes of the item, its variants and its fields.
 fn for_each_attributes(input: &mut DeriveInput, change: impl Fn(&[Attribute]) -> Vec<Attribute>) {
     let change = |attributes: &mut Vec<Attribute>| *attributes = change(attributes);
     change(&mut input.attrs);
@@ -218,8 +221,7 @@ fn for_each_attributes(input: &mut DeriveInput, change: impl Fn(&[Attribute]) ->
     }
 }
 
-/// rkyv's traits without their work, for an item that rkyv cannot derive for: what is wrong with it is reported by us,
-/// and neither rkyv's bounds nor the item's users have anything to add.
+/// Generates placeholder rkyv impls for an invalid item, to prevent follow-on errors.
 pub(crate) fn archive_stub(model: &Message) -> TokenStream {
     if model.generics.lifetimes().next().is_some() {
         return TokenStream::new();
@@ -253,7 +255,7 @@ pub(crate) fn archive_stub(model: &Message) -> TokenStream {
     }
 }
 
-/// `impl Schema` and `impl Message`; the fields of a message that is not `valid` are not described.
+/// Generates the `Schema` and `Message` impls. Fields are omitted unless the message is `valid`.
 pub(crate) fn impls(model: &Message, valid: bool) -> TokenStream {
     if model.generics.lifetimes().next().is_some() {
         return TokenStream::new();

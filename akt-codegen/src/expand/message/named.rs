@@ -1,4 +1,5 @@
-//! `put` and `take` of a message: it is written and read by the names of its parts, for nodes that know it in another version.
+//! Generates `Schema::put` and `Schema::take`, which encode a message by field name for nodes with
+//! a different schema.
 
 use proc_macro2::{Ident, Literal, Span, TokenStream};
 use quote::{ToTokens, format_ident, quote};
@@ -78,18 +79,19 @@ pub(crate) fn functions(model: &Message) -> TokenStream {
     }
 }
 
-/// The proof that no version is left out: its values would be read as those of the one before, or not at all.
+/// Asserts that `from` names the preceding version. Values of a skipped version would be misread or
+/// rejected.
 fn follows(model: &Message, before: &syn::Type) -> TokenStream {
     let (akt, earlier) = (&model.akt, model.version().saturating_sub(1));
     let (ty, version) = (source(before), Literal::u32_unsuffixed(earlier));
     let text = Code::VERSION_LEFT_OUT.text(
         &format!("`{ty}` is not version {earlier} of `{}`", model.ident),
-        &format!("`from` takes the version just before: write `version = {earlier}` on it, or come from the type that has it"),
+        &format!("`from` must name the preceding version: set `version = {earlier}` on this type, or name the type that has it"),
     );
     let proof =
         quote!(::core::assert!(<#before as #akt::Schema>::VERSION == #version, "{}", #text));
     let proof = at(before.span(), proof);
-    // What depends on parameters is known once they are.
+    // A generic message can be checked only when it is instantiated.
     if model.generics.params.is_empty() {
         quote!(const _: () = #proof;)
     } else {
@@ -97,11 +99,11 @@ fn follows(model: &Message, before: &syn::Type) -> TokenStream {
     }
 }
 
-/// What an earlier version has written becomes a value of this one by way of the type that it had.
+/// Decodes an older value as the previous type and converts it with `From`.
 fn upcast(model: &Message) -> Option<TokenStream> {
     let (akt, version) = (&model.akt, Literal::u32_unsuffixed(model.version()));
     let (_, before) = model.from.as_ref()?;
-    // Where the earlier type is named, rustc says that it does not become this one.
+    // Report a missing `From` impl at the previous type's name.
     let now = at(before.span(), quote!(::core::convert::From::from(__before)));
     let follows = follows(model, before);
     Some(quote! {
@@ -113,7 +115,7 @@ fn upcast(model: &Message) -> Option<TokenStream> {
     })
 }
 
-/// The same beside errors.
+/// Generates placeholder methods for a message with errors.
 pub(crate) fn stubs(model: &Message) -> TokenStream {
     let akt = &model.akt;
     quote! {
@@ -132,7 +134,7 @@ fn local(index: usize) -> Ident {
     format_ident!("__part{index}", span = Span::call_site())
 }
 
-/// What the runtime knows of the field's type.
+/// Generates the runtime descriptor that encodes and decodes a field.
 fn part(model: &Message, field: &Field) -> TokenStream {
     let akt = &model.akt;
     match (&field.surrogate, writer(model, field)) {
@@ -141,7 +143,7 @@ fn part(model: &Message, field: &Field) -> TokenStream {
     }
 }
 
-/// The same of the type as it is described.
+/// Generates the descriptor of the field's schema type.
 pub(crate) fn described(model: &Message, field: &Field) -> TokenStream {
     let (akt, ty) = (&model.akt, &field.described_ty);
     match directly(model, field) {
@@ -150,7 +152,7 @@ pub(crate) fn described(model: &Message, field: &Field) -> TokenStream {
     }
 }
 
-/// What writes a field, unless its type does so by itself.
+/// Returns the field's `#[rkyv(with = …)]` wrapper, if it needs one.
 pub(crate) fn writer(model: &Message, field: &Field) -> Option<TokenStream> {
     let akt = &model.akt;
     let own = directly(model, field);
@@ -161,7 +163,7 @@ pub(crate) fn writer(model: &Message, field: &Field) -> Option<TokenStream> {
     Some(item_of(surrogate, &quote!(Writer<#own>)))
 }
 
-/// What writes the fields of a message that can ask whether all of them travel.
+/// Returns the wrapper that depends on whether all fields are serializable.
 fn directly(model: &Message, field: &Field) -> Option<TokenStream> {
     let (akt, serializable) = (&model.akt, name::serializable(&model.ident));
     matches!(field.writer, Writer::Probed).then(|| quote!(#akt::Directly<{ #serializable }>))
@@ -185,10 +187,10 @@ fn put(model: &Message, fields: &[Field]) -> TokenStream {
     quote!(#(#put)*)
 }
 
-/// The value of a `#[default(…)]`: a text becomes what owns it.
+/// Generates the value of a `#[default(…)]`, converting a string literal to the owned type.
 pub(crate) fn default_value(akt: &TokenStream, value: &Expr) -> TokenStream {
     match value {
-        // What a `macro_rules!` was given as `$value:literal` comes in an invisible group.
+        // `macro_rules!` wraps a `$value:literal` in an invisible group.
         Expr::Group(group) => default_value(akt, &group.expr),
         Expr::Lit(ExprLit {
             lit: Lit::Str(text),
@@ -206,13 +208,13 @@ fn taken(model: &Message, fields: &[Field]) -> TokenStream {
         let default = match &field.default {
             None => quote!(::core::option::Option::None),
             Some(FieldDefault::OfType) => {
-                // Where the type is named, rustc says that it has no default.
+                // Report a missing `Default` impl at the field's type.
                 let default = quote!(#akt::std::default::Default::default);
                 let default = at(field.ty.span(), default);
                 quote!(::core::option::Option::Some(#default))
             }
             Some(FieldDefault::Value(value)) => {
-                // With its type, so that rustc reports a value of another one where it stands.
+                // Annotate the type, so that a mismatch is reported at the value.
                 let (value, ty) = (default_value(akt, value), &field.ty);
                 quote!(::core::option::Option::Some(|| -> #ty { #value }))
             }

@@ -1,5 +1,5 @@
-//! What a message asks of its type parameters, so that it travels: that they do. Keys of maps are compared as well, and what only
-//! stands in a `PhantomData` need not travel.
+//! Infers bounds for a message's type parameters. They must be serializable unless they appear only
+//! in `PhantomData`, and map keys must also be comparable.
 
 use proc_macro2::{Ident, Span, TokenStream, TokenTree};
 use quote::{ToTokens, quote};
@@ -9,7 +9,7 @@ use crate::expand::{codec, generics};
 use crate::model::message::Message;
 use crate::syntax::mentions;
 
-/// The generics with the bounds under which the fields are described.
+/// Returns the generics with the bounds that the `Schema` impl needs.
 pub(crate) fn described(model: &Message) -> Generics {
     let akt = &model.akt;
     if model.codec.is_some() {
@@ -19,7 +19,7 @@ pub(crate) fn described(model: &Message) -> Generics {
     for field in model.fields() {
         let mut phantoms = TokenStream::new();
         data.extend(without_phantoms(field.ty.to_token_stream(), &mut phantoms));
-        // A function can be shared, whatever it returns.
+        // A function pointer is `Sync` regardless of its return type.
         if !mentions(&phantoms, &|ident| ident == "fn") {
             marks.extend(phantoms);
         }
@@ -35,13 +35,13 @@ pub(crate) fn described(model: &Message) -> Generics {
         } else {
             quote!(::core::marker::Send + 'static)
         };
-        // The archived message holds the mark, and whoever reads one in place may do so on any thread.
+        // The archived message contains the `PhantomData` and may be read from any thread.
         let marks = mentions(&marks, &|ident| ident == parameter);
         let shared = marks.then(|| quote!(+ ::core::marker::Sync));
         quote!(#serializable #shared)
     };
     let mut described = generics::bounded_each(&model.generics, bounds);
-    // `(T, u8)`
+    // Composite keys, such as `(T, u8)`, need a `where` clause.
     for key in &keys {
         let is_one = |parameter: &TypeParam| parameter.ident == key.ty;
         let depends = |parameter: &TypeParam| mentions(&key.tokens, &|it| *it == parameter.ident);
@@ -55,23 +55,23 @@ pub(crate) fn described(model: &Message) -> Generics {
     described
 }
 
-/// A type by which maps or sets find their values.
+/// The key type of a map or set.
 struct Key {
     tokens: TokenStream,
-    /// The same as text.
+    /// The type as a string, for comparison.
     ty: String,
     is_hashed: bool,
 }
 
 impl Key {
-    /// The trait that says of all its types that maps can find them.
+    /// Returns the trait that the key must implement.
     fn bound(&self) -> Ident {
         let name = if self.is_hashed { "HashKey" } else { "OrdKey" };
         Ident::new(name, Span::call_site())
     }
 }
 
-/// Finds the keys of all maps and sets in `ty`, each once.
+/// Collects the distinct key types of all maps and sets in `ty`.
 fn find_keys(ty: &Type, keys: &mut Vec<Key>) {
     match ty {
         Type::Array(array) => find_keys(&array.elem, keys),
@@ -114,10 +114,11 @@ fn type_of(argument: &GenericArgument) -> Option<&Type> {
     }
 }
 
-/// The type without what stands between the brackets of a `PhantomData<…>`, which goes to `phantoms`.
+/// Moves the arguments of each `PhantomData<…>` to `phantoms` and returns the remaining tokens.
 fn without_phantoms(ty: TokenStream, phantoms: &mut TokenStream) -> TokenStream {
     let mut kept = TokenStream::new();
-    // How many brackets are open inside of one, and whether it is over at the next token that opens none.
+    // `depth` counts open brackets inside a `PhantomData`. `begins` is set between its name and its
+    // `<`.
     let (mut depth, mut begins, mut arrow) = (0_usize, false, false);
     for token in ty {
         let punct = match &token {

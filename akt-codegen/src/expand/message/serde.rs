@@ -1,7 +1,7 @@
-//! What serde's derives are told of a message with type parameters, so that `T: DeserializeOwned` may stand at one.
+//! Allows `T: DeserializeOwned` on a generic message that derives `Deserialize`.
 //!
-//! Serde adds `T: Deserialize<'de>` by itself for each type in a field, and rustc then does not know which of the two bounds is meant.
-//! `#[serde(bound(deserialize = ""))]` at the field keeps it from that, and is written here for the user.
+//! serde adds its own `T: Deserialize<'de>` bound, and the two are ambiguous. This module
+//! suppresses it with `#[serde(bound(deserialize = ""))]` on the affected fields.
 
 use proc_macro2::{Ident, TokenStream};
 use quote::ToTokens;
@@ -10,7 +10,7 @@ use syn::{Attribute, Data, DeriveInput, Field, Type, TypeParam, WherePredicate, 
 use crate::model::message::Message;
 use crate::syntax::mentions;
 
-/// The item, with what serde has to know of its fields.
+/// Returns the item with the serde attributes added.
 pub(crate) fn item(item: TokenStream, model: &Message) -> TokenStream {
     let parameters = model.generics.type_params();
     let (owned, others): (Vec<&TypeParam>, Vec<&TypeParam>) =
@@ -39,7 +39,7 @@ pub(crate) fn item(item: TokenStream, model: &Message) -> TokenStream {
     input.into_token_stream()
 }
 
-/// Whether the message itself asks of a type parameter that it can be read.
+/// Returns `true` if the parameter has a `DeserializeOwned` bound.
 fn is_owned(model: &Message, parameter: &Ident) -> bool {
     let reads = |bounds: TokenStream| mentions(&bounds, &|ident| ident == "DeserializeOwned");
     let declared = model
@@ -55,7 +55,7 @@ fn is_owned(model: &Message, parameter: &Ident) -> bool {
         })
 }
 
-/// Whether one of the attributes of that name speaks of `word`.
+/// Returns `true` if an attribute called `name` contains `word`.
 fn has_option(attributes: &[Attribute], name: &str, word: &str) -> bool {
     attributes.iter().any(|attribute| {
         let tokens = attribute.meta.to_token_stream();

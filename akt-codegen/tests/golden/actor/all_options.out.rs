@@ -1,5 +1,5 @@
 pub(crate) struct Account(u64);
-/// Reference to an [`Account`].
+/// A reference to an [`Account`] actor.
 pub(crate) struct AccountRef(
     ::renamed::__private::ActorRef<<Account as ::renamed::__private::Handles>::Protocol>,
 );

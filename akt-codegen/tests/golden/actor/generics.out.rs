@@ -9,7 +9,7 @@ where
 #[cfg(feature = "cache")]
 #[deprecated = "use `Store`"]
 #[allow(deprecated)]
-/// Reference to a [`Cache`].
+/// A reference to a [`Cache`] actor.
 pub struct CacheRef<
     K,
     V: Clone + ::core::marker::Send + 'static = u8,

@@ -1,5 +1,5 @@
 struct A;
-/// Reference to an [`A`].
+/// A reference to an [`A`] actor.
 struct ARef(::akt::__private::ActorRef<<A as ::akt::__private::Handles>::Protocol>);
 #[automatically_derived]
 impl ::core::clone::Clone for ARef {
@@ -154,7 +154,7 @@ impl ::akt::__private::ActorSpec for A {
     };
 }
 struct B;
-/// Reference to a [`B`].
+/// A reference to a [`B`] actor.
 struct BRef(::akt::__private::ActorRef<<B as ::akt::__private::Handles>::Protocol>);
 #[automatically_derived]
 impl ::core::clone::Clone for BRef {
@@ -309,7 +309,7 @@ impl ::akt::__private::ActorSpec for B {
     };
 }
 struct C;
-/// Reference to a [`C`].
+/// A reference to a [`C`] actor.
 struct CRef(::akt::__private::ActorRef<<C as ::akt::__private::Handles>::Protocol>);
 #[automatically_derived]
 impl ::core::clone::Clone for CRef {
@@ -464,7 +464,7 @@ impl ::akt::__private::ActorSpec for C {
     };
 }
 struct D;
-/// Reference to a [`D`].
+/// A reference to a [`D`] actor.
 struct DRef(::akt::__private::ActorRef<<D as ::akt::__private::Handles>::Protocol>);
 #[automatically_derived]
 impl ::core::clone::Clone for DRef {
@@ -619,7 +619,7 @@ impl ::akt::__private::ActorSpec for D {
     };
 }
 struct E;
-/// Reference to an [`E`].
+/// A reference to an [`E`] actor.
 struct ERef(::akt::__private::ActorRef<<E as ::akt::__private::Handles>::Protocol>);
 #[automatically_derived]
 impl ::core::clone::Clone for ERef {
@@ -774,7 +774,7 @@ impl ::akt::__private::ActorSpec for E {
     };
 }
 struct F;
-/// Reference to a [`F`].
+/// A reference to a [`F`] actor.
 struct FRef(::akt::__private::ActorRef<<F as ::akt::__private::Handles>::Protocol>);
 #[automatically_derived]
 impl ::core::clone::Clone for FRef {
@@ -936,7 +936,7 @@ where
     const IDLE: ::core::time::Duration = ::akt::__private::limits::GRAIN_IDLE;
 }
 struct G;
-/// Reference to a [`G`].
+/// A reference to a [`G`] actor.
 struct GRef(::akt::__private::ActorRef<<G as ::akt::__private::Handles>::Protocol>);
 #[automatically_derived]
 impl ::core::clone::Clone for GRef {
@@ -1090,7 +1090,7 @@ impl ::akt::__private::ActorSpec for G {
     };
 }
 struct H;
-/// Reference to a [`H`].
+/// A reference to a [`H`] actor.
 struct HRef(::akt::__private::ActorRef<<H as ::akt::__private::Handles>::Protocol>);
 #[automatically_derived]
 impl ::core::clone::Clone for HRef {
@@ -1242,7 +1242,7 @@ impl ::akt::__private::ActorSpec for H {
     const MAILBOX: ::akt::__private::MailboxKind = ::akt::__private::MailboxKind::Unbounded;
 }
 struct I;
-/// Reference to an [`I`].
+/// A reference to an [`I`] actor.
 struct IRef(::akt::__private::ActorRef<<I as ::akt::__private::Handles>::Protocol>);
 #[automatically_derived]
 impl ::core::clone::Clone for IRef {
@@ -1397,7 +1397,7 @@ impl ::akt::__private::ActorSpec for I {
     };
 }
 struct J;
-/// Reference to a [`J`].
+/// A reference to a [`J`] actor.
 struct JRef(::akt::__private::ActorRef<<J as ::akt::__private::Handles>::Protocol>);
 #[automatically_derived]
 impl ::core::clone::Clone for JRef {
@@ -1553,7 +1553,7 @@ impl ::akt::__private::ActorSpec for J {
 }
 const _: ::akt::__private::MailboxKind = <J as ::akt::__private::ActorSpec>::MAILBOX;
 struct K;
-/// Reference to a [`K`].
+/// A reference to a [`K`] actor.
 struct KRef(::akt::__private::ActorRef<<K as ::akt::__private::Handles>::Protocol>);
 #[automatically_derived]
 impl ::core::clone::Clone for KRef {
@@ -1708,7 +1708,7 @@ impl ::akt::__private::ActorSpec for K {
 }
 const _: ::akt::__private::MailboxKind = <K as ::akt::__private::ActorSpec>::MAILBOX;
 struct L<const ROOM: usize>;
-/// Reference to a [`L`].
+/// A reference to a [`L`] actor.
 struct LRef<const ROOM: usize>(
     ::akt::__private::ActorRef<<L<ROOM> as ::akt::__private::Actor>::Protocol>,
 );

@@ -1,5 +1,5 @@
 struct Small;
-/// Reference to a [`Small`].
+/// A reference to a [`Small`] actor.
 struct SmallRef(
     ::akt::__private::ActorRef<<Small as ::akt::__private::Handles>::Protocol>,
 );

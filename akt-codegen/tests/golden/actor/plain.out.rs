@@ -2,7 +2,7 @@
 pub struct Counter {
     count: u64,
 }
-/// Reference to a [`Counter`].
+/// A reference to a [`Counter`] actor.
 ///
 /// A counter.
 pub struct CounterRef(

@@ -1,5 +1,5 @@
 pub struct Store<T: Sync>(T);
-/// Reference to a [`Store`].
+/// A reference to a [`Store`] actor.
 pub struct StoreRef<T: Sync + ::core::marker::Send + 'static>(
     ::akt::__private::ActorRef<<Store<T> as ::akt::__private::Actor>::Protocol>,
 );
@@ -181,7 +181,7 @@ impl<T: Sync + ::core::marker::Send + 'static> ::akt::__private::Reentrant for S
     const REENTRANCY: ::akt::__private::Reentrancy = ::akt::__private::Reentrancy::Exclusive;
 }
 struct Short;
-/// Reference to a [`Short`].
+/// A reference to a [`Short`] actor.
 struct ShortRef(
     ::akt::__private::ActorRef<<Short as ::akt::__private::Handles>::Protocol>,
 );
@@ -348,7 +348,7 @@ impl ::akt::__private::Reentrant for Short {
     const REENTRANCY: ::akt::__private::Reentrancy = ::akt::__private::Reentrancy::All;
 }
 struct Job;
-/// Reference to a [`Job`].
+/// A reference to a [`Job`] actor.
 struct JobRef(::akt::__private::ActorRef<<Job as ::akt::__private::Handles>::Protocol>);
 #[automatically_derived]
 impl ::core::clone::Clone for JobRef {

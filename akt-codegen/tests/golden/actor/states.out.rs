@@ -2,7 +2,7 @@
 pub(crate) struct Door {
     code: u32,
 }
-/// Reference to a [`Door`].
+/// A reference to a [`Door`] actor.
 ///
 /// A door.
 pub(crate) struct DoorRef(
@@ -164,9 +164,9 @@ where
 )]
 #[repr(u8)]
 pub(crate) enum DoorState {
-    /// The state `Locked`.
+    /// The `Locked` state.
     Locked,
-    /// The state `Open`.
+    /// The `Open` state.
     Open,
 }
 #[automatically_derived]
@@ -195,7 +195,7 @@ impl ::akt::__private::ActorSpec for Door {
     const MAILBOX: ::akt::__private::MailboxKind = ::akt::__private::MailboxKind::Unbounded;
 }
 pub struct Job<T: Clone>(T);
-/// Reference to a [`Job`].
+/// A reference to a [`Job`] actor.
 pub struct JobRef<T: Clone + ::core::marker::Send + 'static>(
     ::akt::__private::ActorRef<<Job<T> as ::akt::__private::Actor>::Protocol>,
 );
@@ -362,11 +362,11 @@ where
 )]
 #[repr(u8)]
 pub enum JobState {
-    /// The state `Idle`.
+    /// The `Idle` state.
     Idle,
-    /// The state `Busy`.
+    /// The `Busy` state.
     r#Busy,
-    /// The state `Done`.
+    /// The `Done` state.
     Done,
 }
 #[automatically_derived]

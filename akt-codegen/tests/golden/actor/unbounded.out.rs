@@ -2,7 +2,7 @@ enum Switch {
     On,
     Off,
 }
-/// Reference to a [`Switch`].
+/// A reference to a [`Switch`] actor.
 struct SwitchRef(
     ::akt::__private::ActorRef<<Switch as ::akt::__private::Handles>::Protocol>,
 );

@@ -1,6 +1,6 @@
 #[diagnostic::do_not_recommend]
 pub struct Relay<M>(M);
-/// Reference to a [`Relay`].
+/// A reference to a [`Relay`] actor.
 pub struct RelayRef<M: ::core::marker::Send + 'static>(
     ::akt::__private::ActorRef<<Relay<M> as ::akt::__private::Actor>::Protocol>,
 );

@@ -1,5 +1,5 @@
 pub struct Vault<T: Clone>(T);
-/// Reference to a [`Vault`].
+/// A reference to a [`Vault`] actor.
 pub struct VaultRef<T: Clone + ::core::marker::Send + 'static>(
     ::akt::__private::ActorRef<<Vault<T> as ::akt::__private::Actor>::Protocol>,
 );

@@ -1,5 +1,5 @@
 struct A;
-/// Reference to an [`A`].
+/// A reference to an [`A`] actor.
 struct ARef(::akt::__private::ActorRef<<A as ::akt::__private::Handles>::Protocol>);
 #[automatically_derived]
 impl ::core::clone::Clone for ARef {
@@ -159,7 +159,7 @@ where
     const IDLE: ::core::time::Duration = ::core::time::Duration::from_millis(30000);
 }
 struct B;
-/// Reference to a [`B`].
+/// A reference to a [`B`] actor.
 struct BRef(::akt::__private::ActorRef<<B as ::akt::__private::Handles>::Protocol>);
 #[automatically_derived]
 impl ::core::clone::Clone for BRef {

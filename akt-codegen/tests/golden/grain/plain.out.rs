@@ -5,7 +5,7 @@
 pub struct Account {
     balance: u64,
 }
-/// Reference to an [`Account`].
+/// A reference to an [`Account`] actor.
 ///
 /// An account.
 ///

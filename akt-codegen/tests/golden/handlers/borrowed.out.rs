@@ -486,7 +486,7 @@ const _: () = {
     }
     #[allow(clippy::all, clippy::pedantic)]
     impl ReaderRef {
-        /// Sends `rename` to the `Reader`.
+        /// Creates a call to the `rename` handler of `Reader`.
         pub fn rename(
             &self,
             name: impl ::akt::__private::Lends<str>,
@@ -506,7 +506,7 @@ const _: () = {
                 },
             )
         }
-        /// Sends `compare` to the `Reader`.
+        /// Creates a call to the `compare` handler of `Reader`.
         pub fn compare(
             &self,
             one: impl ::akt::__private::Lends<str>,
@@ -534,7 +534,7 @@ const _: () = {
                 },
             )
         }
-        /// Sends `later` to the `Reader`.
+        /// Creates a call to the `later` handler of `Reader`.
         pub fn later(
             &self,
             name: impl ::akt::__private::Lends<str>,
@@ -554,7 +554,7 @@ const _: () = {
                 },
             )
         }
-        /// Sends `inside` to the `Reader`.
+        /// Creates a call to the `inside` handler of `Reader`.
         fn inside(
             &self,
             name: impl ::akt::__private::Lends<str>,
@@ -577,7 +577,7 @@ const _: () = {
                 },
             )
         }
-        /// Sends `elided` to the `Reader`.
+        /// Creates a call to the `elided` handler of `Reader`.
         pub fn elided(
             &self,
             name: impl ::akt::__private::Lends<str>,
@@ -603,7 +603,7 @@ const _: () = {
                 },
             )
         }
-        /// Sends `order` to the `Reader`.
+        /// Creates a call to the `order` handler of `Reader`.
         pub fn order(
             &self,
             item: Item,

@@ -346,7 +346,7 @@ const _: () = {
                 },
             )
         }
-        /// Sends `tock` to the `Meter`.
+        /// Creates a call to the `tock` handler of `Meter`.
         #[cfg_attr(feature = "docs", doc = "Tocks.")]
         #[cfg_attr(test, cfg(windows))]
         pub(crate) fn tock(
@@ -367,7 +367,7 @@ const _: () = {
                 },
             )
         }
-        /// Sends `either` to the `Meter`.
+        /// Creates a call to the `either` handler of `Meter`.
         #[cfg(a)]
         pub fn either(&self) -> ::akt::actor::Call<'_, __MeterProtocol, ()> {
             ::akt::__private::Call::new(
@@ -383,7 +383,7 @@ const _: () = {
                 },
             )
         }
-        /// Sends `either` to the `Meter`.
+        /// Creates a call to the `either` handler of `Meter`.
         #[cfg(not(a))]
         pub fn either(&self) -> ::akt::actor::Call<'_, __MeterProtocol, ()> {
             ::akt::__private::Call::new(

@@ -287,7 +287,7 @@ const _: () = {
     }
     #[allow(clippy::all, clippy::pedantic)]
     impl WatcherRef {
-        /// Sends `untyped` to the `Watcher`.
+        /// Creates a call to the `untyped` handler of `Watcher`.
         pub fn untyped(&self, by: u64) -> ::akt::actor::Call<'_, __WatcherProtocol, ()> {
             ::akt::__private::Call::new(
                 ::akt::__private::TypedRef::as_actor_ref(self),
@@ -303,7 +303,7 @@ const _: () = {
                 },
             )
         }
-        /// Sends `untyped_mut` to the `Watcher`.
+        /// Creates a call to the `untyped_mut` handler of `Watcher`.
         pub fn untyped_mut(
             &self,
             by: u64,
@@ -322,7 +322,7 @@ const _: () = {
                 },
             )
         }
-        /// Sends `typed` to the `Watcher`.
+        /// Creates a call to the `typed` handler of `Watcher`.
         pub fn typed(&self) -> ::akt::actor::Call<'_, __WatcherProtocol, ()> {
             ::akt::__private::Call::new(
                 ::akt::__private::TypedRef::as_actor_ref(self),
@@ -337,7 +337,7 @@ const _: () = {
                 },
             )
         }
-        /// Sends `renamed` to the `Watcher`.
+        /// Creates a call to the `renamed` handler of `Watcher`.
         pub fn renamed(&self) -> ::akt::actor::Call<'_, __WatcherProtocol, ()> {
             ::akt::__private::Call::new(
                 ::akt::__private::TypedRef::as_actor_ref(self),
@@ -352,7 +352,7 @@ const _: () = {
                 },
             )
         }
-        /// Sends `render` to the `Watcher`.
+        /// Creates a call to the `render` handler of `Watcher`.
         pub fn render(
             &self,
             context: tera::Context,

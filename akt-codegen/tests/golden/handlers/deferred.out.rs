@@ -366,7 +366,7 @@ const _: () = {
     }
     #[allow(clippy::all, clippy::pedantic)]
     impl LedgerRef {
-        /// Sends `audit` to the `Ledger`.
+        /// Creates a call to the `audit` handler of `Ledger`.
         pub fn audit(&self, year: u16) -> ::akt::actor::Call<'_, __LedgerProtocol, u64> {
             ::akt::__private::Call::new(
                 ::akt::__private::TypedRef::as_actor_ref(self),
@@ -382,7 +382,7 @@ const _: () = {
                 },
             )
         }
-        /// Sends `close` to the `Ledger`.
+        /// Creates a call to the `close` handler of `Ledger`.
         pub fn close(
             &self,
         ) -> ::akt::actor::Call<'_, __LedgerProtocol, u64, LedgerError> {
@@ -399,7 +399,7 @@ const _: () = {
                 },
             )
         }
-        /// Sends `flush` to the `Ledger`.
+        /// Creates a call to the `flush` handler of `Ledger`.
         pub fn flush(&self) -> ::akt::actor::Call<'_, __LedgerProtocol, ()> {
             ::akt::__private::Call::new(
                 ::akt::__private::TypedRef::as_actor_ref(self),
@@ -414,7 +414,7 @@ const _: () = {
                 },
             )
         }
-        /// Sends `on_entry` to the `Ledger`.
+        /// Creates a call to the `on_entry` handler of `Ledger`.
         pub fn on_entry(
             &self,
             entry: Entry,
@@ -438,7 +438,7 @@ const _: () = {
                 },
             )
         }
-        /// Sends `boxed` to the `Ledger`.
+        /// Creates a call to the `boxed` handler of `Ledger`.
         pub fn boxed(&self) -> ::akt::actor::Call<'_, __LedgerProtocol, u64> {
             ::akt::__private::Call::new(
                 ::akt::__private::TypedRef::as_actor_ref(self),
@@ -453,7 +453,7 @@ const _: () = {
                 },
             )
         }
-        /// Sends `named` to the `Ledger`.
+        /// Creates a call to the `named` handler of `Ledger`.
         pub fn named(
             &self,
         ) -> ::akt::actor::Call<'_, __LedgerProtocol, u64, LedgerError> {

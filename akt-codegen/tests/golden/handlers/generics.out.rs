@@ -383,7 +383,7 @@ const _: () = {
     where
         K: Ord + ::core::marker::Send + 'static,
     {
-        /// Sends `get` to the `Cache<K, V, N>`.
+        /// Creates a call to the `get` handler of `Cache<K, V, N>`.
         pub fn get(
             &self,
             key: K,
@@ -402,7 +402,7 @@ const _: () = {
                 },
             )
         }
-        /// Sends `replace` to the `Cache<K, V, N>`.
+        /// Creates a call to the `replace` handler of `Cache<K, V, N>`.
         pub fn replace(
             &self,
             other: Box<Cache<K, V, N>>,
@@ -423,7 +423,7 @@ const _: () = {
                 },
             )
         }
-        /// Sends `evict` to the `Cache<K, V, N>`.
+        /// Creates a call to the `evict` handler of `Cache<K, V, N>`.
         pub fn evict(
             &self,
             width: usize,
@@ -444,7 +444,7 @@ const _: () = {
                 },
             )
         }
-        /// Sends `drop_all` to the `Cache<K, V, N>`.
+        /// Creates a call to the `drop_all` handler of `Cache<K, V, N>`.
         pub fn drop_all(&self) -> ::akt::actor::Call<'_, __CacheProtocol<K, V, N>, ()> {
             ::akt::__private::Call::new(
                 ::akt::__private::TypedRef::as_actor_ref(self),

@@ -224,7 +224,7 @@ const _: () = {
     }
     #[allow(clippy::all, clippy::pedantic)]
     impl AccountRef {
-        /// Sends `on_transfer` to the `Account`.
+        /// Creates a call to the `on_transfer` handler of `Account`.
         pub fn on_transfer(
             &self,
             transfer: Transfer,
@@ -243,7 +243,7 @@ const _: () = {
                 },
             )
         }
-        /// Sends `on_tick` to the `Account`.
+        /// Creates a call to the `on_tick` handler of `Account`.
         fn on_tick(&self, _tick: Tick) -> ::akt::actor::Call<'_, __AccountProtocol, u8> {
             ::akt::__private::Call::new(
                 ::akt::__private::TypedRef::as_actor_ref(self),

@@ -363,7 +363,7 @@ const _: () = {
     }
     #[allow(clippy::all, clippy::pedantic)]
     impl rooms::DoorRef {
-        /// Sends `unlock` to the `rooms::Door`.
+        /// Creates a call to the `unlock` handler of `rooms::Door`.
         pub fn unlock(&self, code: u32) -> ::akt::actor::Call<'_, __DoorProtocol, bool> {
             ::akt::__private::Call::new(
                 ::akt::__private::TypedRef::as_actor_ref(self),
@@ -379,7 +379,7 @@ const _: () = {
                 },
             )
         }
-        /// Sends `lock` to the `rooms::Door`.
+        /// Creates a call to the `lock` handler of `rooms::Door`.
         pub fn lock(&self) -> ::akt::actor::Call<'_, __DoorProtocol, ()> {
             ::akt::__private::Call::new(
                 ::akt::__private::TypedRef::as_actor_ref(self),
@@ -394,7 +394,7 @@ const _: () = {
                 },
             )
         }
-        /// Sends `slam` to the `rooms::Door`.
+        /// Creates a call to the `slam` handler of `rooms::Door`.
         pub fn slam(&self) -> ::akt::actor::Call<'_, __DoorProtocol, ()> {
             ::akt::__private::Call::new(
                 ::akt::__private::TypedRef::as_actor_ref(self),
@@ -409,7 +409,7 @@ const _: () = {
                 },
             )
         }
-        /// Sends `engrave` to the `rooms::Door`.
+        /// Creates a call to the `engrave` handler of `rooms::Door`.
         pub fn engrave(
             &self,
             text: String,
@@ -428,7 +428,7 @@ const _: () = {
                 },
             )
         }
-        /// Sends `state` to the `rooms::Door`.
+        /// Creates a call to the `state` handler of `rooms::Door`.
         pub fn state(&self) -> ::akt::actor::Call<'_, __DoorProtocol, bool> {
             ::akt::__private::Call::new(
                 ::akt::__private::TypedRef::as_actor_ref(self),
@@ -443,7 +443,7 @@ const _: () = {
                 },
             )
         }
-        /// Sends `plain` to the `rooms::Door`.
+        /// Creates a call to the `plain` handler of `rooms::Door`.
         pub fn plain(&self) -> ::akt::actor::Call<'_, __DoorProtocol, ()> {
             ::akt::__private::Call::new(
                 ::akt::__private::TypedRef::as_actor_ref(self),
@@ -543,7 +543,7 @@ const _: () = {
         2 != << < rooms::DoorRef as ::akt::__private::DeclaredRef > ::Actor as
         ::akt::__private::ActorSpec > ::State as ::akt::__private::BehaviorState > ::ALL
         .len(), "{}",
-        "`otherwise` has no meaning here: `lock` is handled in every state\n\nhelp: leave `otherwise` out, and `in` as well\nsee:  akt::docs::errors#akt0073"
+        "`otherwise` has no effect: `lock` is handled in every state\n\nhelp: remove both `otherwise` and `in`\nsee:  akt::docs::errors#akt0073"
     );
     const __ALL_TRAVEL: ::core::primitive::bool = {
         use ::akt::__private::NotTravelling as _;

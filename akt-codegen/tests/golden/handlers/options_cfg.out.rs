@@ -275,7 +275,7 @@ const _: () = {
     }
     #[allow(clippy::all, clippy::pedantic)]
     impl DoorRef {
-        /// Sends `unlock` to the `Door`.
+        /// Creates a call to the `unlock` handler of `Door`.
         #[cfg(feature = "lock")]
         pub fn unlock(&self) -> ::akt::actor::Call<'_, __DoorProtocol, ()> {
             ::akt::__private::Call::new(
@@ -291,7 +291,7 @@ const _: () = {
                 },
             )
         }
-        /// Sends `alarm` to the `Door`.
+        /// Creates a call to the `alarm` handler of `Door`.
         #[cfg(feature = "fire")]
         pub fn alarm(&self, alarm: Alarm) -> ::akt::actor::Call<'_, __DoorProtocol, ()> {
             ::akt::__private::Call::new(
@@ -308,7 +308,7 @@ const _: () = {
                 },
             )
         }
-        /// Sends `plain` to the `Door`.
+        /// Creates a call to the `plain` handler of `Door`.
         pub fn plain(&self) -> ::akt::actor::Call<'_, __DoorProtocol, ()> {
             ::akt::__private::Call::new(
                 ::akt::__private::TypedRef::as_actor_ref(self),

@@ -181,7 +181,7 @@ const _: () = {
     }
     #[allow(clippy::all, clippy::pedantic)]
     impl super::bank::AccountRef {
-        /// Sends `balance` to the `super::bank::Account`.
+        /// Creates a call to the `balance` handler of `super::bank::Account`.
         pub(super) fn balance(
             &self,
         ) -> crate::facade::actor::Call<'_, __AccountProtocol, u64> {
@@ -198,7 +198,7 @@ const _: () = {
                 },
             )
         }
-        /// Sends `secret` to the `super::bank::Account`.
+        /// Creates a call to the `secret` handler of `super::bank::Account`.
         pub(self) fn secret(
             &self,
         ) -> crate::facade::actor::Call<'_, __AccountProtocol, ()> {

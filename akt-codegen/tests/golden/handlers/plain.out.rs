@@ -275,7 +275,7 @@ const _: () = {
                 },
             )
         }
-        /// Sends `slow` to the `Counter`.
+        /// Creates a call to the `slow` handler of `Counter`.
         pub fn slow(
             &self,
             amount: u64,
@@ -296,7 +296,7 @@ const _: () = {
                 },
             )
         }
-        /// Sends `reset` to the `Counter`.
+        /// Creates a call to the `reset` handler of `Counter`.
         fn reset(&self) -> ::akt::actor::Call<'_, __CounterProtocol, ()> {
             ::akt::__private::Call::new(
                 ::akt::__private::TypedRef::as_actor_ref(self),

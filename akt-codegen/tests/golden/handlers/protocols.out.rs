@@ -242,7 +242,7 @@ const _: () = {
     }
     #[allow(clippy::all, clippy::pedantic)]
     impl AccountRef {
-        /// Sends `post` to the `Account`.
+        /// Creates a call to the `post` handler of `Account`.
         pub fn post(
             &self,
             amount: u64,
@@ -261,7 +261,7 @@ const _: () = {
                 },
             )
         }
-        /// Sends `on_close` to the `Account`.
+        /// Creates a call to the `on_close` handler of `Account`.
         fn on_close(
             &self,
             close: Close,

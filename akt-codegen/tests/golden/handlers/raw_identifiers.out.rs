@@ -211,7 +211,7 @@ const _: () = {
     }
     #[allow(clippy::all, clippy::pedantic)]
     impl structRef {
-        /// Sends `match` to the `r#struct`.
+        /// Creates a call to the `match` handler of `r#struct`.
         pub fn r#match(
             &self,
             r#type: u8,
@@ -232,7 +232,7 @@ const _: () = {
                 },
             )
         }
-        /// Sends `self_` to the `r#struct`.
+        /// Creates a call to the `self_` handler of `r#struct`.
         pub fn self_(&self) -> ::akt::actor::Call<'_, __structProtocol, ()> {
             ::akt::__private::Call::new(
                 ::akt::__private::TypedRef::as_actor_ref(self),

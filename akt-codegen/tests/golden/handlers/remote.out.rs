@@ -375,7 +375,7 @@ const _: () = {
     }
     #[allow(clippy::all, clippy::pedantic)]
     impl DeskRef {
-        /// Sends `add` to the `Desk`.
+        /// Creates a call to the `add` handler of `Desk`.
         pub fn add(
             &self,
             a: u64,
@@ -396,7 +396,7 @@ const _: () = {
                 },
             )
         }
-        /// Sends `pinned` to the `Desk`.
+        /// Creates a call to the `pinned` handler of `Desk`.
         pub fn pinned(&self) -> ::akt::actor::Call<'_, __DeskProtocol, ()> {
             ::akt::__private::Call::new(
                 ::akt::__private::TypedRef::as_actor_ref(self),
@@ -411,7 +411,7 @@ const _: () = {
                 },
             )
         }
-        /// Sends `here` to the `Desk`.
+        /// Creates a call to the `here` handler of `Desk`.
         pub fn here(
             &self,
             threads: Arc<str>,
@@ -430,7 +430,7 @@ const _: () = {
                 },
             )
         }
-        /// Sends `large` to the `Desk`.
+        /// Creates a call to the `large` handler of `Desk`.
         pub fn large(&self, byte: u8) -> ::akt::actor::Call<'_, __DeskProtocol, ()> {
             ::akt::__private::Call::new(
                 ::akt::__private::TypedRef::as_actor_ref(self),
@@ -446,7 +446,7 @@ const _: () = {
                 },
             )
         }
-        /// Sends `copy` to the `Desk`.
+        /// Creates a call to the `copy` handler of `Desk`.
         pub fn copy(
             &self,
             _to: u64,

@@ -289,7 +289,7 @@ const _: () = {
     }
     #[allow(clippy::all, clippy::pedantic)]
     impl SpeakerRef {
-        /// Sends `unit` to the `Speaker`.
+        /// Creates a call to the `unit` handler of `Speaker`.
         pub fn unit(&self) -> ::akt::actor::Call<'_, __SpeakerProtocol, ()> {
             ::akt::__private::Call::new(
                 ::akt::__private::TypedRef::as_actor_ref(self),
@@ -304,7 +304,7 @@ const _: () = {
                 },
             )
         }
-        /// Sends `plain` to the `Speaker`.
+        /// Creates a call to the `plain` handler of `Speaker`.
         pub fn plain(
             &self,
         ) -> ::akt::actor::Call<'_, __SpeakerProtocol, Option<(u8, [u8; 2])>> {
@@ -321,7 +321,7 @@ const _: () = {
                 },
             )
         }
-        /// Sends `path` to the `Speaker`.
+        /// Creates a call to the `path` handler of `Speaker`.
         pub fn path(
             &self,
         ) -> ::akt::actor::Call<'_, __SpeakerProtocol, (), Box<dyn Error + Send>> {
@@ -338,7 +338,7 @@ const _: () = {
                 },
             )
         }
-        /// Sends `alias` to the `Speaker`.
+        /// Creates a call to the `alias` handler of `Speaker`.
         pub fn alias(
             &self,
         ) -> ::akt::actor::Call<
@@ -360,7 +360,7 @@ const _: () = {
                 },
             )
         }
-        /// Sends `own` to the `Speaker`.
+        /// Creates a call to the `own` handler of `Speaker`.
         pub fn own(&self) -> ::akt::actor::Call<'_, __SpeakerProtocol, Option<Speaker>> {
             ::akt::__private::Call::new(
                 ::akt::__private::TypedRef::as_actor_ref(self),
@@ -375,7 +375,7 @@ const _: () = {
                 },
             )
         }
-        /// Sends `text` to the `Speaker`.
+        /// Creates a call to the `text` handler of `Speaker`.
         pub fn text(&self) -> ::akt::actor::Call<'_, __SpeakerProtocol, &'static str> {
             ::akt::__private::Call::new(
                 ::akt::__private::TypedRef::as_actor_ref(self),

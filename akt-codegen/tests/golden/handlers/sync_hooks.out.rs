@@ -165,7 +165,7 @@ const _: () = {
     }
     #[allow(clippy::all, clippy::pedantic)]
     impl WatcherRef {
-        /// Sends `ping` to the `Watcher`.
+        /// Creates a call to the `ping` handler of `Watcher`.
         pub fn ping(&self) -> ::akt::actor::Call<'_, __WatcherProtocol, ()> {
             ::akt::__private::Call::new(
                 ::akt::__private::TypedRef::as_actor_ref(self),

@@ -244,7 +244,7 @@ const _: () = {
     }
     #[allow(clippy::all, clippy::pedantic)]
     impl DeskRef {
-        /// Sends `due` to the `Desk`.
+        /// Creates a call to the `due` handler of `Desk`.
         pub fn due(
             &self,
             name: impl ::akt::__private::Lends<str>,

@@ -316,7 +316,7 @@ const _: () = {
     }
     #[allow(clippy::all, clippy::pedantic)]
     impl<T: ::core::marker::Send + 'static> DeskRef<T> {
-        /// Sends `next` to the `Desk<T>`.
+        /// Creates a call to the `next` handler of `Desk<T>`.
         pub fn next(&self) -> ::akt::actor::Call<'_, __DeskProtocol<T>, u64> {
             ::akt::__private::Call::new(
                 ::akt::__private::TypedRef::as_actor_ref(self),
@@ -331,7 +331,7 @@ const _: () = {
                 },
             )
         }
-        /// Sends `find` to the `Desk<T>`.
+        /// Creates a call to the `find` handler of `Desk<T>`.
         pub fn find(
             &self,
             name: String,
@@ -350,7 +350,7 @@ const _: () = {
                 },
             )
         }
-        /// Sends `on_note` to the `Desk<T>`.
+        /// Creates a call to the `on_note` handler of `Desk<T>`.
         pub fn on_note(
             &self,
             note: Note<T>,
@@ -369,7 +369,7 @@ const _: () = {
                 },
             )
         }
-        /// Sends `own` to the `Desk<T>`.
+        /// Creates a call to the `own` handler of `Desk<T>`.
         pub fn own(
             &self,
             reply: Reply,

@@ -167,7 +167,7 @@ const _: () = {
     }
     #[allow(clippy::all, clippy::pedantic)]
     impl AccountRef {
-        /// Sends `add` to the `Account`.
+        /// Creates a call to the `add` handler of `Account`.
         #[allow(unexpected_cfgs, unused, clippy::all, clippy::pedantic)]
         pub fn add(
             &self,
@@ -175,7 +175,7 @@ const _: () = {
         ) -> ::akt::actor::Call<'_, __AccountProtocol, u64> {
             ::core::unreachable!()
         }
-        /// Sends `total` to the `Account`.
+        /// Creates a call to the `total` handler of `Account`.
         #[allow(unexpected_cfgs, unused, clippy::all, clippy::pedantic)]
         pub fn total(
             &self,
@@ -184,7 +184,7 @@ const _: () = {
         ) -> ::akt::actor::Call<'_, __AccountProtocol, ::akt::__private::Never> {
             ::core::unreachable!()
         }
-        /// Sends `close` to the `Account`.
+        /// Creates a call to the `close` handler of `Account`.
         pub fn close(&self) -> ::akt::actor::Call<'_, __AccountProtocol, ()> {
             ::core::unreachable!()
         }

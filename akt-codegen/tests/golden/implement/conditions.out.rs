@@ -1,14 +1,14 @@
 #[cfg(not(any(all(unix, feature = "read"), all(not(unix)))))]
 ::core::compile_error! {
-    "`Dial` has no handler `read`, which `Gauge` declares\n\nhelp: write `#[handler] pub fn read(&mut self) -> u8`\nsee:  akt::docs::errors#akt0082"
+    "`Dial` is missing handler `read`, required by `Gauge`\n\nhelp: add `#[handler] pub fn read(&mut self) -> u8`\nsee:  akt::docs::errors#akt0082"
 }
 #[cfg(not(any(all(any(not(unix), all(test))), all(not(test)))))]
 ::core::compile_error! {
-    "`Dial` has no handler `set`, which `Gauge` declares\n\nhelp: write `#[handler] pub fn set(&mut self, to: u8)`\nsee:  akt::docs::errors#akt0082"
+    "`Dial` is missing handler `set`, required by `Gauge`\n\nhelp: add `#[handler] pub fn set(&mut self, to: u8)`\nsee:  akt::docs::errors#akt0082"
 }
 #[cfg(not(test))]
 ::core::compile_error! {
-    "handler `set` takes no argument, but `Gauge` declares it with one argument\n\nhelp: write `fn set(&mut self, to: u8)`\nsee:  akt::docs::errors#akt0083"
+    "handler `set` takes no arguments, but `Gauge` declares it with one argument\n\nhelp: write `fn set(&mut self, to: u8)`\nsee:  akt::docs::errors#akt0083"
 }
 #[automatically_derived]
 impl ::akt::__private::Implements<dyn Gauge> for __DialProtocol {

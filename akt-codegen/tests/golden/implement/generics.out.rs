@@ -1,7 +1,7 @@
 #[cfg(not(any(all(unix), all(not(unix)))))]
 #[cfg(feature = "store")]
 ::core::compile_error! {
-    "`Store<T, N>` has no handler `size`, which `Sized` declares\n\nhelp: write `#[handler] pub fn size(&mut self) -> u64`\nsee:  akt::docs::errors#akt0082"
+    "`Store<T, N>` is missing handler `size`, required by `Sized`\n\nhelp: add `#[handler] pub fn size(&mut self) -> u64`\nsee:  akt::docs::errors#akt0082"
 }
 #[cfg(feature = "store")]
 #[automatically_derived]

@@ -230,7 +230,7 @@ impl ::akt::__private::Schema for Transfer {
     ) -> ::core::result::Result<Self, ::akt::__private::NamedError> {
         const _: () = ::core::assert!(
             < TransferV2 as ::akt::__private::Schema > ::VERSION == 2, "{}",
-            "`TransferV2` is not version 2 of `Transfer`\n\nhelp: `from` takes the version just before: write `version = 2` on it, or come from the type that has it\nsee:  akt::docs::errors#akt0093"
+            "`TransferV2` is not version 2 of `Transfer`\n\nhelp: `from` must name the preceding version: set `version = 2` on this type, or name the type that has it\nsee:  akt::docs::errors#akt0093"
         );
         if __input.version()? < 3 {
             let __before = <TransferV2 as ::akt::__private::Schema>::take(__input)?;

@@ -174,7 +174,7 @@ impl facade::__private::Protocol for __matchProtocol {
 #[cfg(feature = "bank")]
 #[deprecated]
 #[allow(deprecated)]
-/// Reference to an actor that implements [`r#match`].
+/// A reference to an actor that implements [`r#match`].
 pub(crate) struct matchRef(facade::__private::NarrowRef<__matchProtocol>);
 #[cfg(feature = "bank")]
 #[allow(deprecated)]
@@ -237,7 +237,7 @@ impl facade::__private::ContractRef for matchRef {
 #[allow(deprecated)]
 #[allow(clippy::all, clippy::pedantic)]
 impl matchRef {
-    /// Sends `type` to the actor.
+    /// Creates a call to the actor's `type` handler.
     #[deprecated = "call `total`"]
     #[must_use]
     pub(crate) fn r#type(
@@ -519,7 +519,7 @@ impl ::akt::__private::Protocol for __EmptyProtocol {
         }
     }
 }
-/// Reference to an actor that implements [`Empty`].
+/// A reference to an actor that implements [`Empty`].
 struct EmptyRef(::akt::__private::NarrowRef<__EmptyProtocol>);
 #[automatically_derived]
 impl ::core::clone::Clone for EmptyRef {

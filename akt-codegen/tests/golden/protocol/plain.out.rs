@@ -178,7 +178,7 @@ impl ::akt::__private::Protocol for __LedgerProtocol {
         }
     }
 }
-/// Reference to an actor that implements [`Ledger`].
+/// A reference to an actor that implements [`Ledger`].
 ///
 /// Where money is booked.
 pub struct LedgerRef(::akt::__private::NarrowRef<__LedgerProtocol>);
@@ -248,7 +248,7 @@ impl LedgerRef {
                 },
             )
     }
-    /// Sends `total` to the actor.
+    /// Creates a call to the actor's `total` handler.
     pub fn total(&self) -> ::akt::actor::Call<'_, __LedgerProtocol, u64> {
         self.0
             .call(
@@ -263,7 +263,7 @@ impl LedgerRef {
                 },
             )
     }
-    /// Sends `close` to the actor.
+    /// Creates a call to the actor's `close` handler.
     pub fn close(&self) -> ::akt::actor::Call<'_, __LedgerProtocol, ()> {
         self.0
             .call(

@@ -209,7 +209,7 @@ impl ::akt::__private::Protocol for __LedgerProtocol {
         }
     }
 }
-/// Reference to an actor that implements [`Ledger`].
+/// A reference to an actor that implements [`Ledger`].
 pub struct LedgerRef(::akt::__private::NarrowRef<__LedgerProtocol>);
 #[automatically_derived]
 impl ::core::clone::Clone for LedgerRef {
@@ -256,7 +256,7 @@ impl ::akt::__private::ContractRef for LedgerRef {
 }
 #[allow(clippy::all, clippy::pedantic)]
 impl LedgerRef {
-    /// Sends `post` to the actor.
+    /// Creates a call to the actor's `post` handler.
     pub fn post(
         &self,
         amount: u64,
@@ -280,7 +280,7 @@ impl LedgerRef {
                 },
             )
     }
-    /// Sends `total` to the actor.
+    /// Creates a call to the actor's `total` handler.
     pub fn total(&self) -> ::akt::actor::Call<'_, __LedgerProtocol, u64> {
         self.0
             .call(
@@ -295,7 +295,7 @@ impl LedgerRef {
                 },
             )
     }
-    /// Sends `suspend` to the actor.
+    /// Creates a call to the actor's `suspend` handler.
     pub fn suspend(&self) -> ::akt::actor::Call<'_, __LedgerProtocol, ()> {
         self.0
             .call(
