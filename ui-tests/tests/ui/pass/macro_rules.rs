@@ -91,7 +91,7 @@ macro_rules! uncalled {
             $vis fn $handler(&self) {}
 
             #[handler]
-            pub(in crate::quiet) fn inside(&self) {}
+            pub(in crate::pass::macro_rules::quiet) fn inside(&self) {}
         }
     };
 }

@@ -5,13 +5,13 @@ mod facade {
     pub use akt::{GrainKey, actor, grain, handlers, message, protocol};
 }
 
-#[facade::message(crate = crate::facade)]
+#[facade::message(crate = crate::pass::crate_path::facade)]
 pub enum Colour {
     Red,
     Mixed { red: u8, green: u8 },
 }
 
-#[facade::message(name = "lamps.Level", version = 2, from(Colour), crate = crate::facade)]
+#[facade::message(name = "lamps.Level", version = 2, from(Colour), crate = crate::pass::crate_path::facade)]
 pub struct Level {
     #[default]
     pub at: Vec<std::time::SystemTime>,
@@ -23,17 +23,17 @@ impl From<Colour> for Level {
     }
 }
 
-#[facade::actor(remote, crate = crate::facade)]
+#[facade::actor(remote, crate = crate::pass::crate_path::facade)]
 pub struct Lamp {
     on: bool,
 }
 
-#[facade::protocol(name = "lamps.Switch", crate = crate::facade)]
+#[facade::protocol(name = "lamps.Switch", crate = crate::pass::crate_path::facade)]
 pub trait Switch {
     fn toggle(&self) -> bool;
 }
 
-#[facade::handlers(Switch, crate = crate::facade)]
+#[facade::handlers(Switch, crate = crate::pass::crate_path::facade)]
 impl Lamp {
     #[handler]
     pub fn toggle(&mut self) -> bool {
@@ -52,14 +52,14 @@ impl Lamp {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, facade::GrainKey)]
-#[grain_key(crate = crate::facade)]
+#[grain_key(crate = crate::pass::crate_path::facade)]
 pub struct RoomId(u32);
 
-#[facade::grain(key = RoomId, crate = crate::facade)]
+#[facade::grain(key = RoomId, crate = crate::pass::crate_path::facade)]
 #[derive(Default)]
 pub struct Room;
 
-#[facade::handlers(crate = crate::facade)]
+#[facade::handlers(crate = crate::pass::crate_path::facade)]
 impl Room {
     #[handler]
     pub fn number(&self) -> u32 {

@@ -35,7 +35,7 @@ mod desk {
         }
 
         #[handler]
-        pub(in crate::desk) fn audit(&self) -> bool {
+        pub(in crate::pass::modules::desk) fn audit(&self) -> bool {
             true
         }
     }

@@ -1,0 +1,4 @@
+//! Compile-pass and compile-fail tests for the macros, in one binary to keep the build short.
+
+mod fail;
+pub mod pass;
