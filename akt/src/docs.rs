@@ -1,19 +1,12 @@
-//! Layer 12: the manual, as pages of the documentation.
+//! Layer 12: the list of macro [`errors`], and pointers to the manual.
 //!
-//! | page | says |
-//! |---|---|
-//! | [`tour`] | the language of akt in ten steps |
-//! | [`guarantees`] | what you may rely on in one process, and which bounds there are, with the tests that show it |
-//! | [`coming_from_goakt`] | how what GoAkt does in one process is done here |
-//! | [`errors`] | what an error of the macros means, and how to mend it |
-//!
-//! The texts lie in `akt/docs`. Their examples are compiled by `cargo test --doc`, which needs the feature `cluster`
-//! for those about grains.
+//! The manual is in the `docs` directory of the repository, starting at `docs/README.md`.
 
-#[cfg_attr(
-    all(feature = "macros", any(not(doctest), feature = "cluster")),
-    doc = include_str!("../docs/tour.md")
-)]
+/// For an introduction, see `docs/getting-started.md` in the repository.
+///
+/// The [`actor`](macro@crate::actor), [`handlers`](macro@crate::handlers),
+/// [`message`](macro@crate::message) and [`protocol`](macro@crate::protocol) attributes document
+/// their options, with examples.
 pub mod tour {}
 
 #[cfg_attr(
@@ -22,8 +15,10 @@ pub mod tour {}
 )]
 pub mod errors {}
 
-#[doc = include_str!("../docs/guarantees.md")]
+/// For delivery, ordering and failure guarantees, see `docs/guarantees.md` in the repository.
+///
+/// Defaults and limits are listed in [`limits`](crate::base::limits).
 pub mod guarantees {}
 
-#[doc = include_str!("../docs/coming-from-goakt.md")]
+/// For a map of GoAkt's concepts to akt, see `docs/coming-from-goakt.md` in the repository.
 pub mod coming_from_goakt {}

@@ -1,6 +1,8 @@
 //! Shared parts of the tests.
 
 pub mod ledger;
+#[cfg(doctest)]
+mod manual;
 pub mod nodes;
 pub mod support;
 

@@ -1,6 +1,6 @@
 //! The same small bank in five frameworks, run and counted: how much a user writes, and how much of the framework that names.
 //!
-//! `cargo bench -p akt-benches --bench bank` prints the table that stands in the tour. Lines are those that are neither blank nor
+//! `cargo bench -p akt-benches --bench bank` prints the table in `RESULTS.md`. Lines are those that are neither blank nor
 //! comments, formatted by rustfmt; the programs are as the documentation of each framework has them.
 #![allow(clippy::print_stdout, reason = "a bench reports")]
 #![allow(
@@ -150,8 +150,8 @@ fn main() -> Result<(), Box<dyn Error>> {
     }
     print!("{table}");
     assert!(
-        include_str!("../../../akt/docs/tour.md").contains(&table),
-        "the tour has another table"
+        include_str!("../../RESULTS.md").contains(&table),
+        "the table in RESULTS.md is out of date"
     );
     Ok(())
 }

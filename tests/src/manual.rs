@@ -1,0 +1,39 @@
+//! Runs the examples in the README and the manual as doctests.
+//!
+//! They are included here because a published crate cannot include files outside its directory.
+
+#[doc = include_str!("../../README.md")]
+mod readme {}
+
+#[doc = include_str!("../../docs/getting-started.md")]
+mod getting_started {}
+
+#[doc = include_str!("../../docs/messaging.md")]
+mod messaging {}
+
+#[doc = include_str!("../../docs/lifecycle.md")]
+mod lifecycle {}
+
+#[doc = include_str!("../../docs/behaviors.md")]
+mod behaviors {}
+
+#[doc = include_str!("../../docs/mailboxes.md")]
+mod mailboxes {}
+
+#[doc = include_str!("../../docs/patterns.md")]
+mod patterns {}
+
+#[doc = include_str!("../../docs/remoting.md")]
+mod remoting {}
+
+#[doc = include_str!("../../docs/clustering.md")]
+mod clustering {}
+
+#[doc = include_str!("../../docs/grains.md")]
+mod grains {}
+
+#[doc = include_str!("../../docs/testing.md")]
+mod testing {}
+
+#[doc = include_str!("../../docs/observability.md")]
+mod observability {}
