@@ -5,7 +5,7 @@ use std::io::Write;
 
 use crate::actor::refs::address::Address;
 use crate::actor::remoting::loopback;
-use crate::actor::stream::loopback;
+use crate::actor::stream::loopback as stream_loopback;
 use crate::actor::{ContractRef, Streaming, TypedRef};
 use crate::wire::{CodecError, Coded, MessageCodec, Schema};
 
@@ -64,13 +64,13 @@ impl<T: Schema> MessageCodec<Streaming<T>> for Reference {
     const NAME: &'static str = "stream";
 
     fn encode(stream: &Streaming<T>, out: &mut Vec<u8>) -> Result<(), CodecError> {
-        let place = loopback::keep(stream).ok_or("it needs the feature `remote` of akt")?;
+        let place = stream_loopback::keep(stream).ok_or("it needs the feature `remote` of akt")?;
         out.extend_from_slice(place.to_string().as_bytes());
         Ok(())
     }
 
     fn decode(bytes: &[u8]) -> Result<Streaming<T>, CodecError> {
         let place = std::str::from_utf8(bytes)?.parse()?;
-        loopback::kept(place).ok_or_else(|| "it is not here".into())
+        stream_loopback::kept(place).ok_or_else(|| "it is not here".into())
     }
 }
