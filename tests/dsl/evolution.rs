@@ -180,7 +180,9 @@ async fn the_next_version_serves_the_one_before() -> TestResult {
     // The answer is one of the next version, whose meaning the older one does not know.
     let refused = soon(old.last()).await.unwrap_err();
     assert!(
-        refused.to_string().contains("version 2 there, and 1 here"),
+        refused
+            .to_string()
+            .contains("expected version 1, found version 2"),
         "{refused}"
     );
     assert_eq!(soon(shop.last()).await?.unwrap().kind, second::Kind::Paper);
@@ -208,21 +210,21 @@ async fn what_cannot_be_read_is_told_with_its_name() -> TestResult {
         panic!("{refused}")
     };
     assert!(
-        method.starts_with("order (`order`: it has version 2 there, and 1 here"),
+        method.starts_with("order (`order`: expected version 1, found version 2"),
         "{method}"
     );
     assert!(refused.not_delivered());
     assert!(soon(new.sells(second::Kind::Paper)).await?);
     let refused = soon(new.sells(second::Kind::Tool(1))).await.unwrap_err();
     assert!(
-        refused.to_string().contains("there is no variant `Tool`"),
+        refused.to_string().contains("unknown variant `Tool`"),
         "{refused}"
     );
     let refused = soon(new.close("nine".to_owned())).await.unwrap_err();
     assert!(
         refused
             .to_string()
-            .contains("it is a text there, and a whole number here"),
+            .contains("expected an integer, found a string"),
         "{refused}"
     );
     Ok(())

@@ -166,10 +166,10 @@ async fn a_meaning_that_is_not_known_is_refused() -> TestResult {
     let why = refusal(soon(new.pay(second::Price { amount: 500 })).await);
     assert_eq!(
         why,
-        "pay (`price`: it has version 2 there, and 1 here: upgrade the nodes that read it before those that write it)"
+        "pay (`price`: expected version 1, found version 2: upgrade the nodes that read it before those that write it)"
     );
     let why = refusal(soon(new.rebate(second::Rebate::Part(50))).await);
-    assert!(why.contains("version 2 there, and 1 here"), "{why}");
+    assert!(why.contains("expected version 1, found version 2"), "{why}");
     let paid = soon(till.pay(first::Price { amount: 5 })).await?;
     assert_eq!(paid, 5, "nothing else was booked");
     Ok(())
@@ -188,7 +188,7 @@ async fn an_earlier_meaning_becomes_the_present_one_or_is_refused() -> TestResul
     let why = refusal(soon(old.rebate(first::Rebate::Part(50))).await);
     assert_eq!(
         why,
-        "rebate (`rebate`: it has version 1 there, and 2 here: say by `from(…)` what it was)"
+        "rebate (`rebate`: expected version 2, found version 1: declare the older version with `from(…)`)"
     );
     Ok(())
 }

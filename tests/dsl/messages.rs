@@ -325,15 +325,9 @@ fn times_beyond_the_clock_are_refused() {
     let late = After { at: Duration::MAX };
     for form in [Encoding::Archived, Encoding::Named] {
         let refused = read::<When>(&as_moment(&late, form), form).unwrap_err();
-        assert!(
-            refused.to_string().contains("beyond the clock"),
-            "{refused}"
-        );
+        assert!(refused.to_string().contains("out of range"), "{refused}");
         let refused = read::<UnixTime>(&as_moment(&late.at, form), form).unwrap_err();
-        assert!(
-            refused.to_string().contains("beyond the clock"),
-            "{refused}"
-        );
+        assert!(refused.to_string().contains("out of range"), "{refused}");
         let at = UNIX_EPOCH + Duration::from_secs(7);
         assert_eq!(
             read::<When>(&written(&When { at }, form), form),

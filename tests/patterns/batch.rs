@@ -139,7 +139,7 @@ fn tells_stop_at_the_first_that_is_not_taken_and_give_back_the_rest() {
         let error = tell_all((0..5).map(|number| actor.double(number))).unwrap_err();
         assert_eq!((error.sent, error.unsent(), error.rest.len()), (2, 3, 2));
         assert_eq!(*error.fault(), SendFault::MailboxFull);
-        let text = "3 messages of a batch were not sent, from number 2 on: \
+        let text = "3 messages in the batch were not sent, starting at index 2: \
             the mailbox is full; wait for room with `send()`";
         assert_eq!(error.to_string(), text);
         settle().await;

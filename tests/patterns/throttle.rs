@@ -130,7 +130,7 @@ fn an_enforcing_throttle_gives_the_call_back() {
         let throttle = shaping.enforcing();
         assert_eq!(throttle.ask(actor.double(1)).await.unwrap(), 2);
         let error = throttle.ask(actor.double(2)).await.unwrap_err();
-        let text = "the throttle lets nothing more pass now; try again in 500ms";
+        let text = "rate limit exceeded; retry in 500ms";
         assert_eq!(error.to_string(), text);
         let ThrottleError::Rejected { retry_after, call } = error else {
             panic!("it was asked");

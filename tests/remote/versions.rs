@@ -88,7 +88,7 @@ async fn builds_that_agree_on_some_methods_can_call_those() -> TestResult {
     else {
         panic!("{refused}")
     };
-    let why = "deposit (`amount`: it is a text there, and a whole number here)";
+    let why = "deposit (`amount`: expected an integer, found a string)";
     assert_eq!(&**method, why);
     assert_ne!(ours, theirs);
     assert!(refused.not_delivered());

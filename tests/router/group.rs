@@ -22,7 +22,7 @@ fn actors_come_and_go_and_the_dead_leave_by_themselves() {
         for name in ["anna", "berta", "carla"] {
             assert_eq!(
                 next(&events).await,
-                format!("/router/clerks has /user/{name}")
+                format!("/router/clerks added /user/{name}")
             );
         }
         for me in [0, 1, 2, 0] {
@@ -30,11 +30,11 @@ fn actors_come_and_go_and_the_dead_leave_by_themselves() {
         }
         assert!(group.remove(&clerks[0]));
         assert!(!group.remove(&clerks[0]));
-        assert_eq!(next(&events).await, "/router/clerks let go of /user/anna");
+        assert_eq!(next(&events).await, "/router/clerks removed /user/anna");
         clerks[1].stop();
         assert_eq!(
             next(&events).await,
-            "/user/berta of /router/clerks ended: stopped"
+            "/user/berta of /router/clerks terminated: stopped"
         );
         for _ in 0..3 {
             assert_eq!(soon(group.work(0)).await.unwrap(), 2);

@@ -50,8 +50,8 @@ fn a_replacement_has_the_keys_of_the_one_before() {
         let before = owners(&workers).await;
         let events = events(&system);
         workers.routees()[1].kill();
-        assert!(next(&events).await.contains("ended: killed"));
-        assert!(next(&events).await.contains("instead of"));
+        assert!(next(&events).await.contains("terminated: killed"));
+        assert!(next(&events).await.contains("replaced"));
         let after = owners(&workers).await;
         for key in 0..KEYS {
             let expected = if before[&key] == 1 { 3 } else { before[&key] };

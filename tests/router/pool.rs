@@ -101,10 +101,10 @@ fn a_routee_that_ends_is_replaced_and_the_router_loses_nothing() {
         }
         assert_eq!(
             next(&events).await,
-            "/user/workers/workers-1 of /user/workers ended: killed"
+            "/user/workers/workers-1 of /user/workers terminated: killed"
         );
         let replaced =
-            "/user/workers has /user/workers/workers-3 instead of /user/workers/workers-1";
+            "/user/workers replaced /user/workers/workers-1 with /user/workers/workers-3";
         assert_eq!(next(&events).await, replaced);
         assert_eq!(names(&workers), ["workers-0", "workers-2", "workers-3"]);
         assert_eq!(system.dead_letter_count(), 0);
@@ -123,8 +123,8 @@ fn who_keeps_ending_is_replaced_more_and_more_slowly_and_then_given_up() {
         let start = tokio::time::Instant::now();
         for _ in 0..3 {
             assert_eq!(workers.break_down().await, Err(AskError::Panicked));
-            assert!(next(&events).await.ends_with("ended: failed"));
-            assert!(next(&events).await.contains("instead of"));
+            assert!(next(&events).await.ends_with("terminated: failed"));
+            assert!(next(&events).await.contains("replaced"));
         }
         let took = start.elapsed().as_millis();
         assert!(
@@ -132,8 +132,8 @@ fn who_keeps_ending_is_replaced_more_and_more_slowly_and_then_given_up() {
             "the first was replaced at once: {took}"
         );
         assert_eq!(workers.break_down().await, Err(AskError::Panicked));
-        assert!(next(&events).await.ends_with("ended: failed"));
-        assert!(next(&events).await.contains("gave up the place"));
+        assert!(next(&events).await.ends_with("terminated: failed"));
+        assert!(next(&events).await.contains("gave up replacing"));
         assert!(workers.stats().routees.is_empty());
         workers.resize(1).await.unwrap();
         assert_eq!(
@@ -152,7 +152,7 @@ fn a_pool_may_shrink_or_stop_when_a_routee_ends() {
         let workers = builder.spawn_with(shop.factory()).await.unwrap();
         let events = events(&system);
         workers.routees()[0].stop();
-        assert!(next(&events).await.ends_with("ended: stopped"));
+        assert!(next(&events).await.ends_with("terminated: stopped"));
         assert_eq!(names(&workers), ["workers-1"]);
         settle().await;
         assert_eq!(workers.work(0).await.unwrap(), 1);
@@ -198,8 +198,8 @@ fn a_routee_that_was_to_end_is_replaced_without_counting() {
             for _ in 0..2 {
                 assert_eq!(workers.work(0).await.unwrap(), me);
             }
-            assert!(next(&events).await.ends_with("ended: passivated"));
-            assert!(next(&events).await.contains("instead of"));
+            assert!(next(&events).await.ends_with("terminated: passivated"));
+            assert!(next(&events).await.contains("replaced"));
         }
     });
 }

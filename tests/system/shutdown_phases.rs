@@ -363,7 +363,7 @@ fn hooks_may_be_added_until_their_phase_begins() {
         assert_eq!(
             log.all(),
             [
-                "the shutdown is past the phase `drain`; add to it before the shutdown begins",
+                "too late to configure shutdown phase `drain`; do so before shutdown begins",
                 "added in time",
             ]
         );

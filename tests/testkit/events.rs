@@ -76,7 +76,7 @@ fn a_dead_letter_that_does_not_come_is_told_with_those_that_did() {
         &[
             "expected one of `nothing` for /user/one (the actor had stopped), got nothing within 3s",
             "testkit/events.rs:",
-            "not looked at: `file` for /user/one (the actor had stopped)",
+            "unread: `file` for /user/one (the actor had stopped)",
         ],
     );
 }
@@ -122,7 +122,7 @@ fn events_are_kept_until_they_are_expected() {
         kit.expect_event(|event: &Filed| event.0 > 1).await;
     });
     assert_says(&text, &["the events `Filed`: expected one that matches"]);
-    assert_says(&text, &["got nothing within 3s", "not looked at: Filed(1)"]);
+    assert_says(&text, &["got nothing within 3s", "unread: Filed(1)"]);
 }
 
 #[test]
@@ -154,8 +154,11 @@ fn lines_of_the_log_are_expected_by_level_and_text() {
         clerk.file(7).await.unwrap();
         kit.expect_log(Level::ERROR, "filed").await;
     });
-    assert_says(&text, &["the log: expected a line of ERROR with `filed`"]);
-    assert_says(&text, &["not looked at: ", "WARN filed number=7"]);
+    assert_says(
+        &text,
+        &["the log: expected a line at ERROR containing `filed`"],
+    );
+    assert_says(&text, &["unread: ", "WARN filed number=7"]);
     let text = failure(async |kit| kit.expect_log(Level::ERROR, "filed").await);
     assert_says(&text, &["logs are not captured"]);
 }

@@ -288,9 +288,9 @@ fn by_hand_a_test_that_waits_for_an_actor_is_told_to_run_it() {
         let one = kit.spawn(player(1, &Log::default())).name("one").start();
         one.unwrap().note(1).await.unwrap();
     });
-    assert_says(&text, &["the test is stuck", "/user/one", "is to be run"]);
+    assert_says(&text, &["the test is stuck", "/user/one", "is runnable"]);
     let text = failure(async |kit| {
         kit.step().await;
     });
-    assert_says(&text, &["add `by_hand`"]);
+    assert_says(&text, &["call `manual_stepping`"]);
 }

@@ -128,8 +128,8 @@ fn a_failure_says_what_was_expected_what_came_and_what_else_there_is() {
         &[
             "the probe it: expected 5, got 2",
             "testkit/probes.rs:",
-            "came so far: 1, 2",
-            "not looked at: 3",
+            "received so far: 1, 2",
+            "unread: 3",
             "AKT_SEED",
         ],
     );
@@ -223,16 +223,16 @@ fn the_end_of_a_watched_actor_comes_after_its_last_message() {
     });
     assert_says(
         &text,
-        &["the probe watcher: expected the end of /user/second"],
+        &["the probe watcher: expected termination of /user/second"],
     );
-    assert_says(&text, &["got the end of /user/first (killed)"]);
+    assert_says(&text, &["got termination of /user/first (killed)"]);
     let text = failure(async |kit| {
         let (account, _mock) = kit.mock_named::<Account>("it");
         kit.expect_terminated(&account).await;
     });
     assert_says(
         &text,
-        &["expected the end of /user/it, got nothing within 3s"],
+        &["expected termination of /user/it, got nothing within 3s"],
     );
 }
 
@@ -308,7 +308,7 @@ fn a_mock_says_what_came_instead() {
         &text,
         &[
             "the mock it: expected a call of `balance`, got deposit",
-            "not looked at: balance",
+            "unread: balance",
         ],
     );
     let text = failure(async |kit| {
@@ -317,7 +317,10 @@ fn a_mock_says_what_came_instead() {
     });
     assert_says(&text, &["a call of `balance`, got nothing within 1s"]);
     for (name, complaint) in [
-        ("amount", "the argument `amount` of `deposit` is no `u8`"),
+        (
+            "amount",
+            "the argument `amount` of `deposit` is not of type `u8`",
+        ),
         ("sum", "`deposit` has no argument `sum`"),
     ] {
         let text = failure(async |kit| {

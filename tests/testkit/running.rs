@@ -179,7 +179,7 @@ fn a_stuck_test_fails_at_once_and_says_who_waits() {
         stuck.forever().await.unwrap();
     });
     assert_says(&text, &["the test is stuck", "not idle", "(AKT_SEED=11)"]);
-    assert_says(&text, &["/user/stuck waits in a handler"]);
+    assert_says(&text, &["/user/stuck is waiting in a handler"]);
     assert_says(&text, &["/user/held is suspended"]);
     assert!(!text.contains("/user/idle"), "{text}");
     let text = failure(async |_| std::future::pending().await);
@@ -194,9 +194,9 @@ fn a_test_that_goes_round_in_circles_ends_at_its_limit() {
         busy.round().tell().unwrap();
         std::future::pending().await
     });
-    assert_says(&text, &["takes longer than 50ms", "/user/busy"]);
+    assert_says(&text, &["timed out after 50ms", "/user/busy"]);
     let text = failure_with(&brief.real_time(), async |_| std::future::pending().await);
-    assert_says(&text, &["takes longer than 50ms", "all actors are idle"]);
+    assert_says(&text, &["timed out after 50ms", "all actors are idle"]);
 }
 
 #[test]
@@ -214,7 +214,7 @@ fn in_real_time_the_clock_is_the_machines() {
     let text = failure_with(&TestKit::builder().real_time(), async |kit| {
         kit.time().advance(SECOND).await;
     });
-    assert_says(&text, &["real time cannot move the clock"]);
+    assert_says(&text, &["virtual time is unavailable"]);
 }
 
 #[test]
@@ -231,7 +231,7 @@ fn the_options_reach_the_system() {
         assert_eq!(kit.system().extension::<u8>().as_deref(), Some(&7));
     });
     let text = failure_with(&TestKit::builder().name("a/b"), async |_| ());
-    assert_says(&text, &["could not start", "`a/b` is no name"]);
+    assert_says(&text, &["failed to start", "invalid system name `a/b`"]);
 }
 
 #[test]

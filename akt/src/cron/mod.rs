@@ -133,9 +133,9 @@ impl Scheduler {
     /// ```
     /// # use akt::prelude::*;
     /// # #[actor]
-    /// # struct DeadLetterSink {}
+    /// # struct Office {}
     /// # #[handlers]
-    /// # impl DeadLetterSink {
+    /// # impl Office {
     /// #     #[handler]
     /// #     pub fn report(&self) {}
     /// # }
