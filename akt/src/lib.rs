@@ -81,13 +81,16 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
 //! | 8 | `grain`, `pubsub`, `crdt` | services over the cluster |
 //! | 9 | `telemetry` | spans and metrics exporters |
 //! | 10 | `admin`, `integration` | health and dashboards; third parties by name |
-//! | 11 | `testkit` | probes, virtual time, the simulated cluster |
-//! | 12 | `prelude`, `__private`, `docs` | doors |
+//! | 11 | `node` | one builder that starts the layers below |
+//! | 12 | `testkit` | probes, virtual time, the simulated cluster |
+//! | 13 | `prelude`, `__private`, `docs` | doors |
 
 #[cfg(feature = "macros")]
 pub use akt_macros::{GrainKey, actor, grain, handler, handlers, main, message, on, protocol};
 
 pub use crate::actor::report;
+#[cfg(feature = "cluster")]
+pub use crate::node::Node;
 #[cfg(feature = "macros")]
 #[doc(inline)]
 pub use crate::pattern::fn_actor as function;
@@ -126,6 +129,9 @@ pub mod cluster;
 
 #[cfg(feature = "cluster")]
 pub mod grain;
+
+#[cfg(feature = "cluster")]
+pub mod node;
 
 #[cfg(feature = "persistence")]
 pub mod integration;

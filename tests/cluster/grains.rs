@@ -14,7 +14,7 @@ use tokio::time::Instant;
 /// Counts, and says where it is.
 #[grain(key = u64, name = "it.Counter")]
 #[derive(Default)]
-struct Counter {
+pub struct Counter {
     numbers: Vec<u64>,
 }
 
@@ -142,57 +142,32 @@ fn racing_first_calls_from_all_nodes_make_one_activation() {
 }
 
 #[test]
-fn a_kind_that_the_owner_does_not_run_is_a_typed_fault() {
-    let with = Node::start("with", &[], counters_and_rare);
-    let without = Node::start("without", &[with.addr()], counters);
-    with.sees(2);
+fn kind_is_placed_only_on_nodes_that_host_it() {
+    let without = Node::start("without", &[], counters);
+    let ask = |key| without.run(async { without.system.grain::<Rare>(key).answer().await });
+    assert_eq!(ask(0), Err(AskError::NotSent(SendFault::NoSuchGrainKind)));
+    let with = Node::start("with", &[without.addr()], counters_and_rare);
     without.sees(2);
-    let mut outcomes = BTreeMap::new();
     for key in 0..50 {
-        let rare = with.system.grain::<Rare>(key);
-        let outcome = with.run(async { rare.answer().await });
-        let text = outcome
-            .clone()
-            .map_or_else(|error| error.to_string(), |answer| answer.to_string());
-        *outcomes.entry(text).or_insert(0) += 1;
-        assert!(
-            matches!(
-                outcome,
-                Ok(42) | Err(AskError::NotSent(SendFault::NoSuchGrainKind))
-            ),
-            "{outcome:?}"
-        );
+        assert_eq!(ask(key), Ok(42));
     }
-    assert_eq!(outcomes.len(), 2, "{outcomes:?}");
+    assert_eq!((with.grains.count(), without.grains.count()), (50, 0));
 }
 
 #[test]
 fn a_tell_that_the_owner_does_not_take_is_a_dead_letter_there() {
-    let with = Node::start("with", &[], counters_and_rare);
-    let without = Node::start("without", &[with.addr()], counters);
-    with.sees(2);
-    without.sees(2);
-    let letters = without.system.dead_letters(64);
-    let told = with.run(async {
-        let mut told = 0;
-        for key in 0..50 {
-            let rare = with.system.grain::<Rare>(key);
-            if rare.answer().await.is_err() {
-                rare.answer().tell().expect("it is sent");
-                told += 1;
-            }
-        }
-        told
+    let owner = Node::start("owner", &[], |grains| {
+        grains.register_with::<Rare>(|_| panic!("planned"))
     });
-    assert!(told > 0, "the node owns some");
-    until("each is a dead letter", || {
-        without.system.dead_letter_count() >= told
-    });
-    assert_eq!(without.system.dead_letter_count(), told);
-    assert_eq!(with.system.dead_letter_count(), 0);
-    let letter = letters.try_recv().expect("a dead letter");
-    assert_eq!(letter.reason, DeadLetterReason::Refused);
-    assert!(letter.path.as_str().starts_with("/grain/"), "{letter:?}");
+    let caller = Node::start("caller", &[owner.addr()], counters);
+    let letters = owner.system.dead_letters(64);
+    caller.system.grain::<Rare>(1).answer().tell().unwrap();
+    let letter = owner
+        .run(akt_tests::support::soon(letters.recv()))
+        .expect("a dead letter");
+    assert_eq!(letter.reason, DeadLetterReason::LeftInMailbox);
+    assert_eq!(letter.path.as_str(), "/grain/it.Rare/1");
+    assert_eq!(caller.system.dead_letter_count(), 0);
 }
 
 #[test]

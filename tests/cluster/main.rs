@@ -1,4 +1,6 @@
 //! Membership and grains across nodes, over QUIC.
 
 mod grains;
+mod handoff;
 mod membership;
+mod restart;

@@ -4,3 +4,4 @@ mod activation;
 mod backpressure;
 mod failure;
 mod options;
+mod references;

@@ -1,8 +1,13 @@
 //! Shared parts of the tests.
 
+pub mod harness;
+#[cfg(feature = "full")]
 pub mod ledger;
 #[cfg(doctest)]
+mod macro_docs;
+#[cfg(doctest)]
 mod manual;
+#[cfg(feature = "full")]
 pub mod nodes;
 pub mod support;
 

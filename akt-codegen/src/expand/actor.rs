@@ -193,6 +193,7 @@ fn grain_spec(model: &Actor) -> TokenStream {
     let Kind::Grain {
         key: Some(key),
         idle,
+        has_factory,
         ..
     } = &model.kind
     else {
@@ -216,12 +217,17 @@ fn grain_spec(model: &Actor) -> TokenStream {
         .last()
         .map_or(key.span(), |last| last.span());
     let (declares, ends) = (at(key.span(), quote!(type Key =)), at(end, quote!(;)));
+    let (name, constant) = if *has_factory {
+        (quote!(Grain), quote!(IDLE_TIMEOUT))
+    } else {
+        (quote!(GrainSpec), quote!(IDLE))
+    };
     quote! {
         #conditions
         #[automatically_derived]
-        impl #declared #akt::GrainSpec for #ident #used #clause {
+        impl #declared #akt::#name for #ident #used #clause {
             #declares #key #ends
-            const IDLE: ::core::time::Duration = #idle;
+            const #constant: ::core::time::Duration = #idle;
         }
     }
 }

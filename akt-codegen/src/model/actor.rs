@@ -65,6 +65,8 @@ pub(crate) enum Kind {
         /// Whether the `key` option is present.
         key_given: bool,
         idle: Option<Box<DurationLit>>,
+        /// The grain is created by a closure, so it need not be `Default`.
+        has_factory: bool,
     },
 }
 

@@ -42,6 +42,7 @@ const GRAIN: Spec = Spec {
         "key",
         "name",
         "idle",
+        "factory",
         "mailbox",
         "stash",
         "states",
@@ -101,12 +102,14 @@ pub(crate) fn grain(
     let key_given = key.is_some() || diagnostics.count() > before;
     let idle = options.string("idle", "idle = \"5m\"", diagnostics);
     let idle = idle.map(|text| Box::new(period(text)));
+    let has_factory = options.flag("factory", diagnostics);
     with_head(
         options,
         Kind::Grain {
             key: key.map(Box::new),
             key_given,
             idle,
+            has_factory,
         },
         "`#[grain]`",
         item,

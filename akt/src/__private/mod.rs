@@ -27,7 +27,7 @@ pub use crate::actor::{
 };
 pub use crate::base::limits;
 #[cfg(feature = "cluster")]
-pub use crate::grain::{GrainReference, GrainSpec};
+pub use crate::grain::{Grain, GrainReference, GrainSpec};
 #[cfg(feature = "remote")]
 pub use crate::remote::{NarrowReference, Reference};
 pub use crate::system::block_on;
@@ -41,7 +41,7 @@ pub use crate::wire::{
     take_coded, text,
 };
 #[cfg(not(feature = "cluster"))]
-pub use no_grain::{GrainReference, GrainSpec};
+pub use no_grain::{Grain, GrainReference, GrainSpec};
 #[cfg(not(feature = "remote"))]
 pub use no_remote::{NarrowReference, Reference};
 

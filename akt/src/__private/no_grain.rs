@@ -13,6 +13,14 @@ pub trait GrainSpec: FeatureCluster {
     const IDLE: Duration;
 }
 
+/// Replaces the trait of `#[grain(factory)]` without the `cluster` feature.
+pub trait Grain: FeatureCluster {
+    /// The key.
+    type Key;
+    /// The idle timeout.
+    const IDLE_TIMEOUT: Duration;
+}
+
 /// The feature `cluster` of akt.
 #[diagnostic::on_unimplemented(
     message = "`#[grain]` needs the feature `cluster` of akt",

@@ -78,6 +78,7 @@ pub(crate) use spawn::naming::{Declared, declare};
 pub use spawn::reactivation::Reactivated;
 pub use spawn::{Factory, Once, Source, Spawn, Spawning};
 pub use spawn::{SpawnOf, Spawned};
+#[cfg(feature = "remote")]
 pub(crate) use stream::Values;
 pub use stream::{StreamClosed, StreamError, StreamSender, Streaming, TrySendError};
 pub use traits::{Actor, ActorSpec, Handles, HookError, HookEvent, HookResult, Protocol, TypedRef};

@@ -231,6 +231,10 @@ pub const REMOTE_SWEEP: Duration = Duration::from_millis(100);
 /// How long a connection may take from the first packet to the agreement of both nodes.
 pub const REMOTE_DIAL_TIMEOUT: Duration = Duration::from_secs(3);
 
+/// How often an unanswered dial starts a parallel attempt, so that a restarted node is reached
+/// without waiting for QUIC's retransmission backoff.
+pub const REMOTE_REDIAL: Duration = Duration::from_millis(250);
+
 /// Shortest wait after a failed connection attempt; it doubles with every further one.
 pub const REMOTE_BACKOFF_FIRST: Duration = Duration::from_millis(100);
 
@@ -354,8 +358,16 @@ pub const GRAIN_ACTIVATION_ATTEMPTS: u32 = 8;
 /// Views differ for a moment when members come and go; every hop asks a node that may know better.
 pub const GRAIN_HOPS: u8 = 3;
 
-/// How long a node that shuts down waits for its grains to finish what they have and move away.
+/// How long a leaving node lets its grains empty their mailboxes. After that they stop, and their
+/// remaining messages are forwarded.
 pub const GRAIN_DRAIN: Duration = Duration::from_secs(5);
+
+/// The number of messages that a node holds for one grain during a handoff. It matches
+/// [`REMOTE_QUEUE_FRAMES`], because remote senders get no backpressure from a grain.
+pub const GRAIN_HANDOFF_WAITING: usize = REMOTE_QUEUE_FRAMES;
+
+/// How long calls wait for a handoff before they fail with `SendFault::GrainMoving`.
+pub const GRAIN_HANDOFF_TIMEOUT: Duration = Duration::from_secs(30);
 
 // ---- patterns
 

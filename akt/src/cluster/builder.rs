@@ -80,7 +80,8 @@ impl ClusterBuilder {
     ///
     /// # Cancellation
     /// Dropping the future gives the join up.
-    pub async fn start(self, remote: &Remote) -> Result<Cluster, JoinError> {
+    pub async fn start(mut self, remote: &Remote) -> Result<Cluster, JoinError> {
+        self.settings.may_be_seed = !remote.is_ephemeral();
         let port = remote.gossip();
         let inbound = port.recv.clone();
         let link = Link {
@@ -100,5 +101,9 @@ const SHORTEST_INTERVAL: Duration = Duration::from_millis(10);
 impl Carrier for GossipPort {
     fn send(&self, to: SocketAddr, bytes: Bytes) {
         Self::send(self, to, &bytes);
+    }
+
+    fn expect_restart(&self, addr: SocketAddr) {
+        Self::expect_restart(self, addr);
     }
 }

@@ -38,6 +38,7 @@ pub(super) struct Driver {
     /// How often the view looks at gossip.
     pub(super) tick: Duration,
     pub(super) began: time::Instant,
+    pub(super) seeds: Vec<SocketAddr>,
 }
 
 /// A goodbye that is being said.
@@ -117,6 +118,14 @@ impl Driver {
         let now = self.now();
         self.view.handle_observations(now, &observations);
         self.view.handle_tick(now);
+        // A restarted seed may know no other address. It must hear from this cluster before it
+        // founds a second one.
+        for seed in &self.seeds {
+            if !self.view.peers().any(|peer| peer.addr == *seed) {
+                self.wire.carrier.expect_restart(*seed);
+                self.agent.gossip_with(*seed);
+            }
+        }
     }
 
     fn publish(&mut self) {

@@ -30,13 +30,24 @@ pub enum JoinError {
     /// The system, or its remoting, was shut down meanwhile.
     #[error("the system was shut down while it joined; join with one that runs")]
     ShutDown,
+    /// The node joined, but could not exchange its grain kinds with every member.
+    #[error(
+        "not all members responded within {within:?}; check that every node can reach every other"
+    )]
+    MemberUnreachable {
+        /// How long the node waited.
+        within: Duration,
+    },
 }
 
 impl JoinError {
     /// Whether joining again later may succeed.
     #[must_use]
     pub fn is_transient(&self) -> bool {
-        matches!(self, Self::NoSeedAnswered { .. })
+        matches!(
+            self,
+            Self::NoSeedAnswered { .. } | Self::MemberUnreachable { .. }
+        )
     }
 }
 

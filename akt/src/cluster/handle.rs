@@ -1,10 +1,14 @@
 //! [`Cluster`]: the handle of a node's membership.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::sync::{mpsc, oneshot, watch};
+use arc_swap::ArcSwap;
+use futures_util::future::BoxFuture;
+use parking_lot::Mutex;
+use tokio::sync::{OnceCell, mpsc, oneshot, watch};
 
 use crate::cluster::builder::ClusterBuilder;
 use crate::cluster::driver::Command;
@@ -12,7 +16,7 @@ use crate::cluster::error::TooFewMembers;
 use crate::cluster::event::{MemberEvent, MemberEvents};
 use crate::cluster::launch::Running;
 use crate::cluster::member::{Member, MemberStatus};
-use crate::cluster::membership::{Membership, Snapshot};
+use crate::cluster::membership::Membership;
 use crate::dispatch::task;
 use crate::remote::{NodeId, Remote, hash_of};
 use crate::system::{ActorSystem, Phase};
@@ -56,6 +60,11 @@ struct Shared {
     membership: Arc<Membership>,
     /// `None` when there is no network.
     commands: Option<mpsc::Sender<Command>>,
+    max_pause: Duration,
+    /// The kinds of the members that have announced theirs.
+    hosted_kinds: ArcSwap<BTreeMap<NodeId, Vec<u64>>>,
+    before_leave: Mutex<Option<BoxFuture<'static, ()>>>,
+    left: OnceCell<()>,
 }
 
 impl Cluster {
@@ -84,6 +93,10 @@ impl Cluster {
                 remote: None,
                 membership,
                 commands: None,
+                max_pause: Duration::MAX,
+                hosted_kinds: ArcSwap::default(),
+                before_leave: Mutex::new(None),
+                left: OnceCell::new(),
             }),
         }
     }
@@ -99,6 +112,10 @@ impl Cluster {
             remote: Some(remote.clone()),
             membership: running.membership,
             commands: Some(running.commands),
+            max_pause: running.max_pause,
+            hosted_kinds: ArcSwap::default(),
+            before_leave: Mutex::new(None),
+            left: OnceCell::new(),
         };
         let cluster = Self {
             shared: Arc::new(shared),
@@ -167,37 +184,52 @@ impl Cluster {
         self.shared.membership.wait_for(wanted, within).await
     }
 
-    /// The member that owns the grain of this kind and key by this node's view. When no member is left, that is
-    /// this node.
+    /// Returns the member that owns the grain with this kind and key, in this node's view.
     ///
-    /// Two nodes with equal [`members`](Self::members) always agree. Takes a few nanoseconds a member.
+    /// A member that has not started its grain service yet counts as a host of every kind. So if
+    /// all members register the same kinds, two nodes with equal [`members`](Self::members) agree.
+    /// If no member is left, the result is this node. Takes a few nanoseconds per member.
     #[must_use]
     pub fn owner(&self, kind: u64, key: &[u8]) -> NodeId {
-        self.shared
-            .membership
-            .snapshot()
-            .placement
-            .owner(hash_of(kind, key))
+        let (hash, hosted) = (hash_of(kind, key), self.shared.hosted_kinds.load());
+        let placement = &self.shared.membership.snapshot().placement;
+        let hosts = |node| hosted.get(&node).is_none_or(|kinds| kinds.contains(&kind));
+        let is_hosted = hosted.values().any(|kinds| kinds.contains(&kind));
+        placement
+            .scan(hash, hosts)
+            .filter(|_| is_hosted)
+            .map_or_else(|| placement.owner(hash), |(_, node)| node)
     }
 
-    /// Leaves the cluster: the other members take this node out of their views at once and this node does the
-    /// same last, so that grains move without a failed call. Remoting goes on; it passes on what still comes.
+    /// Hands off this node's grains and leaves the cluster. Remoting keeps running.
     ///
-    /// Returns when every member has answered, at the latest after
-    /// [`LEAVE_DEADLINE`](crate::base::limits::LEAVE_DEADLINE); members that did not hear it find out by the
-    /// node's silence. A node that has left cannot join again before it restarts.
+    /// Grains get [`GRAIN_DRAIN`](crate::base::limits::GRAIN_DRAIN) to empty their mailboxes and the
+    /// system's shutdown timeout to stop. The members then have
+    /// [`LEAVE_DEADLINE`](crate::base::limits::LEAVE_DEADLINE) to acknowledge. A node that has left
+    /// cannot rejoin until it restarts.
     ///
     /// # Cancellation
-    /// Dropping the future does not take the goodbye back.
+    /// The node still leaves if the future is dropped.
     pub async fn leave(&self) {
-        let Some(commands) = &self.shared.commands else {
+        let Some(commands) = self.shared.commands.clone() else {
             return;
         };
-        let (done, left) = oneshot::channel();
-        if commands.send(Command::Leave(done)).await.is_ok() {
-            // An error means that the driver ended, that is: this node has left already.
-            let _ = left.await;
-        }
+        let shared = Arc::clone(&self.shared);
+        let leaving = task::spawn_on(self.system().runtime(), async move {
+            let leave = || async {
+                let before_leave = shared.before_leave.lock().take();
+                if let Some(before_leave) = before_leave {
+                    before_leave.await;
+                }
+                let (done, left) = oneshot::channel();
+                // Both fail only if the driver has already ended.
+                let _ = commands.send(Command::Leave(done)).await;
+                let _ = left.await;
+            };
+            shared.left.get_or_init(leave).await;
+        });
+        // This fails only if the runtime has shut down.
+        let _ = leaving.await;
     }
 
     /// The system of this node.
@@ -212,8 +244,20 @@ impl Cluster {
         self.shared.remote.as_ref()
     }
 
-    pub(crate) fn snapshot(&self) -> arc_swap::Guard<Arc<Snapshot>> {
-        self.shared.membership.snapshot()
+    /// Sets the work that must finish while this node is still a member.
+    pub(crate) fn before_leave(&self, work: BoxFuture<'static, ()>) {
+        *self.shared.before_leave.lock() = Some(work);
+    }
+
+    /// Returns the shortest pause after which other members may declare this node down.
+    pub(crate) fn max_pause(&self) -> Duration {
+        self.shared.max_pause
+    }
+
+    pub(crate) fn set_hosted_kinds(&self, kinds: Vec<(NodeId, Vec<u64>)>) {
+        self.shared
+            .hosted_kinds
+            .store(Arc::new(kinds.into_iter().collect()));
     }
 
     pub(crate) fn changes(&self) -> watch::Receiver<u64> {

@@ -38,6 +38,8 @@ pub(super) struct Settings {
     pub(super) suspect_after: Duration,
     pub(super) down_after: Duration,
     pub(super) join_deadline: Duration,
+    /// The port is fixed, so a running cluster may have this address as its seed.
+    pub(super) may_be_seed: bool,
 }
 
 impl Default for Settings {
@@ -49,6 +51,7 @@ impl Default for Settings {
             suspect_after: limits::SUSPECT_AFTER,
             down_after: limits::DOWN_AFTER,
             join_deadline: limits::JOIN_DEADLINE,
+            may_be_seed: false,
         }
     }
 }
@@ -66,14 +69,24 @@ pub(super) struct Link {
 pub(super) struct Running {
     pub(super) membership: Arc<Membership>,
     pub(super) commands: mpsc::Sender<Command>,
+    pub(super) max_pause: Duration,
 }
 
 impl Settings {
     fn join(&self, me: SocketAddr, tried: &[SocketAddr]) -> Join {
+        let redial = if self.may_be_seed {
+            4 * limits::REMOTE_REDIAL
+        } else {
+            Duration::ZERO
+        };
         Join {
             founder: self.seeds.first().is_none_or(|&first| first == me),
-            alone: tried.is_empty(),
-            founding_wait: self.gossip_interval.saturating_mul(SETTLE_INTERVALS),
+            alone: tried.is_empty() && !self.may_be_seed,
+            founding_wait: self
+                .gossip_interval
+                .saturating_mul(SETTLE_INTERVALS)
+                .max(redial)
+                .min(self.join_deadline),
             settle: self.gossip_interval.saturating_mul(SETTLE_INTERVALS),
             deadline: self.join_deadline,
         }
@@ -138,12 +151,14 @@ pub(super) async fn launch(settings: Settings, link: Link) -> Result<Running, Jo
         notices: noticed,
         tick: settings.gossip_interval / 2,
         began: time::now(),
+        seeds: tried.clone(),
     };
     task::spawn(driver.run(join, joined));
     match outcome.await {
         Ok(Ok(())) => Ok(Running {
             membership,
             commands,
+            max_pause: detection.max_pause(),
         }),
         Ok(Err(_nobody)) => Err(JoinError::NoSeedAnswered {
             tried,

@@ -50,3 +50,4 @@ pub use error::{JoinError, TooFewMembers};
 pub use event::{MemberEvent, MemberEvents};
 pub use handle::Cluster;
 pub use member::{Member, MemberStatus};
+pub(crate) use placement::Placement;

@@ -11,6 +11,8 @@
 //! restart. The price is that a restarted node begins with other keys than it had, all of them cold anyway.
 
 use std::net::IpAddr;
+use std::sync::OnceLock;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use xxhash_rust::const_xxh3::xxh3_64;
 
@@ -19,9 +21,18 @@ use crate::remote::NodeId;
 /// Spreads a seed over 64 bits when it meets the hash of a key (the fractional part of the golden ratio, odd).
 const MIX: u64 = 0x9E37_79B9_7F4A_7C15;
 
+/// Up to this many members, a scan is as fast as the cache.
+const SCAN_MAX: usize = 8;
+
+/// Cached lookups per placement (512 KiB).
+const CACHE_SLOTS: usize = 1 << 16;
+
 /// The members that can own, with their seeds computed once.
-#[derive(Debug, Clone)]
+#[derive(Debug)]
 pub(crate) struct Placement {
+    /// Recent lookups, indexed by the low bits of the hash. Each holds the other bits of the hash
+    /// and the owner's position plus one.
+    cache: OnceLock<Box<[AtomicU64]>>,
     first: NodeId,
     candidates: Box<[Candidate]>,
 }
@@ -47,23 +58,57 @@ impl Placement {
             .first()
             .map_or(fallback, |candidate| candidate.node);
         Self {
+            cache: OnceLock::new(),
             first,
             candidates: candidates.into_boxed_slice(),
         }
     }
 
-    /// The owner of a hash that [`hash_of`](crate::remote::hash_of) made. A few nanoseconds a member.
+    /// Returns the owner of a hash from [`hash_of`](crate::remote::hash_of).
     #[must_use]
+    #[expect(
+        clippy::cast_possible_truncation,
+        reason = "only the low 16 bits are used"
+    )]
     pub(crate) fn owner(&self, hash: u64) -> NodeId {
-        let mut best = (0, self.first);
-        for candidate in &self.candidates {
-            let weight = weigh(hash, candidate.seed);
-            // Of equal weights the lowest id wins: the seats are in that order on every node.
-            if weight > best.0 {
-                best = (weight, candidate.node);
-            }
+        let low = hash as usize % CACHE_SLOTS;
+        let slot = (SCAN_MAX + 1..CACHE_SLOTS)
+            .contains(&self.candidates.len())
+            .then(|| {
+                let empty = || (0..CACHE_SLOTS).map(|_| AtomicU64::new(0)).collect();
+                self.cache.get_or_init(empty).get(low)
+            });
+        let Some(Some(slot)) = slot else {
+            return self
+                .scan(hash, |_| true)
+                .map_or(self.first, |(_, node)| node);
+        };
+        let tag = hash - low as u64;
+        // With another tag, or in an empty slot, this is beyond the last candidate.
+        let position = (slot.load(Ordering::Relaxed) ^ tag).wrapping_sub(1);
+        if let Some(candidate) = self.candidates.get(position as usize) {
+            return candidate.node;
         }
-        best.1
+        let (position, node) = self.scan(hash, |_| true).unwrap_or((0, self.first));
+        slot.store(tag + position as u64 + 1, Ordering::Relaxed);
+        node
+    }
+
+    /// Returns the eligible member with the highest weight, and its position. The lowest ID wins a tie.
+    pub(super) fn scan(
+        &self,
+        hash: u64,
+        is_eligible: impl Fn(NodeId) -> bool,
+    ) -> Option<(usize, NodeId)> {
+        let all = self.candidates.iter().enumerate().rev();
+        all.filter(|(_, candidate)| is_eligible(candidate.node))
+            .max_by_key(|(_, candidate)| weigh(hash, candidate.seed))
+            .map(|(position, candidate)| (position, candidate.node))
+    }
+
+    /// Returns a hash of a node's ID that is the same in every version.
+    pub(crate) fn seed(node: NodeId) -> u64 {
+        seed_of(node)
     }
 }
 
@@ -115,6 +160,18 @@ mod tests {
 
     fn owner(placement: &Placement, key: u64) -> NodeId {
         placement.owner(hash_of(7, &key.to_be_bytes()))
+    }
+
+    #[test]
+    fn cache_agrees_with_scan() {
+        let placement = placement(0..20);
+        for key in (0..20_000u64).chain(0..20_000) {
+            let hash = hash_of(1, &key.to_le_bytes());
+            assert_eq!(
+                placement.owner(hash),
+                placement.scan(hash, |_| true).unwrap().1
+            );
+        }
     }
 
     #[test]

@@ -1,15 +1,15 @@
 //! One grain in memory: an ordinary actor that knows its key.
 
-use std::any::Any;
 use std::fmt;
 use std::sync::Arc;
 
-use crate::actor::cell::services::Handoff;
+use crate::actor::call::message_context::uncarry;
+use crate::actor::cell::services::Owner;
 use crate::actor::{
     ActorRef, InboundCall, Protocol, SendFault, SpawnError, StopKind, TypedRef, Unsent,
 };
 use crate::grain::slot::{Activation, Refusal};
-use crate::grain::spec::GrainSpec;
+use crate::grain::spec::Grain;
 use crate::system::ActorSystem;
 
 /// A message for a grain: of this node, or a call from another one that is not decoded yet.
@@ -18,6 +18,8 @@ pub(super) enum Parcel<P> {
     Message(P),
     /// A call from another node.
     Call(InboundCall),
+    /// Causes an activation, which restores migrating state. It never reaches the mailbox.
+    Activate,
 }
 
 impl<P: Protocol> Parcel<P> {
@@ -35,19 +37,29 @@ impl<P: Protocol> Parcel<P> {
     /// When this is a call of another node.
     pub(super) fn into_message(self) -> P {
         match self {
-            Self::Message(message) => message,
-            Self::Call(_) => unreachable!("invariant: a message of this node stays one"),
+            Self::Message(message) => uncarry(message),
+            Self::Call(_) | Self::Activate => {
+                unreachable!("invariant: a message of this node stays one")
+            }
         }
     }
 }
 
-/// Why a message found no activation.
+/// Why a message reached no activation.
 #[derive(Debug)]
 pub(super) enum Fault {
-    /// Another node owns the grain by now.
-    Elsewhere,
-    /// The message cannot be taken.
+    /// This node may not activate the grain now, so its messages are held.
+    Held,
     Send(SendFault),
+}
+
+impl From<Fault> for SendFault {
+    fn from(fault: Fault) -> Self {
+        match fault {
+            Fault::Held => Self::GrainMoving,
+            Fault::Send(fault) => fault,
+        }
+    }
 }
 
 /// A running activation.
@@ -56,31 +68,18 @@ pub(super) struct Live<P: Protocol> {
 }
 
 impl<P: Protocol> Live<P> {
-    /// Starts the grain `key`. Its start hook runs in its own turn; messages wait for it in the mailbox. What it
-    /// does not handle before it ends goes to `handoff`.
-    pub(super) fn spawn<G>(
+    /// Spawns an activation. Messages wait in its mailbox until its start hook has run.
+    pub(super) fn spawn<G: Grain<Protocol = P>>(
         system: &ActorSystem,
-        key: &Arc<G::Key>,
-        handoff: impl Handoff<P> + 'static,
-    ) -> Result<Self, Fault>
-    where
-        G: GrainSpec<Protocol = P>,
-    {
-        let identity: Arc<dyn Any + Send + Sync> = Arc::clone(key) as _;
-        match system
-            .spawn_with(G::fresh)
-            .identity(identity)
-            .handoff(Box::new(handoff))
-            .start()
-        {
+        grain: G,
+        owner: Arc<dyn Owner>,
+    ) -> Result<Self, SendFault> {
+        match system.spawn(grain).owner(owner).start() {
             Ok(actor) => Ok(Self {
                 actor: actor.as_actor_ref().clone(),
             }),
-            Err(SpawnError::Stopping) => Err(Fault::Send(SendFault::Stopped)),
-            Err(error) => {
-                let why = error.to_string().into();
-                Err(Fault::Send(SendFault::GrainNotStarted(why)))
-            }
+            Err(SpawnError::Stopping) => Err(SendFault::Stopped),
+            Err(error) => Err(SendFault::GrainNotStarted(error.to_string().into())),
         }
     }
 
@@ -110,16 +109,30 @@ impl<P: Protocol> Clone for Live<P> {
 impl<P: Protocol> Activation<Parcel<P>> for Live<P> {
     type Fault = Fault;
 
+    fn holds(fault: &Fault) -> bool {
+        matches!(fault, Fault::Held)
+    }
+
+    fn is_local(parcel: &Parcel<P>) -> bool {
+        matches!(parcel, Parcel::Message(_))
+    }
+
+    fn is_forwarded(parcel: &Parcel<P>) -> bool {
+        matches!(parcel, Parcel::Call(call) if call.hops > 0)
+    }
+
     fn hand_over(&self, parcel: Parcel<P>) -> Result<(), Parcel<P>> {
         let message = match parcel {
             Parcel::Message(message) => message,
             Parcel::Call(call) => P::from_inbound(Box::new(call)),
+            Parcel::Activate => return Ok(()),
         };
         self.actor.hand_over(message).map_err(Parcel::left)
     }
 
     fn offer(&self, parcel: Parcel<P>) -> Result<(), Refusal<Fault, Parcel<P>>> {
         let (fault, parcel) = match parcel {
+            Parcel::Activate => return Ok(()),
             Parcel::Message(message) => match self.actor.deliver(message) {
                 Ok(()) => return Ok(()),
                 Err(Unsent { fault, message }) => (fault, Parcel::Message(message)),

@@ -1,327 +1,326 @@
-//! All activations of one kind on this node.
+//! The directory of one grain kind on this node: activation, passivation and held calls.
 //!
-//! The directory maps key bytes to places; a place is added by the first message and taken out when its
-//! activation has ended and nothing waits for it. Locks are taken in the order place, then directory; no guard
-//! of the directory is held while a place is locked.
+//! The first message adds an entry. It is removed when it has no activation and no waiting
+//! message. An entry's slot is locked before the directory, never after.
 
 use std::any::Any;
-use std::pin::{Pin, pin};
+use std::pin::pin;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU32, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
+use bytes::Bytes;
 use dashmap::DashMap;
+use futures_util::future::BoxFuture;
 use tokio::sync::Notify;
-use tracing::debug;
 
-use crate::actor::{InboundCall, SendFault, StopKind, Unsent};
+use crate::actor::cell::services::Owner;
+use crate::actor::refs::target::Activations;
+use crate::actor::{InboundCall, Protocol, SendFault, StopKind, Unsent};
 use crate::base::limits;
-use crate::base::panic::contain;
+use crate::base::panic::catch;
 use crate::grain::activation::{Fault, Live, Parcel};
-use crate::grain::handoff::{More, SlotHandoff};
+use crate::grain::backlog::{FeedMarker, migration_failed};
+use crate::grain::entry::Entry;
+use crate::grain::handoff::{AnyEntry, resolve};
+use crate::grain::kind::GrainKind;
 use crate::grain::router::Router;
 use crate::grain::slot::{Activation, Aftermath, Slot, Taken};
-use crate::grain::spec::{GrainSpec, kind_of};
+use crate::grain::spec::{Grain, kind_of};
 use crate::remote::hash_of;
-use crate::wire::KeyBytes;
+use crate::supervision::Failure;
+use crate::wire::{KeyBytes, KeyError};
 
-/// Sweeps in one idle time: an idle grain leaves after one to one and a quarter of it.
+/// Sweeps per idle timeout. An idle grain is passivated after 1 to 1.25 timeouts.
 const SWEEPS_PER_IDLE: u32 = 8;
 
-/// A shorter pause between sweeps would only burn a processor.
-const SHORTEST_SWEEP: Duration = Duration::from_millis(10);
+const MIN_SWEEP_INTERVAL: Duration = Duration::from_millis(10);
 
-/// Places looked at before other tasks get their turn.
-const BATCH: usize = 1024;
-
-/// A look at every place of a kind.
-pub(super) type Job = Pin<Box<dyn Future<Output = ()> + Send>>;
-
-/// A kind of grain that this node can run, whatever its type.
-pub(super) trait AnyHost: Send + Sync + 'static {
-    /// The name of the kind.
+/// A [`Host`] with its type erased.
+pub(super) trait AnyHost: Any + Send + Sync {
     fn name(&self) -> &'static str;
 
-    /// How many activations there are.
+    /// Returns the number of activations.
     fn active(&self) -> usize;
 
-    /// The pause between two sweeps.
     fn sweep_interval(&self) -> Duration;
 
-    /// Ends what has been idle for too long.
-    fn sweep(self: Arc<Self>) -> Job;
+    /// Passivates the grains that have been idle for too long.
+    fn sweep(&self) -> BoxFuture<'_, ()>;
 
-    /// Ends what other nodes own by now.
-    fn move_out(self: Arc<Self>) -> Job;
+    fn entries(&self) -> Vec<Arc<dyn AnyEntry>>;
 
-    /// Takes a call from another node for a grain that this node owns.
-    fn take(self: Arc<Self>, key: &[u8], call: InboundCall);
+    fn entry(&self, key: &[u8]) -> Option<Arc<dyn AnyEntry>>;
 
-    /// Tells another node that its call is not taken; a tell becomes a dead letter.
-    fn refuse(&self, key: &[u8], fault: SendFault, call: InboundCall);
+    /// Accepts a serialized call.
+    fn receive(self: Arc<Self>, key: &[u8], call: InboundCall);
 
-    /// The host by its own type.
-    fn as_any(self: Arc<Self>) -> Arc<dyn Any + Send + Sync>;
+    /// Accepts a migrating grain's state, and activates the grain once it is claimed.
+    fn receive_state(self: Arc<Self>, key: &[u8], state: Bytes);
 }
 
-/// The place of one grain, and which one it is.
-pub(super) struct Place<G: GrainSpec> {
-    pub(super) slot: Slot<Live<G::Protocol>, Parcel<G::Protocol>>,
-    bytes: KeyBytes,
-    key: Arc<G::Key>,
-    hash: u64,
-    /// Activations in a row that ended before they had handled a message.
-    fruitless: AtomicU32,
-}
+/// A message that was not accepted, and the reason.
+pub(super) type Refused<P> = (SendFault, Parcel<P>);
 
-/// What became of a message for a grain of this node.
-pub(super) enum Accepted<G: GrainSpec> {
-    /// This activation has it, and takes more.
-    By(Arc<Place<G>>, Live<G::Protocol>),
-    /// It waits until the last activation has ended.
-    Waiting,
-    /// Another node owns the grain.
-    Elsewhere(Parcel<G::Protocol>),
-    /// Nobody has it.
-    Refused(SendFault, Parcel<G::Protocol>),
-}
-
-/// The activations of one kind.
-pub(super) struct Host<G: GrainSpec> {
-    router: Arc<Router>,
-    places: DashMap<KeyBytes, Arc<Place<G>>>,
+pub(super) struct Host<G: Grain> {
+    pub(super) router: Router,
+    /// `None` if this node only calls the kind.
+    pub(super) kind: Option<Arc<GrainKind<G>>>,
+    entries: DashMap<KeyBytes, Arc<Entry<G>>>,
     active: AtomicUsize,
-    /// Wakes those who wait until some activation has ended.
-    settled: Notify,
+    changed: Box<[Notify]>,
 }
 
-impl<G: GrainSpec> Host<G> {
-    pub(super) fn new(router: Arc<Router>) -> Self {
+impl<G: Grain> Host<G> {
+    pub(super) fn new(router: Router, kind: Option<GrainKind<G>>) -> Self {
         Self {
             router,
-            places: DashMap::new(),
+            kind: kind.map(Arc::new),
+            entries: DashMap::new(),
             active: AtomicUsize::new(0),
-            settled: Notify::new(),
+            changed: (0..=u8::MAX).map(|_| Notify::new()).collect(),
         }
     }
 
-    /// Hands a message to a grain that this node owns, activating it if need be.
-    pub(super) fn accept(
+    /// Notified when an entry with this hash is removed or has capacity again.
+    #[expect(
+        clippy::indexing_slicing,
+        reason = "there is one for each value of a byte"
+    )]
+    pub(super) fn changed(&self, hash: u64) -> &Notify {
+        &self.changed[usize::from(hash.to_le_bytes()[0])]
+    }
+
+    pub(super) fn find(&self, bytes: &KeyBytes) -> Option<Arc<Entry<G>>> {
+        self.entries.get(bytes).map(|entry| Arc::clone(&entry))
+    }
+
+    pub(super) fn insert(self: &Arc<Self>, bytes: &KeyBytes, key: &G::Key) -> Arc<Entry<G>> {
+        let hash = hash_of(kind_of::<G>().id, bytes.as_slice());
+        let entry = Arc::new(Entry::new(self, key.clone(), hash));
+        Arc::clone(&self.entries.entry(bytes.clone()).or_insert(entry))
+    }
+
+    pub(super) fn forget(&self, entry: &Entry<G>) {
+        self.entries
+            .remove_if(&entry.bytes(), |_, found| std::ptr::eq(&**found, entry));
+    }
+
+    /// Delivers or holds a message. Returns it as `Some` if the entry has been removed.
+    pub(super) fn offer(
         self: &Arc<Self>,
-        bytes: &KeyBytes,
-        key: &G::Key,
-        mut parcel: Parcel<G::Protocol>,
-    ) -> Accepted<G> {
-        loop {
-            let place = self.place(bytes, key);
-            let taken = place
-                .slot
-                .deliver(parcel, limits::GRAIN_WAITING, || self.begin(&place));
-            return match taken {
-                Taken::Delivered(live) => Accepted::By(place, live),
-                Taken::Waiting => Accepted::Waiting,
-                Taken::Removed(again) => {
-                    parcel = again;
-                    continue;
+        entry: &Arc<Entry<G>>,
+        parcel: Parcel<G::Protocol>,
+    ) -> Result<Option<Parcel<G::Protocol>>, Refused<G::Protocol>> {
+        // Remote senders get no backpressure, so they need the larger buffer.
+        let capacity = match parcel {
+            Parcel::Message(_) if !entry.is_moving.load(Ordering::Relaxed) => limits::GRAIN_WAITING,
+            _ => limits::GRAIN_HANDOFF_WAITING,
+        };
+        match entry
+            .slot
+            .deliver(parcel, capacity, || self.activate(entry, None))
+        {
+            Taken::Delivered | Taken::Waiting => Ok(None),
+            Taken::Held => {
+                resolve(&self.router.coordinator, Arc::clone(entry) as _);
+                Ok(None)
+            }
+            Taken::Removed(parcel) => Ok(Some(parcel)),
+            Taken::Refused(fault, parcel) => {
+                if entry.is_removed() {
+                    self.changed(entry.hash).notify_waiters();
                 }
-                Taken::Refused(Fault::Elsewhere, parcel) => Accepted::Elsewhere(parcel),
-                Taken::Refused(Fault::Send(fault), parcel) => Accepted::Refused(fault, parcel),
-                Taken::Full(parcel) => Accepted::Refused(SendFault::MailboxFull, parcel),
-            };
+                Err((fault.into(), parcel))
+            }
+            Taken::Full(parcel) => Err((SendFault::MailboxFull, parcel)),
         }
     }
 
-    /// Ends the activation of a grain, if there is one here.
-    pub(super) fn end(self: &Arc<Self>, bytes: &KeyBytes, how: StopKind) {
-        let live = self.find(bytes).and_then(|place| place.slot.end());
-        if let Some(live) = live {
-            live.end(how);
-        }
-    }
-
-    /// Gives a message to the grain's activation on this node, once that has room. A message that is given back as
-    /// [`SendFault::MailboxFull`] is to be sent anew: the activation is another one by now.
+    /// Waits for capacity. A message returned with [`SendFault::GrainMoving`] must be routed again.
     pub(super) async fn wait(
         &self,
-        bytes: &KeyBytes,
+        entry: &Entry<G>,
         message: G::Protocol,
     ) -> Result<(), Unsent<G::Protocol>> {
-        let fault = SendFault::MailboxFull;
-        let mut settled = pin!(self.settled.notified());
-        // Before the look at the place, so that no end comes in between unnoticed.
-        settled.as_mut().enable();
-        let Some(place) = self.find(bytes) else {
-            return Err(Unsent { fault, message });
-        };
-        if let Some(live) = place.slot.active() {
+        let fault = SendFault::GrainMoving;
+        let mut changed = pin!(self.changed(entry.hash).notified());
+        changed.as_mut().enable();
+        if let Some(live) = entry.slot.active() {
             return match live.actor.deliver_waiting(message).await {
-                Err(unsent) if unsent.fault == SendFault::Stopped => Err(Unsent {
-                    fault,
-                    message: unsent.message,
-                }),
+                Err(unsent) if unsent.fault == SendFault::Stopped => {
+                    Err(Unsent { fault, ..unsent })
+                }
                 done => done,
             };
         }
-        if place.slot.is_holding() && !place.slot.has_room(limits::GRAIN_WAITING) {
-            settled.await;
+        if !entry.slot.has_room(limits::GRAIN_WAITING) {
+            changed.await;
         }
         Err(Unsent { fault, message })
     }
 
-    fn find(&self, bytes: &KeyBytes) -> Option<Arc<Place<G>>> {
-        self.places.get(bytes).map(|place| Arc::clone(&place))
-    }
-
-    fn place(&self, bytes: &KeyBytes, key: &G::Key) -> Arc<Place<G>> {
-        self.find(bytes).unwrap_or_else(|| {
-            let hash = hash_of(kind_of::<G>().id, bytes.as_slice());
-            let place = Place {
-                slot: Slot::new(),
-                bytes: bytes.clone(),
-                key: Arc::new(key.clone()),
-                hash,
-                fruitless: AtomicU32::new(0),
-            };
-            Arc::clone(
-                &self
-                    .places
-                    .entry(bytes.clone())
-                    .or_insert_with(|| Arc::new(place)),
-            )
-        })
-    }
-
-    /// Makes the first activation of a place, and counts it. Before it begins: it may have ended on another worker when
-    /// this one goes on.
-    fn begin(self: &Arc<Self>, place: &Arc<Place<G>>) -> Result<Live<G::Protocol>, Fault> {
+    /// Runs under the slot's lock. A view change locks every slot after it is published, so it
+    /// cannot miss an activation admitted by the previous view.
+    fn activate(
+        &self,
+        entry: &Arc<Entry<G>>,
+        claimed: Option<u64>,
+    ) -> Result<Live<G::Protocol>, Fault> {
+        let generation = self
+            .router
+            .coordinator
+            .admit(entry.kind(), entry.hash, claimed);
+        let generation = generation.ok_or(Fault::Held)?;
+        // Counted first, because the activation can end on another worker before `spawn` returns.
         self.active.fetch_add(1, Ordering::Relaxed);
-        self.activate(place).inspect_err(|_| {
+        let live = self.create(entry).and_then(|grain| {
+            entry.generation.store(generation, Ordering::Relaxed);
+            entry.is_moving.store(false, Ordering::Relaxed);
+            Live::spawn(self.router.system(), grain, Arc::clone(entry) as _)
+        });
+        live.map_err(|fault| {
             self.active.fetch_sub(1, Ordering::Relaxed);
+            self.forget(entry);
+            Fault::Send(fault)
         })
     }
 
-    /// Runs under the place's lock, so that the check of the owner cannot be outrun: whoever publishes another
-    /// owner looks at every place afterwards.
-    fn activate(self: &Arc<Self>, place: &Arc<Place<G>>) -> Result<Live<G::Protocol>, Fault> {
-        let live = if !self.router.owns(place.hash) {
-            Err(Fault::Elsewhere)
-        } else if place.fruitless.load(Ordering::Relaxed) >= limits::GRAIN_ACTIVATION_ATTEMPTS {
+    fn create(&self, entry: &Entry<G>) -> Result<G, SendFault> {
+        let kind = self.kind.as_ref().ok_or(SendFault::NoSuchGrainKind)?;
+        if entry.failed_starts.load(Ordering::Relaxed) >= limits::GRAIN_ACTIVATION_ATTEMPTS {
             let why = "each activation ended before it had handled a message";
-            Err(Fault::Send(SendFault::GrainNotStarted(why.into())))
-        } else {
-            let handoff = SlotHandoff::new(self, place);
-            Live::spawn::<G>(self.router.system(), &place.key, handoff)
-        };
-        live.inspect_err(|_| self.forget(place))
+            return Err(SendFault::GrainNotStarted(why.into()));
+        }
+        let created = catch(|| {
+            let mut grain = (kind.factory)(&entry.key);
+            if let Some(migration) = &kind.migration
+                && let Some(state) = entry.state()
+                && let Some(remote) = self.router.remote()
+            {
+                entry.clear_state();
+                if let Err(error) = remote.within(|| (migration.restore)(&mut grain, &state)) {
+                    migration_failed(entry, &error);
+                }
+            }
+            grain
+        });
+        created.map_err(|payload| {
+            let failure: Failure = Failure::from_panic(payload);
+            SendFault::GrainNotStarted(failure.to_string().into())
+        })
     }
 
-    fn forget(&self, place: &Arc<Place<G>>) {
-        self.places
-            .remove_if(&place.bytes, |_, found| Arc::ptr_eq(found, place));
-    }
-
-    fn close(&self, place: &Place<G>, how: StopKind) {
-        if let Some(live) = place.slot.close() {
-            live.end(how);
+    /// Gives the activation its next batch of waiting messages.
+    pub(super) fn feed(&self, entry: &Arc<Entry<G>>) {
+        if entry
+            .slot
+            .feed(limits::GRAIN_WAITING, |live| mark(entry, live))
+        {
+            self.changed(entry.hash).notify_waiters();
         }
     }
 
-    /// An activation has handled its portion of what waited.
-    pub(super) fn feed(self: &Arc<Self>, place: &Arc<Place<G>>) {
-        let room = limits::GRAIN_WAITING;
-        if place.slot.feed(room, |live| self.mark(place, live)) {
-            self.settled.notify_waiters();
-        }
-    }
-
-    /// Has [`Host::feed`] called when the activation has handled everything that it has by now.
-    fn mark(self: &Arc<Self>, place: &Arc<Place<G>>, live: &Live<G::Protocol>) {
-        // It is given back by an activation that has ended, whose heir knows what to do.
-        drop(live.hand_over(Parcel::Call(More::call(self, place))));
-    }
-
-    /// Refuses what an activation left that failed or was killed, most likely in its start hook: to try again for the
-    /// same messages could go on for ever.
     pub(super) fn refuse_left(
         &self,
-        place: &Place<G>,
+        entry: &Entry<G>,
         fault: &SendFault,
         parcel: Parcel<G::Protocol>,
     ) {
         self.router
-            .refuse::<G>(place.bytes.as_slice(), fault.clone(), parcel);
+            .refuse::<G>(entry.bytes().as_slice(), fault.clone(), parcel);
     }
 
-    /// An activation has ended: makes a new one if messages wait. `fruitless` says that it handled none.
-    pub(super) fn settle(self: &Arc<Self>, place: &Arc<Place<G>>, fruitless: bool) {
-        if fruitless {
-            place.fruitless.fetch_add(1, Ordering::Relaxed);
-        } else {
-            place.fruitless.store(0, Ordering::Relaxed);
+    /// Handles the end of an activation.
+    pub(super) fn ended(&self, entry: &Arc<Entry<G>>) {
+        if !self.advance(entry, None) {
+            resolve(&self.router.coordinator, Arc::clone(entry) as _);
         }
-        let aftermath = place.slot.ended(
-            || self.activate(place),
-            |live| self.mark(place, live),
-            || self.forget(place),
-        );
-        self.settled.notify_waiters();
-        match aftermath {
-            // Counted once, as the one before it was.
-            Aftermath::Activated => return,
-            Aftermath::Removed => {}
-            Aftermath::Stranded(Fault::Send(fault), parcels) => {
-                for parcel in parcels {
-                    self.refuse_left(place, &fault, parcel);
-                }
-            }
-            Aftermath::Stranded(Fault::Elsewhere, parcels) => {
-                debug!(
-                    grain.kind = kind_of::<G>().text,
-                    messages = parcels.len(),
-                    "messages outlived an activation"
-                );
-                for parcel in parcels {
-                    // To encode it runs code of the user, which must not keep the others here.
-                    contain(|| self.router.redirect::<G>(&place.bytes, place.hash, parcel));
-                }
-            }
-        }
-        // At the end: who waits until none is left shuts down what the messages need.
         self.active.fetch_sub(1, Ordering::Relaxed);
     }
 
-    fn all(&self) -> Vec<Arc<Place<G>>> {
-        self.places.iter().map(|place| Arc::clone(&place)).collect()
-    }
-
-    /// Does `each` to every place, giving way to other tasks now and then.
-    async fn for_all(self: Arc<Self>, each: impl Fn(&Arc<Self>, Arc<Place<G>>)) {
-        for (number, place) in self.all().into_iter().enumerate() {
-            if number % BATCH == BATCH - 1 {
-                tokio::task::yield_now().await;
+    /// Activates an inactive entry if messages wait, and removes it otherwise. Returns `false` if
+    /// the messages must be held.
+    pub(super) fn advance(&self, entry: &Arc<Entry<G>>, claimed: Option<u64>) -> bool {
+        // Cleared under the slot's lock, because `spawn` may set it after a short activation has ended.
+        let vacate = || *entry.current().lock() = None;
+        let aftermath = entry.slot.ended(
+            || {
+                vacate();
+                self.activate(entry, claimed)
+            },
+            |live| mark(entry, live),
+            || {
+                vacate();
+                self.forget(entry);
+            },
+        );
+        self.changed(entry.hash).notify_waiters();
+        match aftermath {
+            Aftermath::Activated | Aftermath::Removed => {}
+            Aftermath::Held => return false,
+            Aftermath::Stranded(fault, parcels) => {
+                let fault = fault.into();
+                for parcel in parcels {
+                    self.refuse_left(entry, &fault, parcel);
+                }
             }
-            each(&self, place);
         }
+        true
     }
 
-    fn sweep_one(self: &Arc<Self>, place: Arc<Place<G>>) {
-        let quiet = place.slot.sweep();
-        if quiet == 0 {
-            return;
-        }
-        let Some(live) = place.slot.active() else {
-            return;
-        };
-        if !live.is_idle() {
-            // One that waits for something in the middle of a handler is quiet, but in use.
-            place.slot.touch();
-        } else if quiet >= SWEEPS_PER_IDLE {
-            self.close(&place, StopKind::Drain);
+    /// Finds or creates the entry for a key that another node sent.
+    fn entry_for(self: &Arc<Self>, key: &[u8]) -> Result<Arc<Entry<G>>, KeyError> {
+        let key = KeyBytes::decode::<G::Key>(key)?;
+        let bytes = KeyBytes::of(&key)?;
+        Ok(self
+            .find(&bytes)
+            .unwrap_or_else(|| self.insert(&bytes, &key)))
+    }
+
+    fn all(&self) -> Vec<Arc<Entry<G>>> {
+        self.entries
+            .iter()
+            .map(|entry| Arc::clone(&entry))
+            .collect()
+    }
+}
+
+/// Has [`Host::feed`] called when the activation has handled everything that is now in its mailbox.
+fn mark<G: Grain>(entry: &Arc<Entry<G>>, live: &Live<G::Protocol>) {
+    // This fails only if the activation has ended, and then its successor gets a new marker.
+    drop(live.hand_over(Parcel::Call(FeedMarker::call(entry))));
+}
+
+fn sweep_one<P: Protocol>(slot: &Slot<Live<P>, Parcel<P>>) {
+    let quiet = slot.sweep();
+    if quiet == 0 {
+        return;
+    }
+    let Some(live) = slot.active() else {
+        return;
+    };
+    if !live.is_idle() {
+        // A suspended handler receives no messages, but the grain is in use.
+        slot.touch();
+    } else if quiet >= SWEEPS_PER_IDLE
+        && let Some(live) = slot.close()
+    {
+        live.end(StopKind::Drain);
+    }
+}
+
+impl<G: Grain> Drop for Host<G> {
+    /// Breaks the reference cycles between entries and activations that never ended.
+    fn drop(&mut self) {
+        for entry in self.all() {
+            entry.slot.clear();
+            *entry.current().lock() = None;
         }
     }
 }
 
-impl<G: GrainSpec> AnyHost for Host<G> {
+impl<G: Grain> AnyHost for Host<G> {
     fn name(&self) -> &'static str {
         kind_of::<G>().text
     }
@@ -331,44 +330,58 @@ impl<G: GrainSpec> AnyHost for Host<G> {
     }
 
     fn sweep_interval(&self) -> Duration {
-        (G::IDLE / SWEEPS_PER_IDLE).max(SHORTEST_SWEEP)
+        (G::IDLE_TIMEOUT / SWEEPS_PER_IDLE).max(MIN_SWEEP_INTERVAL)
     }
 
-    fn sweep(self: Arc<Self>) -> Job {
-        Box::pin(self.for_all(|host, place| host.sweep_one(place)))
-    }
-
-    fn move_out(self: Arc<Self>) -> Job {
-        Box::pin(self.for_all(|host, place| {
-            if !host.router.owns(place.hash) {
-                host.close(&place, StopKind::Drain);
+    fn sweep(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            for entry in self.all() {
+                tokio::task::consume_budget().await;
+                sweep_one(&entry.slot);
             }
-        }))
+        })
     }
 
-    fn take(self: Arc<Self>, key: &[u8], call: InboundCall) {
-        let read = KeyBytes::decode::<G::Key>(key).and_then(|key| Ok((KeyBytes::of(&key)?, key)));
-        let (bytes, key) = match read {
-            Ok(read) => read,
-            Err(error) => return self.refuse(key, SendFault::GrainKey(error), call),
-        };
-        match self.accept(&bytes, &key, Parcel::Call(call)) {
-            Accepted::By(..) | Accepted::Waiting => {}
-            Accepted::Elsewhere(parcel) => {
-                let hash = hash_of(kind_of::<G>().id, bytes.as_slice());
-                self.router.redirect::<G>(&bytes, hash, parcel);
-            }
-            Accepted::Refused(fault, parcel) => {
-                self.router.refuse::<G>(bytes.as_slice(), fault, parcel);
+    fn entries(&self) -> Vec<Arc<dyn AnyEntry>> {
+        let mut entries: Vec<Arc<dyn AnyEntry>> = Vec::new();
+        for entry in self.all() {
+            entries.push(entry);
+        }
+        entries
+    }
+
+    fn entry(&self, key: &[u8]) -> Option<Arc<dyn AnyEntry>> {
+        let key = KeyBytes::decode::<G::Key>(key).ok()?;
+        Some(self.find(&KeyBytes::of(&key).ok()?)?)
+    }
+
+    fn receive(self: Arc<Self>, key: &[u8], call: InboundCall) {
+        let mut next = Some(Parcel::Call(call));
+        while let Some(parcel) = next.take() {
+            let offered = match self.entry_for(key) {
+                Ok(entry) => self.offer(&entry, parcel),
+                Err(error) => Err((SendFault::GrainKey(error), parcel)),
+            };
+            match offered {
+                Ok(returned) => next = returned,
+                Err((fault, parcel)) => self.router.refuse::<G>(key, fault, parcel),
             }
         }
     }
 
-    fn refuse(&self, key: &[u8], fault: SendFault, call: InboundCall) {
-        self.router.refuse::<G>(key, fault, Parcel::Call(call));
-    }
-
-    fn as_any(self: Arc<Self>) -> Arc<dyn Any + Send + Sync> {
-        self
+    fn receive_state(self: Arc<Self>, key: &[u8], state: Bytes) {
+        while let Ok(entry) = self.entry_for(key) {
+            // After a partition, the grain can be active on both nodes. The owner's state wins.
+            if entry.activation().is_some() {
+                if !entry.is_stale() {
+                    return;
+                }
+                entry.stop(StopKind::Kill);
+            }
+            entry.set_state(state.clone());
+            if !matches!(self.offer(&entry, Parcel::Activate), Ok(Some(_))) {
+                return;
+            }
+        }
     }
 }

@@ -6,7 +6,7 @@ use std::str;
 use crate::actor::refs::address::Address;
 use crate::actor::remoting::loopback;
 use crate::grain::GrainExt;
-use crate::grain::spec::{GrainSpec, kind_of};
+use crate::grain::spec::{Grain, kind_of};
 use crate::remote::{reference_system, write_reference};
 use crate::wire::{CodecError, KeyBytes, MessageCodec};
 
@@ -14,7 +14,7 @@ use crate::wire::{CodecError, KeyBytes, MessageCodec};
 #[derive(Debug)]
 pub struct GrainReference<G>(PhantomData<fn() -> G>);
 
-impl<G: GrainSpec> MessageCodec<G::Ref> for GrainReference<G> {
+impl<G: Grain> MessageCodec<G::Ref> for GrainReference<G> {
     const NAME: &'static str = "grain";
 
     fn encode(reference: &G::Ref, out: &mut Vec<u8>) -> Result<(), CodecError> {

@@ -1,19 +1,23 @@
 //! Where messages for grains go that this node does not take itself: to their owners, or back.
 
+use std::sync::Arc;
+
 use tracing::debug;
 
+use crate::actor::call::message_context::uncarry;
 use crate::actor::protocol::facet::method_name;
 use crate::actor::reply::unhandled_since;
 use crate::actor::{
-    ActorPath, AskFault, DeadLetter, DeadLetterReason, InboundCall, Protocol, SendFault, Unsent,
-    WireProtocol,
+    ActorPath, AskFault, DeadLetter, DeadLetterReason, InboundCall, Protocol, SendFault, StopKind,
+    Unsent, WireProtocol,
 };
 use crate::base::limits;
 use crate::base::panic::contain;
-use crate::cluster::Cluster;
 use crate::grain::activation::Parcel;
-use crate::grain::spec::{GrainSpec, Shown, kind_of};
-use crate::remote::{NodeId, Target, unread_path};
+use crate::grain::handoff::Coordinator;
+use crate::grain::proto::Request;
+use crate::grain::spec::{Grain, kind_of, path_of_key};
+use crate::remote::{NodeId, Remote, Target, hash_of, unread_path};
 use crate::system::ActorSystem;
 use crate::wire::{KeyBytes, MethodId};
 
@@ -21,32 +25,39 @@ use crate::wire::{KeyBytes, MethodId};
 const UNKNOWN_METHOD: &str = "<remote>";
 
 /// The way from this node to the owners of grains.
+#[derive(Clone)]
 pub(super) struct Router {
-    cluster: Cluster,
+    pub(super) coordinator: Arc<Coordinator>,
 }
 
 impl Router {
-    pub(super) fn new(cluster: Cluster) -> Self {
-        Self { cluster }
-    }
-
-    pub(super) fn cluster(&self) -> &Cluster {
-        &self.cluster
-    }
-
     pub(super) fn system(&self) -> &ActorSystem {
-        self.cluster.system()
+        self.coordinator.cluster.system()
     }
 
-    /// The owner of a hash, and the version of the view that says so.
-    pub(super) fn owner(&self, hash: u64) -> (NodeId, u64) {
-        let snapshot = self.cluster.snapshot();
-        (snapshot.placement.owner(hash), snapshot.version)
+    pub(super) fn remote(&self) -> Option<&Remote> {
+        self.coordinator.cluster.remote()
     }
 
-    /// Whether this node owns a hash.
-    pub(super) fn owns(&self, hash: u64) -> bool {
-        self.owner(hash).0 == self.cluster.local_node()
+    pub(super) fn owner(&self, kind: u64, hash: u64) -> Option<NodeId> {
+        self.coordinator.view().layout.owner(kind, hash)
+    }
+
+    /// Deactivates a grain on another node. Like a tell, the request is sent at most once.
+    pub(super) fn stop(&self, kind: u64, key: &[u8], how: StopKind) {
+        let guess = || self.coordinator.cluster.owner(kind, key);
+        let known = self
+            .owner(kind, hash_of(kind, key))
+            .filter(|_| self.coordinator.view().is_joined);
+        let owner = known.unwrap_or_else(guess);
+        if let Some(remote) = self.remote().filter(|_| owner != self.coordinator.me) {
+            let request = Request::Stop {
+                kind,
+                key: key.to_vec(),
+                how: how.code(),
+            };
+            drop(remote.grain_control(owner, Some((kind, key)), &request.encode()));
+        }
     }
 
     /// Sends a message to the node that owns its grain.
@@ -57,25 +68,8 @@ impl Router {
         key: &KeyBytes,
         message: P,
     ) -> Result<(), Unsent<P>> {
-        match self.cluster.remote() {
+        match self.remote() {
             Some(remote) => remote.send(owner.addr, grain(kind, key), message),
-            None => Err(no_remoting(message)),
-        }
-    }
-
-    /// [`Router::send`], once there is room in the queue to that node.
-    pub(super) async fn send_waiting<P: WireProtocol>(
-        &self,
-        owner: NodeId,
-        kind: u64,
-        key: &KeyBytes,
-        message: P,
-    ) -> Result<(), Unsent<P>> {
-        match self.cluster.remote() {
-            Some(remote) => {
-                let target = grain(kind, key);
-                remote.send_waiting(owner.addr, target, message).await
-            }
             None => Err(no_remoting(message)),
         }
     }
@@ -91,7 +85,7 @@ impl Router {
         key: &[u8],
         call: InboundCall,
     ) -> Result<(), (SendFault, InboundCall)> {
-        match self.cluster.remote() {
+        match self.remote() {
             Some(remote) if call.hops < limits::GRAIN_HOPS => {
                 remote.forward(owner.addr, kind, key, call)
             }
@@ -99,33 +93,35 @@ impl Router {
         }
     }
 
-    /// Takes a message that found no activation here to the owner of its grain, if that is another node.
-    pub(super) fn redirect<G: GrainSpec>(
+    /// Sends a held message to its grain's owner. Returns it if the queue to that node is full.
+    pub(super) fn redirect<G: Grain>(
         &self,
+        owner: NodeId,
         key: &KeyBytes,
-        hash: u64,
         parcel: Parcel<G::Protocol>,
-    ) {
-        let (owner, _) = self.owner(hash);
-        if owner == self.cluster.local_node() {
-            return self.refuse::<G>(key.as_slice(), SendFault::GrainMoving, parcel);
-        }
+    ) -> Option<Parcel<G::Protocol>> {
         let kind = kind_of::<G>().id;
-        let sent = match parcel {
-            Parcel::Call(call) => self
-                .forward(owner, kind, key.as_slice(), call)
-                .map_err(|(fault, call)| (fault, Parcel::Call(call))),
-            Parcel::Message(message) => self
-                .send(owner, kind, key, message)
-                .map_err(|Unsent { fault, message }| (fault, Parcel::Message(message))),
+        let (fault, parcel) = match parcel {
+            Parcel::Activate => return None,
+            Parcel::Call(call) => {
+                let (fault, call) = self.forward(owner, kind, key.as_slice(), call).err()?;
+                (fault, Parcel::Call(call))
+            }
+            Parcel::Message(message) if message.is_refused() => return None,
+            Parcel::Message(message) => {
+                let unsent = self.send(owner, kind, key, uncarry(message)).err()?;
+                (unsent.fault, Parcel::Message(unsent.message))
+            }
         };
-        if let Err((fault, parcel)) = sent {
-            self.refuse::<G>(key.as_slice(), fault, parcel);
+        if fault == SendFault::Backpressure {
+            return Some(parcel);
         }
+        self.refuse::<G>(key.as_slice(), fault, parcel);
+        None
     }
 
     /// Tells the asker that a message was not taken; one that nobody asked for becomes a dead letter.
-    pub(super) fn refuse<G: GrainSpec>(
+    pub(super) fn refuse<G: Grain>(
         &self,
         key: &[u8],
         fault: SendFault,
@@ -133,6 +129,7 @@ impl Router {
     ) {
         debug!(grain.kind = kind_of::<G>().text, fault = %fault, "a message for a grain was not taken");
         match parcel {
+            Parcel::Activate => {}
             Parcel::Call(call) => refuse_call(self.system(), call, fault, |method| {
                 let method = method_name::<G::Protocol>(method);
                 (path_of::<G>(key), method.unwrap_or(UNKNOWN_METHOD))
@@ -208,9 +205,9 @@ fn no_remoting<P>(message: P) -> Unsent<P> {
 }
 
 /// Where people find a grain.
-pub(super) fn path_of<G: GrainSpec>(key: &[u8]) -> ActorPath {
+fn path_of<G: Grain>(key: &[u8]) -> ActorPath {
     match KeyBytes::decode::<G::Key>(key) {
-        Ok(key) => ActorPath::new(format!("/grain/{}/{}", kind_of::<G>().text, Shown(&key))),
+        Ok(key) => path_of_key::<G>(&key),
         Err(_) => unread_path(&kind_of::<G>().text, key),
     }
 }

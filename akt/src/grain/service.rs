@@ -1,363 +1,240 @@
-//! [`Grains`]: the service of a node that runs its share of the grains.
+//! The grain service of a node: its hosts, background tasks and shutdown hooks.
 
+use std::any::{Any, TypeId};
 use std::collections::BTreeMap;
-use std::fmt;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use arc_swap::ArcSwapOption;
-use thiserror::Error;
-use tracing::warn;
+use dashmap::DashMap;
 
-use crate::actor::{ActorRef, Ctx, InboundCall, SendFault, TypedRef, WireNameTaken};
+use crate::actor::{InboundCall, SendFault};
 use crate::base::{limits, time};
 use crate::cluster::Cluster;
-use crate::dispatch::task;
+use crate::dispatch::task::{self, TaskHandle};
+use crate::grain::handoff::{self, AnyEntry, Coordinator};
 use crate::grain::host::{AnyHost, Host};
 use crate::grain::router::{Router, refuse_stranger};
-use crate::grain::spec::{GrainSpec, kind_of};
-use crate::grain::target::GrainTarget;
-use crate::remote::{InboundGrain, NodeId, Remote, hash_of};
-use crate::system::{ActorSystem, Phase, SystemExt};
+use crate::grain::spec::{Grain, kind_of};
+use crate::remote::{InboundGrain, NodeId, hash_of};
+use crate::system::{ActorSystem, Phase};
 
-/// The grains of this node. A cheap handle; clones mean the same service, which runs as long as its system.
-#[derive(Clone)]
-pub struct Grains {
-    service: Arc<Service>,
-}
+pub(super) type NewHost = Box<dyn FnOnce(Router) -> Arc<dyn AnyHost> + Send + Sync>;
 
-impl Grains {
-    /// Settings for a grain service on this member of `cluster`.
-    pub fn builder(cluster: &Cluster) -> GrainsBuilder {
-        GrainsBuilder {
-            cluster: cluster.clone(),
-            kinds: Vec::new(),
-        }
-    }
-
-    /// How many activations of each kind live on this node now, by the name of the kind. Kinds that this node
-    /// can run but of which nothing is active are there with 0.
-    #[must_use]
-    pub fn count_by_kind(&self) -> BTreeMap<&'static str, usize> {
-        self.service
-            .hosts
-            .values()
-            .map(|host| (host.name(), host.active()))
-            .collect()
-    }
-
-    /// How many activations live on this node now.
-    #[must_use]
-    pub fn count(&self) -> usize {
-        self.service.hosts.values().map(|host| host.active()).sum()
-    }
-
-    /// The cluster that the grains are placed over.
-    #[must_use]
-    pub fn cluster(&self) -> &Cluster {
-        self.service.router.cluster()
-    }
-
-    /// Waits until nothing is active on this node: after [`Cluster::leave`], until everything has moved away.
-    ///
-    /// Returns how many activations are left, 0 unless `within` came first. Something may become active again at
-    /// any time while the node is a member.
-    ///
-    /// # Cancellation
-    /// Dropping the future has no effect.
-    pub async fn drained(&self, within: Duration) -> usize {
-        let empty = async {
-            while self.count() > 0 {
-                time::sleep(DRAIN_LOOK).await;
-            }
-        };
-        // What is left is counted below, whether or not the time was enough.
-        let _ = time::within(within, empty).await;
-        self.count()
-    }
-
-    /// The service of a system, if one was started.
-    pub(super) fn of(system: &ActorSystem) -> Option<Arc<Service>> {
-        system.extension::<Registered>()?.service.load_full()
-    }
-}
-
-/// How often a node that drains looks whether it is empty.
-const DRAIN_LOOK: Duration = Duration::from_millis(5);
-
-/// What the system keeps: emptied when it closes, so that service and system do not keep each other for ever.
-struct Registered {
-    service: ArcSwapOption<Service>,
-}
-
-/// Empties it when it is dropped. That is what the hook of the shutdown does, and what becomes of a hook that is never run.
-struct Closing(Arc<Registered>);
-
-impl Drop for Closing {
-    fn drop(&mut self) {
-        self.0.service.store(None);
-    }
-}
-
-impl fmt::Debug for Grains {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Grains")
-            .field("counts", &self.count_by_kind())
-            .finish_non_exhaustive()
-    }
-}
-
-/// Settings for a grain service; made by [`Grains::builder`].
-#[must_use]
-pub struct GrainsBuilder {
-    cluster: Cluster,
-    kinds: Vec<Kind>,
-}
-
-struct Kind {
-    id: u64,
-    name: &'static str,
-    host: fn(Arc<Router>) -> Arc<dyn AnyHost>,
-    announce: fn(&Remote),
-    declare: fn(&ActorSystem) -> Result<(), Box<WireNameTaken>>,
-}
-
-impl GrainsBuilder {
-    /// Lets this node run grains of this kind. Placement counts on every member to run every kind that is
-    /// called: a call for a grain whose owner does not run its kind fails with
-    /// [`SendFault::NoSuchGrainKind`].
-    ///
-    /// Of a grain with type parameters each concrete type is a kind: `.register::<Shelf<u8>>().register::<Shelf<String>>()`.
-    pub fn register<G: GrainSpec>(mut self) -> Self {
-        let host = |router| -> Arc<dyn AnyHost> { Arc::new(Host::<G>::new(router)) };
-        self.kinds.push(Kind {
-            id: kind_of::<G>().id,
-            name: kind_of::<G>().text,
-            host,
-            announce: Remote::serve::<G::Protocol>,
-            declare: ActorSystem::declare::<G>,
-        });
-        self
-    }
-
-    /// Starts the service. From now on calls for grains that this node owns are taken.
-    ///
-    /// # Errors
-    /// [`GrainsError`] when a kind is registered twice or has the [name between nodes](WireNameTaken) of another type, or
-    /// the system already runs a grain service.
-    pub fn start(self) -> Result<Grains, GrainsError> {
-        let system = self.cluster.system().clone();
-        let router = Arc::new(Router::new(self.cluster));
-        let announce: Vec<_> = self.kinds.iter().map(|kind| kind.announce).collect();
-        let mut hosts = BTreeMap::new();
-        for kind in self.kinds {
-            (kind.declare)(&system)?;
-            if hosts
-                .insert(kind.id, (kind.host)(Arc::clone(&router)))
-                .is_some()
-            {
-                return Err(GrainsError::DuplicateKind { name: kind.name });
-            }
-        }
-        let grains = Grains {
-            service: Arc::new(Service { router, hosts }),
-        };
-        if Grains::of(&system).is_some() {
-            return Err(GrainsError::AlreadyRunning);
-        }
-        let registered = Arc::new(Registered {
-            service: ArcSwapOption::new(Some(Arc::clone(&grains.service))),
-        });
-        let closing = Closing(Arc::clone(&registered));
-        system.insert_extension(registered);
-        if let Some(remote) = grains.cluster().remote() {
-            remote.set_grain_handler(Arc::new(Door {
-                service: Arc::downgrade(&grains.service),
-                system: system.clone(),
-            }));
-            announce.iter().for_each(|announce| announce(remote));
-        }
-        let leaving = Arc::downgrade(&grains.service);
-        let left = system.on_shutdown_of_part(Phase::LEAVE, "grains", move || leave(leaving));
-        if let Err(error) = left {
-            warn!(%error, "the system ends, and the grains of this node do not move away before");
-        }
-        // If the system is past that phase, this is dropped at once.
-        let closing = move || async move { drop(closing) };
-        drop(system.on_shutdown_of_part(Phase::CLOSE, "grains", closing));
-        // On the system's own runtime: whoever starts this may be on one that ends before.
-        let follows = follow_membership(Arc::downgrade(&grains.service));
-        task::spawn_on(system.runtime(), follows);
-        for host in grains.service.hosts.values() {
-            task::spawn_on(system.runtime(), sweep(Arc::downgrade(host)));
-        }
-        Ok(grains)
-    }
-}
-
-impl fmt::Debug for GrainsBuilder {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let kinds: Vec<_> = self.kinds.iter().map(|kind| kind.name).collect();
-        f.debug_struct("GrainsBuilder")
-            .field("kinds", &kinds)
-            .finish_non_exhaustive()
-    }
-}
-
-/// Why a grain service did not start.
-#[derive(Debug, Clone, PartialEq, Eq, Error)]
-#[non_exhaustive]
-pub enum GrainsError {
-    /// A kind was registered twice.
-    #[error("the grain kind `{name}` is registered twice; register each kind once")]
-    DuplicateKind {
-        /// The name.
-        name: &'static str,
-    },
-    /// Other nodes could not tell two kinds apart, or a kind from an actor of this system.
-    #[error(transparent)]
-    WireNameTaken(#[from] Box<WireNameTaken>),
-    /// The system runs a grain service already.
-    #[error("the system runs a grain service already; register all kinds with that one")]
-    AlreadyRunning,
-}
-
-/// Calls grains by their keys.
-pub trait GrainExt {
-    /// The grain of kind `G` with this key, wherever it lives.
-    ///
-    /// Costs no I/O and never fails: the first message finds the owner and activates the grain there if need be.
-    /// What goes wrong shows in the call: [`SendFault::NoGrains`] when this system, or the owner, runs no grain service,
-    /// [`SendFault::NoSuchGrainKind`] when the owner does not run this kind, [`SendFault::GrainNotStarted`] when the
-    /// start hook of the grain failed.
-    ///
-    /// Keep the reference for further calls: it remembers the way. One caller's messages reach one activation in
-    /// the order they were sent. Stopping the reference ends the activation if it is on this node; the next
-    /// message makes a new one.
-    fn grain<G: GrainSpec>(&self, key: G::Key) -> G::Ref;
-}
-
-impl GrainExt for ActorSystem {
-    fn grain<G: GrainSpec>(&self, key: G::Key) -> G::Ref {
-        let target = Arc::new(GrainTarget::<G>::new(self.clone(), key));
-        TypedRef::from_actor_ref(ActorRef::from_target(target))
-    }
-}
-
-impl<A> GrainExt for Ctx<A> {
-    fn grain<G: GrainSpec>(&self, key: G::Key) -> G::Ref {
-        self.system().grain::<G>(key)
-    }
-}
-
-/// What a node needs to run grains.
 pub(super) struct Service {
-    router: Arc<Router>,
-    hosts: BTreeMap<u64, Arc<dyn AnyHost>>,
+    router: Router,
+    pub(super) hosts: BTreeMap<u64, Arc<dyn AnyHost>>,
+    /// Hosts of the kinds that this node only calls. They hold calls and never activate.
+    called: DashMap<TypeId, Arc<dyn Any + Send + Sync>>,
+}
+
+/// The system extension through which references find the service.
+struct Registered(ArcSwapOption<Service>);
+
+/// Stops the service when dropped, which also happens to a shutdown hook that never runs.
+struct Running {
+    registered: Arc<Registered>,
+    _tasks: Vec<TaskHandle>,
+}
+
+impl Drop for Running {
+    fn drop(&mut self) {
+        if let Some(service) = self.registered.0.swap(None) {
+            service.coordinator().close();
+        }
+    }
+}
+
+/// Returns the host of a kind, or `None` if the system has no grain service.
+pub(super) fn host_of<G: Grain>(system: &ActorSystem) -> Option<Arc<Host<G>>> {
+    let service = system.extension::<Registered>()?.0.load();
+    let service = service.as_ref()?;
+    if let Some(host) = service.any_host(kind_of::<G>().id)
+        && let Ok(host) = (host as Arc<dyn Any + Send + Sync>).downcast()
+    {
+        return Some(host);
+    }
+    let new = |router| Arc::new(Host::<G>::new(router, None)) as _;
+    service.called_host(TypeId::of::<G>(), new).downcast().ok()
 }
 
 impl Service {
-    pub(super) fn router(&self) -> &Router {
-        &self.router
+    pub(super) fn is_running(system: &ActorSystem) -> bool {
+        system
+            .extension::<Registered>()
+            .is_some_and(|service| service.0.load().is_some())
     }
 
-    pub(super) fn host<G: GrainSpec>(&self) -> Option<Arc<Host<G>>> {
-        Arc::clone(self.hosts.get(&kind_of::<G>().id)?)
-            .as_any()
-            .downcast()
-            .ok()
+    pub(super) fn start(cluster: &Cluster, hosts: BTreeMap<u64, NewHost>) -> Arc<Self> {
+        let system = cluster.system();
+        let kinds = hosts.keys().copied().collect();
+        let router = Router {
+            coordinator: Arc::new(Coordinator::new(cluster.clone(), kinds)),
+        };
+        let hosts = hosts
+            .into_iter()
+            .map(|(kind, new)| (kind, new(router.clone())));
+        let service = Arc::new(Self {
+            hosts: hosts.collect(),
+            router,
+            called: DashMap::new(),
+        });
+        let registered = Arc::new(Registered(ArcSwapOption::new(Some(Arc::clone(&service)))));
+        system.insert_extension(Arc::clone(&registered));
+
+        // The caller's runtime may shut down before the system's.
+        let runtime = system.runtime();
+        let sweeps = service.hosts.values().map(|host| sweep(Arc::clone(host)));
+        let mut tasks: Vec<_> = sweeps.map(|sweep| task::spawn_on(runtime, sweep)).collect();
+        if let Some(remote) = cluster.remote() {
+            let weak = || Arc::downgrade(&service);
+            remote.set_grain_handler(Arc::new(Inbound {
+                service: weak(),
+                system: system.clone(),
+            }));
+            tasks.push(task::spawn_on(
+                runtime,
+                handoff::monitor(Arc::clone(&service)),
+            ));
+            tasks.push(task::spawn_on(
+                runtime,
+                handoff::run_rounds(Arc::clone(&service)),
+            ));
+            let (draining, leaving) = (weak(), weak());
+            cluster.before_leave(Box::pin(async move {
+                if let Some(service) = draining.upgrade() {
+                    handoff::drain(&service).await;
+                }
+            }));
+            if let Err(error) =
+                system.on_shutdown_of_part(Phase::LEAVE, "grains", || leave(leaving))
+            {
+                tracing::warn!(%error, "grain service started during shutdown; no handoff will run");
+            }
+        }
+        let running = Running {
+            registered,
+            _tasks: tasks.iter().map(TaskHandle::new).collect(),
+        };
+        drop(system.on_shutdown_of_part(Phase::CLOSE, "grains", || async move { drop(running) }));
+        service
+    }
+
+    pub(super) fn coordinator(&self) -> &Coordinator {
+        &self.router.coordinator
+    }
+
+    pub(super) fn kinds(&self) -> Vec<u64> {
+        self.hosts.keys().copied().collect()
+    }
+
+    pub(super) fn any_host(&self, kind: u64) -> Option<Arc<dyn AnyHost>> {
+        self.hosts.get(&kind).cloned()
+    }
+
+    pub(super) fn entry(&self, kind: u64, key: &[u8]) -> Option<Arc<dyn AnyEntry>> {
+        self.hosts.get(&kind)?.entry(key)
+    }
+
+    pub(super) fn entries(&self) -> std::vec::IntoIter<Arc<dyn AnyEntry>> {
+        let entries: Vec<_> = self
+            .hosts
+            .values()
+            .flat_map(|host| host.entries())
+            .collect();
+        entries.into_iter()
+    }
+
+    fn called_host(
+        &self,
+        id: TypeId,
+        new: fn(Router) -> Arc<dyn Any + Send + Sync>,
+    ) -> Arc<dyn Any + Send + Sync> {
+        if let Some(host) = self.called.get(&id) {
+            return Arc::clone(&host);
+        }
+        Arc::clone(
+            &self
+                .called
+                .entry(id)
+                .or_insert_with(|| new(self.router.clone())),
+        )
+    }
+
+    fn call(&self, from: NodeId, kind: u64, key: &[u8], call: InboundCall) {
+        let coordinator = self.coordinator();
+        let host = self.any_host(kind);
+        if let Some(host) = &host
+            && from != coordinator.me
+        {
+            return Arc::clone(host).receive(key, call);
+        }
+        // A local call through a protocol reference, or a call for a kind that is not hosted here.
+        let view = coordinator.view();
+        let known = view
+            .layout
+            .owner(kind, hash_of(kind, key))
+            .filter(|_| view.is_joined);
+        let is_elsewhere = known.is_some_and(|owner| owner != coordinator.me);
+        if let Some(host) = host.filter(|host| !is_elsewhere || host.entry(key).is_some()) {
+            return host.receive(key, call);
+        }
+        let owner = known.unwrap_or_else(|| coordinator.cluster.owner(kind, key));
+        let sent = if owner == coordinator.me {
+            Err((SendFault::NoSuchGrainKind, call))
+        } else if let Some(remote) = self.router.remote().filter(|_| from == coordinator.me) {
+            remote.send_serialized(owner.addr, kind, key, call)
+        } else {
+            self.router.forward(owner, kind, key, call)
+        };
+        if let Err((fault, call)) = sent {
+            refuse_stranger(self.router.system(), kind, key, fault, call);
+        }
     }
 }
 
-/// Where calls from other nodes come in. Weak, since remoting lives longer than the service.
-struct Door {
+/// Receives calls from remoting, which outlives the service.
+struct Inbound {
     service: Weak<Service>,
     system: ActorSystem,
 }
 
-impl InboundGrain for Door {
-    fn call(&self, _from: NodeId, kind: u64, key: &[u8], call: InboundCall) {
+impl InboundGrain for Inbound {
+    fn call(&self, from: NodeId, kind: u64, key: &[u8], call: InboundCall) {
         match self.service.upgrade() {
-            Some(service) => service.call(kind, key, call),
+            Some(service) => service.call(from, kind, key, call),
             None => refuse_stranger(&self.system, kind, key, SendFault::NoGrains, call),
         }
     }
-}
 
-impl Service {
-    fn call(&self, kind: u64, key: &[u8], call: InboundCall) {
-        let host = self.hosts.get(&kind);
-        let (owner, _) = self.router.owner(hash_of(kind, key));
-        let taken = if owner != self.router.cluster().local_node() {
-            self.router.forward(owner, kind, key, call)
-        } else if let Some(host) = host {
-            return Arc::clone(host).take(key, call);
-        } else {
-            Err((SendFault::NoSuchGrainKind, call))
-        };
-        match (taken, host) {
-            (Ok(()), _) => {}
-            (Err((fault, call)), Some(host)) => host.refuse(key, fault, call),
-            (Err((fault, call)), None) => {
-                refuse_stranger(self.router.system(), kind, key, fault, call);
-            }
+    fn control(&self, from: NodeId, call: InboundCall) {
+        match self.service.upgrade() {
+            Some(service) => handoff::serve(service, from, call),
+            None => call.refuse(SendFault::NoGrains.into()),
         }
     }
 }
 
-/// Leaves the cluster while messaging works, so that the grains move without a failed call.
+/// Leaves the cluster. With a legacy member, grains move only after that, so it also waits for them.
 async fn leave(service: Weak<Service>) {
     let Some(service) = service.upgrade() else {
         return;
     };
-    let grains = Grains { service };
-    if grains.cluster().remote().is_none() {
-        return;
-    }
-    grains.cluster().leave().await;
-    let nobody = async {
-        // A node that leaves as the last one has nobody to move its grains to; they stop with its other actors.
-        while !grains.cluster().members().is_empty() {
-            time::sleep(DRAIN_LOOK).await;
+    let coordinator = service.coordinator();
+    coordinator.cluster.leave().await;
+    let moved = async {
+        while coordinator.view().layout.is_legacy() && service.entries().len() > 0 {
+            time::sleep(Duration::from_millis(5)).await;
         }
     };
-    let left = tokio::select! {
-        left = grains.drained(limits::GRAIN_DRAIN) => left,
-        () = nobody => 0,
-    };
-    if left > 0 {
-        warn!(
-            activations = left,
-            "grains were still active when the node had to stop"
-        );
+    if time::within(limits::GRAIN_DRAIN, moved).await.is_none() {
+        tracing::warn!("grain drain timed out");
     }
 }
 
-/// Ends, after every change of the members, what other nodes own now.
-async fn follow_membership(service: Weak<Service>) {
-    let Some(mut changes) = service
-        .upgrade()
-        .map(|service| service.router.cluster().changes())
-    else {
-        return;
-    };
-    while changes.changed().await.is_ok() {
-        let Some(service) = service.upgrade() else {
-            return;
-        };
-        for host in service.hosts.values() {
-            Arc::clone(host).move_out().await;
-        }
-    }
-}
-
-async fn sweep(host: Weak<dyn AnyHost>) {
-    let Some(interval) = host.upgrade().map(|host| host.sweep_interval()) else {
-        return;
-    };
+async fn sweep(host: Arc<dyn AnyHost>) {
     loop {
-        time::sleep(interval).await;
-        let Some(host) = host.upgrade() else { return };
+        time::sleep(host.sweep_interval()).await;
         host.sweep().await;
     }
 }

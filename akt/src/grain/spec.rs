@@ -3,14 +3,14 @@
 use std::fmt;
 use std::time::Duration;
 
-use crate::actor::{Actor, ActorSpec, Ctx, WireName, WireProtocol};
+use crate::actor::{Actor, ActorPath, ActorSpec, Ctx, WireName, WireProtocol};
 use crate::wire::GrainKey;
 
 /// What `#[grain]` says about a struct, beyond what makes it an actor.
 #[diagnostic::on_unimplemented(
-    message = "`{Self}` is no grain",
-    label = "not declared as a grain",
-    note = "put `#[grain(key = …)]` on the struct and `#[handlers]` on its `impl` block"
+    message = "`{Self}` is not a grain that is created by `Default`",
+    label = "not a grain, or declared with `factory`",
+    note = "put `#[grain(key = …)]` on the struct, or register a `factory` grain with `grain_with` or `register_with`"
 )]
 pub trait GrainSpec: Actor<Protocol: WireProtocol> + GrainState {
     /// What tells one grain of this kind from another.
@@ -23,7 +23,7 @@ pub trait GrainSpec: Actor<Protocol: WireProtocol> + GrainState {
 #[diagnostic::on_unimplemented(
     message = "a grain begins with `Default::default()`, and `{Self}` is not `Default`",
     label = "needs `#[derive(Default)]`",
-    note = "load what the grain knows in its `#[on(start)]` hook; `ctx.key()` says which grain it is"
+    note = "to create it with a closure instead, add `factory` to `#[grain(…)]` and register it with `grain_with`"
 )]
 pub trait GrainState {
     /// The state before the start hook. It is made while calls of the same grain wait for it, so it must not wait itself,
@@ -36,6 +36,26 @@ impl<T: Default> GrainState for T {
     fn fresh() -> Self {
         Self::default()
     }
+}
+
+/// Implemented by every `#[grain]`, including those declared with `factory`, which need not be
+/// `Default`.
+#[diagnostic::on_unimplemented(
+    message = "`{Self}` is not a grain",
+    label = "not declared as a grain",
+    note = "put `#[grain(key = …)]` on the struct and `#[handlers]` on its `impl` block"
+)]
+pub trait Grain: Actor<Protocol: WireProtocol> {
+    /// Identifies one grain of this kind.
+    type Key: GrainKey;
+    /// How long an activation may be idle before it is passivated.
+    const IDLE_TIMEOUT: Duration;
+}
+
+#[diagnostic::do_not_recommend]
+impl<G: GrainSpec> Grain for G {
+    type Key = <G as GrainSpec>::Key;
+    const IDLE_TIMEOUT: Duration = G::IDLE;
 }
 
 /// An actor that has a key of type `K`, as each grain has.
@@ -55,7 +75,7 @@ pub trait Keyed<K> {
 }
 
 #[diagnostic::do_not_recommend]
-impl<G: GrainSpec> Keyed<G::Key> for G {
+impl<G: Grain> Keyed<G::Key> for G {
     fn key_of(ctx: &Ctx<Self>) -> Option<&G::Key> {
         ctx.identity()
     }
@@ -86,12 +106,16 @@ impl<A: ActorSpec> Ctx<A> {
 }
 
 /// What grains of a kind are called between nodes.
-pub(super) fn kind_of<G: GrainSpec>() -> WireName {
+pub(super) fn kind_of<G: Grain>() -> WireName {
     <G::Protocol as WireProtocol>::name()
 }
 
+pub(super) fn path_of_key<G: Grain>(key: &G::Key) -> ActorPath {
+    ActorPath::new(format!("/grain/{}/{}", kind_of::<G>().text, Shown(key)))
+}
+
 /// A key as people read it.
-pub(super) struct Shown<'a, K>(pub(super) &'a K);
+struct Shown<'a, K>(&'a K);
 
 impl<K: GrainKey> fmt::Display for Shown<'_, K> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -1,192 +1,188 @@
-//! What is behind a grain's reference: finds the owner for every message, and the way there that is warm.
+//! The target of a grain reference, which routes each message.
+//!
+//! If the grain has an entry on this node, the message goes there even when another node owns the
+//! grain, so that it cannot overtake earlier ones.
 
 use std::any::Any;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 
-use arc_swap::ArcSwap;
-
+use crate::actor::call::message_context::carry;
 use crate::actor::refs::address::Address;
-use crate::actor::{ActorPath, RefTarget, SendFault, StopKind, Unsent, Waiting};
-use crate::grain::activation::{Live, Parcel};
-use crate::grain::host::{Accepted, Place};
-use crate::grain::router::path_of;
-use crate::grain::service::{Grains, Service};
-use crate::grain::spec::{GrainSpec, Shown, kind_of};
+use crate::actor::refs::target::Activations;
+use crate::actor::{ActorPath, AnyRef, RefTarget, SendFault, StopKind, Unsent, Waiting};
+use crate::grain::activation::Parcel;
+use crate::grain::entry::Entry;
+use crate::grain::handoff::AnyEntry;
+use crate::grain::host::Host;
+use crate::grain::service::host_of;
+use crate::grain::spec::{Grain, kind_of, path_of_key};
 use crate::remote::hash_of;
 use crate::system::ActorSystem;
 use crate::wire::{KeyBytes, KeyError};
 
-/// Attempts at a grain whose owner changes while a message is on its way.
-const ATTEMPTS: usize = 3;
+type Sent<P> = Result<(), Unsent<P>>;
 
-/// The grain of one key, wherever it is.
-pub(super) struct GrainTarget<G: GrainSpec> {
+pub(super) struct GrainTarget<G: Grain> {
     system: ActorSystem,
     key: G::Key,
     bytes: Result<KeyBytes, KeyError>,
-    hash: u64,
-    service: OnceLock<Arc<Service>>,
-    /// A message has gone to an activation of this node before.
-    used: AtomicBool,
-    /// The way there, from the second such message on: many references serve one call only.
-    warm: OnceLock<ArcSwap<Warm<G>>>,
+    host: OnceLock<Arc<Host<G>>>,
+    /// The first entry that this reference used. It saves the directory lookup until it is removed.
+    entry: OnceLock<Arc<Entry<G>>>,
+    /// The activation whose `ctx.this()` created this reference.
+    origin: Option<AnyRef>,
 }
 
-/// The activation that had the last message, good as long as the view does not change.
-struct Warm<G: GrainSpec> {
-    version: u64,
-    service: Arc<Service>,
-    place: Arc<Place<G>>,
-    live: Live<G::Protocol>,
-}
-
-impl<G: GrainSpec> GrainTarget<G> {
+impl<G: Grain> GrainTarget<G> {
     pub(super) fn new(system: ActorSystem, key: G::Key) -> Self {
-        let bytes = KeyBytes::of(&key);
-        let hash = bytes
+        let (host, bytes) = (host_of::<G>(&system), KeyBytes::of(&key));
+        let entry = host
             .as_ref()
-            .map_or(0, |bytes| hash_of(kind_of::<G>().id, bytes.as_slice()));
+            .and_then(|host| host.find(bytes.as_ref().ok()?));
         Self {
             system,
             key,
             bytes,
-            hash,
-            service: OnceLock::new(),
-            used: AtomicBool::new(false),
-            warm: OnceLock::new(),
+            host: host.map_or_else(OnceLock::new, OnceLock::from),
+            entry: entry.map_or_else(OnceLock::new, OnceLock::from),
+            origin: None,
         }
     }
 
-    /// The service of this node; looked up once, since every call to another node passes here.
-    fn service(&self) -> Option<&Arc<Service>> {
-        if self.service.get().is_none() {
-            // Another thread may have been first with the same service.
-            let _ = self.service.set(Grains::of(&self.system)?);
+    pub(super) fn of_activation(host: Arc<Host<G>>, entry: Arc<Entry<G>>, origin: AnyRef) -> Self {
+        Self {
+            system: host.router.system().clone(),
+            key: entry.key.clone(),
+            bytes: Ok(entry.bytes()),
+            host: host.into(),
+            entry: entry.into(),
+            origin: Some(origin),
         }
-        self.service.get()
     }
 
-    /// Finds the owner and hands the message over; on this node that may make an activation.
-    fn route(&self, mut message: G::Protocol) -> Result<(), Unsent<G::Protocol>> {
-        let Some(service) = self.service() else {
-            return Err(Unsent {
-                fault: SendFault::NoGrains,
-                message,
-            });
-        };
-        let bytes = match &self.bytes {
-            Ok(bytes) => bytes,
-            Err(error) => {
-                return Err(Unsent {
-                    fault: SendFault::GrainKey(*error),
-                    message,
-                });
+    /// The reference may have been created before the grain service started.
+    fn host_and_key(&self) -> Result<(&Arc<Host<G>>, &KeyBytes), SendFault> {
+        let host = match self.host.get() {
+            Some(host) => host,
+            None => {
+                let host = host_of::<G>(&self.system).ok_or(SendFault::NoGrains)?;
+                self.host.get_or_init(|| host)
             }
         };
-        let router = service.router();
-        for _ in 0..ATTEMPTS {
-            let (owner, version) = router.owner(self.hash);
-            if owner != router.cluster().local_node() {
-                return router.send(owner, kind_of::<G>().id, bytes, message);
-            }
-            let Some(host) = service.host::<G>() else {
-                return Err(Unsent {
-                    fault: SendFault::NoSuchGrainKind,
-                    message,
-                });
-            };
-            match host.accept(bytes, &self.key, Parcel::Message(message)) {
-                Accepted::By(place, live) => {
-                    self.remember(|| Warm {
-                        version,
-                        service: Arc::clone(service),
-                        place,
-                        live,
-                    });
-                    return Ok(());
-                }
-                Accepted::Waiting => return Ok(()),
-                Accepted::Elsewhere(parcel) => message = parcel.into_message(),
-                Accepted::Refused(fault, parcel) => {
-                    return Err(Unsent {
-                        fault,
-                        message: parcel.into_message(),
-                    });
-                }
-            }
-        }
-        Err(Unsent {
-            fault: SendFault::GrainMoving,
-            message,
-        })
+        let bytes = self.bytes.as_ref();
+        Ok((host, bytes.map_err(|error| SendFault::GrainKey(*error))?))
     }
-}
 
-impl<G: GrainSpec> GrainTarget<G> {
-    /// Hands a message over for which there was no room, to whoever is the owner when there is.
-    async fn wait(&self, mut message: G::Protocol) -> Result<(), Unsent<G::Protocol>> {
+    fn find(&self) -> Option<Arc<Entry<G>>> {
+        let (host, bytes) = self.host_and_key().ok()?;
+        host.find(bytes)
+    }
+
+    fn hash(&self) -> u64 {
+        let bytes = self.bytes.as_ref();
+        bytes.map_or(0, |bytes| hash_of(kind_of::<G>().id, bytes.as_slice()))
+    }
+
+    /// Returns the message as `Some` if the entry has been removed.
+    fn offer(
+        host: &Arc<Host<G>>,
+        entry: &Arc<Entry<G>>,
+        message: G::Protocol,
+    ) -> Result<Option<G::Protocol>, Unsent<G::Protocol>> {
+        match host.offer(entry, Parcel::Message(carry(message))) {
+            Ok(returned) => Ok(returned.map(Parcel::into_message)),
+            Err((fault, parcel)) => Err(Unsent {
+                fault,
+                message: parcel.into_message(),
+            }),
+        }
+    }
+
+    fn route(
+        &self,
+        host: &Arc<Host<G>>,
+        bytes: &KeyBytes,
+        mut message: G::Protocol,
+    ) -> Sent<G::Protocol> {
+        let (coordinator, kind) = (&host.router.coordinator, kind_of::<G>().id);
         loop {
-            let fault = match self.deliver(message) {
-                Err(unsent) if unsent.fault.is_full() => {
-                    message = unsent.message;
-                    unsent.fault
-                }
-                done => return done,
-            };
-            // Both are there, or the fault would be another one.
-            let (Some(service), Ok(bytes)) = (self.service(), &self.bytes) else {
-                return Err(Unsent { fault, message });
-            };
-            let router = service.router();
-            let (owner, _) = router.owner(self.hash);
-            let waited = if owner != router.cluster().local_node() {
-                let kind = kind_of::<G>().id;
-                router.send_waiting(owner, kind, bytes, message).await
-            } else if let Some(host) = service.host::<G>() {
-                host.wait(bytes, message).await
+            let entry = if let Some(entry) = host.find(bytes) {
+                entry
             } else {
-                return Err(Unsent { fault, message });
-            };
-            match waited {
-                Err(unsent) if unsent.fault.is_full() || router.owner(self.hash).0 != owner => {
-                    message = unsent.message;
+                let view = coordinator.view();
+                match view.layout.owner(kind, self.hash()) {
+                    Some(owner) if view.is_joined && owner != coordinator.me => {
+                        return host.router.send(owner, kind, bytes, message);
+                    }
+                    None if view.is_joined && !view.is_provisional => {
+                        let fault = SendFault::NoSuchGrainKind;
+                        return Err(Unsent { fault, message });
+                    }
+                    _ => host.insert(bytes, &self.key),
                 }
-                done => return done,
-            }
+            };
+            let Some(returned) = Self::offer(host, &entry, message)? else {
+                let _ = self.entry.set(entry);
+                return Ok(());
+            };
+            message = returned;
         }
     }
 
-    fn remember(&self, way: impl FnOnce() -> Warm<G>) {
-        if !self.used.load(Ordering::Relaxed) {
-            self.used.store(true, Ordering::Relaxed);
-        } else if let Some(warm) = self.warm.get() {
-            warm.store(Arc::new(way()));
-        } else {
-            // Another thread may be first, with a way as good as this one.
-            let _ = self.warm.set(ArcSwap::from_pointee(way()));
+    /// Waits for capacity, following the grain if it moves meanwhile.
+    async fn wait(&self, message: G::Protocol) -> Sent<G::Protocol> {
+        let mut sent = self.deliver(message);
+        loop {
+            let (unsent, host, bytes) = match (sent, self.host_and_key()) {
+                (Err(unsent), Ok((host, bytes))) if unsent.fault.is_full() => (unsent, host, bytes),
+                (sent, _) => return sent,
+            };
+            let owner_now = || host.router.owner(kind_of::<G>().id, self.hash());
+            let owner = owner_now();
+            let waited = match (host.find(bytes), owner.zip(host.router.remote())) {
+                (Some(entry), _) => match host.wait(&entry, unsent.message).await {
+                    Err(unsent) if unsent.fault == SendFault::GrainMoving => Err(Unsent {
+                        fault: SendFault::MailboxFull,
+                        ..unsent
+                    }),
+                    // Includes the verdict of a mailbox that rejects instead of applying backpressure.
+                    done => return done,
+                },
+                (None, Some((to, remote))) if unsent.fault == SendFault::Backpressure => {
+                    let send = |message| {
+                        if owner_now() == owner {
+                            return self.deliver(message);
+                        }
+                        let fault = SendFault::MailboxFull;
+                        Err(Unsent { fault, message })
+                    };
+                    remote.when_room(to.addr, unsent.message, send).await
+                }
+                (None, _) => Err(unsent),
+            };
+            sent = match waited {
+                Err(unsent) if unsent.fault.is_full() || owner_now() != owner => {
+                    self.deliver(unsent.message)
+                }
+                done => done,
+            };
         }
     }
 }
 
-impl<G: GrainSpec> RefTarget<G::Protocol> for GrainTarget<G> {
-    fn deliver(&self, message: G::Protocol) -> Result<(), Unsent<G::Protocol>> {
-        let Some(warm) = self.warm.get() else {
-            return self.route(message);
+impl<G: Grain> RefTarget<G::Protocol> for GrainTarget<G> {
+    fn deliver(&self, mut message: G::Protocol) -> Sent<G::Protocol> {
+        let (host, bytes) = match self.host_and_key() {
+            Ok(found) => found,
+            Err(fault) => return Err(Unsent { fault, message }),
         };
-        let warm = warm.load();
-        let moved = warm.version != warm.service.router().cluster().version();
-        if moved || warm.place.slot.is_holding() {
-            return self.route(message);
+        if let Some(entry) = self.entry.get() {
+            match Self::offer(host, entry, message)? {
+                None => return Ok(()),
+                Some(returned) => message = returned,
+            }
         }
-        warm.place.slot.touch();
-        match warm.live.actor.deliver(message) {
-            Err(Unsent {
-                fault: SendFault::Stopped,
-                message,
-            }) => self.route(message),
-            delivered => delivered,
-        }
+        self.route(host, bytes, message)
     }
 
     fn deliver_waiting(&self, message: G::Protocol) -> Waiting<'_, G::Protocol> {
@@ -194,25 +190,40 @@ impl<G: GrainSpec> RefTarget<G::Protocol> for GrainTarget<G> {
     }
 
     fn path(&self) -> ActorPath {
-        match &self.bytes {
-            Ok(bytes) => path_of::<G>(bytes.as_slice()),
-            Err(_) => ActorPath::new(format!(
-                "/grain/{}/{}",
-                kind_of::<G>().text,
-                Shown(&self.key)
-            )),
-        }
+        let origin = self.origin.as_ref();
+        origin.map_or_else(|| path_of_key::<G>(&self.key), AnyRef::path)
     }
 
     fn identity(&self) -> u64 {
-        self.hash
+        self.origin
+            .as_ref()
+            .map_or_else(|| self.hash(), AnyRef::uid)
+    }
+
+    fn local(&self) -> Option<AnyRef> {
+        self.origin.clone()
+    }
+
+    fn taker(&self) -> Option<AnyRef> {
+        self.entry
+            .get()?
+            .activation()
+            .or_else(|| self.find()?.activation())
+    }
+
+    fn activations(&self) -> Option<Arc<dyn Activations>> {
+        let entry = self.entry.get()?;
+        Some(if entry.is_removed() {
+            self.find()?
+        } else {
+            Arc::<Entry<G>>::clone(entry)
+        })
     }
 
     fn address(&self) -> Option<Address> {
-        let key = self.bytes.as_ref().ok()?.as_slice().to_vec();
         Some(Address::Grain {
             kind: kind_of::<G>().id,
-            key,
+            key: self.bytes.as_ref().ok()?.as_slice().to_vec(),
         })
     }
 
@@ -221,9 +232,11 @@ impl<G: GrainSpec> RefTarget<G::Protocol> for GrainTarget<G> {
     }
 
     fn stop(&self, how: StopKind) {
-        let host = self.service().and_then(|service| service.host::<G>());
-        if let (Some(host), Ok(bytes)) = (host, &self.bytes) {
-            host.end(bytes, how);
+        if let Ok((host, bytes)) = self.host_and_key() {
+            match host.find(bytes) {
+                Some(entry) => entry.stop(how),
+                None => host.router.stop(kind_of::<G>().id, bytes.as_slice(), how),
+            }
         }
     }
 }

@@ -129,7 +129,7 @@ impl RemoteBuilder {
         clippy::unused_async,
         reason = "the start of a node may come to wait; callers should not change then"
     )]
-    pub async fn start(self, system: &ActorSystem) -> Result<Remote, RemoteError> {
+    pub async fn start(mut self, system: &ActorSystem) -> Result<Remote, RemoteError> {
         self.options.check()?;
         if self.cluster_id.is_empty() || self.cluster_id.len() > CLUSTER_ID_BYTES {
             return Err(RemoteError::ClusterId(self.cluster_id));
@@ -141,12 +141,17 @@ impl RemoteBuilder {
             idle_timeout: self.options.idle_timeout,
             keep_alive: self.options.keep_alive,
         };
-        let endpoint = QuicEndpoint::bind(bind, &identity, transport)?;
+        let endpoint = QuicEndpoint::bind(bind, advertise, &identity, transport)?;
         let bound = endpoint
             .endpoint
             .local_addr()
             .map_err(|source| RemoteError::Bind { addr: bind, source })?;
         let mut addr = advertise.unwrap_or(bound);
+        self.options.is_ephemeral = advertise
+            .filter(|addr| addr.port() != 0)
+            .unwrap_or(bind)
+            .port()
+            == 0;
         if addr.port() == 0 {
             addr.set_port(bound.port());
         }
@@ -203,6 +208,7 @@ pub(crate) struct Options {
     pub(crate) dial_timeout: Duration,
     pub(crate) idle_timeout: Duration,
     pub(crate) keep_alive: Duration,
+    pub(crate) is_ephemeral: bool,
 }
 
 impl Default for Options {
@@ -217,6 +223,7 @@ impl Default for Options {
             dial_timeout: limits::REMOTE_DIAL_TIMEOUT,
             idle_timeout: limits::REMOTE_IDLE_TIMEOUT,
             keep_alive: limits::REMOTE_KEEP_ALIVE,
+            is_ephemeral: false,
         }
     }
 }

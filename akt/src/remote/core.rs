@@ -45,6 +45,11 @@ const UNKNOWN_METHOD: &str = "<remote>";
 pub(crate) trait InboundGrain: Send + Sync + 'static {
     /// Takes a call from another node. Must not wait.
     fn call(&self, from: NodeId, kind: u64, key: &[u8], call: InboundCall);
+
+    /// Handles a request from the grain service of another node. Must not block.
+    fn control(&self, _from: NodeId, call: InboundCall) {
+        call.refuse(crate::actor::SendFault::NoGrains.into());
+    }
 }
 
 /// Who dialled us, on a connection that is used from now on.
@@ -177,6 +182,7 @@ impl Core {
                         return;
                     }
                     if handshake::confirm(&mut control).await {
+                        peer.features.store(theirs.features, Ordering::Relaxed);
                         let served = std::mem::take(&mut theirs.protocols);
                         core.heard(&peer, |theirs| theirs.greeted(served));
                         connection::run(core, peer, connection, ticket, theirs.node, control).await;
@@ -286,6 +292,7 @@ impl Core {
         };
         let welcomed = time::within(limit, handshake::welcome(&mut control, &self.hello())).await;
         if welcomed == Some(true) && peer.confirmed(ticket) {
+            peer.features.store(theirs.features, Ordering::Relaxed);
             self.heard(&peer, |known| known.greeted(theirs.protocols));
             return Ok(Greeted {
                 connection,

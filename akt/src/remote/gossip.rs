@@ -22,6 +22,11 @@ impl GossipPort {
         Self { core, recv }
     }
 
+    /// Keeps dialing `addr` without the growing backoff.
+    pub(crate) fn expect_restart(&self, addr: SocketAddr) {
+        self.core.peer(addr).expect_restart();
+    }
+
     /// Sends a payload: as a datagram when it fits, over the control lane otherwise. Dials in the background and never
     /// waits. Payloads beyond [`limits::REMOTE_GOSSIP_BYTES`] are dropped and counted.
     pub(crate) fn send(&self, to: SocketAddr, payload: &Bytes) {

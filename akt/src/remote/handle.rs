@@ -199,20 +199,20 @@ impl Remote {
         outbound::send(&peer, target, &method_map, message)
     }
 
-    /// [`Remote::send`], once there is room in the queue to that node.
+    /// Retries `send` whenever the queue to that node has capacity.
     #[cfg(feature = "cluster")]
-    pub(crate) async fn send_waiting<P: WireProtocol>(
+    pub(crate) async fn when_room<P>(
         &self,
         to: SocketAddr,
-        target: Target<'_>,
         message: P,
+        send: impl Fn(P) -> Result<(), Unsent<P>>,
     ) -> Result<(), Unsent<P>> {
-        let peer = self.core.peer(to);
-        peer.when_room(message, |message| {
-            let method_map = self.core.announced::<P>(&peer);
-            outbound::send(&peer, target, &method_map, message)
-        })
-        .await
+        self.core.peer(to).when_room(message, send).await
+    }
+
+    /// Returns `true` if the operating system chose the port.
+    pub(crate) fn is_ephemeral(&self) -> bool {
+        self.core.options.is_ephemeral
     }
 
     /// Passes a call to a grain on as it is; its answer is relayed.
@@ -239,6 +239,21 @@ impl Remote {
                 key,
                 hops: hops + 1,
             },
+            call,
+        )
+    }
+
+    /// Sends a local call that is already serialized. Unlike forwarding, this counts no hop.
+    pub(crate) fn send_serialized(
+        &self,
+        to: SocketAddr,
+        kind: u64,
+        key: &[u8],
+        call: InboundCall,
+    ) -> Result<(), (SendFault, InboundCall)> {
+        outbound::forward(
+            &self.core.peer(to),
+            Target::Grain { kind, key, hops: 0 },
             call,
         )
     }

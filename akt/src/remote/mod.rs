@@ -45,6 +45,7 @@ mod streams;
 mod tests;
 
 pub(crate) use self::core::InboundGrain;
+pub(crate) use call::control::ControlError;
 pub(crate) use call::outbound::Target;
 pub use config::RemoteBuilder;
 pub use error::{LookupError, RemoteError};

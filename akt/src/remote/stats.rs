@@ -14,7 +14,8 @@ pub struct RemoteStats {
     pub bytes_sent: u64,
     /// Bytes of the frames that were received.
     pub bytes_received: u64,
-    /// Tells that were taken and then lost, because the peer was not reached or the target was gone.
+    /// Tells that were accepted and then lost, because the peer was unreachable or the target was
+    /// gone. Includes tells that may have arrived, but were unconfirmed when a connection closed.
     pub messages_lost: u64,
     /// Answers that were dropped because the peer did not take its answers.
     pub answers_dropped: u64,

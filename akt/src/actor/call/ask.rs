@@ -11,20 +11,22 @@ use std::fmt;
 use std::future::{Future, IntoFuture, poll_fn};
 use std::pin::Pin;
 use std::sync::Arc;
-use std::task::{Context, Poll, Wake, Waker, ready};
+use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
+use crate::actor::call::deadline::Deadline;
 use crate::actor::call::latency::{Expect, Measured, Method};
 use crate::actor::call::message_context::{MessageContext, is_set};
 use crate::actor::cell::current::{self, Poller};
-use crate::actor::cell::deadlock::{self, Cycle, Edge};
+use crate::actor::cell::deadlock::Callee;
+use crate::actor::cell::deadlock::waiter::Waiter;
 use crate::actor::error::{AskError, AskFault, TellError, Unsent};
 use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::refs::any::AnyRef;
-use crate::actor::reply::{Handover, Holder, Receiver, Reply};
+use crate::actor::refs::target::Activations;
+use crate::actor::reply::{Receiver, Reply};
 use crate::actor::traits::Protocol;
-use crate::base::sync::Mutex;
-use crate::base::time::{self, Instant, Sleep};
+use crate::base::time;
 use crate::dispatch::{self, InlineTicket};
 
 /// A message that is ready to be sent. Await it to ask, or [`tell`](Call::tell) it.
@@ -214,76 +216,11 @@ struct AskExtras {
     /// Whether an actor handles the message also while it waits for an exclusive request.
     reentrant: bool,
     /// Ends the ask: at the deadline of the context that it was made in, or when the time of its method is over.
-    limit: Option<(Instant, Pin<Box<Sleep>>)>,
+    limit: Option<Deadline>,
+    /// Replaces `Ask::target` for an actor that can be reactivated.
+    slot: Option<Arc<dyn Activations>>,
     /// How long the answer takes is not known yet.
     measured: Option<Measured>,
-}
-
-/// Who waits for an answer in a handler. The answer takes the edge of the ask back before anything else is done by whoever
-/// gives it: what its actor asks next must not meet a circle that is none any more, although the one who waited has not run
-/// yet.
-struct Waiter(Mutex<Waited>);
-
-struct Waited {
-    waker: Waker,
-    /// Who waits for whom.
-    edge: Option<Edge>,
-    is_answered: bool,
-}
-
-impl Waiter {
-    fn new(waker: &Waker) -> Arc<Self> {
-        Arc::new(Self(Mutex::new(Waited {
-            waker: waker.clone(),
-            edge: None,
-            is_answered: false,
-        })))
-    }
-
-    /// Wakes this one from now on.
-    fn wakes(&self, waker: &Waker) {
-        self.0.lock().waker.clone_from(waker);
-    }
-
-    /// Notes that the actor that runs on this thread waits for an answer of `target`, unless it has been given. `holder`
-    /// says who has the reply; who has it later is told to the waker.
-    ///
-    /// # Errors
-    /// As for [`deadlock::wait_for`].
-    fn wait_for(
-        &self,
-        target: AnyRef,
-        reentrant: bool,
-        holder: impl FnOnce() -> Holder,
-    ) -> Result<(), Cycle> {
-        // Held all the time: an answer that comes meanwhile waits for it, and so do the next asks of whoever gives it.
-        let mut waited = self.0.lock();
-        if !waited.is_answered {
-            waited.edge = deadlock::wait_for(target, reentrant, holder())?;
-        }
-        Ok(())
-    }
-}
-
-impl Wake for Waiter {
-    fn wake(self: Arc<Self>) {
-        self.wake_by_ref();
-    }
-
-    fn wake_by_ref(self: &Arc<Self>) {
-        let mut waited = self.0.lock();
-        if let Some(handover) = Handover::told() {
-            if let Some(edge) = &waited.edge {
-                edge.passes(handover);
-            }
-            return;
-        }
-        waited.is_answered = true;
-        let (edge, waker) = (waited.edge.take(), waited.waker.clone());
-        drop(waited);
-        drop(edge);
-        waker.wake();
-    }
 }
 
 impl<P: Protocol, T, E> fmt::Debug for Call<'_, P, T, E> {
@@ -436,6 +373,7 @@ impl<T, E> Ask<T, E> {
                 sending: Sending::Done,
                 reentrant: false,
                 limit: None,
+                slot: None,
                 measured: None,
             })
         })
@@ -445,8 +383,8 @@ impl<T, E> Ask<T, E> {
     fn ends_after(&mut self, left: Duration) {
         let end = time::later(time::now(), left);
         let rare = self.rare();
-        if rare.limit.as_ref().is_none_or(|(before, _)| end < *before) {
-            rare.limit = Some((end, Box::pin(time::sleep(left))));
+        if rare.limit.as_ref().is_none_or(|before| end < before.at()) {
+            rare.limit = Some(Deadline::new(end));
         }
     }
 
@@ -457,6 +395,11 @@ impl<T, E> Ask<T, E> {
         }
         // Only actors can wait for each other.
         if current::uid() != 0 {
+            if let Some(slot) = target.activations() {
+                let extras = self.rare();
+                (extras.slot, extras.reentrant) = (Some(slot), reentrant);
+                return;
+            }
             self.target = target.taker();
             if reentrant && self.target.is_some() {
                 self.rare().reentrant = true;
@@ -476,6 +419,13 @@ impl<T, E> Ask<T, E> {
         if let Some(measured) = self.rare.as_ref().and_then(|rare| rare.measured.as_ref()) {
             measured.end();
         }
+        #[cfg(not(akt_shuttle))]
+        if let Some(AskExtras {
+            limit: Some(limit), ..
+        }) = self.rare.as_deref_mut()
+        {
+            limit.recycle();
+        }
         self.forget();
         polled
     }
@@ -485,8 +435,7 @@ impl<T, E> Ask<T, E> {
         match &self.waiter {
             None => receiver.poll(cx),
             Some(waiter) => {
-                waiter.wakes(cx.waker());
-                let waker = Waker::from(Arc::clone(waiter));
+                let waker = waiter.wrap(cx.waker());
                 receiver.poll(&mut Context::from_waker(&waker))
             }
         }
@@ -495,7 +444,13 @@ impl<T, E> Ask<T, E> {
     /// The answer is not there.
     #[inline(never)]
     fn waits(&mut self, cx: &mut Context<'_>) -> Poll<Result<T, AskError<E>>> {
-        if let Some(target) = self.target.take() {
+        if let Some(cycle) = self.waiter.as_ref().and_then(|waiter| waiter.take_cycle()) {
+            self.receiver.refuse();
+            cycle.drop_message();
+            self.forget();
+            return Poll::Ready(Err(AskError::Deadlock(cycle.told)));
+        }
+        if let Some(target) = self.take_callee() {
             if current::poller(cx.waker()) == Poller::Other {
                 // A handler that blocks on this would keep whom it has asked behind itself.
                 dispatch::leave_next();
@@ -528,8 +483,8 @@ impl<T, E> Ask<T, E> {
             }
         }
         match self.rare.as_mut().and_then(|rare| rare.limit.as_mut()) {
-            Some((_, limit)) => {
-                ready!(limit.as_mut().poll(cx));
+            Some(limit) => {
+                ready!(limit.poll(cx));
                 self.give_up();
                 Poll::Ready(Err(AskError::Timeout))
             }
@@ -548,6 +503,13 @@ impl<T, E> Ask<T, E> {
     fn forget(&mut self) {
         self.waiter = None;
         self.rare = None;
+    }
+
+    fn take_callee(&mut self) -> Option<Callee> {
+        match self.target.take() {
+            Some(actor) => Some(Callee::Actor(actor)),
+            None => Some(Callee::Slot(self.rare.as_mut()?.slot.take()?)),
+        }
     }
 
     fn poll_sending(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), AskFault>> {
@@ -589,11 +551,10 @@ impl<P: Protocol + Send, T: Send + 'static, E: Send + 'static> IntoFuture
     /// Sends the message; the limit counts from here.
     fn into_future(self) -> TimedAsk<T, E> {
         TimedAsk {
-            asked: time::now(),
+            deadline: Deadline::new(time::later(time::now(), self.limit)),
             // Its limit holds also when the handler keeps its thread.
             ask: self.call.ask_within(true),
             limit: self.limit,
-            sleep: None,
         }
     }
 }
@@ -614,10 +575,8 @@ impl<P: Protocol, T, E> fmt::Debug for TimedCall<'_, P, T, E> {
 #[must_use = "an answer must be awaited"]
 pub struct TimedAsk<T, E = Infallible> {
     ask: Ask<T, E>,
-    asked: Instant,
+    deadline: Deadline,
     limit: Duration,
-    /// Started when the answer is not there at the first look, so that a quick answer costs no timer.
-    sleep: Option<Pin<Box<Sleep>>>,
 }
 
 impl<T, E> Future for TimedAsk<T, E> {
@@ -625,14 +584,11 @@ impl<T, E> Future for TimedAsk<T, E> {
 
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
         if let Poll::Ready(answer) = Pin::new(&mut self.ask).poll(cx) {
+            #[cfg(not(akt_shuttle))]
+            self.deadline.recycle();
             return Poll::Ready(answer);
         }
-        let (asked, limit) = (self.asked, self.limit);
-        let sleep = self.sleep.get_or_insert_with(|| {
-            let left = limit.saturating_sub(asked.elapsed());
-            Box::pin(time::sleep(left))
-        });
-        ready!(sleep.as_mut().poll(cx));
+        ready!(self.deadline.poll(cx));
         self.ask.give_up();
         Poll::Ready(Err(AskError::Timeout))
     }

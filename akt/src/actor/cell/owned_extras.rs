@@ -33,6 +33,8 @@ pub(super) struct OwnedExtras<A: Actor> {
     pub(super) due: Option<Due>,
     /// Whether somebody asked for fresh state.
     pub(super) restart_asked: bool,
+    /// The owner, if any, is not to be asked for the factory and the handoff.
+    pub(super) is_attached: bool,
     /// How long to wait before fresh state is built.
     pub(super) pause: Duration,
     /// Whether it is suspended because it failed and could not be restarted any more.
@@ -69,6 +71,7 @@ impl<A: Actor> Default for OwnedExtras<A> {
             handoff: None,
             due: None,
             restart_asked: false,
+            is_attached: false,
             pause: Duration::ZERO,
             suspended_by_failure: false,
             escalated: Vec::new(),
@@ -91,6 +94,7 @@ impl<A: Actor> OwnedExtras<A> {
             budget: _,
             start_retries: _,
             pause: _,
+            is_attached: _,
             spawner,
             watchers,
             drain,

@@ -11,7 +11,9 @@ use crate::actor::event::Lifecycle;
 use crate::actor::message::{Signal, StopReason};
 use crate::actor::path::ActorPath;
 use crate::actor::refs::any::AnyRef;
+use crate::actor::refs::target::Activations;
 use crate::actor::spawn::naming::Declared;
+use crate::actor::traits::Actor;
 use crate::base::time::Instant;
 use crate::dispatch::task::TaskHandle;
 use crate::dispatch::{AlarmId, Fairness, Handle, Home, Pinned, Ring};
@@ -32,6 +34,32 @@ pub(crate) trait AnyActivationSlot: Send + Sync + 'static {
 
 /// What an actor was made by: a value of a type that its heir knows.
 pub(crate) type SpawnParts = Box<dyn Any + Send>;
+
+/// The directory entry that an activation belongs to.
+///
+/// The cell asks it for the factory and the handoff only when it needs them, which keeps an idle
+/// activation small.
+pub(crate) trait Owner: Activations {
+    /// Returns the value of `Ctx::identity`.
+    fn identity(&self) -> &(dyn Any + Send + Sync);
+
+    /// Returns the path that outlives the activation.
+    fn path(&self) -> ActorPath;
+
+    /// Returns `true` if the activation must be killed before it runs any more user code.
+    fn is_stale(&self) -> bool;
+
+    /// Returns an `ActorRef` that survives passivation.
+    fn reference(self: Arc<Self>, activation: AnyRef) -> Option<Box<dyn Any>>;
+
+    /// Returns the actor's [`OwnerParts`].
+    fn parts(self: Arc<Self>) -> Option<Box<dyn Any>>;
+}
+
+pub(crate) struct OwnerParts<A: Actor> {
+    pub(crate) factory: Box<dyn Fn() -> A + Send + Sync>,
+    pub(crate) handoff: Box<dyn Handoff<A::Protocol>>,
+}
 
 /// Who takes over what an actor leaves when it ends. It is called in the actor's last turn and must not block.
 pub(crate) trait Handoff<P>: Send {
@@ -60,6 +88,11 @@ pub(crate) trait Handoff<P>: Send {
 
     /// Takes a message that the actor had accepted and did not handle; in their order, before [`Handoff::ended`].
     fn inherit(&self, message: P, reason: StopReason);
+
+    /// Receives the state of an actor that stopped normally, just before it is dropped.
+    fn stopped_with(&mut self, state: &mut dyn Any) {
+        let _ = state;
+    }
 
     /// The actor is gone, and its state is dropped.
     fn ended(self: Box<Self>);

@@ -12,6 +12,7 @@ use once_cell::race::OnceBox;
 
 use super::{Base, Observation, SystemMessage};
 use crate::actor::cell::deadlock::Waits;
+use crate::actor::cell::services::Owner;
 use crate::actor::cell::services::Tally;
 use crate::actor::cell::weak::WeakPlace;
 use crate::actor::metrics::{Clocked, MetricsLevel};
@@ -98,6 +99,7 @@ struct Colder {
     weak: OnceBox<Arc<WeakPlace>>,
     /// How long it handled its messages, if that is measured.
     clocked: OnceBox<Clocked>,
+    owner: std::sync::OnceLock<Arc<dyn Owner>>,
 }
 
 /// The children of one actor.
@@ -122,6 +124,38 @@ impl Base {
     /// The path that the actor was named by.
     pub(crate) fn named(&self) -> Option<&ActorPath> {
         self.cold.get()?.named.as_ref()
+    }
+
+    /// Returns the directory entry of a grain.
+    #[inline]
+    pub(crate) fn owner(&self) -> Option<&Arc<dyn Owner>> {
+        self.colder_if_any()?.owner.get()
+    }
+
+    pub(crate) fn set_owner(&self, owner: Arc<dyn Owner>) {
+        self.colder().owner.get_or_init(|| owner);
+    }
+
+    /// Returns children whose termination the actor is waiting for: at most `limit` that may be
+    /// waiting themselves, and the child `uid`.
+    pub(super) fn awaited_children(&self, uid: u64, limit: usize) -> Vec<AnyRef> {
+        let family = self.family_if_any().map(Mutex::lock);
+        let Some(family) = family.filter(|family| family.awaited) else {
+            return Vec::new();
+        };
+        let children = family.children.values().take(limit);
+        let waiting = children.filter(|child| child.base().may_wait());
+        family
+            .children
+            .get(&uid)
+            .into_iter()
+            .chain(waiting)
+            .cloned()
+            .collect()
+    }
+
+    fn may_wait(&self) -> bool {
+        self.asks_if_any().is_some() || self.family_if_any().is_some()
     }
 
     fn family(&self) -> &Mutex<Family> {

@@ -105,6 +105,7 @@ pub(super) unsafe fn run<A: Actor>(head: NonNull<TaskHead>, pace: Pace) -> After
     if turn.base().gate.begin() {
         turn.system_lane();
     }
+    turn.check_fence();
     loop {
         match catch(|| turn.advance()) {
             Ok(Exit::Released) => return After::Released,
@@ -232,6 +233,10 @@ impl<A: Actor> Turn<A> {
     #[cfg_attr(not(debug_assertions), inline(always))]
     fn messages(&mut self) -> Option<Exit> {
         loop {
+            // The process may have been paused during the previous message.
+            if self.budget != self.whole {
+                self.check_fence();
+            }
             // SAFETY: no future is parked here, and no handler runs: nobody else borrows the context.
             let asked = unsafe { &mut (*self.body()).ctx }.take_request();
             if asked || self.engine().attention {

@@ -32,6 +32,7 @@ use crate::actor::path::ActorPath;
 use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::refs::any::AnyRef;
 use crate::actor::refs::target::StopKind;
+use crate::actor::remoting::codec::Remoting;
 use crate::actor::reply::{Handover, Reply};
 use crate::actor::spawn::options::Dependencies;
 use crate::actor::spawn::{Factory, Once, Spawn, SpawnOf};
@@ -354,7 +355,10 @@ impl<A> Ctx<A> {
     /// What the actor was spawned for, if the spawn said so: the key of a grain.
     #[must_use]
     pub fn identity<K: Send + Sync + 'static>(&self) -> Option<&K> {
-        self.rare.as_ref()?.identity.as_ref()?.downcast_ref()
+        match self.base().owner() {
+            Some(owner) => owner.identity().downcast_ref(),
+            None => self.rare.as_ref()?.identity.as_ref()?.downcast_ref(),
+        }
     }
 
     /// What the actor was given by its spawn with `.with(value)`, by type.
@@ -463,9 +467,19 @@ impl<A> Ctx<A> {
 
 impl<A: Actor> Ctx<A> {
     /// This actor's own reference, of a context that is taken as `&mut Ctx<Self>`.
+    ///
+    /// In a grain, calls through the reference reactivate the grain and follow it to other nodes.
+    /// Death watch, subscriptions and metrics refer to the current activation.
     #[must_use]
     #[allow(unsafe_code)]
     pub fn this(&self) -> A::Ref {
+        if <A::Remoting as Remoting>::REMOTE
+            && let Some(owner) = self.base().owner()
+            && let Some(grain) = Arc::clone(owner).reference(AnyRef::borrow(self.base_ptr()))
+            && let Ok(grain) = grain.downcast()
+        {
+            return A::Ref::from_actor_ref(*grain);
+        }
         self.base().retain();
         // SAFETY: the context lies in a cell of A, and the count was just taken.
         A::Ref::from_actor_ref(unsafe { ActorRef::from_head(self.base_ptr().cast()) })

@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use crate::actor::call::ask::Call;
 use crate::actor::call::message_context::{MessageContext, Scope};
+use crate::actor::cell::deadlock::Callee;
 use crate::actor::cell::deadlock::request::Open;
 use crate::actor::cell::services::Alarm;
 use crate::actor::cell::{SystemMessage, Wait};
@@ -183,7 +184,8 @@ impl<A: Actor> Ctx<A> {
     {
         let (target, message, place) = call.into_all();
         let target = target.clone();
-        let asked = target.local();
+        // A grain's `ctx.this()` can outlive the activation that created it.
+        let asked = target.local().filter(|actor| !actor.is_stopped());
         let (message, manner) = target.manner_of(message);
         let (is_known, reentrant) = (asked.is_some(), manner.reentrant);
         let send = move |reply: Reply<T, E>, mut message: P| -> Sent {
@@ -191,7 +193,13 @@ impl<A: Actor> Ctx<A> {
                 *slot = reply;
             }
             let Err(unsent) = target.deliver(message) else {
-                return Sent::Done(if is_known { None } else { target.taker() });
+                let callee = || {
+                    target
+                        .activations()
+                        .map(Callee::Slot)
+                        .or_else(|| target.taker().map(Callee::Actor))
+                };
+                return Sent::Done(if is_known { None } else { callee() });
             };
             if unsent.fault.is_full() {
                 let waiting = async move {
@@ -315,7 +323,7 @@ async fn guarded<F: Future>(future: F) -> Result<F::Output, PipeError> {
 
 enum Sent {
     /// The actor that has taken the message is told where only that tells who is asked.
-    Done(Option<AnyRef>),
+    Done(Option<Callee>),
     Waits(std::pin::Pin<Box<dyn Future<Output = ()> + Send>>),
 }
 
@@ -405,15 +413,17 @@ where
             open: Arc::downgrade(&open),
             refusal: refusal.clone(),
         };
-        let waits_for = |asked: Option<AnyRef>| match asked {
+        let waits_for = |asked: Option<Callee>| match asked {
             Some(asked) if exclusive => open.waits_for(actor.clone(), asked, reentrant),
             _ => Ok(()),
         };
-        let waits = waits_for(asked).and_then(|()| match send(Reply::to_port(Box::new(port))) {
-            Sent::Done(taker) => waits_for(taker),
-            Sent::Waits(waiting) => {
-                ctx.start_task(id, waiting);
-                Ok(())
+        let waits = waits_for(asked.map(Callee::Actor)).and_then(|()| {
+            match send(Reply::to_port(Box::new(port))) {
+                Sent::Done(taker) => waits_for(taker),
+                Sent::Waits(waiting) => {
+                    ctx.start_task(id, waiting);
+                    Ok(())
+                }
             }
         });
         match waits {

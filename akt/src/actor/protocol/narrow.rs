@@ -23,6 +23,7 @@ use crate::actor::path::ActorPath;
 use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::refs::address::Address;
 use crate::actor::refs::any::AnyRef;
+use crate::actor::refs::target::Activations;
 use crate::actor::refs::target::{OptionsSource, RefTarget, StopKind, Waiting};
 use crate::actor::remoting::codec::WireProtocol;
 use crate::actor::reply::Reply;
@@ -391,6 +392,10 @@ where
 
     fn taker(&self) -> Option<AnyRef> {
         self.actor.taker()
+    }
+
+    fn activations(&self) -> Option<Arc<dyn Activations>> {
+        self.actor.activations()
     }
 
     fn manners(&self) -> OptionsSource<'_, C::Messages> {

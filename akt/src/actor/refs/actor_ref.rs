@@ -19,6 +19,7 @@ use std::sync::Arc;
 
 use crate::actor::call::message_context::{self, carry};
 use crate::actor::call::timeouts::Timeouts;
+use crate::actor::cell::deadlock::waiter::LifecycleWait;
 use crate::actor::cell::{Head, SystemMessage, Watcher, WeakPlace};
 use crate::actor::context::NotLocal;
 use crate::actor::dead_letter::{DeadLetter, DeadLetterReason};
@@ -31,6 +32,7 @@ use crate::actor::path::ActorPath;
 use crate::actor::refs::address::Address;
 use crate::actor::refs::any::{AnyRef, Counted};
 use crate::actor::refs::recipient::Recipient;
+use crate::actor::refs::target::Activations;
 use crate::actor::refs::target::{OptionsSource, RefTarget, StopKind};
 use crate::actor::remoting::loopback::Travelled;
 use crate::actor::reply::{Receiver, Reply};
@@ -241,7 +243,10 @@ impl<P: Protocol> ActorRef<P> {
     pub fn is_stopped(&self) -> bool {
         match &self.target {
             Target::Local(cell) => cell.base().gate.is_dead(),
-            Target::Port(port) => port.local().is_some_and(|actor| actor.is_stopped()),
+            // A reference with an address is a grain's, which outlives its activation.
+            Target::Port(port) => {
+                port.local().is_some_and(|actor| actor.is_stopped()) && port.address().is_none()
+            }
         }
     }
 
@@ -289,9 +294,11 @@ impl<P: Protocol> ActorRef<P> {
         let Some(AnyRef(cell)) = self.local() else {
             return Terminated::new(self.path(), self.uid(), StopReason::AlreadyStopped, None);
         };
-        let (reply, receiver): (Reply<Terminated>, Receiver<_, _>) = Reply::pair();
+        let (reply, mut receiver): (Reply<Terminated>, Receiver<_, _>) = Reply::pair();
         cell.watch(Watcher::Future(reply));
-        match receiver.await {
+        let mut wait = LifecycleWait::default();
+        let target = || Some(AnyRef(cell.clone()));
+        match std::future::poll_fn(|cx| wait.poll(&mut receiver, &target, cx)).await {
             Ok(terminated) => terminated,
             // The watch was dropped with the actor.
             Err(_) => cell.base().terminated(),
@@ -321,6 +328,11 @@ impl<P: Protocol> ActorRef<P> {
         let Target::Local(cell) = &self.target else {
             return Err(message);
         };
+        if message.is_refused() {
+            // Its ask failed with a deadlock while the message waited for this activation.
+            crate::base::panic::contain(|| drop(message));
+            return Ok(());
+        }
         let head: NonNull<Head<P>> = cell.0.cast();
         // SAFETY: our count keeps the cell alive, and its protocol is P.
         if let Some(bound) = unsafe { &(*head.as_ptr()).base.bound } {
@@ -385,6 +397,14 @@ impl<P: Protocol> ActorRef<P> {
         }
     }
 
+    /// See [`RefTarget::activations`].
+    pub(crate) fn activations(&self) -> Option<Arc<dyn Activations>> {
+        match &self.target {
+            Target::Local(_) => None,
+            Target::Port(port) => port.activations(),
+        }
+    }
+
     /// Whether the actor that was lent has taken the message which this thread has delivered here just now.
     #[inline]
     pub(crate) fn is_taken_by(&self, lent: crate::dispatch::InlineTicket) -> bool {
@@ -421,7 +441,7 @@ impl<P: Protocol> ActorRef<P> {
     pub(in crate::actor) fn weak_place(&self) -> Option<Arc<WeakPlace>> {
         match &self.target {
             Target::Local(cell) => Some(WeakPlace::of(cell.0)),
-            Target::Port(_) => None,
+            Target::Port(port) => port.local()?.downcast::<P>()?.weak_place(),
         }
     }
 }

@@ -73,6 +73,12 @@ pub trait RefTarget<P>: Send + Sync + 'static {
         self.local()
     }
 
+    /// Returns the local slot that received the last message, if its actor can be reactivated.
+    #[doc(hidden)]
+    fn activations(&self) -> Option<Arc<dyn Activations>> {
+        None
+    }
+
     /// How messages are treated.
     #[doc(hidden)]
     fn manners(&self) -> OptionsSource<'_, P> {
@@ -108,4 +114,31 @@ pub enum StopKind {
     Drain,
     /// Now: the current future is dropped.
     Kill,
+}
+
+#[cfg(feature = "remote")]
+impl StopKind {
+    /// Returns the number that identifies this kind on the wire.
+    pub(crate) fn code(self) -> u32 {
+        match self {
+            Self::Stop => 1,
+            Self::Drain => 2,
+            Self::Kill => 3,
+        }
+    }
+
+    pub(crate) fn from_code(code: u32) -> Self {
+        match code {
+            2 => Self::Drain,
+            3 => Self::Kill,
+            _ => Self::Stop,
+        }
+    }
+}
+
+/// A slot that is served by one activation after another.
+pub trait Activations: Send + Sync + 'static {
+    /// The activation that the slot's messages wait for. It is set before the start hook runs.
+    /// Deadlock detection reads it under other locks, so take no lock while holding this one.
+    fn current(&self) -> &parking_lot::Mutex<Option<AnyRef>>;
 }

@@ -31,6 +31,7 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
+use crate::actor::cell::deadlock::waiter::LifecycleWait;
 use crate::actor::cell::services::{Services, Tally, Tenant};
 use crate::actor::cell::{self, Base, CellInit, Idle};
 use crate::actor::context::Ctx;
@@ -277,13 +278,11 @@ impl<'a, A: Actor, S: Source<A>> Spawn<'a, A, S> {
         self
     }
 
-    /// Gives what the actor leaves when it ends to `handoff` instead of the dead letters.
+    /// Makes the actor an activation of a grain.
     #[cfg(feature = "cluster")]
-    pub(crate) fn handoff(
-        mut self,
-        handoff: Box<dyn cell::services::Handoff<A::Protocol>>,
-    ) -> Self {
-        self.given().handoff = Some(handoff);
+    pub(crate) fn owner(mut self, owner: Arc<dyn cell::services::Owner>) -> Self {
+        let given = self.given();
+        (given.slot, given.owner) = (Some(Arc::clone(&owner) as _), Some(owner));
         self
     }
 
@@ -325,7 +324,7 @@ impl<'a, A: Actor, S: Source<A>> Spawn<'a, A, S> {
     }
 
     #[cfg_attr(not(debug_assertions), inline(always))]
-    #[allow(unsafe_code)]
+    #[allow(unsafe_code, clippy::too_many_lines)]
     fn bear(
         self,
         options: Option<Box<Options<A>>>,
@@ -353,7 +352,9 @@ impl<'a, A: Actor, S: Source<A>> Spawn<'a, A, S> {
         let is_told = services.observes_lifecycle();
         let (mut passivation, mut evictable, mut metrics) = (A::PASSIVATION, false, None);
         let (mut named, mut identity, mut handoff) = (None, None, None);
+        let (mut owner, mut slot) = (None, None);
         if let Some(given) = given {
+            (owner, slot) = (given.owner, given.slot);
             named = given.path;
             if let Some(name) = given.name.filter(|_| named.is_none()) {
                 named = Some(reserve::<A>(services, above.map(Ctx::base), name, uid)?);
@@ -386,12 +387,18 @@ impl<'a, A: Actor, S: Source<A>> Spawn<'a, A, S> {
         // SAFETY: the reference keeps the cell.
         let base = unsafe { &head.as_ref().base };
         let services = base.services();
+        if let Some(owner) = owner {
+            base.set_owner(owner);
+        }
         // SAFETY: `create` gave us a count for whoever is above.
         let kept = unsafe { AnyRef::from_base(head.cast()) };
         if !take_in(services, above, (base, is_told), kept) {
             // SAFETY: the cell is new, and the reference to it is here.
             unsafe { cell::abort::<A>(head) };
             return Err(SpawnError::Stopping);
+        }
+        if let Some(slot) = slot {
+            *slot.current().lock() = actor_ref.local();
         }
         if !A::HAS_START {
             if let Some(path) = base.named() {
@@ -553,10 +560,12 @@ impl<A: Actor, S: Source<A>> IntoFuture for Spawn<'_, A, S> {
             Ok((actor_ref, receiver)) => Spawning {
                 result: Some(Ok(A::Ref::from_actor_ref(actor_ref))),
                 receiver,
+                wait: LifecycleWait::default(),
             },
             Err(error) => Spawning {
                 result: Some(Err(error)),
                 receiver: None,
+                wait: LifecycleWait::default(),
             },
         }
     }
@@ -581,6 +590,7 @@ impl<A: Actor, S> fmt::Debug for Spawn<'_, A, S> {
 pub struct Spawning<A: Actor> {
     result: Option<Result<A::Ref, SpawnError>>,
     receiver: Option<Receiver<(), SpawnError>>,
+    wait: LifecycleWait,
 }
 
 impl<A: Actor> Unpin for Spawning<A> {}
@@ -589,8 +599,13 @@ impl<A: Actor> Future for Spawning<A> {
     type Output = Result<A::Ref, SpawnError>;
 
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
-        if let Some(receiver) = &mut self.receiver {
-            let outcome = match Pin::new(receiver).poll(cx) {
+        if let Self {
+            result: Some(Ok(child)),
+            receiver: Some(receiver),
+            wait,
+        } = &mut *self
+        {
+            let outcome = match wait.poll(receiver, &|| child.as_actor_ref().local(), cx) {
                 Poll::Pending => return Poll::Pending,
                 Poll::Ready(outcome) => outcome,
             };

@@ -5,9 +5,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::actor::cell::services::Handoff;
+use crate::actor::cell::services::Owner;
 use crate::actor::metrics::MetricsLevel;
 use crate::actor::options::{Passivation, Requirement};
 use crate::actor::path::ActorPath;
+use crate::actor::refs::target::Activations;
 use crate::actor::traits::Actor;
 use crate::base::backoff::Backoff;
 use crate::supervision::{Directive, Failure, Restart};
@@ -40,6 +42,8 @@ pub(crate) struct Given<A: Actor> {
     pub(crate) handoff: Option<Box<dyn Handoff<A::Protocol>>>,
     pub(crate) passivation: Passivation,
     pub(crate) evictable: bool,
+    pub(crate) owner: Option<Arc<dyn Owner>>,
+    pub(crate) slot: Option<Arc<dyn Activations>>,
     pub(crate) metrics: Option<MetricsLevel>,
 }
 
@@ -52,6 +56,8 @@ impl<A: Actor> Default for Given<A> {
             handoff: None,
             passivation: A::PASSIVATION,
             evictable: false,
+            owner: None,
+            slot: None,
             metrics: None,
         }
     }

@@ -41,6 +41,8 @@ use crate::actor::options::Passivation;
 use crate::actor::path::ActorPath;
 use crate::actor::protocol::facet::by_messages;
 use crate::actor::refs::actor_ref::ActorRef;
+use crate::actor::refs::any::AnyRef;
+use crate::actor::refs::target::Activations;
 use crate::actor::refs::target::{RefTarget, StopKind, Waiting};
 use crate::actor::reply::unhandled;
 use crate::actor::spawn::naming::reserve;
@@ -117,6 +119,7 @@ pub(crate) struct ActivationSlot<A: Actor> {
     inner: Mutex<Inner<A::Protocol>>,
     /// Rung when there may be room.
     room: Notify,
+    current: Mutex<Option<AnyRef>>,
 }
 
 /// An actor that is built already, for the spawn of an activation.
@@ -279,6 +282,7 @@ impl<A: Actor> ActivationSlot<A> {
         given.passivation = manners.passivation;
         given.evictable = manners.evictable;
         given.metrics = manners.metrics;
+        given.slot = Some(Arc::clone(self) as _);
         given.identity.clone_from(&manners.identity);
         given.handoff = Some(Box::new(Successor {
             activation_slot: Arc::clone(self),
@@ -300,6 +304,7 @@ impl<A: Actor> ActivationSlot<A> {
 
     /// The activation is gone.
     fn ended(self: &Arc<Self>, home: &Arc<Home>, left: bool) {
+        *self.current.lock() = None;
         let mut inner = self.inner.lock();
         if inner.handing {
             inner.over = Some(left);
@@ -373,6 +378,12 @@ impl<A: Actor> ActivationSlot<A> {
             }
             State::Waking | State::Ending | State::Gone => {}
         }
+    }
+}
+
+impl<A: Actor> Activations for ActivationSlot<A> {
+    fn current(&self) -> &Mutex<Option<AnyRef>> {
+        &self.current
     }
 }
 
@@ -543,6 +554,10 @@ impl<A: Actor> RefTarget<A::Protocol> for SlotTarget<A> {
         self.activation_slot.path.clone()
     }
 
+    fn activations(&self) -> Option<Arc<dyn Activations>> {
+        Some(Arc::clone(&self.activation_slot) as _)
+    }
+
     fn identity(&self) -> u64 {
         self.activation_slot.uid
     }
@@ -681,6 +696,7 @@ impl<A: Actor> Reactivated<A> {
                 settled: false,
             }),
             room: Notify::new(),
+            current: Mutex::new(None),
         });
         let receiver = activation_slot.wake(&home)?;
         Ok((Newcomer(activation_slot, home), receiver))

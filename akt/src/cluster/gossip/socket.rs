@@ -33,13 +33,16 @@ const TAG_UP: u8 = 4;
 pub(in crate::cluster) trait Carrier: Send + Sync + 'static {
     /// Queues `bytes` for `to`; drops them when the queue is full or there is no connection yet.
     fn send(&self, to: SocketAddr, bytes: Bytes);
+
+    /// Keeps connecting to `addr` without a growing backoff.
+    fn expect_restart(&self, _addr: SocketAddr) {}
 }
 
 /// The two ends of gossip's traffic.
 #[derive(Clone)]
 pub(in crate::cluster) struct Wire {
     /// Outbound.
-    carrier: Arc<dyn Carrier>,
+    pub(in crate::cluster) carrier: Arc<dyn Carrier>,
     /// Inbound: the sender's advertised address and what it sent.
     inbound: flume::Receiver<(SocketAddr, Bytes)>,
     /// Where notices go that are not chitchat's.

@@ -28,6 +28,15 @@ pub(crate) struct Detection {
     pub(crate) pause_limit: Duration,
 }
 
+impl Detection {
+    /// Returns the shortest pause after which peers may declare a node down. The last heartbeat
+    /// that they saw can be older than the pause.
+    pub(crate) fn max_pause(&self) -> Duration {
+        let lag = self.gossip_interval.saturating_mul(2);
+        self.down_after - lag.min(self.down_after / 2)
+    }
+}
+
 /// What the silence of one node amounts to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Judgement {

@@ -45,7 +45,7 @@ impl Join {
         if view.has_peer() && view.is_settled(now, self.settle) {
             return Verdict::Ready;
         }
-        if self.founder && now >= self.founding_wait && !view.has_peer() {
+        if self.founder && now >= self.founding_wait && view.is_settled(now, self.settle) {
             return Verdict::Ready;
         }
         if now >= self.deadline {

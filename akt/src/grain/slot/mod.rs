@@ -1,26 +1,27 @@
-//! The place of one grain on this node: empty, active, fed, or ending.
+//! The state machine of one grain on this node.
 //!
 //! ```text
-//!            first message                 passivated, moved, or ended by itself
-//!   Empty ─────────────────▶ Active, Fed ─────────────────────────────────────▶ Ending ─┐
-//!     │                        ▲                                                        │ the old activation is gone
-//!     │ not owned here         └────────────── messages waited: activate anew ◀─────────┤
-//!     └────────▶ Removed ◀──────────────────── nothing waited ──────────────────────────┘
+//!   Empty ──▶ Active, Fed ──▶ Ending ──▶ Removed
+//!     │          ▲   ▲          │ │         ▲
+//!     │          │   └──────────┘ │         │ forwarded or rejected
+//!     └───────▶ Held ◀────────────┘         │
+//!                └──────────────────────────┘
 //! ```
 //!
-//! One lock per grain orders what must not race: there is never a second activation before the first one has
-//! ended, and messages that come while one ends wait here in their order. The lock is taken on the first call
-//! through a reference and on calls from other nodes; warm local calls bypass it.
+//! One lock per grain ensures that an activation has ended before the next one starts, and that
+//! messages keep their order meanwhile. The slot is *held* while messages wait but this node may
+//! not activate the grain.
 //!
-//! What waited is handed over in portions: the next one when the activation has handled the last one. Meanwhile the
-//! place is *fed*, and later messages wait behind. A whole backlog at once would be moved into the mailbox and out of it
-//! again by each activation, which is quadratic where each ends after a few messages; and it would be moved under the
-//! lock.
+//! A new activation receives the backlog in batches, and the slot is *fed* until the backlog is
+//! empty. Moving the whole backlog into each mailbox would take quadratic time for a grain that
+//! stops after every few messages.
 
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 
 use parking_lot::Mutex;
+
+use crate::base::limits::{GRAIN_HANDOFF_WAITING, GRAIN_WAITING};
 
 /// Messages that are handed to a new activation at once: enough for two turns, so that it seldom asks for more.
 pub(super) const PORTION: usize = 64;
@@ -29,6 +30,15 @@ pub(super) const PORTION: usize = 64;
 pub(super) trait Activation<M>: Clone {
     /// Why it may refuse a message although it lives.
     type Fault;
+
+    /// Returns `true` if this failure to activate means that messages are held, not refused.
+    fn holds(fault: &Self::Fault) -> bool;
+
+    /// Returns `true` if the message came via the previous owner, so it precedes held direct ones.
+    fn is_forwarded(message: &M) -> bool;
+
+    /// Returns `true` if the sender can be given backpressure.
+    fn is_local(message: &M) -> bool;
 
     /// Gives it a message, or takes that back.
     fn offer(&self, message: M) -> Result<(), Refusal<Self::Fault, M>>;
@@ -50,9 +60,11 @@ pub(super) enum Refusal<F, M> {
 /// What became of a message.
 #[derive(Debug)]
 #[must_use]
-pub(super) enum Taken<A, F, M> {
-    /// The activation has it; later messages may go to it directly.
-    Delivered(A),
+pub(super) enum Taken<F, M> {
+    /// The activation has it.
+    Delivered,
+    /// It is the first message of a held slot, which the caller must resolve.
+    Held,
     /// It waits for the next activation.
     Waiting,
     /// The slot was taken out of the directory: look the grain up again.
@@ -68,8 +80,6 @@ pub(super) enum Taken<A, F, M> {
 pub(super) struct Slot<A, M> {
     state: Mutex<State<A, M>>,
     touched: AtomicBool,
-    /// Whether messages wait for an activation; changed under the lock.
-    holding: AtomicBool,
     /// Sweeps since the slot was touched; only the sweep writes it.
     quiet: AtomicU32,
 }
@@ -77,11 +87,12 @@ pub(super) struct Slot<A, M> {
 #[derive(Debug)]
 enum State<A, M> {
     Empty,
+    Held(Box<Backlog<M>>),
     Active(A),
     /// It is active, and has a portion of what waits.
-    Fed(A, Backlog<M>),
+    Fed(A, Box<Backlog<M>>),
     /// The activation ends, if it was known here.
-    Ending(Option<A>, Backlog<M>),
+    Ending(Option<A>, Box<Backlog<M>>),
     Removed,
 }
 
@@ -94,6 +105,11 @@ struct Backlog<M> {
     left: VecDeque<M>,
     /// What came since it began, or since it began to end.
     since: VecDeque<M>,
+    /// The messages were held for a handoff, so its larger limit applies.
+    was_held: bool,
+    /// How many more local messages are accepted, once forwarding has begun. Without this limit, a
+    /// fast sender could keep the slot from ever being removed.
+    allowance: Option<usize>,
 }
 
 impl<M> Default for Backlog<M> {
@@ -102,6 +118,8 @@ impl<M> Default for Backlog<M> {
             given_back: VecDeque::new(),
             left: VecDeque::new(),
             since: VecDeque::new(),
+            was_held: false,
+            allowance: None,
         }
     }
 }
@@ -109,6 +127,25 @@ impl<M> Default for Backlog<M> {
 impl<M> Backlog<M> {
     fn len(&self) -> usize {
         self.given_back.len() + self.left.len() + self.since.len()
+    }
+
+    fn is_full(&self, room: usize) -> bool {
+        self.len()
+            >= if self.was_held {
+                GRAIN_HANDOFF_WAITING
+            } else {
+                room
+            }
+    }
+
+    fn hold<A: Activation<M>>(&mut self, message: M) {
+        self.was_held = true;
+        self.allowance = self.allowance.map(|left| left.saturating_sub(1));
+        if A::is_forwarded(&message) {
+            self.left.push_back(message);
+        } else {
+            self.since.push_back(message);
+        }
     }
 
     /// Everything in order. A message is moved here once when it came, and once for each activation that got it.
@@ -148,6 +185,8 @@ pub(super) enum Aftermath<F, M> {
     Removed,
     /// Messages waited, and a new activation has the first of them.
     Activated,
+    /// Messages wait, and the slot is held.
+    Held,
     /// Messages waited but no activation could be made, and why; the slot is removed.
     Stranded(F, VecDeque<M>),
 }
@@ -158,7 +197,6 @@ impl<M, A: Activation<M>> Slot<A, M> {
         Self {
             state: Mutex::new(State::Empty),
             touched: AtomicBool::new(true),
-            holding: AtomicBool::new(false),
             quiet: AtomicU32::new(0),
         }
     }
@@ -171,11 +209,52 @@ impl<M, A: Activation<M>> Slot<A, M> {
         }
     }
 
-    /// Whether messages may wait here. Then none may go around the slot: it would outrun those that its sender sent
-    /// before.
-    pub(super) fn is_holding(&self) -> bool {
-        // Acquire: whoever sees that nothing waits any more comes behind what was handed over.
-        self.holding.load(Ordering::Acquire)
+    #[cfg(test)]
+    fn is_holding(&self) -> bool {
+        matches!(
+            *self.state.lock(),
+            State::Fed(..) | State::Ending(..) | State::Held(_)
+        )
+    }
+
+    pub(super) fn is_removed(&self) -> bool {
+        matches!(*self.state.lock(), State::Removed)
+    }
+
+    /// Drops the activation and all waiting messages.
+    pub(super) fn clear(&self) {
+        let state = std::mem::replace(&mut *self.state.lock(), State::Removed);
+        drop(state);
+    }
+
+    /// Takes the oldest held message. If there is none, removes the slot and calls `removed`.
+    pub(super) fn pop_or_remove(&self, removed: impl FnOnce()) -> Option<M> {
+        let mut state = self.state.lock();
+        let State::Held(backlog) = &mut *state else {
+            return None;
+        };
+        backlog.allowance.get_or_insert(GRAIN_WAITING);
+        let Backlog {
+            given_back,
+            left,
+            since,
+            ..
+        } = &mut **backlog;
+        let message = [given_back, left, since]
+            .into_iter()
+            .find_map(VecDeque::pop_front);
+        if message.is_none() {
+            *state = State::Removed;
+            removed();
+        }
+        message
+    }
+
+    /// Puts back a message from [`Slot::pop_or_remove`].
+    pub(super) fn push_front(&self, message: M) {
+        if let State::Held(backlog) = &mut *self.state.lock() {
+            backlog.given_back.push_front(message);
+        }
     }
 
     /// Counts one sweep; says for how many the grain has been left alone.
@@ -197,12 +276,18 @@ impl<M, A: Activation<M>> Slot<A, M> {
         message: M,
         room: usize,
         activate: impl FnOnce() -> Result<A, A::Fault>,
-    ) -> Taken<A, A::Fault, M> {
+    ) -> Taken<A::Fault, M> {
         self.touch();
         let mut state = self.state.lock();
         if matches!(*state, State::Empty) {
             match activate() {
                 Ok(activation) => *state = State::Active(activation),
+                Err(fault) if A::holds(&fault) => {
+                    let mut backlog: Box<Backlog<M>> = Box::default();
+                    backlog.hold::<A>(message);
+                    *state = State::Held(backlog);
+                    return Taken::Held;
+                }
                 Err(fault) => {
                     *state = State::Removed;
                     return Taken::Refused(fault, message);
@@ -211,7 +296,17 @@ impl<M, A: Activation<M>> Slot<A, M> {
         }
         match &mut *state {
             State::Empty | State::Removed => Taken::Removed(message),
-            State::Fed(_, backlog) | State::Ending(_, backlog) if backlog.len() >= room => {
+            State::Held(backlog)
+                if backlog.is_full(room)
+                    || (backlog.allowance == Some(0) && A::is_local(&message)) =>
+            {
+                Taken::Full(message)
+            }
+            State::Held(backlog) => {
+                backlog.hold::<A>(message);
+                Taken::Waiting
+            }
+            State::Fed(_, backlog) | State::Ending(_, backlog) if backlog.is_full(room) => {
                 Taken::Full(message)
             }
             State::Fed(_, backlog) | State::Ending(_, backlog) => {
@@ -219,11 +314,11 @@ impl<M, A: Activation<M>> Slot<A, M> {
                 Taken::Waiting
             }
             State::Active(activation) => match activation.offer(message) {
-                Ok(()) => Taken::Delivered(activation.clone()),
+                Ok(()) => Taken::Delivered,
                 Err(Refusal::Fault(fault, message)) => Taken::Refused(fault, message),
                 Err(Refusal::Ended(message)) => {
                     // It ended by itself, and is about to say so.
-                    self.backlog(&mut state).since.push_back(message);
+                    Self::backlog(&mut state).since.push_back(message);
                     Taken::Waiting
                 }
             },
@@ -239,7 +334,7 @@ impl<M, A: Activation<M>> Slot<A, M> {
             return None;
         };
         let activation = activation.clone();
-        self.backlog(&mut state);
+        Self::backlog(&mut state);
         Some(activation)
     }
 
@@ -248,21 +343,22 @@ impl<M, A: Activation<M>> Slot<A, M> {
     pub(super) fn end(&self) -> Option<A> {
         self.close().or_else(|| match &*self.state.lock() {
             State::Ending(activation, _) => activation.clone(),
-            State::Empty | State::Active(_) | State::Fed(..) | State::Removed => None,
+            _ => None,
         })
     }
 
     /// Whether fewer than `room` messages wait.
     pub(super) fn has_room(&self, room: usize) -> bool {
         match &*self.state.lock() {
-            State::Fed(_, backlog) | State::Ending(_, backlog) => backlog.len() < room,
+            State::Fed(_, backlog) | State::Ending(_, backlog) => !backlog.is_full(room),
+            State::Held(backlog) => !backlog.is_full(room) && backlog.allowance != Some(0),
             State::Empty | State::Active(_) | State::Removed => true,
         }
     }
 
     /// Keeps a message for the next activation that the ending one had accepted and did not handle.
     pub(super) fn inherit(&self, message: M) {
-        self.backlog(&mut self.state.lock())
+        Self::backlog(&mut self.state.lock())
             .given_back
             .push_back(message);
     }
@@ -275,7 +371,7 @@ impl<M, A: Activation<M>> Slot<A, M> {
             return VecDeque::new();
         };
         let backlog = std::mem::take(backlog);
-        self.backlog(&mut state);
+        Self::backlog(&mut state);
         drop(state);
         backlog.into_left()
     }
@@ -288,31 +384,30 @@ impl<M, A: Activation<M>> Slot<A, M> {
         let State::Fed(activation, backlog) = &mut *state else {
             return false;
         };
-        let was_full = backlog.len() >= room;
+        let was_full = backlog.is_full(room);
         if backlog.feed(activation) {
             *state = State::Active(activation.clone());
-            self.holding.store(false, Ordering::Release);
             return true;
         }
         mark(activation);
-        was_full && backlog.len() < room
+        was_full && !backlog.is_full(room)
     }
 
     /// What waits; begins to wait if need be.
-    fn backlog<'a>(&self, state: &'a mut State<A, M>) -> &'a mut Backlog<M> {
-        self.holding.store(true, Ordering::Relaxed);
+    fn backlog(state: &mut State<A, M>) -> &mut Backlog<M> {
         if !matches!(state, State::Ending(..)) {
             *state = match std::mem::replace(state, State::Removed) {
                 State::Fed(activation, backlog) => State::Ending(Some(activation), backlog),
-                State::Active(activation) => State::Ending(Some(activation), Backlog::default()),
+                State::Active(activation) => State::Ending(Some(activation), Box::default()),
+                State::Held(backlog) => State::Ending(None, backlog),
                 State::Empty | State::Ending(..) | State::Removed => {
-                    State::Ending(None, Backlog::default())
+                    State::Ending(None, Box::default())
                 }
             };
         }
         match state {
             State::Ending(_, backlog) => backlog,
-            State::Empty | State::Active(_) | State::Fed(..) | State::Removed => {
+            _ => {
                 unreachable!("invariant: it was set just now")
             }
         }
@@ -322,7 +417,7 @@ impl<M, A: Activation<M>> Slot<A, M> {
     pub(super) fn active(&self) -> Option<A> {
         match &*self.state.lock() {
             State::Active(activation) => Some(activation.clone()),
-            State::Empty | State::Fed(..) | State::Ending(..) | State::Removed => None,
+            _ => None,
         }
     }
 
@@ -336,37 +431,40 @@ impl<M, A: Activation<M>> Slot<A, M> {
         removed: impl FnOnce(),
     ) -> Aftermath<A::Fault, M> {
         let mut state = self.state.lock();
-        let left = match &mut *state {
-            State::Fed(_, backlog) | State::Ending(_, backlog) => {
-                std::mem::take(backlog).into_left()
+        let mut backlog = match std::mem::replace(&mut *state, State::Removed) {
+            State::Fed(_, backlog) | State::Ending(_, backlog) | State::Held(backlog)
+                if backlog.len() > 0 =>
+            {
+                backlog
             }
-            State::Empty | State::Active(_) | State::Removed => VecDeque::new(),
+            _ => {
+                removed();
+                return Aftermath::Removed;
+            }
         };
-        let mut waits = Backlog {
-            left,
-            ..Backlog::default()
-        };
-        if waits.left.is_empty() {
-            *state = State::Removed;
-            removed();
-            return Aftermath::Removed;
-        }
         match activate() {
             Ok(activation) => {
-                let all = waits.feed(&activation);
-                if all {
+                *backlog = Backlog {
+                    was_held: backlog.was_held,
+                    left: std::mem::take(&mut *backlog).into_left(),
+                    ..Backlog::default()
+                };
+                if backlog.feed(&activation) {
                     *state = State::Active(activation);
                 } else {
                     mark(&activation);
-                    *state = State::Fed(activation, waits);
+                    *state = State::Fed(activation, backlog);
                 }
-                self.holding.store(!all, Ordering::Release);
                 Aftermath::Activated
             }
+            Err(fault) if A::holds(&fault) => {
+                backlog.was_held = true;
+                *state = State::Held(backlog);
+                Aftermath::Held
+            }
             Err(fault) => {
-                *state = State::Removed;
                 removed();
-                Aftermath::Stranded(fault, waits.left)
+                Aftermath::Stranded(fault, backlog.into_left())
             }
         }
     }

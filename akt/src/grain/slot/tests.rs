@@ -28,6 +28,18 @@ impl Recorder {
 impl Activation<u32> for Recorder {
     type Fault = &'static str;
 
+    fn holds(fault: &&'static str) -> bool {
+        *fault == "held"
+    }
+
+    fn is_local(message: &u32) -> bool {
+        *message >= 10
+    }
+
+    fn is_forwarded(message: &u32) -> bool {
+        *message < 10
+    }
+
     fn offer(&self, message: u32) -> Result<(), Refusal<&'static str, u32>> {
         let mut took = self.took.lock();
         if took.0 {
@@ -50,25 +62,26 @@ impl Activation<u32> for Recorder {
     }
 }
 
-fn send(slot: &Slot<Recorder, u32>, message: u32) -> Taken<Recorder, &'static str, u32> {
+fn send(slot: &Slot<Recorder, u32>, message: u32) -> Taken<&'static str, u32> {
     slot.deliver(message, ROOM, || Ok(Recorder::default()))
 }
 
 /// As [`send`], with room for more than is ever sent here.
-fn send_far(slot: &Slot<Recorder, u32>, message: u32) -> Taken<Recorder, &'static str, u32> {
+fn send_far(slot: &Slot<Recorder, u32>, message: u32) -> Taken<&'static str, u32> {
     slot.deliver(message, usize::MAX, || Ok(Recorder::default()))
 }
 
 fn delivered(slot: &Slot<Recorder, u32>, message: u32) -> Recorder {
     match send(slot, message) {
-        Taken::Delivered(recorder) => recorder,
+        Taken::Delivered => slot.active().unwrap(),
         other => panic!("{:?}", kind(&other)),
     }
 }
 
-fn kind(taken: &Taken<Recorder, &'static str, u32>) -> &'static str {
+fn kind(taken: &Taken<&'static str, u32>) -> &'static str {
     match taken {
-        Taken::Delivered(_) => "delivered",
+        Taken::Held => "held",
+        Taken::Delivered => "delivered",
         Taken::Waiting => "waiting",
         Taken::Removed(_) => "removed",
         Taken::Refused(..) => "refused",
@@ -423,4 +436,36 @@ fn racing_first_messages_make_one_activation() {
             .collect();
         assert!(own.is_sorted(), "the order of one sender is kept");
     }
+}
+
+#[test]
+fn forwarded_messages_precede_held_direct_ones() {
+    let slot = Slot::new();
+    assert_eq!(kind(&slot.deliver(10, ROOM, || Err("held"))), "held");
+    assert_eq!(kind(&send(&slot, 1)), "waiting");
+    assert!(matches!(
+        slot.ended(|| Err("held"), |_| {}, || {}),
+        Aftermath::Held
+    ));
+    for message in [11, 2] {
+        assert_eq!(kind(&send(&slot, message)), "waiting");
+    }
+    let held: Vec<_> = std::iter::from_fn(|| slot.pop_or_remove(|| {})).collect();
+    assert_eq!(held, [1, 2, 10, 11]);
+    assert!(slot.is_removed());
+}
+
+#[test]
+fn local_sender_cannot_keep_a_forwarding_slot_alive() {
+    let slot = Slot::new();
+    assert_eq!(kind(&slot.deliver(10, ROOM, || Err("held"))), "held");
+    for _ in 0..super::GRAIN_WAITING {
+        assert_eq!(slot.pop_or_remove(|| {}), Some(10));
+        assert_eq!(kind(&send(&slot, 10)), "waiting");
+    }
+    assert_eq!(
+        [10, 1].map(|message| kind(&send(&slot, message))),
+        ["full", "waiting"]
+    );
+    assert!(!slot.has_room(ROOM));
 }

@@ -13,6 +13,7 @@ use crate::actor::{
 };
 use crate::base::time::now;
 use crate::remote::NodeId;
+use crate::remote::call::control::GRAIN_SERVICE;
 use crate::remote::call::error_code::{fault_frame, fault_of};
 use crate::remote::call::outbound::PeerSink;
 use crate::remote::compat::method_map::form_of;
@@ -132,6 +133,12 @@ impl Inbound {
     fn call(&mut self, frame: Frame) {
         let header = frame.header;
         let call = self.inbound_call(frame);
+        if header.target == GRAIN_SERVICE && header.incarnation == self.core.id.incarnation {
+            return match self.core.grain_handler() {
+                Some(grains) => grains.control(self.from, call),
+                None => self.undelivered(call, SendFault::NoGrains),
+            };
+        }
         let Some(actor) = self.actor(&header) else {
             return self.undelivered(call, SendFault::NoSuchActor);
         };
@@ -195,11 +202,7 @@ impl Inbound {
     }
 
     fn stop(&mut self, header: &Header) {
-        let how = match header.code {
-            2 => StopKind::Drain,
-            3 => StopKind::Kill,
-            _ => StopKind::Stop,
-        };
+        let how = StopKind::from_code(header.code);
         // One that can only be called by a protocol is not theirs to end.
         if let Some(actor) = self
             .actor(header)

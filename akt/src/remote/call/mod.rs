@@ -1,5 +1,6 @@
 //! Calls to and from other nodes.
 
+pub(super) mod control;
 pub(super) mod error_code;
 pub(super) mod inbound;
 pub(super) mod outbound;

@@ -86,9 +86,14 @@ impl Target<'_> {
     fn lane_key(&self) -> u64 {
         match self {
             Self::Actor { uid, .. } => *uid,
-            Self::Grain { kind, key, .. } => kind ^ xxhash_rust::const_xxh3::xxh3_64(key),
+            Self::Grain { kind, key, .. } => grain_lane(*kind, key),
         }
     }
+}
+
+/// Returns the value that selects the lane of a grain's calls.
+pub(super) fn grain_lane(kind: u64, key: &[u8]) -> u64 {
+    kind ^ xxhash_rust::const_xxh3::xxh3_64(key)
 }
 
 /// One message that is being written.
@@ -254,10 +259,13 @@ pub(crate) fn forward(
     });
     match written {
         Ok(()) => {
-            let relay = call
-                .sink
-                .take()
-                .map(|sink| -> Box<dyn PendingReply> { Box::new(Relay(sink)) });
+            let relay = call.sink.take().map(|sink| -> Box<dyn PendingReply> {
+                Box::new(Relay {
+                    sink,
+                    _counted: matches!(target, Target::Grain { hops: 1.., .. })
+                        .then(|| Arc::clone(&peer.relays)),
+                })
+            });
             outbound.commit(relay);
             Ok(())
         }
@@ -266,17 +274,20 @@ pub(crate) fn forward(
 }
 
 /// Gives the answer of a passed-on call to who asked first.
-struct Relay(Box<dyn ReplySink>);
+struct Relay {
+    sink: Box<dyn ReplySink>,
+    _counted: Option<Arc<()>>,
+}
 
 impl PendingReply for Relay {
     fn complete(self: Box<Self>, outcome: Result<&[u8], AskFault>) {
         match outcome {
-            Ok(bytes) => self.0.reply(&mut |buffer| {
+            Ok(bytes) => self.sink.reply(&mut |buffer| {
                 buffer.align();
                 buffer.extend_from_slice(bytes);
                 Ok(())
             }),
-            Err(fault) => self.0.fault(fault),
+            Err(fault) => self.sink.fault(fault),
         }
     }
 }
@@ -405,11 +416,7 @@ impl<P: WireProtocol> RefTarget<P> for RemoteActor<P> {
     }
 
     fn stop(&self, how: StopKind) {
-        let code = match how {
-            StopKind::Stop => 1,
-            StopKind::Drain => 2,
-            StopKind::Kill => 3,
-        };
+        let code = how.code();
         let header = Header {
             target: self.uid,
             incarnation: self.node.incarnation,

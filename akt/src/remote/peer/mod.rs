@@ -1,5 +1,6 @@
 //! One peer: its association behind a lock, and what wakes the tasks that move its bytes.
 
+mod flush;
 pub(super) mod table;
 
 use std::any::Any;
@@ -7,7 +8,7 @@ use std::collections::HashMap;
 use std::fmt;
 use std::net::SocketAddr;
 use std::pin::pin;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
@@ -66,6 +67,11 @@ impl Waiting {
 pub(crate) struct Peer {
     pub(crate) addr: SocketAddr,
     pub(crate) options: Options,
+    /// The feature bits from the latest handshake.
+    pub(super) features: AtomicU64,
+    /// Cloned by each forwarded ask that waits for a reply from this peer.
+    pub(super) relays: Arc<()>,
+    pub(super) tells: flush::Tells,
     core: Weak<Core>,
     association: Mutex<Association<Waiting>>,
     connections: Mutex<HashMap<Ticket, quinn::Connection>>,
@@ -106,6 +112,9 @@ impl Peer {
         Self {
             addr,
             options,
+            features: AtomicU64::new(0),
+            relays: Arc::default(),
+            tells: flush::Tells::default(),
             core: Arc::downgrade(core),
             association: Mutex::new(Association::new(core.id, options.bounds())),
             connections: Mutex::new(HashMap::new()),
@@ -254,7 +263,7 @@ impl Peer {
         frame: &mut AlignedBuffer,
         waiting: Option<Waiting>,
     ) -> bool {
-        self.queue(target, frame, waiting, self.options.ask_timeout)
+        self.queue(self.lane(target), frame, waiting, self.options.ask_timeout)
     }
 
     /// [`request`](Self::request) for somebody who does not wait for as long as others.
@@ -265,19 +274,18 @@ impl Peer {
         waiting: Waiting,
         limit: Duration,
     ) -> bool {
-        self.queue(target, frame, Some(waiting), limit)
+        self.queue(self.lane(target), frame, Some(waiting), limit)
     }
 
     fn queue(
         &self,
-        target: Option<u64>,
+        lane: usize,
         frame: &mut AlignedBuffer,
         waiting: Option<Waiting>,
         limit: Duration,
     ) -> bool {
         let asked = waiting.is_some().then(time::now);
-        let (lane, sent, refused) = self.with(|association| {
-            let lane = target.map_or(CONTROL_LANE, |target| association.lane_of(target));
+        let (sent, refused) = self.with(|association| {
             let mut correlation = 0;
             if let (Some(waiting), Some(asked)) = (waiting, asked) {
                 let deadline = time::later(asked, limit).into_std();
@@ -285,8 +293,8 @@ impl Peer {
                 set_correlation(frame.as_mut_slice(), correlation);
             }
             match association.send(lane, outgoing(frame)) {
-                Ok(wake) => (lane, Ok(wake), None),
-                Err(refused) => (lane, Err(refused), association.answered(correlation)),
+                Ok(wake) => (Ok(wake), None),
+                Err(refused) => (Err(refused), association.answered(correlation)),
             }
         });
         if sent == Ok(true) {
@@ -337,14 +345,36 @@ impl Peer {
         }
     }
 
-    /// Asks the peer something that is none of an actor's business.
+    /// Sends a request of the node itself on the control lane.
     pub(crate) fn control(&self, frame: &[u8]) -> oneshot::Receiver<ControlAnswer> {
+        self.control_on(CONTROL_LANE, frame)
+    }
+
+    pub(super) fn control_on(&self, lane: usize, frame: &[u8]) -> oneshot::Receiver<ControlAnswer> {
         let (sender, receiver) = oneshot::channel();
         let mut buffer = AlignedBuffer::new();
         buffer.extend_from_slice(frame);
-        // Whoever waits is told when it is not queued.
-        let _ = self.request(None, &mut buffer, Some(Waiting::Control(sender)));
+        // If the request is not queued, the receiver gets the error.
+        let _ = self.queue(
+            lane,
+            &mut buffer,
+            Some(Waiting::Control(sender)),
+            self.options.ask_timeout,
+        );
         receiver
+    }
+
+    pub(super) fn lane_of(&self, target: u64) -> usize {
+        self.options.bounds().lane_of(target)
+    }
+
+    fn lane(&self, target: Option<u64>) -> usize {
+        target.map_or(CONTROL_LANE, |target| self.lane_of(target))
+    }
+
+    /// Shortens the backoff between dials, for a node that is expected to restart.
+    pub(crate) fn expect_restart(&self) {
+        self.with(Association::reset_backoff);
     }
 
     /// Sends gossip: as a datagram when it fits and a connection is open, else behind what is queued; drops it when

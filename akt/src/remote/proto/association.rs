@@ -34,6 +34,14 @@ pub(crate) struct Bounds {
     pub(crate) pending: usize,
 }
 
+impl Bounds {
+    pub(crate) fn lane_of(&self, target: u64) -> usize {
+        let lanes = self.lanes.max(1) as u64;
+        1 + usize::try_from((target.wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 32) % lanes)
+            .unwrap_or_default()
+    }
+}
+
 /// Why a peer is not reached.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Why {
@@ -141,9 +149,11 @@ impl<R> Association<R> {
 
     /// The lane of a target: one target, one lane, so that what one actor sends to another keeps its order.
     pub(crate) fn lane_of(&self, target: u64) -> usize {
-        let lanes = (self.lanes.len() - 1).max(1) as u64;
-        1 + usize::try_from((target.wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 32) % lanes)
-            .unwrap_or_default()
+        self.bounds.lane_of(target)
+    }
+
+    pub(crate) fn reset_backoff(&mut self) {
+        self.link.reset_backoff();
     }
 
     // ---- commands

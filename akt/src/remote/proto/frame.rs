@@ -340,3 +340,10 @@ pub(crate) fn set_correlation(frame: &mut [u8], correlation: u64) {
         place.copy_from_slice(&correlation.to_le_bytes());
     }
 }
+
+/// Returns `true` if the encoded frame is a call that expects no reply.
+pub(crate) fn is_tell(frame: &[u8]) -> bool {
+    let kind = frame.first().and_then(|kind| Kind::from_wire(*kind));
+    matches!(kind, Some(Kind::Call | Kind::GrainCall))
+        && frame.get(CORRELATION_AT..CORRELATION_AT + 8) == Some(&[0; 8])
+}

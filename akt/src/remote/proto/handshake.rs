@@ -14,8 +14,11 @@ use crate::{
 
 /// Oldest and newest version of this protocol that this build speaks.
 pub(crate) const VERSIONS: (u16, u16) = (1, 1);
-/// Optional abilities of this build, one bit each. None are defined yet; unknown bits of a peer are ignored.
-pub(crate) const FEATURES: u64 = 0;
+/// Feature bit: the node accepts grain control requests.
+pub(crate) const GRAIN_CONTROL: u64 = 1;
+
+/// The optional features of this build, one bit each. A peer's unknown bits are ignored.
+pub(crate) const FEATURES: u64 = GRAIN_CONTROL;
 
 /// Why a node refuses another one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]

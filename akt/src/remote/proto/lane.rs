@@ -5,6 +5,7 @@ use std::collections::VecDeque;
 use bytes::Bytes;
 
 use crate::base::limits;
+use crate::remote::proto::frame::is_tell;
 
 /// Frames from this size on are handed over as they are; smaller ones are copied into the batch.
 pub(crate) const LARGE_FRAME_BYTES: usize = 16 * 1024;
@@ -29,6 +30,7 @@ impl Outgoing<'_> {
 struct Batch {
     bytes: Bytes,
     frames: u64,
+    tells: u64,
 }
 
 /// What was taken out of a lane to be written.
@@ -37,6 +39,8 @@ pub(crate) struct Transmit {
     pub(crate) chunks: Vec<Bytes>,
     pub(crate) bytes: usize,
     pub(crate) frames: u64,
+    /// The number of frames that are calls without a reply.
+    pub(crate) tells: u64,
 }
 
 /// The queue.
@@ -45,6 +49,7 @@ pub(crate) struct Lane {
     sealed: VecDeque<Batch>,
     tail: Vec<u8>,
     tail_frames: u64,
+    tail_tells: u64,
     /// Frames that were ever put in and taken out.
     queued: u64,
     taken: u64,
@@ -78,10 +83,16 @@ impl Lane {
                 }
                 self.tail.extend_from_slice(bytes);
                 self.tail_frames += 1;
+                self.tail_tells += u64::from(is_tell(bytes));
             }
             Outgoing::Large(bytes) => {
                 self.seal();
-                self.sealed.push_back(Batch { bytes, frames: 1 });
+                let tells = u64::from(is_tell(&bytes));
+                self.sealed.push_back(Batch {
+                    bytes,
+                    frames: 1,
+                    tells,
+                });
             }
         }
         core::mem::take(&mut self.parked)
@@ -99,6 +110,7 @@ impl Lane {
             };
             out.bytes += batch.bytes.len();
             out.frames += batch.frames;
+            out.tells += batch.tells;
             out.chunks.push(batch.bytes);
         }
         self.taken += out.frames;
@@ -126,6 +138,7 @@ impl Lane {
             self.sealed.push_back(Batch {
                 bytes,
                 frames: core::mem::take(&mut self.tail_frames),
+                tells: core::mem::take(&mut self.tail_tells),
             });
         }
     }

@@ -197,7 +197,7 @@ impl Link {
         }
         if reason == Some(RefusalReason::Duplicate) {
             self.state = State::Backoff {
-                until: now + limits::REMOTE_DIAL_TIMEOUT,
+                until: now + limits::REMOTE_REDIAL,
             };
             return DialOutcome::Superseded;
         }
@@ -272,6 +272,11 @@ impl Link {
             .collect()
     }
 
+    /// Makes the next backoff the shortest one.
+    pub(crate) fn reset_backoff(&mut self) {
+        self.failures = 0;
+    }
+
     fn back_off(&mut self, now: Instant, jitter: u64) {
         self.failures = self.failures.saturating_add(1);
         self.state = State::Backoff {
@@ -286,6 +291,9 @@ impl Link {
             .is_some_and(|known| known.incarnation != peer.incarnation);
         self.state = State::Open { ticket, since: now };
         self.peer = Some(peer);
+        if restarted {
+            self.reset_backoff();
+        }
         Opened {
             replaced,
             restarted,

@@ -69,10 +69,14 @@ pub(crate) async fn run(
     task::spawn(read_stream(shared.clone(), control.recv));
     task::spawn(accept_streams(shared.clone()));
     task::spawn(read_datagrams(shared.clone()));
+    let peer = Arc::clone(&shared.peer);
+    let confirming = task::spawn(async move { peer.confirm_tells().await });
+    let mut is_flushed = false;
 
     let error = match first(shared.connection.closed(), shared.core.closing()).await {
         First::Left(error) => error,
         First::Right(()) => {
+            confirming.abort();
             let flushed = async {
                 for writer in writers {
                     // A writer that panicked has nothing to flush.
@@ -80,13 +84,21 @@ pub(crate) async fn run(
                 }
             };
             // What is not flushed by then is lost, as documented.
-            let _ = time::within(limits::REMOTE_FLUSH_TIMEOUT, flushed).await;
+            is_flushed = time::within(limits::REMOTE_FLUSH_TIMEOUT, flushed)
+                .await
+                .is_some();
             shared
                 .connection
                 .close(CLOSE_CODE, b"the node is shutting down");
             shared.connection.closed().await
         }
     };
+    confirming.abort();
+    let count = shared.peer.tells.take_unconfirmed();
+    if count > 0 && !is_flushed {
+        tracing::warn!(peer = %shared.from, count, "connection closed; unconfirmed tells may be lost");
+        shared.core.stats.messages_lost(count);
+    }
     shared.core.connection_changed(-1);
     shared.peer.lost(shared.ticket, &why_of(&error));
 }
@@ -106,6 +118,7 @@ async fn write_lane(shared: Shared, lane: usize, mut stream: Option<SendStream>)
     }
     loop {
         if let Some(mut transmit) = peer.transmit(ticket, lane) {
+            peer.tells.written(transmit.tells);
             if stream.is_none() {
                 stream = connection.open_uni().await.ok();
             }

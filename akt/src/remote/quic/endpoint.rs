@@ -1,9 +1,11 @@
 //! The socket and its configuration, and what quinn's errors mean.
 
 use std::net::{SocketAddr, UdpSocket};
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::future::select;
 use quinn::crypto::rustls::{QuicClientConfig, QuicServerConfig};
 use quinn::{
     ClientConfig, ConnectionError, Endpoint, EndpointConfig, IdleTimeout, ServerConfig,
@@ -55,6 +57,7 @@ pub(crate) struct QuicEndpoint {
 impl QuicEndpoint {
     pub(crate) fn bind(
         addr: SocketAddr,
+        advertise: Option<SocketAddr>,
         identity: &Identity,
         transport: Transport,
     ) -> Result<Self, RemoteError> {
@@ -75,16 +78,16 @@ impl QuicEndpoint {
 
         let bind_error = |source| RemoteError::Bind { addr, source };
         let socket = UdpSocket::bind(addr).map_err(bind_error)?;
+        let config = endpoint_config(
+            identity,
+            socket.local_addr().map_err(bind_error)?,
+            advertise,
+        );
         let runtime = quinn::default_runtime().ok_or(RemoteError::NoRuntime)?;
         let socket = runtime.wrap_udp_socket(socket).map_err(bind_error)?;
         let (socket, end) = Socket::new(socket);
-        let endpoint = Endpoint::new_with_abstract_socket(
-            EndpointConfig::default(),
-            Some(server),
-            socket,
-            runtime,
-        )
-        .map_err(bind_error)?;
+        let endpoint = Endpoint::new_with_abstract_socket(config, Some(server), socket, runtime)
+            .map_err(bind_error)?;
         Ok(Self {
             endpoint,
             client,
@@ -96,6 +99,23 @@ impl QuicEndpoint {
 
     /// Begins to connect; the connection is of no use before the greeting.
     pub(crate) async fn dial(&self, addr: SocketAddr) -> Result<quinn::Connection, Why> {
+        // The first attempt continues, because the round trip may be longer than the interval.
+        let retries = async {
+            time::sleep(limits::REMOTE_REDIAL).await;
+            loop {
+                if let Some(result) = time::within(limits::REMOTE_REDIAL, self.connect(addr)).await
+                {
+                    return result;
+                }
+            }
+        };
+        select(pin!(self.connect(addr)), pin!(retries))
+            .await
+            .factor_first()
+            .0
+    }
+
+    async fn connect(&self, addr: SocketAddr) -> Result<quinn::Connection, Why> {
         let connecting = self
             .endpoint
             .connect_with(self.client.clone(), addr, &self.name)
@@ -132,6 +152,29 @@ impl QuicEndpoint {
     pub(crate) fn abandon(self) {
         self.endpoint.close(CLOSE_CODE, GOODBYE);
     }
+}
+
+/// Uses keys that survive a restart. The new process can then answer packets of the old one's
+/// connections with a stateless reset, and peers reconnect without waiting for the idle timeout.
+fn endpoint_config(
+    identity: &Identity,
+    bound: SocketAddr,
+    advertise: Option<SocketAddr>,
+) -> EndpointConfig {
+    // Nodes that share an identity must not be able to reset each other's connections.
+    let derive = |purpose| {
+        identity.derive(&format!(
+            "akt {purpose} {bound} {}",
+            advertise.unwrap_or(bound)
+        ))
+    };
+    let reset_key = ring::hmac::Key::new(ring::hmac::HMAC_SHA256, derive("reset").as_ref());
+    let id_key = xxhash_rust::xxh3::xxh3_64(derive("connection id").as_ref());
+    let mut config = EndpointConfig::new(Arc::new(reset_key));
+    config.cid_generator(move || {
+        Box::new(quinn_proto::HashedConnectionIdGenerator::from_key(id_key))
+    });
+    config
 }
 
 fn transport_config(transport: Transport) -> TransportConfig {

@@ -8,6 +8,7 @@ use rcgen::{
     BasicConstraints, CertificateParams, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair,
     KeyUsagePurpose, PKCS_ED25519, SanType,
 };
+use ring::hmac;
 use rustls::RootCertStore;
 use rustls::crypto::CryptoProvider;
 use rustls::pki_types::pem::PemObject;
@@ -70,6 +71,8 @@ struct Parts {
     authorities: Vec<CertificateDer<'static>>,
     chain: Vec<CertificateDer<'static>>,
     key: PrivateKeyDer<'static>,
+    /// A secret that stays the same when the node restarts.
+    secret: hmac::Key,
 }
 
 impl fmt::Debug for Identity {
@@ -109,6 +112,7 @@ impl Identity {
             vec![authority],
             vec![certificate.der().clone()],
             PrivatePkcs8KeyDer::from(key.serialize_der()).into(),
+            Some(phrase),
         )
     }
 
@@ -133,6 +137,7 @@ impl Identity {
             certificates_of(authorities, "authority certificate")?,
             certificates_of(certificates, "certificate")?,
             key,
+            None,
         )
     }
 
@@ -149,13 +154,20 @@ impl Identity {
         authorities: Vec<CertificateDer<'static>>,
         chain: Vec<CertificateDer<'static>>,
         key: PrivateKeyDer<'static>,
+        phrase: Option<&str>,
     ) -> Result<Self, IdentityError> {
+        // A development key is new in every process, so its phrase is the stable secret.
+        let secret = hmac::Key::new(
+            hmac::HMAC_SHA256,
+            phrase.map_or(key.secret_der(), str::as_bytes),
+        );
         let name = ServerName::try_from(DEFAULT_NAME).map_err(unusable)?;
         let identity = Self {
             parts: Arc::new(Parts {
                 authorities,
                 chain,
                 key,
+                secret,
             }),
             name,
         };
@@ -167,6 +179,11 @@ impl Identity {
 
     pub(crate) fn expected_name(&self) -> String {
         self.name.to_str().into_owned()
+    }
+
+    /// Derives key material that is the same after a restart with this identity.
+    pub(crate) fn derive(&self, purpose: &str) -> hmac::Tag {
+        hmac::sign(&self.parts.secret, purpose.as_bytes())
     }
 
     pub(crate) fn server_config(&self) -> Result<rustls::ServerConfig, IdentityError> {

@@ -5,6 +5,7 @@ use std::future::{Future, ready};
 use std::io;
 use std::pin::Pin;
 use std::sync::Arc;
+use std::time::Duration;
 
 use crate::system::ActorSystem;
 use crate::system::shutdown::hook::ShutdownHook;
@@ -61,7 +62,17 @@ impl ActorSystem {
     {
         let mut hook = once(name, hook);
         hook.is_own = true;
+        if phase == Phase::LEAVE {
+            // Leaving has its own timeouts, so only the deadline of the phase applies.
+            hook.deadline = Some(Duration::MAX);
+        }
         self.add_shutdown_hook(phase, hook)
+    }
+
+    /// Returns how long actors may take to stop before they are killed.
+    #[cfg(feature = "cluster")]
+    pub(crate) fn shutdown_timeout(&self) -> Duration {
+        self.core.shutdown_timeout
     }
 
     /// Adds a hook to a phase of the shutdown, at any time before that phase begins. Hooks of a phase run one after

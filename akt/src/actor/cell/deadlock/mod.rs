@@ -18,29 +18,72 @@
 
 pub(super) mod refused;
 pub(crate) mod request;
+pub(crate) mod waiter;
 
 use std::fmt::Write;
-use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
+use std::sync::{Arc, Weak};
 
 use smallvec::{SmallVec, smallvec};
 
+use crate::actor::cell::deadlock::waiter::Waiter;
 use crate::actor::cell::{SystemMessage, current};
 use crate::actor::refs::any::AnyRef;
+use crate::actor::refs::target::Activations;
 use crate::actor::reply::{Handover, Holder};
 use crate::base::limits::DEADLOCK_SEARCH_MAX;
 use crate::base::sync::{Mutex, Ordering, fence};
 
+/// What an actor waits for.
+#[derive(Clone)]
+pub(crate) enum Callee {
+    Actor(AnyRef),
+    /// Whichever activation serves this slot when the graph is searched.
+    Slot(Arc<dyn Activations>),
+}
+
 /// An answer that an actor waits for.
+#[derive(Clone)]
 pub(crate) struct Waits {
     id: u64,
     /// The number of the message in whose handler it began to wait; `None` for an exclusive request.
     message: Option<u64>,
-    target: AnyRef,
+    target: Callee,
+    /// The ask to fail in order to break a cycle, if this edge is an ask.
+    ask: Weak<Waiter>,
     /// Whether the target handles what it was sent also while it waits for an exclusive request.
     reentrant: bool,
     /// Who has the reply.
     holder: Holder,
+}
+
+impl Waits {
+    fn new(message: Option<u64>, target: Callee, reentrant: bool, holder: Holder) -> Self {
+        static NEXT: AtomicU64 = AtomicU64::new(1);
+        let id = NEXT.fetch_add(1, Ordering::Relaxed);
+        Self {
+            id,
+            message,
+            target,
+            ask: Weak::new(),
+            reentrant,
+            holder,
+        }
+    }
+
+    fn follow(&self, before: usize) -> Option<Reached> {
+        let actor = match &self.target {
+            Callee::Actor(actor) => actor.clone(),
+            Callee::Slot(slot) => slot.current().lock().clone()?,
+        };
+        Some(Reached {
+            actor,
+            reentrant: self.reentrant,
+            holder: self.holder,
+            ask: self.ask.clone(),
+            before,
+        })
+    }
 }
 
 /// Why an answer could never come.
@@ -100,16 +143,24 @@ impl Drop for Edge {
 ///
 /// # Errors
 /// The circle, if the answer could never come.
-pub(crate) fn wait_for(
-    target: AnyRef,
+fn wait_for(
+    target: Callee,
     reentrant: bool,
     holder: Holder,
+    ask: Weak<Waiter>,
 ) -> Result<Option<Edge>, Cycle> {
     let Some(caller) = current::actor() else {
         return Ok(None);
     };
     let message = Some(caller.processed());
-    add(caller, message, Reached::first(target, reentrant, holder)).map(Some)
+    add(
+        caller,
+        &Waits {
+            ask,
+            ..Waits::new(message, target, reentrant, holder)
+        },
+    )
+    .map(Some)
 }
 
 /// Notes that `caller` handles no other messages before the answer of `target`, but those of `reentrant` handlers. What it
@@ -119,34 +170,70 @@ pub(crate) fn wait_for(
 /// As for [`wait_for`].
 pub(crate) fn wait_exclusively(
     caller: AnyRef,
-    target: AnyRef,
+    target: Callee,
     reentrant: bool,
     holder: Holder,
 ) -> Result<Edge, Cycle> {
-    add(caller, None, Reached::first(target, reentrant, holder))
+    add(caller, &Waits::new(None, target, reentrant, holder))
 }
 
-fn add(caller: AnyRef, message: Option<u64>, first: Reached) -> Result<Edge, Cycle> {
-    static NEXT: AtomicU64 = AtomicU64::new(1);
-    let id = NEXT.fetch_add(1, Ordering::Relaxed);
-    caller.base().asks().lock().push(Waits {
-        id,
-        message,
-        target: first.actor.clone(),
-        reentrant: first.reentrant,
-        holder: first.holder,
+fn add(caller: AnyRef, waits: &Waits) -> Result<Edge, Cycle> {
+    let edge = insert(caller, waits.clone());
+    let found = waits.follow(usize::MAX).and_then(|first| {
+        let path = cycle(&edge.caller, waits.message.is_none(), first)?;
+        Some(describe(&edge.caller, &path, path.first()?))
     });
-    let edge = Edge { caller, id };
-    // Of two that add an edge and then look, at least one sees the edge of the other, also where that one has never asked
-    // before and has no lock yet to meet at.
+    found.map_or(Ok(edge), Err)
+}
+
+fn insert(caller: AnyRef, waits: Waits) -> Edge {
+    let id = waits.id;
+    caller.base().asks().lock().push(waits);
+    order_search();
+    Edge { caller, id }
+}
+
+/// Of two actors that each add an edge and then search, at least one sees the other's edge, even if
+/// that actor has never asked before and has no lock yet.
+fn order_search() {
     fence(Ordering::SeqCst);
-    match cycle(&edge.caller, message.is_none(), first) {
-        None => Ok(edge),
-        Some(cycle) => Err(cycle),
+}
+
+fn wait_for_lifecycle(caller: AnyRef, target: AnyRef) -> Edge {
+    let message = Some(caller.processed());
+    insert(
+        caller,
+        Waits::new(message, Callee::Actor(target), true, Holder::MESSAGE),
+    )
+}
+
+/// Fails the asks that keep the children of a stopping or restarting `parent` waiting for it.
+pub(super) fn wait_for_children(parent: &AnyRef) {
+    order_search();
+    for child in parent.base().awaited_children(0, usize::MAX) {
+        break_cycles(parent, &child, &|| true);
+    }
+}
+
+/// Fails the last ask on each path from `target` back to `caller`, while `caller` is waiting.
+fn break_cycles(caller: &AnyRef, target: &AnyRef, is_waiting: &dyn Fn() -> bool) {
+    while let Some(path) = cycle(
+        caller,
+        false,
+        Reached::lifecycle(target.clone(), usize::MAX),
+    ) && let Some((ask, asked)) = path
+        .iter()
+        .rev()
+        .find_map(|step| Some((step.ask.upgrade()?, step)))
+    {
+        if !is_waiting() || !ask.fail(describe(caller, &path, asked)) {
+            return;
+        }
     }
 }
 
 /// An actor that is waited for, at the end of a way of edges.
+#[derive(Clone)]
 struct Reached {
     actor: AnyRef,
     /// Whether the last message of the way is one that the actor handles while it waits for an exclusive request.
@@ -155,22 +242,24 @@ struct Reached {
     holder: Holder,
     /// The place of the one before it, so that the way can be told.
     before: usize,
+    ask: Weak<Waiter>,
 }
 
 impl Reached {
-    /// The first of a way.
-    fn first(actor: AnyRef, reentrant: bool, holder: Holder) -> Self {
+    /// An actor whose start or termination is awaited.
+    fn lifecycle(actor: AnyRef, before: usize) -> Self {
         Self {
             actor,
-            reentrant,
-            holder,
-            before: usize::MAX,
+            reentrant: true,
+            holder: Holder::MESSAGE,
+            ask: Weak::new(),
+            before,
         }
     }
 
     /// The actors that this one waits for, after the place `here`; `None` if it has the reply no more, so that the way does
     /// not come here.
-    fn waits_for(&self, here: usize) -> Option<Vec<Self>> {
+    fn waits_for(&self, here: usize, caller: u64) -> Option<Vec<Self>> {
         // Under the lock, both: an edge that is seen here was added before, by the thread that handled its message, so that
         // what is read now is at least as new as the edge. Read before, the number could be the one of an earlier message,
         // and an edge that counts would be taken for one that was left lying.
@@ -180,16 +269,23 @@ impl Reached {
         if !self.holder.is(self.actor.uid(), message) {
             return None;
         }
-        let asks = asks.iter().flat_map(|asks| asks.iter());
-        let now = asks.filter(|waits| match waits.message {
+        let all = asks.iter().flat_map(|asks| asks.iter());
+        let now = all.filter(|waits| match waits.message {
             Some(began) => message == Some(began),
             None => !self.reentrant,
         });
-        let next = now.map(|waits| Self {
-            before: here,
-            ..Self::first(waits.target.clone(), waits.reentrant, waits.holder)
-        });
-        Some(next.collect())
+        let mut next: Vec<_> = now.filter_map(|waits| waits.follow(here)).collect();
+        drop(asks);
+        let children = self
+            .actor
+            .base()
+            .awaited_children(caller, DEADLOCK_SEARCH_MAX);
+        next.extend(
+            children
+                .into_iter()
+                .map(|child| Self::lifecycle(child, here)),
+        );
+        Some(next)
     }
 
     /// Whether the way to `other` leads no further than this one.
@@ -201,15 +297,16 @@ impl Reached {
 }
 
 /// The way over `first` to `caller`, if there is one. An asker that waits `exclusive` handles what is reentrant.
-fn cycle(caller: &AnyRef, exclusive: bool, first: Reached) -> Option<Cycle> {
+fn cycle(caller: &AnyRef, exclusive: bool, first: Reached) -> Option<Vec<Reached>> {
     let mut seen: SmallVec<[Reached; 4]> = smallvec![first];
     let mut here = 0;
     while let Some(reached) = seen.get(here) {
-        if let Some(next) = reached.waits_for(here) {
+        if let Some(next) = reached.waits_for(here, caller.uid()) {
             if reached.actor.uid() == caller.uid() && !(exclusive && reached.reentrant) {
-                let told = told(caller, &seen, here);
-                let asked = seen.swap_remove(0).actor;
-                return Some(Cycle { told, asked });
+                let back = std::iter::successors(Some(reached), |reached| seen.get(reached.before));
+                let mut path: Vec<_> = back.cloned().collect();
+                path.reverse();
+                return Some(path);
             }
             for next in next {
                 let is_known = seen.iter().any(|reached| reached.covers(&next));
@@ -223,32 +320,38 @@ fn cycle(caller: &AnyRef, exclusive: bool, first: Reached) -> Option<Cycle> {
     None
 }
 
-fn told(caller: &AnyRef, seen: &[Reached], last: usize) -> Arc<str> {
-    let mut way = Vec::new();
-    let mut place = last;
-    while let Some(reached) = seen.get(place) {
-        way.push(reached.actor.path());
-        place = reached.before;
+fn describe(caller: &AnyRef, path: &[Reached], asked: &Reached) -> Cycle {
+    let name = |actor: &AnyRef| {
+        actor
+            .base()
+            .owner()
+            .map_or_else(|| actor.path(), |owner| owner.path())
+    };
+    let mut text = name(caller).to_string();
+    for reached in path {
+        // Writing to a string cannot fail.
+        let _ = write!(text, " → {}", name(&reached.actor));
     }
-    let mut text = caller.path().to_string();
-    for path in way.iter().rev() {
-        // Writing into a string does not fail.
-        let _ = write!(text, " → {path}");
+    Cycle {
+        told: text.into(),
+        asked: asked.actor.clone(),
     }
-    text.into()
 }
 
 #[cfg(all(test, akt_loom))]
 mod tests {
     use loom::thread;
 
-    use super::{AnyRef, Cycle, Edge, Holder, Reached, add};
+    use super::{AnyRef, Callee, Cycle, Edge, Holder, Waits, add};
     use crate::actor::cell::tests::loom::Model;
 
     /// The handler of `caller` waits for an answer of `target`.
     fn ask(caller: &AnyRef, target: &AnyRef) -> Result<Edge, Cycle> {
-        let first = Reached::first(target.clone(), false, Holder::MESSAGE);
-        add(caller.clone(), Some(caller.processed()), first)
+        let (message, target) = (Some(caller.processed()), Callee::Actor(target.clone()));
+        add(
+            caller.clone(),
+            &Waits::new(message, target, false, Holder::MESSAGE),
+        )
     }
 
     #[test]

@@ -38,7 +38,7 @@ impl Open {
     pub(in crate::actor) fn waits_for(
         &self,
         actor: AnyRef,
-        asked: AnyRef,
+        asked: deadlock::Callee,
         reentrant: bool,
     ) -> Result<(), Cycle> {
         // Held all the time: an answer that comes meanwhile waits for it, and so do the next asks of whoever gives it.

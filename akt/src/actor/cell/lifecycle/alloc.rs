@@ -203,11 +203,9 @@ pub(crate) unsafe fn abort<A: Actor>(head: NonNull<Head<A::Protocol>>) {
         .body
         .with_mut(|body| body);
     // SAFETY: the cell is in no queue, so nobody else has a reference to its body.
-    drop(
-        unsafe { &mut (*body).rare }
-            .as_mut()
-            .and_then(|rare| rare.handoff.take()),
-    );
+    // SAFETY: the actor has never been scheduled, so nothing else accesses its body.
+    let extras = unsafe { &mut (*body).rare }.get_or_insert_default();
+    (extras.handoff, extras.is_attached) = (None, true);
     // SAFETY: as the caller promises.
     let base = unsafe { &head.as_ref().base };
     // A cell that was never run is not closed, and takes the message.

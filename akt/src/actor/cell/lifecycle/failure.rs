@@ -43,6 +43,12 @@ impl<A: Actor> Turn<A> {
         self.rare_if_any()?.options.as_deref_mut()
     }
 
+    fn has_factory(&mut self) -> bool {
+        self.attach();
+        self.rare_if_any()
+            .is_some_and(|rare| rare.factory.is_some())
+    }
+
     /// What the handler or hook said by `ctx.fail(…)`.
     pub(in crate::actor::cell) fn take_failure(&mut self) -> Option<FailureOf<A>> {
         // SAFETY: a failure is looked for between two messages, or when the future that failed is dropped: none is parked.
@@ -132,9 +138,7 @@ impl<A: Actor> Turn<A> {
     fn verdict(&mut self, failure: &FailureOf<A>) -> Verdict {
         let (now, random) = (time::now(), self.base().services().random());
         let defaults = self.base().services().supervision().clone();
-        let has_factory = self
-            .rare_if_any()
-            .is_some_and(|rare| rare.factory.is_some());
+        let has_factory = self.has_factory();
         let restart = self
             .options()
             .and_then(|options| options.restart.clone())
@@ -299,9 +303,7 @@ impl<A: Actor> Turn<A> {
             // It is fresh, or will be, or ends.
             return;
         }
-        let has_factory = self
-            .rare_if_any()
-            .is_some_and(|rare| rare.factory.is_some());
+        let has_factory = self.has_factory();
         match order {
             Order::Restart(pause) if has_factory => self.restart_after(pause),
             Order::Restart(_) | Order::Stop => {
@@ -316,9 +318,7 @@ impl<A: Actor> Turn<A> {
 
     /// Somebody asked for fresh state: after the message that is handled now.
     pub(in crate::actor::cell) fn restart_asked(&mut self) {
-        let has_factory = self
-            .rare_if_any()
-            .is_some_and(|rare| rare.factory.is_some());
+        let has_factory = self.has_factory();
         if !has_factory {
             log::warn(
                 &self.base().path(),

@@ -31,17 +31,20 @@ use std::fmt;
 use std::time::Duration;
 
 use super::{Activity, Body, Due, Phase, Start, SystemMessage};
+use crate::actor::cell::deadlock;
 use crate::actor::cell::future::{HookSlot, Outcome};
 use crate::actor::cell::lifecycle::hooks::state_at;
 use crate::actor::cell::log;
 use crate::actor::cell::pending::deferred::Origin;
 use crate::actor::cell::services::Alarm;
+use crate::actor::cell::services::OwnerParts;
 use crate::actor::cell::turn::{Attend, Exit, Turn};
 use crate::actor::cell::waker::waker;
 use crate::actor::error::StartError;
 use crate::actor::event::Lifecycle;
 use crate::actor::refs::any::AnyRef;
 use crate::actor::refs::target::StopKind;
+use crate::actor::remoting::codec::Remoting;
 use crate::actor::traits::{Actor, HookEvent, Protocol};
 use crate::base::limits::{START_TIMEOUT, STOP_TIMEOUT};
 use crate::base::panic::contain;
@@ -199,6 +202,31 @@ impl<A: Actor> Turn<A> {
         }
     }
 
+    /// Fetches a grain's factory and handoff from its owner.
+    pub(super) fn attach(&mut self) {
+        if <A::Remoting as Remoting>::REMOTE
+            && let Some(owner) = self.base().owner().cloned()
+            && !std::mem::replace(&mut self.rare().is_attached, true)
+            && let Some(parts) = owner.parts()
+            && let Ok(parts) = parts.downcast::<OwnerParts<A>>()
+        {
+            let extras = self.rare();
+            (extras.factory, extras.handoff) = (Some(parts.factory), Some(parts.handoff));
+        }
+    }
+
+    /// Kills a grain whose state may have been superseded on another node.
+    #[inline]
+    pub(super) fn check_fence(&mut self) {
+        if <A::Remoting as Remoting>::REMOTE
+            && let Some(owner) = self.base().owner()
+            && owner.is_stale()
+            && self.engine().stop != Some(StopKind::Kill)
+        {
+            self.stop_asked(StopKind::Kill);
+        }
+    }
+
     /// Tells those who look on that a restart is through.
     pub(super) fn tell_restart(&mut self) {
         let count = self.base().restarts();
@@ -210,6 +238,7 @@ impl<A: Actor> Turn<A> {
 
     /// Tells the handoff why the actor did not start, so that it can tell those whose messages it inherits.
     pub(super) fn notify_handoff(&mut self, why: &(impl fmt::Display + ?Sized)) {
+        self.attach();
         if let Some(handoff) = self.rare_if_any().and_then(|rare| rare.handoff.as_mut()) {
             handoff.not_started(&why.to_string());
         }
@@ -421,6 +450,7 @@ impl<A: Actor> Turn<A> {
             }
         }
         if self.base().await_children() {
+            deadlock::wait_for_children(&AnyRef::borrow(self.base_ptr()));
             if self.fails_its_spawn() && self.is_due() {
                 // The start may have failed because of a child that hangs, and somebody waits to be told.
                 for child in self.base().children() {
@@ -454,6 +484,7 @@ impl<A: Actor> Turn<A> {
 
     /// Every child has ended: the stop hook, unless the actor was killed, has failed or never started.
     fn finish(&mut self) {
+        self.check_fence();
         let engine = self.engine();
         let hook =
             A::HAS_STOP && engine.start == Start::Through && engine.stop != Some(StopKind::Kill);

@@ -42,6 +42,7 @@ use crate::base::sync::Ordering;
 impl<A: Actor> Turn<A> {
     /// Ends the actor, and gives up that it runs on this thread. The turn must not touch it afterwards.
     pub(in crate::actor::cell) fn end(&mut self, entered: Entered) {
+        self.attach();
         let engine = self.engine();
         let reason = match engine.cause {
             Some(Cause::Failed) => StopReason::Failed,
@@ -63,7 +64,12 @@ impl<A: Actor> Turn<A> {
         self.forget_due();
         self.forget_idle();
         self.close_mailbox(reason, handoff.as_deref().filter(|_| inherits));
-        let state = self.take_state();
+        let mut state = self.take_state();
+        if let (Some(handoff), Some(state), StopReason::Stopped) =
+            (&mut handoff, &mut state, reason)
+        {
+            contain(|| handoff.stopped_with(state));
+        }
         if needs_drop::<A>() && !contain(|| drop(state)) {
             log::error(
                 &self.base().path(),

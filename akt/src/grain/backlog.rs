@@ -1,0 +1,151 @@
+//! Passes unhandled messages and migrating state from one activation to the next.
+
+use std::any::Any;
+use std::fmt::Display;
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, Weak};
+
+use bytes::Bytes;
+
+use crate::actor::cell::services::{Handoff, Owner};
+use crate::actor::reply::unhandled;
+use crate::actor::{AskFault, InboundCall, ReplySink, SendFault, StopReason};
+use crate::base::time;
+use crate::grain::activation::Parcel;
+use crate::grain::entry::Entry;
+use crate::grain::handoff::AnyEntry;
+use crate::grain::host::Host;
+use crate::grain::spec::Grain;
+use crate::wire::{AlignedBuffer, EncodeError, Encoding, MethodId};
+
+/// Receives what an activation leaves behind.
+pub(super) struct SlotHandoff<G: Grain> {
+    entry: Arc<Entry<G>>,
+    has_started: bool,
+    /// The activation ended before it handled a message.
+    was_unused: bool,
+    /// The error for the messages of a failed activation.
+    fault: SendFault,
+}
+
+impl<G: Grain> SlotHandoff<G> {
+    pub(super) fn new(entry: Arc<Entry<G>>) -> Self {
+        Self {
+            entry,
+            has_started: true,
+            was_unused: false,
+            fault: SendFault::Stopped,
+        }
+    }
+
+    /// Fails the messages that waited for a failed activation. Retrying them might never end.
+    fn refuse_rest(&self, host: &Host<G>) {
+        for parcel in self.entry.slot.abandon() {
+            host.refuse_left(&self.entry, &self.fault, parcel);
+        }
+    }
+}
+
+impl<G: Grain> Handoff<G::Protocol> for SlotHandoff<G> {
+    fn not_started(&mut self, why: &str) {
+        self.has_started = false;
+        self.fault = SendFault::GrainNotStarted(why.into());
+    }
+
+    fn idle(&mut self) {
+        self.was_unused = true;
+    }
+
+    fn inherit(&self, message: G::Protocol, reason: StopReason) {
+        let entry = &self.entry;
+        let Some(host) = entry.host.upgrade() else {
+            return unhandled(|| drop(message));
+        };
+        let is_orderly = matches!(reason, StopReason::Stopped | StopReason::Passivated);
+        let keeps = self.has_started && (is_orderly || entry.is_stale());
+        match Parcel::left(message) {
+            // An expired call or a feed marker. Closing the slot first makes a marker a no-op.
+            Parcel::Call(call) if call.is_late() => {
+                if keeps {
+                    drop(entry.slot.close());
+                } else {
+                    self.refuse_rest(&host);
+                }
+                call.drop_late();
+            }
+            parcel if keeps => entry.slot.inherit(parcel),
+            parcel => {
+                host.refuse_left(entry, &self.fault, parcel);
+                self.refuse_rest(&host);
+            }
+        }
+    }
+
+    fn stopped_with(&mut self, state: &mut dyn Any) {
+        let entry = &self.entry;
+        if self.has_started
+            && entry.is_moving.load(Ordering::Relaxed)
+            && !entry.is_stale()
+            && let Some(kind) = entry.host.upgrade().and_then(|host| host.kind.clone())
+            && let Some(migration) = &kind.migration
+            && let Some(grain) = state.downcast_mut()
+        {
+            let mut buffer = AlignedBuffer::new();
+            if let Err(error) = (migration.save)(grain, &mut buffer) {
+                return migration_failed(&**entry, &error);
+            }
+            entry.set_state(buffer.into_bytes());
+            entry.slot.inherit(Parcel::Activate);
+        }
+    }
+
+    fn ended(self: Box<Self>) {
+        let entry = &self.entry;
+        if self.was_unused {
+            entry.failed_starts.fetch_add(1, Ordering::Relaxed);
+        } else {
+            entry.failed_starts.store(0, Ordering::Relaxed);
+        }
+        if let Some(host) = entry.host.upgrade() {
+            host.ended(entry);
+        }
+    }
+}
+
+pub(super) fn migration_failed(entry: &dyn AnyEntry, error: &dyn Display) {
+    tracing::error!(grain = %entry.grain_path(), %error, "failed to migrate grain state");
+}
+
+/// Follows a batch of messages, and requests the next batch when the activation reaches it.
+///
+/// It is an expired call, so it passes through any mailbox and protocol without reaching a handler,
+/// and its sink is called in the activation's own turn.
+pub(super) struct FeedMarker<G: Grain>(Weak<Entry<G>>);
+
+impl<G: Grain> FeedMarker<G> {
+    pub(super) fn call(entry: &Arc<Entry<G>>) -> InboundCall {
+        InboundCall {
+            method: MethodId(0),
+            fingerprint: 0,
+            body: Bytes::new(),
+            form: Encoding::Archived,
+            hops: 0,
+            sink: Some(Box::new(Self(Arc::downgrade(entry)))),
+            deadline: Some(time::now()),
+        }
+    }
+}
+
+impl<G: Grain> ReplySink for FeedMarker<G> {
+    fn reply(self: Box<Self>, _: &mut dyn FnMut(&mut AlignedBuffer) -> Result<(), EncodeError>) {}
+
+    fn fault(self: Box<Self>, _: AskFault) {}
+
+    fn late(self: Box<Self>) {
+        if let Some(entry) = self.0.upgrade()
+            && let Some(host) = entry.host.upgrade()
+        {
+            host.feed(&entry);
+        }
+    }
+}

@@ -1,0 +1,207 @@
+//! A grain's entry in its host's directory. It owns the activation and any held calls.
+
+use std::any::Any;
+use std::pin::pin;
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
+use std::sync::{Arc, Weak};
+
+use bytes::Bytes;
+use futures_util::future::BoxFuture;
+use parking_lot::Mutex;
+
+use crate::actor::cell::services::{Owner, OwnerParts};
+use crate::actor::refs::target::Activations;
+use crate::actor::{ActorPath, ActorRef, AnyRef, SendFault, StopKind};
+use crate::base::panic::contain;
+use crate::grain::activation::{Live, Parcel};
+use crate::grain::backlog::SlotHandoff;
+use crate::grain::handoff::{AnyEntry, Fence};
+use crate::grain::host::Host;
+use crate::grain::slot::Slot;
+use crate::grain::spec::{Grain, kind_of, path_of_key};
+use crate::grain::target::GrainTarget;
+use crate::remote::NodeId;
+use crate::wire::KeyBytes;
+
+pub(super) struct Entry<G: Grain> {
+    pub(super) slot: Slot<Live<G::Protocol>, Parcel<G::Protocol>>,
+    pub(super) key: G::Key,
+    pub(super) hash: u64,
+    pub(super) host: Weak<Host<G>>,
+    fence: Arc<Fence>,
+    current: Mutex<Option<AnyRef>>,
+    /// The fence's generation when the activation was created.
+    pub(super) generation: AtomicU32,
+    /// Consecutive activations that ended before handling a message.
+    pub(super) failed_starts: AtomicU32,
+    /// The activation is stopping for a handoff.
+    pub(super) is_moving: AtomicBool,
+    /// Migrating state and its generation, boxed to keep idle entries small.
+    state: Mutex<Option<Box<(Bytes, u32)>>>,
+}
+
+impl<G: Grain> Entry<G> {
+    pub(super) fn new(host: &Arc<Host<G>>, key: G::Key, hash: u64) -> Self {
+        Self {
+            slot: Slot::new(),
+            key,
+            hash,
+            host: Arc::downgrade(host),
+            fence: Arc::clone(&host.router.coordinator.fence),
+            generation: AtomicU32::new(0),
+            failed_starts: AtomicU32::new(0),
+            is_moving: AtomicBool::new(false),
+            state: Mutex::new(None),
+            current: Mutex::new(None),
+        }
+    }
+
+    pub(super) fn activation(&self) -> Option<AnyRef> {
+        self.current.lock().clone()
+    }
+
+    pub(super) fn set_state(&self, state: Bytes) {
+        *self.state.lock() = Some(Box::new((state, self.fence.generation())));
+    }
+
+    pub(super) fn bytes(&self) -> KeyBytes {
+        match KeyBytes::of(&self.key) {
+            Ok(bytes) => bytes,
+            Err(_) => unreachable!("invariant: the key was encoded when the entry was created"),
+        }
+    }
+}
+
+impl<G: Grain> Activations for Entry<G> {
+    fn current(&self) -> &Mutex<Option<AnyRef>> {
+        &self.current
+    }
+}
+
+impl<G: Grain> Owner for Entry<G> {
+    fn identity(&self) -> &(dyn Any + Send + Sync) {
+        &self.key
+    }
+
+    fn path(&self) -> ActorPath {
+        path_of_key::<G>(&self.key)
+    }
+
+    fn is_stale(&self) -> bool {
+        self.generation.load(Ordering::Relaxed) != self.fence.generation()
+    }
+
+    fn reference(self: Arc<Self>, activation: AnyRef) -> Option<Box<dyn Any>> {
+        let target = GrainTarget::of_activation(self.host.upgrade()?, self, activation);
+        Some(Box::new(ActorRef::<G::Protocol>::from_target(Arc::new(
+            target,
+        ))))
+    }
+
+    fn parts(self: Arc<Self>) -> Option<Box<dyn Any>> {
+        let kind = self.host.upgrade()?.kind.clone()?;
+        Some(Box::new(OwnerParts::<G> {
+            handoff: Box::new(SlotHandoff::new(Arc::clone(&self))),
+            factory: Box::new(move || (kind.factory)(&self.key)),
+        }))
+    }
+}
+
+impl<G: Grain> AnyEntry for Entry<G> {
+    fn kind(&self) -> u64 {
+        kind_of::<G>().id
+    }
+
+    fn hash(&self) -> u64 {
+        self.hash
+    }
+
+    fn key_bytes(&self) -> Vec<u8> {
+        self.bytes().as_slice().to_vec()
+    }
+
+    fn grain_path(&self) -> ActorPath {
+        self.path()
+    }
+
+    fn stop(&self, how: StopKind) {
+        if let Some(live) = self.slot.end() {
+            live.end(how);
+        }
+    }
+
+    fn move_out(&self, how: StopKind) {
+        if let Some(live) = self.slot.close() {
+            self.is_moving.store(true, Ordering::Relaxed);
+            live.end(how);
+        } else if how != StopKind::Drain {
+            self.stop(how);
+        }
+    }
+
+    fn check_fence(&self) {
+        if let Some(actor) = self.activation() {
+            actor.wake();
+        }
+    }
+
+    fn is_removed(&self) -> bool {
+        self.slot.is_removed()
+    }
+
+    fn removed(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            while let Some(host) = self.host.upgrade() {
+                let mut changed = pin!(host.changed(self.hash).notified());
+                changed.as_mut().enable();
+                if self.is_removed() {
+                    return;
+                }
+                changed.await;
+            }
+        })
+    }
+
+    fn state(&self) -> Option<Bytes> {
+        let (state, generation) = self.state.lock().as_deref().cloned()?;
+        (generation == self.fence.generation()).then_some(state)
+    }
+
+    fn clear_state(&self) {
+        *self.state.lock() = None;
+    }
+
+    fn activate(self: Arc<Self>, claimed: Option<u64>) -> bool {
+        self.host
+            .upgrade()
+            .is_none_or(|host| host.advance(&self, claimed))
+    }
+
+    fn forward(&self, owner: NodeId) -> bool {
+        let Some(host) = self.host.upgrade() else {
+            return true;
+        };
+        let bytes = self.bytes();
+        while let Some(parcel) = self.slot.pop_or_remove(|| host.forget(self)) {
+            let mut unsent = None;
+            // Serialization runs user code.
+            contain(|| unsent = host.router.redirect::<G>(owner, &bytes, parcel));
+            if let Some(parcel) = unsent {
+                self.slot.push_front(parcel);
+                return false;
+            }
+        }
+        host.changed(self.hash).notify_waiters();
+        true
+    }
+
+    fn reject(&self, fault: &SendFault) {
+        let Some(host) = self.host.upgrade() else {
+            return;
+        };
+        while let Some(parcel) = self.slot.pop_or_remove(|| host.forget(self)) {
+            host.refuse_left(self, fault, parcel);
+        }
+        host.changed(self.hash).notify_waiters();
+    }
+}

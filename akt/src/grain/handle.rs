@@ -1,0 +1,223 @@
+//! The public handle and builder of a node's grain service.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::sync::Arc;
+use std::time::Duration;
+
+use thiserror::Error;
+
+use crate::actor::{ActorRef, Ctx, TypedRef, WireNameTaken};
+use crate::base::time;
+use crate::cluster::Cluster;
+use crate::grain::host::Host;
+use crate::grain::kind::GrainKind;
+use crate::grain::service::{NewHost, Service};
+use crate::grain::spec::{Grain, GrainSpec, kind_of};
+use crate::grain::target::GrainTarget;
+use crate::remote::Remote;
+use crate::system::{ActorSystem, SystemExt};
+
+/// The grains of this node. A cheap handle; clones mean the same service, which runs as long as its system.
+#[derive(Clone)]
+pub struct Grains {
+    service: Arc<Service>,
+}
+
+impl Grains {
+    /// Settings for a grain service on this member of `cluster`.
+    pub fn builder(cluster: &Cluster) -> GrainsBuilder {
+        GrainsBuilder {
+            cluster: cluster.clone(),
+            kinds: Vec::new(),
+        }
+    }
+
+    /// How many activations of each kind live on this node now, by the name of the kind. Kinds that this node
+    /// can run but of which nothing is active are there with 0.
+    #[must_use]
+    pub fn count_by_kind(&self) -> BTreeMap<&'static str, usize> {
+        self.service
+            .hosts
+            .values()
+            .map(|host| (host.name(), host.active()))
+            .collect()
+    }
+
+    /// How many activations live on this node now.
+    #[must_use]
+    pub fn count(&self) -> usize {
+        self.service.hosts.values().map(|host| host.active()).sum()
+    }
+
+    /// Waits until all members know this node's kinds, and this node knows theirs.
+    ///
+    /// Calls made earlier are held until then.
+    pub async fn ready(&self) {
+        if self.cluster().remote().is_some() {
+            self.service.coordinator().barrier().await;
+        }
+    }
+
+    /// The cluster that the grains are placed over.
+    #[must_use]
+    pub fn cluster(&self) -> &Cluster {
+        &self.service.coordinator().cluster
+    }
+
+    /// Waits until nothing is active on this node: after [`Cluster::leave`], until everything has moved away.
+    ///
+    /// Returns how many activations are left, 0 unless `within` came first. Something may become active again at
+    /// any time while the node is a member.
+    ///
+    /// # Cancellation
+    /// Dropping the future has no effect.
+    pub async fn drained(&self, within: Duration) -> usize {
+        let empty = async {
+            while self.count() > 0 {
+                time::sleep(DRAIN_POLL_INTERVAL).await;
+            }
+        };
+        // What is left is counted below, whether or not the time was enough.
+        let _ = time::within(within, empty).await;
+        self.count()
+    }
+}
+
+/// How often a node that drains looks whether it is empty.
+const DRAIN_POLL_INTERVAL: Duration = Duration::from_millis(5);
+
+impl fmt::Debug for Grains {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Grains")
+            .field("counts", &self.count_by_kind())
+            .finish_non_exhaustive()
+    }
+}
+
+/// Settings for a grain service; made by [`Grains::builder`].
+#[must_use]
+pub struct GrainsBuilder {
+    cluster: Cluster,
+    kinds: Vec<Kind>,
+}
+
+struct Kind {
+    id: u64,
+    name: &'static str,
+    host: NewHost,
+    announce: fn(&Remote),
+    declare: fn(&ActorSystem) -> Result<(), Box<WireNameTaken>>,
+}
+
+impl GrainsBuilder {
+    /// Hosts grains of this kind on this node, and creates them with `Default`.
+    ///
+    /// A node can call kinds that it does not host. Each instantiation of a generic grain is a
+    /// separate kind.
+    pub fn register<G: GrainSpec>(self) -> Self {
+        self.register_kind(GrainKind::<G>::default())
+    }
+
+    /// Hosts grains of this kind, and creates them with `factory`. See [`GrainKind::new`].
+    pub fn register_with<G: Grain>(
+        self,
+        factory: impl Fn(&G::Key) -> G + Send + Sync + 'static,
+    ) -> Self {
+        self.register_kind(GrainKind::new(factory))
+    }
+
+    /// Hosts grains of this kind, with the given options.
+    pub fn register_kind<G: Grain>(mut self, kind: GrainKind<G>) -> Self {
+        self.kinds.push(Kind {
+            id: kind_of::<G>().id,
+            name: kind_of::<G>().text,
+            host: Box::new(|router| Arc::new(Host::new(router, Some(kind)))),
+            announce: Remote::serve::<G::Protocol>,
+            declare: ActorSystem::declare::<G>,
+        });
+        self
+    }
+
+    /// Starts the service and announces its kinds. Calls can be made at once.
+    ///
+    /// # Errors
+    /// Fails if a kind is registered twice or shares its [wire name](WireNameTaken) with another
+    /// type, or if the system already has a grain service.
+    pub fn start(self) -> Result<Grains, GrainsError> {
+        let system = self.cluster.system();
+        let announce: Vec<_> = self.kinds.iter().map(|kind| kind.announce).collect();
+        let mut hosts = BTreeMap::new();
+        for kind in self.kinds {
+            (kind.declare)(system)?;
+            if hosts.insert(kind.id, kind.host).is_some() {
+                return Err(GrainsError::DuplicateKind { name: kind.name });
+            }
+        }
+        if Service::is_running(system) {
+            return Err(GrainsError::AlreadyRunning);
+        }
+        if let Some(remote) = self.cluster.remote() {
+            announce.iter().for_each(|announce| announce(remote));
+        }
+        Ok(Grains {
+            service: Service::start(&self.cluster, hosts),
+        })
+    }
+}
+
+impl fmt::Debug for GrainsBuilder {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let kinds: Vec<_> = self.kinds.iter().map(|kind| kind.name).collect();
+        f.debug_struct("GrainsBuilder")
+            .field("kinds", &kinds)
+            .finish_non_exhaustive()
+    }
+}
+
+/// Why a grain service did not start.
+#[derive(Debug, Clone, PartialEq, Eq, Error)]
+#[non_exhaustive]
+pub enum GrainsError {
+    /// A kind was registered twice.
+    #[error("the grain kind `{name}` is registered twice; register each kind once")]
+    DuplicateKind {
+        /// The name.
+        name: &'static str,
+    },
+    /// Other nodes could not tell two kinds apart, or a kind from an actor of this system.
+    #[error(transparent)]
+    WireNameTaken(#[from] Box<WireNameTaken>),
+    /// The system runs a grain service already.
+    #[error("the system runs a grain service already; register all kinds with that one")]
+    AlreadyRunning,
+}
+
+/// Calls grains by their keys.
+pub trait GrainExt {
+    /// Returns a reference to the grain of kind `G` with this key.
+    ///
+    /// This does no I/O and cannot fail. The first call activates the grain on its owner. A call
+    /// fails with [`NoGrains`] if this system has no grain service, [`NoSuchGrainKind`] if no
+    /// member hosts the kind, and [`GrainNotStarted`] if the factory or the start hook fails.
+    ///
+    /// Stopping the reference deactivates the grain wherever it runs. The next call reactivates it.
+    ///
+    /// [`NoGrains`]: crate::actor::SendFault::NoGrains
+    /// [`NoSuchGrainKind`]: crate::actor::SendFault::NoSuchGrainKind
+    /// [`GrainNotStarted`]: crate::actor::SendFault::GrainNotStarted
+    fn grain<G: Grain>(&self, key: G::Key) -> G::Ref;
+}
+
+impl GrainExt for ActorSystem {
+    fn grain<G: Grain>(&self, key: G::Key) -> G::Ref {
+        let target = Arc::new(GrainTarget::<G>::new(self.clone(), key));
+        TypedRef::from_actor_ref(ActorRef::from_target(target))
+    }
+}
+
+impl<A> GrainExt for Ctx<A> {
+    fn grain<G: Grain>(&self, key: G::Key) -> G::Ref {
+        self.system().grain::<G>(key)
+    }
+}

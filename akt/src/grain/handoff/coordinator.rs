@@ -1,0 +1,294 @@
+//! The handoff state of one node: its roster, the published view and the progress of rounds.
+
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+use arc_swap::{ArcSwap, Guard};
+use parking_lot::Mutex;
+use tokio::sync::{Notify, watch};
+
+use crate::base::time;
+use crate::cluster::Cluster;
+use crate::grain::handoff::Fence;
+use crate::grain::proto::{Layout, Request, Response, Roster, Status};
+use crate::remote::{ControlError, NodeId};
+
+/// The number of unsettled layouts that are remembered. Beyond it, every activation needs a claim.
+const HISTORY_MAX: usize = 16;
+
+/// The delay between attempts while waiting for other nodes.
+pub(super) const RETRY: Duration = Duration::from_millis(5);
+
+/// A snapshot of everything that routing depends on.
+#[derive(Debug, Clone, Default)]
+pub(in crate::grain) struct View {
+    /// Increases whenever earlier rounds and claims become invalid. Starts at 1.
+    pub(in crate::grain) epoch: u64,
+    pub(in crate::grain) generation: u32,
+    pub(in crate::grain) layout: Arc<Layout>,
+    /// Until this is set, the node does not know the other hosts and holds all calls.
+    pub(in crate::grain) is_joined: bool,
+    /// See [`Roster::is_provisional`].
+    pub(in crate::grain) is_provisional: bool,
+    /// Handoffs are not coordinated, because a legacy node is a member or this node has left.
+    pub(super) is_unordered: bool,
+    /// The participants other than this node.
+    pub(super) peers: Arc<[NodeId]>,
+    pub(super) contacts: Arc<[NodeId]>,
+    /// The earlier layouts back to the last settled one, or `None` if they are unknown.
+    history: Option<Vec<Arc<Layout>>>,
+}
+
+/// The latest epoch or round to reach each stage.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Progress {
+    pub(super) epoch: u64,
+    pub(super) agreed_round: u64,
+    pub(super) agreed_epoch: u64,
+    pub(super) clean_epoch: u64,
+}
+
+pub(super) struct State {
+    pub(super) roster: Roster,
+    pub(super) is_closed: bool,
+    /// Replaced views that a sender may still be routing by.
+    retired: Vec<Weak<View>>,
+}
+
+pub(in crate::grain) struct Coordinator {
+    pub(in crate::grain) cluster: Cluster,
+    pub(in crate::grain) me: NodeId,
+    pub(in crate::grain) fence: Arc<Fence>,
+    pub(super) state: Mutex<State>,
+    pub(super) progress: watch::Sender<Progress>,
+    /// The number of rounds started.
+    pub(super) rounds: AtomicU64,
+    pub(super) round_wanted: Notify,
+    view: ArcSwap<View>,
+}
+
+impl Coordinator {
+    pub(in crate::grain) fn new(cluster: Cluster, kinds: Vec<u64>) -> Self {
+        let (me, max_pause) = (cluster.local_node(), cluster.max_pause());
+        let coordinator = Self {
+            cluster,
+            me,
+            fence: Arc::new(Fence::new(max_pause)),
+            state: Mutex::new(State {
+                roster: Roster::new(me, kinds, max_pause),
+                is_closed: false,
+                retired: Vec::new(),
+            }),
+            progress: watch::Sender::default(),
+            rounds: AtomicU64::new(0),
+            round_wanted: Notify::new(),
+            view: ArcSwap::default(),
+        };
+        coordinator.update(|_, _| ());
+        coordinator
+    }
+
+    /// Returns the current view. Hold the guard until a call routed by it is queued, and never
+    /// across an await: see [`Coordinator::quiesce`].
+    pub(in crate::grain) fn view(&self) -> Guard<Arc<View>> {
+        self.view.load()
+    }
+
+    /// Returns a copy of the view that can be held across an await.
+    pub(super) fn snapshot(&self) -> View {
+        View::clone(&self.view())
+    }
+
+    /// Returns the generation for a new activation, or `None` if its calls must be held. `claimed`
+    /// is the epoch in which the grain was claimed.
+    pub(in crate::grain) fn admit(
+        &self,
+        kind: u64,
+        hash: u64,
+        claimed: Option<u64>,
+    ) -> Option<u32> {
+        let view = self.view();
+        let owns = |layout: &Arc<Layout>| layout.owner(kind, hash) == Some(self.me);
+        let always_owned = || {
+            view.history
+                .as_ref()
+                .is_some_and(|all| all.iter().all(owns))
+        };
+        let is_free = claimed == Some(view.epoch)
+            || view.is_unordered
+            || (!view.is_provisional && always_owned());
+        (is_free && owns(&view.layout) && view.generation == self.fence.generation())
+            .then_some(view.generation)
+    }
+
+    /// Brings the roster up to date, applies `change`, and publishes the resulting view.
+    pub(super) fn update<R>(&self, change: impl FnOnce(&mut Roster, Duration) -> R) -> R {
+        let mut state = self.state.lock();
+        let (old, now) = (self.snapshot(), self.fence.elapsed());
+        let is_closed = state.is_closed;
+        let roster = &mut state.roster;
+        let members = self.cluster.members();
+        roster.handle_members(now, members.iter().map(|member| member.node).collect());
+        roster.is_discarded |= self.fence.generation() != old.generation;
+        let mut returning = roster.contacts();
+        returning.retain(|node| roster.was_down(*node));
+        let result = change(roster, now);
+
+        let layout = roster.layout();
+        let hosts = roster.hosts();
+        let is_shared = layout.is_legacy() || (hosts.len() > 1 && hosts.contains(&self.me));
+        let peers = roster.participants().into_keys();
+        let mut view = View {
+            generation: self.fence.renew(is_shared && !is_closed),
+            is_provisional: roster.is_provisional(now),
+            is_unordered: is_closed || layout.is_legacy() || roster.status == Status::Gone,
+            peers: peers.filter(|node| *node != self.me).collect(),
+            contacts: roster.contacts().into(),
+            ..old.clone()
+        };
+        if layout.digest != old.layout.digest {
+            view.layout = Arc::new(layout);
+            view.history.take_if(|all| all.len() == HISTORY_MAX);
+            if let Some(history) = &mut view.history {
+                history.push(Arc::clone(&old.layout));
+            }
+            self.cluster
+                .set_hosted_kinds(hosted_kinds(roster, &view.layout));
+        }
+        if view.generation != old.generation {
+            (roster.is_discarded, view.is_joined, view.history) = (true, false, None);
+        }
+        if old.is_unordered || returning.iter().any(|node| !roster.was_down(*node)) {
+            view.history = None;
+        }
+        if view.contacts.is_empty() || view.is_unordered {
+            roster.commit();
+            (view.is_joined, view.history) = (true, Some(Vec::new()));
+        }
+        if view.identity() != old.identity() {
+            view.epoch += 1;
+        }
+        if view.epoch != old.epoch || view.is_provisional != old.is_provisional {
+            self.publish(&mut state, view);
+            self.round_wanted.notify_one();
+        }
+        result
+    }
+
+    /// Records that all nodes agreed on `epoch` in `round`, and whether it is settled.
+    pub(super) fn agree(&self, epoch: u64, round: u64, is_settled: bool) {
+        let mut state = self.state.lock();
+        let mut view = self.snapshot();
+        if view.epoch != epoch {
+            return;
+        }
+        (state.roster.is_discarded, view.is_joined) = (false, true);
+        state.roster.commit();
+        if is_settled {
+            view.history = Some(Vec::new());
+        }
+        self.publish(&mut state, view);
+        self.progress.send_modify(|progress| {
+            (progress.agreed_epoch, progress.agreed_round) = (epoch, round);
+        });
+    }
+
+    fn publish(&self, state: &mut State, view: View) {
+        let epoch = view.epoch;
+        let old = self.view.swap(Arc::new(view));
+        state.retired.retain(|view| view.strong_count() > 0);
+        state.retired.push(Arc::downgrade(&old));
+        self.progress
+            .send_if_modified(|progress| std::mem::replace(&mut progress.epoch, epoch) != epoch);
+    }
+
+    /// Stops coordinating, so that no call waits for a round after the service has shut down.
+    pub(in crate::grain) fn close(&self) {
+        self.state.lock().is_closed = true;
+        self.update(|_, _| ());
+    }
+
+    /// Waits until every call that was routed by an earlier view is queued.
+    pub(super) async fn quiesce(&self) {
+        let retired = self.state.lock().retired.clone();
+        while retired.iter().any(|view| view.strong_count() > 0) {
+            time::sleep(RETRY).await;
+        }
+    }
+
+    /// Waits for agreement in a round that starts after this call, and returns the agreed view.
+    pub(in crate::grain) async fn barrier(&self) -> View {
+        let started = self.rounds.load(Ordering::Acquire);
+        let mut changes = self.progress.subscribe();
+        if !self.view().is_unordered {
+            self.round_wanted.notify_one();
+        }
+        loop {
+            let progress = *changes.borrow_and_update();
+            let view = self.snapshot();
+            let is_agreed = progress.agreed_round > started && progress.agreed_epoch == view.epoch;
+            if is_agreed || view.is_unordered {
+                return view;
+            }
+            // `self` owns the sender, so this cannot fail.
+            let _ = changes.changed().await;
+        }
+    }
+
+    pub(super) async fn reached(&self, condition: impl FnMut(&Progress) -> bool) {
+        // `self` owns the sender, so this cannot fail.
+        let _ = self.progress.subscribe().wait_for(condition).await;
+    }
+
+    /// Runs `work`, and cancels it if `epoch` ends first.
+    pub(super) async fn during<F: Future>(&self, epoch: u64, work: F) -> Option<F::Output> {
+        tokio::select! {
+            biased;
+            () = self.reached(|progress| progress.epoch > epoch) => None,
+            output = work => Some(output),
+        }
+    }
+
+    pub(super) async fn request(
+        &self,
+        to: NodeId,
+        request: &Request,
+    ) -> Result<Response, ControlError> {
+        let remote = self.cluster.remote().ok_or(ControlError::Failed)?;
+        let reply = remote.grain_control(to, None, &request.encode()).await?;
+        Response::decode(&reply).ok_or(ControlError::Failed)
+    }
+
+    /// Waits until `to` has received the calls and replies queued so far, or only the calls to one
+    /// grain. Returns `false` if the node is unreachable.
+    pub(super) async fn flush(&self, to: NodeId, grain: Option<(u64, &[u8])>) -> bool {
+        match self.cluster.remote() {
+            Some(remote) => remote.flush(to.addr, grain).await,
+            None => false,
+        }
+    }
+}
+
+impl View {
+    fn identity(&self) -> (u64, u32, bool, &[NodeId]) {
+        (
+            self.layout.digest,
+            self.generation,
+            self.is_unordered,
+            &self.contacts,
+        )
+    }
+}
+
+/// Lists the kinds that each participant accepts, for [`Cluster::owner`].
+fn hosted_kinds(roster: &Roster, layout: &Layout) -> Vec<(NodeId, Vec<u64>)> {
+    let participants = roster.participants().into_iter();
+    participants
+        .filter(|_| !layout.is_legacy())
+        .map(|(node, status)| match status {
+            Status::Ready(kinds) => (node, kinds.clone()),
+            _ => (node, Vec::new()),
+        })
+        .collect()
+}

@@ -1,0 +1,102 @@
+//! Hands off all grains before the node leaves its cluster.
+
+use std::time::Duration;
+
+use futures_util::future::join_all;
+
+use crate::actor::StopKind;
+use crate::base::{limits, time};
+use crate::grain::handoff::Coordinator;
+use crate::grain::handoff::coordinator::RETRY;
+use crate::grain::handoff::round::{move_out, probe_all};
+use crate::grain::proto::Status;
+use crate::grain::service::Service;
+use crate::remote::Remote;
+
+/// How long the last messages of a leaving node may take.
+const GRACE: Duration = Duration::from_secs(1);
+
+/// The node stays a member meanwhile, so the others can tell a slow drain from a crash.
+pub(in crate::grain) async fn drain(service: &Service) {
+    let coordinator = service.coordinator();
+    let kinds = service.kinds();
+    if !kinds.is_empty() && !coordinator.view().is_unordered {
+        coordinator.update(|roster, _| roster.status = Status::Draining(kinds.clone()));
+        let timeout = coordinator.cluster.system().shutdown_timeout();
+        for (limit, then) in [
+            (limits::GRAIN_DRAIN, StopKind::Stop),
+            (timeout, StopKind::Kill),
+        ] {
+            if time::within(limit, hand_off(coordinator, &kinds))
+                .await
+                .is_some()
+            {
+                return announce(coordinator).await;
+            }
+            // A stop hook must not run after the next owner has been told to proceed.
+            let grains = move_out(service, &coordinator.snapshot(), then).await.len();
+            tracing::warn!(grains, action = ?then, "grain drain timed out");
+        }
+    }
+    flush(coordinator).await;
+    if !kinds.iter().any(|kind| keeps(coordinator, *kind)) {
+        coordinator.update(|roster, _| roster.status = Status::Gone);
+    }
+    announce(coordinator).await;
+}
+
+async fn flush(coordinator: &Coordinator) {
+    let peers = coordinator.snapshot().peers;
+    let flushes = peers.iter().map(|peer| coordinator.flush(*peer, None));
+    let _ = time::within(GRACE, join_all(flushes)).await;
+}
+
+async fn announce(coordinator: &Coordinator) {
+    let _ = time::within(GRACE, probe_all(coordinator, &coordinator.snapshot())).await;
+}
+
+/// Waits until all moved grains have stopped and the replies to forwarded calls are relayed. Then
+/// the node is gone, unless it keeps a kind.
+async fn hand_off(coordinator: &Coordinator, kinds: &[u64]) {
+    loop {
+        let view = coordinator.snapshot();
+        let is_clean = coordinator.progress.borrow().clean_epoch == view.epoch;
+        let is_relaying = coordinator
+            .cluster
+            .remote()
+            .is_some_and(Remote::is_relaying);
+        if is_clean && !is_relaying && !must_outlast_peer(coordinator) {
+            flush(coordinator).await;
+            // In a newer view, this node may have owned and activated grains again.
+            let is_done = coordinator.update(|roster, _| {
+                let is_current = coordinator.view().epoch == view.epoch;
+                if is_current && !kinds.iter().any(|kind| keeps(coordinator, *kind)) {
+                    roster.status = Status::Gone;
+                }
+                is_current
+            });
+            if is_done {
+                return;
+            }
+        }
+        time::sleep(RETRY).await;
+    }
+}
+
+/// Returns `true` if this draining node is the last host of `kind` in a cluster that shuts down.
+fn keeps(coordinator: &Coordinator, kind: u64) -> bool {
+    let view = coordinator.view();
+    !view.is_unordered && view.layout.owner(kind, 0) == Some(coordinator.me)
+}
+
+/// Returns `true` if another node would take over a kind that this node keeps, were it to leave.
+fn must_outlast_peer(coordinator: &Coordinator) -> bool {
+    let state = coordinator.state.lock();
+    let mut others = state.roster.participants();
+    others.remove(&coordinator.me);
+    let mut kinds = others
+        .values()
+        .filter_map(|status| status.kinds())
+        .flatten();
+    kinds.any(|kind| keeps(coordinator, *kind))
+}

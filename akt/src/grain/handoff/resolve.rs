@@ -1,0 +1,122 @@
+//! Decides what happens to held calls: the grain is claimed and activated, or they are forwarded.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use futures_util::future::{BoxFuture, join_all};
+
+use crate::actor::{ActorPath, SendFault, StopKind};
+use crate::base::{limits, time};
+use crate::dispatch::task;
+use crate::grain::handoff::coordinator::RETRY;
+use crate::grain::handoff::{Coordinator, View};
+use crate::grain::proto::{Request, Response};
+use crate::remote::{ControlError, NodeId};
+
+/// A grain's directory entry, with its type erased.
+pub(in crate::grain) trait AnyEntry: Send + Sync + 'static {
+    fn kind(&self) -> u64;
+
+    fn hash(&self) -> u64;
+
+    fn key_bytes(&self) -> Vec<u8>;
+
+    fn grain_path(&self) -> ActorPath;
+
+    /// Stops the activation, if there is one.
+    fn stop(&self, how: StopKind);
+
+    /// Stops the activation for a handoff, keeping its state if the kind migrates.
+    fn move_out(&self, how: StopKind);
+
+    /// Gives the activation a turn, in which it terminates if it is stale.
+    fn check_fence(&self);
+
+    fn is_removed(&self) -> bool;
+
+    fn removed(&self) -> BoxFuture<'_, ()>;
+
+    /// Returns the serialized state that waits for the next activation.
+    fn state(&self) -> Option<Bytes>;
+
+    fn clear_state(&self);
+
+    /// Activates the grain for its held calls. Returns `false` if they are still held.
+    fn activate(self: Arc<Self>, claimed: Option<u64>) -> bool;
+
+    /// Sends the held calls to `owner` and removes the entry. Returns `false` on backpressure.
+    fn forward(&self, owner: NodeId) -> bool;
+
+    /// Fails the held calls and removes the entry.
+    fn reject(&self, fault: &SendFault);
+}
+
+/// Starts the task that resolves an entry whose calls are held. Each such entry has exactly one.
+pub(in crate::grain) fn resolve(coordinator: &Arc<Coordinator>, entry: Arc<dyn AnyEntry>) {
+    let runtime = coordinator.cluster.system().runtime();
+    let coordinator = Arc::clone(coordinator);
+    task::spawn_on(runtime, async move {
+        let resolved = async {
+            loop {
+                let view = coordinator.barrier().await;
+                let attempt = attempt(&coordinator, &view, &entry);
+                match coordinator.during(view.epoch, attempt).await {
+                    Some(true) => return,
+                    Some(false) => time::sleep(RETRY).await,
+                    None => {}
+                }
+            }
+        };
+        if time::within(limits::GRAIN_HANDOFF_TIMEOUT, resolved)
+            .await
+            .is_none()
+        {
+            tracing::warn!(grain = %entry.grain_path(), "grain handoff timed out; failing held calls");
+            entry.reject(&SendFault::GrainMoving);
+        }
+    });
+}
+
+async fn attempt(coordinator: &Coordinator, view: &View, entry: &Arc<dyn AnyEntry>) -> bool {
+    let (digest, kind, key) = (view.layout.digest, entry.kind(), entry.key_bytes());
+    let Some(owner) = view.layout.owner(kind, entry.hash()) else {
+        entry.reject(&SendFault::NoSuchGrainKind);
+        return true;
+    };
+    if owner == coordinator.me {
+        if Arc::clone(entry).activate(None) {
+            return true;
+        }
+        let claim = Request::Claim { digest, kind, key };
+        let claims = view
+            .peers
+            .iter()
+            .map(|peer| coordinator.request(*peer, &claim));
+        let granted = join_all(claims)
+            .await
+            .iter()
+            .all(|reply| *reply == Ok(Response::Done));
+        return granted && Arc::clone(entry).activate(Some(view.epoch));
+    }
+    if let Some(state) = entry.state().filter(|_| !view.is_unordered) {
+        let (bytes, state) = (state.len(), state.into());
+        let transfer = Request::Transfer {
+            digest,
+            kind,
+            key,
+            state,
+        };
+        match coordinator.request(owner, &transfer).await {
+            Ok(Response::Done) => {}
+            Err(ControlError::TooLarge) => {
+                tracing::error!(grain = %entry.grain_path(), bytes, "grain state too large to migrate; raise `message_limit`");
+            }
+            _ => return false,
+        }
+        entry.clear_state();
+    }
+    while !entry.forward(owner) {
+        time::sleep(RETRY).await;
+    }
+    true
+}

@@ -1,0 +1,192 @@
+//! The tasks that follow membership, run rounds, and drain the grains that other nodes now own.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+
+use crate::actor::StopKind;
+use crate::base::{limits, time};
+use crate::grain::handoff::coordinator::RETRY;
+use crate::grain::handoff::{AnyEntry, Coordinator, View};
+use crate::grain::proto::{Request, Response, Roster, Status};
+use crate::grain::service::Service;
+use crate::remote::{ControlError, NodeId};
+
+/// The longest delay between two rounds of an unsettled view, and between renewals of the fence.
+const MAX_DELAY: Duration = Duration::from_millis(200);
+
+/// The outcome of a probe, from worst to best.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Outcome {
+    Differs,
+    Agrees,
+    Clean,
+}
+
+/// Feeds membership changes to the roster, renews the fence, and kills stale activations.
+pub(in crate::grain) async fn monitor(service: Arc<Service>) {
+    let coordinator = service.coordinator();
+    let mut changes = coordinator.cluster.changes();
+    let interval = (coordinator.cluster.max_pause() / 8).clamp(RETRY, MAX_DELAY);
+    let mut generation = 0;
+    loop {
+        coordinator.update(|_, _| ());
+        let current = coordinator.view().generation;
+        if std::mem::replace(&mut generation, current) != current {
+            service.entries().for_each(|entry| entry.check_fence());
+        }
+        let _ = time::within(interval, changes.changed()).await;
+    }
+}
+
+/// Runs rounds whenever the view changes or a held call needs one.
+pub(in crate::grain) async fn run_rounds(service: Arc<Service>) {
+    let coordinator = service.coordinator();
+    loop {
+        let view = coordinator.snapshot();
+        coordinator
+            .during(view.epoch, run_epoch(&service, &view))
+            .await;
+    }
+}
+
+async fn run_epoch(service: &Service, view: &View) {
+    let coordinator = service.coordinator();
+    let mut moving = None;
+    if view.is_unordered {
+        moving = Some(move_out(service, view, StopKind::Drain).await);
+    }
+    let mut delay = RETRY;
+    let mut drain_deadline = Some(time::now() + limits::GRAIN_DRAIN);
+    loop {
+        let round = coordinator.rounds.fetch_add(1, Ordering::AcqRel) + 1;
+        let outcome = probe_all(coordinator, view).await;
+        if outcome >= Outcome::Agrees {
+            coordinator.agree(view.epoch, round, outcome == Outcome::Clean);
+            if moving.is_none() {
+                drain_deadline = Some(time::now() + limits::GRAIN_DRAIN);
+                moving = Some(move_out(service, view, StopKind::Drain).await);
+            }
+        }
+        let is_clean = moving.as_mut().is_some_and(|moving| {
+            moving.retain(|entry| !entry.is_removed());
+            // A drain waits for pipes and deferred replies, which may depend on a held message.
+            if drain_deadline
+                .take_if(|deadline| *deadline <= time::now())
+                .is_some()
+            {
+                moving
+                    .iter()
+                    .for_each(|entry| entry.move_out(StopKind::Stop));
+            }
+            moving.is_empty()
+        });
+        if is_clean {
+            coordinator
+                .progress
+                .send_modify(|progress| progress.clean_epoch = view.epoch);
+        }
+        let wanted = coordinator.round_wanted.notified();
+        if (is_clean && outcome == Outcome::Clean) || coordinator.has_left() {
+            wanted.await;
+        } else {
+            let _ = time::within(delay, wanted).await;
+            delay = (delay * 3 / 2).min(MAX_DELAY);
+        }
+    }
+}
+
+/// Stops the activations that this node does not own in `view`, and returns their entries.
+pub(super) async fn move_out(
+    service: &Service,
+    view: &View,
+    how: StopKind,
+) -> Vec<Arc<dyn AnyEntry>> {
+    let mut moving = Vec::new();
+    for entry in service.entries() {
+        tokio::task::consume_budget().await;
+        if view.layout.owner(entry.kind(), entry.hash()) != Some(service.coordinator().me) {
+            entry.move_out(how);
+            moving.push(entry);
+        }
+    }
+    moving
+}
+
+pub(super) async fn probe_all(coordinator: &Coordinator, view: &View) -> Outcome {
+    let probes = view
+        .contacts
+        .iter()
+        .map(|node| probe(coordinator, view, *node));
+    let worst = join_all(probes).await.into_iter().min();
+    if coordinator.view().epoch == view.epoch {
+        worst.unwrap_or(Outcome::Clean)
+    } else {
+        Outcome::Differs
+    }
+}
+
+async fn probe(coordinator: &Coordinator, view: &View, node: NodeId) -> Outcome {
+    let (request, was_down) = {
+        let roster = &coordinator.state.lock().roster;
+        let was_down = roster.was_down(node);
+        let side = || {
+            roster
+                .side()
+                .into_iter()
+                .map(|node| (node.addr, node.incarnation))
+        };
+        let partition = roster.was_replaced(node).then(|| side().collect());
+        let status = roster.status.clone();
+        (Request::Probe { status, partition }, was_down)
+    };
+    let (status, outcome, discard) = match coordinator.request(node, &request).await {
+        Ok(Response::Probed {
+            status,
+            digest,
+            clean,
+            discard,
+        }) => {
+            let outcome = match (digest == view.layout.digest, clean) {
+                (false, _) => Outcome::Differs,
+                (true, false) => Outcome::Agrees,
+                (true, true) => Outcome::Clean,
+            };
+            (status, outcome, discard)
+        }
+        // A node that has reported a service and now has none is shutting down.
+        Err(ControlError::NoService) if view.peers.contains(&node) => {
+            (Status::Gone, Outcome::Differs, false)
+        }
+        Err(ControlError::NoService) => (Status::Absent, Outcome::Clean, false),
+        Err(ControlError::Unsupported) => (Status::Legacy, Outcome::Differs, false),
+        Err(ControlError::Replaced) => (Status::Gone, Outcome::Differs, false),
+        Ok(_) | Err(ControlError::Failed | ControlError::TooLarge) => return Outcome::Differs,
+    };
+    coordinator.update(|roster, now| {
+        roster.handle_status(now, node, status);
+        if discard {
+            coordinator.discard(roster);
+        }
+        if was_down {
+            roster.readmit(node);
+        }
+    });
+    outcome
+}
+
+impl Coordinator {
+    /// Invalidates all activations because another side has served their grains.
+    pub(super) fn discard(&self, roster: &Roster) {
+        if !roster.is_discarded {
+            self.fence
+                .discard("this node was declared down or was on the smaller side of a partition");
+        }
+    }
+
+    fn has_left(&self) -> bool {
+        self.state.lock().roster.status == Status::Gone
+    }
+}

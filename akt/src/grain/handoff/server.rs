@@ -1,0 +1,122 @@
+//! Handles the requests of other nodes' grain services.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+
+use crate::actor::{AskFault, InboundCall, StopKind};
+use crate::base::{limits, time};
+use crate::dispatch::task;
+use crate::grain::handoff::Coordinator;
+use crate::grain::proto::{Request, Response, Status};
+use crate::grain::service::Service;
+use crate::remote::NodeId;
+
+pub(in crate::grain) fn serve(service: Arc<Service>, from: NodeId, call: InboundCall) {
+    let Some(request) = Request::decode(&call.body) else {
+        return call.refuse(AskFault::Decode("malformed grain control request".into()));
+    };
+    match request {
+        Request::Probe { status, partition } => drop(task::spawn(async move {
+            respond(
+                call,
+                &probe(service.coordinator(), from, status, partition).await,
+            );
+        })),
+        Request::Claim { digest, kind, key } => drop(task::spawn(async move {
+            let claim = claim(&service, from, digest, kind, &key);
+            let granted = time::within(limits::GRAIN_HANDOFF_TIMEOUT, claim).await;
+            respond(call, &done_if(granted == Some(true)));
+        })),
+        Request::Transfer {
+            digest,
+            kind,
+            key,
+            state,
+        } => {
+            // The guard keeps a newer view from being reported until the entry exists.
+            let view = service.coordinator().view();
+            let agrees = view.layout.digest == digest;
+            if agrees && let Some(host) = service.any_host(kind) {
+                host.receive_state(&key, state.into());
+            }
+            respond(call, &done_if(agrees));
+        }
+        // Handled without a task, to keep its order with the sender's calls.
+        Request::Stop { kind, key, how } => {
+            if let Some(entry) = service.entry(kind, &key) {
+                entry.stop(StopKind::from_code(how));
+            }
+            respond(call, &Response::Done);
+        }
+    }
+}
+
+async fn probe(
+    coordinator: &Coordinator,
+    from: NodeId,
+    status: Status,
+    partition: Option<Vec<(SocketAddr, u64)>>,
+) -> Response {
+    let (status, discard) = coordinator.update(|roster, now| {
+        let keeps = partition.map(|side| {
+            let side = side
+                .into_iter()
+                .map(|(addr, incarnation)| NodeId { addr, incarnation });
+            roster.outranks(&side.collect())
+        });
+        if keeps == Some(false) {
+            coordinator.discard(roster);
+        }
+        roster.handle_contact(now, from);
+        roster.handle_status(now, from, status);
+        (roster.status.clone(), keeps == Some(true))
+    });
+    let view = coordinator.snapshot();
+    let clean = coordinator.progress.borrow().clean_epoch == view.epoch;
+    coordinator.quiesce().await;
+    if !coordinator.flush(from, None).await {
+        return Response::Retry;
+    }
+    Response::Probed {
+        status,
+        digest: view.layout.digest,
+        clean,
+        discard,
+    }
+}
+
+async fn claim(service: &Service, from: NodeId, digest: u64, kind: u64, key: &[u8]) -> bool {
+    let coordinator = service.coordinator();
+    let view = coordinator.snapshot();
+    if view.layout.digest != digest {
+        return false;
+    }
+    let release = async {
+        if coordinator.progress.borrow().agreed_epoch != view.epoch {
+            coordinator.barrier().await;
+        }
+        if let Some(entry) = service.entry(kind, key) {
+            entry.move_out(StopKind::Drain);
+            entry.removed().await;
+        }
+        coordinator.flush(from, Some((kind, key))).await
+    };
+    coordinator.during(view.epoch, release).await == Some(true)
+}
+
+fn done_if(done: bool) -> Response {
+    if done {
+        Response::Done
+    } else {
+        Response::Retry
+    }
+}
+
+fn respond(mut call: InboundCall, response: &Response) {
+    if let Some(sink) = call.sink.take() {
+        sink.reply(&mut |buffer| {
+            buffer.extend_from_slice(&response.encode());
+            Ok(())
+        });
+    }
+}

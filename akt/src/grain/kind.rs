@@ -1,0 +1,73 @@
+//! Registration options of a grain kind: its factory and state migration.
+
+use std::fmt;
+
+use crate::grain::spec::{Grain, GrainSpec, kind_of};
+use crate::wire::{AlignedBuffer, DecodeError, EncodeError, Wire};
+
+type Factory<G> = dyn Fn(&<G as Grain>::Key) -> G + Send + Sync;
+type Save<G> = dyn Fn(&mut G, &mut AlignedBuffer) -> Result<(), EncodeError> + Send + Sync;
+type Restore<G> = dyn Fn(&mut G, &[u8]) -> Result<(), DecodeError> + Send + Sync;
+
+/// Describes how a node creates grains of one kind, and what they carry along when they move.
+///
+/// Pass it to [`NodeBuilder::grain_kind`](crate::node::NodeBuilder::grain_kind) or
+/// [`GrainsBuilder::register_kind`](crate::grain::GrainsBuilder::register_kind).
+#[must_use]
+pub struct GrainKind<G: Grain> {
+    pub(super) factory: Box<Factory<G>>,
+    pub(super) migration: Option<Migration<G>>,
+}
+
+pub(super) struct Migration<G> {
+    pub(super) save: Box<Save<G>>,
+    pub(super) restore: Box<Restore<G>>,
+}
+
+impl<G: Grain> GrainKind<G> {
+    /// Creates grains with `factory`, on every activation and restart.
+    ///
+    /// Calls to the same grain wait while the factory runs, so it must not block or call grains.
+    /// Do that in the start hook.
+    pub fn new(factory: impl Fn(&G::Key) -> G + Send + Sync + 'static) -> Self {
+        Self {
+            factory: Box::new(factory),
+            migration: None,
+        }
+    }
+
+    /// Carries a part of the grain to its next node in a planned handoff.
+    ///
+    /// `state` selects a field of any message type. It is serialized after the stop hook, and
+    /// restored on the new owner between the factory and the start hook. It can evolve like a
+    /// message.
+    ///
+    /// If the state exceeds the message size limit or cannot be deserialized, an error is logged
+    /// and the grain starts from its factory. Passivation, failures and crashes do not keep it.
+    pub fn migrate<S: Wire>(mut self, state: fn(&mut G) -> &mut S) -> Self {
+        self.migration = Some(Migration {
+            save: Box::new(move |grain, out| state(grain).encode_named(None, out)),
+            restore: Box::new(move |grain, bytes| {
+                *state(grain) = S::decode_named(bytes, None)?;
+                Ok(())
+            }),
+        });
+        self
+    }
+}
+
+impl<G: GrainSpec> Default for GrainKind<G> {
+    /// Creates grains with `Default::default()`.
+    fn default() -> Self {
+        Self::new(|_| G::fresh())
+    }
+}
+
+impl<G: Grain> fmt::Debug for GrainKind<G> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("GrainKind")
+            .field("name", &kind_of::<G>().text)
+            .field("migrates", &self.migration.is_some())
+            .finish_non_exhaustive()
+    }
+}

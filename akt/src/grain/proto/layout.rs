@@ -1,0 +1,82 @@
+//! The assignment of grains to nodes, kind by kind.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use xxhash_rust::xxh3::xxh3_64;
+
+use crate::cluster::Placement;
+use crate::grain::proto::Status;
+use crate::remote::NodeId;
+
+/// Maps each grain to its owner.
+#[derive(Debug, Default)]
+pub(in crate::grain) struct Layout {
+    /// Equal on two nodes if they know the same participants in the same states.
+    pub(in crate::grain) digest: u64,
+    by_kind: BTreeMap<u64, Arc<Placement>>,
+    /// The placement of every kind while a legacy node is a member.
+    legacy: Option<Placement>,
+}
+
+impl Layout {
+    /// Places each kind on the nodes that are ready for it.
+    pub(super) fn new(participants: &BTreeMap<NodeId, &Status>) -> Self {
+        let is_ready = |status: &Status| matches!(status, Status::Ready(_));
+        let any_ready = participants.values().any(|status| is_ready(status));
+        let mut hosts: BTreeMap<u64, Vec<NodeId>> = BTreeMap::new();
+        for (node, status) in participants {
+            for kind in status.kinds().unwrap_or_default() {
+                // When the whole cluster shuts down, one node keeps each kind for shutdown hooks.
+                if is_ready(status) || !(any_ready || hosts.contains_key(kind)) {
+                    hosts.entry(*kind).or_default().push(*node);
+                }
+            }
+        }
+        let mut shared = BTreeMap::new();
+        let by_kind = hosts.into_iter().filter_map(|(kind, nodes)| {
+            let first = *nodes.first()?;
+            let placement = shared
+                .entry(nodes)
+                .or_insert_with_key(|nodes| Arc::new(Placement::new(nodes.clone(), first)));
+            Some((kind, Arc::clone(placement)))
+        });
+        let states = participants.iter();
+        Self {
+            digest: digest(states.map(|(node, status)| (*node, u8::from(is_ready(status))))),
+            by_kind: by_kind.collect(),
+            legacy: None,
+        }
+    }
+
+    /// Places every kind on every member, as version 0.1.0 does.
+    pub(super) fn legacy(members: &[NodeId], me: NodeId) -> Self {
+        Self {
+            digest: digest(members.iter().map(|node| (*node, 2))),
+            by_kind: BTreeMap::new(),
+            legacy: Some(Placement::new(members.iter().copied(), me)),
+        }
+    }
+
+    pub(in crate::grain) fn is_legacy(&self) -> bool {
+        self.legacy.is_some()
+    }
+
+    /// Returns `None` if no node hosts the kind.
+    pub(in crate::grain) fn owner(&self, kind: u64, hash: u64) -> Option<NodeId> {
+        match &self.legacy {
+            Some(placement) => Some(placement.owner(hash)),
+            None => Some(self.by_kind.get(&kind)?.owner(hash)),
+        }
+    }
+}
+
+/// An incarnation's kinds never change, so its ID and state identify them.
+fn digest(states: impl Iterator<Item = (NodeId, u8)>) -> u64 {
+    let mut bytes = Vec::new();
+    for (node, state) in states {
+        bytes.extend(Placement::seed(node).to_le_bytes());
+        bytes.push(state);
+    }
+    xxh3_64(&bytes)
+}

@@ -1,0 +1,91 @@
+//! Messages between the grain services of two nodes.
+//!
+//! Their rkyv layout is part of the wire protocol. A change needs a new handshake feature bit.
+
+use std::net::SocketAddr;
+
+use rkyv::rancor::Error;
+use rkyv::util::AlignedVec;
+use rkyv::{Archive, Deserialize, Serialize};
+
+/// The state of a node's grain service. It only moves down this list.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Archive, Serialize, Deserialize)]
+pub(in crate::grain) enum Status {
+    /// The node does not support this protocol, and expects to host every kind.
+    Legacy,
+    /// The service has not started.
+    Absent,
+    /// The node hosts these kinds.
+    Ready(Vec<u64>),
+    /// The node is handing these kinds off.
+    Draining(Vec<u64>),
+    /// The node will never host a grain again.
+    Gone,
+}
+
+impl Status {
+    /// Returns the node's kinds if it takes part in handoffs.
+    pub(in crate::grain) fn kinds(&self) -> Option<&[u64]> {
+        match self {
+            Self::Ready(kinds) | Self::Draining(kinds) => Some(kinds),
+            Self::Legacy | Self::Absent | Self::Gone => None,
+        }
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Archive, Serialize, Deserialize)]
+pub(in crate::grain) enum Request {
+    /// Announces the sender's status and asks for the receiver's.
+    Probe {
+        status: Status,
+        /// If the sender had declared the receiver down: the hosts on the sender's side.
+        partition: Option<Vec<(SocketAddr, u64)>>,
+    },
+    /// Asks the receiver to confirm that it has no activation of a grain, and no messages for it.
+    Claim {
+        digest: u64,
+        kind: u64,
+        key: Vec<u8>,
+    },
+    /// Gives a grain's state to its new owner.
+    Transfer {
+        digest: u64,
+        kind: u64,
+        key: Vec<u8>,
+        state: Vec<u8>,
+    },
+    /// Deactivates a grain. `how` is the code of a `StopKind`.
+    Stop { kind: u64, key: Vec<u8>, how: u32 },
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Archive, Serialize, Deserialize)]
+pub(in crate::grain) enum Response {
+    Probed {
+        status: Status,
+        digest: u64,
+        /// The responder has handed off every grain that it does not own under `digest`.
+        clean: bool,
+        /// The requester was on the smaller side of the partition that it reported.
+        discard: bool,
+    },
+    Done,
+    /// The two views differ, or the grain is still active.
+    Retry,
+}
+
+macro_rules! codec {
+    ($($message:ty),*) => {$(
+        impl $message {
+            /// Returns no bytes, which do not decode, if the message exceeds rkyv's 32-bit offsets.
+            pub(in crate::grain) fn encode(&self) -> AlignedVec {
+                rkyv::to_bytes::<Error>(self).unwrap_or_default()
+            }
+
+            pub(in crate::grain) fn decode(bytes: &[u8]) -> Option<Self> {
+                rkyv::from_bytes::<Self, Error>(bytes).ok()
+            }
+        }
+    )*};
+}
+
+codec!(Request, Response);

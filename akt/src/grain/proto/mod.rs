@@ -1,0 +1,11 @@
+//! The handoff protocol's messages and decisions, without I/O.
+
+mod layout;
+mod message;
+mod roster;
+#[cfg(test)]
+mod tests;
+
+pub(super) use layout::Layout;
+pub(super) use message::{Request, Response, Status};
+pub(super) use roster::Roster;

@@ -1,0 +1,197 @@
+//! What one node knows about the grain services of the others.
+//!
+//! Gossip says which nodes are alive, and each node reports its own [`Status`] directly. A node
+//! that makes contact counts as alive until gossip has had time to confirm it, so views converge
+//! in one round trip.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use crate::grain::proto::{Layout, Status};
+use crate::remote::NodeId;
+
+/// How long a new member is expected to start its grain service at any moment.
+const STARTUP: Duration = Duration::from_secs(10);
+
+/// The number of departed nodes that are remembered, in case they return.
+const DEPARTED_MAX: usize = 4096;
+
+#[derive(Debug, Default)]
+struct Peer {
+    status: Option<Status>,
+    is_member: bool,
+    /// When the direct contact of a node that is not a member expires.
+    contact: Option<Duration>,
+    first_seen: Duration,
+    /// It left without a handoff, and has not been readmitted.
+    was_down: bool,
+    /// Other nodes may have served its grains while it was down, so one side must discard its
+    /// activations.
+    was_replaced: bool,
+}
+
+impl Peer {
+    fn is_present(&self) -> bool {
+        (self.is_member || self.contact.is_some()) && self.status != Some(Status::Gone)
+    }
+
+    fn depart(&mut self) {
+        (self.is_member, self.contact) = (false, None);
+        self.was_down = self.status.as_ref().and_then(Status::kinds).is_some();
+    }
+}
+
+#[derive(Debug)]
+pub(in crate::grain) struct Roster {
+    me: NodeId,
+    pub(in crate::grain) status: Status,
+    /// This node has discarded its activations and has not served since.
+    pub(in crate::grain) is_discarded: bool,
+    down_after: Duration,
+    members: Vec<NodeId>,
+    peers: BTreeMap<NodeId, Peer>,
+}
+
+impl Roster {
+    pub(in crate::grain) fn new(me: NodeId, kinds: Vec<u64>, down_after: Duration) -> Self {
+        Self {
+            me,
+            status: Status::Ready(kinds),
+            is_discarded: false,
+            down_after,
+            members: Vec::new(),
+            peers: BTreeMap::new(),
+        }
+    }
+
+    /// Takes in the live members, sorted by ID, and expires direct contacts.
+    pub(in crate::grain) fn handle_members(&mut self, now: Duration, members: Vec<NodeId>) {
+        for node in &members {
+            if *node != self.me {
+                self.peer(now, *node).is_member = true;
+            }
+        }
+        for (node, peer) in &mut self.peers {
+            let was_alive = peer.is_member || peer.contact.is_some_and(|until| until <= now);
+            if was_alive && members.binary_search(node).is_err() {
+                peer.depart();
+            }
+        }
+        if self.peers.len() > members.len() + DEPARTED_MAX {
+            let departed = self.peers.iter().filter(|(_, peer)| !peer.is_present());
+            if let Some((&oldest, _)) = departed.min_by_key(|(_, peer)| peer.first_seen) {
+                self.peers.remove(&oldest);
+            }
+        }
+        self.members = members;
+    }
+
+    /// Records a node's status. Reports can arrive out of order.
+    pub(in crate::grain) fn handle_status(&mut self, now: Duration, node: NodeId, status: Status) {
+        let peer = self.peer(now, node);
+        peer.status = peer.status.take().max(Some(status));
+        let first = NodeId {
+            incarnation: 0,
+            ..node
+        };
+        for (_, replaced) in self.peers.range_mut(first..node) {
+            replaced.status = Some(Status::Gone);
+        }
+    }
+
+    /// Records that a node has sent a probe.
+    pub(in crate::grain) fn handle_contact(&mut self, now: Duration, node: NodeId) {
+        self.peer(now, node).contact = Some(now.saturating_add(self.down_after));
+    }
+
+    /// Readmits a node that was down, once one of the two sides has discarded its activations.
+    pub(in crate::grain) fn readmit(&mut self, node: NodeId) {
+        if let Some(peer) = self.peers.get_mut(&node) {
+            (peer.was_down, peer.was_replaced) = (false, false);
+        }
+    }
+
+    pub(in crate::grain) fn was_down(&self, node: NodeId) -> bool {
+        self.peers.get(&node).is_some_and(|peer| peer.was_down)
+    }
+
+    pub(in crate::grain) fn was_replaced(&self, node: NodeId) -> bool {
+        self.peers.get(&node).is_some_and(|peer| peer.was_replaced)
+    }
+
+    /// Records that the current layout is in use, without the nodes that are down.
+    pub(in crate::grain) fn commit(&mut self) {
+        for peer in self.peers.values_mut() {
+            peer.was_replaced = peer.was_down;
+        }
+    }
+
+    /// Returns the hosts on this node's side of a partition, or none if it has nothing to keep.
+    pub(in crate::grain) fn side(&self) -> BTreeSet<NodeId> {
+        let hosts = self.hosts().into_iter();
+        hosts.filter(|_| !self.is_discarded).collect()
+    }
+
+    /// Returns `true` if this node keeps its activations after a partition from `theirs`: its side
+    /// has more hosts or, in a tie, the lowest ID.
+    pub(in crate::grain) fn outranks(&self, theirs: &BTreeSet<NodeId>) -> bool {
+        let rank = |side: &BTreeSet<NodeId>| (side.len(), side.first().copied().map(Reverse));
+        rank(&(&self.side() - theirs)) >= rank(theirs)
+    }
+
+    /// Returns the nodes that take part in handoffs, including this one.
+    pub(in crate::grain) fn participants(&self) -> BTreeMap<NodeId, &Status> {
+        self.present()
+            .filter(|(_, peer)| !peer.was_down)
+            .filter_map(|(node, peer)| Some((node, peer.status.as_ref()?)))
+            .chain([(self.me, &self.status)])
+            .filter(|(_, status)| status.kinds().is_some())
+            .collect()
+    }
+
+    /// Returns the participants that host at least one kind.
+    pub(in crate::grain) fn hosts(&self) -> Vec<NodeId> {
+        let mut participants = self.participants();
+        participants.retain(|_, status| status.kinds() != Some(&[]));
+        participants.into_keys().collect()
+    }
+
+    /// Returns the nodes that a round probes.
+    pub(in crate::grain) fn contacts(&self) -> Vec<NodeId> {
+        self.present()
+            .filter(|(_, peer)| peer.status != Some(Status::Legacy))
+            .map(|(node, _)| node)
+            .collect()
+    }
+
+    /// Returns `true` if a node may have become a host without this node knowing yet.
+    pub(in crate::grain) fn is_provisional(&self, now: Duration) -> bool {
+        self.present().any(|(_, peer)| match peer.status {
+            None => true,
+            Some(Status::Absent) => now < peer.first_seen + STARTUP,
+            Some(_) => peer.was_down,
+        })
+    }
+
+    pub(in crate::grain) fn layout(&self) -> Layout {
+        let is_legacy = |(_, peer): (_, &Peer)| peer.status == Some(Status::Legacy);
+        if self.present().any(is_legacy) {
+            Layout::legacy(&self.members, self.me)
+        } else {
+            Layout::new(&self.participants())
+        }
+    }
+
+    fn present(&self) -> impl Iterator<Item = (NodeId, &Peer)> {
+        let peers = self.peers.iter().map(|(node, peer)| (*node, peer));
+        peers.filter(|(_, peer)| peer.is_present())
+    }
+
+    fn peer(&mut self, now: Duration, node: NodeId) -> &mut Peer {
+        self.peers.entry(node).or_insert_with(|| Peer {
+            first_seen: now,
+            ..Peer::default()
+        })
+    }
+}

@@ -1,0 +1,151 @@
+//! Tests of the roster, the layout and the message format.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use xxhash_rust::xxh3::xxh3_64;
+
+use super::{Request, Response, Roster, Status};
+use crate::remote::NodeId;
+
+const KIND: u64 = 7;
+const NOW: Duration = Duration::ZERO;
+const DOWN_AFTER: Duration = Duration::from_secs(6);
+
+fn node(port: u16) -> NodeId {
+    NodeId {
+        addr: ([127, 0, 0, 1], port).into(),
+        incarnation: 1,
+    }
+}
+
+fn nodes(ports: &[u16]) -> Vec<NodeId> {
+    ports.iter().copied().map(node).collect()
+}
+
+fn roster(me: u16, members: &[u16]) -> Roster {
+    let mut roster = Roster::new(node(me), vec![KIND], DOWN_AFTER);
+    roster.handle_members(NOW, nodes(members));
+    for port in members.iter().filter(|port| **port != me) {
+        roster.handle_status(NOW, node(*port), Status::Ready(vec![KIND]));
+    }
+    roster
+}
+
+fn owners(roster: &Roster) -> Vec<u16> {
+    let layout = roster.layout();
+    let owners = (0..=255).filter_map(|key| layout.owner(KIND, xxh3_64(&[key])));
+    let ports: BTreeSet<_> = owners.map(|owner| owner.addr.port()).collect();
+    ports.into_iter().collect()
+}
+
+#[test]
+fn only_ready_hosts_own_a_kind() {
+    let mut roster = roster(1, &[1, 2, 3]);
+    roster.handle_members(NOW, nodes(&[1, 2, 3, 4, 5, 6]));
+    roster.handle_status(NOW, node(3), Status::Draining(vec![KIND]));
+    roster.handle_status(NOW, node(4), Status::Ready(vec![8]));
+    roster.handle_status(NOW, node(5), Status::Absent);
+    assert_eq!(owners(&roster), [1, 2]);
+    roster.handle_status(NOW, node(6), Status::Legacy);
+    assert_eq!(owners(&roster), [1, 2, 3, 4, 5, 6]);
+}
+
+#[test]
+fn late_report_does_not_revive_a_node() {
+    let mut roster = roster(1, &[1, 2]);
+    roster.handle_status(NOW, node(2), Status::Gone);
+    roster.handle_contact(NOW, node(2));
+    roster.handle_status(NOW, node(2), Status::Ready(vec![KIND]));
+    assert_eq!(owners(&roster), [1]);
+}
+
+#[test]
+fn contact_expires_unless_gossip_confirms_it() {
+    let mut roster = roster(1, &[1]);
+    for port in [2, 3] {
+        roster.handle_contact(NOW, node(port));
+        roster.handle_status(NOW, node(port), Status::Ready(vec![KIND]));
+    }
+    assert_eq!(owners(&roster), [1, 2, 3]);
+    roster.handle_members(DOWN_AFTER, nodes(&[1, 2]));
+    assert_eq!(owners(&roster), [1, 2]);
+}
+
+#[test]
+fn returning_node_owns_nothing_until_readmitted() {
+    let mut roster = roster(1, &[1, 2]);
+    roster.handle_members(NOW, nodes(&[1]));
+    roster.handle_members(NOW, nodes(&[1, 2]));
+    assert_eq!(owners(&roster), [1]);
+    assert!(
+        !roster.was_replaced(node(2)),
+        "no other node has served its grains"
+    );
+    roster.commit();
+    assert!(roster.was_replaced(node(2)));
+    roster.readmit(node(2));
+    assert_eq!(owners(&roster), [1, 2]);
+}
+
+#[test]
+fn larger_side_then_lowest_id_keeps_its_activations() {
+    let mut paused = roster(1, &[1, 2]);
+    paused.is_discarded = true;
+    for (keeps, discards) in [
+        (roster(2, &[2, 3]), roster(1, &[1])),
+        (roster(4, &[1, 4]), roster(2, &[2, 3])),
+        (roster(2, &[2]), paused),
+    ] {
+        assert!(keeps.outranks(&discards.side()));
+        assert!(!discards.outranks(&keeps.side()));
+    }
+    // Only the isolated node noticed the partition.
+    assert!(roster(2, &[1, 2, 3]).outranks(&roster(1, &[1]).side()));
+}
+
+#[test]
+fn wire_format_is_stable() {
+    let digest = roster(1, &[1, 2]).layout().digest;
+    assert_eq!(digest, roster(2, &[1, 2]).layout().digest);
+    let (kind, key) = (KIND, || vec![1, 2]);
+    let requests = [
+        Request::Probe {
+            status: Status::Ready(vec![KIND]),
+            partition: Some(vec![(node(1).addr, 1)]),
+        },
+        Request::Claim {
+            digest,
+            kind,
+            key: key(),
+        },
+        Request::Transfer {
+            digest,
+            kind,
+            key: key(),
+            state: vec![3],
+        },
+        Request::Stop {
+            kind,
+            key: key(),
+            how: 2,
+        },
+    ];
+    let probed = Response::Probed {
+        status: Status::Gone,
+        digest,
+        clean: true,
+        discard: false,
+    };
+    let mut all = Vec::new();
+    for request in requests {
+        let bytes = request.encode();
+        assert_eq!(Request::decode(&bytes[..3]), None);
+        assert_eq!(Request::decode(&bytes), Some(request));
+        all.extend_from_slice(&bytes);
+    }
+    for response in [probed, Response::Done, Response::Retry] {
+        all.extend_from_slice(&response.encode());
+    }
+    assert_eq!(xxh3_64(&all), 0);
+}

@@ -1,0 +1,261 @@
+//! The builder of a [`Node`].
+
+use std::fmt;
+use std::time::Duration;
+
+use crate::base::{limits, time};
+use crate::cluster::{Cluster, ClusterBuilder, JoinError};
+use crate::dispatch::task;
+use crate::grain::{Grain, GrainKind, GrainSpec, Grains, GrainsBuilder};
+use crate::node::Node;
+use crate::node::error::{NodeError, invalid};
+use crate::node::settings::{Address, Settings};
+use crate::remote::{Identity, Remote, RemoteBuilder, RemoteError};
+use crate::system::{ActorSystem, ActorSystemBuilder};
+
+type Register = Box<dyn FnOnce(GrainsBuilder) -> GrainsBuilder + Send>;
+
+/// Configures and starts a [`Node`].
+///
+/// Environment variables override the settings made in code:
+///
+/// | Variable | Setting |
+/// |---|---|
+/// | `AKT_LISTEN` | [`listen`](Self::listen) |
+/// | `AKT_ADVERTISE` | [`advertise`](Self::advertise) |
+/// | `AKT_SEEDS` | [`seeds`](Self::seeds), separated by commas |
+/// | `AKT_NODE_NAME` | [`node_name`](Self::node_name) |
+/// | `AKT_TLS_CA`, `AKT_TLS_CERT`, `AKT_TLS_KEY` | paths of the files for [`Identity::from_pem`] |
+/// | `AKT_TLS_SERVER_NAME` | [`Identity::server_name`] |
+/// | `AKT_DEV_SECRET` | [`Identity::development`] |
+/// | `AKT_JOIN_TIMEOUT` | [`join_timeout`](Self::join_timeout), such as `30s` |
+/// | `AKT_DOWN_AFTER` | [`ClusterBuilder::down_after`]; members are suspected after half of it |
+/// | `AKT_SHUTDOWN_TIMEOUT` | [`ActorSystemBuilder::shutdown_timeout`] |
+#[must_use = "the node does not run until `start` is awaited"]
+pub struct NodeBuilder {
+    settings: Settings,
+    system: ActorSystemBuilder,
+    remote: RemoteBuilder,
+    cluster: ClusterBuilder,
+    kinds: Vec<Register>,
+    reads_env: bool,
+    handles_signals: bool,
+}
+
+impl NodeBuilder {
+    pub(super) fn new(name: String) -> Self {
+        Self {
+            settings: Settings::default(),
+            remote: Remote::builder().cluster_id(&name),
+            system: ActorSystem::builder(name),
+            cluster: Cluster::builder(),
+            kinds: Vec::new(),
+            reads_env: true,
+            handles_signals: true,
+        }
+    }
+
+    /// Sets the UDP address to listen on, as `host:port`.
+    ///
+    /// Without it, the node runs its grains in this process and needs no socket or identity.
+    pub fn listen(mut self, addr: impl ToString) -> Self {
+        self.settings.listen = Some(Address::new("listen", addr));
+        self
+    }
+
+    /// Sets the address that other nodes connect to. Required when listening on `0.0.0.0` or `::`.
+    pub fn advertise(mut self, addr: impl ToString) -> Self {
+        self.settings.advertise = Some(Address::new("advertise", addr));
+        self
+    }
+
+    /// Sets the nodes to join through, as `host:port`. Names are resolved at startup.
+    ///
+    /// Give every node the same list. Only its first entry may found a new cluster.
+    pub fn seeds(mut self, seeds: impl IntoIterator<Item: ToString>) -> Self {
+        self.settings.seeds = seeds
+            .into_iter()
+            .map(|seed| Address::new("seeds", seed))
+            .collect();
+        self
+    }
+
+    /// Sets the certificates for mutual TLS. Required with [`listen`](Self::listen).
+    pub fn identity(mut self, identity: Identity) -> Self {
+        self.settings.identity = Some(identity);
+        self
+    }
+
+    /// Sets the name in member lists. Defaults to the node's address.
+    pub fn node_name(mut self, name: impl Into<String>) -> Self {
+        self.settings.node_name = Some(name.into());
+        self
+    }
+
+    /// Sets how long to wait for seed names to resolve, and then for a member to respond. Defaults
+    /// to [`JOIN_DEADLINE`](limits::JOIN_DEADLINE).
+    pub fn join_timeout(mut self, timeout: Duration) -> Self {
+        self.settings.join_timeout = Some(timeout);
+        self
+    }
+
+    /// Hosts grains of this kind, and creates them with `Default`.
+    pub fn grain<G: GrainSpec>(self) -> Self {
+        self.grain_kind(GrainKind::<G>::default())
+    }
+
+    /// Hosts grains of this kind, and creates them with `factory`. See [`GrainKind::new`].
+    pub fn grain_with<G: Grain>(
+        self,
+        factory: impl Fn(&G::Key) -> G + Send + Sync + 'static,
+    ) -> Self {
+        self.grain_kind(GrainKind::new(factory))
+    }
+
+    /// Hosts grains of this kind, with options such as [state migration](GrainKind::migrate).
+    pub fn grain_kind<G: Grain>(mut self, kind: GrainKind<G>) -> Self {
+        self.kinds
+            .push(Box::new(|grains| grains.register_kind(kind)));
+        self
+    }
+
+    /// Changes other settings of the actor system.
+    pub fn system(
+        mut self,
+        configure: impl FnOnce(ActorSystemBuilder) -> ActorSystemBuilder,
+    ) -> Self {
+        self.system = configure(self.system);
+        self
+    }
+
+    /// Changes other settings of remoting.
+    pub fn remote(mut self, configure: impl FnOnce(RemoteBuilder) -> RemoteBuilder) -> Self {
+        self.remote = configure(self.remote);
+        self
+    }
+
+    /// Changes other settings of membership.
+    pub fn cluster(mut self, configure: impl FnOnce(ClusterBuilder) -> ClusterBuilder) -> Self {
+        self.cluster = configure(self.cluster);
+        self
+    }
+
+    /// Sets whether `AKT_*` environment variables are read. Defaults to `true`.
+    pub fn read_env(mut self, enabled: bool) -> Self {
+        self.reads_env = enabled;
+        self
+    }
+
+    /// Sets whether SIGTERM and Ctrl-C shut the node down. Defaults to `true`.
+    ///
+    /// The signals then no longer end the process, so `main` should return after
+    /// [`Node::terminated`].
+    pub fn handle_signals(mut self, enabled: bool) -> Self {
+        self.handles_signals = enabled;
+        self
+    }
+
+    /// Starts the node, and returns when it has joined its cluster and announced its kinds.
+    ///
+    /// # Errors
+    /// Fails if a setting is invalid, the socket cannot be bound, or no seed responds.
+    ///
+    /// # Cancellation
+    /// Dropping the future shuts down whatever has started.
+    pub async fn start(mut self) -> Result<Node, NodeError> {
+        if self.reads_env {
+            self.settings = self.settings.with_env()?;
+        }
+        if let Some(timeout) = self.settings.shutdown_timeout {
+            self.system = self.system.shutdown_timeout(timeout);
+        }
+        let system = self.system.start()?;
+        let mut guard = ShutdownOnDrop(Some(&system));
+        let services = Box::pin(async {
+            let cluster = join(&system, &self.settings, self.remote, self.cluster).await?;
+            // Until now the node has nothing to hand off, so a signal may end the process.
+            if self.handles_signals {
+                drop(system.shutdown_on_signals().map_err(NodeError::Signals)?);
+            }
+            let kinds = self.kinds.into_iter();
+            let grains = kinds
+                .fold(Grains::builder(&cluster), |grains, add| add(grains))
+                .start()?;
+            let within = limits::GRAIN_HANDOFF_TIMEOUT;
+            time::within(within, grains.ready())
+                .await
+                .ok_or(JoinError::MemberUnreachable { within })?;
+            Ok(Node { grains })
+        });
+        let started = services.await;
+        guard.0 = None;
+        if started.is_err() {
+            system.shutdown().await;
+        }
+        started
+    }
+}
+
+async fn join(
+    system: &ActorSystem,
+    settings: &Settings,
+    mut remote: RemoteBuilder,
+    mut cluster: ClusterBuilder,
+) -> Result<Cluster, NodeError> {
+    let Some(listen) = &settings.listen else {
+        return match settings.seeds.first().or(settings.advertise.as_ref()) {
+            Some(address) => Err(invalid(address.setting, "requires `listen` or AKT_LISTEN")),
+            None => Ok(Cluster::single_node(system)),
+        };
+    };
+    remote = remote.bind(listen.resolve().await?);
+    if let Some(advertise) = &settings.advertise {
+        remote = remote.advertise(advertise.resolve().await?);
+    }
+    if let Some(identity) = &settings.identity {
+        remote = remote.identity(identity.clone());
+    }
+    let remote = remote.start(system).await.map_err(|error| match error {
+        RemoteError::NoIdentity => invalid(
+            listen.setting,
+            "requires `identity`, the AKT_TLS_* files or AKT_DEV_SECRET",
+        ),
+        RemoteError::Unspecified(addr) => invalid(
+            settings.advertise.as_ref().unwrap_or(listen).setting,
+            format!("other nodes cannot connect to {addr}; set `advertise` or AKT_ADVERTISE"),
+        ),
+        error => error.into(),
+    })?;
+    if !settings.seeds.is_empty() {
+        cluster = cluster.seeds(settings.resolve_seeds(remote.local_addr()).await?);
+    }
+    if let Some(name) = &settings.node_name {
+        cluster = cluster.name(name);
+    }
+    if let Some(timeout) = settings.join_timeout {
+        cluster = cluster.join_deadline(timeout);
+    }
+    if let Some(silence) = settings.down_after {
+        cluster = cluster.suspect_after(silence / 2).down_after(silence);
+    }
+    Ok(cluster.start(&remote).await?)
+}
+
+struct ShutdownOnDrop<'a>(Option<&'a ActorSystem>);
+
+impl Drop for ShutdownOnDrop<'_> {
+    fn drop(&mut self) {
+        if let Some(system) = self.0 {
+            let owned = system.clone();
+            task::spawn_on(system.runtime(), async move { owned.shutdown().await });
+        }
+    }
+}
+
+impl fmt::Debug for NodeBuilder {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("NodeBuilder")
+            .field("settings", &self.settings)
+            .finish_non_exhaustive()
+    }
+}

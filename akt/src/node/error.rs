@@ -1,0 +1,42 @@
+//! Errors from starting a node.
+
+use std::io;
+
+use crate::cluster::JoinError;
+use crate::grain::GrainsError;
+use crate::remote::RemoteError;
+use crate::system::SystemError;
+
+/// An error returned by [`NodeBuilder::start`](crate::node::NodeBuilder::start).
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum NodeError {
+    /// A setting is invalid or missing.
+    #[error("invalid setting {name}: {reason}")]
+    Setting {
+        /// The environment variable or builder method.
+        name: &'static str,
+        /// What is wrong with it.
+        reason: String,
+    },
+    /// The actor system did not start.
+    #[error(transparent)]
+    System(#[from] SystemError),
+    /// Remoting did not start.
+    #[error(transparent)]
+    Remote(#[from] RemoteError),
+    /// The node did not join its cluster.
+    #[error(transparent)]
+    Join(#[from] JoinError),
+    /// The grain service did not start.
+    #[error(transparent)]
+    Grains(#[from] GrainsError),
+    /// The signal handlers could not be installed.
+    #[error("failed to install signal handlers")]
+    Signals(#[source] io::Error),
+}
+
+pub(super) fn invalid(name: &'static str, reason: impl ToString) -> NodeError {
+    let reason = reason.to_string();
+    NodeError::Setting { name, reason }
+}

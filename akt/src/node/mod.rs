@@ -1,0 +1,83 @@
+//! Layer 11: [`Node`], which starts an actor system, remoting, membership and grains in one step.
+
+mod builder;
+mod error;
+mod settings;
+
+pub use builder::NodeBuilder;
+pub use error::NodeError;
+
+use crate::cluster::Cluster;
+use crate::grain::{Grain, GrainExt, Grains};
+use crate::remote::Remote;
+use crate::system::{ActorSystem, ShutdownReport};
+
+/// A running node. Clones refer to the same node, and dropping them does not stop it.
+///
+/// # Examples
+///
+/// ```no_run
+/// use akt::Node;
+/// use akt::remote::Identity;
+///
+/// # async fn run() -> Result<(), Box<dyn std::error::Error>> {
+/// let node = Node::builder("shop")
+///     .listen("127.0.0.1:7001")
+///     .seeds(["localhost:7000"])
+///     .identity(Identity::development("a shared secret")?)
+///     .start()
+///     .await?;
+/// node.terminated().await; // returns after SIGTERM, once the grains have moved
+/// # Ok(()) }
+/// ```
+#[derive(Debug, Clone)]
+pub struct Node {
+    grains: Grains,
+}
+
+impl Node {
+    /// Returns a builder. `name` is the name of the actor system and the ID of the cluster, so all
+    /// nodes of a cluster use the same one.
+    pub fn builder(name: impl Into<String>) -> NodeBuilder {
+        NodeBuilder::new(name.into())
+    }
+
+    /// Returns a reference to a grain. See [`GrainExt::grain`].
+    pub fn grain<G: Grain>(&self, key: G::Key) -> G::Ref {
+        self.system().grain::<G>(key)
+    }
+
+    /// Returns the actor system.
+    #[must_use]
+    pub fn system(&self) -> &ActorSystem {
+        self.cluster().system()
+    }
+
+    /// Returns the node's remoting, or `None` if it does not listen.
+    #[must_use]
+    pub fn remote(&self) -> Option<&Remote> {
+        self.cluster().remote()
+    }
+
+    /// Returns the node's cluster membership.
+    #[must_use]
+    pub fn cluster(&self) -> &Cluster {
+        self.grains.cluster()
+    }
+
+    /// Returns the grain service.
+    #[must_use]
+    pub fn grains(&self) -> &Grains {
+        &self.grains
+    }
+
+    /// Hands off the grains, leaves the cluster and stops all actors.
+    pub async fn shutdown(&self) -> ShutdownReport {
+        self.system().shutdown().await
+    }
+
+    /// Waits until the node has shut down, by a signal or by [`shutdown`](Self::shutdown).
+    pub async fn terminated(&self) -> ShutdownReport {
+        self.system().terminated().await
+    }
+}

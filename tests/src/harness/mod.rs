@@ -1,0 +1,194 @@
+//! Runs nodes as processes, injects faults, and records every call that they report.
+//!
+//! A node is the test binary itself, restarted on the current test. It gets its addresses from the
+//! `AKT_*` variables, reads commands from stdin, and prints `ready` and then its [`History`].
+
+mod history;
+mod network;
+
+use std::collections::BTreeMap;
+use std::io::{BufRead, BufReader, Write};
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, Stdio};
+use std::sync::mpsc::{Receiver, Sender, channel};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+use std::{env, fs, thread};
+
+pub use history::{Ack, History};
+use network::Network;
+
+const DEADLINE: Duration = Duration::from_secs(60);
+
+/// Marks a process as a node, and names the folder that all nodes share.
+const FOLDER: &str = "HARNESS_FOLDER";
+
+/// Recorded when a node's output ends.
+const EXITED: &str = "<exited>";
+
+/// A cluster of processes. Node 0 is the only seed. Dropping it kills them.
+pub struct Harness {
+    pub history: History,
+    /// Extra variables for the nodes that start from now on.
+    pub env: Vec<(&'static str, &'static str)>,
+    processes: BTreeMap<usize, Child>,
+    network: Network,
+    folder: PathBuf,
+    sender: Sender<(usize, String)>,
+    output: Receiver<(usize, String)>,
+    _exclusive: MutexGuard<'static, ()>,
+}
+
+impl Harness {
+    /// Call this first in a test. In a node's process, it runs `node` and exits.
+    pub fn new(node: fn(&Path)) -> Self {
+        // Concurrent clusters would compete for processors and for released ports.
+        static EXCLUSIVE: Mutex<()> = Mutex::new(());
+        if let Some(folder) = env::var_os(FOLDER) {
+            node(folder.as_ref());
+            std::process::exit(0);
+        }
+        let exclusive = EXCLUSIVE.lock().unwrap_or_else(PoisonError::into_inner);
+        let folder = env::temp_dir().join(format!("akt-harness-{}", std::process::id()));
+        fs::create_dir_all(&folder).unwrap();
+        let (sender, output) = channel();
+        Self {
+            history: History::default(),
+            env: Vec::new(),
+            processes: BTreeMap::new(),
+            network: Network::default(),
+            folder,
+            sender,
+            output,
+            _exclusive: exclusive,
+        }
+    }
+
+    /// Starts or restarts a node, and waits until it is ready.
+    pub fn start(&mut self, node: usize) {
+        self.spawn(node);
+        self.expect(node, "ready");
+    }
+
+    /// Starts a node without waiting for it.
+    pub fn spawn(&mut self, node: usize) {
+        let (listen, advertise) = self.network.addresses(node);
+        let mut child = Command::new(env::current_exe().unwrap())
+            .args(["--exact", thread::current().name().unwrap(), "--nocapture"])
+            .env(FOLDER, &self.folder)
+            .env("AKT_LISTEN", listen.to_string())
+            .env("AKT_ADVERTISE", advertise.to_string())
+            .env("AKT_SEEDS", self.network.addresses(0).1.to_string())
+            .env("AKT_DEV_SECRET", "harness")
+            .envs(self.env.iter().copied())
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .spawn()
+            .unwrap();
+        let (lines, sender) = (
+            BufReader::new(child.stdout.take().unwrap()).lines(),
+            self.sender.clone(),
+        );
+        thread::spawn(move || {
+            let mut lines = lines.map_while(Result::ok).chain([EXITED.to_owned()]);
+            lines.try_for_each(|line| sender.send((node, line)))
+        });
+        assert!(self.processes.insert(node, child).is_none());
+    }
+
+    pub fn send(&mut self, node: usize, command: &str) {
+        writeln!(self.processes[&node].stdin.as_ref().unwrap(), "{command}").unwrap();
+    }
+
+    /// Sends SIGTERM, and waits for a successful exit.
+    pub fn terminate(&mut self, node: usize) {
+        self.signal(node, "-TERM");
+        assert!(self.wait_for_exit(node));
+    }
+
+    pub fn kill(&mut self, node: usize) {
+        self.signal(node, "-KILL");
+        self.wait_for_exit(node);
+    }
+
+    pub fn pause(&self, node: usize) {
+        self.signal(node, "-STOP");
+    }
+
+    pub fn resume(&self, node: usize) {
+        self.signal(node, "-CONT");
+    }
+
+    /// Drops all packets between `nodes` and the rest.
+    pub fn partition(&self, nodes: &[usize]) {
+        self.network.isolate(nodes);
+    }
+
+    pub fn heal(&self) {
+        self.network.isolate(&[]);
+    }
+
+    /// Returns `true` if the node exited successfully.
+    pub fn wait_for_exit(&mut self, node: usize) -> bool {
+        self.expect(node, EXITED);
+        self.processes
+            .remove(&node)
+            .unwrap()
+            .wait()
+            .unwrap()
+            .success()
+    }
+
+    /// Waits for the next line of `node` that contains `text`.
+    pub fn expect(&mut self, node: usize, text: &str) {
+        let mut seen = self.history.lines.len();
+        self.until(&format!("{text:?} from node {node}"), |history| {
+            let new = &history.lines[std::mem::replace(&mut seen, history.lines.len())..];
+            new.iter()
+                .any(|(from, line)| *from == node && line.contains(text))
+        });
+    }
+
+    /// Waits for `count` more acknowledged calls.
+    pub fn wait_for_acks(&mut self, count: usize) {
+        let target = self.history.acks.len() + count;
+        self.until("acknowledged calls", |history| history.acks.len() >= target);
+    }
+
+    /// Records output until `condition` holds.
+    pub fn until(&mut self, what: &str, mut condition: impl FnMut(&History) -> bool) {
+        let deadline = Instant::now() + DEADLINE;
+        while !condition(&self.history) {
+            let left = deadline.checked_duration_since(Instant::now());
+            let next = left.and_then(|left| self.output.recv_timeout(left).ok());
+            let (node, line) = next.unwrap_or_else(|| panic!("timed out waiting for {what}"));
+            self.history.record(node, line);
+        }
+    }
+
+    fn signal(&self, node: usize, signal: &str) {
+        let command = format!("kill {signal} {}", self.processes[&node].id());
+        assert!(
+            Command::new("sh")
+                .args(["-c", &command])
+                .status()
+                .unwrap()
+                .success()
+        );
+    }
+}
+
+impl Drop for Harness {
+    fn drop(&mut self) {
+        for child in self.processes.values_mut() {
+            let _ = child.kill();
+            let _ = child.wait();
+        }
+        let _ = fs::remove_dir_all(&self.folder);
+        if thread::panicking() {
+            for (node, line) in self.history.lines.iter().rev().take(200).rev() {
+                println!("node {node}: {line}");
+            }
+        }
+    }
+}
