@@ -1,4 +1,4 @@
-//! [`ClusterBuilder`]: how a node joins.
+//! [`ClusterBuilder`]: options for joining a cluster.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -12,7 +12,7 @@ use crate::cluster::handle::Cluster;
 use crate::cluster::launch::{Link, Settings, launch};
 use crate::remote::{GossipPort, Remote};
 
-/// Settings for joining a cluster; made by [`Cluster::builder`].
+/// Options for joining a cluster, created by [`Cluster::builder`].
 #[derive(Debug, Clone)]
 #[must_use]
 pub struct ClusterBuilder {
@@ -26,60 +26,70 @@ impl ClusterBuilder {
         }
     }
 
-    /// Addresses at which members may be found. One that answers is enough; give a few, so that any of them may
-    /// be down. All nodes may be given the same list, themselves included.
+    /// Sets the seed addresses used to discover the cluster.
     ///
-    /// The node that stands *first* in its own list, or has no seeds, founds the cluster if it finds none
-    /// running; every other node waits for a member to answer. So two parts of one deployment never found two
-    /// clusters.
+    /// One reachable seed is enough; list several to tolerate failures. All nodes can use the same
+    /// list, even if it includes their own address.
+    ///
+    /// A node that is *first* in its own list, or has no seeds, starts a new cluster if it finds
+    /// none. Every other node waits for a member to respond. This prevents a split brain at
+    /// startup.
     pub fn seeds(mut self, seeds: impl IntoIterator<Item = SocketAddr>) -> Self {
         self.settings.seeds = seeds.into_iter().collect();
         self
     }
 
-    /// What people call this node; its address unless given. At most
-    /// [`NODE_NAME_BYTES_MAX`](crate::base::limits::NODE_NAME_BYTES_MAX) bytes; need not be unique.
+    /// Sets the node's display name. Defaults to its address.
+    ///
+    /// The name need not be unique and is limited to
+    /// [`NODE_NAME_BYTES_MAX`](crate::base::limits::NODE_NAME_BYTES_MAX) bytes.
     pub fn name(mut self, name: impl Into<String>) -> Self {
         self.settings.name = Some(name.into());
         self
     }
 
-    /// The pause between two rounds of gossip; [`GOSSIP_INTERVAL`](crate::base::limits::GOSSIP_INTERVAL) unless
-    /// given, at least 10 ms. Should be the same on all nodes.
+    /// Sets the interval between gossip rounds. Defaults to
+    /// [`GOSSIP_INTERVAL`](crate::base::limits::GOSSIP_INTERVAL).
+    ///
+    /// The minimum is 10 ms. Use the same value on all nodes.
     pub fn gossip_interval(mut self, interval: Duration) -> Self {
         self.settings.gossip_interval = interval.max(SHORTEST_INTERVAL);
         self
     }
 
-    /// The silence after which a member is suspected; [`SUSPECT_AFTER`](crate::base::limits::SUSPECT_AFTER)
-    /// unless given. A member whose heartbeats used to come slowly gets up to twice as long.
+    /// Sets how long a member can go without a heartbeat before it is suspected. Defaults to
+    /// [`SUSPECT_AFTER`](crate::base::limits::SUSPECT_AFTER).
+    ///
+    /// A member with a history of slow heartbeats gets up to twice as long.
     pub fn suspect_after(mut self, silence: Duration) -> Self {
         self.settings.suspect_after = silence;
         self
     }
 
-    /// The silence after which a member is taken for dead; [`DOWN_AFTER`](crate::base::limits::DOWN_AFTER)
-    /// unless given. Never less than [`suspect_after`](Self::suspect_after); what a slow member gets beyond
-    /// that to be suspected, it also gets here.
+    /// Sets how long a member can go without a heartbeat before it is marked down. Defaults to
+    /// [`DOWN_AFTER`](crate::base::limits::DOWN_AFTER).
+    ///
+    /// The value is at least [`suspect_after`](Self::suspect_after). Any extra time that a slow
+    /// member gets before it is suspected is added here too.
     pub fn down_after(mut self, silence: Duration) -> Self {
         self.settings.down_after = silence;
         self
     }
 
-    /// How long [`start`](Self::start) waits for a seed; [`JOIN_DEADLINE`](crate::base::limits::JOIN_DEADLINE)
-    /// unless given.
+    /// Sets how long [`start`](Self::start) waits for a seed. Defaults to
+    /// [`JOIN_DEADLINE`](crate::base::limits::JOIN_DEADLINE).
     pub fn join_deadline(mut self, deadline: Duration) -> Self {
         self.settings.join_deadline = deadline;
         self
     }
 
-    /// Joins, over `remote`, and returns once this node is a member and knows the others.
+    /// Joins the cluster over `remote`. Returns once this node is a member and knows the others.
     ///
     /// # Errors
-    /// [`JoinError::NoSeedAnswered`] when no member answered before the deadline.
+    /// Returns [`JoinError::NoSeedAnswered`] if no member responds before the deadline.
     ///
     /// # Cancellation
-    /// Dropping the future gives the join up.
+    /// Dropping the future cancels the join.
     pub async fn start(mut self, remote: &Remote) -> Result<Cluster, JoinError> {
         self.settings.may_be_seed = !remote.is_ephemeral();
         let port = remote.gossip();

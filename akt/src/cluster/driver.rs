@@ -1,6 +1,6 @@
-//! The task that moves membership: gossip into the view, the view's conclusions out to the process.
+//! The membership task, which feeds gossip into the view and publishes the resulting changes.
 //!
-//! It decides nothing; `cluster::proto` does.
+//! All decisions are made in `cluster::proto`.
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
@@ -16,14 +16,14 @@ use crate::cluster::gossip::{Agent, Notice, Wire};
 use crate::cluster::membership::Membership;
 use crate::cluster::proto::{Join, Phase, Verdict, View};
 
-/// What the handles ask of the driver. When all of them are gone, the driver ends.
+/// A command from a handle. The driver stops when all handles are dropped.
 #[derive(Debug)]
 pub(super) enum Command {
-    /// Say goodbye, take this node out, then answer.
+    /// Notifies the members, removes this node from its view, then replies.
     Leave(oneshot::Sender<()>),
 }
 
-/// Nobody answered before the deadline.
+/// No seed responded before the deadline.
 #[derive(Debug)]
 pub(super) struct NobodyAnswered;
 
@@ -35,13 +35,13 @@ pub(super) struct Driver {
     pub(super) membership: Arc<Membership>,
     pub(super) commands: mpsc::Receiver<Command>,
     pub(super) notices: mpsc::Receiver<Notice>,
-    /// How often the view looks at gossip.
+    /// How often gossip is polled.
     pub(super) tick: Duration,
     pub(super) began: time::Instant,
     pub(super) seeds: Vec<SocketAddr>,
 }
 
-/// A goodbye that is being said.
+/// A graceful leave in progress.
 struct Goodbye {
     unheard: BTreeSet<SocketAddr>,
     deadline: Duration,
@@ -49,7 +49,8 @@ struct Goodbye {
 }
 
 impl Driver {
-    /// Runs until the handles are gone or this node has left. The outcome of the join goes to `joined`.
+    /// Runs until the handles are gone or this node has left. The outcome of the join goes to
+    /// `joined`.
     pub(super) async fn run(
         mut self,
         join: Join,
@@ -80,7 +81,7 @@ impl Driver {
                         self.view.announce_up();
                         self.publish();
                         self.say_up();
-                        // The handle may have been dropped meanwhile; the next command says so.
+                        // If the handle was dropped, the command channel reports it next.
                         let _ = joined.send(Ok(()));
                     }
                     Verdict::GiveUp => {
@@ -91,7 +92,7 @@ impl Driver {
             }
             self.publish();
             if let Some(goodbye) = &mut goodbye {
-                // Whoever is no member any more owes no answer: nodes often leave together.
+                // Nodes often leave together, so do not wait for former members.
                 goodbye
                     .unheard
                     .retain(|addr| self.view.peers().any(|node| node.addr == *addr));
@@ -112,7 +113,7 @@ impl Driver {
         time::now().saturating_duration_since(self.began)
     }
 
-    /// Takes in what gossip shows.
+    /// Applies the current gossip state to the view.
     async fn look(&mut self) {
         let observations = self.agent.observe().await;
         let now = self.now();
@@ -134,7 +135,7 @@ impl Driver {
         }
         let mut events = Vec::new();
         while let Some(event) = self.view.poll_event() {
-            info!(event = ?event, "the cluster changed");
+            info!(event = ?event, "cluster membership changed");
             events.push(event);
         }
         self.membership.publish(self.view.members(), events);
@@ -146,7 +147,7 @@ impl Driver {
             Notice::Leaving(node) => {
                 self.view.handle_leaving(node);
                 self.publish();
-                // Only now: the leaver may rely on being out of this node's view.
+                // Acknowledge last: the leaving node relies on having been removed from this view.
                 self.wire.say_leaving_seen(node.addr, node.incarnation);
             }
             Notice::LeavingSeen { by, incarnation } => {
@@ -176,7 +177,7 @@ impl Driver {
         }
     }
 
-    /// Says goodbye again to those who have not answered.
+    /// Resends the leave notice to members that have not acknowledged it.
     fn repeat(&self, goodbye: Option<&Goodbye>) {
         if let Some(goodbye) = goodbye {
             for &to in &goodbye.unheard {
@@ -186,24 +187,23 @@ impl Driver {
         }
     }
 
-    /// Everybody has taken this node out of their view, so it can take itself out of its own: until now it
-    /// answered for what it owned, from now on it passes on.
+    /// Removes this node from its own view, after the other members have removed it from theirs.
     fn finish_leaving(&mut self, goodbye: Option<Goodbye>) {
         self.view.announce_left();
         self.publish();
         let Some(goodbye) = goodbye else { return };
         if goodbye.unheard.is_empty() {
-            debug!("every member heard the goodbye");
+            debug!("all members acknowledged the leave notice");
         } else {
-            warn!(unheard = ?goodbye.unheard, "left without an answer from some members");
+            warn!(unheard = ?goodbye.unheard, "left the cluster without acknowledgment from some members");
         }
         for done in goodbye.done {
             let _ = done.send(());
         }
     }
 
-    /// Tells the others without waiting for a round of gossip: until they know, they and this node name different
-    /// owners.
+    /// Announces this node without waiting for a gossip round, because views disagree until the
+    /// others know of it.
     fn say_up(&self) {
         for node in self.view.peers() {
             self.wire

@@ -1,34 +1,34 @@
-//! What joining and waiting can fail with.
+//! Errors from joining a cluster and waiting for members.
 
 use std::net::SocketAddr;
 use std::time::Duration;
 
 use thiserror::Error;
 
-/// Why a node did not become a member.
+/// An error returned when a node fails to join a cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 #[non_exhaustive]
 pub enum JoinError {
-    /// No member answered at any seed before the deadline.
+    /// No seed responded before the deadline.
     #[error(
-        "no seed answered within {within:?}, tried {tried:?}; check that one of them runs, with the same cluster id and identity"
+        "no seed responded within {within:?}, tried {tried:?}; check that one of them is running with the same cluster id and identity"
     )]
     NoSeedAnswered {
         /// The seeds, without this node itself.
         tried: Vec<SocketAddr>,
-        /// How long they were given.
+        /// How long the node waited.
         within: Duration,
     },
-    /// The node's name is longer than gossip should carry.
-    #[error("the node's name has {bytes} bytes, at most {limit} are allowed; choose a shorter one")]
+    /// The node name exceeds the length limit.
+    #[error("node name too long ({bytes} bytes, limit {limit}); choose a shorter one")]
     NameTooLong {
         /// Length of the name.
         bytes: usize,
         /// Longest length allowed.
         limit: usize,
     },
-    /// The system, or its remoting, was shut down meanwhile.
-    #[error("the system was shut down while it joined; join with one that runs")]
+    /// The system or its remoting shut down during the join.
+    #[error("the system shut down while joining the cluster; join with a running system")]
     ShutDown,
     /// The node joined, but could not exchange its grain kinds with every member.
     #[error(
@@ -41,7 +41,7 @@ pub enum JoinError {
 }
 
 impl JoinError {
-    /// Whether joining again later may succeed.
+    /// Returns `true` if retrying the join may succeed.
     #[must_use]
     pub fn is_transient(&self) -> bool {
         matches!(
@@ -51,17 +51,17 @@ impl JoinError {
     }
 }
 
-/// The members did not become as many as awaited.
+/// The cluster did not reach the requested size before the timeout.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 #[error(
-    "{wanted} members were awaited and {found} are there after {within:?}; start the others, or wait longer"
+    "expected {wanted} members but found {found} after {within:?}; start the other nodes or increase the timeout"
 )]
 #[non_exhaustive]
 pub struct TooFewMembers {
-    /// How many were awaited.
+    /// The requested number of members.
     pub wanted: usize,
-    /// How many there were at the deadline.
+    /// The number of members at the deadline.
     pub found: usize,
-    /// How long was waited.
+    /// The timeout.
     pub within: Duration,
 }

@@ -1,4 +1,4 @@
-//! What happens to members, and the subscription to it.
+//! Membership events and subscriptions.
 
 use std::collections::VecDeque;
 
@@ -7,27 +7,27 @@ use tokio::sync::broadcast::error::{RecvError, TryRecvError};
 
 use crate::cluster::member::Member;
 
-/// A change of the membership as this node sees it.
+/// A membership change, as observed by this node.
 ///
-/// Every node concludes for itself: two nodes see the same facts at slightly different times, and during a
-/// partition they see different facts.
+/// Each node maintains its own view. Nodes observe the same change at slightly different times, and
+/// their views diverge during a partition.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum MemberEvent {
-    /// A member joined, or came back after it had been taken for dead.
+    /// A member joined, or returned after being marked down.
     Up(Member),
-    /// A member is silent for longer than usual. It keeps what it owns.
+    /// A member's heartbeat is overdue. It still owns its grains.
     Suspected(Member),
-    /// A suspected member was heard of again.
+    /// A suspected member's heartbeats resumed.
     Recovered(Member),
-    /// A member went away on purpose. Final for this incarnation.
+    /// A member left gracefully. This is final for the incarnation.
     Left(Member),
-    /// A member was silent for so long that it is taken for dead, or a newer incarnation took its address.
+    /// A member's heartbeats timed out, or a newer incarnation took its address.
     Down(Member),
 }
 
 impl MemberEvent {
-    /// The member that the event is about.
+    /// Returns the affected member.
     #[must_use]
     pub fn member(&self) -> &Member {
         match self {
@@ -40,10 +40,11 @@ impl MemberEvent {
     }
 }
 
-/// A subscription to [`MemberEvent`]s; see [`Cluster::events`](crate::cluster::Cluster::events).
+/// A subscription to [`MemberEvent`]s, created by
+/// [`Cluster::events`](crate::cluster::Cluster::events).
 ///
-/// It holds the newest [`EVENT_BUFFER`](crate::base::limits::EVENT_BUFFER) events. A subscriber that reads
-/// more slowly than they come misses the oldest ones and is told how many by [`missed`](Self::missed).
+/// It buffers the latest [`EVENT_BUFFER`](crate::base::limits::EVENT_BUFFER) events. A lagging
+/// subscriber loses the oldest ones, and [`missed`](Self::missed) counts them.
 #[derive(Debug)]
 pub struct MemberEvents {
     present: VecDeque<MemberEvent>,
@@ -52,7 +53,7 @@ pub struct MemberEvents {
 }
 
 impl MemberEvents {
-    /// A subscription that first tells of the members that are `present` already.
+    /// Creates a subscription that first reports the members in `present`.
     pub(crate) fn new(
         present: VecDeque<MemberEvent>,
         events: broadcast::Receiver<MemberEvent>,
@@ -64,7 +65,7 @@ impl MemberEvents {
         }
     }
 
-    /// Waits for the next event; `None` when the cluster service has ended.
+    /// Waits for the next event. Returns `None` once the cluster service has stopped.
     ///
     /// # Cancellation
     ///
@@ -84,7 +85,7 @@ impl MemberEvents {
         }
     }
 
-    /// The next event if there is one already.
+    /// Returns the next event if one is available, without waiting.
     pub fn try_recv(&mut self) -> Option<MemberEvent> {
         if let Some(event) = self.present.pop_front() {
             return Some(event);
@@ -100,7 +101,7 @@ impl MemberEvents {
         }
     }
 
-    /// How many events this subscription missed because it was read too slowly.
+    /// Returns the number of events lost because the subscriber lagged.
     #[must_use]
     pub fn missed(&self) -> u64 {
         self.missed

@@ -21,13 +21,13 @@ use crate::dispatch::task;
 use crate::remote::{NodeId, Remote, hash_of};
 use crate::system::{ActorSystem, Phase};
 
-/// This node's membership of a cluster.
+/// A handle to this node's cluster membership.
 ///
-/// A cheap handle; clones mean the same membership. The node stays a member until it [leaves](Self::leave), which the
-/// shutdown of its system does as well, also when all handles are dropped.
+/// Clones are cheap and share the membership. Even if all handles are dropped, the node remains a
+/// member until it [leaves](Self::leave) or its system shuts down.
 ///
-/// Membership is a *hint*: every node concludes for itself who is alive, and during a partition both sides may
-/// take each other for dead.
+/// Membership is eventually consistent. Each node detects failures independently, and during a
+/// partition each side may mark the other down (split brain).
 ///
 /// ```no_run
 /// # async fn run() -> Result<(), Box<dyn std::error::Error>> {
@@ -68,12 +68,13 @@ struct Shared {
 }
 
 impl Cluster {
-    /// Settings for joining a cluster.
+    /// Returns a builder for joining a cluster.
     pub fn builder() -> ClusterBuilder {
         ClusterBuilder::new()
     }
 
-    /// A cluster of this node alone, without any network: for tests, tools and programs that may grow later.
+    /// Creates a single-node cluster without networking, for tests, tools and programs that may
+    /// scale out later.
     #[must_use]
     pub fn single_node(system: &ActorSystem) -> Self {
         let me = NodeId {
@@ -124,14 +125,14 @@ impl Cluster {
         let leaving = move || async move { leaving.leave().await };
         let system = remote.system();
         if let Err(error) = system.on_shutdown_of_part(Phase::LEAVE, "cluster", leaving) {
-            tracing::warn!(%error, "the node joined while its system ends, and leaves again");
+            tracing::warn!(%error, "node joined during system shutdown; leaving the cluster");
             let late = cluster.clone();
             task::spawn_on(system.runtime(), async move { late.leave().await });
         }
         cluster
     }
 
-    /// This node.
+    /// Returns the ID of this node.
     #[must_use]
     pub fn local_node(&self) -> NodeId {
         self.shared.membership.local_node()
@@ -142,37 +143,40 @@ impl Cluster {
         self.local_node()
     }
 
-    /// The name of this node.
+    /// Returns the name of this node.
     #[must_use]
     pub fn name(&self) -> &str {
         self.shared.membership.name()
     }
 
-    /// The live members as this node sees them now, this node among them unless it has left, in the order of
-    /// their ids. Takes no lock.
+    /// Returns the live members in this node's view, sorted by ID.
+    ///
+    /// Includes this node unless it has left. Takes no lock.
     #[must_use]
     pub fn members(&self) -> Arc<[Member]> {
         Arc::clone(&self.shared.membership.snapshot().members)
     }
 
-    /// A number that grows whenever [`members`](Self::members) changes. Reading it is one atomic load.
+    /// Returns a counter that increases whenever [`members`](Self::members) changes. Costs one
+    /// atomic load.
     #[must_use]
     pub fn version(&self) -> u64 {
         self.shared.membership.version()
     }
 
-    /// Subscribes to what happens to members. The subscription begins with an [`MemberEvent::Up`] for every
-    /// live member, this node included, and misses nothing that happens later unless it is read so slowly that
-    /// [`MemberEvents::missed`] says otherwise.
+    /// Subscribes to membership events.
+    ///
+    /// The subscription starts with a [`MemberEvent::Up`] for each live member, including this
+    /// node. Later events are lost only if the subscriber lags; see [`MemberEvents::missed`].
     #[must_use]
     pub fn events(&self) -> MemberEvents {
         self.shared.membership.subscribe()
     }
 
-    /// Waits until there are at least `wanted` live members, this node included, and returns them.
+    /// Waits for at least `wanted` live members, including this node, and returns them.
     ///
     /// # Errors
-    /// [`TooFewMembers`] when there are still fewer after `within`.
+    /// Returns [`TooFewMembers`] if `within` elapses first.
     ///
     /// # Cancellation
     /// Dropping the future has no effect.
@@ -203,8 +207,8 @@ impl Cluster {
 
     /// Hands off this node's grains and leaves the cluster. Remoting keeps running.
     ///
-    /// Grains get [`GRAIN_DRAIN`](crate::base::limits::GRAIN_DRAIN) to empty their mailboxes and the
-    /// system's shutdown timeout to stop. The members then have
+    /// Grains get [`GRAIN_DRAIN`](crate::base::limits::GRAIN_DRAIN) to empty their mailboxes and
+    /// the system's shutdown timeout to stop. The members then have
     /// [`LEAVE_DEADLINE`](crate::base::limits::LEAVE_DEADLINE) to acknowledge. A node that has left
     /// cannot rejoin until it restarts.
     ///
@@ -232,13 +236,13 @@ impl Cluster {
         let _ = leaving.await;
     }
 
-    /// The system of this node.
+    /// Returns this node's actor system.
     #[must_use]
     pub fn system(&self) -> &ActorSystem {
         &self.shared.system
     }
 
-    /// The remoting that the cluster runs over; `None` for [`Cluster::single_node`].
+    /// Returns the remoting handle, or `None` for [`Cluster::single_node`].
     #[must_use]
     pub fn remote(&self) -> Option<&Remote> {
         self.shared.remote.as_ref()

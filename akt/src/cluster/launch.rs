@@ -1,4 +1,4 @@
-//! From settings to a running membership: what `ClusterBuilder` and the tests share.
+//! Membership startup, shared by `ClusterBuilder` and the tests.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -16,11 +16,11 @@ use crate::cluster::proto::{Detection, Join, View};
 use crate::dispatch::task;
 use crate::remote::NodeId;
 
-/// Gossip intervals that a founder listens for a running cluster, and that a node known by name has to prove
-/// that it lives before a joiner goes on without it.
+/// The number of gossip intervals for which a founder looks for an existing cluster, and a joining
+/// node waits for a heartbeat from a discovered node.
 const SETTLE_INTERVALS: u32 = 5;
 
-/// Gossip intervals between two looks of our own beyond which this process was asleep.
+/// A gap between ticks of more than this many gossip intervals means that this process was paused.
 const PAUSE_INTERVALS: u32 = 5;
 
 /// Notices waiting for the driver; more are dropped and repeated by their senders.
@@ -29,7 +29,7 @@ const NOTICES: usize = 256;
 /// Commands waiting for the driver.
 const COMMANDS: usize = 16;
 
-/// Times and names of a membership.
+/// The membership configuration.
 #[derive(Debug, Clone)]
 pub(super) struct Settings {
     pub(super) name: Option<String>,
@@ -112,9 +112,9 @@ impl Settings {
     }
 }
 
-/// Starts to gossip and waits until this node is a member.
+/// Starts gossip and waits until this node is a member.
 ///
-/// Dropping the future ends what it began.
+/// Dropping the future cancels the join.
 pub(super) async fn launch(settings: Settings, link: Link) -> Result<Running, JoinError> {
     let Link {
         me,

@@ -4,34 +4,34 @@ use std::sync::Arc;
 
 use crate::remote::NodeId;
 
-/// A member of the cluster, as this node saw it at one moment.
+/// A snapshot of a cluster member, as observed by this node.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Member {
-    /// The process: its address and which start of it.
+    /// The member's address and incarnation.
     pub node: NodeId,
-    /// The name it was given, or its address.
+    /// The configured name, or the address by default.
     pub name: Arc<str>,
-    /// What this node thinks of it.
+    /// The member's status in this node's view.
     pub status: MemberStatus,
 }
 
-/// What a node thinks of a member.
+/// The status of a member in one node's view.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum MemberStatus {
-    /// Heard of lately.
+    /// A heartbeat arrived recently.
     Up,
-    /// Silent for longer than usual. Still a member: it keeps what it owns until it is `Down`.
+    /// A heartbeat is overdue. The member owns its grains until it is `Down`.
     Suspected,
-    /// Went away on purpose. Seen in events only.
+    /// The member left gracefully. Appears only in events.
     Left,
-    /// Silent for so long that it is taken for dead. Seen in events only.
+    /// The member is presumed dead. Appears only in events.
     Down,
 }
 
 impl MemberStatus {
-    /// Whether a member of this status can own grains.
+    /// Returns `true` if a member with this status can own grains.
     #[must_use]
     pub fn is_live(self) -> bool {
         matches!(self, Self::Up | Self::Suspected)

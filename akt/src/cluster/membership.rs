@@ -1,7 +1,8 @@
-//! What a node currently thinks of the cluster, published for everybody in the process to read.
+//! The membership snapshot shared within the process.
 //!
-//! Readers never wait: the version is one atomic, the members one pointer swap. Events and the snapshot they
-//! lead to are published under one lock, so that a new subscriber misses nothing and hears nothing twice.
+//! Readers never block: the version is an atomic and the member list is swapped by pointer. Events
+//! and the resulting snapshot are published under one lock, so a new subscriber sees each change
+//! exactly once.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -73,7 +74,7 @@ impl Membership {
         self.current.load()
     }
 
-    /// A receiver that is told of every new version.
+    /// Returns a receiver that is notified of new versions.
     pub(crate) fn changes(&self) -> watch::Receiver<u64> {
         self.changes.subscribe()
     }
@@ -95,14 +96,14 @@ impl Membership {
         self.version.store(version, Ordering::Release);
         if let Some(events) = &*events {
             for event in happened {
-                // Nobody may be listening.
+                // There may be no subscribers.
                 let _ = events.send(event);
             }
         }
         self.changes.send_replace(version);
     }
 
-    /// A subscription that begins with the members that are there now.
+    /// Returns a subscription that starts with the current members.
     pub(crate) fn subscribe(&self) -> MemberEvents {
         let events = self.events.lock();
         let present: VecDeque<_> = self

@@ -1,34 +1,27 @@
-//! Layer 7: who is a member, who is suspected, who owns what.
+//! Layer 7: cluster membership, failure detection and grain placement.
 //!
 //! ```text
-//!  gossip over QUIC ─▶ observations ─▶ proto::View ─▶ members, events, placement ─▶ everybody who asks
+//!  gossip over QUIC ─▶ observations ─▶ proto::View ─▶ members, events, placement ─▶ readers
 //!    (chitchat)        every tick       decides           published at once            lock-free
 //! ```
 //!
-//! | file | holds |
-//! |---|---|
-//! | `handle.rs`, `builder.rs` | [`Cluster`] and how a node joins |
-//! | `member.rs`, `event.rs`, `error.rs` | what users see |
-//! | `proto/` | the view, suspicion and joining as pure state machines |
-//! | `gossip/` | chitchat over a carrier of our own, and goodbyes |
-//! | `driver.rs`, `launch.rs` | the task between the two |
-//! | `membership.rs` | what is published, for readers that do not wait |
-//! | `placement.rs` | rendezvous hashing |
+//! Start with [`Cluster`].
 //!
-//! # What holds
+//! # Guarantees
 //!
-//! Membership is a hint. Every node concludes for itself from the heartbeats that gossip spreads: two nodes see
-//! the same facts at slightly different times, and in a partition different facts. Nothing that must be unique
-//! under every failure may rest on it alone.
+//! Membership is eventually consistent. Each node derives its own view from gossiped heartbeats.
+//! Nodes observe a change at slightly different times, and their views diverge during a partition.
+//! Membership alone cannot guarantee uniqueness under every failure.
 //!
-//! | what happens | what the others see | by default |
+//! | Event | Other nodes observe | Default timing |
 //! |---|---|--:|
-//! | a node joins | `Up` | a few rounds of gossip, under 1 s |
-//! | a node leaves | `Left` | when its [`Cluster::leave`] returns |
-//! | a process is killed | `Suspected`, then `Down` | 3 s, then 6 s; at most 9 s |
-//! | a process is starved for 2 s | nothing | |
-//! | this process itself slept | nothing: its sleep is not held against the others | |
-//! | a process is started again | `Up` of the new incarnation, `Down` of the old one | at once |
+//! | A node joins | `Up` | a few gossip rounds, under 1 s |
+//! | A node leaves | `Left` | when its [`Cluster::leave`] returns |
+//! | A process is killed | `Suspected`, then `Down` | 3 s, then 6 s; at most 9 s |
+//! | A process stalls for 2 s | nothing | |
+//! | A process restarts | `Up` for the new incarnation, `Down` for the old | immediately |
+//!
+//! A node does not count its own pauses toward the heartbeat timeouts of other members.
 
 mod builder;
 mod driver;

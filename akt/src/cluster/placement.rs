@@ -1,14 +1,14 @@
-//! Which member owns a grain: rendezvous hashing, a pure function of the members and the key.
+//! Grain placement by rendezvous hashing, a pure function of the members and the key.
 //!
-//! Every member draws a number from the hash of (kind, key) and a seed of its own; the highest number owns.
-//! No ring, no virtual nodes, no state: two nodes with the same members agree without a word between them,
-//! and when a member comes or goes only the keys move that it wins or held.
+//! Each member's score combines its seed with the hash of the kind and key. The highest score owns
+//! the grain. Nodes with the same members agree without communicating, and a membership change
+//! moves only the keys that the affected member gains or held.
 //!
-//! The seed is made of the whole [`NodeId`], incarnation included. What a dead process had in memory is gone,
-//! so "the owner" must mean one process, never "whatever answers at that address": a view that still knows the
-//! old incarnation and one that knows the new one then name different owners instead of agreeing by accident
-//! on different processes. It also keeps a grain that kills its host from finding the same host after each
-//! restart. The price is that a restarted node begins with other keys than it had, all of them cold anyway.
+//! The seed covers the whole [`NodeId`], including the incarnation. A restart loses in-memory
+//! state, so an owner must be a process rather than an address. Otherwise, views with different
+//! incarnations would appear to agree while referring to different processes. This also keeps a
+//! grain that crashes its host from returning to it after every restart. As a result, a restarted
+//! node owns different keys than before, but it has no active grains to preserve.
 
 use std::net::IpAddr;
 use std::sync::OnceLock;
@@ -18,7 +18,7 @@ use xxhash_rust::const_xxh3::xxh3_64;
 
 use crate::remote::NodeId;
 
-/// Spreads a seed over 64 bits when it meets the hash of a key (the fractional part of the golden ratio, odd).
+/// An odd mixing constant, the fractional part of the golden ratio.
 const MIX: u64 = 0x9E37_79B9_7F4A_7C15;
 
 /// Up to this many members, a scan is as fast as the cache.
@@ -27,7 +27,7 @@ const SCAN_MAX: usize = 8;
 /// Cached lookups per placement (512 KiB).
 const CACHE_SLOTS: usize = 1 << 16;
 
-/// The members that can own, with their seeds computed once.
+/// The candidate owners, with precomputed seeds.
 #[derive(Debug)]
 pub(crate) struct Placement {
     /// Recent lookups, indexed by the low bits of the hash. Each holds the other bits of the hash
@@ -44,7 +44,8 @@ struct Candidate {
 }
 
 impl Placement {
-    /// A placement over `nodes` in the order of their ids; over `fallback` alone when there are none.
+    /// A placement over `nodes` in the order of their ids; over `fallback` alone when there are
+    /// none.
     pub(crate) fn new(nodes: impl IntoIterator<Item = NodeId>, fallback: NodeId) -> Self {
         let mut candidates: Vec<Candidate> = nodes
             .into_iter()
@@ -112,7 +113,7 @@ impl Placement {
     }
 }
 
-/// One member's number for one key: the two halves of a 128-bit product folded together.
+/// Computes a member's score for a key by folding the halves of a 128-bit product.
 fn weigh(hash: u64, seed: u64) -> u64 {
     let product = u128::from(hash ^ seed) * u128::from(seed.rotate_left(32) ^ MIX | 1);
     let folded = (product ^ (product >> 64)) & u128::from(u64::MAX);
@@ -249,7 +250,8 @@ mod tests {
         assert_eq!(placement([]).owner(42), node(0));
     }
 
-    /// Nodes of different versions must agree: if this test fails, the change breaks running clusters.
+    /// Nodes of different versions must agree: if this test fails, the change breaks running
+    /// clusters.
     #[test]
     fn owners_are_the_same_in_every_version() {
         assert_eq!(hash_of(7, b"akt"), 0xCAB9_D594_8420_FB4D);

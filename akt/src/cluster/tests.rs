@@ -1,4 +1,4 @@
-//! Whole memberships over a network in memory, in virtual time.
+//! Membership tests over an in-memory network, in virtual time.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -19,7 +19,7 @@ use crate::remote::NodeId;
 /// Where the messages for one node go.
 type Plug = flume::Sender<(SocketAddr, Bytes)>;
 
-/// Carries between the nodes that are plugged in.
+/// An in-memory network.
 #[derive(Clone, Default)]
 struct Net {
     plugs: Arc<Mutex<BTreeMap<SocketAddr, Plug>>>,

@@ -1,4 +1,4 @@
-//! One grain in memory: an ordinary actor that knows its key.
+//! A grain activation: an ordinary actor with a key.
 
 use std::fmt;
 use std::sync::Arc;
@@ -12,9 +12,9 @@ use crate::grain::slot::{Activation, Refusal};
 use crate::grain::spec::Grain;
 use crate::system::ActorSystem;
 
-/// A message for a grain: of this node, or a call from another one that is not decoded yet.
+/// A local message or a still-serialized remote call for a grain.
 pub(super) enum Parcel<P> {
-    /// A message of this node.
+    /// A local message.
     Message(P),
     /// A call from another node.
     Call(InboundCall),
@@ -23,7 +23,7 @@ pub(super) enum Parcel<P> {
 }
 
 impl<P: Protocol> Parcel<P> {
-    /// What an activation had accepted and gave back.
+    /// Wraps a message that an activation accepted but did not handle.
     pub(super) fn left(message: P) -> Self {
         match message.into_inbound() {
             Ok(call) => Self::Call(*call),
@@ -31,15 +31,15 @@ impl<P: Protocol> Parcel<P> {
         }
     }
 
-    /// The message that was put in as [`Parcel::Message`].
+    /// Unwraps a [`Parcel::Message`].
     ///
     /// # Panics
-    /// When this is a call of another node.
+    /// Panics if this is a remote call.
     pub(super) fn into_message(self) -> P {
         match self {
             Self::Message(message) => uncarry(message),
             Self::Call(_) | Self::Activate => {
-                unreachable!("invariant: a message of this node stays one")
+                unreachable!("invariant: a local message never becomes a remote call")
             }
         }
     }
@@ -83,7 +83,7 @@ impl<P: Protocol> Live<P> {
         }
     }
 
-    /// Asks the activation to end.
+    /// Asks the activation to stop.
     pub(super) fn end(&self, how: StopKind) {
         match how {
             StopKind::Stop => self.actor.stop(),
@@ -92,7 +92,7 @@ impl<P: Protocol> Live<P> {
         }
     }
 
-    /// Whether it neither handles a message nor has one waiting.
+    /// Returns `true` if no message is being handled or queued.
     pub(super) fn is_idle(&self) -> bool {
         self.actor.is_idle()
     }

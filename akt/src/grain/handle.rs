@@ -18,14 +18,16 @@ use crate::grain::target::GrainTarget;
 use crate::remote::Remote;
 use crate::system::{ActorSystem, SystemExt};
 
-/// The grains of this node. A cheap handle; clones mean the same service, which runs as long as its system.
+/// A handle to this node's grain service.
+///
+/// Clones are cheap and share the service, which runs until its system shuts down.
 #[derive(Clone)]
 pub struct Grains {
     service: Arc<Service>,
 }
 
 impl Grains {
-    /// Settings for a grain service on this member of `cluster`.
+    /// Returns a builder for a grain service on this member of `cluster`.
     pub fn builder(cluster: &Cluster) -> GrainsBuilder {
         GrainsBuilder {
             cluster: cluster.clone(),
@@ -33,8 +35,8 @@ impl Grains {
         }
     }
 
-    /// How many activations of each kind live on this node now, by the name of the kind. Kinds that this node
-    /// can run but of which nothing is active are there with 0.
+    /// Returns the number of activations on this node by kind name, including hosted kinds with
+    /// none.
     #[must_use]
     pub fn count_by_kind(&self) -> BTreeMap<&'static str, usize> {
         self.service
@@ -44,7 +46,7 @@ impl Grains {
             .collect()
     }
 
-    /// How many activations live on this node now.
+    /// Returns the number of activations on this node.
     #[must_use]
     pub fn count(&self) -> usize {
         self.service.hosts.values().map(|host| host.active()).sum()
@@ -59,16 +61,16 @@ impl Grains {
         }
     }
 
-    /// The cluster that the grains are placed over.
+    /// Returns the cluster that hosts the grains.
     #[must_use]
     pub fn cluster(&self) -> &Cluster {
         &self.service.coordinator().cluster
     }
 
-    /// Waits until nothing is active on this node: after [`Cluster::leave`], until everything has moved away.
+    /// Waits until this node has no activations, for example during [`Cluster::leave`].
     ///
-    /// Returns how many activations are left, 0 unless `within` came first. Something may become active again at
-    /// any time while the node is a member.
+    /// Returns the number remaining, which is 0 unless `within` elapses first. Grains can be
+    /// activated again at any time while the node is a member.
     ///
     /// # Cancellation
     /// Dropping the future has no effect.
@@ -78,13 +80,13 @@ impl Grains {
                 time::sleep(DRAIN_POLL_INTERVAL).await;
             }
         };
-        // What is left is counted below, whether or not the time was enough.
+        // The remaining activations are counted below, even after a timeout.
         let _ = time::within(within, empty).await;
         self.count()
     }
 }
 
-/// How often a node that drains looks whether it is empty.
+/// How often `drained` checks the activation count.
 const DRAIN_POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 impl fmt::Debug for Grains {
@@ -95,7 +97,7 @@ impl fmt::Debug for Grains {
     }
 }
 
-/// Settings for a grain service; made by [`Grains::builder`].
+/// Options for a grain service, created by [`Grains::builder`].
 #[must_use]
 pub struct GrainsBuilder {
     cluster: Cluster,
@@ -175,21 +177,21 @@ impl fmt::Debug for GrainsBuilder {
     }
 }
 
-/// Why a grain service did not start.
+/// An error returned when a grain service fails to start.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 #[non_exhaustive]
 pub enum GrainsError {
     /// A kind was registered twice.
     #[error("the grain kind `{name}` is registered twice; register each kind once")]
     DuplicateKind {
-        /// The name.
+        /// The name of the kind.
         name: &'static str,
     },
-    /// Other nodes could not tell two kinds apart, or a kind from an actor of this system.
+    /// A kind shares its wire name with another kind or actor type in this system.
     #[error(transparent)]
     WireNameTaken(#[from] Box<WireNameTaken>),
-    /// The system runs a grain service already.
-    #[error("the system runs a grain service already; register all kinds with that one")]
+    /// The system already has a grain service.
+    #[error("the system already has a grain service; register all kinds with that one")]
     AlreadyRunning,
 }
 

@@ -1,4 +1,4 @@
-//! References to grains in messages: kind and key, which lead to the grain from everywhere.
+//! Serialization of grain references as a kind and key, which any node can resolve.
 
 use std::marker::PhantomData;
 use std::str;
@@ -23,14 +23,19 @@ impl<G: Grain> MessageCodec<G::Ref> for GrainReference<G> {
 
     fn decode(bytes: &[u8]) -> Result<G::Ref, CodecError> {
         match str::from_utf8(bytes)?.parse()? {
-            Address::Here(place) => loopback::kept(place).ok_or_else(|| "it is not here".into()),
+            Address::Here(place) => {
+                loopback::kept(place).ok_or_else(|| "target not found in this process".into())
+            }
             Address::Grain { kind, key } if kind == kind_of::<G>().id => {
                 let key = KeyBytes::decode::<G::Key>(&key)?;
-                let system = reference_system().ok_or("a reference is read by a system")?;
+                let system = reference_system()
+                    .ok_or("deserializing a grain reference requires an actor system")?;
                 Ok(system.grain::<G>(key))
             }
-            Address::Grain { .. } => Err("it leads to a grain of another kind".into()),
-            Address::Actor { .. } => Err("it leads to an actor, and not to a grain".into()),
+            Address::Grain { .. } => Err("reference points to a different grain kind".into()),
+            Address::Actor { .. } => {
+                Err("expected a grain reference, found an actor reference".into())
+            }
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Where messages for grains go that this node does not take itself: to their owners, or back.
+//! Forwards grain messages to their owners and rejects undeliverable ones.
 
 use std::sync::Arc;
 
@@ -21,10 +21,10 @@ use crate::remote::{NodeId, Remote, Target, hash_of, unread_path};
 use crate::system::ActorSystem;
 use crate::wire::{KeyBytes, MethodId};
 
-/// The method of a dead letter that is not known here.
+/// The method name in a dead letter for an unknown method.
 const UNKNOWN_METHOD: &str = "<remote>";
 
-/// The way from this node to the owners of grains.
+/// Routes messages to the owners of grains.
 #[derive(Clone)]
 pub(super) struct Router {
     pub(super) coordinator: Arc<Coordinator>,
@@ -74,10 +74,10 @@ impl Router {
         }
     }
 
-    /// Passes a call of another node on to the owner of its grain.
+    /// Forwards a remote call to the grain's owner.
     ///
     /// # Errors
-    /// Gives the call back with the reason why it cannot be passed on.
+    /// Returns the call and the reason it could not be forwarded.
     pub(super) fn forward(
         &self,
         owner: NodeId,
@@ -120,14 +120,14 @@ impl Router {
         None
     }
 
-    /// Tells the asker that a message was not taken; one that nobody asked for becomes a dead letter.
+    /// Rejects a message. An ask fails, and a tell becomes a dead letter.
     pub(super) fn refuse<G: Grain>(
         &self,
         key: &[u8],
         fault: SendFault,
         parcel: Parcel<G::Protocol>,
     ) {
-        debug!(grain.kind = kind_of::<G>().text, fault = %fault, "a message for a grain was not taken");
+        debug!(grain.kind = kind_of::<G>().text, fault = %fault, "grain message rejected");
         match parcel {
             Parcel::Activate => {}
             Parcel::Call(call) => refuse_call(self.system(), call, fault, |method| {
@@ -137,15 +137,15 @@ impl Router {
             Parcel::Message(message) => {
                 let letter = (path_of::<G>(key), message.method());
                 post(self.system(), letter, reason_of(&fault));
-                // A user's value: its drop may panic, and others are to be answered all the same.
+                // A panic in the message's destructor must not prevent replies to other callers.
                 contain(|| unhandled_since(fault.into(), || drop(message)));
             }
         }
     }
 }
 
-/// Tells the caller on another node that its call was not taken. Nobody waits for a tell: it becomes a dead letter of
-/// `system`, for whom and with the method that `letter` says.
+/// Rejects a remote call. An ask fails, and a tell becomes a dead letter in `system`, with the
+/// recipient and method from `letter`.
 pub(super) fn refuse_call(
     system: &ActorSystem,
     call: InboundCall,
@@ -159,7 +159,7 @@ pub(super) fn refuse_call(
     }
 }
 
-/// Refuses a call for a grain of a kind that is not known here.
+/// Rejects a call to an unknown grain kind.
 pub(super) fn refuse_stranger(
     system: &ActorSystem,
     kind: u64,
@@ -167,7 +167,7 @@ pub(super) fn refuse_stranger(
     fault: SendFault,
     call: InboundCall,
 ) {
-    debug!(grain.kind = kind, fault = %fault, "a call for an unknown kind of grain was not taken");
+    debug!(grain.kind = kind, fault = %fault, "rejected a call to an unknown grain kind");
     refuse_call(system, call, fault, |_| {
         (
             unread_path(&format_args!("{kind:016x}"), key),
@@ -204,7 +204,7 @@ fn no_remoting<P>(message: P) -> Unsent<P> {
     }
 }
 
-/// Where people find a grain.
+/// Returns the grain's display path.
 fn path_of<G: Grain>(key: &[u8]) -> ActorPath {
     match KeyBytes::decode::<G::Key>(key) {
         Ok(key) => path_of_key::<G>(&key),

@@ -1,4 +1,4 @@
-//! What makes an actor a grain: a key, and how long it may stay in memory unused.
+//! The traits that define a grain, including its key and idle timeout.
 
 use std::fmt;
 use std::time::Duration;
@@ -6,28 +6,30 @@ use std::time::Duration;
 use crate::actor::{Actor, ActorPath, ActorSpec, Ctx, WireName, WireProtocol};
 use crate::wire::GrainKey;
 
-/// What `#[grain]` says about a struct, beyond what makes it an actor.
+/// A grain that is created with `Default`. Implemented by `#[grain]`.
 #[diagnostic::on_unimplemented(
     message = "`{Self}` is not a grain that is created by `Default`",
     label = "not a grain, or declared with `factory`",
     note = "put `#[grain(key = …)]` on the struct, or register a `factory` grain with `grain_with` or `register_with`"
 )]
 pub trait GrainSpec: Actor<Protocol: WireProtocol> + GrainState {
-    /// What tells one grain of this kind from another.
+    /// The key that identifies a grain within its kind.
     type Key: GrainKey;
-    /// How long an activation may be without messages before it leaves memory.
+    /// How long an activation can be idle before it is passivated.
     const IDLE: Duration;
 }
 
-/// A struct that can be made from nothing, as an activation begins. Implemented for everything that is `Default`.
+/// Creates the initial state of an activation. Implemented for all `Default` types.
 #[diagnostic::on_unimplemented(
-    message = "a grain begins with `Default::default()`, and `{Self}` is not `Default`",
+    message = "grain `{Self}` does not implement `Default`",
     label = "needs `#[derive(Default)]`",
     note = "to create it with a closure instead, add `factory` to `#[grain(…)]` and register it with `grain_with`"
 )]
 pub trait GrainState {
-    /// The state before the start hook. It is made while calls of the same grain wait for it, so it must not wait itself,
-    /// nor call grains: both belong into the start hook.
+    /// Creates the state, before the start hook runs.
+    ///
+    /// Calls to the grain wait for this method, so it must not block or call grains. Use the start
+    /// hook for such work.
     #[must_use]
     fn fresh() -> Self;
 }
@@ -58,17 +60,18 @@ impl<G: GrainSpec> Grain for G {
     const IDLE_TIMEOUT: Duration = G::IDLE;
 }
 
-/// An actor that has a key of type `K`, as each grain has.
+/// An actor with a key of type `K`. Implemented for all grains.
 ///
-/// The methods of the context ask for this and not for [`GrainSpec`], where rustc would say of other actors that there is no such method.
-/// `K` is no type of the trait's own, since rustc would look for that before it asks whether there is one.
+/// Context methods use this bound instead of [`GrainSpec`], for which rustc would report a missing
+/// method on other actors. `K` is a parameter because rustc would resolve an associated type before
+/// checking the bound.
 #[diagnostic::on_unimplemented(
-    message = "`{Self}` is no grain, and only grains have a key",
-    label = "the context of an actor without a key",
-    note = "write `#[grain(key = …)]` for `#[actor]` on the struct; an ordinary actor has a name, which `ctx.path()` shows"
+    message = "`{Self}` is not a grain, so it has no key",
+    label = "this actor has no key",
+    note = "replace `#[actor]` with `#[grain(key = …)]`, or use `ctx.path()` to identify an ordinary actor"
 )]
 pub trait Keyed<K> {
-    /// The key of the actor that the context is of, if it was spawned for one.
+    /// Returns the actor's key, if it was spawned with one.
     fn key_of(ctx: &Ctx<Self>) -> Option<&K>
     where
         Self: Sized;
@@ -82,20 +85,20 @@ impl<G: Grain> Keyed<G::Key> for G {
 }
 
 impl<A: ActorSpec> Ctx<A> {
-    /// The key of this grain.
+    /// Returns this grain's key.
     ///
     /// # Panics
-    /// When the grain was spawned as an ordinary actor, which has no key.
+    /// Panics if the grain was spawned as an ordinary actor.
     #[must_use]
     pub fn key<K>(&self) -> &K
     where
         A: Keyed<K>,
     {
         self.try_key()
-            .expect("a grain has a key when it is reached by `system.grain(key)`, not by `spawn`")
+            .expect("a grain started with `spawn` has no key; use `system.grain(key)`")
     }
 
-    /// The key of this grain; `None` when it was spawned as an ordinary actor, as tests may do.
+    /// Returns this grain's key, or `None` if it was spawned as an ordinary actor, as in a test.
     #[must_use]
     pub fn try_key<K>(&self) -> Option<&K>
     where
@@ -105,7 +108,7 @@ impl<A: ActorSpec> Ctx<A> {
     }
 }
 
-/// What grains of a kind are called between nodes.
+/// Returns the wire name of a grain kind.
 pub(super) fn kind_of<G: Grain>() -> WireName {
     <G::Protocol as WireProtocol>::name()
 }
@@ -114,7 +117,7 @@ pub(super) fn path_of_key<G: Grain>(key: &G::Key) -> ActorPath {
     ActorPath::new(format!("/grain/{}/{}", kind_of::<G>().text, Shown(key)))
 }
 
-/// A key as people read it.
+/// Formats a key for display.
 struct Shown<'a, K>(&'a K);
 
 impl<K: GrainKey> fmt::Display for Shown<'_, K> {

@@ -1,6 +1,4 @@
-//! The configuration of remoting, and its start.
-//!
-//! The bounds and times of remoting, as the builder leaves them.
+//! Remoting configuration and startup.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -22,7 +20,7 @@ const DEFAULT_CLUSTER: &str = "default";
 
 /// Configures remoting.
 #[derive(Debug)]
-#[must_use = "nothing listens before `start`"]
+#[must_use = "the builder does nothing until `start` is called"]
 pub struct RemoteBuilder {
     bind: Option<String>,
     advertise: Option<String>,
@@ -42,92 +40,108 @@ impl RemoteBuilder {
         }
     }
 
-    /// The UDP address to listen on, as `ip:port`; port 0 takes a free one.
+    /// Sets the UDP address to listen on, as `ip:port`. Port 0 selects a free port.
     pub fn bind(mut self, addr: impl ToString) -> Self {
         self.bind = Some(addr.to_string());
         self
     }
 
-    /// The address that other nodes reach this one at, when it is not the bound one; port 0 stands for the bound port.
+    /// Sets the address that other nodes connect to, if it differs from the bound address. Port 0
+    /// means the bound port.
     pub fn advertise(mut self, addr: impl ToString) -> Self {
         self.advertise = Some(addr.to_string());
         self
     }
 
-    /// The cluster that the node belongs to, 1 to 255 bytes; nodes of different clusters refuse each other. `default` when
-    /// not set.
+    /// Sets the cluster ID, 1 to 255 bytes long. Defaults to `default`.
+    ///
+    /// Nodes with different IDs refuse each other's connections.
     pub fn cluster_id(mut self, id: impl Into<String>) -> Self {
         self.cluster_id = id.into();
         self
     }
 
-    /// Whom the node trusts, and what it shows to be trusted.
+    /// Sets the node's TLS certificate and trusted authorities.
     pub fn identity(mut self, identity: Identity) -> Self {
         self.identity = Some(identity);
         self
     }
 
-    /// Most bytes of one message, in both directions; [`REMOTE_MESSAGE_BYTES`](crate::base::limits::REMOTE_MESSAGE_BYTES) when not set. At most
-    /// [`WIRE_MESSAGE_BYTES`](crate::base::limits::WIRE_MESSAGE_BYTES).
+    /// Sets the maximum size of a sent or received message, in bytes.
+    ///
+    /// Defaults to [`REMOTE_MESSAGE_BYTES`](crate::base::limits::REMOTE_MESSAGE_BYTES) and cannot
+    /// exceed [`WIRE_MESSAGE_BYTES`](crate::base::limits::WIRE_MESSAGE_BYTES).
     pub fn message_limit(mut self, bytes: usize) -> Self {
         self.options.message_bytes = bytes;
         self
     }
 
-    /// Most bytes and frames that wait for one peer; further tells fail with `Backpressure`, and `send` and asks wait.
-    /// [`REMOTE_QUEUE_BYTES`](crate::base::limits::REMOTE_QUEUE_BYTES) and [`REMOTE_QUEUE_FRAMES`](crate::base::limits::REMOTE_QUEUE_FRAMES) when not set.
+    /// Sets the maximum bytes and frames queued per peer.
+    ///
+    /// At the limit, tells fail with `Backpressure`, while `send` and asks wait. Defaults to
+    /// [`REMOTE_QUEUE_BYTES`](crate::base::limits::REMOTE_QUEUE_BYTES) and
+    /// [`REMOTE_QUEUE_FRAMES`](crate::base::limits::REMOTE_QUEUE_FRAMES).
     pub fn queue_limit(mut self, bytes: usize, frames: usize) -> Self {
         (self.options.queue_bytes, self.options.queue_frames) = (bytes, frames);
         self
     }
 
-    /// Most asks to one peer that wait for an answer; while there are as many, tells to it fail with `Backpressure`, and
-    /// `send` and further asks wait.
-    /// [`REMOTE_PENDING_ASKS`](crate::base::limits::REMOTE_PENDING_ASKS) when not set.
+    /// Sets the maximum number of pending asks per peer.
+    ///
+    /// At the limit, tells fail with `Backpressure`, while `send` and asks wait. Defaults to
+    /// [`REMOTE_PENDING_ASKS`](crate::base::limits::REMOTE_PENDING_ASKS).
     pub fn pending_asks(mut self, most: usize) -> Self {
         self.options.pending_asks = most;
         self
     }
 
-    /// Ordered lanes to each peer, 1 to 16; [`REMOTE_LANES`](crate::base::limits::REMOTE_LANES) when not set. All messages to one actor take one lane.
+    /// Sets the number of ordered lanes per peer, from 1 to 16. Defaults to
+    /// [`REMOTE_LANES`](crate::base::limits::REMOTE_LANES).
+    ///
+    /// All messages to one actor use the same lane.
     pub fn lanes(mut self, lanes: usize) -> Self {
         self.options.lanes = lanes;
         self
     }
 
-    /// How long an ask waits for the answer of another node; [`REMOTE_ASK_TIMEOUT`](crate::base::limits::REMOTE_ASK_TIMEOUT) when not set.
+    /// Sets the timeout for remote asks. Defaults to
+    /// [`REMOTE_ASK_TIMEOUT`](crate::base::limits::REMOTE_ASK_TIMEOUT).
     ///
-    /// The longest that any ask waits. [`Call::timeout`](crate::actor::Call::timeout) can give up earlier and not later; an ask
-    /// that was given up, or dropped, counts among the [`pending_asks`](Self::pending_asks) until its answer comes or this time
-    /// has passed. So a program that often gives up early should not set this much longer than its answers take.
+    /// [`Call::timeout`](crate::actor::Call::timeout) can shorten this timeout but not extend it. A
+    /// canceled ask counts toward [`pending_asks`](Self::pending_asks) until its reply arrives or
+    /// this timeout elapses. If callers often cancel, keep it close to the expected reply time.
     ///
-    /// The time travels with the ask: when the actor comes to an ask whose time has passed, it is not handled, and
-    /// [`asks_late`](crate::remote::RemoteStats::asks_late) of its node counts it.
+    /// The timeout is sent with the ask. The receiving actor skips an expired ask, and its node
+    /// counts it in [`asks_late`](crate::remote::RemoteStats::asks_late).
     pub fn ask_timeout(mut self, timeout: Duration) -> Self {
         self.options.ask_timeout = timeout;
         self
     }
 
-    /// How long a connection may take to be made; [`REMOTE_DIAL_TIMEOUT`](crate::base::limits::REMOTE_DIAL_TIMEOUT) when not set.
+    /// Sets the timeout for establishing a connection. Defaults to
+    /// [`REMOTE_DIAL_TIMEOUT`](crate::base::limits::REMOTE_DIAL_TIMEOUT).
     pub fn dial_timeout(mut self, timeout: Duration) -> Self {
         self.options.dial_timeout = timeout;
         self
     }
 
-    /// How long a peer may be silent before it counts as lost, and how often a silent connection is kept alive.
-    /// [`REMOTE_IDLE_TIMEOUT`](crate::base::limits::REMOTE_IDLE_TIMEOUT) and [`REMOTE_KEEP_ALIVE`](crate::base::limits::REMOTE_KEEP_ALIVE) when not set.
+    /// Sets the idle timeout after which a connection is considered lost, and the keep-alive
+    /// interval.
+    ///
+    /// Defaults to [`REMOTE_IDLE_TIMEOUT`](crate::base::limits::REMOTE_IDLE_TIMEOUT) and
+    /// [`REMOTE_KEEP_ALIVE`](crate::base::limits::REMOTE_KEEP_ALIVE).
     pub fn keep_alive(mut self, idle_timeout: Duration, keep_alive: Duration) -> Self {
         (self.options.idle_timeout, self.options.keep_alive) = (idle_timeout, keep_alive);
         self
     }
 
-    /// Opens the socket and starts to listen.
+    /// Binds the socket and starts listening.
     ///
     /// # Errors
-    /// [`RemoteError`]: the port is taken, or the configuration does not make sense.
+    /// Returns [`RemoteError`] if the port is unavailable or the configuration is invalid.
     #[allow(
         clippy::unused_async,
-        reason = "the start of a node may come to wait; callers should not change then"
+        reason = "lets startup await in the future without breaking callers"
     )]
     pub async fn start(mut self, system: &ActorSystem) -> Result<Remote, RemoteError> {
         self.options.check()?;
@@ -172,7 +186,7 @@ impl RemoteBuilder {
         let remote = Remote {
             core: Core::start(endpoint, hello, self.options, system.clone()),
         };
-        // Of several nodes of a system the last one reads the references in messages.
+        // If a system has several nodes, the last one started deserializes references.
         system.insert_extension(Arc::new(Door(Arc::downgrade(&remote.core))));
         let closing = Closing(remote.clone());
         let closing = move || async move { closing.0.shutdown().await };
@@ -182,7 +196,8 @@ impl RemoteBuilder {
     }
 }
 
-/// Ends remoting without waiting when the hook that would end it is dropped: the system was in a hurry, or its runtime went.
+/// Aborts remoting if its shutdown hook is dropped, as in a forced shutdown or when the runtime
+/// stops.
 struct Closing(Remote);
 
 impl Drop for Closing {
@@ -196,7 +211,7 @@ fn parse(addr: &str) -> Result<SocketAddr, RemoteError> {
         .map_err(|_| RemoteError::InvalidAddress(addr.to_owned()))
 }
 
-/// Bounds and times of one node.
+/// A node's limits and timeouts.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Options {
     pub(crate) lanes: usize,

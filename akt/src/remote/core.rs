@@ -1,4 +1,4 @@
-//! One node: its socket, its peers, and what it shows them.
+//! A node's shared remoting state: its socket, peers and exported actors.
 
 use std::fmt;
 use std::net::SocketAddr;
@@ -30,20 +30,20 @@ use crate::remote::stats::Stats;
 use crate::remote::streams::Streams;
 use crate::system::{ActorSystem, NameObserver};
 
-/// Connections that may be in their greeting at once; further ones are refused until some are through.
+/// The maximum number of concurrent handshakes. Further connections are refused.
 const GREETINGS: usize = 1024;
-/// Exported actors are looked through for dead ones whenever their number has doubled, and not below this.
+/// The minimum export count for sweeping stopped actors. A sweep runs whenever the count doubles.
 const EXPORTS_SWEPT_FROM: usize = 1024;
 
-/// Looks at who can be forgotten, in the time after which one is.
+/// The number of checks per peer eviction period.
 const FORGET_LOOKS: u32 = 4;
 
-/// The method of a dead letter whose bytes were not read.
+/// The method name in a dead letter that was never deserialized.
 const UNKNOWN_METHOD: &str = "<remote>";
 
-/// Takes calls to grains.
+/// Handles incoming grain calls.
 pub(crate) trait InboundGrain: Send + Sync + 'static {
-    /// Takes a call from another node. Must not wait.
+    /// Handles a call from another node. Must not block.
     fn call(&self, from: NodeId, kind: u64, key: &[u8], call: InboundCall);
 
     /// Handles a request from the grain service of another node. Must not block.
@@ -52,7 +52,7 @@ pub(crate) trait InboundGrain: Send + Sync + 'static {
     }
 }
 
-/// Who dialled us, on a connection that is used from now on.
+/// An incoming connection that has completed the handshake.
 struct Greeted {
     connection: quinn::Connection,
     peer: Arc<Peer>,
@@ -76,10 +76,10 @@ pub(crate) struct Core {
     pub(super) hello: Hello,
     pub(crate) protocols: Protocols,
     peers: Peers,
-    /// Actors that were handed out to other nodes: only these can be reached from there.
+    /// Exported actors. Other nodes can reach only these.
     exports: DashMap<u64, AnyRef>,
     exports_swept_at: AtomicUsize,
-    /// Streams that were handed out to other nodes.
+    /// Exported streams.
     pub(super) streams: Streams,
     grains: OnceLock<Arc<dyn InboundGrain>>,
     greetings: AtomicUsize,
@@ -150,16 +150,16 @@ impl Core {
 
     // ---- peers
 
-    /// The peer at an address, known or not.
+    /// Returns the peer at an address, creating it if necessary.
     pub(crate) fn peer(self: &Arc<Self>, addr: SocketAddr) -> Arc<Peer> {
         self.peers.get(addr, || {
-            // Whoever is known is to be forgotten one day.
+            // Wake the timer so that the peer is eventually evicted.
             self.timer.notify_one();
             Peer::new(self, addr)
         })
     }
 
-    /// The peer at an address that somebody else names, unless too many are known.
+    /// Returns the peer at a remotely supplied address, subject to the peer limit.
     pub(super) fn admitted(self: &Arc<Self>, addr: SocketAddr) -> Option<Arc<Peer>> {
         self.peers.admits(addr, now()).then(|| self.peer(addr))
     }
@@ -171,14 +171,14 @@ impl Core {
     /// Dials a peer in the background.
     pub(crate) fn dial(self: &Arc<Self>, addr: SocketAddr, ticket: Ticket) {
         let core = Arc::clone(self);
-        // Whoever sends may be on a thread without a runtime.
+        // The sender may be on a thread without a runtime.
         task::spawn_on(self.system.runtime(), async move {
             let peer = core.peer(addr);
             let greeted = time::within(core.options.dial_timeout, core.introduce(addr)).await;
             let why = match greeted {
                 Some(Ok((connection, mut theirs, mut control))) => {
                     if !peer.welcomed(ticket, theirs.node, &connection) {
-                        connection.close(CLOSE_CODE, b"another connection is used");
+                        connection.close(CLOSE_CODE, b"duplicate connection");
                         return;
                     }
                     if handshake::confirm(&mut control).await {
@@ -187,17 +187,14 @@ impl Core {
                         core.heard(&peer, |theirs| theirs.greeted(served));
                         connection::run(core, peer, connection, ticket, theirs.node, control).await;
                     } else {
-                        peer.lost(
-                            ticket,
-                            &Why::from("the connection was lost during the greeting"),
-                        );
+                        peer.lost(ticket, &Why::from("connection lost during the handshake"));
                     }
                     return;
                 }
                 Some(Err(why)) => why,
-                None => {
-                    Why::from(format!("no answer within {:?}", core.options.dial_timeout).as_str())
-                }
+                None => Why::from(
+                    format!("connection timed out after {:?}", core.options.dial_timeout).as_str(),
+                ),
             };
             peer.dial_failed(ticket, &why);
         });
@@ -254,7 +251,7 @@ impl Core {
         }
     }
 
-    /// Greets who dialled us.
+    /// Runs the handshake for an incoming connection.
     async fn greet(
         self: &Arc<Self>,
         incoming: quinn::Incoming,
@@ -270,7 +267,7 @@ impl Core {
         });
         let (connection, theirs, mut control) = heard
             .await
-            .unwrap_or_else(|| Err(Why::from("the greeting took too long")))?;
+            .unwrap_or_else(|| Err(Why::from("handshake timed out")))?;
         let from = theirs.node;
         if !self.peers.admits(from.addr, now()) {
             connection.close(CLOSE_CODE, b"too many nodes are connected");
@@ -302,7 +299,7 @@ impl Core {
                 control,
             });
         }
-        connection.close(CLOSE_CODE, b"another connection is used");
+        connection.close(CLOSE_CODE, b"duplicate connection");
         let why = Why::from(Refusal::new(
             RefusalReason::Duplicate,
             "the peer uses another connection",
@@ -313,8 +310,8 @@ impl Core {
 
     fn not_greeted(&self, why: &Why) {
         if why.reason == Some(RefusalReason::Duplicate) {
-            // Two nodes dialled each other: part of normal life.
-            tracing::debug!(why = %why.text, "an incoming connection is not used");
+            // Simultaneous dials are expected.
+            tracing::debug!(why = %why.text, "discarded an incoming connection");
         } else {
             self.stats.refused();
             tracing::warn!(reason = ?why.reason, why = %why.text, "an incoming connection was refused");
@@ -342,12 +339,12 @@ impl Core {
         }
     }
 
-    /// A number that spreads what nodes do at the same time.
+    /// Returns a jitter value to desynchronize nodes.
     pub(crate) fn jitter(&self) -> u64 {
         self.rng.lock().next_u64()
     }
 
-    // ---- what peers see
+    // ---- exports
 
     pub(crate) fn find(&self, name: &str) -> Option<AnyRef> {
         self.system.find_any(name)
@@ -375,9 +372,9 @@ impl Core {
         self.grains.get()
     }
 
-    /// Sets who takes calls to grains; the first one stays.
+    /// Sets the handler for grain calls. Only the first call has an effect.
     pub(crate) fn set_grain_handler(&self, handler: Arc<dyn InboundGrain>) {
-        // Only one floor calls this, once.
+        // Only the grain layer calls this, once.
         let _ = self.grains.set(handler);
     }
 
@@ -387,7 +384,7 @@ impl Core {
         }
     }
 
-    /// Counts tells that were taken, here or by the peer, and reached nobody.
+    /// Counts tells that were accepted, locally or by the peer, but not delivered.
     pub(crate) fn messages_lost(&self, peer: SocketAddr, count: u64, reason: DeadLetterReason) {
         self.stats.messages_lost(count);
         let path = ActorPath::new(format!("/remote/{peer}"));
@@ -397,7 +394,7 @@ impl Core {
         }
     }
 
-    // ---- the end
+    // ---- shutdown
 
     /// Counts the connections in use.
     pub(crate) fn connection_changed(&self, change: isize) {
@@ -409,7 +406,7 @@ impl Core {
         *self.connections.borrow()
     }
 
-    /// Forgets the peers that have been dormant for so long; whether some are left.
+    /// Evicts peers idle for `dormant_for`. Returns `true` if any peers remain.
     pub(super) fn forget_peers(&self, dormant_for: Duration) -> bool {
         self.peers.forget(now(), dormant_for)
     }
@@ -428,13 +425,14 @@ impl Core {
         let _ = self.closing.subscribe().wait_for(|closing| *closing).await;
     }
 
-    /// Flushes what is queued, says goodbye and closes the socket. Bounded by [`limits::REMOTE_FLUSH_TIMEOUT`] twice.
+    /// Flushes queues, notifies peers and closes the socket. Takes at most twice
+    /// [`limits::REMOTE_FLUSH_TIMEOUT`].
     pub(crate) async fn shutdown(&self) {
         self.begin_to_close();
         for peer in self.all_peers() {
             peer.wake_all();
         }
-        // Closes once all connections are: they flush first.
+        // Wait for the connections to flush and close.
         let mut connections = self.connections.subscribe();
         let flushed = connections.wait_for(|connections| *connections == 0);
         let _ = time::within(limits::REMOTE_FLUSH_TIMEOUT, flushed).await;
@@ -443,7 +441,7 @@ impl Core {
         }
     }
 
-    /// Closes the socket at once, unless that is done. What is queued is lost.
+    /// Closes the socket immediately, discarding queued frames. Idempotent.
     pub(crate) fn abandon(&self) {
         self.begin_to_close();
         if let Some(endpoint) = self.close_peers() {
@@ -456,7 +454,7 @@ impl Core {
         self.timer.notify_one();
     }
 
-    /// The socket is given to the first caller.
+    /// Closes all peers. Only the first caller receives the endpoint.
     fn close_peers(&self) -> Option<QuicEndpoint> {
         let why = Why::from("this node is shut down");
         for peer in self.all_peers() {

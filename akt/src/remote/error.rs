@@ -1,4 +1,4 @@
-//! What can go wrong between nodes, one type per operation.
+//! Remoting errors, one type per operation.
 
 use std::io;
 use std::net::SocketAddr;
@@ -7,7 +7,7 @@ use std::sync::Arc;
 use crate::remote::RefusalReason;
 use crate::remote::quic::identity::IdentityError;
 
-/// Why remoting did not start.
+/// An error returned when remoting fails to start.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum RemoteError {
@@ -16,22 +16,22 @@ pub enum RemoteError {
         "no address to bind; call `bind(\"0.0.0.0:4100\")`, or `bind(\"127.0.0.1:0\")` for a free port"
     )]
     NoAddress,
-    /// A text is no address.
-    #[error("`{0}` is no socket address; write it as `ip:port`")]
+    /// The string is not a valid socket address.
+    #[error("invalid socket address `{0}`; write it as `ip:port`")]
     InvalidAddress(String),
-    /// The other nodes would not know where this one is.
+    /// The address to advertise is unspecified, such as `0.0.0.0`.
     #[error(
-        "{0} does not say where other nodes reach this one; call `advertise(\"ip:port\")` with an address that they can dial"
+        "other nodes cannot connect to the unspecified address {0}; call `advertise(\"ip:port\")` with an address that they can dial"
     )]
     Unspecified(SocketAddr),
-    /// The port cannot be used.
+    /// The socket could not be bound.
     #[error(
-        "cannot listen on udp {addr}: another process holds the port, or it is not allowed; choose another port, or 0 for a free one"
+        "cannot listen on udp {addr}: port in use or permission denied; choose another port, or 0 for a free one"
     )]
     Bind {
         /// The address.
         addr: SocketAddr,
-        /// What the operating system says.
+        /// The operating system error.
         #[source]
         source: io::Error,
     },
@@ -40,18 +40,18 @@ pub enum RemoteError {
         "no identity; call `identity(Identity::development(\"a shared phrase\")?)` or use certificates"
     )]
     NoIdentity,
-    /// The identity cannot be used.
-    #[error("the identity cannot be used; make it anew, of a phrase or of PEM files")]
+    /// The TLS identity is invalid.
+    #[error("invalid TLS identity; check the development phrase or the PEM files")]
     Identity(#[from] IdentityError),
     /// The cluster id is empty or too long.
-    #[error("`{0}` is no cluster id; use 1 to 255 bytes")]
+    #[error("invalid cluster id `{0}`; use 1 to 255 bytes")]
     ClusterId(String),
     /// A limit is out of its range.
     #[error("{what} is {value}; set it between {least} and {most}")]
     Limit {
         /// The option.
         what: &'static str,
-        /// What was given.
+        /// The configured value.
         value: usize,
         /// The smallest value allowed.
         least: usize,
@@ -65,13 +65,13 @@ pub enum RemoteError {
     NoRuntime,
 }
 
-/// Why a lookup found no reference.
+/// An error returned when a remote lookup fails.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum LookupError {
-    /// No actor of this name is alive on that node.
+    /// No actor with this name is running on the node.
     #[error(
-        "no actor `{name}` is alive on {addr}; check the name, and that the actor was spawned with it"
+        "no actor `{name}` is running on {addr}; check the name, and that the actor was spawned with it"
     )]
     NoSuchActor {
         /// The node.
@@ -79,7 +79,7 @@ pub enum LookupError {
         /// The name.
         name: String,
     },
-    /// The actor exists and is not remote, nor is a protocol by which it was looked up one of its own.
+    /// The actor exists, but is not remote and does not implement the requested remote protocol.
     #[error(
         "the actor `{name}` on {addr} cannot be reached from other nodes; declare it `#[actor(remote)]`, or the protocol `#[protocol(remote)]`"
     )]
@@ -89,19 +89,19 @@ pub enum LookupError {
         /// The name.
         name: String,
     },
-    /// The actor speaks another protocol.
+    /// The actor has a different protocol.
     #[error(
-        "the actor is a `{found}`, not a `{wanted}`; look it up as what it is, or as a protocol that it implements"
+        "the actor is a `{found}`, not a `{wanted}`; look it up by its own type or by a protocol that it implements"
     )]
     WrongProtocol {
         /// The stable name of the actor's protocol.
         found: String,
-        /// The stable name of the protocol that was looked for.
+        /// The stable name of the requested protocol.
         wanted: String,
     },
-    /// The nodes run different versions of the protocol, and not one method is the same in both.
+    /// The nodes run versions of the protocol that have no method in common.
     #[error(
-        "the nodes run different versions of `{protocol}` and agree on no method (here {ours:016x}, there {theirs:016x}); run the same version on both"
+        "the nodes run different versions of `{protocol}` with no method in common (local {ours:016x}, remote {theirs:016x}); run the same version on both"
     )]
     Incompatible {
         /// The stable name of the protocol.
@@ -112,27 +112,27 @@ pub enum LookupError {
         theirs: u64,
     },
     /// The node cannot be reached.
-    #[error("{addr} cannot be reached; check the address, and that a node listens there: {why}")]
+    #[error("{addr} is unreachable; check the address and that the node is running: {why}")]
     Unreachable {
         /// The node.
         addr: SocketAddr,
-        /// What was tried.
+        /// The reason for the failure.
         why: Arc<str>,
     },
-    /// The node, or this one, refuses the connection.
-    #[error("{addr} refuses the connection: {text}")]
+    /// One of the two nodes refused the connection.
+    #[error("{addr} refused the connection: {text}")]
     Refused {
         /// The node.
         addr: SocketAddr,
-        /// Why.
+        /// The reason for the refusal.
         reason: RefusalReason,
-        /// Why, and what to do, in words.
+        /// A description with a suggested fix.
         text: Arc<str>,
     },
 }
 
 impl LookupError {
-    /// Whether the same lookup may succeed later without anyone changing anything.
+    /// Returns `true` if retrying the lookup may succeed.
     #[must_use]
     pub fn is_transient(&self) -> bool {
         match self {

@@ -1,4 +1,5 @@
-//! Small messages between nodes for the floor above: unordered, unacknowledged, dropped rather than queued.
+//! Gossip transport for the cluster layer. Messages are unordered, unacknowledged and dropped under
+//! load.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -12,7 +13,7 @@ use crate::remote::core::Core;
 #[derive(Debug, Clone)]
 pub(crate) struct GossipPort {
     core: Arc<Core>,
-    /// What arrived, and the advertised address of who sent it.
+    /// Incoming payloads with the sender's advertised address.
     pub(crate) recv: flume::Receiver<(SocketAddr, Bytes)>,
 }
 
@@ -27,8 +28,9 @@ impl GossipPort {
         self.core.peer(addr).expect_restart();
     }
 
-    /// Sends a payload: as a datagram when it fits, over the control lane otherwise. Dials in the background and never
-    /// waits. Payloads beyond [`limits::REMOTE_GOSSIP_BYTES`] are dropped and counted.
+    /// Sends a payload: as a datagram when it fits, over the control lane otherwise. Dials in the
+    /// background and never waits. Payloads beyond [`limits::REMOTE_GOSSIP_BYTES`] are dropped and
+    /// counted.
     pub(crate) fn send(&self, to: SocketAddr, payload: &Bytes) {
         if payload.len() > limits::REMOTE_GOSSIP_BYTES || self.core.is_closing() {
             self.core.stats.gossip_dropped();

@@ -1,4 +1,4 @@
-//! The handle of remoting: look actors up, look at it, end it.
+//! The public remoting handle: lookups, metrics and shutdown.
 
 use std::fmt;
 use std::marker::PhantomData;
@@ -21,17 +21,19 @@ use crate::remote::proto::protocols::Found;
 use crate::remote::{LookupError, NodeId, RemoteBuilder, RemoteStats};
 use crate::system::ActorSystem;
 
-/// Remoting of one actor system: references to actors on other nodes, and theirs to ours.
+/// A handle to an actor system's remoting, which connects its actors to other nodes.
 ///
-/// Cheap to clone; all clones are one node. Connections are made when they are needed and made again when they are lost.
-/// It runs until [`shutdown`](Self::shutdown), which the shutdown of the system calls, also when all handles are dropped.
+/// Clones are cheap and share one node. Connections are opened on demand and reopened when lost.
+/// Even if all handles are dropped, remoting runs until [`shutdown`](Self::shutdown) is called or
+/// the system shuts down.
 ///
 /// # Ordering
-/// Messages from one node to one actor arrive in the order in which they were sent, or not at all.
+/// Messages from one node to one actor may be lost, but are never reordered.
 ///
 /// # Delivery
-/// A tell arrives at most once. An ask that fails says whether the message may have arrived: see
-/// [`AskError::not_delivered`](crate::actor::AskError::not_delivered).
+/// A tell is delivered at most once. If an ask fails,
+/// [`AskError::not_delivered`](crate::actor::AskError::not_delivered) reports whether the message
+/// is known not to have arrived.
 #[derive(Clone)]
 pub struct Remote {
     pub(super) core: Arc<Core>,
@@ -45,43 +47,51 @@ impl fmt::Debug for Remote {
     }
 }
 
-/// What [`Remote::lookup`] returns: a future of the reference.
+/// The future returned by [`Remote::lookup`].
 pub type Lookup<'a, R> = Pin<Box<dyn Future<Output = Result<R, LookupError>> + Send + 'a>>;
 
 impl Remote {
-    /// Begins to configure remoting. [`bind`](RemoteBuilder::bind) and [`identity`](RemoteBuilder::identity) are needed.
+    /// Returns a builder. [`bind`](RemoteBuilder::bind) and [`identity`](RemoteBuilder::identity)
+    /// are required.
     pub fn builder() -> RemoteBuilder {
         RemoteBuilder::new()
     }
 
-    /// The address that other nodes reach this one at.
+    /// Returns this node's advertised address.
     #[must_use]
     pub fn local_addr(&self) -> SocketAddr {
         self.core.id.addr
     }
 
-    /// This node.
+    /// Returns this node's ID.
     #[must_use]
     pub fn node(&self) -> NodeId {
         self.core.id
     }
 
-    /// A reference to an actor on another node, by its name or path: `lookup::<Account>(…)`, or `lookup::<dyn Ledger>(…)` for any
-    /// actor that implements a `#[protocol(remote)]`. The latter needs nothing but the crate with the protocol.
+    /// Looks up an actor on another node by name or path.
     ///
-    /// The reference is to that incarnation of the actor: once it has stopped, asks fail with
-    /// [`Stopped`](crate::actor::AskError::Stopped) or `NoSuchActor`; look it up again then.
+    /// Use `lookup::<Account>(…)` for an actor type, or `lookup::<dyn Ledger>(…)` for any actor
+    /// that implements a `#[protocol(remote)]`. The latter needs only the crate that defines the
+    /// protocol.
     ///
-    /// When the two nodes run different versions of the actor, messages whose types differ travel by the names of their parts.
-    /// Calls of what cannot be read so fail with [`Incompatible`](crate::actor::AskError::Incompatible), and calls of methods that
-    /// are not there with [`Refused`](crate::actor::AskError::Refused), of which a warning tells.
+    /// The reference points to one incarnation of the actor. After it stops, asks fail with
+    /// [`Stopped`](crate::actor::AskError::Stopped) or `NoSuchActor`, and you must look it up
+    /// again.
+    ///
+    /// If the nodes run different versions of the actor, messages whose types differ are serialized
+    /// by field name. Calls that still cannot be deserialized fail with
+    /// [`Incompatible`](crate::actor::AskError::Incompatible). Missing methods are logged as a
+    /// warning, and calls to them fail with [`Refused`](crate::actor::AskError::Refused).
     ///
     /// # Errors
-    /// [`LookupError`]: there is no such actor, it is something else, it has no method of the same name, or its node cannot be reached.
+    /// Returns [`LookupError`] if the actor does not exist, has a different type or has no matching
+    /// method, or if its node is unreachable.
     ///
     /// # Cancellation
-    /// Dropping the future gives the lookup up; nothing else is lost.
-    // Of an async function rustc says three times that a bound does not hold: at the type, at the call, and at its `await`.
+    /// Dropping the future cancels only the lookup.
+    // Not an `async fn`, for which rustc reports an unsatisfied bound three times: at the type, the
+    // call and the `await`.
     pub fn lookup<'a, A>(&'a self, addr: SocketAddr, name: &'a str) -> Lookup<'a, A::Ref>
     where
         A: RemoteFacet + ?Sized,
@@ -120,8 +130,7 @@ impl Remote {
         let Some(found) = Found::decode(found.body()) else {
             return Err(LookupError::Unreachable {
                 addr,
-                why: "the answer to the lookup cannot be read; run the same version on both nodes"
-                    .into(),
+                why: "malformed lookup reply; run the same version on both nodes".into(),
             });
         };
         let method_map = self.core.method_map::<P>(&peer, &found)?;
@@ -136,10 +145,10 @@ impl Remote {
         })))
     }
 
-    /// Measures a round trip to another node through its control lane, connecting first if need be.
+    /// Measures the round-trip time to a node over the control lane, connecting first if necessary.
     ///
     /// # Errors
-    /// [`LookupError::Unreachable`] or [`LookupError::Refused`].
+    /// Returns [`LookupError::Unreachable`] or [`LookupError::Refused`].
     pub async fn ping(&self, addr: SocketAddr) -> Result<Duration, LookupError> {
         let begin = time::now();
         match self
@@ -157,25 +166,28 @@ impl Remote {
         }
     }
 
-    /// What was counted since the start.
+    /// Returns a snapshot of the remoting metrics.
     #[must_use]
     pub fn stats(&self) -> RemoteStats {
         let core = &self.core;
         core.stats.snapshot(core.connections(), core.peers())
     }
 
-    /// Ends remoting: nothing is accepted any more, what is queued is flushed, peers are told, the socket is closed.
-    /// Takes at most 2 × [`REMOTE_FLUSH_TIMEOUT`](limits::REMOTE_FLUSH_TIMEOUT); what is not flushed by then is lost. Asks that still wait fail.
+    /// Shuts down remoting: rejects new messages, flushes queues, notifies peers and closes the
+    /// socket.
+    ///
+    /// Takes at most 2 × [`REMOTE_FLUSH_TIMEOUT`](limits::REMOTE_FLUSH_TIMEOUT). Messages not
+    /// flushed by then are lost, and pending asks fail.
     ///
     /// # Cancellation
-    /// The end goes on when the future is dropped, but may flush less.
+    /// Shutdown continues if the future is dropped, but may flush fewer messages.
     pub async fn shutdown(&self) {
         self.core.shutdown().await;
     }
 
-    // ---- for the floors above
+    // ---- for higher layers
 
-    /// The system that is reached through this.
+    /// Returns this node's actor system.
     #[cfg(feature = "cluster")]
     pub(crate) fn system(&self) -> &ActorSystem {
         self.core.system()
@@ -187,7 +199,8 @@ impl Remote {
         self.core.cluster_id()
     }
 
-    /// Sends a message to an actor or grain on another node. Never waits: it is queued while the node is being connected.
+    /// Sends a message to an actor or grain on another node. Never waits: it is queued while the
+    /// node is being connected.
     pub(crate) fn send<P: WireProtocol>(
         &self,
         to: SocketAddr,
@@ -215,10 +228,10 @@ impl Remote {
         self.core.options.is_ephemeral
     }
 
-    /// Passes a call to a grain on as it is; its answer is relayed.
+    /// Forwards a grain call unchanged and relays the reply.
     ///
     /// # Errors
-    /// Gives the call back with the reason why it cannot be passed on.
+    /// Returns the call and the reason it could not be forwarded.
     pub(crate) fn forward(
         &self,
         to: SocketAddr,
@@ -229,7 +242,7 @@ impl Remote {
         let hops = call.hops;
         if hops >= limits::REMOTE_HOPS {
             let why =
-                "the nodes disagree about the owner of the grain and passed the call on too often";
+                "forwarding limit exceeded because the nodes disagree about the owner of the grain";
             return Err((SendFault::Unreachable(why.into()), call));
         }
         outbound::forward(
@@ -258,13 +271,13 @@ impl Remote {
         )
     }
 
-    /// Tells all peers, now and later, that this node serves actors with the messages `P`.
+    /// Announces to current and future peers that this node serves `P`.
     pub(crate) fn serve<P: WireProtocol>(&self) {
         self.core.serve(P::name().text, P::methods);
         self.core.serve_protocols(remote_protocols::<P>());
     }
 
-    /// Sets who takes calls to grains; the first one stays.
+    /// Sets the handler for grain calls. Only the first call has an effect.
     pub(crate) fn set_grain_handler(&self, handler: Arc<dyn InboundGrain>) {
         self.core.set_grain_handler(handler);
     }
@@ -278,7 +291,7 @@ fn unreachable(addr: SocketAddr, failure: AskFailure) -> LookupError {
     match failure {
         AskFailure::Timeout => LookupError::Unreachable {
             addr,
-            why: "no answer came in time".into(),
+            why: "request timed out".into(),
         },
         AskFailure::Unreachable { why, .. } => match why.reason {
             Some(reason) => LookupError::Refused {

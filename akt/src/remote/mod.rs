@@ -1,29 +1,19 @@
 //! Layer 6: typed references across processes.
 //!
 //! ```text
-//!  AccountRef::deposit(5) ─▶ RemoteActor ─▶ buffer of the thread ─▶ Peer (association, lanes) ─▶ lane writer ─▶ QUIC
+//!  AccountRef::deposit(5) ─▶ RemoteActor ─▶ thread-local buffer ──▶ Peer (association, lanes) ─▶ lane writer ─▶ QUIC
 //!                                                                                                              │
 //!  Account::deposit ◀─ mailbox ◀─ InboundCall (bytes in place) ◀─ Inbound ◀─ FrameReader ◀─ lane reader ◀──────┘
 //! ```
 //!
-//! | file | what lives there |
-//! |---|---|
-//! | `proto/` | the association protocol, without I/O |
-//! | `quic/` | certificates, the socket, the tasks of a connection |
-//! | `handle`, `builder`, `options`, `error`, `stats`, `node` | what users hold |
-//! | `core` | one node: its socket, its peers, what it shows them |
-//! | `protocols`, `agreement`, `method_map` | what this node serves and knows, where its peers differ, and how they are written to |
-//! | `peer`, `peers` | one peer: its association behind a lock; all of them, and when they are forgotten |
-//! | `reference`, `grain` | references in messages; those to grains whose type is not known |
-//! | `streams/` | streams in messages, and how their values come |
-//! | `outbound`, `again`, `inbound`, `fault`, `gossip` | messages out, asks that are repeated, messages in, failures, gossip |
+//! Nodes communicate over QUIC with mutual TLS. Start with `Remote::builder`.
 
 #![cfg_attr(
     not(feature = "cluster"),
     allow(
         dead_code,
         unused_imports,
-        reason = "the floors above use more of this one"
+        reason = "some items are used only by higher layers"
     )
 )]
 

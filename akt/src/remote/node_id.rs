@@ -1,13 +1,13 @@
-//! The name of a node: where it is reached, and which life of it.
+//! Node identifiers.
 
 use core::{fmt, net::SocketAddr};
 
-/// One run of one node. Ordered by address, then by age: of two runs at one address the later one is greater.
+/// Identifies one incarnation of a node. Ordered by address, then by start time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct NodeId {
-    /// The address that other nodes reach it at.
+    /// The node's advertised address.
     pub addr: SocketAddr,
-    /// Which run it is: milliseconds since 1970 at its start.
+    /// The node's start time, in milliseconds since the Unix epoch.
     pub incarnation: u64,
 }
 

@@ -1,36 +1,36 @@
-//! What remoting counted since it started.
+//! Remoting metrics.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// Counters of one node since remoting started, over all peers. They only grow, but for `connections` and `peers`.
+/// A node's remoting metrics across all peers. All are cumulative except `connections` and `peers`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 #[non_exhaustive]
 pub struct RemoteStats {
-    /// Frames handed to connections: tells, asks, answers and control.
+    /// Frames handed to connections: tells, asks, replies and control.
     pub messages_sent: u64,
     /// Frames received.
     pub messages_received: u64,
-    /// Bytes of the frames that were sent, without QUIC's own.
+    /// Frame bytes sent, excluding QUIC overhead.
     pub bytes_sent: u64,
     /// Bytes of the frames that were received.
     pub bytes_received: u64,
     /// Tells that were accepted and then lost, because the peer was unreachable or the target was
     /// gone. Includes tells that may have arrived, but were unconfirmed when a connection closed.
     pub messages_lost: u64,
-    /// Answers that were dropped because the peer did not take its answers.
+    /// Replies dropped because the peer was not reading them.
     pub answers_dropped: u64,
-    /// Asks of peers that were not handled, because whoever asked had stopped waiting when the actor came to them.
+    /// Incoming asks skipped because they expired before the actor could handle them.
     pub asks_late: u64,
-    /// Gossip that was dropped because nobody took it.
+    /// Gossip messages dropped.
     pub gossip_dropped: u64,
-    /// Protocols of peers that differ from what this node knows under the same name; each was logged once.
+    /// Protocol version mismatches with peers. Each is logged once.
     pub protocols_differing: u64,
     /// Connections in use now.
     pub connections: usize,
-    /// Nodes that are known now, connected or not; one with which nothing goes on is forgotten after
-    /// [`REMOTE_FORGET`](crate::base::limits::REMOTE_FORGET) unless something refers to it.
+    /// Known peers, connected or not. An idle, unreferenced peer is evicted after
+    /// [`REMOTE_FORGET`](crate::base::limits::REMOTE_FORGET).
     pub peers: usize,
-    /// Incoming connections that were refused, by certificate or by greeting.
+    /// Incoming connections refused during certificate validation or the handshake.
     pub refused: u64,
 }
 

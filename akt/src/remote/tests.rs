@@ -1,4 +1,4 @@
-//! What the floors above use: grains, calls that are passed on, gossip.
+//! Tests for the internal APIs: grain calls, forwarding and gossip.
 
 use std::convert::Infallible;
 use std::net::SocketAddr;
@@ -88,7 +88,7 @@ impl WireProtocol for Echo {
     }
 }
 
-/// Answers with what it knows about the call.
+/// Replies with the call's metadata.
 struct Host;
 
 impl InboundGrain for Host {
@@ -107,7 +107,7 @@ impl InboundGrain for Host {
     }
 }
 
-/// Passes everything on.
+/// Forwards every call.
 struct Forwarder {
     remote: Remote,
     to: SocketAddr,
@@ -233,7 +233,7 @@ async fn calls_that_go_in_circles_end() {
     }));
     let cycle = say(&grain(&a, &b, b"LH400"), "hello").await;
     assert!(
-        matches!(&cycle, Err(AskError::Unreachable(why)) if why.contains("too often")),
+        matches!(&cycle, Err(AskError::Unreachable(why)) if why.contains("forwarding limit")),
         "{cycle:?}"
     );
 }
@@ -253,7 +253,7 @@ async fn a_call_that_is_late_is_not_passed_on() {
     let (a, b, c) = (start(hurried).await, node().await, node().await);
     let (sender, kept) = flume::bounded(1);
     b.set_grain_handler(Arc::new(Keeper(sender)));
-    // So that the connection does not take the time of the ask.
+    // Connect first so that dialing does not consume the ask's timeout.
     soon(async { while a.ping(b.local_addr()).await.is_err() {} }).await;
     let answer = say(&grain(&a, &b, b"LH400"), "hello").await;
     assert_eq!(answer, Err(AskError::Timeout));
@@ -299,7 +299,7 @@ async fn an_answer_is_that_of_the_run_whose_connection_brought_it() {
         addr: b.local_addr(),
         incarnation: 1,
     };
-    // As if it had been on its way when another run took the place of the one that gave it.
+    // Simulate a reply that was in flight when its sender restarted.
     let header = Header {
         correlation: 1,
         incarnation: a.node().incarnation,
@@ -359,7 +359,7 @@ async fn an_ask_whose_answer_was_lost_is_sent_again() {
         let asked = RetryOnce::around(heard, &peer, 7, &call);
         asked.complete(Err(AskFault::Lost("it was cut".into())));
     };
-    // As many as a connection may take along at once.
+    // One disconnect can lose this many at once.
     (0..10_000).for_each(|_| lose());
     for _ in 0..10_000 {
         let answer = soon(heard.recv_async()).await.unwrap().unwrap();
@@ -396,7 +396,7 @@ async fn gossip_of_any_size_arrives_and_the_oversized_is_dropped() {
     assert_eq!(soon(from.recv.recv_async()).await.unwrap().1, "self");
 }
 
-/// Lets virtual time pass, in steps in which everyone can do something.
+/// Advances virtual time in steps, letting tasks run in between.
 async fn pass(steps: u32, step: Duration) {
     for _ in 0..steps {
         tokio::time::advance(step).await;
@@ -426,7 +426,7 @@ async fn a_peer_that_is_gone_is_forgotten_unless_something_refers_to_it() {
     drop(reference);
     pass(2, quarter).await;
     assert_eq!(b.stats().peers, 0);
-    // Known again when it is needed, and not forgotten at once.
+    // The peer is recreated on demand and not evicted immediately.
     b.core.peer(a.local_addr());
     pass(3, quarter).await;
     assert_eq!(b.stats().peers, 1);
@@ -443,7 +443,7 @@ async fn a_peer_that_was_forgotten_is_found_again() {
     let connected = b.core.peer(a.local_addr());
     let long = peer::now() + 2 * limits::REMOTE_FORGET;
     assert_eq!(connected.dormant(long), None, "it is connected");
-    // As if both had been silent for long and lost each other.
+    // Simulate an idle timeout.
     connected.close(&proto::association::Why::from("a test"));
     soon(async {
         while a.stats().connections + b.stats().connections > 0 {
@@ -479,7 +479,7 @@ async fn strangers_are_refused_when_too_many_are_known_and_busy() {
     assert_eq!(b.stats().peers, limits::REMOTE_PEERS);
     let refused = soon(a.ping(b.local_addr())).await.unwrap_err();
     assert!(refused.to_string().contains("too many"), "{refused}");
-    // Those that are only remembered give way.
+    // Dormant peers are evicted to free capacity.
     drop(busy);
     soon(async {
         while a.ping(b.local_addr()).await.is_err() {

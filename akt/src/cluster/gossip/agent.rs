@@ -1,4 +1,4 @@
-//! One running chitchat: what this node says of itself goes in, what all nodes say comes out.
+//! A chitchat instance that publishes this node's state and collects the state of the others.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -19,18 +19,20 @@ use crate::remote::NodeId;
 
 /// Key of the node's [`Phase`].
 const KEY_PHASE: &str = "phase";
-/// Key of the node's incarnation: chitchat's generation may grow faster when gossip had to be restarted.
+/// Key of the node's incarnation: chitchat's generation may grow faster when gossip had to be
+/// restarted.
 const KEY_INCARNATION: &str = "incarnation";
 
-/// chitchat's threshold of suspicion, in mean gaps. It only decides whom chitchat talks to more often.
+/// chitchat's suspicion threshold, in mean heartbeat intervals. It affects only the choice of
+/// gossip partners.
 const PHI: f64 = 8.0;
-/// Gaps that chitchat remembers.
+/// The number of heartbeat intervals that chitchat samples.
 const SAMPLES: usize = 8;
-/// First gap that chitchat assumes, in gossip intervals; with [`PHI`] and [`SAMPLES`] it gives a node up after
-/// about eighteen silent intervals.
+/// chitchat's initial heartbeat estimate, in gossip intervals. With [`PHI`] and [`SAMPLES`], it
+/// considers a node dead after about eighteen missed intervals.
 const FIRST_GAP: u32 = 5;
 
-/// What a gossip agent needs to know.
+/// The gossip agent's configuration.
 #[derive(Debug, Clone)]
 pub(in crate::cluster) struct AgentConfig {
     pub(in crate::cluster) me: NodeId,
@@ -63,7 +65,7 @@ impl Agent {
         agent
     }
 
-    /// Says of this node that it is in `phase`, from now on.
+    /// Publishes this node's phase.
     pub(in crate::cluster) async fn set_phase(&mut self, phase: Phase) {
         self.phase = phase;
         if let Some(handle) = &self.handle {
@@ -78,12 +80,12 @@ impl Agent {
     /// Starts a round with `addr` now instead of waiting for the next one.
     pub(in crate::cluster) fn gossip_with(&self, addr: SocketAddr) {
         if let Some(handle) = &self.handle {
-            // An error means that the loop has ended, which `observe` notices and mends.
+            // An error means that the loop has stopped; `observe` restarts it.
             let _ = handle.gossip(addr);
         }
     }
 
-    /// What gossip shows of the other nodes now. Restarts gossip if it ended by itself.
+    /// Returns the gossiped state of the other nodes. Restarts gossip if it stopped unexpectedly.
     pub(in crate::cluster) async fn observe(&mut self) -> Vec<Observation> {
         self.revive().await;
         let Some(handle) = &self.handle else {
@@ -107,7 +109,7 @@ impl Agent {
 
     async fn spawn(&mut self) {
         let config = &self.config;
-        // Strictly growing, as chitchat asks: peers ignore heartbeats that count from one again otherwise.
+        // The generation must strictly increase, or peers ignore the restarted heartbeat counter.
         self.generation = time::unix_millis().max(self.generation + 1);
         let chitchat = ChitchatConfig {
             chitchat_id: ChitchatId::new(Arc::clone(&config.name), self.generation, config.me.addr),
@@ -138,7 +140,7 @@ impl Agent {
             .observed(&chitchat.chitchat_id, &BTreeMap::new());
         match spawn_chitchat(chitchat, said, &self.wire).await {
             Ok(handle) => self.handle = Some(handle),
-            Err(error) => warn!(error = %error, "gossip did not start"),
+            Err(error) => warn!(error = %error, "failed to start gossip"),
         }
     }
 
@@ -151,7 +153,7 @@ impl Agent {
 
     async fn revive(&mut self) {
         if self.has_ended() {
-            warn!(node.addr = %self.config.me.addr, "gossip had ended and is started again");
+            warn!(node.addr = %self.config.me.addr, "gossip stopped unexpectedly; restarting");
             self.stop();
             self.spawn().await;
         }
@@ -164,8 +166,8 @@ impl Drop for Agent {
     }
 }
 
-/// Writes one thing that this node says of itself, unless it is too long: a value over 64 KiB would corrupt the
-/// message, and one that fits in no message would block everything after it.
+/// Sets a key in this node's state unless the value is too long. A value over 64 KiB would corrupt
+/// the message, and one that fits in no message would block all later updates.
 fn put(state: &mut NodeState, key: &str, value: &str) {
     if value.len() <= limits::GOSSIP_VALUE_BYTES_MAX {
         state.set(key, value);
@@ -181,7 +183,7 @@ fn observations(chitchat: &Chitchat, me: SocketAddr) -> Vec<Observation> {
             continue;
         }
         let Some(observation) = observation(id, state) else {
-            debug!(node.addr = %id.gossip_advertise_addr, "node has not introduced itself yet");
+            debug!(node.addr = %id.gossip_advertise_addr, "node has not published its state yet");
             continue;
         };
         let known = newest

@@ -1,4 +1,4 @@
-//! Gossip of random and changed bytes against a running chitchat.
+//! Fuzzes a running chitchat with random and mutated messages.
 
 use bytes::Bytes;
 use chitchat::{ChitchatId, Deserializable};
@@ -51,7 +51,7 @@ fn random_operations(rng: &mut Rng, known: &[ChitchatId]) -> Vec<u8> {
     operations.0
 }
 
-/// A message with the right magic: built by the format, of noise, or a true one with some bytes changed.
+/// Generates a well-formed, random or mutated message with a valid magic number.
 fn hostile(rng: &mut Rng, known: &[ChitchatId], truth: &[Bytes]) -> Vec<u8> {
     let kind = u8::try_from(below(rng, 5)).unwrap();
     match below(rng, 4) {

@@ -1,7 +1,8 @@
-//! What a message of gossip may cost, and do, checked before chitchat reads it.
+//! Validation and resource limits for incoming gossip.
 //!
-//! chitchat trusts its peers: it unpacks whatever they compressed, keeps every node that they make up, and panics on
-//! deltas that it would not write itself. So this file reads a message first, by chitchat's format:
+//! chitchat trusts its peers: it decompresses any payload, stores every node they report, and
+//! panics on invalid deltas. This module therefore parses each message first, using chitchat's
+//! format:
 //!
 //! ```text
 //! message = magic u16, version 0, type ∙ Syn: digest, cluster id ∙ SynAck: digest, delta ∙ Ack: delta ∙ BadCluster: –
@@ -11,9 +12,10 @@
 //! operation = 0, node, last_gc u64, from u64 ∙ 1, key, value, version u64, status u8 ∙ 2, max_version u64
 //! ```
 //!
-//! It refuses what is malformed, what would unpack to too much (told by the headers, before anything is unpacked),
-//! and what makes chitchat panic. Nodes beyond what a digest may hold are cut out of it, and a whole delta when all
-//! nodes together say too much; the rest of the message counts, so that a cluster at its limit goes on as it is.
+//! A message is rejected if it is malformed, would make chitchat panic, or is too large according
+//! to its block headers, which are checked before decompression. Nodes over the digest limit are
+//! removed, and the delta is dropped if the total state would exceed its limit. The rest of the
+//! message is accepted, so a cluster at its limit keeps working.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, HashSet};
@@ -36,7 +38,7 @@ const BAD_CLUSTER: u8 = 3;
 const BLOCK_END: u8 = 0;
 const BLOCK_ZSTD: u8 = 1;
 const BLOCK_PLAIN: u8 = 2;
-/// What one block unpacks to at most: the buffer that chitchat gives its decoder.
+/// The maximum decompressed block size, which is the size of chitchat's decoder buffer.
 const BLOCK_BYTES: usize = u16::MAX as usize;
 
 const OP_NODE: u8 = 0;
@@ -44,57 +46,57 @@ const OP_KEY_VALUE: u8 = 1;
 const OP_MAX_VERSION: u8 = 2;
 const STATUS_LAST: u8 = 2;
 
-/// Heartbeat and two versions, behind each node of a digest.
+/// The size of the heartbeat and two versions that follow each node in a digest.
 const DIGEST_VERSIONS_BYTES: usize = 24;
 
-/// Versions count changes; one that is larger was made up, and would leave no room for counting on.
+/// The largest plausible version. A larger one could overflow when incremented.
 const VERSION_MAX: u64 = u64::MAX / 2;
 
-/// Why a message of gossip is not read.
+/// The reason a gossip message was rejected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
 pub(super) enum Refused {
-    /// It is not what chitchat writes.
-    #[error("it is no gossip of this version")]
+    /// The message is not in chitchat's format.
+    #[error("malformed gossip or unsupported version")]
     Malformed,
-    /// It would unpack to this much, by what its headers say.
-    #[error("it would unpack to {0} bytes")]
+    /// The decompressed size declared by the headers exceeds the limit.
+    #[error("decompressed gossip too large ({0} bytes)")]
     TooLarge(usize),
-    /// Its versions run backwards or beyond all bounds.
-    #[error("its versions are made up")]
+    /// Versions decrease or exceed the maximum.
+    #[error("invalid version numbers in gossip")]
     Versions,
-    /// It says something of this node, which only this node does.
-    #[error("it speaks for this node")]
+    /// The message updates this node's state, which only this node may do.
+    #[error("gossip would overwrite this node's own state")]
     Impostor,
 }
 
-/// Decides which messages of peers chitchat gets to read.
+/// Filters incoming messages before chitchat reads them.
 #[derive(Debug, Default)]
 pub(super) struct Guard {
     known: Mutex<Known>,
 }
 
-/// What chitchat knows by now, or will when it has read what was let through.
+/// chitchat's state, including admitted messages that it has not processed yet.
 #[derive(Debug, Default)]
 struct Known {
     me: Option<ChitchatId>,
     nodes: HashSet<ChitchatId>,
     digest_bytes: usize,
     state_bytes: usize,
-    /// Nodes of the message that was let through last: chitchat may not have read it yet.
+    /// The nodes in the last admitted message, which chitchat may not have processed yet.
     latest: Vec<ChitchatId>,
 }
 
 /// A node of a digest, and its bytes there.
 type Entry<'a> = (ChitchatId, &'a [u8]);
 
-/// What a delta does.
+/// A summary of a delta.
 struct Delta {
     nodes: Vec<ChitchatId>,
     unpacked: usize,
 }
 
 impl Guard {
-    /// Takes note of what chitchat knows.
+    /// Records chitchat's current state.
     pub(super) fn observed(&self, me: &ChitchatId, states: &BTreeMap<ChitchatId, NodeState>) {
         let mut known = self.known.lock();
         let latest = std::mem::take(&mut known.latest);
@@ -111,7 +113,7 @@ impl Guard {
         known.latest = latest;
     }
 
-    /// The message as chitchat may read it: without what there is no room for.
+    /// Validates a message and removes the parts that exceed the limits.
     pub(super) fn admit<'a>(&self, message: &'a [u8]) -> Result<Cow<'a, [u8]>, Refused> {
         let mut rest = message.strip_prefix(&PREFIX).ok_or(Refused::Malformed)?;
         let kind = take_u8(&mut rest)?;
@@ -140,7 +142,7 @@ impl Guard {
     }
 }
 
-/// The message with this digest and this tail; they are parts of it, or less.
+/// Rebuilds the message from the retained digest and tail.
 fn reduced<'a>(
     message: &'a [u8],
     kind: u8,
@@ -163,7 +165,7 @@ fn reduced<'a>(
 }
 
 impl Known {
-    /// Whether the node is known, now that there may be room for it.
+    /// Adds the node if there is capacity. Returns `true` if it is now known.
     fn learn(&mut self, node: &ChitchatId) -> bool {
         if self.nodes.contains(node) {
             return true;
@@ -178,7 +180,7 @@ impl Known {
         true
     }
 
-    /// Whether what a delta says can be kept as well.
+    /// Returns `true` if the delta fits within the limits.
     fn has_room(&mut self, delta: &Delta) -> Result<bool, Refused> {
         if delta
             .nodes
@@ -187,7 +189,8 @@ impl Known {
         {
             return Err(Refused::Impostor);
         }
-        // Most of it replaces what was there; the next observation sets the sum right.
+        // This overestimates, since most values replace older ones. The next observation corrects
+        // it.
         let bytes = self.state_bytes.saturating_add(delta.unpacked);
         let room = bytes <= limits::GOSSIP_STATE_BYTES;
         if room {
@@ -220,7 +223,7 @@ fn read_digest<'a>(rest: &mut &'a [u8]) -> Result<Vec<Entry<'a>>, Refused> {
     Ok(nodes)
 }
 
-/// Reads a delta, but only when the headers of its blocks promise that it is small enough.
+/// Parses a delta if its block headers declare an acceptable size.
 fn read_delta(rest: &mut &[u8]) -> Result<Delta, Refused> {
     let blocks = read_blocks(rest)?;
     let claimed = blocks.iter().map(claimed_len).sum();
@@ -252,8 +255,8 @@ fn read_blocks<'a>(rest: &mut &'a [u8]) -> Result<Vec<Block<'a>>, Refused> {
     }
 }
 
-/// What a block unpacks to at most. A single frame that says its size is held to it by zstd; anything else may fill
-/// the decoder's buffer.
+/// Returns an upper bound on a block's decompressed size. zstd enforces the declared size of a
+/// single frame; anything else may fill the decoder's buffer.
 fn claimed_len(&(bytes, compressed): &Block<'_>) -> usize {
     if !compressed {
         return bytes.len();
@@ -289,7 +292,7 @@ fn unpack(blocks: &[Block<'_>]) -> Result<Vec<u8>, Refused> {
     Ok(unpacked)
 }
 
-/// The nodes that a delta speaks of. Refuses versions that chitchat would panic on when it applies them.
+/// Returns the nodes that a delta updates. Rejects versions that would make chitchat panic.
 fn read_operations(mut rest: &[u8]) -> Result<Vec<ChitchatId>, Refused> {
     let mut nodes = Vec::new();
     let mut max_version = 0;

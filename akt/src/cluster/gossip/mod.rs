@@ -1,7 +1,7 @@
-//! Gossip: chitchat carried by akt's own connections, so that nothing leaves a node unencrypted.
+//! Gossip, using chitchat over akt's connections so that all traffic is encrypted.
 //!
-//! chitchat only spreads what nodes say of themselves (phase, incarnation, heartbeat). Who is a member is
-//! concluded by `cluster::proto`, who is suspected as well: chitchat's own detector merely picks its partners.
+//! chitchat only spreads each node's phase, incarnation and heartbeat. `cluster::proto` decides
+//! membership and suspicion. chitchat's own failure detector only selects gossip partners.
 
 mod agent;
 mod guard;

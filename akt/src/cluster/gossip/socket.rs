@@ -1,8 +1,8 @@
-//! chitchat's socket over a [`Carrier`], and the two notices of akt's own that share it.
+//! A chitchat socket over a [`Carrier`], shared with akt's membership notices.
 //!
-//! An error from a socket ends chitchat's loop for good, so none is ever returned: what cannot be sent or read
-//! is dropped, as a datagram would be, and the next round makes up for it. Nothing here dials or waits: chitchat
-//! calls `send` from within its only loop.
+//! A socket error stops chitchat's loop permanently, so none is returned. Messages that cannot be
+//! sent or decoded are dropped, and the next round compensates. Sending never waits, even for a
+//! connection, because chitchat calls `send` from its only loop.
 
 use std::future::Future;
 use std::net::SocketAddr;
@@ -29,7 +29,7 @@ const TAG_LEAVING_SEEN: u8 = 3;
 /// First byte of a [`Notice::Up`].
 const TAG_UP: u8 = 4;
 
-/// What takes small messages to other nodes, unreliably and without waiting.
+/// An unreliable, non-blocking transport for small messages.
 pub(in crate::cluster) trait Carrier: Send + Sync + 'static {
     /// Queues `bytes` for `to`; drops them when the queue is full or there is no connection yet.
     fn send(&self, to: SocketAddr, bytes: Bytes);
@@ -38,32 +38,32 @@ pub(in crate::cluster) trait Carrier: Send + Sync + 'static {
     fn expect_restart(&self, _addr: SocketAddr) {}
 }
 
-/// The two ends of gossip's traffic.
+/// The inbound and outbound gossip channels.
 #[derive(Clone)]
 pub(in crate::cluster) struct Wire {
     /// Outbound.
     pub(in crate::cluster) carrier: Arc<dyn Carrier>,
     /// Inbound: the sender's advertised address and what it sent.
     inbound: flume::Receiver<(SocketAddr, Bytes)>,
-    /// Where notices go that are not chitchat's.
+    /// The destination for membership notices.
     notices: mpsc::Sender<Notice>,
-    /// What chitchat gets to read.
+    /// The filter for incoming gossip.
     pub(super) guard: Arc<Guard>,
 }
 
-/// What nodes tell each other directly, since gossip's rounds are too slow for it.
+/// A notice sent directly, because gossip rounds would be too slow.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(in crate::cluster) enum Notice {
     /// The node has become a member.
     Up(NodeId),
-    /// The node goes away on purpose.
+    /// The node is leaving gracefully.
     Leaving(NodeId),
-    /// `by` has taken the leaver of this incarnation out of its view.
+    /// `by` has removed the leaving incarnation from its view.
     LeavingSeen { by: SocketAddr, incarnation: u64 },
 }
 
 impl Wire {
-    /// The ends of one node.
+    /// Creates the channels for one node.
     pub(in crate::cluster) fn new(
         carrier: Arc<dyn Carrier>,
         inbound: flume::Receiver<(SocketAddr, Bytes)>,
@@ -77,29 +77,29 @@ impl Wire {
         }
     }
 
-    /// Tells `to` that the node of `incarnation` here is a member now.
+    /// Notifies `to` that this node has joined.
     pub(in crate::cluster) fn say_up(&self, to: SocketAddr, incarnation: u64) {
         self.carrier.send(to, notice(TAG_UP, incarnation));
     }
 
-    /// Tells `to` that the node of `incarnation` here is leaving.
+    /// Notifies `to` that this node is leaving.
     pub(in crate::cluster) fn say_leaving(&self, to: SocketAddr, incarnation: u64) {
         self.carrier.send(to, notice(TAG_LEAVING, incarnation));
     }
 
-    /// Tells the leaver at `to` that its goodbye was heard.
+    /// Acknowledges the leave notice from `to`.
     pub(in crate::cluster) fn say_leaving_seen(&self, to: SocketAddr, incarnation: u64) {
         self.carrier.send(to, notice(TAG_LEAVING_SEEN, incarnation));
     }
 
-    /// The message of chitchat in `bytes`; a notice goes its own way, what cannot be read is dropped.
+    /// Decodes a chitchat message. Passes notices to the driver and drops invalid input.
     pub(super) fn read(&self, from: SocketAddr, bytes: &[u8]) -> Option<ChitchatMessage> {
         let (tag, body) = bytes.split_first()?;
         if *tag == TAG_GOSSIP {
             return self
                 .read_gossip(body)
                 .inspect_err(
-                    |error| debug!(node.addr = %from, error = %error, "unreadable gossip dropped"),
+                    |error| debug!(node.addr = %from, error = %error, "dropped invalid gossip"),
                 )
                 .ok();
         }
@@ -125,7 +125,8 @@ impl Wire {
     }
 
     fn pass_on(&self, notice: Notice) {
-        // A full queue drops it: goodbyes are repeated until they are answered, the rest gossip tells as well.
+        // Dropping is safe: leave notices are resent until acknowledged, and gossip covers the
+        // rest.
         let _ = self.notices.try_send(notice);
     }
 }
@@ -143,7 +144,8 @@ fn notice(tag: u8, incarnation: u64) -> Bytes {
     bytes.into()
 }
 
-// The signatures below are the ones that chitchat's traits expand to; their attribute is not needed for two methods.
+// The signatures below are the ones that chitchat's traits expand to; their attribute is not needed
+// for two methods.
 
 impl Transport for Wire {
     fn open<'s, 'f>(&'s self, _listen: SocketAddr) -> BoxFuture<'f, anyhow::Result<Box<dyn Socket>>>
@@ -186,7 +188,7 @@ impl Socket for WireSocket {
         Box::pin(async move {
             loop {
                 let Ok((from, bytes)) = self.wire.inbound.recv_async().await else {
-                    // Remoting has ended: there is nothing to hear any more, which is no error of gossip.
+                    // Remoting has stopped. This is not a gossip error.
                     return std::future::pending().await;
                 };
                 if let Some(message) = self.wire.read(from, &bytes) {

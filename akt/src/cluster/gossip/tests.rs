@@ -1,4 +1,4 @@
-//! Gossip against peers that send anything: what chitchat writes itself passes, what would harm it does not.
+//! Tests that the guard admits valid gossip and rejects harmful messages.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -26,7 +26,7 @@ const HONEST_BLOCK_BYTES: usize = 16_384;
 
 type Inbox = flume::Sender<(SocketAddr, Bytes)>;
 
-/// Carries between nodes and keeps what it carried.
+/// An in-memory network that records its traffic.
 #[derive(Clone, Default)]
 pub(super) struct Net {
     inboxes: Arc<Mutex<Vec<(SocketAddr, Inbox)>>>,
@@ -87,7 +87,7 @@ impl Net {
         pass(Duration::from_millis(1)).await;
     }
 
-    /// Messages that were carried, of one type.
+    /// Returns the recorded messages of one type.
     pub(super) fn carried(&self, kind: u8) -> Vec<Bytes> {
         let mut carried = self.carried.lock().clone();
         carried.retain(|bytes| bytes.first() == Some(&TAG_GOSSIP) && bytes.get(4) == Some(&kind));
@@ -182,7 +182,7 @@ pub(super) fn packed(bytes: &[u8]) -> Vec<u8> {
     block(1, &zstd::bulk::compress(bytes, 0).unwrap())
 }
 
-/// Three nodes that know each other, one of another cluster, and all that they said.
+/// Records the traffic of three connected nodes and one from another cluster.
 pub(super) async fn talk() -> (Net, Vec<Agent>) {
     let net = Net::default();
     let mut agents = vec![
@@ -271,7 +271,7 @@ fn a_bomb_is_refused_by_its_headers() {
 #[test]
 fn frames_that_hide_their_size_count_as_full_blocks() {
     let full = Refused::TooLarge(17 * 65_535);
-    // Two frames in one block: the first one speaks for itself only.
+    // Two frames in one block: the first declares only its own size.
     let mut two = zstd::bulk::compress(b"x", 0).unwrap();
     two.extend(zstd::bulk::compress(&vec![0; 60_000], 0).unwrap());
     // A stream does not know its size when it begins.
@@ -299,7 +299,7 @@ fn what_speaks_for_this_node_is_refused() {
             .value("phase", "leaving", 9, 0)
     };
     assert_eq!(guard.admit(&of(me).ack()), Err(Refused::Impostor));
-    // An earlier run of this node is history, and gossip tells it.
+    // Gossip about an earlier incarnation of this node is valid.
     let earlier = ChitchatId::new("me", 0, addr(1));
     assert!(guard.admit(&of(earlier).ack()).is_ok());
 }

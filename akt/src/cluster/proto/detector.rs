@@ -1,30 +1,31 @@
-//! How long a node may be silent before it is suspected, and before it is taken for dead.
+//! Heartbeat-based failure detection.
 //!
-//! Two floors in time guard against a busy process being buried alive; above them the wait grows with the
-//! pace the node has shown (silence is judged in units of its mean gap, as accrual detectors do), and a
-//! ceiling keeps the promise that a killed process is noticed in bounded time whatever its past pace was.
+//! Minimum timeouts keep a busy process from being suspected or marked down. Above them, the
+//! timeout scales with the node's mean heartbeat interval, as in an accrual detector. An upper
+//! bound ensures that a killed process is always detected in bounded time.
 
 use std::time::Duration;
 
-/// Silence in mean gaps that counts as suspicious: at a steady pace one in several thousand.
+/// The suspicion threshold in mean heartbeat intervals. At a steady rate, one interval in several
+/// thousand is this long.
 const SUSPICIOUS_GAPS: f64 = 8.0;
 
 /// Weight of the newest gap in the running mean: about the last sixteen gaps matter.
 const NEWEST_WEIGHT: f64 = 1.0 / 16.0;
 
-/// How far a slow pace may stretch the time to suspicion, as a multiple of its floor.
+/// The maximum suspicion timeout, as a multiple of the minimum.
 const MAX_STRETCH: u32 = 2;
 
 /// The bounds of failure detection.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Detection {
-    /// A node that was silent for less is never suspected.
+    /// The minimum time without a heartbeat before a node is suspected.
     pub(crate) suspect_after: Duration,
-    /// A node that was silent for less is never taken for dead.
+    /// The minimum time without a heartbeat before a node is marked down.
     pub(crate) down_after: Duration,
-    /// What the first gap is assumed to be.
+    /// The initial estimate of the heartbeat interval.
     pub(crate) gossip_interval: Duration,
-    /// A gap between two ticks of our own beyond which we, not the others, were asleep.
+    /// A longer gap between ticks means that this process was paused.
     pub(crate) pause_limit: Duration,
 }
 
@@ -37,18 +38,18 @@ impl Detection {
     }
 }
 
-/// What the silence of one node amounts to.
+/// The detector's assessment of a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Judgement {
-    /// Heard of lately.
+    /// A heartbeat arrived recently.
     Fine,
-    /// Silent for longer than its pace explains.
+    /// A heartbeat is overdue.
     Suspicious,
-    /// Silent for too long.
+    /// The node is presumed dead.
     Dead,
 }
 
-/// The pace of one node's heartbeats and when the last one was seen.
+/// A node's mean heartbeat interval and the time of its last heartbeat.
 #[derive(Debug, Clone)]
 pub(super) struct Silence {
     last: Duration,
@@ -56,7 +57,7 @@ pub(super) struct Silence {
 }
 
 impl Silence {
-    /// Begins to listen at `now`.
+    /// Starts monitoring at `now`.
     pub(super) fn new(now: Duration, detection: &Detection) -> Self {
         Self {
             last: now,
@@ -64,7 +65,7 @@ impl Silence {
         }
     }
 
-    /// The judgement at `now`.
+    /// Assesses the node at `now`.
     pub(super) fn judge(&self, now: Duration, detection: &Detection) -> Judgement {
         let silent = now.saturating_sub(self.last);
         let pace =
@@ -89,12 +90,12 @@ impl Silence {
         self.last = now;
     }
 
-    /// A heartbeat was seen after a silence that says nothing about the pace (the node was dead to us).
+    /// Resets the estimate after a heartbeat from a node that was marked down.
     pub(super) fn restart(&mut self, now: Duration, detection: &Detection) {
         *self = Self::new(now, detection);
     }
 
-    /// We slept for `pause` and could hear nobody.
+    /// Excludes a pause of this process from the time since the last heartbeat.
     pub(super) fn forgive(&mut self, pause: Duration, now: Duration) {
         self.last = self.last.saturating_add(pause).min(now);
     }

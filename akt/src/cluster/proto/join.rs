@@ -1,9 +1,9 @@
-//! When a joining node may call itself a member.
+//! Decides when a joining node becomes a member.
 //!
-//! A node that began to own grains before it knows the other members would activate what lives elsewhere.
-//! So it waits for a member to answer and until its own view has settled. Only the node that stands first
-//! in the list of seeds (or has no seeds at all) may begin a cluster alone: that is what keeps two halves of
-//! one deployment from founding two clusters.
+//! A node that owned grains before discovering the other members would create duplicate
+//! activations. It therefore waits for a member to respond and for its view to settle. Only the
+//! first seed, or a node without seeds, may start a cluster alone, which prevents a split brain at
+//! startup.
 
 use std::time::Duration;
 
@@ -12,13 +12,13 @@ use super::view::View;
 /// The rules and the progress of one join.
 #[derive(Debug)]
 pub(crate) struct Join {
-    /// May begin alone: no seeds, or first among them.
+    /// Whether this node may start a cluster: it is the first seed or has no seeds.
     pub(crate) founder: bool,
     /// No other node could answer, so there is nothing to wait for.
     pub(crate) alone: bool,
     /// How long a founder listens for an already running cluster.
     pub(crate) founding_wait: Duration,
-    /// How long a node known by name may stay silent before the view counts as settled without it.
+    /// How long to wait for a discovered node's heartbeat before the view is considered settled.
     pub(crate) settle: Duration,
     /// When to give up.
     pub(crate) deadline: Duration,
@@ -32,7 +32,7 @@ pub(crate) enum Verdict {
     Wait,
     /// Announce this node as a member.
     Ready,
-    /// Nobody answered in time.
+    /// No member responded before the deadline.
     GiveUp,
 }
 

@@ -1,7 +1,7 @@
-//! The part of membership that decides, without I/O: what a node concludes from what gossip shows it.
+//! Sans-I/O state machines that derive membership from gossip.
 //!
-//! Nothing here awaits, reads a clock or draws a random number: time comes in as a [`Duration`] since the
-//! driver began, so that the same inputs always give the same view and tests need no network.
+//! This module does not await, read a clock or use randomness. Time is passed in as a [`Duration`]
+//! since the driver started, so the view is deterministic and tests need no network.
 //!
 //! [`Duration`]: std::time::Duration
 

@@ -1,4 +1,4 @@
-//! A view is fed by hand, with its own clock.
+//! Tests the view with scripted input and a simulated clock.
 
 use std::net::SocketAddr;
 use std::sync::Arc;

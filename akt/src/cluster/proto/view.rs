@@ -1,7 +1,7 @@
-//! One node's view of the members: what gossip shows goes in, standings and events come out.
+//! One node's membership view, which turns gossip observations into statuses and events.
 //!
 //! ```text
-//!            heartbeat moves, phase Up              silent                silent on
+//!            heartbeat moves, phase Up              silent                timeout
 //!   Seen ───────────────────────────────▶ Up ───────────────▶ Suspected ───────────▶ Down
 //!                                         ▲ │ ◀───────────────  │                     │
 //!                                         │ │    heartbeat      │ phase Leaving       │
@@ -9,9 +9,9 @@
 //!                                         └───────────── heartbeat moves ─────────────┘
 //! ```
 //!
-//! A node counts only after its heartbeat has *moved* under our eyes: gossip hands on the state of nodes that
-//! died minutes ago, and a joiner must not take them for members. `Left` is final for an incarnation. A newer
-//! incarnation at an address buries the older one at once.
+//! A node counts only after its heartbeat has been seen to *advance*, because gossip also carries
+//! the state of nodes that died minutes ago. `Left` is final for an incarnation. A newer
+//! incarnation immediately marks the older one at its address down.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -22,19 +22,19 @@ use crate::cluster::member::{Member, MemberStatus};
 use crate::cluster::proto::detector::{Detection, Judgement, Silence};
 use crate::remote::NodeId;
 
-/// What a node says of itself.
+/// The phase that a node publishes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Phase {
     /// Listening, owns nothing yet.
     Joining,
     /// A member.
     Up,
-    /// Going away on purpose.
+    /// Leaving gracefully.
     Leaving,
 }
 
 impl Phase {
-    /// The word gossip carries.
+    /// Returns the string used in gossip.
     pub(crate) fn as_str(self) -> &'static str {
         match self {
             Self::Joining => "joining",
@@ -43,7 +43,7 @@ impl Phase {
         }
     }
 
-    /// The phase a word of gossip means.
+    /// Parses the string used in gossip.
     pub(crate) fn parse(word: &str) -> Option<Self> {
         match word {
             "joining" => Some(Self::Joining),
@@ -54,16 +54,16 @@ impl Phase {
     }
 }
 
-/// A number that grows as long as a node lives: the generation of its gossip, then its beats.
+/// The gossip generation and heartbeat counter. Increases while the node is running.
 pub(crate) type Heartbeat = (u64, u64);
 
-/// What gossip shows of one node at one moment.
+/// A snapshot of one node's gossiped state.
 #[derive(Debug, Clone)]
 pub(crate) struct Observation {
     pub(crate) node: NodeId,
     pub(crate) name: Arc<str>,
     pub(crate) phase: Phase,
-    /// Grows as long as the node lives.
+    /// Increases while the node is running.
     pub(crate) heartbeat: Heartbeat,
 }
 
@@ -82,7 +82,7 @@ struct Peer {
     phase: Phase,
     standing: Standing,
     heartbeat: Heartbeat,
-    /// The heartbeat moved since the node was first seen, or since it was taken for dead.
+    /// Whether the heartbeat has advanced since the node was discovered or marked down.
     moved: bool,
     first_seen: Duration,
     silence: Silence,
@@ -102,7 +102,7 @@ pub(crate) struct View {
 }
 
 impl View {
-    /// A view that knows nobody, not even its own node as a member.
+    /// Creates an empty view, in which this node is not yet a member.
     pub(crate) fn new(me: NodeId, name: Arc<str>, detection: Detection) -> Self {
         Self {
             me,
@@ -123,7 +123,7 @@ impl View {
         self.peers.values().any(Peer::is_live)
     }
 
-    /// Whether every node that says it is up has either proved it or had `settle` to do so.
+    /// Returns `true` if every node in phase `Up` has sent a heartbeat or had `settle` to do so.
     pub(crate) fn is_settled(&self, now: Duration, settle: Duration) -> bool {
         self.peers.values().all(|peer| {
             peer.standing != Standing::Seen
@@ -157,7 +157,7 @@ impl View {
 
     // Inputs.
 
-    /// Takes in everything that gossip shows at `now`. Nodes that are missing were forgotten by gossip.
+    /// Applies a full gossip snapshot. Missing nodes have been evicted by gossip.
     pub(crate) fn handle_observations(&mut self, now: Duration, observations: &[Observation]) {
         for observation in observations {
             if observation.node.addr != self.me.addr {
@@ -172,7 +172,7 @@ impl View {
             .retain(|node, peer| peer.is_live() || shown.contains(node));
     }
 
-    /// A node that gossip has introduced already said itself that it is up now.
+    /// Handles an up notice from a node already discovered through gossip.
     pub(crate) fn handle_up(&mut self, now: Duration, node: NodeId) {
         let outdated = self.is_outdated(node);
         if let Some(peer) = self.peers.get_mut(&node)
@@ -186,7 +186,7 @@ impl View {
         }
     }
 
-    /// A node said goodbye.
+    /// Handles a leave notice.
     pub(crate) fn handle_leaving(&mut self, node: NodeId) {
         if let Some(peer) = self.peers.get_mut(&node) {
             let was_live = peer.is_live();
@@ -199,8 +199,8 @@ impl View {
         }
     }
 
-    /// Judges the silence of every member at `now`. To be called at a steady pace: a long gap between two
-    /// calls means that this process slept, and is not held against the others.
+    /// Runs failure detection. Call it at regular intervals: a long gap is treated as a local pause
+    /// and does not count toward the members' timeouts.
     pub(crate) fn handle_tick(&mut self, now: Duration) {
         let gap = now.saturating_sub(self.last_tick);
         self.last_tick = now;
@@ -239,7 +239,7 @@ impl View {
         }
     }
 
-    /// This node is no member any more.
+    /// Removes this node from the members.
     pub(crate) fn announce_left(&mut self) {
         if self.phase != Phase::Leaving {
             let member = self.myself();
@@ -306,7 +306,7 @@ impl View {
             .any(|(other, peer)| *other != node && peer.is_live())
     }
 
-    /// A node that says it is up has moved its heartbeat.
+    /// Marks a node in phase `Up` as a member after its heartbeat advances.
     fn raise(&mut self, now: Duration, node: NodeId) {
         let Some(peer) = self.peers.get_mut(&node) else {
             return;

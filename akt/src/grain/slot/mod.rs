@@ -23,12 +23,12 @@ use parking_lot::Mutex;
 
 use crate::base::limits::{GRAIN_HANDOFF_WAITING, GRAIN_WAITING};
 
-/// Messages that are handed to a new activation at once: enough for two turns, so that it seldom asks for more.
+/// The batch size for feeding a new activation. Two turns' worth keeps refills infrequent.
 pub(super) const PORTION: usize = 64;
 
-/// Something that takes messages until it ends.
+/// Accepts messages until it stops.
 pub(super) trait Activation<M>: Clone {
-    /// Why it may refuse a message although it lives.
+    /// The reason a running activation rejects a message.
     type Fault;
 
     /// Returns `true` if this failure to activate means that messages are held, not refused.
@@ -40,24 +40,24 @@ pub(super) trait Activation<M>: Clone {
     /// Returns `true` if the sender can be given backpressure.
     fn is_local(message: &M) -> bool;
 
-    /// Gives it a message, or takes that back.
+    /// Delivers a message, or returns it.
     fn offer(&self, message: M) -> Result<(), Refusal<Self::Fault, M>>;
 
-    /// Gives it a message that was accepted before, so that there need be no room for it. An error gives the message
-    /// back because the activation has ended.
+    /// Delivers a previously accepted message regardless of capacity. Returns it if the activation
+    /// has stopped.
     fn hand_over(&self, message: M) -> Result<(), M>;
 }
 
-/// A message that was given back.
+/// A rejected message.
 #[derive(Debug)]
 pub(super) enum Refusal<F, M> {
-    /// The activation has ended or is ending: it takes no message any more.
+    /// The activation is stopping or has stopped.
     Ended(M),
-    /// It lives, but does not take this message now.
+    /// The activation is running but cannot accept the message now.
     Fault(F, M),
 }
 
-/// What became of a message.
+/// The outcome of a delivery.
 #[derive(Debug)]
 #[must_use]
 pub(super) enum Taken<F, M> {
@@ -65,17 +65,17 @@ pub(super) enum Taken<F, M> {
     Delivered,
     /// It is the first message of a held slot, which the caller must resolve.
     Held,
-    /// It waits for the next activation.
+    /// The message is queued for the next activation.
     Waiting,
     /// The slot was taken out of the directory: look the grain up again.
     Removed(M),
-    /// Nobody has it.
+    /// The message was rejected.
     Refused(F, M),
-    /// Too many messages wait already.
+    /// The backlog is full.
     Full(M),
 }
 
-/// The place of one grain.
+/// The directory entry for one grain.
 #[derive(Debug)]
 pub(super) struct Slot<A, M> {
     state: Mutex<State<A, M>>,
@@ -89,21 +89,21 @@ enum State<A, M> {
     Empty,
     Held(Box<Backlog<M>>),
     Active(A),
-    /// It is active, and has a portion of what waits.
+    /// The activation is processing the backlog in batches.
     Fed(A, Box<Backlog<M>>),
-    /// The activation ends, if it was known here.
+    /// The activation, if known, is stopping.
     Ending(Option<A>, Box<Backlog<M>>),
     Removed,
 }
 
-/// Messages for an activation, the oldest first: what was given back, what is left, what came since.
+/// Queued messages, delivered in the order `given_back`, `left`, `since`.
 #[derive(Debug)]
 struct Backlog<M> {
-    /// What the ending activation had accepted and did not handle.
+    /// Messages that the stopping activation accepted but did not handle.
     given_back: VecDeque<M>,
-    /// What was accepted before this activation began.
+    /// Messages accepted before this activation started.
     left: VecDeque<M>,
-    /// What came since it began, or since it began to end.
+    /// Messages received since the activation started or began stopping.
     since: VecDeque<M>,
     /// The messages were held for a handoff, so its larger limit applies.
     was_held: bool,
@@ -148,7 +148,8 @@ impl<M> Backlog<M> {
         }
     }
 
-    /// Everything in order. A message is moved here once when it came, and once for each activation that got it.
+    /// Merges the queues in order. A message is moved once after arrival and once per activation
+    /// that received it.
     fn into_left(mut self) -> VecDeque<M> {
         if self.left.is_empty() {
             self.left = self.given_back;
@@ -161,14 +162,14 @@ impl<M> Backlog<M> {
         self.left
     }
 
-    /// Hands the next portion to a new activation; whether nothing is left then.
+    /// Delivers the next batch. Returns `true` if the backlog is now empty.
     fn feed<A: Activation<M>>(&mut self, activation: &A) -> bool {
         for _ in 0..PORTION {
             let Some(message) = self.left.pop_front().or_else(|| self.since.pop_front()) else {
                 return true;
             };
             if let Err(message) = activation.hand_over(message) {
-                // It has ended, and is about to say so.
+                // The activation has stopped and will report that shortly.
                 self.left.push_front(message);
                 return false;
             }
@@ -181,18 +182,18 @@ impl<M> Backlog<M> {
 #[derive(Debug)]
 #[must_use]
 pub(super) enum Aftermath<F, M> {
-    /// Nothing waited; the slot is removed.
+    /// The backlog was empty, and the slot is removed.
     Removed,
-    /// Messages waited, and a new activation has the first of them.
+    /// A new activation has received the first batch of the backlog.
     Activated,
     /// Messages wait, and the slot is held.
     Held,
-    /// Messages waited but no activation could be made, and why; the slot is removed.
+    /// Reactivation failed, and the slot is removed. Contains the error and the backlog.
     Stranded(F, VecDeque<M>),
 }
 
 impl<M, A: Activation<M>> Slot<A, M> {
-    /// An empty place.
+    /// Creates an empty slot.
     pub(super) fn new() -> Self {
         Self {
             state: Mutex::new(State::Empty),
@@ -203,7 +204,7 @@ impl<M, A: Activation<M>> Slot<A, M> {
 
     /// Notes that the grain is in use.
     pub(super) fn touch(&self) {
-        // Reading first keeps the line shared among the processors that only use the grain.
+        // Load first to avoid invalidating the cache line on other cores.
         if !self.touched.load(Ordering::Relaxed) {
             self.touched.store(true, Ordering::Relaxed);
         }
@@ -257,7 +258,7 @@ impl<M, A: Activation<M>> Slot<A, M> {
         }
     }
 
-    /// Counts one sweep; says for how many the grain has been left alone.
+    /// Records a sweep and returns the number of sweeps since the grain was last used.
     pub(super) fn sweep(&self) -> u32 {
         let quiet = if self.touched.swap(false, Ordering::Relaxed) {
             0
@@ -268,9 +269,10 @@ impl<M, A: Activation<M>> Slot<A, M> {
         quiet
     }
 
-    /// Hands a message to the grain, activating it by `activate` if need be. At most `room` messages wait.
+    /// Delivers a message, calling `activate` if necessary. At most `room` messages are queued.
     ///
-    /// When `activate` fails, the slot is removed: take it out of the directory.
+    /// If `activate` fails with a fault that holds messages, the message is queued. After any other
+    /// failure, the slot is marked removed and the caller must delete it from the directory.
     pub(super) fn deliver(
         &self,
         message: M,
@@ -317,7 +319,7 @@ impl<M, A: Activation<M>> Slot<A, M> {
                 Ok(()) => Taken::Delivered,
                 Err(Refusal::Fault(fault, message)) => Taken::Refused(fault, message),
                 Err(Refusal::Ended(message)) => {
-                    // It ended by itself, and is about to say so.
+                    // The activation stopped on its own and will report that shortly.
                     Self::backlog(&mut state).since.push_back(message);
                     Taken::Waiting
                 }
@@ -325,8 +327,8 @@ impl<M, A: Activation<M>> Slot<A, M> {
         }
     }
 
-    /// Begins to end the activation: from now on messages wait. The caller must make it end.
-    /// `None` when there is none, or when it is ending already.
+    /// Starts queuing messages and returns the activation, which the caller must stop. Returns
+    /// `None` if there is none or it is already stopping.
     #[must_use]
     pub(super) fn close(&self) -> Option<A> {
         let mut state = self.state.lock();
@@ -338,7 +340,8 @@ impl<M, A: Activation<M>> Slot<A, M> {
         Some(activation)
     }
 
-    /// As [`Slot::close`], and gives the activation that is ending already as well: to be ended in a harder way.
+    /// Like [`Slot::close`], but also returns an activation that is already stopping, so that the
+    /// caller can force it to stop.
     #[must_use]
     pub(super) fn end(&self) -> Option<A> {
         self.close().or_else(|| match &*self.state.lock() {
@@ -356,15 +359,15 @@ impl<M, A: Activation<M>> Slot<A, M> {
         }
     }
 
-    /// Keeps a message for the next activation that the ending one had accepted and did not handle.
+    /// Saves a message that the stopping activation did not handle for the next activation.
     pub(super) fn inherit(&self, message: M) {
         Self::backlog(&mut self.state.lock())
             .given_back
             .push_back(message);
     }
 
-    /// The activation failed: gives what waited for it, as if it had been in its mailbox. What comes from now on waits
-    /// for the next one.
+    /// Takes the backlog of a failed activation, to be treated like its mailbox. Later messages are
+    /// queued for the next activation.
     pub(super) fn abandon(&self) -> VecDeque<M> {
         let mut state = self.state.lock();
         let State::Fed(_, backlog) = &mut *state else {
@@ -376,8 +379,8 @@ impl<M, A: Activation<M>> Slot<A, M> {
         backlog.into_left()
     }
 
-    /// The activation has handled its portion: hands it the next one. `mark` makes it say so again, unless that was all.
-    /// Gives whether there is room now where there was none, if `room` messages may wait.
+    /// Delivers the next batch. If messages remain, `mark` arranges another call after that batch.
+    /// Returns `true` if the backlog dropped below its capacity, `room`.
     pub(super) fn feed(&self, room: usize, mark: impl FnOnce(&A)) -> bool {
         self.touch();
         let mut state = self.state.lock();
@@ -393,7 +396,7 @@ impl<M, A: Activation<M>> Slot<A, M> {
         was_full && !backlog.is_full(room)
     }
 
-    /// What waits; begins to wait if need be.
+    /// Returns the backlog, creating it if necessary.
     fn backlog(state: &mut State<A, M>) -> &mut Backlog<M> {
         if !matches!(state, State::Ending(..)) {
             *state = match std::mem::replace(state, State::Removed) {
@@ -408,7 +411,7 @@ impl<M, A: Activation<M>> Slot<A, M> {
         match state {
             State::Ending(_, backlog) => backlog,
             _ => {
-                unreachable!("invariant: it was set just now")
+                unreachable!("invariant: the state was set above")
             }
         }
     }
@@ -421,9 +424,10 @@ impl<M, A: Activation<M>> Slot<A, M> {
         }
     }
 
-    /// The old activation is gone: makes a new one for what waited. `mark` makes it call for [`Slot::feed`] when it has
-    /// handled its first portion, unless that was all. `removed` runs under the slot's lock when the slot ends, so that
-    /// nobody finds it in the directory as removed for long.
+    /// Handles the termination of an activation, and starts a new one if there is a backlog.
+    ///
+    /// If more than one batch is queued, `mark` arranges a call to [`Slot::feed`] after the first.
+    /// `removed` runs under the slot's lock, so a removed slot does not linger in the directory.
     pub(super) fn ended(
         &self,
         activate: impl FnOnce() -> Result<A, A::Fault>,

@@ -1,4 +1,4 @@
-//! The slot with activations that only record, and with many threads.
+//! Slot tests with mock activations, including concurrent use.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -66,7 +66,7 @@ fn send(slot: &Slot<Recorder, u32>, message: u32) -> Taken<&'static str, u32> {
     slot.deliver(message, ROOM, || Ok(Recorder::default()))
 }
 
-/// As [`send`], with room for more than is ever sent here.
+/// Like [`send`], with a capacity that the tests never reach.
 fn send_far(slot: &Slot<Recorder, u32>, message: u32) -> Taken<&'static str, u32> {
     slot.deliver(message, usize::MAX, || Ok(Recorder::default()))
 }
@@ -224,10 +224,10 @@ fn nothing_may_go_around_a_slot_where_messages_wait() {
     assert!(slot.is_holding());
 }
 
-/// Ten portions.
+/// Ten batches.
 const MANY: u32 = 640;
 
-/// A slot whose activation began with a portion of `0..MANY`, and that activation.
+/// Returns a slot and its activation, which has the first batch of `0..MANY`.
 fn fed() -> (Slot<Recorder, u32>, Recorder) {
     let slot = Slot::new();
     delivered(&slot, 1000).end();
@@ -266,7 +266,7 @@ fn an_activation_that_ends_while_it_is_fed_leaves_its_portion_before_the_rest() 
     assert_eq!(kind(&send_far(&slot, MANY)), "waiting");
     new.end();
     let taken = new.messages();
-    // It handled one, and gives the rest of its portion back.
+    // The activation handles one message and returns the rest of the batch.
     (1..taken.len()).for_each(|message| slot.inherit(taken[message]));
     assert!(!slot.feed(ROOM, |_| panic!("it has ended")));
     assert_eq!(kind(&send_far(&slot, MANY + 1)), "waiting");

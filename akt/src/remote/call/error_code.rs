@@ -1,4 +1,4 @@
-//! Faults as codes and texts. The codes never change; a code of a later release reads as its text.
+//! Wire encoding of errors. Codes are stable; an unknown code is reported by its message.
 
 use std::sync::Arc;
 
@@ -27,7 +27,7 @@ const GRAIN_NOT_STARTED: u32 = 19;
 const REJECTED: u32 = 20;
 const DEADLOCK: u32 = 21;
 
-/// A fault as a frame. `header` says whom it is for.
+/// Encodes an error as a frame addressed by `header`.
 pub(crate) fn fault_frame(header: Header, fault: &AskFault) -> Vec<u8> {
     let mut header = Header {
         kind: Kind::Fault,
@@ -51,7 +51,7 @@ pub(crate) fn fault_frame(header: Header, fault: &AskFault) -> Vec<u8> {
             ours,
             theirs,
         } => {
-            // What is ours here is theirs there.
+            // Swap the fingerprints to match the receiver's perspective.
             (header.method, header.fingerprint) = (*theirs, *ours);
             with_text(&mut text, method, INCOMPATIBLE)
         }
@@ -83,7 +83,7 @@ fn with_text(text: &mut Arc<str>, why: &Arc<str>, code: u32) -> u32 {
     code
 }
 
-/// The fault in a frame.
+/// Decodes the error in a frame.
 pub(crate) fn fault_of(frame: &Frame) -> AskFault {
     let text = || Arc::<str>::from(frame.text());
     let Header {

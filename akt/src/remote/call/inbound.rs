@@ -1,4 +1,4 @@
-//! What a frame of a peer does. Nothing here may panic or wait, whatever the peer sends.
+//! Handles incoming frames. This code must not panic or block on any input.
 
 use std::collections::HashMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -25,7 +25,7 @@ use crate::remote::proto::protocols::{self, Found};
 use crate::remote::streams::Readers;
 use crate::wire::{AlignedBuffer, MethodId, stable_id};
 
-/// Actors that one stream remembers; a stream that talks to more asks the table of the node again.
+/// The size of the per-stream actor cache. Misses use the node's export table.
 const REMEMBERED_ACTORS: usize = 1024;
 
 /// Handles the frames of one stream.
@@ -34,7 +34,7 @@ pub(crate) struct Inbound {
     peer: Arc<Peer>,
     from: NodeId,
     actors: HashMap<u64, AnyRef>,
-    /// The last one: messages come in bursts for one actor.
+    /// The most recent target, since messages tend to arrive in bursts.
     last: Option<(u64, AnyRef)>,
     /// Streams of this node whose readers pull over this lane.
     readers: Readers,
@@ -52,7 +52,7 @@ impl Inbound {
         }
     }
 
-    /// Handles a frame. An error is the text of a violation: the connection is of no use any more.
+    /// Handles a frame. An error describes a protocol violation, which is fatal to the connection.
     pub(crate) fn frame(&mut self, frame: Frame) -> Result<(), String> {
         match frame.header.kind {
             Kind::Call => self.call(frame),
@@ -66,15 +66,15 @@ impl Inbound {
                 .core
                 .gossip_arrived(self.from.addr, Bytes::copy_from_slice(frame.body())),
             Kind::Goodbye => {
-                tracing::debug!(peer = %self.from, why = %frame.text(), "a peer says goodbye")
+                tracing::debug!(peer = %self.from, why = %frame.text(), "peer is closing the connection")
             }
             Kind::Protocols => match protocols::decode(frame.body()) {
                 Some(list) => self.core.heard(&self.peer, |theirs| theirs.announced(list)),
-                None => return Err("a list of protocols that cannot be read".to_owned()),
+                None => return Err("malformed protocol list".to_owned()),
             },
             Kind::Hello | Kind::Welcome | Kind::Refuse | Kind::Confirm => {
                 return Err(format!(
-                    "a {:?} frame after the greeting",
+                    "unexpected {:?} frame after the handshake",
                     frame.header.kind
                 ));
             }
@@ -82,7 +82,7 @@ impl Inbound {
         Ok(())
     }
 
-    /// Handles a frame that is larger than this node takes.
+    /// Handles a frame that exceeds the size limit.
     pub(crate) fn oversized(&self, header: &Header) {
         let fault = SendFault::TooLarge {
             bytes: header.body_bytes(),
@@ -152,7 +152,7 @@ impl Inbound {
         }
     }
 
-    /// The actor that a frame is for, if it was handed out by this run of this node and still lives.
+    /// Returns the frame's target if this incarnation exported it and it is still running.
     fn actor(&mut self, header: &Header) -> Option<&AnyRef> {
         if header.incarnation != self.core.id.incarnation {
             return None;
@@ -203,7 +203,7 @@ impl Inbound {
 
     fn stop(&mut self, header: &Header) {
         let how = StopKind::from_code(header.code);
-        // One that can only be called by a protocol is not theirs to end.
+        // Peers cannot stop an actor that is exposed only through a protocol.
         if let Some(actor) = self
             .actor(header)
             .filter(|actor| actor.remote_name().is_some())
@@ -223,22 +223,22 @@ impl Inbound {
 
     fn answer(&self, frame: Frame) {
         let header = &frame.header;
-        // An answer to an ask of an earlier run of this node.
+        // Ignore replies to an earlier incarnation of this node.
         if header.incarnation != self.core.id.incarnation {
             return;
         }
         match self.peer.answered(header.correlation) {
             Some(Waiting::Reply(reply)) => {
-                // Decoding runs hand-written code of users where they wrote some.
+                // Deserialization may run user code.
                 let completed = catch_unwind(AssertUnwindSafe(|| match header.kind {
                     Kind::Reply => self.peer.within(|| reply.complete(Ok(frame.body()))),
                     _ => reply.complete(Err(fault_of(&frame))),
                 }));
                 if completed.is_err() {
-                    tracing::error!(peer = %self.from, "decoding an answer panicked");
+                    tracing::error!(peer = %self.from, "panic while deserializing a reply");
                 }
             }
-            // Whoever asked may have given up.
+            // The caller may have canceled.
             Some(Waiting::Control(sender)) => drop(sender.send(Ok((self.from, frame)))),
             None => {}
         }
@@ -250,7 +250,7 @@ impl Inbound {
         let Some(actor) = self.core.find(&name) else {
             return self.fault(header, SendFault::NoSuchActor.into());
         };
-        // The target says as what the actor is wanted. Who wants something else is told what it is.
+        // `target` is the requested protocol. On a mismatch, the reply names the actual one.
         let mut protocols = actor.remote_protocols().into_iter();
         let wanted = protocols.find(|protocol| stable_id(protocol.name) == header.target);
         let (protocol, methods, timeouts) = match (wanted, actor.remote_name()) {
@@ -258,11 +258,11 @@ impl Inbound {
                 let timeouts = (protocol.timeouts)().told();
                 (protocol.name, (protocol.methods)(), timeouts)
             }
-            // Who has the type of the actor knows them.
+            // A caller with the actor's type already knows the timeouts.
             (None, Some(name)) => (name, actor.methods(), Told::default()),
             (None, None) => return self.fault(header, SendFault::NotRemote.into()),
         };
-        // Told already, unless the system had another node when the actor was named.
+        // Already announced, unless the system had a different node when the actor was named.
         self.core.serve_actor(&actor);
         let uid = actor.uid();
         let found = Found {

@@ -1,7 +1,6 @@
-//! Messages on their way to another node: written into a buffer of the thread, then queued as a frame.
+//! Outgoing messages, which are serialized into a thread-local buffer and queued as frames.
 //!
-//! A message is not encoded under the lock of the peer: the encoding of a large one takes long, and the code that runs is
-//! the user's.
+//! Serialization happens outside the peer's lock because it can be slow and runs user code.
 
 use std::any::Any;
 use std::cell::Cell;
@@ -27,7 +26,7 @@ use crate::remote::peer::{Peer, Waiting};
 use crate::remote::proto::frame::{HEADER_BYTES, Header, Kind, frame};
 use crate::wire::{AlignedBuffer, EncodeError, Encoding, Method, MethodId, stable_id};
 
-/// The shortest time that a frame can say.
+/// The shortest timeout that a header can encode.
 const SHORTEST_TIMEOUT: Duration = Duration::from_millis(1);
 
 /// Buffers larger than this are given back to the allocator.
@@ -37,7 +36,7 @@ thread_local! {
     static BUFFER: Cell<Option<AlignedBuffer>> = const { Cell::new(None) };
 }
 
-/// A buffer of this thread, empty.
+/// Takes an empty thread-local buffer.
 fn take_buffer() -> AlignedBuffer {
     BUFFER.take().unwrap_or_default()
 }
@@ -49,10 +48,10 @@ fn give_buffer(mut buffer: AlignedBuffer) {
     }
 }
 
-/// Whom a message is for.
+/// The recipient of a message.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Target<'a> {
-    /// An actor, by its incarnation, on a run of a node.
+    /// An actor, identified by its UID and its node's incarnation.
     Actor { uid: u64, incarnation: u64 },
     /// A grain, by its kind and key.
     Grain { kind: u64, key: &'a [u8], hops: u8 },
@@ -82,7 +81,7 @@ impl Target<'_> {
         }
     }
 
-    /// What chooses the lane: the same for all messages to one target.
+    /// Returns the key that selects the lane. It is constant for a target.
     fn lane_key(&self) -> u64 {
         match self {
             Self::Actor { uid, .. } => *uid,
@@ -96,14 +95,14 @@ pub(super) fn grain_lane(kind: u64, key: &[u8]) -> u64 {
     kind ^ xxhash_rust::const_xxh3::xxh3_64(key)
 }
 
-/// One message that is being written.
+/// A message being serialized.
 struct OutboundCall<'a> {
     peer: &'a Arc<Peer>,
     target: Target<'a>,
     method_map: &'a MethodMap,
-    /// Whether the ask is sent again when its answer is lost.
+    /// Whether to retry the ask if its reply is lost.
     repeats: bool,
-    /// How long an asker waits from now on; the receiver handles no ask that is older.
+    /// The remaining timeout. The receiver skips the ask once it expires.
     timeout: Duration,
     buffer: AlignedBuffer,
 }
@@ -193,7 +192,8 @@ impl Outbound for OutboundCall<'_> {
             pending.map(Waiting::Reply),
         );
         if told && !queued {
-            // The node was shut down since `body` asked. The message is bytes by now and cannot be given back.
+            // The node shut down after the check in `body`. The message is already serialized and
+            // cannot be returned.
             self.peer.undelivered(1);
         }
     }
@@ -222,7 +222,7 @@ fn write_frame(
     Ok(())
 }
 
-/// Sends a message, or gives it back.
+/// Sends a message, or returns it on failure.
 pub(crate) fn send<P: WireProtocol>(
     peer: &Arc<Peer>,
     target: Target<'_>,
@@ -232,10 +232,10 @@ pub(crate) fn send<P: WireProtocol>(
     message.encode(&mut OutboundCall::new(peer, target, method_map))
 }
 
-/// Passes a call on as it is, with the time that is left for it; its answer is relayed.
+/// Forwards a call unchanged with its remaining timeout, and relays the reply.
 ///
 /// # Errors
-/// Gives the call back with the reason why it cannot be passed on.
+/// Returns the call and the reason it could not be forwarded.
 pub(crate) fn forward(
     peer: &Arc<Peer>,
     target: Target<'_>,
@@ -243,7 +243,7 @@ pub(crate) fn forward(
 ) -> Result<(), (SendFault, InboundCall)> {
     let mut outbound = OutboundCall::new(peer, target, &MethodMap::ALIKE);
     if let Some(left) = call.time_left() {
-        // Below a millisecond nobody waits for the way there and back; 0 would say that there is no end.
+        // Less than a millisecond is too short for a round trip, and 0 would mean no timeout.
         if left < SHORTEST_TIMEOUT {
             call.drop_late();
             return Ok(());
@@ -273,7 +273,7 @@ pub(crate) fn forward(
     }
 }
 
-/// Gives the answer of a passed-on call to who asked first.
+/// Relays the reply to a forwarded call to the original caller.
 struct Relay {
     sink: Box<dyn ReplySink>,
     _counted: Option<Arc<()>>,
@@ -292,7 +292,7 @@ impl PendingReply for Relay {
     }
 }
 
-/// Where the answer of a call from a peer goes.
+/// Sends the reply to a peer's call.
 pub(crate) struct PeerSink {
     pub(crate) peer: Arc<Peer>,
     pub(crate) from: NodeId,
@@ -352,7 +352,7 @@ pub(crate) struct RemoteActor<P> {
     pub(crate) uid: u64,
     pub(crate) path: ActorPath,
     pub(crate) method_map: MethodMap,
-    /// Where the actor is known by a protocol alone.
+    /// Default timeouts, for an actor known only through a protocol.
     pub(crate) timeouts: Timeouts,
     pub(crate) protocol: PhantomData<fn(P)>,
 }
@@ -425,7 +425,7 @@ impl<P: WireProtocol> RefTarget<P> for RemoteActor<P> {
         };
         let mut buffer = AlignedBuffer::new();
         buffer.extend_from_slice(&frame(header, &[], &[]));
-        // A node that is shut down stops nobody elsewhere.
+        // The request is dropped if this node has shut down.
         let _ = self.peer.request(Some(self.uid), &mut buffer, None);
     }
 }

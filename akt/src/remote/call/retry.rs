@@ -1,8 +1,8 @@
-//! Asks of `idempotent` handlers: when the answer is lost with its connection, nobody knows whether the message was handled, and
-//! it does no harm to send it again. So it is, once, if its asker still waits.
+//! Retries for `idempotent` handlers. If a reply is lost with its connection, the ask is resent
+//! once, provided that the caller is still waiting.
 //!
-//! It is sent by the timer of the node and not by whoever finds that it is lost: that may be one of thousands. What is kept for
-//! that has a bound, beyond which asks are not repeated.
+//! The node's timer task resends it, since one disconnect can affect thousands of asks. The memory
+//! kept for retries is bounded, and asks beyond the bound are not retried.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -14,21 +14,21 @@ use crate::remote::peer::{Peer, Waiting};
 use crate::remote::proto::frame::set_timeout;
 use crate::wire::AlignedBuffer;
 
-/// An asker, with what it takes to ask again.
+/// A pending reply and the data needed to retry the ask.
 pub(crate) struct RetryOnce {
-    /// `None` once it was told the outcome.
+    /// `None` once completed.
     pending: Option<Box<dyn PendingReply>>,
     peer: Arc<Peer>,
     lane_key: u64,
     /// The whole frame as it was sent.
     frame: Box<[u8]>,
     asked: Instant,
-    /// Why the first answer was lost.
+    /// Why the first reply was lost.
     lost: Option<Arc<str>>,
 }
 
 impl RetryOnce {
-    /// Around the asker of a call that is written in `frame`, if there is room to keep that.
+    /// Wraps the pending reply for the call in `frame`, if the retry buffer has capacity.
     pub(crate) fn around(
         pending: Box<dyn PendingReply>,
         peer: &Arc<Peer>,
@@ -50,13 +50,13 @@ impl RetryOnce {
         })
     }
 
-    /// How long the asker waits from now on.
+    /// Returns the remaining timeout.
     fn left(&self) -> Duration {
         let limit = self.peer.options.ask_timeout;
         limit.saturating_sub(self.asked.elapsed())
     }
 
-    /// Sends the message again. Whoever waits is told when it is not queued.
+    /// Resends the message. The caller is notified if it cannot be queued.
     pub(in crate::remote) fn send(self) {
         let left = self.left();
         let Some(left_ms) = u32::try_from(left.as_millis())
@@ -77,7 +77,7 @@ impl RetryOnce {
         );
     }
 
-    /// Tells the asker that the answer is lost.
+    /// Fails the ask because its reply was lost.
     pub(in crate::remote) fn give_up(mut self) {
         let why = self.lost.take().unwrap_or_default();
         self.tell(Err(AskFault::Lost(why)));
@@ -98,7 +98,7 @@ impl PendingReply for RetryOnce {
                 let peer = Arc::clone(&self.peer);
                 peer.ask_again(*self);
             }
-            // That the message did not arrive this time says nothing of the time before.
+            // The first attempt may have been delivered even though the retry was not.
             Err(fault) if fault.not_delivered() => {
                 let fault = self.lost.take().map_or(fault, AskFault::Lost);
                 self.tell(Err(fault));

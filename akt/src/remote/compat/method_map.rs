@@ -1,32 +1,32 @@
-//! How a node writes its messages for another one that may know their protocol in another version.
+//! Per-peer method IDs and encodings, for peers that may run a different protocol version.
 
 use std::sync::Arc;
 
 use crate::wire::{Encoding, MethodId};
 
-/// How the methods of a protocol are called, and their messages written, for one receiver.
+/// The method IDs and encodings to use for one receiver.
 #[derive(Debug, Clone)]
 pub(crate) enum MethodMap {
-    /// All by the names that they have here, in one form.
+    /// All methods use their local IDs and the same encoding.
     All(Encoding),
-    /// The same, as rkyv's bytes, but for these.
+    /// Methods use their local IDs and rkyv, except for those listed.
     Except(Arc<[Way]>),
 }
 
-/// The way of one method that is not the same on both nodes.
+/// The mapping for a method that differs between the nodes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Way {
     pub(crate) ours: MethodId,
-    /// What it is called there.
+    /// The peer's ID for the method.
     pub(crate) theirs: MethodId,
     pub(crate) form: Encoding,
 }
 
 impl MethodMap {
-    /// Both nodes know the protocol alike.
+    /// Both nodes have the same version of the protocol.
     pub(crate) const ALIKE: Self = Self::All(Encoding::Archived);
 
-    /// What a method of ours is called there, and how its message is written.
+    /// Returns the peer's ID and the encoding for a local method.
     #[inline]
     pub(crate) fn of(&self, method: MethodId) -> (MethodId, Encoding) {
         match self {
@@ -39,7 +39,7 @@ impl MethodMap {
     }
 }
 
-/// A form as the header of a call says it. The numbers never change.
+/// Returns the stable header code for an encoding.
 pub(crate) fn form_code(form: Encoding) -> u32 {
     match form {
         Encoding::Archived => 0,
@@ -47,7 +47,7 @@ pub(crate) fn form_code(form: Encoding) -> u32 {
     }
 }
 
-/// What a later release may call otherwise cannot be read as either, which the reader of the body finds out.
+/// Decodes a header code. An unknown encoding fails later, when the body is deserialized.
 pub(crate) fn form_of(code: u32) -> Encoding {
     if code == 0 {
         Encoding::Archived

@@ -1,4 +1,4 @@
-//! Where this node and its peers disagree about protocols: who is told what, and what is said about it.
+//! Announces protocols to peers, and detects and logs version mismatches.
 
 use std::iter;
 use std::sync::Arc;
@@ -15,7 +15,7 @@ use crate::remote::proto::protocols::{Difference, Found, Theirs, fingerprint};
 use crate::wire::Encoding;
 
 impl Core {
-    /// How this node introduces itself now.
+    /// Returns this node's current `Hello`.
     pub(in crate::remote) fn hello(&self) -> Hello {
         Hello {
             protocols: self.protocols.served(),
@@ -23,7 +23,7 @@ impl Core {
         }
     }
 
-    /// This node serves an actor, by itself or by its protocols.
+    /// Registers an actor and its protocols as served.
     pub(crate) fn serve_actor(&self, actor: &AnyRef) {
         if let Some(name) = actor.remote_name() {
             self.serve(name, || actor.methods());
@@ -31,14 +31,14 @@ impl Core {
         self.serve_protocols(actor.remote_protocols());
     }
 
-    /// This node serves actors that implement these.
+    /// Registers protocols as served.
     pub(crate) fn serve_protocols(&self, protocols: Vec<ProtocolInfo>) {
         for protocol in protocols {
             self.serve(protocol.name, protocol.methods);
         }
     }
 
-    /// This node serves a protocol: tells the peers that are connected, once.
+    /// Registers a protocol as served and announces it once to connected peers.
     pub(crate) fn serve(&self, name: &'static str, methods: impl FnOnce() -> Vec<MethodInfo>) {
         if !self.protocols.serve(name, methods) {
             return;
@@ -50,7 +50,7 @@ impl Core {
         }
     }
 
-    /// Takes what a peer says about its protocols, and says where it differs from this node.
+    /// Applies a peer's protocol announcement and logs mismatches.
     pub(crate) fn heard(&self, peer: &Peer, news: impl FnOnce(&mut Theirs)) {
         let differing = {
             let mut theirs = peer.theirs();
@@ -64,12 +64,12 @@ impl Core {
                 protocol = self.protocols.name(id),
                 ours = format_args!("{ours:016x}"),
                 theirs = format_args!("{theirs:016x}"),
-                "a node runs another version of a protocol; what cannot be read as this one will be refused"
+                "peer runs a different version of a protocol; incompatible messages will be refused"
             );
         }
     }
 
-    /// How the methods of an actor that was found are called as those of `P`: one at least has to be there.
+    /// Maps the methods of `P` to those of a looked-up actor. At least one must match.
     pub(crate) fn method_map<P: WireProtocol>(
         &self,
         peer: &Arc<Peer>,
@@ -106,7 +106,7 @@ impl Core {
                 peer = %peer.addr,
                 protocol = name.text,
                 methods = ?missing,
-                "a node runs another version of an actor; calls of these methods will be refused"
+                "peer runs a different version of an actor; calls to these methods will be refused"
             );
         }
         Ok(if method_map.is_empty() {
@@ -116,8 +116,8 @@ impl Core {
         })
     }
 
-    /// How messages of a protocol are written for a peer of which only that is known what it has announced: by names,
-    /// unless it surely knows them alike.
+    /// Chooses the encoding from the peer's announcements: by field name, unless the versions are
+    /// known to match.
     pub(crate) fn announced<P: WireProtocol>(&self, peer: &Peer) -> MethodMap {
         let name = P::name();
         let theirs = peer.theirs().serves(name.id);
@@ -135,7 +135,7 @@ impl Core {
     }
 }
 
-/// What a method is called there: by the name that it has here if they know that, else by an earlier one.
+/// Finds the peer's method by its current name or a former one.
 fn way(method: &MethodInfo, found: &Found) -> Option<Way> {
     let names = iter::once(&method.id).chain(method.aliases);
     let known = names.filter_map(|id| {
@@ -151,7 +151,7 @@ fn way(method: &MethodInfo, found: &Found) -> Option<Way> {
             form,
         })
     });
-    // The first one, unless another one is alike.
+    // Prefer an identical method; otherwise use the first.
     known.reduce(|first, other| {
         if first.form == Encoding::Named && other.form == Encoding::Archived {
             other

@@ -1,4 +1,4 @@
-//! The protocols that this node knows: those that it serves, which its peers are told, and those that it has looked up.
+//! The registry of protocols that this node serves or has looked up.
 
 use std::collections::BTreeMap;
 use std::iter;
@@ -27,14 +27,14 @@ impl Known {
     }
 }
 
-/// What this node knows. It only grows, and a protocol keeps the version that it was known in first.
+/// An append-only registry of protocol versions.
 #[derive(Debug, Default)]
 pub(crate) struct Protocols {
     known: RwLock<BTreeMap<u64, Known>>,
 }
 
 impl Protocols {
-    /// The node serves a protocol. Whether its peers are to be told.
+    /// Marks a protocol as served. Returns `true` if it must be announced.
     pub(crate) fn serve(
         &self,
         name: &'static str,
@@ -45,20 +45,20 @@ impl Protocols {
         if is_served {
             return false;
         }
-        // The description of types runs code of users: not under the lock.
+        // Describing types runs user code, so do it outside the lock.
         let fingerprint = fingerprint_of(&methods());
         let mut known = self.known.write();
         let told = known.values().filter(|known| known.served).count();
         let entry = known
             .entry(id)
             .or_insert_with(|| Known::new(name, fingerprint));
-        // What is served counts, also when the node looked up another version of it before.
+        // The served version replaces one recorded by an earlier lookup.
         let news = !entry.served && told < limits::REMOTE_PROTOCOLS;
         (entry.fingerprint, entry.served) = (fingerprint, entry.served || news);
         news
     }
 
-    /// The node calls actors of a protocol.
+    /// Records a protocol that this node calls.
     pub(crate) fn know(&self, name: &'static str, fingerprint: u64) {
         let mut known = self.known.write();
         known
@@ -66,7 +66,7 @@ impl Protocols {
             .or_insert_with(|| Known::new(name, fingerprint));
     }
 
-    /// What peers are told.
+    /// Returns the protocols to announce.
     pub(crate) fn served(&self) -> Vec<Announced> {
         let known = self.known.read();
         let served = known.iter().filter(|(_, known)| known.served);
@@ -83,7 +83,7 @@ impl Protocols {
     }
 }
 
-/// The methods as they are on the wire, by each name that they answer to.
+/// Returns a wire entry for each method name, including aliases.
 pub(crate) fn wire_methods(methods: &[MethodInfo]) -> impl Iterator<Item = Method> {
     methods.iter().flat_map(|method| {
         let names = iter::once(&method.id).chain(method.aliases);

@@ -1,4 +1,4 @@
-//! One peer: its association behind a lock, and what wakes the tasks that move its bytes.
+//! Per-peer state: the locked association and the wakeups for its I/O tasks.
 
 mod flush;
 pub(super) mod table;
@@ -34,16 +34,16 @@ use crate::remote::quic::endpoint::CLOSE_CODE;
 use crate::remote::refs::actor;
 use crate::wire::AlignedBuffer;
 
-/// Senders that are woken when there is room: a batch that leaves the queue makes room for many messages, and waking
-/// all senders of a crowd for each batch would cost more than sending it.
+/// The number of senders woken when capacity frees up. A batch frees many slots, but waking every
+/// sender would cost more than sending the batch.
 const WOKEN: usize = 16;
 
-/// An answer to this node itself, and which run of the peer gave it: by the time that it is read there may be another.
+/// A control reply and the incarnation that sent it, since the peer may restart before it is read.
 pub(crate) type ControlAnswer = Result<(NodeId, Frame), AskFailure>;
 
-/// Who waits for an answer of a peer.
+/// The recipient of a peer's reply.
 pub(crate) enum Waiting {
-    /// An asker, or one on whose behalf a call was passed on.
+    /// A local caller, or the origin of a forwarded call.
     Reply(Box<dyn PendingReply>),
     /// This node itself.
     Control(oneshot::Sender<ControlAnswer>),
@@ -57,7 +57,7 @@ impl Waiting {
                 AskFailure::Unreachable { why, sent: true } => AskFault::Lost(why.text),
                 AskFailure::Unreachable { why, sent: false } => AskFault::Unreachable(why.text),
             })),
-            // Whoever asked may have given up.
+            // The caller may have canceled.
             Self::Control(sender) => drop(sender.send(Err(failure))),
         }
     }
@@ -82,19 +82,20 @@ pub(crate) struct Peer {
     full: AtomicBool,
     /// Whether nothing is queued and no ask waits; readable without the lock.
     idle: AtomicBool,
-    /// Wakes those who wait for room, in the order in which they began to.
+    /// Wakes senders waiting for capacity, in FIFO order.
     room: Notify,
-    /// How often the node was not reached, and why the last time: who waits for room then waits in vain.
+    /// The number of connection failures and the latest reason, used to fail senders waiting for
+    /// capacity.
     unreached: Mutex<(u64, Arc<str>)>,
-    /// Whether nothing is taken any more; readable without the lock.
+    /// Whether the peer is closed; readable without the lock.
     closed: AtomicBool,
-    /// Whether the timer of the node knows that this peer needs it.
+    /// Whether the node's timer is armed for this peer.
     armed: AtomicBool,
-    /// Asks whose answer was lost, to be sent again.
+    /// Asks to retry because their replies were lost.
     again: Mutex<Vec<RetryOnce>>,
-    /// Bytes that are kept to send asks again.
+    /// Bytes retained for retries.
     pub(super) kept: AtomicUsize,
-    /// Since when the peer was dormant whenever somebody looked.
+    /// The time since which every check has found the peer dormant.
     dormant_since: Mutex<Option<Instant>>,
 }
 
@@ -132,7 +133,7 @@ impl Peer {
         }
     }
 
-    /// Works on the association, then does what it asks for, outside the lock.
+    /// Runs `work` on the association, then handles the resulting events outside the lock.
     fn with<T>(&self, work: impl FnOnce(&mut Association<Waiting>) -> T) -> T {
         let mut association = self.association.lock();
         let out = work(&mut association);
@@ -171,20 +172,20 @@ impl Peer {
             }
             Event::Fail(waiting, failure) => waiting.fail(failure),
             Event::Lost(count) => {
-                tracing::warn!(peer = %self.addr, count, "messages were lost because a node was not reached");
+                tracing::warn!(peer = %self.addr, count, "messages lost because the peer is unreachable");
                 self.undelivered(count);
             }
         }
     }
 
-    /// Writes something for the peer, or reads what it has written.
+    /// Runs `work` with this node as the serialization context.
     pub(crate) fn within<R>(&self, work: impl FnOnce() -> R) -> R {
         actor::within(&self.core, work)
     }
 
     // ---- sending
 
-    /// Whether a request would be taken now.
+    /// Checks whether a request would be accepted now.
     pub(crate) fn admit(&self) -> Result<(), SendFault> {
         if self.closed.load(Ordering::Relaxed) {
             return Err(SendFault::Unreachable("this node is shut down".into()));
@@ -196,8 +197,8 @@ impl Peer {
         }
     }
 
-    /// Sends a message by `send`, which says [`SendFault::Backpressure`] until there is room. Those who wait all fail when
-    /// the node is not reached, or this one is shut down.
+    /// Retries `send` while it returns [`SendFault::Backpressure`], waiting for capacity. All
+    /// waiters fail if the peer is unreachable or this node shuts down.
     pub(crate) async fn when_room<P>(
         &self,
         mut message: P,
@@ -206,7 +207,7 @@ impl Peer {
         let began = self.unreached.lock().0;
         loop {
             let mut room = pin!(self.room.notified());
-            // Before the attempt, so that no room is made in between unnoticed.
+            // Register before the attempt to avoid a lost wakeup.
             room.as_mut().enable();
             let (times, why) = self.unreached.lock().clone();
             if times != began {
@@ -217,7 +218,7 @@ impl Peer {
                 Err(unsent) if unsent.fault == SendFault::Backpressure => message = unsent.message,
                 done => {
                     if !self.full.load(Ordering::Relaxed) {
-                        // There is room for the next one.
+                        // There is capacity for the next waiter.
                         self.room.notify_one();
                     }
                     return done;
@@ -227,8 +228,8 @@ impl Peer {
         }
     }
 
-    /// Wakes the first of those who wait when there is room, and everybody when nothing is under way any more. The first
-    /// alone are not enough for ever: some may be futures that nobody polls now.
+    /// Wakes the first few waiters when there is capacity, and all of them when the peer is idle,
+    /// because the first few may be futures that are not being polled.
     fn wake_waiting(&self, room: bool, idle: bool) {
         if idle {
             self.room.notify_waiters();
@@ -239,7 +240,7 @@ impl Peer {
         }
     }
 
-    /// Tells those who wait for room that the node is not reached.
+    /// Fails senders waiting for capacity because the peer is unreachable.
     fn waits_in_vain(&self, why: &Why) {
         let mut unreached = self.unreached.lock();
         unreached.0 += 1;
@@ -248,15 +249,15 @@ impl Peer {
         self.room.notify_waiters();
     }
 
-    /// Counts tells that were taken and are not sent.
+    /// Counts tells that were accepted but not sent.
     pub(crate) fn undelivered(&self, count: u64) {
         if let Some(core) = self.core.upgrade() {
             core.messages_lost(self.addr, count, DeadLetterReason::Undeliverable);
         }
     }
 
-    /// Queues a request that is written in `frame`, on the lane of `target`, or on the control lane. False if this node
-    /// is shut down by now; then whoever waits is told so.
+    /// Queues a request on the lane of `target`, or on the control lane. If this node has shut
+    /// down, notifies the caller and returns `false`.
     pub(crate) fn request(
         &self,
         target: Option<u64>,
@@ -266,7 +267,7 @@ impl Peer {
         self.queue(self.lane(target), frame, waiting, self.options.ask_timeout)
     }
 
-    /// [`request`](Self::request) for somebody who does not wait for as long as others.
+    /// Like [`request`](Self::request), with a shorter timeout.
     pub(crate) fn request_within(
         &self,
         target: Option<u64>,
@@ -307,7 +308,7 @@ impl Peer {
         sent.is_ok()
     }
 
-    /// Queues an answer that is written in `frame`; drops it when even the room for answers is used up.
+    /// Queues a reply, or drops it if even the capacity reserved for replies is exhausted.
     pub(crate) fn answer(&self, target: Option<u64>, frame: &mut AlignedBuffer) {
         let (lane, sent) = self.with(|association| {
             let lane = target.map_or(CONTROL_LANE, |target| association.lane_of(target));
@@ -324,7 +325,7 @@ impl Peer {
         }
     }
 
-    /// Queues what only concerns who is connected, or about to be: it does not connect anybody.
+    /// Queues a frame if the peer is connected or connecting. Never dials.
     pub(crate) fn notice(&self, target: u64, frame: &[u8]) {
         let (lane, wake) = self.with(|association| {
             let lane = association.lane_of(target);
@@ -338,7 +339,7 @@ impl Peer {
         }
     }
 
-    /// Counts an ask of the peer that was not handled, since its time had passed.
+    /// Counts an incoming ask that expired before it was handled.
     pub(crate) fn ask_was_late(&self) {
         if let Some(core) = self.core.upgrade() {
             core.stats.ask_late();
@@ -377,8 +378,8 @@ impl Peer {
         self.with(Association::reset_backoff);
     }
 
-    /// Sends gossip: as a datagram when it fits and a connection is open, else behind what is queued; drops it when
-    /// gossip waits already.
+    /// Sends gossip as a datagram if it fits and a connection is open. Otherwise queues it, or
+    /// drops it if there is a backlog.
     pub(crate) fn gossip(&self, payload: &Bytes) {
         let open = self.association.lock().open();
         if let Some(ticket) = open {
@@ -399,12 +400,12 @@ impl Peer {
         }
     }
 
-    /// What is known of the peer's protocols.
+    /// Returns the peer's announced protocols.
     pub(crate) fn theirs(&self) -> MutexGuard<'_, Theirs> {
         self.theirs.lock()
     }
 
-    /// Tells the peer what this node serves, if it is connected; if not, the next greeting does.
+    /// Announces the served protocols if connected. Otherwise, the next handshake does.
     pub(crate) fn announce(&self, served: &[Announced]) {
         let mut body = Vec::new();
         protocols::encode(served, &mut body);
@@ -422,7 +423,7 @@ impl Peer {
 
     // ---- the driver
 
-    /// Takes what a lane has for a connection.
+    /// Takes a lane's next batch for a connection.
     pub(crate) fn transmit(&self, ticket: Ticket, lane: usize) -> Option<Transmit> {
         self.with(|association| association.poll_transmit(ticket, lane))
     }
@@ -440,7 +441,7 @@ impl Peer {
         }
     }
 
-    /// Takes who waits for an answer of this name.
+    /// Removes the pending ask with this correlation ID.
     pub(crate) fn answered(&self, correlation: u64) -> Option<Waiting> {
         self.with(|association| association.answered(correlation))
     }
@@ -468,14 +469,14 @@ impl Peer {
         self.connections.lock().insert(ticket, connection.clone());
         let used = self.with(|association| association.handle_welcome(now(), ticket, peer));
         if !used {
-            // A handle that is kept keeps the socket, and with it the port.
+            // A retained handle would keep the socket and its port open.
             self.connections.lock().remove(&ticket);
         }
         used
     }
 
     pub(crate) fn dial_failed(&self, ticket: Ticket, why: &Why) {
-        tracing::debug!(peer = %self.addr, why = %why.text, "a node was not reached");
+        tracing::debug!(peer = %self.addr, why = %why.text, "failed to connect to peer");
         self.connections.lock().remove(&ticket);
         let jitter = self.jitter();
         if self.with(|association| association.handle_dial_failed(now(), ticket, why, jitter)) {
@@ -490,7 +491,7 @@ impl Peer {
         self.with(|association| association.handle_lost(now(), ticket, why, jitter));
     }
 
-    /// Where the actors of this node live, while it is there.
+    /// Returns this node's actor system, if it still exists.
     pub(crate) fn home(&self) -> Option<Arc<dyn Any + Send + Sync>> {
         Some(self.core.upgrade()?.system().home())
     }
@@ -499,7 +500,7 @@ impl Peer {
         self.core.upgrade().map_or(0, |core| core.jitter())
     }
 
-    /// Time has passed; gives whether the timer is needed further.
+    /// Processes timeouts. Returns `true` if the timer is still needed.
     pub(crate) fn tick(&self) -> bool {
         if !self.armed.load(Ordering::Acquire) {
             return false;
@@ -513,9 +514,9 @@ impl Peer {
         needed
     }
 
-    /// Has the timer send an ask again whose answer was lost.
+    /// Schedules a retry for an ask whose reply was lost.
     pub(super) fn ask_again(&self, again: RetryOnce) {
-        // Under this lock the timer decides whether it is needed, and the end whether something is left.
+        // This lock synchronizes with disarming the timer and with closing the peer.
         let association = self.association.lock();
         let core = self.core.upgrade();
         let Some(core) = core.filter(|_| !self.closed.load(Ordering::Relaxed)) else {
@@ -528,7 +529,7 @@ impl Peer {
         core.timer.notify_one();
     }
 
-    /// How long nothing has gone on with this peer, as far as those know who looked.
+    /// Returns how long the peer has been observed to be dormant.
     pub(crate) fn dormant(&self, now: Instant) -> Option<Duration> {
         let dormant = self.association.lock().is_dormant();
         let mut since = self.dormant_since.lock();
@@ -545,7 +546,7 @@ impl Peer {
     pub(crate) fn close(&self, why: &Why) {
         self.closed.store(true, Ordering::Relaxed);
         self.with(|association| association.close(why));
-        // Nothing is added any more: whoever would sees that this is closed.
+        // No more retries can be added, because the peer is now marked closed.
         let again = std::mem::take(&mut *self.again.lock());
         again.into_iter().for_each(RetryOnce::give_up);
         self.waits_in_vain(why);
@@ -561,7 +562,7 @@ fn outgoing(frame: &mut AlignedBuffer) -> Outgoing<'_> {
     }
 }
 
-/// The time as the state machines know it.
+/// Returns the current time for the state machines.
 pub(crate) fn now() -> Instant {
     time::now().into_std()
 }

@@ -1,9 +1,8 @@
-//! The peers that a node knows, and when it forgets them.
+//! The peer table and its eviction policy.
 //!
-//! Whoever holds the right certificate can make a node know any address, so what is known must not only grow. A peer
-//! is forgotten when it has been dormant for a while: not connected and not about to be, nothing queued, nobody waits
-//! for an answer. One that something holds is kept, such as a reference to one of its actors; so there are never two
-//! associations with one peer.
+//! Any trusted node can introduce arbitrary addresses, so entries must be evicted. A peer is
+//! evicted after a period with no connection, dial, queued frame or pending ask. A peer that is
+//! still referenced, for example by an actor reference, is kept, so it never has two associations.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -21,7 +20,7 @@ pub(in crate::remote) struct Peers {
 }
 
 impl Peers {
-    /// The peer at an address; `new` makes one that is not known yet.
+    /// Returns the peer at an address, creating it with `new` if necessary.
     pub(in crate::remote) fn get(&self, addr: SocketAddr, new: impl FnOnce() -> Peer) -> Arc<Peer> {
         if let Some(known) = self.known.get(&addr).map(|peer| Arc::clone(&peer)) {
             return known;
@@ -37,7 +36,7 @@ impl Peers {
         self.known.len()
     }
 
-    /// Whether a node at this address may connect to this one: it is known already, or there is room for one more.
+    /// Returns `true` if the address is already known or the table has capacity.
     pub(in crate::remote) fn admits(&self, addr: SocketAddr, now: Instant) -> bool {
         if self.known.len() < limits::REMOTE_PEERS || self.known.contains_key(&addr) {
             return true;
@@ -46,11 +45,11 @@ impl Peers {
         self.known.len() < limits::REMOTE_PEERS
     }
 
-    /// Forgets the peers that have been dormant for so long; whether some are left.
+    /// Evicts peers idle for `dormant_for`. Returns `true` if any peers remain.
     pub(in crate::remote) fn forget(&self, now: Instant, dormant_for: Duration) -> bool {
         self.known.retain(|_, peer| {
             let dormant = peer.dormant(now).is_some_and(|since| since >= dormant_for);
-            // Nobody takes a further count meanwhile: that needs the lock that is held here.
+            // The count cannot rise from 1 concurrently, because that requires the lock held here.
             !dormant || Arc::strong_count(peer) > 1
         });
         !self.known.is_empty()

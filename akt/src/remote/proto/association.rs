@@ -1,7 +1,7 @@
-//! One node's view of one peer: what waits to be sent, who waits for an answer, and the link between them. What is queued
-//! does not belong to a connection, so it survives a lost one; what was handed to a connection does not.
+//! The association with one peer: send queues, pending asks and link state.
 //!
-//! Generic over who waits for an answer, so that tests need no actors.
+//! Queued frames survive the loss of a connection; frames already handed to it do not. The reply
+//! handle is generic so that tests need no actors.
 
 use std::{collections::VecDeque, sync::Arc, time::Instant};
 
@@ -21,7 +21,7 @@ use crate::{
 /// The lane of everything that is not a message.
 pub(crate) const CONTROL_LANE: usize = 0;
 
-/// Most frames that wait on the control lane when gossip joins them.
+/// The control lane backlog at which gossip is dropped.
 const GOSSIP_BACKLOG: u64 = 16;
 
 /// Bounds of one association.
@@ -42,7 +42,7 @@ impl Bounds {
     }
 }
 
-/// Why a peer is not reached.
+/// The reason a peer is unreachable.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Why {
     pub(crate) text: Arc<str>,
@@ -68,7 +68,7 @@ impl From<Refusal> for Why {
     }
 }
 
-/// Why an ask has no answer.
+/// The reason an ask failed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum AskFailure {
     Timeout,
@@ -79,23 +79,23 @@ pub(crate) enum AskFailure {
     },
 }
 
-/// What the driver has to do.
+/// An action for the driver.
 #[derive(Debug)]
 pub(crate) enum Event<R> {
     /// Dial the peer.
     Dial(Ticket),
-    /// Close this connection, or give this dial up.
+    /// Close this connection, or cancel this dial.
     Close(Ticket, &'static str),
-    /// Tell this one that no answer comes.
+    /// Fail this ask.
     Fail(R, AskFailure),
-    /// So many messages were lost because the peer was not reached.
+    /// The number of messages lost because the peer was unreachable.
     Lost(u64),
 }
 
-/// Why a frame is not taken.
+/// The reason a frame was rejected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum NotQueued {
-    /// Too much waits for the peer already.
+    /// The queue is full.
     Full,
     /// The association is closed.
     Closed,
@@ -137,17 +137,17 @@ impl<R> Association<R> {
         self.over(1) || self.pending.len() >= self.bounds.pending
     }
 
-    /// Whether nothing is queued, and nobody waits for an answer.
+    /// Returns `true` if there are no queued frames or pending asks.
     pub(crate) fn is_idle(&self) -> bool {
         self.queued_frames == 0 && self.pending.is_empty()
     }
 
-    /// Whether nothing goes on, and nothing will by itself.
+    /// Returns `true` if there is no current or scheduled activity.
     pub(crate) fn is_dormant(&self) -> bool {
         self.is_idle() && self.events.is_empty() && self.link.is_dormant()
     }
 
-    /// The lane of a target: one target, one lane, so that what one actor sends to another keeps its order.
+    /// Returns the lane for a target. Using one lane per target preserves message order.
     pub(crate) fn lane_of(&self, target: u64) -> usize {
         self.bounds.lane_of(target)
     }
@@ -158,7 +158,7 @@ impl<R> Association<R> {
 
     // ---- commands
 
-    /// Names an ask whose request is queued next on `lane`.
+    /// Assigns a correlation ID to the ask that is queued next on `lane`.
     pub(crate) fn ask(&mut self, now: Instant, lane: usize, reply: R, deadline: Instant) -> u64 {
         let sequence = self.lanes.get(lane).map_or(0, Lane::next_sequence);
         self.next_sweep.get_or_insert(now + limits::REMOTE_SWEEP);
@@ -170,8 +170,8 @@ impl<R> Association<R> {
         })
     }
 
-    /// Queues a frame; true when the writer of the lane has to be woken. Takes requests even when
-    /// [`is_full`](Self::is_full): whoever wants to be bounded asks first.
+    /// Queues a frame and returns `true` if the lane's writer must be woken. To enforce the queue
+    /// limit, the caller must check [`is_full`](Self::is_full) first.
     pub(crate) fn send(&mut self, lane: usize, frame: Outgoing<'_>) -> Result<bool, NotQueued> {
         if self.link.is_closed() {
             return Err(NotQueued::Closed);
@@ -186,7 +186,7 @@ impl<R> Association<R> {
         Ok(wake)
     }
 
-    /// Queues an answer, unless even the room for answers is used up.
+    /// Queues a reply, unless even the capacity reserved for replies is exhausted.
     pub(crate) fn answer(&mut self, lane: usize, frame: Outgoing<'_>) -> Result<bool, NotQueued> {
         if self.over(limits::REMOTE_REPLY_FACTOR) {
             Err(NotQueued::Full)
@@ -202,7 +202,8 @@ impl<R> Association<R> {
         }
     }
 
-    /// Queues gossip on the control lane, unless some waits there already: gossip repeats itself.
+    /// Queues gossip on the control lane unless there is a backlog. Later rounds replace dropped
+    /// gossip.
     pub(crate) fn gossip(&mut self, frame: Vec<u8>) -> bool {
         let room = self
             .lanes
@@ -213,12 +214,12 @@ impl<R> Association<R> {
             .unwrap_or_default()
     }
 
-    /// Takes the ask that an answer belongs to.
+    /// Removes the pending ask with this correlation ID.
     pub(crate) fn answered(&mut self, correlation: u64) -> Option<R> {
         self.pending.remove(correlation).map(|ask| ask.reply)
     }
 
-    /// Ends the association: nothing is taken any more, and nobody waits any longer.
+    /// Closes the association, rejecting new frames and failing pending asks.
     pub(crate) fn close(&mut self, why: &Why) {
         for ticket in self.link.close() {
             self.events
@@ -234,7 +235,7 @@ impl<R> Association<R> {
         if let Some(abandoned) = abandoned {
             self.events.push_back(Event::Close(
                 abandoned,
-                "the connection that the peer dialled is used",
+                "superseded by the peer's connection",
             ));
         }
         Ok(ticket)
@@ -252,7 +253,8 @@ impl<R> Association<R> {
         self.opened(opened)
     }
 
-    /// A dial failed; true when that leaves no way to the peer, so that everything for it has failed.
+    /// Handles a failed dial. Returns `true` if the peer is now unreachable and all its requests
+    /// have failed.
     pub(crate) fn handle_dial_failed(
         &mut self,
         now: Instant,
@@ -270,7 +272,8 @@ impl<R> Association<R> {
         failed
     }
 
-    /// A connection is gone. What was handed to it is unknown; what was not is sent over the next one.
+    /// Handles a lost connection. Frames handed to it may or may not have arrived; the rest use the
+    /// next connection.
     pub(crate) fn handle_lost(&mut self, now: Instant, ticket: Ticket, why: &Why, jitter: u64) {
         if self.link.lost(now, ticket, jitter) {
             self.fail_sent(why);
@@ -296,8 +299,8 @@ impl<R> Association<R> {
 
     // ---- outputs
 
-    /// Frames of a lane to write to this connection. Nothing when it is not the one in use, or the lane is empty: the
-    /// next [`send`](Self::send) on the lane then asks to wake its writer.
+    /// Returns a lane's next batch, or `None` if the connection is not current or the lane is
+    /// empty. The next [`send`](Self::send) on an empty lane requests a wakeup.
     pub(crate) fn poll_transmit(&mut self, ticket: Ticket, lane: usize) -> Option<Transmit> {
         if self.open() != Some(ticket) {
             return None;
@@ -319,7 +322,7 @@ impl<R> Association<R> {
             .min()
     }
 
-    // ---- parts
+    // ---- helpers
 
     fn over(&self, factor: usize) -> bool {
         self.queued_bytes >= self.bounds.queue_bytes.saturating_mul(factor)
@@ -340,10 +343,12 @@ impl<R> Association<R> {
         };
         if let Some(replaced) = replaced {
             self.events
-                .push_back(Event::Close(replaced, "the peer connected anew"));
+                .push_back(Event::Close(replaced, "the peer reconnected"));
         }
         if replaced.is_some() || restarted {
-            self.fail_sent(&Why::from("the connection was lost before the answer came"));
+            self.fail_sent(&Why::from(
+                "the connection was lost before the reply arrived",
+            ));
         }
         true
     }

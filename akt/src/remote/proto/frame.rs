@@ -1,13 +1,13 @@
-//! The unit of the wire: a header of fixed size, a key, a body, each padded to 16 bytes, so that in an aligned buffer
-//! every body is aligned. Numbers are little-endian.
+//! The frame format: a fixed-size header, a key and a body. Each is padded to 16 bytes, so bodies
+//! are aligned in an aligned buffer. Integers are little-endian.
 //!
 //! ```text
 //!  0 kind u8 | hops u8 | key length u16 | body length u32
 //!  8 target u64            actor uid, grain kind, or protocol id
-//! 16 correlation u64       0: nobody waits for an answer
+//! 16 correlation u64       0: no reply expected
 //! 24 incarnation u64       of the node that the target lives on, 0: any
 //! 32 method u32 | fingerprint u32
-//! 40 timeout u32 (ms) | code u32   how long an asker waits from the sending on, 0: no end
+//! 40 timeout u32 (ms) | code u32   timeout counts from sending, 0: none
 //! 48 key, zeros … body, zeros …
 //! ```
 
@@ -19,14 +19,14 @@ use crate::base::limits;
 pub(crate) const HEADER_BYTES: usize = 48;
 /// What keys and bodies are padded to.
 pub(crate) const FRAME_ALIGN: usize = 16;
-/// Where the correlation stands in a header.
+/// The offset of the correlation ID in a header.
 const CORRELATION_AT: usize = 16;
-/// Where a header says how long its asker waits.
+/// The offset of the timeout in a header.
 const TIMEOUT_AT: usize = 40;
-/// Most bytes of the body of a frame that carries no message.
+/// The maximum body size of a frame that carries no message.
 const SMALL_BODY_BYTES: usize = 64 * 1024;
 
-/// What a frame is for. The numbers never change.
+/// The frame type. The discriminants are part of the wire format.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[repr(u8)]
 pub(crate) enum Kind {
@@ -34,23 +34,23 @@ pub(crate) enum Kind {
     Call = 1,
     /// A message to a grain: key is its key.
     GrainCall = 2,
-    /// The answer of a handler.
+    /// A handler's reply.
     Reply = 3,
-    /// Why there is no answer: code and text.
+    /// An error code and message.
     Fault = 4,
     /// Asks for an actor by name: key is the name.
     Lookup = 5,
-    /// The actor: target is its uid; body says its protocol, its methods and its path.
+    /// A lookup result: target is the actor's UID, and the body has its protocol, methods and path.
     Found = 6,
-    /// First frame of a connection: who we are.
+    /// The first frame of a connection, which identifies the dialer.
     Hello = 7,
-    /// Answers a hello: who we are.
+    /// Accepts a hello and identifies the listener.
     Welcome = 8,
-    /// Answers a hello: why not.
+    /// Rejects a hello with a reason.
     Refuse = 9,
-    /// The one who dialled uses this connection.
+    /// Confirms that the dialer uses this connection.
     Confirm = 10,
-    /// Last frame of a connection: why.
+    /// The last frame of a connection, with the reason for closing.
     Goodbye = 11,
     /// Asks for a pong.
     Ping = 12,
@@ -58,12 +58,13 @@ pub(crate) enum Kind {
     Pong = 13,
     /// Gossip that is too large for a datagram.
     Gossip = 14,
-    /// Asks an actor to end: code says how.
+    /// Stops an actor: code is the stop kind.
     Stop = 15,
     /// The protocols that the sender serves by now.
     Protocols = 16,
-    /// Asks for the next values of a stream: target is its number, method says how many were read since the last time,
-    /// fingerprint how many are taken, code the form. Answered by a reply; with correlation 0 its reader has gone.
+    /// Requests stream values. Target is the stream ID, method the number consumed since the last
+    /// pull, fingerprint the maximum batch size, and code the encoding. Expects a reply;
+    /// correlation 0 instead cancels the stream.
     Pull = 17,
 }
 
@@ -134,16 +135,16 @@ impl Kind {
     }
 }
 
-/// Why bytes are not a frame. The connection that carried them is of no use any more.
+/// A framing error, which is fatal to the connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum FrameError {
-    #[error("unknown kind of frame {0}")]
+    #[error("unknown frame kind {0}")]
     Kind(u8),
     #[error("a {kind:?} frame declares a key of {bytes} bytes")]
     Key { kind: Kind, bytes: usize },
     #[error("a {kind:?} frame declares a body of {bytes} bytes")]
     Body { kind: Kind, bytes: usize },
-    #[error("a call was passed on {0} times")]
+    #[error("call forwarded too many times ({0})")]
     Hops(u8),
 }
 
@@ -312,7 +313,7 @@ impl Frame {
     }
 }
 
-/// A whole frame with a key and a body that are at hand. Lengths beyond what the kind allows are cut.
+/// Encodes a complete frame, truncating the key and body to the limits for its kind.
 pub(crate) fn frame(mut header: Header, key: &[u8], body: &[u8]) -> Vec<u8> {
     let key = key.get(..header.kind.key_limit()).unwrap_or(key);
     let body = body.get(..header.kind.body_limit()).unwrap_or(body);
@@ -327,7 +328,7 @@ pub(crate) fn frame(mut header: Header, key: &[u8], body: &[u8]) -> Vec<u8> {
     out
 }
 
-/// Writes how long the asker waits into an encoded frame.
+/// Sets the timeout in an encoded frame.
 pub(crate) fn set_timeout(frame: &mut [u8], timeout_ms: u32) {
     if let Some(place) = frame.get_mut(TIMEOUT_AT..TIMEOUT_AT + 4) {
         place.copy_from_slice(&timeout_ms.to_le_bytes());

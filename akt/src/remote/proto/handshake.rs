@@ -1,5 +1,8 @@
-//! Who is there, and whether the two nodes can talk. The one who dials says hello; the other one welcomes or refuses it;
-//! the one who dialled confirms. Only then is the connection used, which is what makes simultaneous dials safe: see `link`.
+//! The handshake, which identifies the nodes and checks that they are compatible.
+//!
+//! The dialer sends `Hello`, the listener replies with `Welcome` or `Refuse`, and the dialer sends
+//! `Confirm`. The connection is used only after that, which makes simultaneous dials safe; see
+//! `link`.
 
 use core::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
@@ -20,26 +23,26 @@ pub(crate) const GRAIN_CONTROL: u64 = 1;
 /// The optional features of this build, one bit each. A peer's unknown bits are ignored.
 pub(crate) const FEATURES: u64 = GRAIN_CONTROL;
 
-/// Why a node refuses another one.
+/// The reason a node refused a connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum RefusalReason {
-    /// The ranges of protocol versions do not meet: one of the nodes is too old.
+    /// The nodes have no protocol version in common; one of them is too old.
     Version,
     /// The nodes belong to different clusters.
     Cluster,
     /// The nodes were built with different rkyv format features.
     Format,
-    /// Both nodes dialled at once, and the other connection is used. Nothing is lost.
+    /// Both nodes dialed at once, and the other connection is used. Nothing is lost.
     Duplicate,
-    /// The node runs no more: a later run at its address is known. Which one is later says the clock at their starts, so a
-    /// node whose clock was set back meets this too.
+    /// A newer incarnation is known at the node's address. Incarnations are ordered by start time,
+    /// so this also occurs if the node's clock was set back.
     OldIncarnation,
-    /// The node dialled its own address.
+    /// The node dialed its own address.
     SelfConnect,
     /// The node is shutting down.
     ShuttingDown,
-    /// The greeting could not be read.
+    /// The handshake was malformed.
     Malformed,
     /// The certificate of the node is not trusted.
     Identity,
@@ -74,7 +77,7 @@ impl RefusalReason {
     }
 }
 
-/// A refusal with the text that says what to do.
+/// A refusal with a suggested fix.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Refusal {
     pub(crate) reason: RefusalReason,
@@ -90,7 +93,7 @@ impl Refusal {
     }
 }
 
-/// How a node introduces itself.
+/// A node's handshake data.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Hello {
     pub(crate) versions: (u16, u16),
@@ -103,7 +106,7 @@ pub(crate) struct Hello {
     pub(crate) protocols: Vec<Announced>,
 }
 
-/// A number that is equal on two nodes when rkyv writes the same bytes on both: the hash of a sample.
+/// Hashes a serialized sample, to check that two nodes use the same rkyv format.
 pub(crate) fn format_id() -> u64 {
     let mut out = AlignedBuffer::new();
     let sample = (
@@ -151,7 +154,7 @@ impl Hello {
         out
     }
 
-    /// Reads a hello. Bytes behind it are left alone: a later release may say more.
+    /// Decodes a hello. Ignores trailing bytes for forward compatibility.
     pub(crate) fn decode(bytes: &[u8]) -> Option<Self> {
         let mut input = Input::new(bytes);
         let versions = (input.u16()?, input.u16()?);
@@ -183,12 +186,12 @@ impl Hello {
         })
     }
 
-    /// Whether we can talk to `theirs`. What depends on the connections at hand is decided in `link`.
+    /// Checks compatibility with `theirs`. Checks that depend on connection state are in `link`.
     pub(crate) fn judge(&self, theirs: &Self) -> Result<(), Refusal> {
         let (ours, other) = (self.versions, theirs.versions);
         if ours.1 < other.0 || other.1 < ours.0 {
             let text = format!(
-                "protocol versions do not meet: this node speaks {}..={}, the other one {}..={}; upgrade the older one",
+                "incompatible protocol versions: this node supports {}..={}, the peer {}..={}; upgrade the older one",
                 ours.0, ours.1, other.0, other.1
             );
             return Err(Refusal::new(RefusalReason::Version, text));
@@ -215,7 +218,7 @@ impl Hello {
     }
 }
 
-/// Bytes that are read from front to back.
+/// A cursor over bytes.
 pub(super) struct Input<'a> {
     rest: &'a [u8],
 }

@@ -10,7 +10,7 @@ use crate::remote::proto::frame::is_tell;
 /// Frames from this size on are handed over as they are; smaller ones are copied into the batch.
 pub(crate) const LARGE_FRAME_BYTES: usize = 16 * 1024;
 
-/// A frame on its way out.
+/// An outgoing frame.
 #[derive(Debug)]
 pub(crate) enum Outgoing<'a> {
     Small(&'a [u8]),
@@ -33,7 +33,7 @@ struct Batch {
     tells: u64,
 }
 
-/// What was taken out of a lane to be written.
+/// A batch to write.
 #[derive(Debug, Default)]
 pub(crate) struct Transmit {
     pub(crate) chunks: Vec<Bytes>,
@@ -50,7 +50,7 @@ pub(crate) struct Lane {
     tail: Vec<u8>,
     tail_frames: u64,
     tail_tells: u64,
-    /// Frames that were ever put in and taken out.
+    /// The total numbers of frames enqueued and dequeued.
     queued: u64,
     taken: u64,
     /// Whether the writer waits to be woken.
@@ -98,7 +98,7 @@ impl Lane {
         core::mem::take(&mut self.parked)
     }
 
-    /// Takes up to one batch's worth out, or notes that the writer waits.
+    /// Takes up to one batch, or marks the writer as parked.
     pub(crate) fn take(&mut self) -> Option<Transmit> {
         let mut out = Transmit::default();
         while out.bytes < limits::REMOTE_BATCH_BYTES {
@@ -118,7 +118,7 @@ impl Lane {
         (!out.chunks.is_empty()).then_some(out)
     }
 
-    /// Throws everything away; gives how many frames that were.
+    /// Discards all frames and returns their count.
     pub(crate) fn clear(&mut self) -> u64 {
         self.seal();
         let lost = self.sealed.drain(..).map(|batch| batch.frames).sum();

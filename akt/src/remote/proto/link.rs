@@ -1,20 +1,23 @@
-//! Which connection of a pair of nodes is used, when both may dial at any time and connections may be lost.
+//! Selects the connection between two nodes, given that either can dial or disconnect at any time.
 //!
 //! ```text
 //!            demand                welcome
 //!   Idle ─────────────▶ Dialing ─────────────▶ Open
 //!    ▲                   │  ▲                   │ ▲
-//!    │ backoff over,     │  │ backoff over,     │ │ confirm (the peer dialled)
+//!    │ backoff over,     │  │ backoff over,     │ │ confirm (the peer dialed)
 //!    │ nothing to send   ▼  │ something to send │ │
 //!    └──────────────── Backoff                  │ Accepting (beside any state)
-//!    └──────────────────────────────────────────┘ lost, by way of Backoff when it was short
+//!    └──────────────────────────────────────────┘ lost, via Backoff if short-lived
 //! ```
 //!
-//! Each attempt has a ticket. A connection is used from the moment on that the one who dialled confirms it, and it
-//! confirms only while its ticket is current. Of two simultaneous dials the one of the smaller node goes on: the smaller
-//! node refuses the other one's hello as a duplicate, the greater one gives its own dial up when the hello of the smaller
-//! one arrives. A connection that is lost soon counts as a failed dial, so a peer that accepts and drops is not dialled
-//! without end. So at most one connection of a pair is ever confirmed by both rules, and no queued frame depends on which.
+//! Each attempt has a ticket. A connection is used once the dialer confirms it, which it does only
+//! while its ticket is current. In a simultaneous dial, the smaller node wins: it refuses the
+//! other's hello as a duplicate, and the greater node abandons its dial on receiving the smaller
+//! node's hello. At most one connection is therefore confirmed, and queued frames do not depend on
+//! which.
+//!
+//! A short-lived connection counts as a failed dial, so backoff also applies to a peer that accepts
+//! and then disconnects.
 
 use core::time::Duration;
 use std::time::Instant;
@@ -27,7 +30,7 @@ use crate::{
     },
 };
 
-/// Names one attempt to connect, and then the connection.
+/// Identifies a connection attempt and the resulting connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) struct Ticket(u64);
 
@@ -51,25 +54,25 @@ struct Accepting {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Accepted {
     pub(crate) ticket: Ticket,
-    /// Our own dial that is given up.
+    /// The local dial to cancel.
     pub(crate) abandoned: Option<Ticket>,
 }
 
-/// A connection that is used from now on.
+/// A newly established connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Opened {
-    /// The connection that it takes the place of.
+    /// The connection that it replaces.
     pub(crate) replaced: Option<Ticket>,
-    /// Whether the peer is another run of itself than before.
+    /// Whether the peer's incarnation changed.
     pub(crate) restarted: bool,
 }
 
-/// What became of a failed dial.
+/// The outcome of a failed dial.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum DialOutcome {
-    /// Nobody waited for it any more.
+    /// The dial was no longer current.
     Stale,
-    /// The peer dialled at the same time and its connection is awaited.
+    /// The peer dialed at the same time and its connection is awaited.
     Superseded,
     /// The peer cannot be reached now.
     Failed,
@@ -119,7 +122,7 @@ impl Link {
         away && self.accepting.is_none()
     }
 
-    /// Something is to be sent: starts a dial when there is neither a connection nor hope for one.
+    /// Starts a dial unless a connection is open or pending.
     pub(crate) fn demand(&mut self) -> Option<Ticket> {
         if self.state != State::Idle || self.accepting.is_some() {
             return None;
@@ -129,7 +132,7 @@ impl Link {
         Some(ticket)
     }
 
-    /// The peer said hello on a connection that it dialled.
+    /// The peer said hello on a connection that it dialed.
     pub(crate) fn hello(&mut self, now: Instant, from: NodeId) -> Result<Accepted, Refusal> {
         if self.is_closed() {
             return Err(Refusal::new(
@@ -141,8 +144,8 @@ impl Link {
             && from.incarnation < known.incarnation
         {
             let text = format!(
-                "by the clock of its machine {from} began before {known}, which is known; stop the older process, or if \
-                 it is the newer one, set that clock right and start it again"
+                "{from} has an earlier start time than the known incarnation {known}; stop the older process, or if \
+                 it is the newer one, correct its clock and restart it"
             );
             return Err(Refusal::new(RefusalReason::OldIncarnation, text));
         }
@@ -151,7 +154,7 @@ impl Link {
             if self.us < from {
                 return Err(Refusal::new(
                     RefusalReason::Duplicate,
-                    "the nodes dialled each other; this dial is not used",
+                    "duplicate connection: both nodes dialed at the same time",
                 ));
             }
             self.state = State::Idle;
@@ -166,7 +169,7 @@ impl Link {
         Ok(Accepted { ticket, abandoned })
     }
 
-    /// The peer confirmed the connection that it dialled.
+    /// The peer confirmed the connection that it dialed.
     pub(crate) fn confirm(&mut self, now: Instant, ticket: Ticket) -> Option<Opened> {
         let accepting = self
             .accepting
@@ -175,7 +178,7 @@ impl Link {
         Some(self.opened(now, ticket, accepting.from))
     }
 
-    /// The peer welcomed us: true when we may confirm and use the connection.
+    /// Handles a welcome. Returns `Some` if the connection may be confirmed and used.
     pub(crate) fn welcome(&mut self, now: Instant, ticket: Ticket, peer: NodeId) -> Option<Opened> {
         if self.state != (State::Dialing { ticket }) {
             return None;
@@ -184,7 +187,7 @@ impl Link {
         Some(self.opened(now, ticket, peer))
     }
 
-    /// A dial came to nothing.
+    /// Handles a failed dial.
     pub(crate) fn dial_failed(
         &mut self,
         now: Instant,
@@ -205,8 +208,8 @@ impl Link {
         DialOutcome::Failed
     }
 
-    /// A connection is gone: true when it was the one in use. One that had settled is made again when it is needed; after
-    /// any other the node waits as after a failed dial.
+    /// Handles a lost connection and returns `true` if it was the current one. A stable connection
+    /// is reopened on demand; a short-lived one triggers backoff.
     pub(crate) fn lost(&mut self, now: Instant, ticket: Ticket, jitter: u64) -> bool {
         if self
             .accepting
@@ -233,7 +236,7 @@ impl Link {
         true
     }
 
-    /// Time has passed; `wanted` says whether something waits to be sent.
+    /// Processes timeouts. `wanted` indicates that frames are queued.
     pub(crate) fn timeout(&mut self, now: Instant, wanted: bool) -> Option<Ticket> {
         if self
             .accepting
@@ -259,7 +262,7 @@ impl Link {
         [accepting, backoff].into_iter().flatten().min()
     }
 
-    /// Ends the link for good; gives the connections and dials to close.
+    /// Closes the link permanently and returns the connections and dials to close.
     pub(crate) fn close(&mut self) -> Vec<Ticket> {
         let current = match self.state {
             State::Dialing { ticket } | State::Open { ticket, .. } => Some(ticket),
@@ -306,7 +309,8 @@ impl Link {
     }
 }
 
-/// Doubles with each failure, between half and all of it, so that nodes do not dial in step.
+/// Computes exponential backoff, jittered between 50% and 100% so that nodes do not dial in
+/// lockstep.
 fn backoff(failures: u32, jitter: u64) -> Duration {
     let doubled =
         limits::REMOTE_BACKOFF_FIRST.saturating_mul(1 << failures.saturating_sub(1).min(10));

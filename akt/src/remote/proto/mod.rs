@@ -1,14 +1,5 @@
-//! The association protocol without I/O: no async, no clock, no randomness but what is passed in.
-//!
-//! | file | what lives there |
-//! |---|---|
-//! | `frame` | the unit of the wire: header, key, body |
-//! | `reader` | frames out of a stream of bytes |
-//! | `handshake` | who is there, and whether the two nodes can talk |
-//! | `protocols` | what the nodes know of each other's actors, and where they disagree |
-//! | `pending` | asks that wait for an answer |
-//! | `link` | which of the possible connections of a pair is used |
-//! | `association` | one node's view of one peer: queues, pending asks, link |
+//! The sans-I/O association protocol. It is synchronous, and the caller supplies time and
+//! randomness.
 
 pub(crate) mod association;
 pub(crate) mod frame;

@@ -1,6 +1,7 @@
-//! Asks that wait for an answer from one peer.
+//! Pending asks to one peer.
 //!
-//! A correlation is a place in a table and the generation of that place, so a late answer never meets a later ask.
+//! A correlation ID combines a slot index with the slot's generation, so a late reply never matches
+//! a newer ask.
 
 use std::time::Instant;
 
@@ -9,7 +10,7 @@ use std::time::Instant;
 pub(crate) struct Ask<R> {
     pub(crate) reply: R,
     pub(crate) deadline: Instant,
-    /// Where and as which frame of its lane the request was queued: tells whether it was sent already.
+    /// The request's lane and sequence number, which determine whether it was sent.
     pub(crate) lane: usize,
     pub(crate) sequence: u64,
 }
@@ -25,7 +26,7 @@ struct Slot<R> {
 pub(crate) struct Pending<R> {
     slots: Vec<Slot<R>>,
     free: Vec<u32>,
-    /// Where the generations of new places begin.
+    /// The initial generation for new slots.
     generation: u32,
 }
 
@@ -48,7 +49,7 @@ impl<R> Pending<R> {
         self.len() == 0
     }
 
-    /// Keeps an ask and names it. The name is never 0.
+    /// Inserts an ask and returns its correlation ID, which is never 0.
     pub(crate) fn insert(&mut self, ask: Ask<R>) -> u64 {
         let index = self.free.pop().unwrap_or_else(|| {
             self.slots.push(Slot {
@@ -66,7 +67,7 @@ impl<R> Pending<R> {
         }
     }
 
-    /// Takes the ask of this name, unless it was taken before.
+    /// Removes the ask with this correlation ID, if present.
     pub(crate) fn remove(&mut self, correlation: u64) -> Option<Ask<R>> {
         let index = u32::try_from(correlation & u64::from(u32::MAX))
             .ok()?
@@ -100,7 +101,8 @@ impl<R> Pending<R> {
         taken
     }
 
-    /// Gives the memory of a burst back. Generations start above all that were used, so no name is used twice.
+    /// Releases memory after a burst. New generations start above all previous ones, so no ID is
+    /// reused.
     fn forget_places(&mut self) {
         let highest = self
             .slots
@@ -120,7 +122,7 @@ impl<R> Pending<R> {
     }
 }
 
-/// Places that are kept when nothing waits.
+/// The number of slots retained when the table is empty.
 const SHRINK_SLOTS: usize = 1024;
 
 fn correlation(index: u32, generation: u32) -> u64 {

@@ -1,5 +1,7 @@
-//! What nodes tell each other about the protocols that they serve, and where two nodes disagree. The fingerprint of each
-//! call guards the call itself; this is for telling people early, and for refusing a lookup that could not be used.
+//! Protocol announcements and mismatch detection.
+//!
+//! Each call is checked by its own fingerprint. Announcements allow early warnings and let unusable
+//! lookups fail.
 
 use std::collections::HashMap;
 
@@ -20,7 +22,7 @@ pub(crate) fn fingerprint(methods: impl IntoIterator<Item = Method>) -> u64 {
     })
 }
 
-/// Appends a list; what is beyond [`limits::REMOTE_PROTOCOLS`] is left out.
+/// Appends a list, truncated to [`limits::REMOTE_PROTOCOLS`] entries.
 pub(crate) fn encode(protocols: &[Announced], out: &mut Vec<u8>) {
     let protocols = protocols
         .get(..limits::REMOTE_PROTOCOLS)
@@ -32,7 +34,7 @@ pub(crate) fn encode(protocols: &[Announced], out: &mut Vec<u8>) {
     }
 }
 
-/// Reads the body of a `Protocols` frame. Bytes behind the list are left alone.
+/// Decodes the body of a `Protocols` frame, ignoring trailing bytes.
 pub(crate) fn decode(bytes: &[u8]) -> Option<Vec<Announced>> {
     read(&mut Input::new(bytes))
 }
@@ -51,13 +53,13 @@ fn put_count(count: usize, out: &mut Vec<u8>) {
     out.extend_from_slice(&u16::try_from(count).unwrap_or_default().to_le_bytes());
 }
 
-/// The answer to a lookup.
+/// The reply to a lookup.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Found {
     /// The stable name of the actor's protocol.
     pub(crate) protocol: String,
     pub(crate) methods: Vec<Method>,
-    /// How long askers wait who do not say it, in milliseconds, by the ids of the methods that have such a limit.
+    /// Default ask timeouts in milliseconds, by method ID.
     pub(crate) timeouts: Vec<(u32, u32)>,
     pub(crate) path: String,
 }
@@ -71,7 +73,7 @@ impl Found {
         out.extend_from_slice(name);
         put_pairs(&self.methods, &mut out);
         put_pairs(&self.timeouts, &mut out);
-        // Last, so that a path beyond what a frame holds is cut and nothing else.
+        // The path goes last so that only it is truncated in an oversized frame.
         out.extend_from_slice(self.path.as_bytes());
         out
     }
@@ -92,7 +94,7 @@ impl Found {
     }
 }
 
-/// Something of each method, by its id.
+/// Appends pairs of method ID and value.
 fn put_pairs(pairs: &[(u32, u32)], out: &mut Vec<u8>) {
     let pairs = pairs.get(..limits::REMOTE_METHODS).unwrap_or(pairs);
     put_count(pairs.len(), out);
@@ -119,24 +121,24 @@ pub(crate) struct Difference {
     pub(crate) theirs: u64,
 }
 
-/// The protocols that a peer serves, and what was said about them already.
+/// A peer's protocols and the mismatches already logged.
 #[derive(Debug, Default)]
 pub(crate) struct Theirs {
     served: HashMap<u64, u64>,
-    /// By protocol, so that what a peer sends cannot make it grow beyond what this node knows.
+    /// Keyed by locally known protocol, so a peer cannot grow it without bound.
     reported: HashMap<u64, Difference>,
     /// Protocols whose lookups were warned about.
     warned: HashMap<u64, u64>,
 }
 
 impl Theirs {
-    /// Another connection: what the peer said on an earlier one is forgotten, since it may be another run.
+    /// Replaces the protocols after a handshake, since the peer may have restarted.
     pub(crate) fn greeted(&mut self, protocols: Vec<Announced>) {
         self.served = protocols.into_iter().collect();
     }
 
-    /// The peer serves more. A run of a node serves each protocol in one version, so what was said first stays; a frame
-    /// that waited for a connection may say less than the greeting, so nothing is removed.
+    /// Adds announced protocols. An incarnation serves one version of each, so existing entries are
+    /// kept. Nothing is removed, because a queued frame may be older than the handshake.
     pub(crate) fn announced(&mut self, protocols: Vec<Announced>) {
         for (id, fingerprint) in protocols {
             if self.served.len() >= limits::REMOTE_PROTOCOLS {
@@ -146,7 +148,7 @@ impl Theirs {
         }
     }
 
-    /// What differs from what `ours` says about a protocol, and was not said before.
+    /// Returns the mismatches with `ours` that have not been reported yet.
     pub(crate) fn differing(&mut self, ours: impl Fn(u64) -> Option<u64>) -> Vec<Difference> {
         let mut fresh = Vec::new();
         for (&id, &theirs) in &self.served {
@@ -161,18 +163,18 @@ impl Theirs {
         fresh
     }
 
-    /// The version of a protocol that the peer serves, as far as it said.
+    /// Returns the version of a protocol that the peer announced.
     pub(crate) fn serves(&self, id: u64) -> Option<u64> {
         self.served.get(&id).copied()
     }
 
-    /// How many protocols the peer serves, as far as it said.
+    /// Returns the number of protocols that the peer announced.
     #[cfg(test)]
     pub(super) fn served(&self) -> usize {
         self.served.len()
     }
 
-    /// Whether a lookup that found this version of a protocol is to be warned about: once for each version.
+    /// Returns `true` once per version, if a lookup should log a warning.
     pub(crate) fn warns(&mut self, id: u64, fingerprint: u64) -> bool {
         self.warned.insert(id, fingerprint) != Some(fingerprint)
     }

@@ -1,8 +1,8 @@
-//! Frames out of a stream of bytes, in place and aligned.
+//! Splits a byte stream into aligned frames.
 //!
-//! Bytes arrive in one reused buffer. Complete frames are copied out in segments of a few kilobytes, and each frame is a
-//! slice of its segment: a frame that is kept pins at most a segment. A frame that does not fit the buffer gets memory of
-//! its own, which grows with what has arrived and not with what the peer declared.
+//! Bytes arrive in a reused buffer. Complete frames are copied out in segments of a few kilobytes,
+//! so a retained frame pins at most one segment. A frame larger than the buffer gets its own
+//! allocation, which grows with the bytes received rather than the declared length.
 
 use std::collections::VecDeque;
 
@@ -13,20 +13,20 @@ use crate::{
     wire::AlignedBuffer,
 };
 
-/// Most bytes of the reused buffer.
+/// The maximum size of the reused buffer.
 const BUFFER_BYTES: usize = 64 * 1024;
-/// Its bytes at first.
+/// The initial buffer size.
 const FIRST_BUFFER_BYTES: usize = 4 * 1024;
-/// How it grows when a read has filled it.
+/// The growth factor when a read fills the buffer.
 const GROWTH: usize = 4;
-/// Most bytes of a segment of several frames.
+/// The maximum size of a multi-frame segment.
 const SEGMENT_BYTES: usize = 8 * 1024;
 
-/// What was read.
+/// The result of a read.
 #[derive(Debug)]
 pub(crate) enum Read {
     Frame(Frame),
-    /// A frame larger than this node takes; its bytes are skipped.
+    /// A frame over the size limit, whose bytes are skipped.
     Oversized(Header),
 }
 
@@ -44,15 +44,15 @@ enum Mode {
     Skipping(usize),
 }
 
-/// Reads frames. Feed it through [`space`](Self::space) and [`filled`](Self::filled), then call [`next`](Self::next) until
-/// there is nothing.
+/// Reads frames. Feed it through [`space`](Self::space) and [`filled`](Self::filled), then call
+/// [`next`](Self::next) until there is nothing.
 #[derive(Debug)]
 pub(crate) struct FrameReader {
     buffer: AlignedBuffer,
     start: usize,
     end: usize,
-    /// Frames that were cut out of the buffer. All frames of a segment are cut at once: their receivers count the uses of
-    /// the segment down on other cores while this one goes on.
+    /// Parsed frames. A segment is split all at once to avoid contending on its reference count
+    /// with receivers on other cores.
     ready: VecDeque<Frame>,
     mode: Mode,
     message_limit: usize,
@@ -70,7 +70,7 @@ impl FrameReader {
         }
     }
 
-    /// Where the next bytes go; never empty after [`next`](Self::next) gave nothing.
+    /// Returns the buffer to read into. Never empty after [`next`](Self::next) returns `None`.
     pub(crate) fn space(&mut self) -> &mut [u8] {
         if let Mode::Large {
             header,
@@ -85,7 +85,7 @@ impl FrameReader {
             return bytes.as_mut_slice().get_mut(*filled..).unwrap_or_default();
         }
         if self.end == self.buffer.len() && self.buffer.len() < BUFFER_BYTES {
-            // Full the last time: streams that are busy get more, streams that are not stay small.
+            // Grow only after a full read, so that quiet streams stay small.
             let grown = (self.buffer.len() * GROWTH).clamp(FIRST_BUFFER_BYTES, BUFFER_BYTES);
             self.buffer.extend_zeroed(grown - self.buffer.len());
         }
@@ -101,7 +101,7 @@ impl FrameReader {
             .unwrap_or_default()
     }
 
-    /// Says how many bytes were put into [`space`](Self::space).
+    /// Records how many bytes were written to [`space`](Self::space).
     pub(crate) fn filled(&mut self, count: usize) {
         if let Mode::Large { filled, .. } = &mut self.mode {
             *filled += count;
@@ -173,8 +173,8 @@ impl FrameReader {
         header.kind.carries_message() && header.body_bytes() > self.message_limit
     }
 
-    /// Cuts complete, acceptable frames out of the buffer; false when there are none. A broken header behind them is
-    /// reported when it is its turn.
+    /// Splits off complete, valid frames, or returns `false` if there are none. An invalid header
+    /// is reported after the frames that precede it.
     fn cut_segment(&mut self) -> Result<bool, FrameError> {
         let mut at = self.start;
         loop {

@@ -1,8 +1,8 @@
-//! Handshakes that came to nothing, which must not hold up the end of a node.
+//! Tracks abandoned handshakes so that they do not delay shutdown.
 //!
-//! QUIC keeps a closed connection for three probe timeouts, so that it can repeat its goodbye. That is a few round trips
-//! where one has been measured. Where the handshake was never finished, the round trip is taken for a third of a second,
-//! and the goodbye, which nobody hears, would keep a node for three seconds.
+//! QUIC keeps a closed connection for three probe timeouts in order to retransmit the close. That
+//! is normally a few round trips. Without a completed handshake, QUIC assumes a round trip of a
+//! third of a second, which would delay shutdown by three seconds.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,7 +11,7 @@ use parking_lot::Mutex;
 
 use crate::base::{limits, time};
 
-/// For how long a handshake that was given up is kept by QUIC.
+/// How long QUIC retains an abandoned handshake.
 const KEPT: Duration = Duration::from_secs(3);
 
 /// The handshakes of one endpoint, from either side, that are not finished.
@@ -24,7 +24,7 @@ struct Handshakes {
     given_up: Option<time::Instant>,
 }
 
-/// A handshake that goes on.
+/// A handshake in progress.
 #[derive(Debug)]
 pub(crate) struct Handshake {
     all: Unfinished,
@@ -32,7 +32,8 @@ pub(crate) struct Handshake {
 }
 
 impl Unfinished {
-    /// A handshake begins. Dropping what this gives, without [`Handshake::finished`], gives it up.
+    /// Registers a handshake. Dropping the guard without [`Handshake::finished`] marks it
+    /// abandoned.
     pub(crate) fn begin(&self) -> Handshake {
         self.0.lock().pending += 1;
         Handshake {
@@ -41,7 +42,7 @@ impl Unfinished {
         }
     }
 
-    /// How long the end of the endpoint is worth waiting for.
+    /// Returns how long to wait for the endpoint to close.
     pub(crate) fn patience(&self) -> Duration {
         let handshakes = self.0.lock();
         let recent = handshakes.given_up.is_some_and(|at| at.elapsed() < KEPT);
@@ -54,7 +55,7 @@ impl Unfinished {
 }
 
 impl Handshake {
-    /// Both sides have it.
+    /// Marks the handshake complete.
     pub(crate) fn finished(mut self) {
         self.finished = true;
     }

@@ -1,4 +1,5 @@
-//! The tasks of a connection in use: one writer per lane, one reader per stream of the peer, one for datagrams.
+//! The tasks of a connection in use: one writer per lane, one reader per stream of the peer, one
+//! for datagrams.
 
 use std::future::poll_fn;
 use std::pin::pin;
@@ -21,7 +22,7 @@ use crate::remote::proto::reader::Read;
 use crate::remote::quic::endpoint::{CLOSE_CODE, why_of};
 use crate::remote::quic::handshake::{Control, FrameStream, StreamEnd};
 
-/// Lookups and gossip go before messages, whose streams have 0.
+/// Prioritizes the control lane over message lanes, which have priority 0.
 const CONTROL_PRIORITY: i32 = 1;
 
 /// What all tasks of a connection share.
@@ -53,7 +54,8 @@ pub(crate) async fn run(
     };
     let served = shared.core.protocols.served();
     if served.len() > control.told {
-        // More is served than when the greeting was written, and whoever added it may have found no open connection.
+        // Protocols registered during the handshake may not have been announced, since no
+        // connection was open.
         shared.peer.announce(&served);
     }
     let lanes = shared.core.options.lanes;
@@ -103,7 +105,7 @@ pub(crate) async fn run(
     shared.peer.lost(shared.ticket, &why_of(&error));
 }
 
-/// Writes a lane: when idle at once, under load whatever has gathered meanwhile.
+/// Writes a lane's frames immediately when idle, and in batches under load.
 async fn write_lane(shared: Shared, lane: usize, mut stream: Option<SendStream>) {
     let Shared {
         core,
@@ -136,14 +138,14 @@ async fn write_lane(shared: Shared, lane: usize, mut stream: Option<SendStream>)
             break;
         }
     }
-    // The writer of the next connection may have been meant.
+    // The wakeup may have been intended for the next connection's writer.
     peer.wake(lane);
     if let Some(mut stream) = stream {
         finish(&mut stream, lane).await;
     }
 }
 
-/// Ends a lane in order and waits until the peer has all of it.
+/// Closes a lane gracefully and waits until the peer has received all its data.
 async fn finish(stream: &mut SendStream, lane: usize) {
     if lane == CONTROL_LANE {
         let goodbye = frame(
@@ -200,7 +202,7 @@ async fn read_stream(shared: Shared, mut frames: FrameStream) {
         }
     };
     if let StreamEnd::Violation(text) = end {
-        tracing::warn!(peer = %shared.from, violation = %text, "a peer sent what this node cannot read");
+        tracing::warn!(peer = %shared.from, violation = %text, "protocol violation by peer");
         shared.connection.close(CLOSE_CODE, text.as_bytes());
         shared.peer.lost(shared.ticket, &Why::from(text.as_str()));
     }

@@ -1,4 +1,4 @@
-//! The socket and its configuration, and what quinn's errors mean.
+//! QUIC endpoint configuration and error mapping.
 
 use std::net::{SocketAddr, UdpSocket};
 use std::pin::pin;
@@ -20,31 +20,32 @@ use crate::remote::quic::abandoned::Unfinished;
 use crate::remote::quic::identity::{Identity, IdentityError};
 use crate::remote::quic::socket::{Socket, SocketEnd};
 
-/// What both ends must speak. The number changes when a node of the old kind could not even refuse properly.
+/// The ALPN identifier. It changes only if older nodes could not even refuse the handshake
+/// correctly.
 const ALPN: &[u8] = b"akt/1";
-/// Bytes that one lane may have on its way without an acknowledgement; a 10 ms path of 3 Gbit/s.
+/// The flow-control window per lane, sized for 3 Gbit/s at 10 ms.
 const STREAM_WINDOW: u32 = 4 * 1024 * 1024;
 /// The same for all lanes of a connection.
 const CONNECTION_WINDOW: u32 = 16 * 1024 * 1024;
-/// Datagrams carry gossip, which repeats itself: a short queue.
+/// A small buffer suffices because datagrams carry only gossip, which is periodic.
 const DATAGRAM_BUFFER: usize = 256 * 1024;
 /// One control stream per connection, and one to spare.
 const CONTROL_STREAMS: u32 = 2;
-/// QUIC error codes of TLS alerts begin here and end below twice as much.
+/// The QUIC error codes for TLS alerts.
 const CRYPTO_ERRORS: core::ops::Range<u64> = 0x100..0x200;
-/// The code of every close by this protocol; what matters is the text.
+/// The code for every close. The reason string carries the detail.
 pub(crate) const CLOSE_CODE: VarInt = VarInt::from_u32(1);
-/// What the peers of a node hear that ends.
+/// The close reason sent on shutdown.
 const GOODBYE: &[u8] = b"the node is shutting down";
 
-/// How the transport behaves.
+/// Transport settings.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Transport {
     pub(crate) idle_timeout: Duration,
     pub(crate) keep_alive: Duration,
 }
 
-/// The socket, ready to dial and to be dialled.
+/// The socket, ready to dial and to be dialed.
 #[derive(Debug, Clone)]
 pub(crate) struct QuicEndpoint {
     pub(crate) endpoint: Endpoint,
@@ -97,7 +98,7 @@ impl QuicEndpoint {
         })
     }
 
-    /// Begins to connect; the connection is of no use before the greeting.
+    /// Opens a QUIC connection. It cannot be used until akt's handshake completes.
     pub(crate) async fn dial(&self, addr: SocketAddr) -> Result<quinn::Connection, Why> {
         // The first attempt continues, because the round trip may be longer than the interval.
         let retries = async {
@@ -130,8 +131,8 @@ impl QuicEndpoint {
 }
 
 impl QuicEndpoint {
-    /// Closes all connections and waits until the peers know and the port is free; not for long where there is nobody
-    /// to know.
+    /// Closes all connections and waits until peers are notified and the port is released. Waits
+    /// only briefly if there are unfinished handshakes.
     pub(crate) async fn close(self) {
         let Self {
             endpoint,
@@ -148,7 +149,7 @@ impl QuicEndpoint {
         let _ = time::within(unfinished.patience(), closed).await;
     }
 
-    /// Closes all connections without waiting for anybody.
+    /// Closes all connections without waiting.
     pub(crate) fn abandon(self) {
         self.endpoint.close(CLOSE_CODE, GOODBYE);
     }
@@ -179,7 +180,7 @@ fn endpoint_config(
 
 fn transport_config(transport: Transport) -> TransportConfig {
     let mut config = TransportConfig::default();
-    // A duration that does not fit means no timeout, and there must be one.
+    // An out-of-range duration must not disable the timeout.
     let idle = IdleTimeout::try_from(transport.idle_timeout)
         .unwrap_or_else(|_| VarInt::from_u32(u32::MAX).into());
     config
@@ -212,7 +213,7 @@ fn is_identity_error(error: &ConnectionError) -> bool {
     CRYPTO_ERRORS.contains(&code)
 }
 
-/// Why a connection came to nothing or ended.
+/// Converts a connection error to a failure reason.
 pub(crate) fn why_of(error: &ConnectionError) -> Why {
     if is_identity_error(error) {
         let text = format!(

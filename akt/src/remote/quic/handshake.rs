@@ -1,4 +1,4 @@
-//! The handshake of two nodes on a fresh connection, over the control stream that the one who dialled opens.
+//! Runs the handshake on a new connection, over the control stream that the dialer opens.
 
 use quinn::{Connection, ReadError, RecvStream, SendStream};
 
@@ -13,7 +13,7 @@ use crate::remote::quic::endpoint::why_of;
 pub(crate) struct Control {
     pub(crate) send: SendStream,
     pub(crate) recv: FrameStream,
-    /// How many protocols the peer was told that this node serves.
+    /// The number of protocols announced to the peer.
     pub(crate) told: usize,
 }
 
@@ -27,11 +27,11 @@ pub(crate) struct FrameStream {
 /// Why a stream gives no more frames.
 #[derive(Debug)]
 pub(crate) enum StreamEnd {
-    /// The peer ended it in order.
+    /// The peer closed the stream gracefully.
     Finished,
     /// The connection is gone.
     Lost,
-    /// The peer sent what is no frame.
+    /// The peer sent an invalid frame.
     Violation(String),
 }
 
@@ -50,9 +50,7 @@ impl FrameStream {
             .map_err(|error| StreamEnd::Violation(error.to_string()))
     }
 
-    /// Waits for bytes; gives how many.
-    ///
-    /// Dropping the future loses nothing.
+    /// Reads more bytes and returns their count. Cancel safe.
     pub(crate) async fn fill(&mut self) -> Result<usize, StreamEnd> {
         match self.stream.read(self.reader.space()).await {
             Ok(Some(count)) => {
@@ -75,7 +73,7 @@ impl FrameStream {
                 Some(Read::Frame(frame)) => return Ok(frame),
                 Some(Read::Oversized(header)) => {
                     return Err(StreamEnd::Violation(format!(
-                        "a {:?} frame during the greeting",
+                        "unexpected {:?} frame during the handshake",
                         header.kind
                     )));
                 }
@@ -92,12 +90,12 @@ fn ended(connection: &Connection, end: &StreamEnd) -> Why {
         }
         (_, Some(error)) => why_of(&error),
         (StreamEnd::Finished | StreamEnd::Lost, None) => {
-            Why::from("the connection ended during the greeting")
+            Why::from("connection closed during the handshake")
         }
     }
 }
 
-/// Introduces us on a connection that we dialled. The connection may be used after [`confirm`].
+/// Sends the hello on an outgoing connection, which may be used after [`confirm`].
 pub(crate) async fn introduce(
     connection: &Connection,
     ours: &Hello,
@@ -112,9 +110,8 @@ pub(crate) async fn introduce(
     let answer = recv.frame().await.map_err(|end| ended(connection, &end))?;
     match answer.header.kind {
         Kind::Welcome => {
-            let theirs = Hello::decode(answer.body()).ok_or_else(|| {
-                Refusal::new(RefusalReason::Malformed, "the welcome cannot be read")
-            })?;
+            let theirs = Hello::decode(answer.body())
+                .ok_or_else(|| Refusal::new(RefusalReason::Malformed, "malformed Welcome frame"))?;
             ours.judge(&theirs)?;
             let told = ours.protocols.len();
             Ok((theirs, Control { send, recv, told }))
@@ -124,13 +121,13 @@ pub(crate) async fn introduce(
         }
         other => Err(Refusal::new(
             RefusalReason::Malformed,
-            format!("a {other:?} frame instead of a welcome"),
+            format!("expected a Welcome frame, found {other:?}"),
         )
         .into()),
     }
 }
 
-/// Says that we use the connection that we dialled.
+/// Confirms an outgoing connection.
 pub(crate) async fn confirm(control: &mut Control) -> bool {
     control
         .send
@@ -139,7 +136,7 @@ pub(crate) async fn confirm(control: &mut Control) -> bool {
         .is_ok()
 }
 
-/// Hears who dialled us.
+/// Reads the hello on an incoming connection.
 pub(crate) async fn hear(
     connection: &Connection,
     message_limit: usize,
@@ -166,7 +163,7 @@ pub(crate) async fn hear(
         None => {
             let refusal = Refusal::new(
                 RefusalReason::Malformed,
-                "the first frame is not a hello that can be read",
+                "the first frame is not a valid Hello",
             );
             refuse(connection, &mut control, &refusal).await;
             Err(refusal.into())
@@ -174,7 +171,7 @@ pub(crate) async fn hear(
     }
 }
 
-/// Welcomes who dialled us; true when it confirmed.
+/// Sends the welcome. Returns `true` if the dialer confirms.
 pub(crate) async fn welcome(control: &mut Control, ours: &Hello) -> bool {
     control.told = ours.protocols.len();
     let welcome = frame(Header::new(Kind::Welcome), &[], &ours.encode());
@@ -186,7 +183,7 @@ pub(crate) async fn welcome(control: &mut Control, ours: &Hello) -> bool {
             .is_ok_and(|frame| frame.header.kind == Kind::Confirm)
 }
 
-/// Tells who dialled us why not, and waits until it knows.
+/// Sends a refusal and waits until the dialer has received it.
 pub(crate) async fn refuse(connection: &Connection, control: &mut Control, refusal: &Refusal) {
     let header = Header {
         code: refusal.reason.code(),

@@ -1,5 +1,5 @@
-//! Who may talk to whom: a certificate authority, and a certificate of it with its key. Both ends of every connection
-//! show theirs, so one identity covers data and gossip.
+//! TLS identities. Every connection is mutually authenticated, so one identity covers both messages
+//! and gossip.
 
 use std::fmt;
 use std::sync::Arc;
@@ -14,9 +14,10 @@ use rustls::crypto::CryptoProvider;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer, ServerName};
 
-/// The name that the certificate of every node carries, unless [`Identity::server_name`] says otherwise.
+/// The name that the certificate of every node carries, unless [`Identity::server_name`] says
+/// otherwise.
 const DEFAULT_NAME: &str = "akt";
-/// What separates keys derived here from keys that others derive from the same phrase.
+/// Provides domain separation from other uses of the same phrase.
 const DERIVATION_SALT: &[u8] = b"akt development identity, version 1";
 const DERIVATION_PURPOSE: &[u8] = b"ed25519 certificate authority";
 /// An Ed25519 private key in PKCS#8 v1 is this, then the 32 bytes of the seed.
@@ -24,36 +25,36 @@ const PKCS8_ED25519: [u8; 16] = [
     0x30, 0x2e, 0x02, 0x01, 0x00, 0x30, 0x05, 0x06, 0x03, 0x2b, 0x65, 0x70, 0x04, 0x22, 0x04, 0x20,
 ];
 
-/// Why an identity could not be made.
+/// An error returned when creating an identity fails.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum IdentityError {
     /// The phrase of a development identity is empty.
-    #[error("the phrase is empty; use any text that only the nodes of the cluster know")]
+    #[error("the phrase is empty; use a secret that only the nodes of the cluster know")]
     EmptyPhrase,
-    /// A text holds no PEM of the kind that was looked for.
-    #[error("no {what} found; pass the text of a PEM file")]
+    /// The input has no PEM section of the expected type.
+    #[error("no {what} found; pass the contents of a PEM file")]
     Pem {
-        /// What was looked for.
+        /// The expected section type.
         what: &'static str,
-        /// What the parser says.
+        /// The parser error.
         #[source]
         source: Box<dyn std::error::Error + Send + Sync>,
     },
-    /// The certificates and the key do not fit together, or are of an unknown kind.
+    /// The certificate and key do not match, or their type is unsupported.
     #[error(
-        "the certificates or the key cannot be used; check that the key belongs to the first certificate"
+        "invalid certificate or private key; check that the key belongs to the first certificate"
     )]
     Unusable(#[source] Box<dyn std::error::Error + Send + Sync>),
 }
 
-/// The identity of a node: whom it trusts, and what it shows to be trusted.
+/// A node's TLS identity: its certificate, private key and trusted authorities.
 ///
-/// # What it does not say
-/// A certificate says that a node belongs to the cluster, and not which node it is: there are no roles, and no certificate
-/// is bound to an address. Every node that is trusted may advertise any address, so it can take the place of another one,
-/// get the calls that are meant for it, and call every remote actor and grain. Trust all nodes of a cluster equally, or
-/// run several clusters. This holds for development identities and for certificates from PEM alike.
+/// # Security
+/// A certificate proves only that a node belongs to the cluster. It carries no role and is not
+/// bound to an address. Any trusted node can advertise any address, impersonate another node,
+/// receive its calls, and call every remote actor and grain. Trust all nodes of a cluster equally,
+/// or run separate clusters. This applies to both development and PEM identities.
 ///
 /// ```no_run
 /// use akt::remote::Identity;
@@ -84,14 +85,15 @@ impl fmt::Debug for Identity {
 }
 
 impl Identity {
-    /// An identity for development: the authority is derived from a phrase, so all processes that know the phrase trust
-    /// each other, and no others. Each call makes a fresh certificate.
+    /// Creates a development identity whose certificate authority is derived from `phrase`.
     ///
-    /// Whoever learns the phrase can join the cluster, so it must be long and random where that matters; for production
-    /// use [`Identity::from_pem`] with certificates of an authority that can revoke them.
+    /// Only processes with the same phrase trust each other. Each call generates a new certificate.
+    ///
+    /// Anyone who knows the phrase can join the cluster, so use a long random one where that
+    /// matters. In production, use [`Identity::from_pem`] with your own certificate authority.
     ///
     /// # Errors
-    /// [`IdentityError::EmptyPhrase`].
+    /// Returns [`IdentityError::EmptyPhrase`] if the phrase is empty.
     pub fn development(phrase: &str) -> Result<Self, IdentityError> {
         if phrase.is_empty() {
             return Err(IdentityError::EmptyPhrase);
@@ -116,13 +118,15 @@ impl Identity {
         )
     }
 
-    /// An identity from PEM texts: the authorities to trust, this node's certificate with the chain up to them, and its
-    /// private key. The certificates must be good for both ends of TLS and carry the name `akt`, or the one that
-    /// [`server_name`](Self::server_name) says.
+    /// Creates an identity from the PEM-encoded trusted authorities, certificate chain and private
+    /// key.
+    ///
+    /// Node certificates must be valid for both client and server authentication, and for the name
+    /// `akt` or the one set with [`server_name`](Self::server_name).
     ///
     /// # Errors
-    /// [`IdentityError::Pem`] when a text holds nothing of its kind, [`IdentityError::Unusable`] when the parts do not fit
-    /// together.
+    /// Returns [`IdentityError::Pem`] if an input lacks the expected section, or
+    /// [`IdentityError::Unusable`] if the certificates and key do not match.
     pub fn from_pem(
         authorities: &str,
         certificates: &str,
@@ -141,10 +145,10 @@ impl Identity {
         )
     }
 
-    /// Sets the name that the certificates of the other nodes must carry, instead of `akt`.
+    /// Sets the name that peer certificates must be valid for. Defaults to `akt`.
     ///
     /// # Errors
-    /// [`IdentityError::Unusable`] when it is no DNS name.
+    /// Returns [`IdentityError::Unusable`] if `name` is not a valid DNS name.
     pub fn server_name(mut self, name: &str) -> Result<Self, IdentityError> {
         self.name = ServerName::try_from(name.to_owned()).map_err(unusable)?;
         Ok(self)
@@ -171,7 +175,7 @@ impl Identity {
             }),
             name,
         };
-        // Both configurations check that everything fits; better here than at the first connection.
+        // Build both configurations to report errors before the first connection.
         identity.server_config()?;
         identity.client_config()?;
         Ok(identity)
@@ -239,13 +243,13 @@ fn certificates_of(
     if found.is_empty() {
         return Err(IdentityError::Pem {
             what,
-            source: "the text holds none".into(),
+            source: "no matching PEM section".into(),
         });
     }
     Ok(found)
 }
 
-/// The authority of a phrase: the same key and name in every process.
+/// Derives a certificate authority deterministically from a phrase.
 fn derived_authority(
     phrase: &str,
 ) -> Result<(CertificateDer<'static>, Issuer<'static, KeyPair>), IdentityError> {
@@ -270,7 +274,7 @@ fn derived_seed(phrase: &str) -> Result<[u8; 32], IdentityError> {
         .extract(phrase.as_bytes())
         .expand(&[DERIVATION_PURPOSE], ring::hkdf::HKDF_SHA256)
         .and_then(|okm| okm.fill(&mut seed))
-        .map_err(|_| unusable("the key derivation refused its own length"))?;
+        .map_err(|_| unusable("invalid output length for key derivation"))?;
     Ok(seed)
 }
 

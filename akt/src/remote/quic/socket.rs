@@ -1,4 +1,5 @@
-//! A UDP socket that tells when it is gone, so that a node that is shut down has freed its port.
+//! A UDP socket that signals when it is dropped, so that shutdown can wait for the port to be
+//! released.
 
 use std::fmt;
 use std::io::{self, IoSliceMut};
@@ -11,14 +12,14 @@ use quinn::udp::{RecvMeta, Transmit};
 use quinn::{AsyncUdpSocket, UdpPoller};
 use tokio::sync::watch;
 
-/// A socket of quinn's runtime, and a signal that ends with it. Fields are dropped in order: the socket first.
+/// A quinn socket and its drop signal. Field order matters: the socket must be dropped first.
 #[derive(Debug)]
 pub(crate) struct Socket {
     inner: Arc<dyn AsyncUdpSocket>,
     _alive: watch::Sender<()>,
 }
 
-/// Waits for the end of a [`Socket`].
+/// Waits for a [`Socket`] to be dropped.
 #[derive(Debug, Clone)]
 pub(crate) struct SocketEnd(watch::Receiver<()>);
 

@@ -1,8 +1,8 @@
-//! References in messages: an address on the way, and a reference again where they arrive.
+//! Serialization of actor references as addresses.
 //!
-//! An actor of this node is exported when a reference to it is sent: whoever gets it may call the actor, as if it had been
-//! looked up. While a message is written or an answer read, the thread knows for which node; a call is read in the turn of
-//! its actor, whose system knows.
+//! Sending a reference to a local actor exports it: the receiver can call it as if after a lookup.
+//! A thread-local identifies the node while a message is serialized or a reply is deserialized.
+//! Calls are deserialized in the actor's turn and use its system's node.
 
 use std::cell::{Cell, RefCell};
 use std::io::Write;
@@ -27,11 +27,11 @@ use crate::wire::{CodecError, MessageCodec};
 
 thread_local! {
     static NODE: RefCell<Weak<Core>> = const { RefCell::new(Weak::new()) };
-    /// Whether `NODE` counts.
+    /// Whether `NODE` is in effect.
     static WORKS: Cell<bool> = const { Cell::new(false) };
 }
 
-/// Sets what was there before.
+/// Restores the previous context on drop.
 struct Before {
     node: Option<Weak<Core>>,
     works: bool,
@@ -46,7 +46,8 @@ impl Drop for Before {
     }
 }
 
-/// Writes or reads something for a node. Most threads do so for one only: then nothing is counted.
+/// Runs `work` with a node as the serialization context. Avoids reference counting in the common
+/// case that a thread uses only one node.
 pub(in crate::remote) fn within<R>(core: &Weak<Core>, work: impl FnOnce() -> R) -> R {
     let node = NODE.with_borrow_mut(|node| {
         (!node.ptr_eq(core)).then(|| std::mem::replace(node, Weak::clone(core)))
@@ -58,10 +59,10 @@ pub(in crate::remote) fn within<R>(core: &Weak<Core>, work: impl FnOnce() -> R) 
     work()
 }
 
-/// The node of a system, for those who read its messages.
+/// A system extension that gives deserialization access to the node.
 pub(in crate::remote) struct Door(pub(in crate::remote) Weak<Core>);
 
-/// The node for which this thread works.
+/// Returns the node in the current serialization context.
 pub(in crate::remote) fn node() -> Option<Arc<Core>> {
     if WORKS.get() {
         return NODE.with_borrow(Weak::upgrade);
@@ -69,7 +70,7 @@ pub(in crate::remote) fn node() -> Option<Arc<Core>> {
     ActorSystem::of_turn()?.extension::<Door>()?.0.upgrade()
 }
 
-/// The system for whose node this thread works.
+/// Returns the system in the current serialization context.
 #[cfg(feature = "cluster")]
 pub(crate) fn system() -> Option<ActorSystem> {
     match node() {
@@ -91,19 +92,23 @@ impl<R: TypedRef<Protocol: WireProtocol>> MessageCodec<R> for Reference {
 
     fn decode(bytes: &[u8]) -> Result<R, CodecError> {
         match str::from_utf8(bytes)?.parse()? {
-            Address::Here(place) => loopback::kept(place).ok_or_else(|| "it is not here".into()),
+            Address::Here(place) => {
+                loopback::kept(place).ok_or_else(|| "target not found in this process".into())
+            }
             Address::Actor {
                 node,
                 run,
                 uid,
                 path,
             } => find(node, run, uid, path, Told::default()).map(R::from_actor_ref),
-            Address::Grain { .. } => Err("it leads to a grain, and not to an actor".into()),
+            Address::Grain { .. } => {
+                Err("expected an actor reference, found a grain reference".into())
+            }
         }
     }
 }
 
-/// `Coded::Codec` of the references to actors by a protocol that other nodes can call. What it leads to may be a grain.
+/// The `Coded::Codec` for remote protocol references, which can point to an actor or a grain.
 #[derive(Debug)]
 pub struct NarrowReference;
 
@@ -118,7 +123,8 @@ impl<R: ContractRef> MessageCodec<R> for NarrowReference {
         let (told, address) = Told::split(str::from_utf8(bytes)?)?;
         let actor = match address.parse()? {
             Address::Here(place) => {
-                return loopback::kept(place).ok_or_else(|| "it is not here".into());
+                return loopback::kept(place)
+                    .ok_or_else(|| "target not found in this process".into());
             }
             Address::Actor {
                 node,
@@ -138,7 +144,7 @@ impl<R: ContractRef> MessageCodec<R> for NarrowReference {
     }
 }
 
-/// Writes the address of whatever a reference leads to.
+/// Serializes the address of a reference's target.
 pub(crate) fn write_reference<R>(reference: &R, out: &mut Vec<u8>) -> Result<(), CodecError>
 where
     R: TypedRef<Protocol: WireProtocol>,
@@ -167,9 +173,9 @@ fn address<P: WireProtocol>(actor: &ActorRef<P>) -> Result<Address, CodecError> 
         return Ok(address);
     }
     let Some(local) = actor.local() else {
-        return Err("it leads to several actors, or to one of another protocol: send one to an actor itself".into());
+        return Err("cannot serialize a reference to several actors or to an actor of another protocol; send a direct actor reference".into());
     };
-    let core = node().ok_or("a reference can only be written by a system with `Remote`")?;
+    let core = node().ok_or("a reference can only be serialized by a system with `Remote`")?;
     let address = Address::Actor {
         node: core.id.addr,
         run: core.id.incarnation,
@@ -180,12 +186,12 @@ fn address<P: WireProtocol>(actor: &ActorRef<P>) -> Result<Address, CodecError> 
     Ok(address)
 }
 
-/// The node that reads a reference.
+/// Returns the node that is deserializing a reference.
 fn reading() -> Result<Arc<Core>, CodecError> {
-    node().ok_or_else(|| "a reference can only be read by a system with `Remote`".into())
+    node().ok_or_else(|| "a reference can only be deserialized by a system with `Remote`".into())
 }
 
-/// The actor with that incarnation on that run of a node: one of this node itself, or the way to it, with what was told of it.
+/// Resolves an actor address to a local reference, or to a remote one with the supplied metadata.
 fn find<P: WireProtocol>(
     addr: SocketAddr,
     run: u64,
@@ -209,11 +215,9 @@ fn find<P: WireProtocol>(
             })));
         };
         let actor = actor.facet::<P>();
-        return actor.ok_or_else(|| "the actor is one of another type here".into());
+        return actor.ok_or_else(|| "the local actor has a different type".into());
     }
-    let peer = core
-        .admitted(node.addr)
-        .ok_or("this node knows too many others")?;
+    let peer = core.admitted(node.addr).ok_or("peer limit reached")?;
     let method_map = core.announced::<P>(&peer);
     Ok(ActorRef::from_target(Arc::new(RemoteActor {
         peer,
@@ -226,7 +230,8 @@ fn find<P: WireProtocol>(
     })))
 }
 
-/// An actor of this node that has ended before somebody sent a reference to it back, or one of an earlier run.
+/// A local actor that stopped before its reference was sent back, or belonged to an earlier
+/// incarnation.
 struct Gone<P> {
     node: NodeId,
     path: ActorPath,

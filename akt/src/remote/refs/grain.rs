@@ -1,7 +1,7 @@
-//! References to grains of which only the kind and the key are known: those that came in a message as a protocol of the grain.
+//! Untyped grain references, received as protocol references with only a kind and a key.
 //!
-//! A call is written here and goes the way of one that another node has sent, so that the service of grains finds the owner. It is
-//! written by names, since nobody knows which version of the protocol the owner has.
+//! Calls are serialized and then treated as inbound remote calls, so the grain service finds the
+//! owner. They are encoded by field name because the owner's protocol version is unknown.
 
 use std::any::Any;
 use std::fmt;
@@ -28,7 +28,7 @@ pub(crate) fn hash_of(kind: u64, key: &[u8]) -> u64 {
     xxh3_64_with_seed(key, kind)
 }
 
-/// Where people find a grain whose key cannot be read; the key may be anything that another node sent.
+/// Returns the display path for a grain whose key cannot be decoded. The key is untrusted input.
 pub(crate) fn unread_path(kind: &dyn fmt::Display, key: &[u8]) -> ActorPath {
     let mut path = format!("/grain/{kind}/0x");
     for byte in key.iter().take(SHOWN_KEY_BYTES) {
@@ -92,6 +92,6 @@ impl<P: WireProtocol> RefTarget<P> for UntypedGrain<P> {
         Some(self.node.upgrade()?.system().home())
     }
 
-    /// Whoever has a protocol cannot end the grain.
+    /// A protocol reference cannot stop the grain.
     fn stop(&self, _: StopKind) {}
 }

@@ -1,10 +1,10 @@
-//! Values in an answer, and how the stream goes on behind them.
+//! The body of a stream reply: a batch of values and an optional end marker.
 //!
 //! ```text
 //! body  = entry …                                      each at a multiple of 16
-//! entry = what u32 | length u32 | 0 u64 | bytes
-//!   1 a value, in the form that was asked for   2 the stream is finished
-//!   3 its sender has gone   4 its connection was lost: text   5 a value cannot travel: text
+//! entry = type u32 | length u32 | 0 u64 | bytes
+//!   1 a value, in the requested encoding   2 the stream is finished
+//!   3 sender dropped   4 connection lost: string   5 serialization failed: string
 //! ```
 
 use std::sync::Arc;
@@ -23,7 +23,7 @@ const TRANSFER: u32 = 5;
 /// How a stream ended.
 pub(super) type End = Result<(), StreamError>;
 
-/// What was in an answer.
+/// A decoded reply.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Batch<T> {
     pub(super) values: Vec<T>,
@@ -34,7 +34,7 @@ pub(super) struct Batch<T> {
 /// Appends a value.
 ///
 /// # Errors
-/// As the value says; nothing was appended then.
+/// Fails if serialization fails, leaving the buffer unchanged.
 pub(super) fn put_value<T: Schema>(
     out: &mut AlignedBuffer,
     value: &T,
@@ -45,10 +45,10 @@ pub(super) fn put_value<T: Schema>(
     })
 }
 
-/// Appends the end of the stream.
+/// Appends the end marker.
 ///
 /// # Errors
-/// When there is no room for it; nothing was appended then.
+/// Fails if it does not fit, leaving the buffer unchanged.
 pub(super) fn put_end(out: &mut AlignedBuffer, end: &End) -> Result<(), EncodeError> {
     let (what, text) = match end {
         Ok(()) => (FINISHED, ""),
@@ -87,7 +87,7 @@ fn put(
     Ok(())
 }
 
-/// Reads an answer in which up to `most` values were asked for. What cannot be read ends the stream.
+/// Decodes a reply of up to `most` values. A decoding error ends the stream.
 pub(super) fn read<T: Schema>(body: &[u8], most: usize, form: Encoding) -> Batch<T> {
     let mut values = Vec::new();
     let end = read_into(&mut values, body, most, form);
@@ -105,11 +105,11 @@ fn read_into<T: Schema>(
 ) -> Result<Option<End>, Arc<str>> {
     let mut at = 0_usize;
     while at < body.len() {
-        let (what, bytes) = entry(body, at).ok_or("an answer ends too early")?;
+        let (what, bytes) = entry(body, at).ok_or("truncated stream reply")?;
         let text = || Arc::from(String::from_utf8_lossy(bytes));
         let end = match what {
             VALUE if values.len() == most => {
-                return Err("more values came than were asked for".into());
+                return Err("received more values than requested".into());
             }
             VALUE => {
                 let value = <RemoteYes as Codec<T>>::decode(bytes, form);
@@ -121,14 +121,14 @@ fn read_into<T: Schema>(
             UNFINISHED => Err(StreamError::Unfinished),
             DISCONNECTED => Err(StreamError::Disconnected(text())),
             TRANSFER => Err(StreamError::Transfer(text())),
-            other => return Err(format!("an answer holds the unknown entry {other}").into()),
+            other => return Err(format!("unknown entry type {other} in stream reply").into()),
         };
         return Ok(Some(end));
     }
     Ok(None)
 }
 
-/// What begins there, and its bytes.
+/// Returns the type and bytes of the entry at `at`.
 fn entry(body: &[u8], at: usize) -> Option<(u32, &[u8])> {
     let (head, rest) = body.get(at..)?.split_first_chunk::<HEAD_BYTES>()?;
     let [a, b, c, d, e, f, g, h, ..] = *head;

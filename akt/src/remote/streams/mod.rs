@@ -1,20 +1,15 @@
-//! Streams between nodes. In a message, a stream is an address: of the node that its values come from, and its number there.
-//! Whoever reads the message pulls the values from that node, one answer at a time:
+//! Streams between nodes. A stream is serialized as its source node and an ID. The receiver pulls
+//! values from that node, one batch at a time:
 //!
 //! ```text
-//!  Streaming<T> ◀─ Reader ── pull: 3 were read, 100 are taken ──▶ Readers ─▶ task of the stream ◀─ StreamSender<T>
-//!                         ◀───── values, or after a while none ────────────┘
+//!  Streaming<T> ◀─ Reader ── pull: 3 consumed, 100 requested ───▶ Readers ─▶ stream task ◀─ StreamSender<T>
+//!                         ◀───── values, or empty keep-alive ──────────────┘
 //! ```
 //!
-//! A value gives its credit back when the reader says that it was read, so the sender is never further ahead than in one process.
-//! Nothing comes unasked, and the bounds of asks hold: an answer that is lost, late or of a connection that is gone ends the
-//! stream. A stream belongs to the connection over which it is first pulled.
-//!
-//! | file | holds |
-//! |---|---|
-//! | `body` | the values in an answer |
-//! | `offered` | streams of this node: those that wait for their reader, and those that are read |
-//! | `reader` | a stream of another node |
+//! Credit is returned when the reader acknowledges a value, so backpressure is the same as for a
+//! local stream. Values are sent only on request, and the limits for asks apply: a lost reply, a
+//! timeout or a disconnect ends the stream. A stream is bound to the connection over which it is
+//! first pulled.
 
 mod body;
 mod reader;
@@ -55,8 +50,10 @@ impl<T: Schema> MessageCodec<Streaming<T>> for Reference {
     }
 
     fn decode(bytes: &[u8]) -> Result<Streaming<T>, CodecError> {
-        match Address::read(str::from_utf8(bytes)?).ok_or("the address of a stream is none")? {
-            Address::Here(place) => loopback::kept(place).ok_or_else(|| "it is not here".into()),
+        match Address::read(str::from_utf8(bytes)?).ok_or("invalid stream address")? {
+            Address::Here(place) => {
+                loopback::kept(place).ok_or_else(|| "target not found in this process".into())
+            }
             Address::Stream { node, id, types } => find(node, id, types),
         }
     }
@@ -99,12 +96,14 @@ fn find<T: Schema>(node: NodeId, id: u64, types: u64) -> Result<Streaming<T>, Co
     let core = self::node().ok_or("a stream can only be read by a system with `Remote`")?;
     if node.addr == core.id.addr {
         let back = (node == core.id).then(|| core.streams.take_back(id));
-        let gone = || Streaming::broken(StreamError::Disconnected("it is not here".into()));
+        let gone = || {
+            Streaming::broken(StreamError::Disconnected(
+                "target not found in this process".into(),
+            ))
+        };
         return Ok(back.flatten().unwrap_or_else(gone));
     }
-    let peer = core
-        .admitted(node.addr)
-        .ok_or("this node knows too many others")?;
+    let peer = core.admitted(node.addr).ok_or("peer limit reached")?;
     let form = if types == fingerprint::<T>() {
         Encoding::Archived
     } else {

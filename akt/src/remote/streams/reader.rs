@@ -1,4 +1,4 @@
-//! A stream of another node: pulls values before the last ones are all read, and says how many were.
+//! The receiving side of a remote stream, which prefetches values and acknowledges those consumed.
 
 use std::collections::VecDeque;
 use std::pin::Pin;
@@ -21,20 +21,20 @@ pub(super) struct Reader<T> {
     node: NodeId,
     id: u64,
     form: Encoding,
-    /// Values that have come and were not taken.
+    /// Buffered values.
     came: VecDeque<T>,
     /// Set when nothing more comes after these.
     end: Option<End>,
-    /// The answer to a pull on its way; there is never more than one.
+    /// The reply to the pull in flight. There is at most one.
     answer: Option<oneshot::Receiver<Batch<T>>>,
-    /// Values that have come and were not read.
+    /// The number of values received but not consumed.
     unread: usize,
-    /// How many they were when the last ones had come.
+    /// The value of `unread` when the last batch arrived.
     most_unread: usize,
-    /// Values that were read and of which the sender does not know.
+    /// The number of values consumed but not acknowledged.
     read: usize,
-    /// Whether none was read since the last ones came. Their sender may have no credit then: a pull would wait for nothing, and
-    /// keep the next one, which gives credit back, from being sent.
+    /// Whether nothing has been consumed since the last batch. The sender may then have no credit,
+    /// so a pull would stall and block the next one, which returns credit.
     in_vain: bool,
 }
 
@@ -87,7 +87,7 @@ impl<T: Schema> Reader<T> {
         }));
         let mut buffer = AlignedBuffer::new();
         buffer.extend_from_slice(&frame(header, &[], &[]));
-        // Whoever waits is told when it is not queued.
+        // The waiter is notified if the request cannot be queued.
         let _ = (self.peer).request_within(Some(self.id), &mut buffer, waiting, limit);
         self.answer = Some(answered);
     }
@@ -120,7 +120,7 @@ impl<T: Schema> Values<T> for Reader<T> {
             let batch = ready!(Pin::new(answer).poll(cx));
             self.answer = None;
             self.arrived(batch.unwrap_or_else(|_| {
-                let why = "its answer was not read to the end; the log says why";
+                let why = "failed to decode the stream reply; see the log";
                 broken(StreamError::Transfer(why.into()))
             }));
         }
@@ -130,7 +130,7 @@ impl<T: Schema> Values<T> for Reader<T> {
         self.unread = self.unread.saturating_sub(count);
         self.read += count;
         self.in_vain &= count == 0;
-        // Half of them are left to read while others come.
+        // Prefetch once half of the values have been consumed.
         if self.answer.is_none() && self.end.is_none() && self.unread * 2 <= self.most_unread {
             self.pull();
         }
@@ -139,13 +139,13 @@ impl<T: Schema> Values<T> for Reader<T> {
 
 impl<T> Drop for Reader<T> {
     fn drop(&mut self) {
-        // A pull that nobody waits for says that the reader has gone. Of an end that was found here, as of a value that cannot be
-        // read, the sender knows nothing yet.
+        // A pull without a correlation ID cancels the stream. This also informs the sender of local
+        // failures, such as a decoding error.
         self.peer.notice(self.id, &frame(self.header(), &[], &[]));
     }
 }
 
-/// A pull that waits for its answer.
+/// A pull that waits for its reply.
 pub(super) struct Pulled<T> {
     pub(super) answer: oneshot::Sender<Batch<T>>,
     pub(super) most: usize,
@@ -160,13 +160,13 @@ impl<T: Schema> PendingReply for Pulled<T> {
                 AskFault::NotSent(SendFault::TooLarge { .. }) | AskFault::Refused(_) => {
                     StreamError::Transfer(fault.to_string().into())
                 }
-                AskFault::NotSent(SendFault::NoSuchActor) => {
-                    StreamError::Disconnected("the node has it no more".into())
-                }
+                AskFault::NotSent(SendFault::NoSuchActor) => StreamError::Disconnected(
+                    "the stream no longer exists on the sending node".into(),
+                ),
                 other => StreamError::Disconnected(other.to_string().into()),
             }),
         };
-        // Whoever read it may have gone.
+        // The reader may have been dropped.
         drop(self.answer.send(batch));
     }
 }

@@ -1,7 +1,8 @@
-//! Streams of this node that others read. One that was sent waits for its reader; from then on a task of its own answers each pull.
+//! The sending side of remote streams. Once a reader claims a stream, a dedicated task serves its
+//! pulls.
 //!
-//! Who may order what of a stream is known by the connection's lane: it alone has the way to the task. When the connection is
-//! lost, the way is gone, and with it the stream.
+//! Only the reader's lane holds the channel to that task. Losing the connection closes the channel
+//! and ends the stream.
 
 use std::any::Any;
 use std::collections::HashMap;
@@ -28,28 +29,29 @@ use crate::remote::proto::frame::Header;
 use crate::remote::streams::body::{End, put_end, put_value};
 use crate::wire::{AlignedBuffer, CodecError, EncodeError, Encoding, Schema};
 
-/// Looks at streams without a reader, in the time after which one is dropped.
+/// The number of checks per expiry period of unclaimed streams.
 const LOOKS: u32 = 4;
 
-/// Readers of one lane are looked through for ended streams whenever their number has doubled, and not below this.
+/// The minimum reader count for sweeping a lane's finished streams. A sweep runs whenever the count
+/// doubles.
 const SWEPT_FROM: usize = 64;
 
 /// The streams of a node.
 #[derive(Default)]
 pub(crate) struct Streams {
     waiting: Mutex<Waiting>,
-    /// Those that wait for a reader, and those that are read.
+    /// The number of open streams, claimed or not.
     open: Arc<AtomicUsize>,
 }
 
 #[derive(Default)]
 struct Waiting {
     streams: HashMap<u64, (Instant, Box<dyn Offered>)>,
-    /// Whether a task looks after them.
+    /// Whether the expiry task is running.
     looked_after: bool,
 }
 
-/// One of the streams that may be open.
+/// A permit for one open stream.
 struct Place(Arc<AtomicUsize>);
 
 impl Drop for Place {
@@ -58,9 +60,9 @@ impl Drop for Place {
     }
 }
 
-/// A stream, whatever its values are.
+/// A type-erased stream.
 trait Offered: Send {
-    /// Answers the orders of its reader.
+    /// Serves the reader's requests.
     fn serve(
         self: Box<Self>,
         orders: mpsc::Receiver<Order>,
@@ -86,15 +88,15 @@ impl<T: Schema> Offered for (Streaming<T>, Place) {
     }
 }
 
-/// Offers a stream to whoever gets its number.
+/// Exports a stream and returns its ID.
 ///
 /// # Errors
-/// When too many are open. The stream is not touched then.
+/// Fails if too many streams are open, leaving the stream untouched.
 pub(super) fn offer<T: Schema>(core: &Arc<Core>, stream: &Streaming<T>) -> Result<u64, CodecError> {
     let streams = &core.streams;
     let place = Place(Arc::clone(&streams.open));
     if streams.open.fetch_add(1, Ordering::Relaxed) >= limits::REMOTE_STREAMS {
-        return Err("too many streams of this node are read by others; send fewer at once".into());
+        return Err("too many streams are open on this node; send fewer at once".into());
     }
     let id = core.jitter();
     let until = now() + limits::REMOTE_STREAM_CLAIM;
@@ -109,7 +111,7 @@ pub(super) fn offer<T: Schema>(core: &Arc<Core>, stream: &Streaming<T>) -> Resul
     Ok(id)
 }
 
-/// Drops streams that nobody begins to read, as long as there are any.
+/// Expires unclaimed streams until none remain.
 async fn look_after(core: Weak<Core>) {
     loop {
         time::sleep(limits::REMOTE_STREAM_CLAIM / LOOKS).await;
@@ -121,32 +123,32 @@ async fn look_after(core: Weak<Core>) {
 }
 
 impl Streams {
-    /// Drops those whose time is over; whether others wait.
+    /// Drops expired streams. Returns `true` if unclaimed ones remain.
     pub(super) fn drop_unread(&self, now: Instant) -> bool {
         let mut waiting = self.waiting.lock();
         let over = waiting.streams.extract_if(|_, (until, _)| *until <= now);
         let over: Vec<_> = over.collect();
         waiting.looked_after = !waiting.streams.is_empty();
         let others = waiting.looked_after;
-        // What is dropped may be the user's.
+        // Unlock first, because dropping a stream may run user code.
         drop(waiting);
         drop(over);
         others
     }
 
-    /// Drops those without a reader: the node closes.
+    /// Drops unclaimed streams on shutdown.
     pub(crate) fn close(&self) {
         let waiting = std::mem::take(&mut self.waiting.lock().streams);
         drop(waiting);
     }
 
-    /// Gives a stream to its reader, who is the only one.
+    /// Claims a stream for its only reader.
     fn claim(&self, id: u64) -> Option<Box<dyn Offered>> {
         let (_, stream) = self.waiting.lock().streams.remove(&id)?;
         Some(stream)
     }
 
-    /// A stream that has come back to its node.
+    /// Reclaims a stream that was sent back to this node.
     pub(super) fn take_back<T: Schema>(&self, id: u64) -> Option<Streaming<T>> {
         let stream = self.claim(id)?.into_stream().downcast();
         stream.ok().map(|stream| *stream)
@@ -158,21 +160,21 @@ impl Streams {
     }
 }
 
-/// What a reader wants of a stream.
+/// A request from a reader.
 enum Order {
     Pull(Pull),
-    /// Nothing any more.
+    /// Cancels the stream.
     Leave,
 }
 
 /// Asks for values.
 struct Pull {
-    /// How many were read since the last time.
+    /// The number of values consumed since the last pull.
     read: usize,
-    /// How many are taken.
+    /// The maximum number of values to send.
     most: usize,
     form: Encoding,
-    /// How long the reader waits for the answer.
+    /// How long the reader waits for the reply.
     waits: Duration,
     sink: Box<dyn ReplySink>,
 }
@@ -198,7 +200,7 @@ pub(crate) struct Readers {
 }
 
 impl Readers {
-    /// Does what a reader orders by a pull; without `sink` it leaves.
+    /// Handles a pull. Without a `sink`, cancels the stream.
     pub(crate) fn order(
         &mut self,
         streams: &Streams,
@@ -208,7 +210,7 @@ impl Readers {
         let id = header.target;
         let Some(sink) = sink else {
             match self.orders.remove(&id) {
-                // If there is no room, the task sees that nobody is left.
+                // If the channel is full, the task sees it close instead.
                 Some(orders) => drop(orders.try_send(Order::Leave)),
                 None => drop(streams.claim(id)),
             }
@@ -219,7 +221,7 @@ impl Readers {
             return sink.fault(gone);
         };
         if let Err(refused) = orders.try_send(Order::Pull(Pull::new(header, sink))) {
-            // It has ended, or its reader asks again before it was answered.
+            // The stream has ended, or the reader pulled again before the reply.
             self.orders.remove(&id);
             if let Order::Pull(pull) = refused.into_inner() {
                 pull.sink.fault(gone);
@@ -235,7 +237,7 @@ impl Readers {
                 self.swept_at = self.orders.len().saturating_mul(2).max(SWEPT_FROM);
             }
             let (orders, ordered) = mpsc::channel(1);
-            // Where tokio would make it yield, an answer would end after a few values.
+            // tokio's cooperative yielding would cut batches short.
             task::spawn(unconstrained(stream.serve(ordered)));
             self.orders.insert(id, orders);
         }
@@ -243,7 +245,7 @@ impl Readers {
     }
 }
 
-/// Answers the pulls of a reader until the end of the stream, or until the reader has gone.
+/// Serves pulls until the stream ends or the reader is dropped.
 async fn serve<T: Schema>(stream: Streaming<T>, mut orders: mpsc::Receiver<Order>) {
     let mut sending = Sending {
         stream,
@@ -252,7 +254,7 @@ async fn serve<T: Schema>(stream: Streaming<T>, mut orders: mpsc::Receiver<Order
     };
     while let Some(Order::Pull(pull)) = orders.recv().await {
         sending.was_read(pull.read);
-        // Without a value it is answered all the same, so that the reader knows that somebody is there.
+        // Reply even without a value, as a keep-alive.
         let order = {
             let value = pin!(time::within(pull.waits / 2, sending.value()));
             match select(value, pin!(orders.recv())).await {
@@ -267,21 +269,21 @@ async fn serve<T: Schema>(stream: Streaming<T>, mut orders: mpsc::Receiver<Order
                 }
             }
             Some(Some(Order::Leave)) => return pull.sink.reply(&mut |_| Ok(())),
-            // The connection is gone, or the reader did not wait for the answer.
+            // The connection is gone, or the reader did not wait for the reply.
             Some(_) => return,
         }
     }
 }
 
-/// What came of a stream.
+/// The next item of a stream.
 type Next<T> = Option<Result<T, StreamError>>;
 
-/// A stream that is read.
+/// A stream being sent.
 struct Sending<T> {
     stream: Streaming<T>,
-    /// What came of it and was not sent yet.
+    /// An item taken from the stream but not yet sent.
     next: Option<Next<T>>,
-    /// Values that were sent, and of which the reader has not said that it has read them.
+    /// The number of values sent but not acknowledged.
     unread: usize,
 }
 
@@ -311,27 +313,28 @@ impl<T: Schema> Sending<T> {
         }
     }
 
-    /// Sends what is there, up to what the reader takes. True if that was all.
+    /// Sends the available values, up to the requested count. Returns `true` if the stream has
+    /// ended.
     fn answer(&mut self, pull: Pull) -> bool {
         let Pull {
             most, form, sink, ..
         } = pull;
         let mut over = false;
         sink.reply(&mut |out| {
-            // Some values are written by code of users.
+            // Serialization may run user code.
             let written = catch_unwind(AssertUnwindSafe(|| self.write(out, most, form)));
             let written = written.unwrap_or_else(|_| {
-                let why = "writing a value of the stream panicked";
+                let why = "serializing a stream value panicked";
                 Err(EncodeError::Failed(why.into()))
             });
-            // Without an answer that can be read the reader gives up.
+            // The reader abandons the stream if the reply is unusable.
             over = *written.as_ref().unwrap_or(&true);
             written.map(drop)
         });
         over
     }
 
-    /// The same into a buffer.
+    /// Serializes the batch into a buffer.
     fn write(
         &mut self,
         out: &mut AlignedBuffer,
@@ -353,7 +356,7 @@ impl<T: Schema> Sending<T> {
                         continue;
                     }
                     Err(EncodeError::TooLarge { .. }) if count > 0 => {
-                        // By itself it may fit.
+                        // The value may fit in a batch of its own.
                         self.next = Some(Some(Ok(value)));
                         break;
                     }

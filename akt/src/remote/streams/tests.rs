@@ -1,4 +1,4 @@
-//! Peers that do not keep to the protocol of streams, and streams that nobody reads.
+//! Tests for stream protocol violations and unclaimed streams.
 
 use std::fmt;
 use std::sync::Arc;
@@ -33,7 +33,7 @@ fn offered(by: &Remote) -> (StreamSender<u32>, u64) {
     (sender, id)
 }
 
-/// Pulls as a reader would, or would not.
+/// Sends a raw pull, which may violate the protocol.
 fn pull(from: &Remote, to: &Remote, id: u64, read: u32) -> oneshot::Receiver<Batch<u32>> {
     let header = Header {
         target: id,
@@ -161,7 +161,7 @@ async fn a_stream_that_comes_back_to_its_node_unread_is_itself_again() {
     assert_eq!(a.core.streams.open(), 0);
 }
 
-/// What is read of a body that `write` has written.
+/// Decodes the body produced by `write`.
 fn answered<T: Schema + fmt::Debug>(
     most: usize,
     form: Encoding,

@@ -1,4 +1,4 @@
-//! Frames and greetings against every cut of the stream and against hostile bytes.
+//! Fuzzes frames and handshakes with arbitrary read boundaries and invalid bytes.
 
 use super::{call, node};
 use crate::base::limits;
@@ -23,7 +23,8 @@ fn random_bytes(rng: &mut Rng, len: usize) -> Vec<u8> {
 /// Header, key and body.
 type Parts = (Header, Vec<u8>, Vec<u8>);
 
-/// Reads everything in pieces of random sizes; gives frames as (header, key, body) and the first error.
+/// Reads everything in pieces of random sizes; gives frames as (header, key, body) and the first
+/// error.
 fn read_all(rng: &mut Rng, bytes: &[u8], limit: usize) -> (Vec<Parts>, usize, Option<FrameError>) {
     let mut reader = FrameReader::new(limit);
     let (mut rest, mut frames, mut oversized) = (bytes, Vec::new(), 0);

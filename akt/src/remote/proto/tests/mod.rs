@@ -198,7 +198,7 @@ fn wait_after_a_loss(
     *now += lasted;
     association.handle_lost(*now, ticket, &"dropped".into(), u64::MAX);
     let lost = *now;
-    // What waits does not make it dial before its time, however often something is added.
+    // Queuing more frames must not shorten the backoff.
     while association.open().is_none() && !has_dialled(association) {
         association
             .send(1, Outgoing::Small(&call(1, b"more")))

@@ -1,4 +1,4 @@
-//! What nodes tell each other about their protocols: bytes, fingerprints, and what is said about differences.
+//! Tests for protocol announcements, fingerprints and mismatch reporting.
 
 use crate::base::limits;
 use crate::remote::proto::protocols::{self, Difference, Found, Theirs};

@@ -1,5 +1,5 @@
-//! Two nodes that dial, lose connections and time out in every order that a seeded network makes: whatever happens, in
-//! the end both use the same connection and every frame that was queued last arrives once and in order.
+//! A seeded simulation of two nodes that dial, disconnect and time out. Both must converge on one
+//! connection and deliver the final frames once, in order.
 
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
@@ -12,7 +12,7 @@ use crate::remote::proto::handshake::RefusalReason;
 use crate::remote::proto::lane::Outgoing;
 use crate::remote::proto::link::Ticket;
 
-/// A message of the greeting, on its way over one connection.
+/// An in-flight handshake message.
 #[derive(Debug, Clone, Copy)]
 enum Greeting {
     Hello,
@@ -21,12 +21,12 @@ enum Greeting {
     Confirm,
 }
 
-/// One connection: who dialled, and each side's ticket for it.
+/// A connection, with its dialer and each side's ticket.
 #[derive(Debug)]
 struct Wire {
     dialler: usize,
     tickets: [Option<Ticket>; 2],
-    /// Greetings on their way to each side.
+    /// Handshake messages in flight to each side.
     towards: [VecDeque<Greeting>; 2],
     broken: bool,
 }
@@ -78,7 +78,7 @@ impl World {
         self.nodes[node].send(1, Outgoing::Small(&frame)).unwrap();
     }
 
-    /// Does what the associations ask for.
+    /// Processes the associations' events.
     fn settle(&mut self) {
         for node in 0..2 {
             while let Some(event) = self.nodes[node].poll_event() {
@@ -128,7 +128,7 @@ impl World {
         }
     }
 
-    /// Delivers one greeting, if there is one.
+    /// Delivers one handshake message, if there is one.
     fn deliver(&mut self, wire_index: usize, to: usize) {
         let wire = &mut self.wires[wire_index];
         if wire.broken {
@@ -212,7 +212,7 @@ fn both_nodes_end_up_on_one_connection_and_nothing_queued_is_lost() {
             }
             world.step(true);
         }
-        // From here on the network is kind.
+        // Stop injecting faults.
         (0..2).for_each(|node| world.nodes[node].demand());
         for _ in 0..4_000 {
             world.step(false);
