@@ -1,4 +1,5 @@
-//! akt: typed, distributed actors. Messages are checked by the compiler, from one process to a cluster.
+//! akt: typed, distributed actors. Messages are checked by the compiler, from one process to a
+//! cluster.
 //!
 #![cfg_attr(
     feature = "macros",
@@ -22,8 +23,8 @@ impl Counter {
 async fn main() -> Result<(), Box<dyn std::error::Error>> {
     let system = ActorSystem::new("example")?;
     let counter: CounterRef = system.spawn(Counter(0)).await?;
-    counter.add(1).tell()?; // sent, and nobody waits for an answer
-    assert_eq!(counter.add(2).await?, 3); // asked
+    counter.add(1).tell()?; // tell: does not wait for a reply
+    assert_eq!(counter.add(2).await?, 3); // ask: waits for the reply
     system.shutdown().await;
     Ok(())
 }
@@ -31,48 +32,49 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
 "#
 )]
 //!
-//! # Where to begin
+//! # Where to start
 //!
-//! | to | see |
+//! | Task | See |
 //! |---|---|
-//! | declare actors, handlers and hooks | the attributes `#[actor]`, `#[handlers]`, `#[message]`, `#[grain]`; errors of theirs in `docs::errors` |
+//! | declare actors, handlers and hooks | the attributes `#[actor]`, `#[handlers]`, `#[message]`, `#[grain]`; their diagnostics in `docs::errors` |
 //! | start, name, watch and stop actors; set mailbox and restarts | [`ActorSystem`](system::ActorSystem), [`Ctx`](actor::Ctx), [`Spawn`](actor::Spawn) |
-//! | call them, and know what a failure means | [`Call`](actor::Call), [`AskError`](actor::AskError), [`TellError`](actor::TellError) |
-//! | retry, break a circuit, throttle, collect replies, call in batches | [`pattern`] |
-//! | spread messages over several actors | [`pattern::router`] |
-//! | make an actor of a closure (feature `macros`) | `function` |
-//! | have messages kept until they are confirmed | [`pattern::delivery`] |
-//! | call actors of other processes (feature `remote`) | `remote::Remote` |
-//! | join nodes to a cluster, and call grains (feature `cluster`) | `cluster::Cluster`, `grain::Grains` |
-//! | send a message later, or again and again | [`Scheduler`](system::Scheduler); by the time of day (feature `cron`) `cron::Cron` |
+//! | send messages and handle errors | [`Call`](actor::Call), [`AskError`](actor::AskError), [`TellError`](actor::TellError) |
+//! | use retries, circuit breakers, throttling, aggregation and batching | [`pattern`] |
+//! | route messages across several actors | [`pattern::router`] |
+//! | create an actor from a closure (feature `macros`) | `function` |
+//! | deliver messages at least once | [`pattern::delivery`] |
+//! | call actors in other processes (feature `remote`) | `remote::Remote` |
+//! | start a cluster node in one step (feature `cluster`) | `Node` |
+//! | manage cluster membership and call grains (feature `cluster`) | `cluster::Cluster`, `grain::Grains` |
+//! | schedule delayed or periodic messages | [`Scheduler`](system::Scheduler); `cron::Cron` (feature `cron`) |
 //! | test actors, with virtual time, probes and mocks (feature `testkit`) | `testkit` |
-//! | know or change a limit | [`base::limits`] |
-//! | see what the compiler made of an actor; hold on to what travels | [`report`]; [`schema`] |
-//! | know what may be relied on; come from GoAkt | `docs::guarantees`; `docs::coming_from_goakt` |
+//! | look up defaults and limits | [`base::limits`] |
+//! | inspect an actor's generated layout; snapshot wire schemas | [`report`]; [`schema`] |
+//! | read the guarantees; migrate from GoAkt | `docs::guarantees`; `docs::coming_from_goakt` |
 //!
-//! Everything that a file with actors needs is in [`prelude`].
+//! The [`prelude`] re-exports the most commonly used items.
 //!
-//! | feature | brings |
+//! | Feature | Enables |
 //! |---|---|
-//! | `macros` (on by default) | the attributes |
+//! | `macros` (on by default) | the attribute macros |
 //! | `remote` | QUIC remoting between processes |
-//! | `cluster` | membership by gossip, and grains; includes `remote` |
-//! | `cron` | schedules by cron expressions, in any time zone |
-//! | `persistence` | queues in files, for reliable delivery that outlives the process |
-//! | `json`, `cbor`, `uuid` | messages that travel as JSON or CBOR; `Uuid` in messages |
+//! | `cluster` | gossip membership, grains and `Node`; includes `remote` |
+//! | `cron` | cron schedules in any time zone |
+//! | `persistence` | durable file-backed queues for reliable delivery |
+//! | `json`, `cbor`, `uuid` | JSON and CBOR serialization; `Uuid` in messages |
 //! | `testkit` | the test kit; for `[dev-dependencies]` |
 //! | `full` | all of them |
 //!
 //! # Layers
 //!
-//! A module imports only from layers below its own; siblings never import each other; paths are written
-//! `crate::module::Item`. The test `tests/tidy` reads this table and enforces it.
+//! A module imports only from layers below its own; siblings never import each other; paths are
+//! written `crate::module::Item`. The test `tests/tidy` reads this table and enforces it.
 //!
-//! | layer | modules | what lives there |
+//! | layer | modules | contents |
 //! |--:|---|---|
 //! | 0 | `base` | clock, randomness, hashing, ids, backoff, windows, limits: nothing about actors |
 //! | 1 | `queue`, `wire` | mailbox queues and memory pools; rkyv frames, schema fingerprints, keys |
-//! | 2 | `dispatch`, `supervision` | who runs next; what to do on failure (pure policy); what other crates bring into messages |
+//! | 2 | `dispatch`, `supervision` | scheduling; failure policy |
 //! | 3 | `actor` | the contract (Actor, Ctx, refs, ask) and the engine (`actor::cell`) |
 //! | 4 | `system` | tree, names, dead letters, event stream, extensions, shutdown |
 //! | 5 | `pattern`, `schema`, `stream`, `persistence`, `cron` | built on layers ≤ 4, no network |
@@ -80,10 +82,10 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
 //! | 7 | `cluster` | membership, failure suspicion, placement |
 //! | 8 | `grain`, `pubsub`, `crdt` | services over the cluster |
 //! | 9 | `telemetry` | spans and metrics exporters |
-//! | 10 | `admin`, `integration` | health and dashboards; third parties by name |
-//! | 11 | `node` | one builder that starts the layers below |
+//! | 10 | `admin`, `integration` | health and dashboards; third-party integrations |
+//! | 11 | `node` | `Node`, which starts the layers below |
 //! | 12 | `testkit` | probes, virtual time, the simulated cluster |
-//! | 13 | `prelude`, `__private`, `docs` | doors |
+//! | 13 | `prelude`, `__private`, `docs` | re-exports and documentation |
 
 #[cfg(feature = "macros")]
 pub use akt_macros::{GrainKey, actor, grain, handler, handlers, main, message, on, protocol};
@@ -97,7 +99,7 @@ pub use crate::pattern::fn_actor as function;
 
 extern crate self as akt;
 
-// A lock that is held while shuttle changes the thread has to be one of shuttle's.
+// Locks held across a shuttle context switch must be shuttle's own.
 #[cfg(akt_shuttle)]
 extern crate shuttle_dashmap as dashmap;
 #[cfg(akt_shuttle)]

@@ -1,10 +1,10 @@
-//! Layer 12: the names that a file with actors needs.
+//! Layer 13: common imports for defining and using actors.
 //!
 //! ```
 //! use akt::prelude::*;
 //! ```
 
-// Names that handlers write which answer later; the prelude of Rust has them from the edition of 2024 on.
+// Used by deferred-reply handlers. The standard prelude includes them only from edition 2024.
 pub use std::future::{Future, IntoFuture};
 
 pub use crate::actor::{

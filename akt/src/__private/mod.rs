@@ -1,4 +1,4 @@
-//! Layer 12: what generated code calls. Not API: it may change in any release.
+//! Layer 13: support for generated code. Not public API; it may change in any release.
 
 #[cfg(not(feature = "cluster"))]
 mod no_grain;
@@ -45,7 +45,7 @@ pub use no_grain::{Grain, GrainReference, GrainSpec};
 #[cfg(not(feature = "remote"))]
 pub use no_remote::{NarrowReference, Reference};
 
-/// Whether a type is the `SystemTime` of the standard library, as a constant: `TimeProbe` with the trait that it needs in scope.
+/// Evaluates to a constant that is `true` if the type is `std::time::SystemTime`.
 #[doc(hidden)]
 #[macro_export]
 macro_rules! __is_time {
@@ -56,13 +56,14 @@ macro_rules! __is_time {
 }
 pub use __is_time as is_time;
 
-/// `!`, which has no name outside of what functions return. It is what a method answers whose answer has no type yet.
+/// The never type `!`, which stable Rust can name only as a return type. It is the reply type of a
+/// method whose reply type is not known yet.
 pub type Never = <fn() -> ! as Returning>::Answer;
 
-/// For the name of [`Never`].
+/// Extracts a function's return type to define [`Never`].
 #[doc(hidden)]
 pub trait Returning {
-    /// What the function returns.
+    /// The return type.
     type Answer;
 }
 

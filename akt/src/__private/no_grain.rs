@@ -1,15 +1,15 @@
-//! What `#[grain]` meets where the feature `cluster` is off: a trait that nobody can implement, and that says so.
+//! Stubs that make `#[grain]` report a clear error when the `cluster` feature is disabled.
 
 use std::marker::PhantomData;
 use std::time::Duration;
 
 use crate::wire::{CodecError, MessageCodec};
 
-/// Has the items of the true one, so that only one error is reported.
+/// A stub with the same items as the real definition, so that only one error is reported.
 pub trait GrainSpec: FeatureCluster {
-    /// See the true one.
+    /// The key.
     type Key;
-    /// See the true one.
+    /// The idle timeout.
     const IDLE: Duration;
 }
 
@@ -21,15 +21,15 @@ pub trait Grain: FeatureCluster {
     const IDLE_TIMEOUT: Duration;
 }
 
-/// The feature `cluster` of akt.
+/// An unimplemented marker trait whose diagnostic asks for the `cluster` feature.
 #[diagnostic::on_unimplemented(
-    message = "`#[grain]` needs the feature `cluster` of akt",
-    label = "a grain",
-    note = "write `features = [\"cluster\"]` beside `akt` in Cargo.toml"
+    message = "`#[grain]` requires akt's `cluster` feature",
+    label = "grain declared here",
+    note = "add `features = [\"cluster\"]` to the `akt` dependency in Cargo.toml"
 )]
 pub trait FeatureCluster {}
 
-/// Has the items of the true one, for the same reason.
+/// A stub with the same items as the real definition, so that only one error is reported.
 #[derive(Debug)]
 pub struct GrainReference<G>(PhantomData<fn() -> G>);
 
@@ -37,10 +37,10 @@ impl<G, R> MessageCodec<R> for GrainReference<G> {
     const NAME: &'static str = "grain";
 
     fn encode(_: &R, _: &mut Vec<u8>) -> Result<(), CodecError> {
-        Err("it needs the feature `cluster` of akt".into())
+        Err("akt's `cluster` feature is required".into())
     }
 
     fn decode(_: &[u8]) -> Result<R, CodecError> {
-        Err("it needs the feature `cluster` of akt".into())
+        Err("akt's `cluster` feature is required".into())
     }
 }

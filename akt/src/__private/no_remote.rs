@@ -1,5 +1,5 @@
-//! References and streams in messages where the feature `remote` is off: they go no further than to the mailbox of an actor of a test that has
-//! its messages written and read.
+//! Codecs for references and streams when the `remote` feature is disabled. They support only the
+//! test kit's in-process serialization.
 
 use std::io::Write;
 
@@ -9,7 +9,7 @@ use crate::actor::stream::loopback as stream_loopback;
 use crate::actor::{ContractRef, Streaming, TypedRef};
 use crate::wire::{CodecError, Coded, MessageCodec, Schema};
 
-/// See the true one.
+/// The loopback-only codec for actor references and streams.
 #[derive(Debug)]
 pub struct Reference;
 
@@ -25,7 +25,7 @@ impl<R: TypedRef> MessageCodec<R> for Reference {
     }
 }
 
-/// See the true one.
+/// The loopback-only codec for protocol references.
 #[derive(Debug)]
 pub struct NarrowReference;
 
@@ -42,15 +42,15 @@ impl<R: ContractRef> MessageCodec<R> for NarrowReference {
 }
 
 fn write<R: Clone + Send + 'static>(reference: &R, out: &mut Vec<u8>) -> Result<(), CodecError> {
-    let place = loopback::keep(reference).ok_or("it needs the feature `remote` of akt")?;
+    let place = loopback::keep(reference).ok_or("akt's `remote` feature is required")?;
     Ok(write!(out, "{}", Address::Here(place))?)
 }
 
 fn read<R: Clone + 'static>(bytes: &[u8]) -> Result<R, CodecError> {
     match std::str::from_utf8(bytes)?.parse()? {
-        Address::Here(place) => loopback::kept(place).ok_or_else(|| "it is not here".into()),
+        Address::Here(place) => loopback::kept(place).ok_or_else(|| "unknown loopback ID".into()),
         Address::Actor { .. } | Address::Grain { .. } => {
-            Err("it needs the feature `remote` of akt".into())
+            Err("akt's `remote` feature is required".into())
         }
     }
 }
@@ -64,13 +64,13 @@ impl<T: Schema> MessageCodec<Streaming<T>> for Reference {
     const NAME: &'static str = "stream";
 
     fn encode(stream: &Streaming<T>, out: &mut Vec<u8>) -> Result<(), CodecError> {
-        let place = stream_loopback::keep(stream).ok_or("it needs the feature `remote` of akt")?;
+        let place = stream_loopback::keep(stream).ok_or("akt's `remote` feature is required")?;
         out.extend_from_slice(place.to_string().as_bytes());
         Ok(())
     }
 
     fn decode(bytes: &[u8]) -> Result<Streaming<T>, CodecError> {
         let place = std::str::from_utf8(bytes)?.parse()?;
-        stream_loopback::kept(place).ok_or_else(|| "it is not here".into())
+        stream_loopback::kept(place).ok_or_else(|| "unknown loopback ID".into())
     }
 }

@@ -1,315 +1,319 @@
-//! Every default and bound that a user can meet, each with its unit and its reason.
+//! Defaults and limits, with their units and rationale.
 //!
-//! They stand in one file so that "what happens when nobody decides" can be read in one sitting. Where a bound
-//! can be set, the option that sets it is named.
+//! Each configurable value names the option that overrides it.
 
 use std::time::Duration;
 
 use crate::base::backoff::Backoff;
 
-/// User messages that one actor handles before its worker turns to the next actor.
+/// Number of messages an actor handles before its worker moves to the next actor.
 ///
-/// Large enough to amortise a scheduling step (about 20 ns), small enough that a flooded actor delays its
-/// neighbours by microseconds.
+/// This amortizes a scheduling step (about 20 ns), while a busy actor delays others by only
+/// microseconds.
 pub const THROUGHPUT: u32 = 32;
 
-/// Longest time a worker runs actors before it gives the thread back to tokio, so that sockets, timers and
-/// foreign tasks on the same runtime stay responsive.
+/// How long a worker runs actors before yielding to tokio, which keeps I/O, timers and other tasks
+/// responsive.
 pub const SLICE: Duration = Duration::from_micros(50);
 
-/// How long a handler may keep a worker before the others take what waits there behind it.
+/// How long a handler may block a worker before other workers take over its queued actors.
 ///
-/// Far longer than a slice, so that hardly any handler takes that long, and short for a person who waits.
+/// Few handlers run this long, yet the delay is barely perceptible.
 pub const LONG_TURN: Duration = Duration::from_millis(10);
 
-/// How long a handler may keep a worker before the watchdog tells it. Set by `ActorSystemBuilder::watchdog`.
+/// How long a handler may block a worker before the watchdog reports it. Set by
+/// `ActorSystemBuilder::watchdog`.
 ///
-/// Far longer than any handler should take, short enough to be noticed by whoever looks at the log.
+/// This is far longer than a handler should take, but still reports stalls promptly.
 pub const BLOCKED_AFTER: Duration = Duration::from_secs(1);
 
-/// Workers of one dispatcher at most. More than this many cores share the workers.
+/// Maximum number of workers per dispatcher, regardless of the core count.
 pub const WORKERS_MAX: usize = 64;
 
-/// Restarts that an actor may use within [`RESTART_WINDOW`] before it is stopped. Set by `Restart::limit`.
+/// Number of restarts allowed within [`RESTART_WINDOW`] before an actor is stopped. Set by
+/// `Restart::limit`.
 pub const RESTARTS: u32 = 5;
 
 /// The window in which [`RESTARTS`] are counted. Set by `Restart::limit`.
 pub const RESTART_WINDOW: Duration = Duration::from_secs(10);
 
-/// Pause before the second restart in a window; the first one is made at once, and the pauses double. Set by
-/// `Restart::backoff`.
+/// Delay before the second restart in a window. The first is immediate, and later delays double.
+/// Set by `Restart::backoff`.
 ///
-/// Long enough that an actor that fails again and again costs little, short enough that nobody notices one pause.
+/// This keeps a crash loop cheap without making a single delay noticeable.
 pub const RESTART_BACKOFF_FIRST: Duration = Duration::from_millis(10);
 
-/// Longest pause before a restart. Set by `Restart::backoff`.
+/// Maximum delay before a restart. Set by `Restart::backoff`.
 pub const RESTART_BACKOFF_LAST: Duration = Duration::from_secs(1);
 
-/// How long one run of a start hook may take. Set by `Spawn::start_timeout`.
-///
-/// A hook that never ends would keep its spawner waiting for ever.
+/// Timeout for one run of a start hook, so that a hung hook cannot block its spawner forever. Set
+/// by `Spawn::start_timeout`.
 pub const START_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// How long a stop hook may take before it is dropped. Set by `Spawn::stop_timeout`; less than [`SHUTDOWN_TIMEOUT`], so
-/// that a slow hook is not what makes a shutdown kill.
+/// Timeout for a stop hook. Set by `Spawn::stop_timeout`. It is below [`SHUTDOWN_TIMEOUT`] so that
+/// one slow hook does not force a shutdown to kill actors.
 pub const STOP_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Messages that may wait in the stash of one actor. Set by `#[actor(stash = …)]` and `Spawn::stash`.
+/// Capacity of an actor's stash, in messages. Set by `#[actor(stash = …)]` and `Spawn::stash`.
 ///
-/// A stash that grows beyond this is a state that never ends.
+/// A larger stash usually means that the actor is stuck in one state.
 pub const STASH: usize = 1024;
 
-/// Requests, pipes and later answers that one actor may have in flight together. Beyond it a request is refused, the
-/// outcome of a pipe is an error, and messages for handlers that answer later wait, with their room in the mailbox. Set by
+/// Maximum combined number of in-flight requests, pipes and deferred replies per actor. Set by
 /// `#[actor(reentrancy = …, in_flight = …)]`.
+///
+/// At the limit, requests and pipes fail. Messages for deferred-reply handlers wait, and still
+/// count against the mailbox's capacity.
 pub const IN_FLIGHT: u32 = 1024;
 
-/// Values of one streaming reply that may wait unread at most, whatever credit its handler gives.
+/// Maximum number of unread items in a streaming reply, regardless of the handler's credit.
 pub const STREAM_CREDIT: usize = 65_536;
 
-/// Entries of a message's baggage. It travels with every message that is sent on.
+/// Maximum number of baggage entries. Baggage propagates with every downstream message.
 pub const BAGGAGE_ENTRIES: usize = 64;
 
-/// Bytes of a message's baggage, keys and values together, and of its trace. As many as W3C Baggage asks of every part of a
-/// system to pass on.
+/// Maximum size in bytes of a message's baggage (keys plus values), and of its trace. This is the
+/// size that W3C Baggage requires systems to propagate.
 pub const BAGGAGE_BYTES: usize = 8_192;
 
-/// Actors that are looked at to find out whether an ask closes a circle. A longer one is not found, and its asks wait.
+/// Maximum number of actors that deadlock detection visits. Longer cycles go undetected.
 pub const DEADLOCK_SEARCH_MAX: usize = 256;
 
-/// States that an actor may have pushed on top of each other.
+/// Maximum depth of an actor's behavior stack.
 pub const BEHAVIOR_STACK: usize = 64;
 
-/// How soon an actor that is idle, and held in memory only by futures that its handlers left behind, looks again whether
-/// these are through. Not to be set: nobody waits for the moment at which an idle actor leaves.
+/// How often an idle actor checks whether the background futures that prevent its passivation have
+/// completed. Not configurable, because passivation is not time-critical.
 pub const PASSIVATION_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Messages that wait for an actor that comes back, while its last activation ends and the next one is made. More are refused
-/// as by a full mailbox, or wait for room. The number of `GRAIN_WAITING`, for the same reason.
+/// Maximum number of messages buffered while an actor is reactivated, matching `GRAIN_WAITING`.
+/// Further senders see a full mailbox.
 pub const REACTIVATION_WAITING: usize = 1024;
 
-/// How often actors are looked at when idle ones are taken out of memory. Set by `Eviction::every`.
+/// Interval between eviction sweeps. Set by `Eviction::every`.
 ///
-/// Often enough that memory does not fill up in between, seldom enough that a look at a million actors costs little.
+/// This balances memory growth between sweeps against the cost of scanning a million actors.
 pub const EVICTION_EVERY: Duration = Duration::from_secs(10);
 
-/// What part of the actors is taken out of memory at least when there are too many. Set by `Eviction::fraction`.
+/// Minimum fraction of actors to evict when there are too many. Set by `Eviction::fraction`.
 ///
-/// Room for some new ones, so that not every sweep has to take some.
+/// The headroom avoids evicting on every sweep.
 pub const EVICTION_FRACTION: f64 = 0.1;
 
-/// Actors in one snapshot of a system. Set by `SnapshotLimit::actors`.
-///
-/// Each takes some 200 bytes in it; whoever has more of them looks at a part.
+/// Maximum number of actors in a system snapshot, at about 200 bytes each. Set by
+/// `SnapshotLimit::actors`.
 pub const SNAPSHOT_ACTORS: usize = 1_000_000;
 
 /// How long `ActorSystem::shutdown` waits for the actors to stop before it kills what is left.
 /// Set by `ActorSystemBuilder::shutdown_timeout`.
 pub const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Longest name of an actor, in bytes: names travel in lookups and logs.
+/// Maximum length of an actor name, in bytes. Names appear in lookups and logs.
 pub const NAME_BYTES_MAX: usize = 256;
 
-/// Dead letters that a slow subscriber may leave unread; later ones are counted instead.
-/// Set by the argument of `ActorSystem::dead_letters`.
+/// Number of dead letters buffered per subscriber; further ones are only counted. Set by the
+/// argument of `ActorSystem::dead_letters`.
 pub const DEAD_LETTERS_QUEUED: usize = 1024;
 
-/// Dead letters logged per second at most, so that a flood of them does not become a flood of logs; how many more there
-/// were is logged once a second. Set by `ActorSystemBuilder::dead_letter_log`.
+/// Maximum number of dead letters logged per second, to avoid flooding the log. The number
+/// suppressed is logged once a second. Set by `ActorSystemBuilder::dead_letter_log`.
 pub const DEAD_LETTER_LOGS_PER_SECOND: u32 = 10;
 
-/// Most events that one subscription keeps unread, whatever its capacity says: more would be a leak, not a buffer.
-/// Set, below this, by `Subscribe::lagging` and `Subscribe::lossless`.
+/// Upper bound on the capacity passed to `Subscribe::lagging` and `Subscribe::lossless`. It limits
+/// the memory held by unread events.
 pub const EVENTS_KEPT_MAX: usize = 1024 * 1024;
 
-/// Most topics of one message type, patterns included. A topic without subscribers and handles counts no more.
-/// Set by `ActorSystemBuilder::max_topics`.
+/// Maximum number of topics and patterns per message type. Topics without subscribers or handles do
+/// not count. Set by `ActorSystemBuilder::max_topics`.
 pub const TOPICS: usize = 65_536;
 
-/// Most subscribers of one topic or pattern, members of groups included: a publisher sends to each of them in turn.
-/// Set by `ActorSystemBuilder::max_topic_subscribers`.
+/// Maximum number of subscribers per topic or pattern, including group members. A publisher sends
+/// to them sequentially. Set by `ActorSystemBuilder::max_topic_subscribers`.
 pub const TOPIC_SUBSCRIBERS: usize = 65_536;
 
-/// Most patterns of one message type: each is compared with the name of every topic that is used. Set by
+/// Maximum number of patterns per message type. Each is matched against every topic in use. Set by
 /// `ActorSystemBuilder::max_topic_patterns`.
 pub const TOPIC_PATTERNS: usize = 1024;
 
-/// Longest name of a topic or a group, in bytes.
+/// Maximum length of a topic or group name, in bytes.
 pub const TOPIC_NAME_BYTES_MAX: usize = 256;
 
-/// Most phases of a shutdown, the predefined ones included.
+/// Maximum number of shutdown phases, including the predefined ones.
 pub const SHUTDOWN_PHASES: usize = 64;
 
-/// Most hooks of a shutdown: each may take up to its deadline, so their number bounds the whole.
+/// Maximum number of shutdown hooks. With their deadlines, this bounds the shutdown time.
 pub const SHUTDOWN_HOOKS: usize = 1024;
 
-/// A phase of a shutdown may take as many times the shutdown timeout, unless `PhaseSpec::deadline` says otherwise.
-/// More than one, so that a hook that hangs does not take the time of those behind it.
+/// Default deadline of a shutdown phase, as a multiple of the shutdown timeout. It exceeds one so
+/// that a hung hook leaves time for later hooks. Overridden by `PhaseSpec::deadline`.
 pub const SHUTDOWN_PHASE_FACTOR: u32 = 3;
 
-/// Most repetitions of a shutdown hook that fails. Set, below this, by `ShutdownHook::retry`.
+/// Upper bound on the retry count passed to `ShutdownHook::retry`.
 pub const SHUTDOWN_RETRIES: u32 = 16;
 
-/// Longest pause before a shutdown hook is tried again; the pause doubles with each repetition.
+/// Maximum delay before retrying a shutdown hook. The delay doubles with each retry.
 pub const SHUTDOWN_BACKOFF_MAX: Duration = Duration::from_secs(5);
 
-/// How long killed actors may take to be gone at the end of a system. Only a handler that computes without end takes
-/// longer.
+/// How long shutdown waits for killed actors. Only a handler that does not yield takes longer.
 pub const SHUTDOWN_KILL_GRACE: Duration = Duration::from_secs(1);
 
-/// Most actors that a shutdown names in its report as not stopped in time.
+/// Maximum number of actors that a shutdown report lists as not stopped in time.
 pub const SHUTDOWN_LISTED: usize = 32;
 
 // ---- schedules
 
-/// Schedules that one system keeps at the same time, those that wait for their one time included: about 400 bytes each.
-/// Set by `ActorSystemBuilder::max_schedules`.
+/// Maximum number of schedules per system, including one-shot ones, at about 400 bytes each. Set by
+/// `ActorSystemBuilder::max_schedules`.
 pub const SCHEDULES_MAX: usize = 1_000_000;
 
-/// Shortest interval of a schedule: the step of the timers.
+/// Minimum schedule interval, equal to the timer resolution.
 pub const SCHEDULE_INTERVAL_MIN: Duration = Duration::from_millis(1);
 
-/// Most missed times that a schedule makes up for at once, whatever `MissedTickPolicy::Each` says: all are sent in one go.
+/// Upper bound on the missed ticks that `MissedTickPolicy::Each` delivers in one burst.
 pub const SCHEDULE_CATCH_UP_MAX: u32 = 1000;
 
-/// How long a schedule by the time of day sleeps at most before it looks at the clock again, so that it notices within
-/// this time that the clock was put forward or the machine was suspended.
+/// Maximum time between a cron schedule's wall-clock checks, which detect forward clock jumps and
+/// system suspension.
 pub const CRON_POLL_INTERVAL: Duration = Duration::from_secs(60);
 
-/// A clock that is put back by no more than this makes a schedule by the time of day wait for what it has not done yet,
-/// so that nothing is done twice. When it is put back by more, what it said before was wrong, and the schedule begins anew.
+/// Largest backward clock jump that a cron schedule waits out to avoid firing twice. After a larger
+/// jump, it treats the old time as wrong and restarts from the new one.
 pub const CRON_SET_BACK: Duration = Duration::from_secs(3600);
 
 // ---- wire
 
-/// Most bytes that one encoded message may have anywhere, 64 MiB. Offsets inside rkyv bytes are 32 bits, and a message
-/// is held in memory as a whole on both sides: data beyond this belongs into a stream of messages.
+/// Hard limit on the size of a serialized message, 64 MiB. rkyv offsets are 32 bits, and both sides
+/// hold the whole message in memory. Stream larger data.
 pub const WIRE_MESSAGE_BYTES: usize = 64 * 1024 * 1024;
 
-/// Deepest nesting of boxes, lists and maps that a message may have, in levels: who encodes it refuses what is deeper, and
-/// so does who receives it. Validation and decoding recurse once per level; 64 is far beyond data made by people and far
-/// below any stack.
+/// Maximum nesting depth of boxes, lists and maps in a message, enforced by sender and receiver.
+/// Validation and decoding recurse per level; this allows realistic data without risking stack
+/// overflow.
 pub const WIRE_DEPTH: usize = 64;
 
-/// Most bytes of one encoded grain key. Keys are hashed for every call and travel with it.
+/// Maximum size of an encoded grain key, in bytes. Every call hashes and carries the key.
 pub const GRAIN_KEY_BYTES: usize = 1024;
 
 // ---- remote
 
-/// Most bytes of one message between nodes unless the builder says otherwise, 16 MiB. The receiver holds a message as a
-/// whole before it can check it.
+/// Default size limit of a remote message, 16 MiB. The receiver buffers a whole message before
+/// validating it.
 pub const REMOTE_MESSAGE_BYTES: usize = 16 * 1024 * 1024;
 
-/// Most bytes that wait for one peer unless the builder says otherwise, 32 MiB: about 40 ms of a fast link.
+/// Default size of a peer's send queue, 32 MiB: about 40 ms on a fast link.
 pub const REMOTE_QUEUE_BYTES: usize = 32 * 1024 * 1024;
 
-/// Most frames that wait for one peer unless the builder says otherwise. It bounds the bookkeeping of tiny messages.
+/// Default frame limit of a peer's send queue. It bounds the overhead of tiny messages.
 pub const REMOTE_QUEUE_FRAMES: usize = 262_144;
 
-/// Answers may exceed the bounds of the queue of a peer by this factor before they are dropped: an answer cannot be given
-/// back to anyone, a request can.
+/// Factor by which replies may exceed a peer's queue limits before they are dropped. Unlike a
+/// request, a reply cannot be returned to its sender.
 pub const REMOTE_REPLY_FACTOR: usize = 2;
 
-/// Most asks to one peer that wait for their answer unless the builder says otherwise.
+/// Default limit on pending asks per peer.
 pub const REMOTE_PENDING_ASKS: usize = 262_144;
 
-/// Bytes that are gathered into one write. Larger gives nothing: QUIC cuts packets of at most 64 KiB of segments.
+/// Number of bytes batched into one write. QUIC sends at most 64 KiB of segments at once, so larger
+/// batches gain nothing.
 pub const REMOTE_BATCH_BYTES: usize = 64 * 1024;
 
-/// Ordered lanes to each peer unless the builder says otherwise. Each is a QUIC stream: a lost packet delays one of them.
+/// Default number of ordered lanes per peer. Each is a QUIC stream, so a lost packet delays only
+/// its lane.
 pub const REMOTE_LANES: usize = 4;
 
-/// Most lanes that a peer may open.
+/// Maximum number of lanes that a peer may open.
 pub const REMOTE_PEER_LANES: usize = 16;
 
-/// How long an ask waits for the answer of another node unless the call says otherwise.
+/// Default timeout for a remote ask.
 pub const REMOTE_ASK_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// How often asks past their deadline are collected. Coarse, because a deadline of seconds needs no more.
+/// Interval between sweeps for expired asks. Timeouts of seconds need no finer resolution.
 pub const REMOTE_SWEEP: Duration = Duration::from_millis(100);
 
-/// How long a connection may take from the first packet to the agreement of both nodes.
+/// Timeout for establishing a connection, including the handshake.
 pub const REMOTE_DIAL_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// How often an unanswered dial starts a parallel attempt, so that a restarted node is reached
 /// without waiting for QUIC's retransmission backoff.
 pub const REMOTE_REDIAL: Duration = Duration::from_millis(250);
 
-/// Shortest wait after a failed connection attempt; it doubles with every further one.
+/// Initial delay after a failed connection attempt. It doubles with each failure.
 pub const REMOTE_BACKOFF_FIRST: Duration = Duration::from_millis(100);
 
-/// Longest wait after a failed connection attempt.
+/// Maximum delay after a failed connection attempt.
 pub const REMOTE_BACKOFF_LAST: Duration = Duration::from_secs(2);
 
-/// How long a connection must have lasted for its loss to be followed by a dial at once; after a shorter one the node waits
-/// as after a failed attempt.
+/// How long a connection must last to be redialed immediately when lost. An earlier loss backs off
+/// like a failed attempt.
 pub const REMOTE_STABLE_AFTER: Duration = Duration::from_secs(5);
 
 /// How long a peer may be silent before its connection counts as lost.
 pub const REMOTE_IDLE_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// How often a silent connection is kept alive; several times per [`REMOTE_IDLE_TIMEOUT`].
+/// Keep-alive interval of an idle connection, a fraction of [`REMOTE_IDLE_TIMEOUT`].
 pub const REMOTE_KEEP_ALIVE: Duration = Duration::from_secs(1);
 
-/// How long an orderly close waits for what is queued.
+/// How long a graceful close waits for queued frames to be sent.
 pub const REMOTE_FLUSH_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// How long the end of a node waits for the last packets of connections when some of them were begun lately and never
-/// finished: QUIC would keep those for seconds, to repeat a goodbye that nobody hears.
+/// How long shutdown waits for connections to close after a recent incomplete handshake. QUIC would
+/// otherwise keep such a connection for seconds to resend its close frame.
 pub const REMOTE_SILENT_CLOSE: Duration = Duration::from_millis(500);
 
-/// Streams of one node that others read, or are to read, at the same time. One more cannot be sent.
+/// Maximum number of outgoing streams per node, including unclaimed ones. Sending another fails.
 pub const REMOTE_STREAMS: usize = 65_536;
 
-/// How long a stream waits for the node that it was sent to. Whoever asked for it may have given up by then.
+/// How long a stream waits for the receiving node to claim it. The caller may have stopped waiting.
 pub const REMOTE_STREAM_CLAIM: Duration = Duration::from_secs(30);
 
-/// Bytes after which no further value is gathered into one answer of a stream, 1 MiB. A single value may be as large as a message.
+/// Target size of a batch of stream items, 1 MiB. A single item may be as large as a message.
 pub const REMOTE_STREAM_BYTES: usize = 1024 * 1024;
 
-/// Most bytes of an error text, a reason or a name in a frame.
+/// Maximum length of an error message, reason or name in a frame, in bytes.
 pub const REMOTE_TEXT_BYTES: usize = 4096;
 
-/// Most protocols that a node announces when it connects.
+/// Maximum number of protocols that a node announces in the handshake.
 pub const REMOTE_PROTOCOLS: usize = 1024;
 
-/// Most methods of one actor that a lookup compares.
+/// Maximum number of methods per actor that a lookup compares.
 pub const REMOTE_METHODS: usize = 4096;
 
-/// Most times that a call is passed on between nodes before it is refused: two owners that point at each other must end.
+/// Maximum number of times a call is forwarded between nodes, which breaks forwarding loops.
 pub const REMOTE_HOPS: u8 = 8;
 
-/// How long a peer is known with which nothing goes on. After that, only its address would tell it from a stranger.
+/// How long a node retains the state of an inactive peer.
 pub const REMOTE_FORGET: Duration = Duration::from_secs(60);
 
-/// Most peers that a node knows when a stranger connects; more are refused. Those that
-/// the node dials itself never are.
+/// Number of known peers at which inbound connections from new peers are rejected. Outbound
+/// connections are not limited.
 pub const REMOTE_PEERS: usize = 16_384;
 
-/// Most gossip messages that wait to be taken; gossip repeats itself, so newer ones are dropped.
+/// Capacity of the inbound gossip queue. Gossip is redundant, so new messages are dropped when it
+/// is full.
 pub const REMOTE_GOSSIP_QUEUE: usize = 1024;
 
-/// Most bytes of one gossip message. The gossip of a cluster keeps below that by itself: it is made for single datagrams.
+/// Maximum size of a gossip message, in bytes. Cluster gossip fits in one datagram and stays below
+/// this.
 pub const REMOTE_GOSSIP_BYTES: usize = 64 * 1024;
 
 // ---- cluster
 
-/// Pause between two rounds of gossip. Set by `ClusterBuilder::gossip_interval`.
+/// Interval between gossip rounds. Set by `ClusterBuilder::gossip_interval`.
 ///
-/// Three rounds make three nodes know each other; a round costs a few hundred bytes a partner.
+/// Three nodes converge in three rounds. A round costs a few hundred bytes per peer.
 pub const GOSSIP_INTERVAL: Duration = Duration::from_millis(200);
 
-/// Silence after which a member is suspected. Set by `ClusterBuilder::suspect_after`.
+/// How long a member may be silent before it is suspected. Set by `ClusterBuilder::suspect_after`.
 ///
-/// A process that is starved of its processors for two seconds is not even suspected.
+/// This tolerates two seconds of CPU starvation.
 pub const SUSPECT_AFTER: Duration = Duration::from_secs(3);
 
-/// Silence after which a member is taken for dead. Set by `ClusterBuilder::down_after`.
+/// How long a member may be silent before it is marked down. Set by `ClusterBuilder::down_after`.
 ///
-/// With the stretch for nodes of a slow pace (at most 3 s more) a killed process is noticed within ten seconds.
+/// Slow nodes get up to 3 s more, so a killed process is detected within ten seconds.
 pub const DOWN_AFTER: Duration = Duration::from_secs(6);
 
-/// How long gossip hands on the state of a dead node, so that nobody takes it for a new one.
+/// How long gossip retains a dead node's state, so that it is not mistaken for a new node.
 pub const DEAD_NODE_GRACE: Duration = Duration::from_secs(300);
 
 /// How long `ClusterBuilder::start` waits for a seed. Set by `ClusterBuilder::join_deadline`.
@@ -320,42 +324,42 @@ pub const JOIN_DEADLINE: Duration = Duration::from_secs(30);
 /// How long a leaving node waits for the others to take it out of their views.
 pub const LEAVE_DEADLINE: Duration = Duration::from_secs(3);
 
-/// Longest value that a node may gossip, in bytes. Everything in gossip reaches every node and is held there.
+/// Maximum size of a gossiped value, in bytes. Every node stores every value.
 pub const GOSSIP_VALUE_BYTES_MAX: usize = 8 * 1024;
 
-/// Most bytes that one gossip message may hold when it is unpacked. Its parts are compressed: without a bound, 64 KiB
-/// of them become gigabytes. A thousand nodes that tell each other everything at once need a fifth of it.
+/// Maximum decompressed size of a gossip message, in bytes. Without a limit, 64 KiB could expand to
+/// gigabytes. A full exchange among a thousand nodes needs a fifth of this.
 pub const GOSSIP_UNPACKED_BYTES: usize = 1024 * 1024;
 
-/// Most bytes of a list of all nodes, as it stands in most messages of gossip: about 800 nodes with short names. With a
-/// longer one too little room is left beside it in a message; further nodes are not heard of until others are forgotten.
+/// Maximum size of the gossip digest, in bytes: about 800 nodes with short names. A larger one
+/// would leave too little space for updates. Further nodes are ignored until others are removed.
 pub const GOSSIP_DIGEST_BYTES: usize = 48_000;
 
-/// Most bytes of what all nodes say of themselves, held by each of them; what would go beyond is not taken in.
+/// Maximum total size of the gossip state on each node, in bytes. Updates beyond it are ignored.
 pub const GOSSIP_STATE_BYTES: usize = 16 * 1024 * 1024;
 
-/// Longest name of a node, in bytes: it stands in every digest of gossip.
+/// Maximum length of a node name, in bytes. Every gossip digest includes it.
 pub const NODE_NAME_BYTES_MAX: usize = 64;
 
-/// Member events that a slow subscriber may leave unread; older ones are counted as lost instead.
+/// Number of member events buffered per subscriber. On overflow, the oldest are counted as lost.
 pub const EVENT_BUFFER: usize = 1024;
 
-/// How long a grain may be without messages before it leaves memory. Set by `#[grain(idle = "…")]`.
+/// How long a grain may be idle before it is passivated. Set by `#[grain(idle = "…")]`.
 ///
-/// It leaves after at most a quarter more, since the idle ones are looked for eight times in this time.
+/// Idle grains are swept eight times per period, so passivation is at most 25% late.
 pub const GRAIN_IDLE: Duration = Duration::from_secs(300);
 
-/// Messages that wait for one grain while its last activation ends, or while the new one works off what waited before.
-/// More are refused as by a full mailbox, or wait for room.
+/// Maximum number of messages buffered for a grain while its old activation terminates or its new
+/// one processes the backlog. Further senders see a full mailbox.
 pub const GRAIN_WAITING: usize = 1024;
 
-/// Activations of a grain in a row that may end before they have handled a message, while messages wait; then these are
-/// refused as by a grain that does not start.
+/// Maximum number of consecutive activations that may terminate without handling a message. Waiting
+/// messages then fail as if the grain had not started.
 pub const GRAIN_ACTIVATION_ATTEMPTS: u32 = 8;
 
-/// How often a call for a grain is passed on between nodes whose views differ before it fails.
+/// Maximum number of times a grain call is forwarded before it fails.
 ///
-/// Views differ for a moment when members come and go; every hop asks a node that may know better.
+/// Views differ briefly during membership changes, and the next node may have a newer one.
 pub const GRAIN_HOPS: u8 = 3;
 
 /// How long a leaving node lets its grains empty their mailboxes. After that they stop, and their
@@ -371,14 +375,15 @@ pub const GRAIN_HANDOFF_TIMEOUT: Duration = Duration::from_secs(30);
 
 // ---- patterns
 
-/// Share of calls in the window of a circuit breaker that may fail before it opens. Set by `BreakerBuilder::failure_rate`.
+/// Failure rate threshold for opening a circuit breaker. Set by `BreakerBuilder::failure_rate`.
 pub const BREAKER_FAILURE_RATE: f64 = 0.5;
 
-/// Calls that the window of a circuit breaker must hold before their failure rate counts: one failure of one call is no
-/// rate. Set by `BreakerBuilder::min_calls`.
+/// Minimum number of calls in a circuit breaker's window for its failure rate to be meaningful. Set
+/// by `BreakerBuilder::min_calls`.
 pub const BREAKER_CALLS_MIN: u32 = 10;
 
-/// How long an open circuit refuses every call before it lets a probe through. Set by `BreakerBuilder::open_for`.
+/// How long an open circuit refuses every call before it lets a probe through. Set by
+/// `BreakerBuilder::open_for`.
 ///
 /// Long enough for a process to be started again.
 pub const BREAKER_OPEN: Duration = Duration::from_secs(30);
@@ -386,156 +391,162 @@ pub const BREAKER_OPEN: Duration = Duration::from_secs(30);
 /// How long a circuit breaker remembers the outcome of a call. Set by `BreakerBuilder::window`.
 pub const BREAKER_WINDOW: Duration = Duration::from_secs(60);
 
-/// Buckets in the window of a circuit breaker: outcomes are forgotten a bucket at a time. Set by `BreakerBuilder::window`.
+/// Number of buckets in a circuit breaker's window. Outcomes expire a bucket at a time. Set by
+/// `BreakerBuilder::window`.
 pub const BREAKER_BUCKETS: u32 = 12;
 
-/// Most buckets in the window of a circuit breaker; each takes 16 bytes, and finer steps than a thousandth show nothing.
+/// Maximum number of buckets in a circuit breaker's window. Each takes 16 bytes, and finer
+/// resolution has no benefit.
 pub const BREAKER_BUCKETS_MAX: u32 = 1024;
 
-/// Probes that a half-open circuit lets run at the same time. Set by `BreakerBuilder::half_open_calls`.
+/// Number of concurrent probes that a half-open circuit allows. Set by
+/// `BreakerBuilder::half_open_calls`.
 pub const BREAKER_PROBES: u32 = 1;
 
-/// Probes that must succeed before a half-open circuit closes. Set by `BreakerBuilder::half_open_successes`.
+/// Probes that must succeed before a half-open circuit closes. Set by
+/// `BreakerBuilder::half_open_successes`.
 pub const BREAKER_SUCCESSES: u32 = 1;
 
-/// Attempts of a retry, the first one included. Set by `RetryPolicy::attempts`.
+/// Number of attempts a retry makes, including the first. Set by `RetryPolicy::attempts`.
 pub const RETRY_ATTEMPTS: u32 = 4;
 
-/// Longest wait after the first attempt of a retry; it doubles with every further one. Set by `RetryPolicy::backoff`.
+/// Maximum delay after the first attempt. It doubles with each retry. Set by
+/// `RetryPolicy::backoff`.
 pub const RETRY_BACKOFF_FIRST: Duration = Duration::from_millis(100);
 
-/// Longest wait between two attempts of a retry. Set by `RetryPolicy::backoff`.
+/// Maximum delay between attempts. Set by `RetryPolicy::backoff`.
 pub const RETRY_BACKOFF_LAST: Duration = Duration::from_secs(10);
 
-/// How long a retry may take with all its attempts and waits. Set by `RetryPolicy::within`.
+/// Overall timeout of a retry, including all attempts and delays. Set by `RetryPolicy::within`.
 pub const RETRY_WITHIN: Duration = Duration::from_secs(60);
 
-/// Callers that may wait for a throttle at the same time; more are rejected. Set by `Throttle::max_waiting`.
+/// Maximum number of callers waiting on a throttle; further ones are rejected. Set by
+/// `Throttle::max_waiting`.
 ///
-/// They bound the wait as well: the last one waits for as long as the throttle takes to let this many pass.
+/// Together with the rate, this bounds the waiting time.
 pub const THROTTLE_WAITING: usize = 1024;
 
-/// How late the timer of a waiting caller of a throttle may be for the throttle to make up for it. Timers have steps of a
-/// millisecond; what is later is a stall, and to make up for a stall would be a burst.
+/// Maximum timer lateness that a throttle compensates for. Timers have millisecond resolution;
+/// compensating for a longer stall would cause a burst.
 pub const THROTTLE_TIMER_SLACK: Duration = Duration::from_millis(2);
 
 /// How long an aggregate collects replies. Set by `Aggregate::within`.
 pub const AGGREGATE_WITHIN: Duration = Duration::from_secs(30);
 
-/// Asks of one batch, or of one aggregate, that wait for their answer at the same time. Set by `concurrency`.
+/// Maximum number of concurrent asks in a batch or aggregate. Set by `concurrency`.
 pub const BATCH_ASKS: usize = 1024;
 
 // ---- routers
 
-/// Routees of one router at most. The ring of a router that hashes has [`ROUTER_VIRTUAL_NODES`] points for each, and is
-/// built anew, in some milliseconds at this size, when one comes or goes.
+/// Maximum number of routees per router. A hash ring has [`ROUTER_VIRTUAL_NODES`] points per routee
+/// and is rebuilt on every change, which takes a few milliseconds at this size.
 pub const ROUTER_ROUTEES: usize = 1024;
 
-/// Points of one routee on the ring of a router that hashes. With this many, a routee has about a tenth more or less of
-/// the keys than another.
+/// Number of points per routee on a consistent-hash ring. This balances keys to within about 10%.
 pub const ROUTER_VIRTUAL_NODES: u32 = 128;
 
-/// How many times the mean load a routee may have at most under consistent hashing with bounded loads, unless
-/// `bounded_hash` says otherwise.
+/// Maximum load of a routee, as a multiple of the mean, under consistent hashing with bounded
+/// loads. Set by `bounded_hash`.
 pub const ROUTER_LOAD_FACTOR: f64 = 1.25;
 
-/// A routee with fewer messages than this is never over its bound, in messages: with little to do for anybody, a bound by
-/// the mean would send every second message of a key elsewhere.
+/// Number of messages below which a routee is never considered overloaded. Under light load, a
+/// bound based on the mean would redirect every other message for a key.
 pub const ROUTER_LOAD_FLOOR: usize = 16;
 
-/// Asks that wait at the same time for a router which gathers answers; more find it full. Set by
-/// `PoolBuilder::max_pending` and `GroupBuilder::max_pending`.
+/// Maximum number of pending asks in a router that gathers replies. Further callers find it full.
+/// Set by `PoolBuilder::max_pending` and `GroupBuilder::max_pending`.
 pub const ROUTER_PENDING_ASKS: usize = 65_536;
 
-/// How soon a router that gathers answers sees that an ask was given up of which it does not hear: one that was never
-/// awaited, or came from another node. Not to be set: until then the ask holds a place among [`ROUTER_PENDING_ASKS`], and no more.
+/// How often a router that gathers replies polls for abandoned asks that are remote or were never
+/// awaited. Not configurable: until then, they only count against [`ROUTER_PENDING_ASKS`].
 pub const ROUTER_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Changes of the size of a pool that wait for the one before at most; whoever wants another waits longer.
+/// Maximum number of queued resize requests per pool. Further callers wait.
 pub const ROUTER_RESIZES: usize = 16;
 
-/// How often in a row a routee of a pool is replaced that ended within [`ROUTER_STABLE_AFTER`] of its start; then its place is
-/// given up. Set by `PoolBuilder::replacements`.
+/// Maximum number of consecutive replacements of a routee that terminates within
+/// [`ROUTER_STABLE_AFTER`] of starting. Its slot is then abandoned. Set by
+/// `PoolBuilder::replacements`.
 pub const ROUTER_REPLACEMENTS: u32 = 10;
 
-/// A routee that has lived for so long is replaced at once when it ends, and as if it were the first.
+/// Uptime after which a terminated routee is replaced immediately and its replacement count resets.
 pub const ROUTER_STABLE_AFTER: Duration = Duration::from_secs(10);
 
-/// How long to wait before a routee is replaced whose predecessor was short-lived as well. Set by
-/// `PoolBuilder::replacements`.
+/// Backoff between replacements of short-lived routees. Set by `PoolBuilder::replacements`.
 pub const ROUTER_BACKOFF: Backoff =
     Backoff::exponential(Duration::from_millis(10), Duration::from_secs(1)).jitter(0.25);
 
 // ---- reliable delivery
 
-/// Messages that a producer or a work pool keeps unconfirmed unless the builder's `window` says otherwise. Enough to keep
-/// a consumer busy over a link of some milliseconds, few enough to come again after a crash.
+/// Number of unconfirmed messages that a producer or work pool allows. Set by the builder's
+/// `window`. It keeps a consumer busy over a few milliseconds of latency and limits redelivery
+/// after a crash.
 pub const DELIVERY_WINDOW: usize = 64;
 
-/// Most messages that a window may hold: each is in memory on both sides.
+/// Maximum window size, in messages. Both sides hold the window in memory.
 pub const DELIVERY_WINDOW_MAX: usize = 10_000;
 
-/// How often a message is handed to a handler before it is given up, unless the builder's `attempts` says otherwise.
+/// Number of delivery attempts before a message is abandoned. Set by the builder's `attempts`.
 pub const DELIVERY_ATTEMPTS: u32 = 5;
 
-/// How long to wait before a message that failed is handed out again, unless the builder's `retry` says otherwise.
+/// Backoff before redelivering a failed message. Set by the builder's `retry`.
 pub const DELIVERY_RETRY: Backoff =
     Backoff::exponential(Duration::from_millis(100), Duration::from_secs(10));
 
-/// How long to wait for a sign of a message before it is sent again, unless the builder's `resend` says otherwise.
-/// Far longer than any link takes: what got lost between others is noticed and sent again at once.
+/// Backoff before resending an unacknowledged message. Set by the builder's `resend`. It can far
+/// exceed network latency, because gaps in the sequence are resent immediately.
 pub const DELIVERY_RESEND: Backoff =
     Backoff::exponential(Duration::from_millis(500), Duration::from_secs(10));
 
-/// Bytes of one chunk at least. Smaller ones would be mostly head.
+/// Minimum chunk size, in bytes. Smaller chunks would be mostly header.
 pub const DELIVERY_CHUNK_BYTES_MIN: usize = 1024;
 
-/// Bytes of one chunk at most: what a frame may carry between nodes.
+/// Maximum chunk size, in bytes, so that a chunk fits in a remote frame.
 pub const DELIVERY_CHUNK_BYTES_MAX: usize = 1024 * 1024;
 
-/// Bytes of one message that travels in chunks, at most, 16 MiB. Both sides hold it as a whole. Set by
+/// Maximum size of a chunked message, 16 MiB. Both sides hold the whole message in memory. Set by
 /// `ProducerBuilder::max_message_size`.
 pub const DELIVERY_MESSAGE_BYTES: usize = 16 * 1024 * 1024;
 
-/// Bytes of incomplete messages that one consumer holds for one producer, at most, 64 MiB; what goes beyond is sent again
-/// when there is room.
+/// Size of a consumer's reassembly buffer per producer, 64 MiB. Excess data is resent when there is
+/// capacity.
 pub const DELIVERY_BUFFER_BYTES: usize = 64 * 1024 * 1024;
 
-/// Frames on their way between a producer and its consumer in one process. When they are as many, the producer waits.
+/// Number of frames in flight to an in-process consumer before the producer gets backpressure.
 pub const DELIVERY_LINK_FRAMES: usize = 256;
 
-/// How long a consumer remembers what it has had of a durable producer that is gone. A later run of that producer may
-/// see messages delivered again that were confirmed and not noted.
+/// How long a consumer keeps deduplication state for a durable producer that is gone. After that,
+/// messages whose confirmations were not persisted may be redelivered.
 pub const DELIVERY_MEMORY: Duration = Duration::from_secs(600);
 
-/// How often a write or a load of a durable queue is tried before the delivery ends.
+/// Number of attempts to write or load a durable queue before delivery stops.
 pub const DELIVERY_QUEUE_ATTEMPTS: u32 = 3;
 
-/// How long to wait between these.
+/// Backoff between attempts to write or load a durable queue.
 pub const DELIVERY_QUEUE_BACKOFF: Backoff =
     Backoff::exponential(Duration::from_millis(100), Duration::from_secs(1));
 
-/// How long a confirmation waits for a write to a durable queue that carries it along. Nobody waits for it; a crash in
-/// between delivers the message again.
+/// How long a confirmation waits to be batched with another durable write. This blocks no caller,
+/// but a crash in the meantime redelivers the message.
 pub const DELIVERY_CONFIRM_DELAY: Duration = Duration::from_millis(10);
 
-/// Confirmations that wait so at most.
+/// Maximum number of confirmations waiting to be written.
 pub const DELIVERY_CONFIRM_BATCH: usize = 256;
 
-/// Jobs that a worker of a pool may have at once unless it is added with another demand: one in work, one waiting.
+/// Default number of jobs assigned to a pool worker at once: one running and one queued.
 pub const DELIVERY_DEMAND: usize = 2;
 
-/// Workers of one pool at most.
+/// Maximum number of workers per pool.
 pub const DELIVERY_WORKERS_MAX: usize = 10_000;
 
-/// Bytes of the reason for which a handler failed that are kept.
+/// Maximum stored length of a handler's failure reason, in bytes.
 pub const DELIVERY_REASON_BYTES: usize = 1024;
 
 // ---- the test kit
 
-/// How long a test may take in real time before it fails. Set by `TestKitBuilder::limit`.
+/// Real-time limit of a test. Set by `TestKitBuilder::limit`.
 ///
-/// In virtual time a test takes milliseconds; this ends those that go round in circles.
+/// Tests in virtual time take milliseconds, so this catches infinite loops.
 pub const TEST_LIMIT: Duration = Duration::from_secs(60);
 
 /// How far virtual time may jump with nothing else happening until a test counts as stuck.
@@ -543,13 +554,15 @@ pub const TEST_LIMIT: Duration = Duration::from_secs(60);
 /// Longer than what tests wait for, and short enough for tokio's timers.
 pub const TEST_HORIZON: Duration = Duration::from_secs(365 * 24 * 3600);
 
-/// How long an expectation waits for what is to come. Set by `TestKitBuilder::patience`, and for single ones by `within`.
+/// Timeout of a test expectation. Set by `TestKitBuilder::expect_timeout`, or per expectation by
+/// `within`.
 pub const TEST_EXPECT_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Actors, messages and dead letters that the failure of a test names at most.
+/// Maximum number of actors, messages and dead letters listed in a test failure.
 pub const TEST_LISTED: usize = 32;
 
-/// Messages and events that a probe, a mock or the kit keeps for a test that has not looked at them; more are counted.
+/// Maximum number of unread messages or events in a probe, mock or test kit. Further ones are only
+/// counted.
 pub const TEST_KEPT: usize = 65_536;
 
 // Names from version 0.1.0.

@@ -1,11 +1,12 @@
-//! Which actor runs on this thread, for whom, and by whom is sent what it sends.
+//! Thread-local tracking of the current actor, reply and sender.
 //!
 //! # Soundness
 //!
-//! `ACTOR` points to the cell whose turn runs on this thread. It is set for the length of a turn, in which the cell is
-//! alive, and reset when the turn ends, also by unwinding.
+//! `ACTOR` points to the cell whose turn is running on this thread. The cell is alive throughout
+//! the turn, and the pointer is reset when the turn returns or unwinds.
 //!
-//! `ASKED` points to a reply that is borrowed for as long as it is set: for the length of one call, also by unwinding.
+//! `ASKED` points to a reply that is borrowed for one call, and is reset when that call returns or
+//! unwinds.
 
 use std::cell::{Cell, RefCell};
 use std::ptr::{self, NonNull};
@@ -21,12 +22,12 @@ thread_local! {
     /// The reply of the message whose handler is polled on this thread.
     static ASKED: Cell<Option<Asked>> = const { Cell::new(None) };
     static ACTOR: Cell<*const Base> = const { Cell::new(ptr::null()) };
-    /// On whose behalf something is sent on this thread that is not of the actor itself.
+    /// The number of dead letters suppressed on this thread, or `None` if suppression is off.
     static UNWRITTEN: Cell<Option<u32>> = const { Cell::new(None) };
     static SENDER: RefCell<Option<Sender>> = const { RefCell::new(None) };
 }
 
-/// Counts, in its scope, the letters that were not made on this thread.
+/// Restores the previous dead-letter suppression state on drop.
 struct Unwritten(Option<u32>);
 
 impl Drop for Unwritten {
@@ -35,15 +36,15 @@ impl Drop for Unwritten {
     }
 }
 
-/// Sends something of which no dead letter is made when the mailbox has no room and drops it, or drops another one for
-/// it: events that are sent to an actor, which may be dead letters themselves. With how many were not made.
+/// Runs `send` with mailbox-overflow dead letters suppressed, and also returns their count. Used to
+/// deliver events, which may be dead letters themselves.
 pub(crate) fn without_letters<R>(send: impl FnOnce() -> R) -> (R, u32) {
     let _before = Unwritten(UNWRITTEN.replace(Some(0)));
     let sent = send();
     (sent, UNWRITTEN.get().unwrap_or_default())
 }
 
-/// Whether a dead letter is not to be made; it is counted if so.
+/// Returns `true`, and counts the dead letter, if dead letters are suppressed.
 pub(crate) fn is_unwritten() -> bool {
     let count = UNWRITTEN.get();
     UNWRITTEN.set(count.map(|count| count.saturating_add(1)));
@@ -57,7 +58,7 @@ pub(crate) struct Sender {
     pub(crate) path: ActorPath,
 }
 
-/// What is sent on this thread is sent by that actor, until this is dropped.
+/// Attributes messages sent on this thread to an actor until dropped.
 pub(crate) struct Acting(Option<Sender>);
 
 impl Sender {
@@ -77,13 +78,14 @@ impl Drop for Acting {
     }
 }
 
-/// Looks at [`SENDER`]. A thread that ends drops its variables in any order, and those of users may send something.
+/// Reads [`SENDER`] if it still exists. Thread-locals are destroyed in any order, and a user's
+/// destructor may send messages.
 fn written<R>(look: impl FnOnce(&Sender) -> R) -> Option<R> {
     let looked = SENDER.try_with(|sender| sender.borrow().as_ref().map(look));
     looked.ok().flatten()
 }
 
-/// The actor by which is sent what is sent on this thread.
+/// Returns the actor to which messages sent on this thread are attributed.
 pub(crate) fn sender() -> Option<Sender> {
     written(Clone::clone).or_else(|| {
         let (uid, path) = actor().map(|actor| (actor.uid(), actor.path()))?;
@@ -91,17 +93,17 @@ pub(crate) fn sender() -> Option<Sender> {
     })
 }
 
-/// The incarnation of [`sender`]; 0 if it is none.
+/// Returns the incarnation of [`sender`], or 0 if there is none.
 pub(crate) fn sender_uid() -> u64 {
     written(|sender| sender.uid).unwrap_or_else(uid)
 }
 
-/// The turn of an actor on this thread. When it ends, the actor is the one before: a handler may block on a runtime of
-/// its own, on which other actors have their turns.
+/// Marks an actor as current and restores the previous one on drop. Turns can nest, for example
+/// when a handler blocks on its own runtime.
 pub(crate) struct Entered(*const Base);
 
 impl Entered {
-    /// Begins the turn of an actor, which is alive for as long as this is.
+    /// Enters a turn. The actor must outlive the guard.
     pub(crate) fn new(actor: NonNull<Base>) -> Self {
         Self(ACTOR.replace(actor.as_ptr()))
     }
@@ -113,7 +115,7 @@ impl Drop for Entered {
     }
 }
 
-/// A reply of any type, and the actor whose handler will answer by it.
+/// A type-erased reply and the actor that is handling it.
 #[derive(Clone, Copy)]
 struct Asked {
     actor: *const Base,
@@ -121,7 +123,7 @@ struct Asked {
     is_abandoned: unsafe fn(*const ()) -> bool,
 }
 
-/// Runs a part of a handler, which may [ask](is_abandoned) meanwhile whether somebody waits for `reply`.
+/// Runs handler code with `reply` available for [abandonment checks](is_abandoned).
 pub(crate) fn answering<T, E, R>(reply: &Reply<T, E>, run: impl FnOnce() -> R) -> R {
     struct Reset(Option<Asked>);
     impl Drop for Reset {
@@ -133,7 +135,7 @@ pub(crate) fn answering<T, E, R>(reply: &Reply<T, E>, run: impl FnOnce() -> R) -
     /// It points to a `Reply<T, E>`.
     #[allow(unsafe_code)]
     unsafe fn look<T, E>(reply: *const ()) -> bool {
-        // SAFETY: as the caller promises.
+        // SAFETY: guaranteed by the caller.
         let reply = unsafe { &*reply.cast::<Reply<T, E>>() };
         reply.is_some() && reply.is_abandoned()
     }
@@ -146,33 +148,33 @@ pub(crate) fn answering<T, E, R>(reply: &Reply<T, E>, run: impl FnOnce() -> R) -
     run()
 }
 
-/// Whether somebody has asked for what a handler of `actor` does on this thread now, and waits no more.
+/// Returns `true` if `actor` is handling an ask on this thread whose caller has stopped waiting.
 #[allow(unsafe_code)]
 pub(crate) fn is_abandoned(actor: NonNull<Base>) -> bool {
     ASKED.get().is_some_and(|asked| {
-        // SAFETY: see the head of this file.
+        // SAFETY: see the module docs.
         ptr::eq(asked.actor, actor.as_ptr()) && unsafe { (asked.is_abandoned)(asked.reply) }
     })
 }
 
-/// Whether what runs on this thread is an actor, or has a context.
+/// Returns `true` if this thread has a current actor or message context.
 #[inline]
 pub(crate) fn is_inside() -> bool {
     !ACTOR.get().is_null() || is_set()
 }
 
-/// Who polls a future on this thread.
+/// The kind of task that is polling a future.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Poller {
-    /// Nobody who is an actor.
+    /// Code outside any actor.
     Outsider,
-    /// The actor that runs here.
+    /// The current actor.
     Actor,
-    /// Something in between, such as a runtime inside of a handler.
+    /// An intermediary, such as a runtime nested in a handler.
     Other,
 }
 
-/// Who polls with this waker.
+/// Identifies the poller from its waker.
 pub(crate) fn poller(waker: &Waker) -> Poller {
     let actor = ACTOR.get();
     if actor.is_null() {
@@ -188,7 +190,7 @@ pub(crate) fn poller(waker: &Waker) -> Poller {
 #[allow(unsafe_code)]
 pub(crate) fn uid() -> u64 {
     NonNull::new(ACTOR.get().cast_mut())
-        // SAFETY: see the head of this file.
+        // SAFETY: see the module docs.
         .map_or(0, |base| unsafe { base.as_ref() }.uid)
 }
 

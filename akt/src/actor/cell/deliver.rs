@@ -1,15 +1,16 @@
-//! How a message reaches the actor that is a value already: a signal, a call from another node, one with a context, or one
-//! that was kept back. What comes straight from the mailbox is handled in `turn.rs`, without being moved in between.
+//! Delivers owned messages: signals, remote calls, messages with a context and deferred messages.
+//! `turn.rs` handles ordinary messages straight from the mailbox, without an extra move.
 //!
 //! # Soundness
 //!
-//! Whatever leads here, a message of the mailbox or one that was kept back, begins where the turn has seen that no future is
-//! parked; so state and context are free, and are borrowed anew for each step. [`Turn::dispatch`] lends both to the handler,
-//! with the place for its future: if one is parked there, it keeps them, and what follows touches neither.
-//! A callback ([`Turn::call`]) gets no such place, so that both are free again when it returns.
+//! The turn calls into this module only when no future is parked, so the state and context are free
+//! and each step borrows them afresh. [`Turn::dispatch`] passes both to the handler along with the
+//! slot for its future. A parked future keeps the borrows, and the code that follows touches
+//! neither. A callback ([`Turn::call`]) gets no slot, so its borrows end when it returns.
 //!
-//! The message is a value of this turn, in no memory of the mailbox. If the handler panics, its drop ends the ask; the borrows end
-//! by unwinding, and `Turn::panicked` drops a future that was parked before the panic.
+//! The turn owns the message, which is no longer in mailbox memory. If the handler panics, dropping
+//! the message fails the ask, unwinding ends the borrows, and `Turn::panicked` drops any future
+//! that was parked before the panic.
 
 use std::sync::atomic::Ordering::Relaxed;
 
@@ -32,7 +33,7 @@ use crate::base::panic::contain;
 
 #[allow(unsafe_code)]
 impl<A: Actor> Turn<A> {
-    /// Handles what is more, or less, than a call of a method from this process.
+    /// Handles a message that is not a plain local call.
     #[inline(never)]
     pub(super) fn special(&mut self, message: A::Protocol, room: Option<u64>) {
         if message.signal().is_some() {
@@ -42,7 +43,7 @@ impl<A: Actor> Turn<A> {
         }
     }
 
-    /// Handles what the runtime tells the actor: that another one has ended, or that a timer rang.
+    /// Handles a termination or timer signal.
     fn tell(&mut self, message: A::Protocol, origin: Origin) {
         let Some(signal) = message.signal() else {
             return;
@@ -58,28 +59,27 @@ impl<A: Actor> Turn<A> {
         if let Some(number) = timer {
             return self.timer_rang(number);
         }
-        // SAFETY: no future is parked, and nobody else borrows the context.
+        // SAFETY: no future is parked, and nothing else borrows the context.
         if unsafe { &mut (*self.body()).ctx }.admits(signal) {
             self.dispatch(message);
         }
     }
 
-    /// Handles a message that was kept back, if it is to be handled now. A tick of a timer that was cancelled since is
-    /// not heard.
+    /// Delivers a deferred message, unless it is a tick of a canceled timer.
     pub(super) fn deliver_kept(&mut self, kept: Deferred<A::Protocol>) {
         let Deferred { message, origin } = kept;
         if message.signal().is_some() {
             return self.tell(message, origin);
         }
         if origin.timer != 0 && !self.still_rings(origin.timer) {
-            // A user's value: its drop may panic.
+            // User destructors may panic.
             contain(|| drop(message));
             return;
         }
         self.deliver(message, origin);
     }
 
-    /// Handles a message that is a value already, if it is to be handled now.
+    /// Handles an owned message, or defers or rejects it.
     pub(super) fn deliver(&mut self, message: A::Protocol, origin: Origin) {
         if self.engine().observed && self.is_refused(&message) {
             self.give_room(origin.room);
@@ -97,10 +97,11 @@ impl<A: Actor> Turn<A> {
             Err(message) => message,
         };
         if A::Protocol::MANNERS {
-            // What came from another node is decoded first: only then it has a manner.
+            // A remote call must be decoded before its handler options are known.
             message = match message.into_inbound() {
                 Ok(call) => {
-                    // SAFETY: no future is parked; the borrow ends before the decoded message is handled.
+                    // SAFETY: no future is parked; the borrow ends before the decoded message is
+                    // handled.
                     let ctx = unsafe { &mut (*self.body()).ctx };
                     let Some(decoded) = decode_inbound::<A>(*call, ctx) else {
                         self.give_room(origin.room);
@@ -141,7 +142,7 @@ impl<A: Actor> Turn<A> {
         Some(Scope::enter(context.map(MessageContext::handed_on)))
     }
 
-    /// A message that nobody wants to be handled any more.
+    /// Dead-letters a message whose deadline has passed.
     #[cold]
     fn expired(&mut self, message: A::Protocol, origin: &Origin) {
         self.give_room(origin.room);
@@ -152,14 +153,14 @@ impl<A: Actor> Turn<A> {
         base.services().dead_letter(letter);
     }
 
-    /// The message is handled.
+    /// Clears the current message's context.
     pub(super) fn drop_context(&mut self) {
         if std::mem::take(&mut self.engine().carries) {
             self.rare().context = None;
         }
     }
 
-    /// Lets the actor handle a message.
+    /// Passes a message to its handler.
     fn dispatch(&mut self, message: A::Protocol) {
         self.engine().activity = Activity::Message;
         let observed = self.engine().observed;
@@ -167,8 +168,9 @@ impl<A: Actor> Turn<A> {
         let base = self.base();
         base.processed.store(base.processed() + 1, Relaxed);
         let waker = waker(self.base_ptr());
-        // SAFETY: no future is parked, and the last reference to the engine has ended: the whole body is free until the handler has
-        // it. The context reaches the engine by itself, so `engine` is not used after the state was looked up.
+        // SAFETY: no future is parked, and the last reference to the engine has ended: the whole
+        // body is free until the handler has it. The context reaches the engine by itself, so
+        // `engine` is not used after the state was looked up.
         let Body {
             state,
             ctx,
@@ -176,7 +178,7 @@ impl<A: Actor> Turn<A> {
             engine,
             ..
         } = unsafe { &mut *self.body() };
-        // SAFETY: the flag is the one of this cell.
+        // SAFETY: the flag belongs to this cell.
         let Some(actor) = (unsafe { state.get(&engine.present) }) else {
             drop(entered);
             return self.without_state(message);
@@ -189,8 +191,8 @@ impl<A: Actor> Turn<A> {
         }
     }
 
-    /// A message for an actor that has no state. Nothing is handled in such a phase; if it comes to it all the same, the
-    /// one who sent the message is told.
+    /// Dead-letters a message for an actor without state. This is a fallback: no messages should be
+    /// handled in such a phase.
     #[cold]
     #[inline(never)]
     pub(super) fn without_state(&self, message: A::Protocol) {
@@ -212,7 +214,7 @@ impl<A: Actor> Turn<A> {
         let Body {
             state, ctx, engine, ..
         } = unsafe { &mut *self.body() };
-        // SAFETY: the flag is the one of this cell.
+        // SAFETY: the flag belongs to this cell.
         if let Some(actor) = unsafe { state.get(&engine.present) } {
             run(actor, ctx);
         }

@@ -1,15 +1,16 @@
-//! How messages and signals get into the mailbox of an actor, whatever kind that is.
+//! Enqueues messages and signals for every kind of mailbox.
 //!
 //! # Soundness
 //!
-//! This runs on the threads of senders, at the same time as turns of the actor, and reads the head of the cell only. A sender
-//! has a count of the cell for as long as it is in here. It needs that to the end: as soon as a message is in the mailbox, another
-//! thread may handle it, end the actor and give up the actor's own count, while this one still has to schedule or to wake.
+//! This code runs on sender threads, concurrently with the actor's turns, and accesses only the
+//! cell's head. The sender must hold a counted reference throughout: once the message is queued,
+//! another thread may handle it, terminate the actor and release the actor's own reference before
+//! the sender has finished scheduling or waking it.
 //!
-//! `signal` and `inbound` are told the actor's type by the vtable that they stand in, the others by the protocol of a typed
-//! reference; a wrong one would write a message of another type into the lane. The right to schedule comes from the push that found
-//! the actor idle, and is used once. A message that is not taken is dropped when nothing is locked or half written, so its drop
-//! may panic.
+//! `signal` and `inbound` get the actor type from their vtable, and the other functions from a
+//! typed reference's protocol. A mismatch would write a message of the wrong type into the queue.
+//! Only the push that finds the actor idle may schedule it, and only once. A rejected message is
+//! dropped when nothing is locked or partly written, so its destructor may panic.
 
 use std::ptr::NonNull;
 
@@ -31,7 +32,7 @@ use crate::queue::Push;
 /// `base` is the start of a live `Cell<A>`.
 #[allow(unsafe_code)]
 pub(super) unsafe fn signal<A: Actor>(base: NonNull<Base>, signal: Signal) -> bool {
-    // SAFETY: as the caller promises.
+    // SAFETY: guaranteed by the caller.
     let shared = unsafe { base.as_ref() };
     if let Some(side) = shared
         .bound
@@ -39,11 +40,11 @@ pub(super) unsafe fn signal<A: Actor>(base: NonNull<Base>, signal: Signal) -> bo
         .and_then(|bound| bound.side::<A::Protocol>())
     {
         let taken = side.signal(signal, shared.uid).is_ok();
-        // SAFETY: as the caller promises.
+        // SAFETY: guaranteed by the caller.
         unsafe { Base::wake(base) };
         return taken;
     }
-    // SAFETY: as the caller promises.
+    // SAFETY: guaranteed by the caller.
     unsafe { Head::push_unbounded(base.cast(), A::Protocol::from_signal(signal)) }.is_ok()
 }
 
@@ -54,15 +55,15 @@ pub(super) unsafe fn inbound<A: Actor>(
     base: NonNull<Base>,
     call: InboundCall,
 ) -> Result<(), (SendFault, InboundCall)> {
-    // SAFETY: as the caller promises.
+    // SAFETY: guaranteed by the caller.
     let head = unsafe { base.cast::<Head<A::Protocol>>().as_ref() };
     if head.base.gate.is_dead() {
         return Err((SendFault::Stopped, call));
     }
-    // SAFETY: as the caller promises.
+    // SAFETY: guaranteed by the caller.
     let offered = unsafe { Head::offer(base.cast(), A::Protocol::from_inbound(Box::new(call))) };
-    // If it is not taken, the call comes back as it went in; a protocol that does not give it back answers the caller
-    // with `Stopped` by dropping it.
+    // A rejected call is returned unchanged. If the protocol cannot return it, dropping it fails
+    // the ask with `Stopped`.
     match offered {
         Ok(()) => Ok(()),
         Err(Unsent { fault, message }) => match message.into_inbound() {
@@ -74,25 +75,25 @@ pub(super) unsafe fn inbound<A: Actor>(
 
 #[allow(unsafe_code)]
 impl<P: Protocol> Head<P> {
-    /// Puts a message into the mailbox, whatever kind that is.
+    /// Enqueues a message in a mailbox of any kind.
     ///
     /// # Safety
     /// `head` is the start of a live cell.
     #[cfg_attr(not(debug_assertions), inline(always))]
     pub(crate) unsafe fn offer(head: NonNull<Self>, message: P) -> Result<(), Unsent<P>> {
-        // SAFETY: as the caller promises.
+        // SAFETY: guaranteed by the caller.
         if let Some(bound) = unsafe { &(*head.as_ptr()).base.bound } {
-            // SAFETY: as the caller promises.
+            // SAFETY: guaranteed by the caller.
             return unsafe { Self::offer_bound(head, bound, message) };
         }
-        // SAFETY: as the caller promises.
+        // SAFETY: guaranteed by the caller.
         unsafe { Self::push_unbounded(head, message) }.map_err(|message| Unsent {
             fault: SendFault::Stopped,
             message,
         })
     }
 
-    /// [`Head::offer`] for a mailbox that has more than its lane.
+    /// [`Head::offer`] for a mailbox with a policy.
     ///
     /// # Safety
     /// `head` is the start of a live cell.
@@ -107,25 +108,25 @@ impl<P: Protocol> Head<P> {
                 Travelled::Here(message) => message,
                 Travelled::NotSent(unsent) => return Err(unsent),
                 Travelled::Lost(method) => {
-                    // SAFETY: as the caller promises.
+                    // SAFETY: guaranteed by the caller.
                     unsafe { head.as_ref() }.base.lost(method);
                     return Ok(());
                 }
             };
         }
         if let Some(side) = bound.side::<P>() {
-            // SAFETY: as the caller promises.
+            // SAFETY: guaranteed by the caller.
             return unsafe { Self::offer_side(head, side, message, Some(current::sender_uid())) };
         }
         if let Err(fault) = bound.try_take() {
             if fault == SendFault::MailboxFull && bound.overflow() == Overflow::DropNewest {
-                // SAFETY: as the caller promises.
+                // SAFETY: guaranteed by the caller.
                 unsafe { head.as_ref() }.base.throw_away(message, true);
                 return Ok(());
             }
             return Err(Unsent { fault, message });
         }
-        // SAFETY: as the caller promises.
+        // SAFETY: guaranteed by the caller.
         unsafe { Self::push_unbounded(head, message) }.map_err(|message| Unsent {
             fault: SendFault::Stopped,
             message,
@@ -146,7 +147,7 @@ impl<P: Protocol> Head<P> {
         let fault = match side.offer(message, sender) {
             Offered::In => None,
             Offered::InsteadOf(oldest) => {
-                // SAFETY: as the caller promises.
+                // SAFETY: guaranteed by the caller.
                 unsafe { head.as_ref() }.base.throw_away(oldest, false);
                 None
             }
@@ -156,7 +157,7 @@ impl<P: Protocol> Head<P> {
         if let Some((fault, message)) = fault {
             return Err(Unsent { fault, message });
         }
-        // SAFETY: as the caller promises.
+        // SAFETY: guaranteed by the caller.
         unsafe { Base::wake(head.cast()) };
         Ok(())
     }
@@ -164,16 +165,16 @@ impl<P: Protocol> Head<P> {
 
 #[allow(unsafe_code)]
 impl<P> Head<P> {
-    /// Queues a message without asking for a permit.
+    /// Enqueues a message without acquiring a permit.
     ///
-    /// Part of whoever sends, so that the message is written where it will lie: on the way through memory of a call it would be
-    /// read before it is there, which costs as much as the rest.
+    /// Inlined so that the message is constructed in its queue slot. Passing it through the stack
+    /// causes a store-forwarding stall that costs as much as the rest of the send.
     ///
     /// # Safety
     /// `head` is the start of a live cell.
     #[cfg_attr(not(debug_assertions), inline(always))]
     pub(crate) unsafe fn push_unbounded(head: NonNull<Self>, message: P) -> Result<(), P> {
-        // SAFETY: as the caller promises.
+        // SAFETY: guaranteed by the caller.
         let shared = unsafe { head.as_ref() };
         match shared.lane.push(&shared.base.gate, message)? {
             Push::Queued => {}
@@ -186,8 +187,8 @@ impl<P> Head<P> {
 }
 
 impl Base {
-    /// A message for which a full mailbox has no room, and whose sender is not told. `is_new`: it is the one that is being
-    /// sent.
+    /// Dead-letters a message dropped by the overflow policy. `is_new` is `true` if it is the
+    /// message being sent.
     #[cold]
     fn throw_away<P: Protocol>(&self, message: P, is_new: bool) {
         let (path, reason) = (self.path(), DeadLetterReason::Dropped);
@@ -202,7 +203,7 @@ impl Base {
         }
     }
 
-    /// A message came out of the wire as something that cannot be read.
+    /// Reports a message that could not be deserialized.
     #[cold]
     pub(crate) fn lost(&self, method: &'static str) {
         let reason = DeadLetterReason::Undecodable;

@@ -1,19 +1,19 @@
-//! Where a handler's future lives: a pooled block, only while it is pending.
+//! Pooled storage for the futures of handlers and hooks.
 //!
-//! A synchronous handler never makes a future. An asynchronous one is put into pooled memory, polled at once, and
-//! most often ready: then its memory goes straight back. If it is pending, the block is parked in the cell and the
-//! actor is suspended. An idle actor owns no such block.
+//! A synchronous handler creates no future. An async handler's future is placed in a pooled block
+//! and polled immediately. It is usually ready, and the block returns to the pool. Otherwise the
+//! block is parked in the cell and the actor waits. An idle actor owns no block.
 //!
 //! # Soundness
 //!
-//! A parked future has the lifetime `'a` of the actor and the context that it borrows, erased. The cell keeps the
-//! promise that made it valid: while a future is parked, nobody else touches actor and context, and the future is
-//! dropped before either is. The block does not move while the future is in it, so the future is pinned.
+//! Parking erases the lifetime `'a` for which the future borrows the actor and its context. The
+//! cell upholds the borrow: nothing else accesses either while the future is parked, and the future
+//! is dropped before them. The block never moves, so the future is pinned.
 //!
-//! `Slot` and `HookSlot` are invariant in `'a`. Otherwise safe code could shorten the lifetime of a slot, put a future
-//! into it that borrows a local variable, and panic: the future would outlive what it borrows. With the one `'a` that
-//! `dispatch` is called with, which is any lifetime to whoever implements it, a future can borrow the actor, the context
-//! and what lives for ever, and nothing else.
+//! `Slot` and `HookSlot` are invariant in `'a`. Otherwise safe code could shorten a slot's
+//! lifetime, park a future that borrows a local variable, and panic, leaving a dangling borrow.
+//! Because `dispatch` is generic over `'a`, a future can borrow only the actor, the context and
+//! `'static` data.
 
 use std::alloc::Layout;
 use std::future::Future;
@@ -25,7 +25,7 @@ use std::task::{Context, Poll, Waker};
 use crate::actor::error::StartError;
 use crate::queue::pool;
 
-/// What a parked future gives: the result of a hook; handlers give `Ok`.
+/// The output of a parked future: a hook's result, or `Ok` for a handler.
 pub(crate) type Outcome = Result<(), StartError>;
 
 struct FutureVTable {
@@ -34,8 +34,7 @@ struct FutureVTable {
     layout: Layout,
 }
 
-/// The first bytes of a block: how to treat what follows. It lies here and not in the cell, where it would take a word of each
-/// idle actor.
+/// A block's header. Storing the vtable here instead of in the cell saves a word per idle actor.
 struct BlockHead {
     vtable: &'static FutureVTable,
 }
@@ -74,7 +73,8 @@ impl Drop for Parked {
         struct Free(NonNull<BlockHead>, Layout);
         impl Drop for Free {
             fn drop(&mut self) {
-                // SAFETY: `park` took it from there with this layout, and the future in it is gone.
+                // SAFETY: `park` allocated it from the pool with this layout, and the future in it
+                // is gone.
                 unsafe { pool::raw_free(self.0.cast(), self.1) };
             }
         }
@@ -102,7 +102,7 @@ impl IntoOutcome for Outcome {
     }
 }
 
-/// How to treat a block that holds an `F`.
+/// The vtable of a block that holds an `F`.
 struct VTableOf<F>(PhantomData<F>);
 
 #[allow(unsafe_code)]
@@ -123,7 +123,7 @@ impl<F: Future<Output: IntoOutcome>> VTableOf<F> {
     };
 }
 
-/// Puts a future into pooled memory. The lifetime is erased: see the head of this file.
+/// Puts a future into pooled memory. The lifetime is erased: see the module docs.
 #[allow(unsafe_code)]
 #[inline]
 fn park<F: Future<Output: IntoOutcome> + Send>(future: F) -> Parked {
@@ -135,12 +135,12 @@ fn park<F: Future<Output: IntoOutcome> + Send>(future: F) -> Parked {
     Parked(memory.cast())
 }
 
-/// Proof that a handler was run: made by a slot, so that no path of a dispatch can forget to use it.
+/// Proof that a handler ran. Only a slot can create one, so every dispatch path must use its slot.
 #[must_use]
 #[derive(Debug)]
 pub struct Step<'a>(PhantomData<&'a mut ()>);
 
-/// Makes a type invariant in `'a`: see the head of this file. So this is refused:
+/// Makes a type invariant in `'a` (see the module docs). Shortening the lifetime does not compile:
 ///
 /// ```compile_fail
 /// # use akt::actor::Slot;
@@ -156,7 +156,7 @@ pub struct Step<'a>(PhantomData<&'a mut ()>);
 /// }
 /// ```
 ///
-/// while the slot as it is may go anywhere:
+/// Passing a slot with its lifetime unchanged does:
 ///
 /// ```
 /// # use akt::actor::{HookSlot, Slot};
@@ -166,7 +166,7 @@ pub struct Step<'a>(PhantomData<&'a mut ()>);
 /// ```
 type Exactly<'a> = PhantomData<fn(&'a ()) -> &'a ()>;
 
-/// Where a handler's future goes.
+/// Storage for a handler's future.
 pub struct Slot<'a> {
     place: &'a mut Option<Parked>,
     waker: &'a Waker,
@@ -182,19 +182,20 @@ impl<'a> Slot<'a> {
         }
     }
 
-    /// The message was handled.
+    /// Marks the message as handled synchronously.
     #[inline]
     pub fn done(self) -> Step<'a> {
         Step(PhantomData)
     }
 
-    /// The message is handled by `future`, which is polled at once; if it is pending the actor waits for it.
+    /// Handles the message with `future`, which is polled immediately. If it is pending, the actor
+    /// waits for it.
     ///
-    /// rustc shows the name and the bound to who writes a handler that cannot move.
+    /// This method's name and bound appear in the compiler error for a handler that is not `Send`.
     #[inline]
     pub fn run_on_any_thread<F>(self, future: F) -> Step<'a>
     where
-        F: Future<Output = ()> + Send + 'a, // keep only what is `Send` over an `.await`: drop the rest before it
+        F: Future<Output = ()> + Send + 'a, // drop non-`Send` values before `.await`
     {
         let mut parked = park(future);
         if parked
@@ -213,7 +214,7 @@ impl std::fmt::Debug for Slot<'_> {
     }
 }
 
-/// Where a hook's future and result go.
+/// Storage for a hook's future and result.
 pub struct HookSlot<'a> {
     place: &'a mut Option<Parked>,
     waker: &'a Waker,
@@ -235,16 +236,16 @@ impl<'a> HookSlot<'a> {
         }
     }
 
-    /// The hook is through.
+    /// Completes the hook synchronously with `result`.
     pub fn done(self, result: Result<(), StartError>) -> Step<'a> {
         *self.result = Some(result);
         Step(PhantomData)
     }
 
-    /// The hook is `future`, which is polled at once; if it is pending the actor waits for it.
+    /// Runs `future` as the hook, polling it immediately. If it is pending, the actor waits for it.
     pub fn run_on_any_thread<F>(self, future: F) -> Step<'a>
     where
-        F: Future<Output = Result<(), StartError>> + Send + 'a, // keep only what is `Send` over an `.await`: drop the rest before it
+        F: Future<Output = Result<(), StartError>> + Send + 'a, // drop non-`Send` values before `.await`
     {
         let mut parked = park(future);
         match parked.poll(&mut Context::from_waker(self.waker)) {

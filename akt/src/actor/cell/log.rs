@@ -21,11 +21,11 @@ pub(super) fn error(path: &ActorPath, failure: Option<&dyn Display>, message: &s
 }
 
 pub(super) fn restart(path: &ActorPath, failure: &dyn Display, pause: Duration) {
-    tracing::warn!(actor.path = %path, %failure, ?pause, "an actor failed and is restarted");
+    tracing::warn!(actor.path = %path, %failure, ?pause, "actor failed; restarting");
 }
 
 pub(super) fn hook_failed(path: &ActorPath, hook: &str, error: &dyn Display) {
-    tracing::error!(actor.path = %path, %error, hook, "a hook failed");
+    tracing::error!(actor.path = %path, %error, hook, "lifecycle hook failed");
 }
 
 pub(super) fn message_span(base: &Base, method: &str, arguments: &dyn Display) -> Span {

@@ -1,24 +1,22 @@
-//! What others can read of an actor while it goes on.
+//! Actor statistics, handler timing and message spans.
 //!
-//! What is measured of single messages, and told of them: handling times, and spans.
-//!
-//! An actor that is observed has its `attention` set for ever; so it takes its messages here, one look each, and all
-//! others take theirs where they always do. For a while it is also one that looks for [refused](crate::actor::cell::deadlock::refused) messages.
-//!
-//! # Soundness
-//!
-//! A message is shown to the span while it lies in the mailbox, and is moved out after that. In between runs a user's code, which
-//! writes the arguments as text. It may send to this actor, which only adds to the lane. What would free the memory under the message
-//! is to pop, to settle or to close, and that is this turn's alone: it does nothing of it before [`Turn::handle`] has taken the
-//! message. If that code panics, the panic is caught here, and the message is handled all the same; one that got past would leak the
-//! message, and not drop it twice.
+//! An observed actor keeps `attention` set and dequeues each message here, which keeps this code
+//! off the fast path of other actors. An actor is also observed while it searches for
+//! [refused](crate::actor::cell::deadlock::refused) messages.
 //!
 //! # Soundness
 //!
-//! Readers are on any thread, with a count of the cell, while the owner writes the body. So nothing here looks at the body: the owner
-//! leaves its numbers in atomics. The length of the lane is computed from the gate's word and the consumer's position,
-//! without following the address in the word, whose block may be freed meanwhile. The numbers may not fit each other, and no memory
-//! access depends on them: the state of behaviour is looked up with a check.
+//! User code formats a message's arguments for the span while the message is still in mailbox
+//! memory. That code may send to this actor, which only pushes. Only popping, settling or closing
+//! can free the memory, and the owning turn does none of these until [`Turn::handle`] has taken the
+//! message. A formatting panic is caught and the message is still handled; an uncaught one would
+//! leak the message, not drop it twice.
+//!
+//! Any thread with a counted reference may read statistics while the owner writes the body, so
+//! readers use atomics that the owner publishes and never access the body. The queue length is
+//! computed from the state word and the consumer's position without dereferencing the word's block
+//! pointer, which may dangle. The values may be mutually inconsistent, but memory safety does not
+//! depend on them: the behavior state lookup is bounds-checked.
 
 use std::ptr::NonNull;
 use std::sync::atomic::Ordering::Relaxed;
@@ -51,19 +49,19 @@ pub(super) unsafe fn waiting<A: Actor>(base: NonNull<Base>) -> usize {
     }
 }
 
-/// The name of a state of behaviour.
+/// Returns the name of a behavior state.
 pub(super) fn state_name<A: Actor>(state: u8) -> &'static str {
     let state = A::State::ALL.get(usize::from(state));
     state.map_or("", |state| state.name())
 }
 
 impl Base {
-    /// Notes the state of behaviour, for those who ask.
+    /// Publishes the behavior state for statistics.
     pub(super) fn set_state(&self, state: u8) {
         self.state.store(state, Relaxed);
     }
 
-    /// Notes how many messages the actor keeps back, for those who ask.
+    /// Publishes the number of stashed messages.
     pub(super) fn set_stashed(&self, messages: usize) {
         if messages > 0 {
             let messages = u32::try_from(messages).unwrap_or(u32::MAX);
@@ -73,7 +71,7 @@ impl Base {
         }
     }
 
-    /// Notes how many messages wait inside of the actor to be handled, for those who ask.
+    /// Publishes the number of deferred messages.
     pub(super) fn set_inside(&self, messages: usize) {
         if messages > 0 {
             let messages = u32::try_from(messages).unwrap_or(u32::MAX);
@@ -83,13 +81,13 @@ impl Base {
         }
     }
 
-    /// How many messages wait in the mailbox, with those that were taken out of it and have to wait inside.
+    /// Returns the number of queued messages, including deferred ones.
     ///
     /// # Safety
     /// `base` is the start of a live cell.
     #[allow(unsafe_code)]
     pub(crate) unsafe fn mailbox_len(base: NonNull<Self>) -> usize {
-        // SAFETY: as the caller promises.
+        // SAFETY: guaranteed by the caller.
         let shared = unsafe { base.as_ref() };
         let inside = shared
             .cold
@@ -100,13 +98,13 @@ impl Base {
         waiting + usize::try_from(inside).unwrap_or(usize::MAX)
     }
 
-    /// The numbers of the actor.
+    /// Returns the actor's statistics.
     ///
     /// # Safety
     /// `base` is the start of a live cell.
     #[allow(unsafe_code)]
     pub(crate) unsafe fn stats(base: NonNull<Self>) -> ActorStats {
-        // SAFETY: as the caller promises.
+        // SAFETY: guaranteed by the caller.
         let shared = unsafe { base.as_ref() };
         let vtable = shared.vtable();
         let cold = shared.cold.get();
@@ -116,7 +114,7 @@ impl Base {
             processed: shared.processed(),
             restarts: shared.restarts(),
             failures: shared.failures(),
-            // SAFETY: as the caller promises.
+            // SAFETY: guaranteed by the caller.
             mailbox: unsafe { Self::mailbox_len(base) },
             stashed: cold.map_or(0, |cold| {
                 usize::try_from(cold.stashed.load(Relaxed)).unwrap_or(usize::MAX)
@@ -130,7 +128,7 @@ impl Base {
     }
 }
 
-/// What is observed of an actor's messages.
+/// Per-message instrumentation settings.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(crate) struct Observation {
     pub(crate) metrics: MetricsLevel,
@@ -138,7 +136,7 @@ pub(crate) struct Observation {
 }
 
 impl Observation {
-    /// Whether messages have to be looked at one by one.
+    /// Returns `true` if each message must be inspected.
     pub(crate) fn is_needed(self) -> bool {
         self.spans || self.metrics == MetricsLevel::Timing
     }
@@ -147,9 +145,9 @@ impl Observation {
 /// Observes the messages of one actor.
 pub(super) struct Observer {
     what: Observation,
-    /// How many messages are not to be handled, and were not met yet.
+    /// The number of refused messages not found yet.
     pub(super) refused: u32,
-    /// When the message was taken that is handled now.
+    /// When handling of the current message began.
     start: Option<Instant>,
     span: Span,
 }
@@ -164,7 +162,7 @@ impl Observer {
         })
     }
 
-    /// Whether there is nothing that single messages are looked at for.
+    /// Returns `true` if per-message inspection is no longer needed.
     pub(super) fn is_idle(&self) -> bool {
         self.refused == 0 && !self.what.is_needed()
     }
@@ -192,15 +190,16 @@ impl<A: Actor> Turn<A> {
         let peeked = unsafe { message.peek() };
         if self.is_refused(peeked) {
             self.took_one();
-            // SAFETY: nothing was done with the lane since the pop, but by others, who can only push.
+            // SAFETY: this turn has not used the queue since the pop, and other threads can only
+            // push.
             drop_refused(unsafe { message.take() });
             return Attend::Again;
         }
-        // What is special is observed where it is taken apart.
+        // Special messages are observed when they are unwrapped.
         let method = (!peeked.is_special()).then(|| peeked.method());
         let before = self.base().processed();
         let entered = method.and_then(|_| self.observe(peeked));
-        // SAFETY: this turn has done nothing with the lane since the pop; others can only push.
+        // SAFETY: this turn has not used the queue since the pop, and other threads can only push.
         unsafe { self.handle(message) };
         drop(entered);
         if self.pending().is_some() {
@@ -215,13 +214,13 @@ impl<A: Actor> Turn<A> {
             return Attend::Exit(self.want_thread());
         }
         if self.until.is_some_and(|until| time::cpu_now() >= until) {
-            // The turn was long enough; the rest of its budget is gone.
+            // The time slice has expired, so forfeit the remaining budget.
             self.budget = 0;
         }
         Attend::Again
     }
 
-    /// A message is about to be handled.
+    /// Starts the timing and span of a message.
     pub(super) fn observe(&mut self, message: &A::Protocol) -> Option<tracing::span::EnteredSpan> {
         if !self.engine().observed {
             return None;
@@ -232,7 +231,7 @@ impl<A: Actor> Turn<A> {
         if !what.spans {
             return None;
         }
-        // What shows an argument is a user's. If it panics the message is handled all the same, without a span.
+        // Formatting arguments runs user code. If it panics, the message is handled without a span.
         match catch(|| self.span_of(message)) {
             Ok(span) => {
                 self.rare_if_any()?.observer.as_mut()?.span = span.clone();
@@ -258,7 +257,7 @@ impl<A: Actor> Turn<A> {
         Some(observer.span.clone().entered())
     }
 
-    /// The message is handled.
+    /// Closes the span and records the handling time.
     pub(super) fn observed(&mut self) {
         let Some(observer) = self.rare_if_any().and_then(|rare| rare.observer.as_mut()) else {
             return;
@@ -270,7 +269,7 @@ impl<A: Actor> Turn<A> {
         }
     }
 
-    /// The message is not handled, or its handler was dropped.
+    /// Discards the span and timing of a message that was skipped or canceled.
     pub(super) fn forget_observed(&mut self) {
         if let Some(observer) = self.rare_if_any().and_then(|rare| rare.observer.as_mut()) {
             observer.span = Span::none();

@@ -1,48 +1,29 @@
-//! The engine: one allocation per actor.
+//! The actor cell: one allocation per actor, and the engine that runs it.
 //!
 //! ```text
 //! Cell<A>
 //! ├─ Head<P>          what references see; P is the actor's protocol
-//! │  ├─ Base          what type-erased references see: gate, count, system lane, identity
+//! │  ├─ Base          what type-erased references see: state word, count, system queue, identity
 //! │  └─ lane          the mailbox
 //! └─ Body<A>          what only the owner of a turn sees: state, context, the pending future
 //! ```
 //!
-//! | file | holds |
-//! |---|---|
-//! | `birth.rs` | making and freeing a cell |
-//! | `future.rs` | where a handler's future lives while it is pending |
-//! | `state.rs` | where the actor's own state lies |
-//! | `cold.rs` | what most actors never need, shared |
-//! | `rare.rs` | what most actors never need, for the owner alone |
-//! | `turn.rs` | one turn: system messages, then messages up to the budget |
-//! | `told.rs` | what an actor is told on its system lane |
-//! | `deliver.rs` | how a message reaches the actor that does not come straight from the mailbox |
-//! | `life.rs` | start, suspension, stop |
-//! | `moments.rs` | hooks in the middle of a life |
-//! | `idle.rs` | passivation: when an actor leaves by itself |
-//! | `fault.rs` | failure, restart, escalation |
-//! | `entry.rs` | how messages and signals get into the mailbox |
-//! | `observe.rs` | handling times and spans of messages |
-//! | `stats.rs` | what others can read of an actor |
-//! | `end.rs` | the last thing that an actor does |
-//! | `watchers.rs` | who is told then |
-//! | `weak.rs` | references that do not keep the cell |
-//! | `work.rs` | what waits inside beside the mailbox: stash, answers |
-//! | `aside.rs` | what waits there while an exclusive request is in flight |
-//! | `kept.rs` | messages that wait inside, in their order |
-//! | `timers.rs` | the timers of one actor |
-//! | `waker.rs` | what handlers' futures wake the actor by |
+//! Senders enter through `enqueue` and workers through `turn`. `lifecycle` starts, restarts and
+//! stops the actor, `pending` holds deferred messages, requests and timers, and `deadlock` detects
+//! wait cycles.
 //!
 //! # Soundness
 //!
-//! - `Base` and `Head` are shared and hold only atomics, values that never change, and the lane.
-//! - `Body` belongs to whoever owns the actor: the holder of its one claim (see `queue::gate` and
-//!   `dispatch::runnable`). Ownership passes with Acquire/Release on the gate's word or through a run queue.
-//! - A cell is freed when its count is zero. References count one each; a live actor counts one for itself, which
-//!   is given up at the end of its last turn, so a claim never outlives its cell. Wakers that handlers clone count.
-//! - While a future is parked it borrows `actor` and `ctx` of the body: then the engine touches only `engine`,
-//!   `pending` and `rare`, by pointers to these fields, never by a reference to the whole body.
+//! - `Base` and `Head` are shared, and contain only atomics, immutable values and the queue.
+//! - `Body` belongs to the holder of the actor's single claim (see `queue::state` and
+//!   `dispatch::runnable`). Ownership is transferred by Acquire/Release on the state word or
+//!   through a run queue.
+//! - A cell is freed when its reference count reaches zero. Actor references and cloned wakers each
+//!   count once. A live actor also holds a reference to itself until the end of its last turn, so a
+//!   claim never outlives its cell.
+//! - A parked future borrows the body's `state` and `ctx`. Meanwhile the engine accesses only
+//!   `engine`, `pending` and `rare`, through field pointers and never through a reference to the
+//!   whole body.
 
 pub(crate) mod current;
 pub(crate) mod deadlock;
@@ -108,7 +89,7 @@ pub(crate) use pending::{Wait, Work};
 pub(crate) use waker::is_waker_of;
 pub(crate) use weak::WeakPlace;
 
-/// A message on the system lane.
+/// A message on the system queue.
 pub(crate) enum SystemMessage {
     Stop(StopKind),
     Watch(Watcher),
@@ -117,40 +98,40 @@ pub(crate) enum SystemMessage {
     },
     /// Handle no messages until further notice.
     Suspend,
-    /// Go on after a suspension.
+    /// Resume after a suspension.
     Reinstate,
-    /// Start anew with fresh state, though nothing failed.
+    /// Restart without a failure.
     Restart,
-    /// A sibling failed, and the strategy of the parent says that this is to be done here as well.
+    /// Restart or stop because a sibling failed.
     Follow(Order),
     /// A child failed, is suspended, and waits for what this actor decides.
     Escalated(Contained<Arc<ChildFailure>>),
-    /// What the actor waits for without being suspended is there.
+    /// The result of a request or pipe has arrived.
     Answer {
         id: u64,
         answer: Box<dyn Any + Send>,
     },
-    /// A future that the actor left behind its mailbox is over, so that another one may begin.
+    /// An in-flight future completed, freeing capacity for another.
     Room,
-    /// What the actor waits for without being suspended did not come in time.
+    /// A request or pipe timed out.
     Late {
         id: u64,
     },
-    /// Leave memory, or do not.
+    /// Control passivation.
     Leave(Leave),
-    /// An caller was told that it would wait in a cycle: its message, which is here, is not to be handled.
+    /// An ask failed with a deadlock error, and its queued message must be discarded.
     Refused,
 }
 
 /// Delivers a call from another node, or gives it back.
 type Inbound = unsafe fn(NonNull<Base>, InboundCall) -> Result<(), (SendFault, InboundCall)>;
 
-/// What type-erased references can do with a cell.
+/// The type-erased operations of a cell.
 #[repr(C)]
 pub(crate) struct CellVTable {
-    /// First, since the dispatcher finds it by the pointer to the whole.
+    /// Must be first: the dispatcher casts a pointer to the whole table.
     run: RunVTable,
-    /// Frees the cell, and gives back the count that it had of its parent.
+    /// Frees the cell and returns its parent reference for the caller to release.
     free: unsafe fn(NonNull<Base>) -> Option<NonNull<Base>>,
     signal: unsafe fn(NonNull<Base>, Signal) -> bool,
     inbound: Inbound,
@@ -164,36 +145,36 @@ pub(crate) struct CellVTable {
     pub(crate) facets: Option<Facets>,
 }
 
-/// The part of a cell that knows no types.
+/// The type-erased part of a cell.
 ///
-/// What a sender touches for each message fills the first cache line, and the owner writes nothing there while it
-/// handles messages: on other lines the two sides would take them from each other at every message.
+/// The fields that senders use for each message fill the first cache line. The owner does not write
+/// to that line while handling messages, which avoids false sharing.
 #[repr(C)]
 pub(crate) struct Base {
     task: TaskHead,
     pub(crate) gate: AtomicState,
     refs: AtomicUsize,
     system: Stack<SystemMessage>,
-    /// The room in a bounded mailbox.
+    /// The capacity and policy of a non-default mailbox.
     pub(crate) bound: Option<Arc<MailboxPolicy>>,
     pub(crate) uid: u64,
     cold: LazyExtras,
     parent: Option<AnyRef>,
     /// How many messages the actor has taken. Only the owner of a turn writes it.
     processed: AtomicU64,
-    /// Where the system keeps a top-level actor.
+    /// A top-level actor's slot in the system's root table.
     place: AtomicU32,
-    /// Why the actor ended, as [`StopReason::code`]; written before the system lane is closed.
+    /// The [`StopReason::code`], written before the system queue is closed.
     reason: AtomicU8,
-    /// Whether the actor is suspended, for those who ask. Only the owner of a turn writes it.
+    /// Whether the actor is suspended. Only the owning turn writes it.
     suspended: AtomicBool,
-    /// Its state of behaviour, for those who ask. Only the owner of a turn writes it.
+    /// The behavior state, for statistics. Only the owning turn writes it.
     state: AtomicU8,
-    /// Whether it may be taken out of memory when it has nothing to do.
+    /// Whether the actor may be evicted when idle.
     pub(crate) evictable: bool,
 }
 
-/// The atomics of shuttle are larger than those they stand for.
+/// Not checked under shuttle, whose atomics are larger.
 #[cfg(not(akt_shuttle))]
 const _: () = assert!(
     std::mem::offset_of!(Base, uid) < 64,
@@ -214,7 +195,7 @@ pub(crate) struct Cell<A: Actor> {
     body: UnsafeCell<Body<A>>,
 }
 
-/// What only the owner of a turn touches.
+/// The part of a cell that only the owning turn accesses.
 struct Body<A: Actor> {
     /// First, so that it is dropped before what it borrows.
     pending: Option<Parked>,
@@ -224,34 +205,35 @@ struct Body<A: Actor> {
     rare: Option<Box<OwnedExtras<A>>>,
 }
 
-/// Where an actor is in its life.
+/// An actor's lifecycle phase.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Phase {
     /// The start hook has not run.
     New,
-    /// It is visible, and its hook for that moment has not run.
+    /// The actor is visible, and its `started` hook has not completed.
     Started,
     Running,
-    /// Its state is given up, and the hook for that runs.
+    /// The restart hook is running on the old state.
     Renewing,
-    /// Waits for its children to end, and for the pause before a restart to pass, before fresh state is built.
+    /// Waits for its children to end, and for the pause before a restart to pass, before fresh
+    /// state is built.
     Restarting,
-    /// It leaves memory, and the hook for that runs.
+    /// The passivation hook is running.
     Leaving,
     /// Waits for its children to end before its stop hook runs.
     Stopping,
-    /// The stop hook is through.
+    /// The actor terminates as soon as its stop hook, if any, completes.
     Ended,
 }
 
-/// How far the start of an actor is.
+/// The progress of an actor's startup.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Start {
-    /// It has never been up.
+    /// The actor has never started.
     First,
-    /// The state that it had has failed, or the one that it has now is not up yet.
+    /// The previous state failed, or its replacement has not started yet.
     Again,
-    /// The start hook is through, and the state has not failed since: it has earned its stop hook.
+    /// The state has started and not failed since, so the stop hook must run.
     Through,
 }
 
@@ -263,7 +245,7 @@ enum Cause {
     Passivated,
 }
 
-/// What the pending future is.
+/// The kind of handler or hook that is running.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Activity {
     Message,
@@ -272,46 +254,46 @@ enum Activity {
     StopHook,
     RestartHook,
     PassivateHook,
-    /// For the change from the state of that number.
+    /// The state-change hook, with the index of the previous state.
     StateHook(u8),
 }
 
-/// The engine's own few bytes of a body.
+/// The runtime's per-actor flags and counters.
 struct Engine {
     phase: Phase,
     activity: Activity,
     /// The strongest stop that was asked for.
     stop: Option<StopKind>,
-    /// Why it ends, if nobody asked for it.
+    /// The cause of a termination that was not requested.
     cause: Option<Cause>,
     /// Whether there is a state.
     present: Present,
     start: Start,
     /// Whether it is suspended.
     held: bool,
-    /// Its state of behaviour, by its index.
+    /// The index of the behavior state.
     state: u8,
-    /// Whether its mailbox is one with a lock.
+    /// Whether the actor has a locked mailbox.
     side: bool,
     /// Whether the message that is handled carries a context.
     carries: bool,
-    /// Whether something is to be looked at before the next message: a stop, a suspension.
+    /// Whether to take the slow path before the next message, such as for a stop or suspension.
     attention: bool,
     /// Whether the children were told to stop in this phase.
     children_told: bool,
-    /// Whether the actor may leave memory by itself, so that it is to be looked at when its mailbox is empty.
+    /// Whether to check for passivation when the mailbox is empty.
     leaves: bool,
     /// Whether its messages are observed one by one.
     observed: bool,
     /// Messages taken from a bounded mailbox whose permits are not given back yet.
     taken: u8,
-    /// How many of them are given back at once; 0 if the mailbox is not bounded. Deferred here, since to look for the bound
-    /// would be to touch the line of the senders.
+    /// The number of permits released at once, or 0 if unbounded. Cached here to avoid reading the
+    /// senders' cache line.
     batch: u8,
 }
 
 impl Engine {
-    /// What the start hook made is not there any more, or not to be relied on.
+    /// Marks the state as no longer started.
     fn is_down(&mut self) {
         if self.start == Start::Through {
             self.start = Start::Again;
@@ -319,8 +301,8 @@ impl Engine {
     }
 }
 
-/// What a cell is made of beside its actor's own state; a state of two words makes it 192.
-/// The atomics of loom and shuttle are larger than those they stand for.
+/// Bounds the cell's overhead, so that a cell with a two-word state takes 192 bytes. Not checked
+/// under loom and shuttle, whose atomics are larger.
 #[cfg(not(any(akt_loom, akt_shuttle)))]
 const _: () = assert!(
     size_of::<Head<()>>()
@@ -357,8 +339,8 @@ impl Base {
     /// Schedules the actor.
     ///
     /// # Safety
-    /// `base` is the start of a cell that lives until this returns, since the caller has a count of it, and its gate said that
-    /// the caller must schedule it.
+    /// `base` is the start of a cell. The caller holds a counted reference until this returns, and
+    /// has won the right to schedule from the state word.
     #[inline]
     pub(crate) unsafe fn schedule(base: NonNull<Self>) {
         // SAFETY: as the caller promises, it has the one claim; the base is the start of its cell.
@@ -367,14 +349,14 @@ impl Base {
         unsafe { claim.schedule() };
     }
 
-    /// Wakes the actor, to look at its system lane and its pending future.
+    /// Wakes the actor to read its system queue and poll its pending future.
     ///
     /// # Safety
     /// `base` is the start of a cell that lives until this returns.
     pub(crate) unsafe fn wake(base: NonNull<Self>) {
-        // SAFETY: as the caller promises.
+        // SAFETY: guaranteed by the caller.
         if unsafe { base.as_ref() }.gate.nudge() {
-            // SAFETY: the gate said so.
+            // SAFETY: `nudge` granted the right to schedule.
             unsafe { Self::schedule(base) };
         }
     }
@@ -387,19 +369,19 @@ impl Base {
         base: NonNull<Self>,
         message: SystemMessage,
     ) -> Result<(), SystemMessage> {
-        // SAFETY: as the caller promises.
+        // SAFETY: guaranteed by the caller.
         unsafe { base.as_ref() }.system.push(message)?;
-        // SAFETY: as the caller promises.
+        // SAFETY: guaranteed by the caller.
         unsafe { Self::wake(base) };
         Ok(())
     }
 
-    /// The path of the actor: stored if it or a parent of it is named, computed else.
+    /// Returns the actor's path, computing it if it is not stored.
     pub(crate) fn path(&self) -> ActorPath {
         if let Some(path) = self.named() {
             return path.clone();
         }
-        // A loop, since a tree may be deeper than a stack.
+        // Iterate, because recursing through a deep tree could overflow the stack.
         let mut nameless = vec![self.uid];
         let mut above = &self.parent;
         let named = loop {
@@ -421,7 +403,7 @@ impl Base {
         ActorPath::new(path)
     }
 
-    /// Where the actor lives.
+    /// Returns the actor's dispatcher and system binding.
     pub(crate) fn home(&self) -> &Arc<Home> {
         &self.task.home
     }
@@ -431,9 +413,9 @@ impl Base {
         Tenant::of(&self.task.home)
     }
 
-    /// What can be done with this cell, whose type is not known here.
+    /// Returns the cell's type-erased operations.
     pub(crate) fn vtable(&self) -> &'static CellVTable {
-        // SAFETY: `create` made the pointer from that to a whole table, which is a constant.
+        // SAFETY: `create` derived the pointer from a whole `&'static CellVTable`.
         unsafe { self.task.vtable.cast::<CellVTable>().as_ref() }
     }
 
@@ -447,13 +429,13 @@ impl Base {
         self.suspended.load(Ordering::Acquire)
     }
 
-    /// What those are told who ask after the end.
+    /// Builds the termination notice for watchers.
     pub(crate) fn terminated(&self) -> Terminated {
         let reason = StopReason::from_code(self.reason.load(Ordering::Relaxed));
         Terminated::new(self.path(), self.uid, reason, self.ended_by())
     }
 
-    /// Tells those who look on what happens to the actor; nothing is made if nobody does.
+    /// Publishes a lifecycle event, building it only if there are subscribers.
     pub(crate) fn event(&self, make: impl FnOnce(ActorPath, u64) -> Lifecycle) {
         let services = self.services();
         if services.observes_lifecycle() {
@@ -475,25 +457,27 @@ impl Base {
         self.refs.fetch_add(1, Ordering::Relaxed);
     }
 
-    /// Gives up one count.
+    /// Releases one reference.
     ///
     /// # Safety
     /// The caller owns a count and does not use the cell again.
     pub(crate) unsafe fn release(base: NonNull<Self>) {
         let mut next = Some(base);
-        // The last one of a cell gives up one of its parent's: in a loop, since a tree may be deeper than a stack.
+        // Freeing a cell releases its parent reference. Iterate, because recursing through a deep
+        // tree could overflow the stack.
         while let Some(base) = next {
-            // SAFETY: the caller's count, or the child's, keeps the cell alive until the subtraction.
+            // SAFETY: the caller's count, or the child's, keeps the cell alive until the
+            // subtraction.
             let refs = &unsafe { base.as_ref() }.refs;
             if refs.fetch_sub(1, Ordering::Release) != 1 {
                 return;
             }
-            // The thread sanitizer does not know fences: it sees the same edge in a load.
+            // ThreadSanitizer does not support fences, so use an equivalent load.
             #[cfg(akt_sanitize)]
             refs.load(Ordering::Acquire);
             #[cfg(not(akt_sanitize))]
             fence(Ordering::Acquire);
-            // SAFETY: nobody else can reach the cell; its vtable is never changed.
+            // SAFETY: nothing else can reach the cell; its vtable is never changed.
             let free = unsafe { base.as_ref() }.vtable().free;
             // SAFETY: the count is zero, and the vtable fits the cell.
             next = unsafe { free(base) };
@@ -505,7 +489,7 @@ impl Base {
     /// # Safety
     /// `base` is the start of a live cell.
     pub(crate) unsafe fn deliver_signal(base: NonNull<Self>, signal: Signal) -> bool {
-        // SAFETY: as the caller promises.
+        // SAFETY: guaranteed by the caller.
         let deliver = unsafe { base.as_ref() }.vtable().signal;
         // SAFETY: the vtable fits the cell.
         unsafe { deliver(base, signal) }
@@ -519,7 +503,7 @@ impl Base {
         base: NonNull<Self>,
         call: InboundCall,
     ) -> Result<(), (SendFault, InboundCall)> {
-        // SAFETY: as the caller promises.
+        // SAFETY: guaranteed by the caller.
         let deliver = unsafe { base.as_ref() }.vtable().inbound;
         // SAFETY: the vtable fits the cell.
         unsafe { deliver(base, call) }

@@ -1,4 +1,4 @@
-//! What most actors never need, and only the owner of a turn touches: it is there from when it is first needed.
+//! Rarely used cell fields, allocated on first use and accessed only by the owning turn.
 
 use std::time::Duration;
 
@@ -15,23 +15,23 @@ use crate::dispatch::AlarmId;
 use crate::queue::Mark;
 use crate::supervision::Budget;
 
-/// What most actors never need, and only the owner of a turn touches.
+/// Rarely used cell fields, allocated on first use and accessed only by the owning turn.
 pub(super) struct OwnedExtras<A: Actor> {
     pub(super) factory: Option<Box<dyn Fn() -> A + Send + Sync>>,
     pub(super) options: Option<Box<Options<A>>>,
     pub(super) budget: Budget,
-    /// Whom to tell that the actor has started; taken by the first start that succeeds or fails for good.
+    /// The spawner's reply, taken when the first start succeeds or fails permanently.
     pub(super) spawner: Option<Reply<(), SpawnError>>,
     /// How often the first start was tried again.
     pub(super) start_retries: u32,
     pub(super) watchers: Watchers,
-    /// Up to where a drain handles messages.
+    /// The queue position at which a drain ends.
     pub(super) drain: Option<Mark>,
     /// Takes the messages that are left when the actor ends, instead of the dead letters.
     pub(super) handoff: Option<Box<dyn Handoff<A::Protocol>>>,
-    /// When something is to be done that nobody else would wake the actor for: a pause or a hook is over.
+    /// The wakeup for a restart backoff or hook timeout.
     pub(super) due: Option<Due>,
-    /// Whether somebody asked for fresh state.
+    /// Whether a restart was requested.
     pub(super) restart_asked: bool,
     /// The owner, if any, is not to be asked for the factory and the handoff.
     pub(super) is_attached: bool,
@@ -41,18 +41,18 @@ pub(super) struct OwnedExtras<A: Actor> {
     pub(super) suspended_by_failure: bool,
     /// Children that wait for what this actor, or one above it, decides about their failures.
     pub(super) escalated: Vec<u64>,
-    /// What the message carries that is handled now.
+    /// The context of the current message.
     pub(super) context: Option<MessageContext>,
-    /// The last number that a wait, a timer or a message that was kept back has got.
+    /// The last ID assigned to a wait, timer or deferred message.
     pub(super) last_id: u64,
     pub(super) work: Option<Box<Work<A>>>,
-    /// When it leaves memory by itself.
+    /// The actor's passivation policy and state.
     pub(super) idle: Option<Box<Idle>>,
-    /// What observes its messages.
+    /// Per-message instrumentation.
     pub(super) observer: Option<Box<Observer>>,
 }
 
-/// A moment at which the actor is woken.
+/// A scheduled wakeup.
 pub(super) struct Due {
     pub(super) at: Instant,
     pub(super) alarm: AlarmId,
@@ -85,7 +85,7 @@ impl<A: Actor> Default for OwnedExtras<A> {
 }
 
 impl<A: Actor> OwnedExtras<A> {
-    /// Whether an actor that is up could do without it.
+    /// Returns `true` if a started actor does not need these extras.
     pub(super) fn is_vacant(&self) -> bool {
         let Self {
             factory,
@@ -126,7 +126,7 @@ impl<A: Actor> OwnedExtras<A> {
             && observer.is_none()
     }
 
-    /// A number that nothing in this actor has or had.
+    /// Returns an ID that this actor has never used.
     pub(super) fn next_id(&mut self) -> u64 {
         self.last_id += 1;
         self.last_id

@@ -19,20 +19,20 @@ use crate::dispatch::task::TaskHandle;
 use crate::dispatch::{AlarmId, Fairness, Handle, Home, Pinned, Ring};
 use crate::supervision::Supervision;
 
-/// What stays of an actor that comes back, as its system keeps it.
+/// The type-erased slot that the system keeps for a reactivatable actor.
 pub(crate) trait AnyActivationSlot: Send + Sync + 'static {
-    /// The system shuts down: the actor does not come back any more. False if it may have something to tell of still.
+    /// Disables reactivation at shutdown. Returns `false` if notifications may still be pending.
     fn leave(&self) -> bool;
 
-    /// Waits until an actor that [was to leave](Self::leave) has nothing left to tell of.
+    /// Waits for pending notifications after [reactivation is disabled](Self::leave).
     fn settled(&self) -> Pin<Box<dyn Future<Output = ()> + Send + '_>>;
 
-    /// A reference to the actor in all its activations, as an `ActorRef` of messages of that type: its own, or those of a
-    /// protocol that it implements.
+    /// Returns an `ActorRef` that survives passivation. `messages` identifies the actor's own
+    /// message type or that of a protocol it implements.
     fn facet(self: Arc<Self>, home: &Arc<Home>, messages: TypeId) -> Option<Box<dyn Any + Send>>;
 }
 
-/// What an actor was made by: a value of a type that its heir knows.
+/// An actor's type-erased factory and options, which its handoff downcasts.
 pub(crate) type SpawnParts = Box<dyn Any + Send>;
 
 /// The directory entry that an activation belongs to.
@@ -61,16 +61,16 @@ pub(crate) struct OwnerParts<A: Actor> {
     pub(crate) handoff: Box<dyn Handoff<A::Protocol>>,
 }
 
-/// Who takes over what an actor leaves when it ends. It is called in the actor's last turn and must not block.
+/// Takes over a terminating actor's backlog. It runs in the actor's last turn and must not block.
 pub(crate) trait Handoff<P>: Send {
-    /// The actor ends for this reason; before everything else. Whether the heir takes its messages: else they are dead
-    /// letters.
+    /// Called when termination begins. Returns `true` to inherit the messages, which otherwise
+    /// become dead letters.
     fn ends(&mut self, reason: StopReason) -> bool {
         let _ = reason;
         true
     }
 
-    /// Whether the heir takes what an actor was made by, [`Handoff::spawn_parts`].
+    /// Returns `true` if [`Handoff::spawn_parts`] should be called.
     fn keeps(&self) -> bool {
         false
     }
@@ -80,13 +80,14 @@ pub(crate) trait Handoff<P>: Send {
         drop(spawn_parts);
     }
 
-    /// The actor ends because it did not start, or stopped itself in its start hook; before everything else.
+    /// Called first if the actor failed to start or stopped itself in its start hook.
     fn not_started(&mut self, why: &str);
 
     /// The actor has a start hook, and ends before it has taken a message.
     fn idle(&mut self);
 
-    /// Takes a message that the actor had accepted and did not handle; in their order, before [`Handoff::ended`].
+    /// Takes a message that the actor had accepted and did not handle; in their order, before
+    /// [`Handoff::ended`].
     fn inherit(&self, message: P, reason: StopReason);
 
     /// Receives the state of an actor that stopped normally, just before it is dropped.
@@ -98,27 +99,27 @@ pub(crate) trait Handoff<P>: Send {
     fn ended(self: Box<Self>);
 }
 
-/// What a system does when the time for it has come.
+/// The action to take when a system timer fires.
 pub(crate) enum Alarm {
-    /// Runs this, on the task that drives all alarms of the system: it must be quick and must not block.
+    /// Runs a closure on the system's timer task. It must be quick and must not block.
     ///
-    /// While it waits it keeps alive what it holds, and with a handle or an actor the system; the scheduler of the
-    /// system therefore holds neither.
+    /// A captured system handle or actor reference keeps the system alive, so the scheduler
+    /// captures neither.
     Job(Box<dyn FnOnce() + Send>),
-    /// Wakes the actor, which knows what for.
+    /// Wakes the actor.
     Wake(AnyRef),
-    /// Tells the actor by its mailbox that this timer of its own rang.
+    /// Queues a timer signal in the actor's mailbox.
     Timer {
-        /// Whose timer it is.
+        /// The actor to notify.
         actor: AnyRef,
-        /// Its number.
+        /// The timer's ID.
         number: u64,
     },
-    /// Tells the actor that it waits for this answer no longer.
+    /// Times out a request or pipe.
     Late {
-        /// Who waits.
+        /// The actor to notify.
         actor: AnyRef,
-        /// For what.
+        /// The wait's ID.
         id: u64,
     },
 }
@@ -136,22 +137,22 @@ impl Ring for Alarm {
     }
 }
 
-/// What is done when a failure is escalated by an actor at the top, above which is nobody to decide. Set by
+/// The action to take when a top-level actor escalates a failure. Set by
 /// `ActorSystemBuilder::on_top_failure`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]
 #[non_exhaustive]
 pub enum RootFailurePolicy {
-    /// The actor is stopped, with everything under it.
+    /// Stops the actor and its descendants.
     #[default]
     Stop,
-    /// The actor is stopped, and the whole system shuts down.
+    /// Stops the actor and shuts the system down.
     Shutdown,
 }
 
-/// What a [`Home`] keeps for this floor: the system whose actors live there.
+/// This layer's data in a [`Home`]: the system that its actors belong to.
 pub(crate) struct Tenant {
     services: Arc<dyn Services>,
-    /// What is observed of the messages of actors that do not say it themselves.
+    /// The default instrumentation for actors.
     observation: Observation,
 }
 
@@ -176,13 +177,13 @@ impl Tenant {
         })
     }
 
-    /// The system whose actors live there.
+    /// Returns the system of `home`.
     #[inline]
     pub(crate) fn of(home: &Home) -> &dyn Services {
         &*Self::find(home).services
     }
 
-    /// The same, and what is observed there.
+    /// Returns the system of `home` and its default instrumentation.
     #[inline]
     pub(crate) fn observing(home: &Home) -> (&dyn Services, Observation) {
         let tenant = Self::find(home);
@@ -193,17 +194,17 @@ impl Tenant {
     fn find(home: &Home) -> &Self {
         match home.tenant.downcast_ref::<Self>() {
             Some(tenant) => tenant,
-            None => unreachable!("invariant: only this type makes homes"),
+            None => unreachable!("invariant: every `Home` is created by `Tenant`"),
         }
     }
 }
 
-/// What a system counts of its actors.
+/// An event counted in the system's metrics.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Tally {
-    /// An actor below another one; those at the top are counted when they are adopted.
+    /// A child was spawned. Top-level actors are counted by `adopt`.
     ChildSpawned,
-    /// It failed, whatever is done about that.
+    /// An actor failed, regardless of the supervision decision.
     Failed,
     Restarted,
     Ended {
@@ -213,22 +214,23 @@ pub(crate) enum Tally {
     },
 }
 
-/// What a cell needs of its system.
+/// The system services that a cell uses.
 pub(crate) trait Services: Send + Sync + 'static {
     /// Notes a message that reached no handler.
     fn dead_letter(&self, letter: DeadLetter);
 
-    /// Whether messages of remote actors are put onto the wire and taken off it again although they stay in the process.
+    /// Returns `true` if messages to remote-capable actors are serialized even within the process.
     fn always_serializes(&self) -> bool {
         false
     }
 
-    /// Whether anybody looks at lifecycle events. One atomic load: asked before an event is made.
+    /// Returns `true` if lifecycle events have subscribers. This single atomic load precedes
+    /// building an event.
     fn observes_lifecycle(&self) -> bool {
         false
     }
 
-    /// Tells those who look on what happened to an actor. Never blocks.
+    /// Publishes a lifecycle event without blocking.
     fn lifecycle(&self, event: Lifecycle) {
         drop(event);
     }
@@ -238,12 +240,13 @@ pub(crate) trait Services: Send + Sync + 'static {
         let _ = (uid, what);
     }
 
-    /// What is observed of the messages of actors that do not say it themselves.
+    /// The default instrumentation for actors.
     fn observation(&self) -> Observation {
         Observation::default()
     }
 
-    /// Takes the name of a type between nodes, which it may have already. The error is the type that has it.
+    /// Registers a type's wire name, idempotently. On conflict, returns the type that owns the
+    /// name.
     fn declare(&self, newcomer: Declared) -> Result<(), &'static str> {
         let _ = newcomer;
         Ok(())
@@ -252,10 +255,11 @@ pub(crate) trait Services: Send + Sync + 'static {
     /// Reserves a path for the actor `uid`, which is about to start. False if it is taken.
     fn reserve(&self, path: &ActorPath, uid: u64) -> bool;
 
-    /// Makes a started actor visible under the path that it reserved, unless it has given it up already.
+    /// Makes a started actor visible under the path that it reserved, unless it has given it up
+    /// already.
     fn publish(&self, path: &ActorPath, actor: AnyRef);
 
-    /// Keeps, under the path that `uid` reserved, what finds an actor that comes back, and its activation if there is one.
+    /// Registers an activation slot, and its activation if any, under the path that `uid` reserved.
     fn reside(
         &self,
         path: &ActorPath,
@@ -266,7 +270,7 @@ pub(crate) trait Services: Send + Sync + 'static {
         let _ = (path, uid, activation_slot, active);
     }
 
-    /// Notes the activation of an actor that comes back, once it [resides](Self::reside); `None`: there is none.
+    /// Sets or clears the activation of a [registered](Self::reside) slot.
     fn lodge(&self, path: &ActorPath, uid: u64, active: Option<AnyRef>) {
         let _ = (path, uid, active);
     }
@@ -274,31 +278,32 @@ pub(crate) trait Services: Send + Sync + 'static {
     /// Frees the path of the actor `uid`.
     fn release(&self, path: &ActorPath, uid: u64);
 
-    /// Counts a top-level actor, keeps it until it ends, and tells it its place. False if the system is stopping.
+    /// Registers and counts a top-level actor, and assigns its slot. Returns `false` during
+    /// shutdown.
     fn adopt(&self, actor: AnyRef) -> bool;
 
-    /// Lets go of a top-level actor that ended; `place` is what `adopt` told it.
+    /// Removes a terminated top-level actor from the slot that `adopt` assigned.
     fn orphan(&self, place: u32);
 
-    /// Rings `alarm` at `due`: never before, and about a millisecond later at most. Drops it when the system has shut
-    /// down, or does so before.
+    /// Fires `alarm` at `due`, never early and at most about a millisecond late. Drops it if the
+    /// system shuts down first.
     fn set_alarm(&self, due: Instant, alarm: Alarm) -> AlarmId;
 
-    /// Takes an alarm back and drops it; false when it rings, has rung or was cancelled.
+    /// Cancels a timer. Returns `false` if it is firing, has fired or was already canceled.
     fn cancel_alarm(&self, id: AlarmId) -> bool;
     /// The supervision of actors that have none of their own.
     fn supervision(&self) -> &Supervision;
 
-    /// Where the actors of the dispatcher with that name live.
+    /// Returns the `Home` of the named dispatcher.
     fn dispatcher(&self, name: &str) -> Option<Arc<Home>>;
 
-    /// A home for one actor, on a thread of its own; what it spawns lives `around`.
+    /// Creates a `Home` with a dedicated thread for one actor. Its children run on `around`.
     fn pin(&self, around: Arc<Home>) -> std::io::Result<Arc<Home>>;
 
     /// 64 random bits.
     fn random(&self) -> u64;
 
-    /// What is done when a failure reaches the top.
+    /// Returns the policy for failures escalated by top-level actors.
     fn top_failure(&self) -> RootFailurePolicy;
 
     /// Starts a task on the system's runtime.
@@ -307,6 +312,6 @@ pub(crate) trait Services: Send + Sync + 'static {
     /// Begins the shutdown of the system, and does not wait for it.
     fn request_shutdown(&self);
 
-    /// The system itself, for the floors that know its type.
+    /// Returns the system for higher layers to downcast.
     fn as_any(&self) -> &(dyn Any + Send + Sync);
 }

@@ -1,7 +1,7 @@
-//! What most actors never need, shared: made when it is first used, so that an idle actor pays one word for it.
+//! Rarely used shared cell fields. They are allocated on first use, and cost one word until then.
 //!
-//! Everything here is reached through a shared reference, by the actor's own turn and by others; so it has locks, and
-//! none of them is on the path of a message.
+//! The actor's turn and other threads access them through shared references. None of their locks is
+//! on the message path.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -23,11 +23,11 @@ use crate::base::sync::{LazyBox, Mutex};
 use crate::base::time::Stamp;
 use crate::supervision::{Failure, Strategy};
 
-/// The word of an actor that leads to its [`SharedExtras`] part.
+/// A lazily initialized pointer to [`SharedExtras`].
 pub(super) struct LazyExtras(OnceBox<SharedExtras>);
 
 impl LazyExtras {
-    /// The cell of an actor, with a cold part from the beginning if it is named or measured.
+    /// Allocates the extras eagerly only if the actor is named or timed.
     #[cfg_attr(not(debug_assertions), inline(always))]
     pub(super) fn new(named: Option<ActorPath>, observation: Observation) -> Self {
         if named.is_none() && observation.metrics != MetricsLevel::Timing {
@@ -45,39 +45,39 @@ impl LazyExtras {
         };
         if observation.metrics == MetricsLevel::Timing {
             let colder = cold.colder.get_or_init(Box::default);
-            // A fresh one has none, as below.
+            // A new `OnceBox` is empty, so this cannot fail.
             let _ = colder.clocked.set(Box::new(Clocked::new()));
         }
         let cell = OnceBox::new();
-        // A fresh cell is empty.
+        // A new `OnceBox` is empty, so this cannot fail.
         let _ = cell.set(Box::new(cold));
         Self(cell)
     }
 
-    /// The cold part, if there is one.
+    /// Returns the extras if they are allocated.
     pub(super) fn get(&self) -> Option<&SharedExtras> {
         self.0.get()
     }
 
-    /// The cold part, made if need be.
+    /// Returns the extras, allocating them on first use.
     pub(super) fn made(&self) -> &SharedExtras {
         self.0.get_or_init(Box::default)
     }
 }
 
-/// See the head of this file.
+/// Rarely used fields that any thread may access.
 #[derive(Default)]
 pub(super) struct SharedExtras {
     /// The path of a named actor; those of others are computed.
     pub(super) named: Option<ActorPath>,
     family: OnceBox<Mutex<Family>>,
-    /// What also most actors with a cold part never need. Models see who misses it.
+    /// Even rarer fields. `LazyBox` lets loom model races with their initialization.
     colder: LazyBox<Colder>,
     restarts: AtomicU32,
     failures: AtomicU32,
-    /// How many messages it keeps back. Only the owner of a turn writes it.
+    /// The number of stashed messages. Only the owning turn writes it.
     pub(super) stashed: AtomicU32,
-    /// How many messages it took out of its mailbox that wait to be handled. Only the owner of a turn writes it.
+    /// The number of deferred messages. Only the owning turn writes it.
     pub(super) inside: AtomicU32,
     pub(super) born: Option<Stamp>,
 }
@@ -86,18 +86,18 @@ pub(super) struct SharedExtras {
 #[cfg(not(akt_loom))]
 const _: () = assert!(
     size_of::<SharedExtras>() <= 56,
-    "it fills its place in the allocator"
+    "`SharedExtras` must fit its allocator size class"
 );
 
 #[derive(Default)]
 struct Colder {
-    /// What ended the actor, if it failed. Whoever has the last reference to the cell drops it.
+    /// The failure that terminated the actor. It is dropped with the cell.
     ended_by: OnceBox<Contained<Failure>>,
-    /// The asks that its handlers wait for. Models see who misses them.
+    /// The actor's wait-for edges. `LazyBox` lets loom model races with their initialization.
     asks: LazyBox<Mutex<Vec<Waits>>>,
-    /// Where weak references find the cell.
+    /// The slot through which weak references reach the cell.
     weak: OnceBox<Arc<WeakPlace>>,
-    /// How long it handled its messages, if that is measured.
+    /// Handler timings, if enabled.
     clocked: OnceBox<Clocked>,
     owner: std::sync::OnceLock<Arc<dyn Owner>>,
 }
@@ -105,17 +105,17 @@ struct Colder {
 /// The children of one actor.
 #[derive(Default)]
 struct Family {
-    /// By incarnation, which is the order of their birth. There may be very many, each of which ends.
+    /// Keyed by incarnation, which gives spawn order and fast removal among many children.
     children: BTreeMap<u64, AnyRef>,
     strategy: Strategy,
     /// Whether the parent waits for the last one to end.
     awaited: bool,
 }
 
-/// What a failed child brings upon its siblings.
+/// The action that a child's failure imposes on its siblings.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Order {
-    /// After this pause, as the one that failed: they come back together.
+    /// Restart after the same delay as the failed child, so that they restart together.
     Restart(Duration),
     Stop,
 }
@@ -176,12 +176,12 @@ impl Base {
         self.cold.get()?.colder.get()
     }
 
-    /// How long its messages took, if that is measured.
+    /// Handler timings, if enabled.
     pub(super) fn clocked(&self) -> Option<&Clocked> {
         self.colder_if_any()?.clocked.get()
     }
 
-    /// Where weak references find the cell.
+    /// The slot through which weak references reach the cell.
     pub(super) fn weak_place(&self) -> &Arc<WeakPlace> {
         self.colder().weak.get_or_init(Box::default)
     }
@@ -204,13 +204,13 @@ impl Base {
         self.colder_if_any()?.asks.get()
     }
 
-    /// Takes in a new child.
+    /// Registers a child.
     pub(crate) fn add_child(&self, child: AnyRef) {
         let uid = child.uid();
         self.family().lock().children.insert(uid, child);
     }
 
-    /// The children that have not ended, in the order of their birth.
+    /// Returns the live children in spawn order.
     pub(crate) fn children(&self) -> Vec<AnyRef> {
         let Some(family) = self.family_if_any() else {
             return Vec::new();
@@ -247,7 +247,7 @@ impl Base {
         last
     }
 
-    /// Whom else a failure of one child concerns.
+    /// Sets which siblings a child's failure affects.
     pub(crate) fn set_strategy(&self, strategy: Strategy) {
         self.family().lock().strategy = strategy;
     }
@@ -306,7 +306,7 @@ impl Base {
             .map_or(0, |cold| cold.failures.load(Ordering::Relaxed))
     }
 
-    /// Keeps what the actor ends by.
+    /// Records the failure that terminates the actor.
     pub(super) fn set_ended_by(&self, failure: Failure) {
         // An actor ends once.
         let _ = self
@@ -315,7 +315,7 @@ impl Base {
             .set(Box::new(Contained::new(failure)));
     }
 
-    /// What the actor ended by, if it failed.
+    /// Returns the failure that terminated the actor, if any.
     pub(super) fn ended_by(&self) -> Option<Failure> {
         Some(Failure::clone(self.colder_if_any()?.ended_by.get()?))
     }

@@ -1,20 +1,21 @@
-//! The state of an actor in its cell: an option whose flag lies elsewhere.
+//! Storage for the actor's state: an `Option` whose discriminant is stored separately.
 //!
-//! An `Option` of most states has a word of its own to say whether there is one. The engine has a byte to spare for that, and
-//! the word would make cells of many actors 64 bytes larger.
+//! For most states, `Option` would add a word, which would grow many cells by 64 bytes. The engine
+//! has a spare byte for the flag.
 //!
 //! # Soundness
 //!
-//! [`Present`] says whether the place holds a state. The two lie in one body, are reached by the owner of the actor only, and are
-//! written together by [`State::put`] and [`State::take`]; these and [`State::get`] are unsafe, since they trust the caller to
-//! bring the flag of the same cell. A cell is freed after its last turn, which takes the state out: no state is left behind.
+//! [`Present`] records whether the slot is initialized. Both are in the same body, are accessed
+//! only by the actor's owner, and are updated together by [`State::put`] and [`State::take`]. These
+//! and [`State::get`] are unsafe because the caller must pass the flag of the same cell. The last
+//! turn takes the state out before the cell is freed, so it does not leak.
 
 use std::mem::MaybeUninit;
 
 /// Whether a cell has its state.
 pub(super) struct Present(bool);
 
-/// The place of the state.
+/// A possibly uninitialized slot for the state.
 pub(super) struct State<A>(MaybeUninit<A>);
 
 #[allow(unsafe_code)]

@@ -1,5 +1,4 @@
-//! What an actor is told on its system lane, and what it does about it: before the next message, or while it waits in a
-//! handler.
+//! Handles system messages, between user messages or while a handler is pending.
 
 use std::any::Any;
 
@@ -10,15 +9,15 @@ use crate::actor::traits::Actor;
 use crate::base::panic::{catch, discard};
 
 impl<A: Actor> Turn<A> {
-    /// Takes the nudge off, if there is one, and reads the system lane.
+    /// Clears the wakeup flag and, if it was set, reads the system queue.
     pub(super) fn look_again(&mut self) {
         if self.base().gate.begin() {
             self.system_lane();
         }
     }
 
-    /// Reads the system lane. It does not unwind: what was taken from the lane is nowhere else, so one message that
-    /// panics, in code of users that it runs or drops, must not take the others with it.
+    /// Handles all queued system messages. They are taken as a batch, so panics in user code are
+    /// caught per message to avoid losing the rest.
     #[inline(never)]
     pub(super) fn system_lane(&mut self) {
         for message in self.base().system.take() {

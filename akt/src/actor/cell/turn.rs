@@ -1,18 +1,21 @@
-//! One turn: system messages first, then messages up to the budget.
+//! Runs one turn: system messages first, then user messages up to the budget.
 //!
-//! A turn ends in one of four ways: the mailbox is empty and the actor idles; a future is pending and the actor is
-//! suspended; the budget is spent and the actor goes to the back of the queue; the actor has ended.
+//! A turn ends when the mailbox is empty, a future is pending, the budget is spent and the actor is
+//! requeued, or the actor terminates.
 //!
 //! # Soundness
 //!
-//! - A [`Turn`] owns the actor from the claim that [`run`] is given until the gate says that it is idle or suspended, `end` is
-//!   through, or [`run`] gives the claim back. Where the gate says so, another thread may run or free the cell at that moment: the
-//!   turn returns, and touches nothing of it any more.
-//! - References to `engine` and `rare` end before a handler, hook or callback runs, since its context makes such references of its
-//!   own. Only `pending` stays borrowed while the future in it is polled, and no context reaches that.
-//! - A message is peeked at where it lies in the lane. It is moved out before the next step with the lane, which may free its memory.
-//! - A panic of users' code ends in [`run`], which still owns the actor. If it came from a parked future, that one still borrows
-//!   state and context: it is dropped, and not polled again, before anything else touches them.
+//! - A [`Turn`] owns the actor from when [`run`] receives the claim until the state word becomes
+//!   idle or suspended, `end` completes, or [`run`] returns the claim. Once the state word changes,
+//!   another thread may run or free the cell, so the turn returns without accessing it again.
+//! - Borrows of `engine` and `rare` end before a handler, hook or callback runs, because the
+//!   context borrows them too. Only `pending`, which no context accesses, stays borrowed while its
+//!   future is polled.
+//! - A message is inspected in place and moved out before the next queue operation, which may free
+//!   its memory.
+//! - [`run`] catches panics in user code while it still owns the actor. A parked future that
+//!   panicked still borrows the state and context, so it is dropped, without another poll, before
+//!   they are accessed.
 
 use std::any::Any;
 use std::ptr::NonNull;
@@ -35,17 +38,18 @@ use crate::dispatch::{self, After, Pace, TaskHead};
 use crate::queue::{Popped, Settle};
 use crate::supervision::Failure;
 
-/// Looks at a mailbox in which a producer is between its claim and its flag, before the turn ends.
+/// The number of times to poll a slot that a producer has claimed but not published before
+/// yielding.
 const BUSY_LOOKS: u32 = 16;
 
-/// Messages in one turn from which on an empty mailbox is taken for a lull in a stream of them.
+/// The number of messages in a turn after which an empty mailbox counts as a brief gap in a stream.
 const MANY: u32 = 4;
 
 /// The owner's view of a cell for the length of a turn.
 pub(super) struct Turn<A: Actor> {
     pub(super) cell: NonNull<Cell<A>>,
     pub(super) budget: u32,
-    /// The budget at the begin of the turn.
+    /// The budget at the start of the turn.
     whole: u32,
     pub(super) busy: u32,
     pub(super) pace: Pace,
@@ -57,7 +61,7 @@ pub(super) struct Turn<A: Actor> {
 
 /// Why a turn stops running the actor.
 pub(super) enum Exit {
-    /// Idle or suspended: somebody else may own the actor already.
+    /// The actor is idle or suspended, and another thread may already own it.
     Released,
     /// The budget is spent.
     Again,
@@ -65,17 +69,17 @@ pub(super) enum Exit {
     Lull,
     /// The next message is handled on a thread that may block.
     Blocking,
-    /// Everything is done that an actor does before it ends.
+    /// The actor is ready to terminate.
     End,
 }
 
-/// What comes next, after a look at what comes before the next message.
+/// The next step after the checks that precede a message.
 pub(super) enum Attend {
     /// The next message of the mailbox.
     Message,
-    /// Another look at what comes before it.
+    /// Repeat the checks.
     Again,
-    /// Another phase, or another look.
+    /// Return to the outer loop to reevaluate the phase.
     Phase,
     /// The turn must end.
     Exit(Exit),
@@ -125,7 +129,8 @@ pub(super) unsafe fn run<A: Actor>(head: NonNull<TaskHead>, pace: Pace) -> After
 impl<A: Actor> Turn<A> {
     #[inline]
     pub(super) fn base(&self) -> &Base {
-        // SAFETY: a live actor counts one for itself, which is given up at the end of its last turn; the base is shared.
+        // SAFETY: a live actor holds a reference to itself until its last turn ends, and the base
+        // is shared.
         unsafe { &(*self.cell.as_ptr()).head.base }
     }
 
@@ -139,8 +144,8 @@ impl<A: Actor> Turn<A> {
         self.cell.cast()
     }
 
-    /// The body. Callers take references to single fields, one at a time, and none to fields that a parked future
-    /// borrows.
+    /// The body. Callers take references to single fields, one at a time, and none to fields that a
+    /// parked future borrows.
     #[inline]
     pub(super) fn body(&self) -> *mut Body<A> {
         // SAFETY: as in `base`; this makes no reference to what is inside.
@@ -149,14 +154,14 @@ impl<A: Actor> Turn<A> {
 
     #[inline]
     pub(super) fn engine(&mut self) -> &mut super::Engine {
-        // SAFETY: this turn owns the actor, and the borrow of `self` makes the reference unique here. It ends before code runs that has
-        // the context, which reaches the engine as well.
+        // SAFETY: this turn owns the actor, and the borrow of `self` makes the reference unique
+        // here. It ends before code runs that has the context, which reaches the engine as well.
         unsafe { &mut (*self.body()).engine }
     }
 
     #[inline]
     pub(super) fn pending(&mut self) -> &mut Option<super::Parked> {
-        // SAFETY: as for the engine, but that no context reaches it.
+        // SAFETY: as for the engine, except that no context accesses this field.
         unsafe { &mut (*self.body()).pending }
     }
 
@@ -171,8 +176,8 @@ impl<A: Actor> Turn<A> {
         unsafe { &mut (*self.body()).rare }.as_deref_mut()
     }
 
-    /// Runs the actor until the turn must end. It is the whole of a turn, and is part of `run`: a call of its own would
-    /// cost as much as a small message.
+    /// Runs the actor until the turn must end. Inlined into `run`, because a call would cost as
+    /// much as a small message.
     #[cfg_attr(not(debug_assertions), inline(always))]
     fn advance(&mut self) -> Exit {
         loop {
@@ -180,7 +185,8 @@ impl<A: Actor> Turn<A> {
                 match self.poll_pending() {
                     Poll::Ready(outcome) => {
                         self.finished(outcome);
-                        // A stop that was asked while the handler waited comes before the next message.
+                        // A stop that was asked while the handler waited comes before the next
+                        // message.
                         self.look_again();
                     }
                     Poll::Pending => {
@@ -193,8 +199,8 @@ impl<A: Actor> Turn<A> {
                             return Exit::Released;
                         }
                         self.look_again();
-                        // A future that wakes itself on each poll spends the budget as messages do: it is parked, and
-                        // others have their turn.
+                        // Each poll consumes budget, so that a self-waking future cannot starve
+                        // other actors.
                         if self.budget == 0 {
                             return Exit::Again;
                         }
@@ -214,7 +220,7 @@ impl<A: Actor> Turn<A> {
         }
     }
 
-    /// What is done in a phase in which no messages are handled.
+    /// Advances a phase in which no messages are handled.
     #[inline(never)]
     fn pass_phase(&mut self) -> Option<Exit> {
         match self.engine().phase {
@@ -237,7 +243,8 @@ impl<A: Actor> Turn<A> {
             if self.budget != self.whole {
                 self.check_fence();
             }
-            // SAFETY: no future is parked here, and no handler runs: nobody else borrows the context.
+            // SAFETY: no future is parked here, and no handler runs: nothing else borrows the
+            // context.
             let asked = unsafe { &mut (*self.body()).ctx }.take_request();
             if asked || self.engine().attention {
                 match self.attend() {
@@ -275,8 +282,8 @@ impl<A: Actor> Turn<A> {
         }
     }
 
-    /// After a message: whether the turn was long enough, or somebody who waits for this thread should not wait for the next
-    /// message, which may be a long one. Then the rest of its budget is gone.
+    /// Forfeits the remaining budget if the time slice has expired, or if a woken task would
+    /// otherwise wait behind a possibly slow message.
     #[cfg_attr(not(debug_assertions), inline(always))]
     fn mind_time(&mut self) {
         if let Some(until) = self.until
@@ -286,7 +293,7 @@ impl<A: Actor> Turn<A> {
         }
     }
 
-    /// Looks at what comes before the next message: a failure, a stop, a suspension.
+    /// Handles failures, stops, suspension and other work that precedes the next message.
     #[inline(never)]
     fn attend(&mut self) -> Attend {
         if let Some(failure) = self.take_failure() {
@@ -330,7 +337,7 @@ impl<A: Actor> Turn<A> {
         Attend::Message
     }
 
-    /// Something waits inside of the actor that comes before the next message of the mailbox.
+    /// Runs one item of pending work ahead of the mailbox.
     fn attend_work(&mut self) -> Attend {
         if self.budget == 0 {
             self.give_back();
@@ -368,7 +375,7 @@ impl<A: Actor> Turn<A> {
         }
     }
 
-    /// Nothing is to be done before the answer to an exclusive request is there, or something comes that does not wait for it.
+    /// Waits for the reply to an exclusive request, or for a message that may bypass it.
     fn wait_for_answer(&mut self) -> Attend {
         match self.wait() {
             Some(exit) => Attend::Exit(exit),
@@ -394,7 +401,7 @@ impl<A: Actor> Turn<A> {
         self.pace == Pace::Blocking
     }
 
-    /// The mailbox shows no message: settle, or look again (None).
+    /// Tries to go idle on an empty mailbox. Returns `None` if the turn must check again.
     #[cfg_attr(not(debug_assertions), inline(always))]
     pub(super) fn empty(&mut self) -> Option<Exit> {
         self.give_back();
@@ -427,7 +434,7 @@ impl<A: Actor> Turn<A> {
     /// This turn has popped the message just now.
     #[inline]
     pub(super) unsafe fn handle(&mut self, message: Popped<A::Protocol>) {
-        // SAFETY: nothing is done with the lane before the message is taken.
+        // SAFETY: the queue is not used again until the message is taken.
         if unsafe { message.peek() }.is_special() {
             let room = self.room_of_lane();
             // SAFETY: as above.
@@ -448,11 +455,12 @@ impl<A: Actor> Turn<A> {
         self.took_one();
         self.engine().activity = Activity::Message;
         let base = self.base();
-        // Nobody else writes it: a load and a store, not an exchange.
+        // There is a single writer, so no read-modify-write is needed.
         base.processed.store(base.processed() + 1, Relaxed);
         let waker = waker(self.base_ptr());
-        // SAFETY: no future is parked, so the whole body is ours for this moment; if one is parked now then nobody
-        // touches actor and context before it is dropped. The waker is borrowed, and a future clones it to keep it.
+        // SAFETY: no future is parked, so we have exclusive access to the body. If the handler
+        // parks one, the state and context are not accessed until it is dropped. The waker is
+        // borrowed, and a future clones it to keep it.
         let Body {
             state,
             ctx,
@@ -460,9 +468,10 @@ impl<A: Actor> Turn<A> {
             engine,
             ..
         } = unsafe { &mut *self.body() };
-        // SAFETY: nothing was done with the lane since the message was popped. The copy goes straight from the mailbox into the handler's arguments.
+        // SAFETY: the queue has not been used since the pop. The message is copied straight into
+        // the handler's arguments.
         let message = unsafe { message.take() };
-        // SAFETY: the flag is the one of this cell.
+        // SAFETY: the flag belongs to this cell.
         let Some(actor) = (unsafe { state.get(&engine.present) }) else {
             return self.without_state(message);
         };
@@ -470,17 +479,17 @@ impl<A: Actor> Turn<A> {
         drop(step);
     }
 
-    /// The mailbox, if it is one with a lock.
+    /// Returns the locked mailbox, if the actor has one.
     pub(super) fn side(&self) -> Option<&LockedMailbox<A::Protocol>> {
         self.base().bound.as_ref()?.side()
     }
 
-    /// What a message from the lane holds in a bounded mailbox.
+    /// Returns the permit of a dequeued message if the mailbox is bounded.
     pub(super) fn room_of_lane(&mut self) -> Option<u64> {
         (self.engine().batch > 0).then_some(0)
     }
 
-    /// A message was taken out of a mailbox, which may be bounded.
+    /// Counts a dequeued message and releases permits in batches.
     #[inline]
     pub(super) fn took_one(&mut self) {
         if self.engine().batch > 0 {
@@ -506,7 +515,7 @@ impl<A: Actor> Turn<A> {
         polled
     }
 
-    /// The pending future is through: context and actor are free again.
+    /// Handles completion of the pending future, which ends its borrows of the state and context.
     #[inline(never)]
     fn finished(&mut self, outcome: Outcome) {
         if self.engine().activity != Activity::Message {
@@ -524,7 +533,7 @@ impl<A: Actor> Turn<A> {
         }
     }
 
-    /// Gives every permit back that this turn took out of the mailbox.
+    /// Releases the permits of the messages dequeued so far.
     pub(super) fn give_back(&mut self) {
         let taken = self.engine().taken;
         if taken == 0 {
@@ -536,15 +545,15 @@ impl<A: Actor> Turn<A> {
         }
     }
 
-    /// A handler or hook panicked: what it was doing is over.
+    /// Handles a panic in a handler or hook.
     pub(super) fn panicked(&mut self, payload: Box<dyn Any + Send>) {
         self.drop_context();
-        // Futures are values of users: their drops may panic as well, which is one failure still.
+        // A second panic in the future's destructor counts as the same failure.
         self.drop_pending();
         if contain(|| self.failed(Failure::from_panic(payload))) {
             return;
         }
-        // Whoever looks at failures panicked as well, so that nobody has said what is to be done.
+        // Failure handling itself panicked, so there is no supervision decision.
         log::error(
             &self.base().path(),
             None,

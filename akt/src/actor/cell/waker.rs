@@ -1,14 +1,15 @@
-//! The waker of an actor: a pointer to its base; clones count.
+//! The actor's waker: a pointer to its `Base`, with reference-counted clones.
 //!
 //! # Soundness
 //!
-//! There are two kinds with one table. The waker of a turn has no count: it lives on the stack of that turn, in which the actor's
-//! own count keeps the cell. It is lent as `&Waker` and never dropped; dropped, it would give up a count that somebody else has.
-//! Every other one is a clone, of which each has a count, so it may be kept anywhere, be used on any thread, and outlive the actor.
+//! Two kinds of waker share one vtable. A turn's waker is uncounted and lives on the turn's stack,
+//! while the actor's own reference keeps the cell alive. It is only borrowed and never dropped,
+//! which would release a reference it does not own. Clones are counted, so they may be used on any
+//! thread and outlive the actor.
 //!
-//! To wake touches the gate and the run queue, never the body: a future may wake its actor while it is polled. To drop the last clone
-//! may free the cell, on whatever thread that is. To wake by value gives up the count when the waking is through; if that panics,
-//! the count leaks.
+//! Waking accesses the state word and the run queue but never the body, so a future may wake its
+//! actor while being polled. Dropping the last clone may free the cell on any thread. Waking by
+//! value releases the reference afterwards, or leaks it if waking panics.
 
 use std::mem::ManuallyDrop;
 use std::ptr::{self, NonNull};
@@ -17,13 +18,13 @@ use std::task::{RawWaker, RawWakerVTable, Waker};
 use super::Base;
 use crate::dispatch::woke_actor;
 
-/// A static, so that two wakers of one actor have the same table and know that they would wake the same.
+/// A `static` has a single address, so `Waker::will_wake` recognizes wakers of the same actor.
 static WAKER: RawWakerVTable =
     RawWakerVTable::new(waker_clone, waker_wake, waker_wake_by_ref, waker_drop);
 
 /// # Safety
-/// Of this and the next three: `base` is what `waker` or `waker_clone` put there, and the turn or the count that belongs to it
-/// keeps the cell alive.
+/// Of this and the next three: `base` is what `waker` or `waker_clone` put there, and the turn or
+/// the count that belongs to it keeps the cell alive.
 #[allow(unsafe_code)]
 unsafe fn waker_clone(base: *const ()) -> RawWaker {
     // SAFETY: as above.
@@ -60,7 +61,7 @@ unsafe fn waker_drop(base: *const ()) {
 #[allow(unsafe_code)]
 pub(super) fn waker(base: NonNull<Base>) -> ManuallyDrop<Waker> {
     let raw = RawWaker::new(base.as_ptr().cast_const().cast(), &WAKER);
-    // SAFETY: the vtable keeps the contract of wakers: its functions are thread-safe and count.
+    // SAFETY: the vtable upholds the `RawWaker` contract: it is thread-safe and counts references.
     ManuallyDrop::new(unsafe { Waker::from_raw(raw) })
 }
 

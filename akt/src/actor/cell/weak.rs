@@ -1,11 +1,11 @@
-//! References that do not even keep the memory of an actor.
+//! Weak references, which do not keep the cell allocated.
 //!
 //! # Soundness
 //!
-//! The cell and its weak references share a place with the address of the cell, made with the first of them. A weak
-//! reference becomes a counted one under the lock of that place, and only from a count that is not zero. Who brings the
-//! count to zero clears the place, under the lock, before it frees the cell: so an address that is found there is that of a
-//! cell which is not freed before the lock is given up.
+//! The cell and its weak references share a lazily created slot that holds the cell's address. An
+//! upgrade holds the slot's lock and succeeds only if the reference count is nonzero. The thread
+//! that brings the count to zero clears the slot under the lock before freeing the cell, so an
+//! address in the slot is valid while the lock is held.
 
 use std::ptr::NonNull;
 use std::sync::Arc;
@@ -13,32 +13,32 @@ use std::sync::Arc;
 use super::Base;
 use crate::base::sync::{Mutex, Ordering};
 
-/// Where the weak references of a cell find it.
+/// The slot through which weak references reach the cell.
 #[derive(Default)]
 pub(crate) struct WeakPlace(Mutex<Option<Address>>);
 
 struct Address(NonNull<Base>);
 
-// SAFETY: the address is used only as the head of this file says, on any thread.
+// SAFETY: every thread accesses the address only as described in the module docs.
 #[allow(unsafe_code)]
 unsafe impl Send for Address {}
 
 #[allow(unsafe_code)]
 impl WeakPlace {
-    /// The place of the cell at `base`, which is alive.
+    /// Returns the slot of the cell at `base`, which must be alive.
     pub(crate) fn of(base: NonNull<Base>) -> Arc<Self> {
-        // SAFETY: as the caller says.
+        // SAFETY: the caller keeps the cell alive.
         let shared = unsafe { base.as_ref() };
         let place = shared.weak_place();
         *place.0.lock() = Some(Address(base));
         Arc::clone(place)
     }
 
-    /// Takes a count of the cell, if it is not being freed.
+    /// Acquires a counted reference unless the cell is being freed.
     pub(crate) fn upgrade(&self) -> Option<NonNull<Base>> {
         let address = self.0.lock();
         let base = address.as_ref()?.0;
-        // SAFETY: see the head of this file; the lock is held.
+        // SAFETY: see the module docs; the lock is held.
         let refs = &unsafe { base.as_ref() }.refs;
         let mut count = refs.load(Ordering::Relaxed);
         while count > 0 {

@@ -1,9 +1,9 @@
-//! The bell of an ask that somebody on the way looks at: it rings when nobody waits for the answer any more.
+//! Notifies an observer when the caller of an ask stops waiting.
 //!
-//! Who asks tells nobody that it has left: that would cost every ask something. But while it waits there is a waker of it
-//! in the reply cell, and the first thing that it does when it leaves is to drop that. So the bell is hung around the
-//! waker, by whoever wants to hear it, and rings when the waker is dropped. The asker may also have looked for its answer
-//! and gone on waiting, with another waker: whoever hears the bell looks, and hangs it up again.
+//! An explicit notification would add cost to every ask. Instead, the observer wraps the caller's
+//! waker in the reply cell, and the signal fires when that waker is dropped. Polling again also
+//! replaces the waker, so the observer must check whether the ask is over and register again if
+//! not.
 
 use std::sync::Arc;
 use std::task::{Wake, Waker};
@@ -13,11 +13,11 @@ use tokio::sync::futures::Notified;
 
 use crate::base::sync::wide::{AtomicBool, Ordering};
 
-/// Rings when an ask may be over.
+/// Fires when an ask may have completed or been abandoned.
 #[derive(Default)]
 pub(crate) struct CancelSignal {
     notify: Notify,
-    /// Whether it hangs around a waker.
+    /// Whether the signal is attached to a waker.
     hangs: AtomicBool,
 }
 
@@ -26,7 +26,7 @@ impl CancelSignal {
         self.notify.notify_waiters();
     }
 
-    /// Ready when it has rung, from when this is enabled on.
+    /// Returns a future that completes when the signal next fires.
     pub(crate) fn rung(&self) -> Notified<'_> {
         self.notify.notified()
     }
@@ -35,7 +35,7 @@ impl CancelSignal {
         self.hangs.load(Ordering::Acquire)
     }
 
-    /// The same waker, with this bell around it.
+    /// Wraps `waker` so that dropping it fires this signal.
     pub(super) fn around(self: &Arc<Self>, waker: Waker) -> Waker {
         self.hangs.store(true, Ordering::Release);
         let cancel_signal = Arc::clone(self);

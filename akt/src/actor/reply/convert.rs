@@ -1,9 +1,9 @@
-//! Answers of a type that cannot travel, by way of one that can.
+//! Adapts a reply of a non-serializable type to one of a serializable type.
 
 use crate::actor::error::AskError;
 use crate::actor::reply::{Handover, Reply, ReplyPort};
 
-/// Makes what an asker waits for of what comes.
+/// A port that converts a result to the caller's type.
 struct Through<T, E, U> {
     reply: Reply<T, E>,
     turn: fn(U) -> T,
@@ -30,7 +30,7 @@ impl<T: Send, E: Send, U> ReplyPort<U, E> for Through<T, E, U> {
 }
 
 impl<T: Send + 'static, E: Send + 'static> Reply<T, E> {
-    /// A reply to the same asker, for whoever has a `U` and not a `T`.
+    /// Returns a reply to the same caller that accepts a `U` and converts it with `turn`.
     #[doc(hidden)]
     #[must_use]
     pub fn through<U: 'static>(self, turn: fn(U) -> T) -> Reply<U, E> {

@@ -1,7 +1,8 @@
-//! Who has a reply that is not answered yet. An actor that waits for the answer is told, so that it counts as one that
-//! waits for the actor that it has asked only as long as that one has the reply.
+//! Tracks the holder of an unsent reply, so that a wait-for edge counts only while the callee holds
+//! it.
 //!
-//! The same word says that an asker was refused: it was told that it would wait in a circle, so that its message is for nobody.
+//! The same atomic records that the ask failed with a deadlock error and its message must be
+//! dropped.
 
 use std::cell::Cell;
 
@@ -9,56 +10,57 @@ use crate::actor::cell::current;
 use crate::actor::reply::{Receiver, Reply};
 use crate::base::sync::{AtomicU32, Ordering};
 
-/// Who has the reply, seen from the actor that was asked.
+/// The holder of a reply, relative to the callee.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Holder(u32);
 
-/// Beside a [`Holder`] in the cell of a reply: an actor waits for the answer.
+/// A flag stored with the [`Holder`], set when an actor awaits the reply.
 const AWAITED: u32 = 1 << 31;
 
-/// How a reply changes hands.
+/// A transfer of a reply to a new holder.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Handover {
     /// It is given to the handler of its message.
     To(Holder),
     /// That handler puts it into a message to its own actor.
     Back(Holder),
-    /// Somebody else has it from now on.
+    /// It leaves the callee.
     Away,
 }
 
 thread_local! {
-    /// What the waker that is called now is to learn, if it is not that there is an answer.
+    /// The handover that the current wake reports, or `None` for an ordinary wake.
     static TOLD: Cell<Option<Handover>> = const { Cell::new(None) };
 }
 
 impl Holder {
-    /// The message: it waits for its handler, or that does not see the reply.
+    /// The reply is in a queued message, or its handler has no access to it.
     pub(crate) const MESSAGE: Self = Self(0);
-    /// Nobody knows.
+    /// The holder is unknown.
     const OTHERS: Self = Self(AWAITED - 1);
 
-    /// Nobody waits any more: the asker was told that there can be no answer.
+    /// The ask failed with a deadlock error.
     const REFUSED: Self = Self(AWAITED - 2);
 
-    /// The handler of message number `message` of `actor`. When it is through, the reply is wherever it has put it.
+    /// Identifies the handler of `actor`'s message number `message`, for as long as it runs.
     fn handler(actor: u64, message: u64) -> Self {
-        // Two of them are equal once in two thousand millions, and then somebody counts as waiting who does not.
+        // Hashes collide about once in two billion, which makes a stale edge count as live.
         let mixed = (actor ^ message.rotate_left(32)).wrapping_mul(0x9E37_79B9_7F4A_7C15) >> 32;
         let mark = mixed % u64::from(Self::REFUSED.0 - 1) + 1;
         Self(u32::try_from(mark).unwrap_or(Self::OTHERS.0))
     }
 
-    /// Whether `actor`, which was asked, has the reply while it is at this message, or at none.
+    /// Returns `true` if the callee `actor` holds the reply while handling `message` (`None` if
+    /// idle).
     pub(crate) fn is(self, actor: u64, message: Option<u64>) -> bool {
         self == Self::MESSAGE
             || message.is_some_and(|message| self == Self::handler(actor, message))
     }
 
-    /// Who has it after that.
+    /// Returns the holder after `handover`.
     pub(crate) fn after(self, handover: Handover) -> Self {
         match handover {
-            // What was given away may come back, but nobody knows.
+            // A reply that has left the callee is no longer tracked, even if it returns.
             _ if self == Self::OTHERS => Self::OTHERS,
             Handover::To(handler) => handler,
             Handover::Back(handler) if self == handler => Self::MESSAGE,
@@ -81,12 +83,12 @@ impl Handover {
         })
     }
 
-    /// What the waker that is called now is to learn, if it is not that there is an answer.
+    /// The handover that the current wake reports, or `None` for an ordinary wake.
     pub(crate) fn told() -> Option<Self> {
         TOLD.get()
     }
 
-    /// Calls a waker to tell it this.
+    /// Runs `call`, which wakes a waker, with this handover visible to it.
     pub(super) fn tell(self, call: impl FnOnce()) {
         struct Reset(Option<Handover>);
         impl Drop for Reset {
@@ -99,8 +101,8 @@ impl Handover {
     }
 }
 
-/// The word of a reply's cell that says who has the reply, and whether an actor wants to know. All changes are of this one
-/// word: so of a handover and an actor that begins to wait, one sees the other.
+/// The reply's holder and the `AWAITED` flag. They share one atomic, so when a handover races with
+/// an actor starting to wait, one sees the other.
 pub(super) struct Held(AtomicU32);
 
 impl Held {
@@ -108,7 +110,7 @@ impl Held {
         Self(AtomicU32::new(Holder::MESSAGE.0))
     }
 
-    /// The reply changes hands; true if an actor is to be told.
+    /// Records a handover. Returns `true` if a waiting actor must be notified.
     pub(super) fn passes(&self, handover: Handover) -> bool {
         let mut before = self.0.load(Ordering::Relaxed);
         loop {
@@ -122,14 +124,14 @@ impl Held {
         }
     }
 
-    /// An actor waits, and is told of each handover from now on. Who has the reply now.
+    /// Subscribes to handovers and returns the current holder.
     pub(super) fn await_handover(&self) -> Holder {
         Holder(self.0.fetch_or(AWAITED, Ordering::AcqRel) & !AWAITED)
     }
 }
 
 impl<T, E> Reply<T, E> {
-    /// Whether the asker was told that the answer could never come: see
+    /// Returns `true` if the ask failed with a deadlock error. See
     /// [`Protocol::is_refused`](crate::actor::Protocol::is_refused).
     #[doc(hidden)]
     #[must_use]
@@ -143,13 +145,14 @@ impl<T, E> Reply<T, E> {
 }
 
 impl<T, E> Receiver<T, E> {
-    /// Who has the reply. From now on each handover is [told](Handover::told) to the waker that this was polled with last,
-    /// and to those of later polls; to be called when a poll was pending.
+    /// Returns the current holder. Later handovers are [reported](Handover::told) to the most
+    /// recent waker. Call this only after a poll returned `Pending`.
     pub(crate) fn await_handover(&self) -> Holder {
         self.held().map_or(Holder::MESSAGE, Held::await_handover)
     }
 
-    /// Waits no more, since there can be no answer; whoever has the message sees it by the reply.
+    /// Closes the receiver after a deadlock, and marks the reply so that the callee drops the
+    /// message.
     pub(crate) fn refuse(&mut self) {
         if let Some(held) = self.held() {
             held.0.store(Holder::REFUSED.0, Ordering::Release);

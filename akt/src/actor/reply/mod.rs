@@ -1,27 +1,27 @@
-//! One answer on its way: the reply that a handler holds, and the receiver that the asker awaits.
+//! The one-shot reply channel between a handler and its caller.
 //!
-//! Both share one pooled cell; there is no allocator traffic per ask on the steady path, and dropping either side
-//! ends the other at once.
+//! Both ends share a pooled cell, so an ask does not allocate in the steady state. Dropping either
+//! end closes the channel immediately.
 //!
 //! # The cell
 //!
 //! ```text
-//!            receiver polls                    sender answers
+//!            receiver polls                    sender replies
 //!   EMPTY ───────────────────▶ WAITING ──────────────────────▶ LOCKED ──▶ DONE
 //!     │ ◀───────────────────────┘ receiver polls again           (sender takes the waker out)
-//!     ├── sender answers ──▶ DONE      the receiver takes the value and frees the cell
+//!     ├── sender replies ──▶ DONE      the receiver takes the value and frees the cell
 //!     └── receiver drops ──▶ GONE      the sender drops its value and frees the cell
 //! ```
 //!
 //! # Soundness
 //!
 //! - `value` belongs to the sender until it stores DONE (Release), then to the receiver (Acquire).
-//! - `waker` belongs to the receiver in EMPTY, to nobody in WAITING, to the sender in LOCKED. The receiver takes
-//!   it back by the compare-exchange WAITING → EMPTY, the sender takes it by WAITING → LOCKED: one of them wins. The
-//!   sender may put a waker back and store WAITING again.
-//! - The sender's last access to the cell is the store of DONE; it wakes with a waker that it has moved out.
-//!   The receiver's last access is the compare-exchange to GONE. Whoever comes second frees the cell.
-//! - A sender that does not answer yet may look at the waker as well: by WAITING → LOCKED → WAITING.
+//! - `waker` belongs to the receiver in EMPTY, to neither side in WAITING, and in LOCKED to the
+//!   side that locked it. Both sides leave WAITING by compare-exchange, so only one gets the waker:
+//!   the receiver to EMPTY when polled or LOCKED when dropped, the sender to LOCKED.
+//! - The sender's last access is writing DONE; it then wakes a waker that it has moved out. The
+//!   receiver's last access is writing GONE. The side that finishes second frees the cell.
+//! - Before replying, the sender may inspect or replace the waker via WAITING → LOCKED → WAITING.
 
 mod cancel;
 mod convert;
@@ -57,33 +57,34 @@ const LOCKED: u8 = 2;
 const DONE: u8 = 3;
 const GONE: u8 = 4;
 
-/// What an caller gets.
+/// The result of an ask.
 pub(crate) type Outcome<T, E> = Result<T, AskError<E>>;
 
-/// Where an answer goes that is not awaited in this process: onto a wire, or to a hand-written receiver.
+/// A custom destination for a reply, such as a connection to another node.
 pub trait ReplyPort<T, E>: Send + Sync {
-    /// Takes the answer, or why there is none.
+    /// Receives the result of the ask.
     fn complete(self: Box<Self>, outcome: Result<T, AskError<E>>);
 
-    /// Whether it is known that nobody waits for the answer any more, for [`Reply::is_abandoned`]; by default it is not.
+    /// Returns `true` if the caller is known to have stopped waiting. Used by
+    /// [`Reply::is_abandoned`]; defaults to `false`.
     fn is_abandoned(&self) -> bool {
         false
     }
 
-    /// [`Reply::is_refused`] of the caller.
+    /// Implements [`Reply::is_refused`] for this port.
     #[doc(hidden)]
     fn is_refused(&self) -> bool {
         false
     }
 
-    /// The reply changes hands before it is answered. Only those want to know who count who waits for whom.
+    /// Reports a handover of the unsent reply, for deadlock detection.
     #[doc(hidden)]
     #[allow(private_interfaces, reason = "only ports of the runtime want to know")]
     fn passes(&self, handover: Handover) {
         let _ = handover;
     }
 
-    /// Another port to the same caller, if this one is made to be shared; by default it is not.
+    /// Returns another port to the same caller, or `None` (the default) if it cannot be shared.
     #[doc(hidden)]
     fn share(&self) -> Option<Box<dyn ReplyPort<T, E>>> {
         None
@@ -116,24 +117,25 @@ impl<T, E> ReplyCell<T, E> {
     /// # Safety
     /// The caller has the last access, and waker and value are moved out or were never there.
     unsafe fn free(cell: NonNull<Self>) {
-        // SAFETY: as the caller promises.
+        // SAFETY: guaranteed by the caller.
         let last = unsafe { cell.as_ref() };
         last.waker.retire();
         last.value.retire();
         // SAFETY: as the caller promises; this drops the atomic, the rest is MaybeUninit.
         unsafe { cell.drop_in_place() };
-        // SAFETY: `alloc` took it from there with this layout.
+        // SAFETY: `alloc` allocated it from the pool with this layout.
         unsafe { pool::raw_free(cell.cast(), Layout::new::<Self>()) };
     }
 }
 
-/// The way back to the caller. A handler's return value is sent through it.
+/// A handle for sending a handler's result to the caller.
 ///
-/// A message that was told, not asked, carries an empty one, and what is sent through it is dropped. Dropping a
-/// reply that was not sent fails the ask at once: with `Panicked` while unwinding, with `Stopped` when the
-/// message was never handled, else with `NoReply`.
+/// A message sent with `tell` carries an empty reply, which discards the result. Dropping an unsent
+/// reply fails the ask immediately: with `Panicked` during unwinding, with `Stopped` if the message
+/// was never handled, and otherwise with `NoReply`.
 pub struct Reply<T, E = Infallible> {
-    /// Null: nobody asked. Even: a `ReplyCell`. Odd: a `Box<Box<dyn ReplyPort>>`, plus one.
+    /// A tagged pointer: null for a tell, even for a `ReplyCell`, and odd for a
+    /// `Box<Box<dyn ReplyPort>>` plus one.
     target: *mut (),
     types: PhantomData<fn(T, E)>,
 }
@@ -141,7 +143,7 @@ pub struct Reply<T, E = Infallible> {
 // SAFETY: the cell is shared between two threads by the protocol above; values move through it.
 #[allow(unsafe_code)]
 unsafe impl<T: Send, E: Send> Send for Reply<T, E> {}
-// SAFETY: a shared reply offers nothing but `is_some` and `is_abandoned`, and what those read is atomic or a port, which
+// SAFETY: methods on `&Reply` access only atomics, the waker while holding LOCKED, or a port, which
 // is `Sync`.
 #[allow(unsafe_code)]
 unsafe impl<T: Send, E: Send> Sync for Reply<T, E> {}
@@ -155,7 +157,7 @@ enum Target<T, E> {
 
 #[allow(unsafe_code)]
 impl<T, E> Reply<T, E> {
-    /// The reply of a message that nobody asked for.
+    /// Creates an empty reply, which discards the result.
     #[must_use]
     pub const fn none() -> Self {
         Self {
@@ -164,7 +166,7 @@ impl<T, E> Reply<T, E> {
         }
     }
 
-    /// The reply whose answer goes into `cell`, as it was taken out of another.
+    /// Rebuilds a reply from a cell taken out of another.
     fn to_cell(cell: NonNull<ReplyCell<T, E>>) -> Self {
         Self {
             target: cell.as_ptr().cast(),
@@ -172,7 +174,7 @@ impl<T, E> Reply<T, E> {
         }
     }
 
-    /// A reply whose answer goes to `port`.
+    /// Creates a reply that sends its result to `port`.
     #[must_use]
     pub fn to_port(port: Box<dyn ReplyPort<T, E>>) -> Self {
         let boxed = Box::into_raw(Box::new(port)).cast::<()>();
@@ -195,15 +197,17 @@ impl<T, E> Reply<T, E> {
         )
     }
 
-    /// Whether somebody asked.
+    /// Returns `true` if the message was sent as an ask.
     #[must_use]
     pub fn is_some(&self) -> bool {
         !self.target.is_null()
     }
 
-    /// Whether the caller is known to wait no more: it has dropped its ask, cancelled its request, or its time was over; or
-    /// another one of those to whom the message was sent has answered. Work for the answer is in vain then. False for askers
-    /// on other nodes, of which that is not known; true when nobody asked.
+    /// Returns `true` if the caller is no longer waiting for the reply.
+    ///
+    /// This happens when the ask is dropped, canceled or times out, or when another recipient has
+    /// replied. Returns `true` for a tell, and `false` for a remote caller, whose status is
+    /// unknown.
     #[must_use]
     pub fn is_abandoned(&self) -> bool {
         if let Some(port) = self.port() {
@@ -213,7 +217,7 @@ impl<T, E> Reply<T, E> {
             .is_none_or(|cell| cell.state.load(Ordering::Acquire) == GONE)
     }
 
-    /// Tells an actor that waits for the answer that this changes hands.
+    /// Reports a handover to the actor that awaits this reply, if any.
     #[allow(unsafe_code)]
     pub(crate) fn passes(&self, handover: Handover) {
         if let Some(port) = self.port() {
@@ -222,26 +226,27 @@ impl<T, E> Reply<T, E> {
         let Some(cell) = NonNull::new(self.target.cast::<ReplyCell<T, E>>()) else {
             return;
         };
-        // SAFETY: an even target is a cell, which lives until both sides are through.
+        // SAFETY: an even target is a cell, which lives until both sides have finished.
         if unsafe { cell.as_ref() }.held.passes(handover)
             // SAFETY: this side has not sent yet.
             && let Some(waker) = unsafe { waker(cell) }
         {
-            // By reference: what is dropped with it may wake others, who are not to learn this.
+            // Wake by reference: dropping the waker may wake others, which must not see this
+            // handover.
             handover.tell(|| waker.wake_by_ref());
         }
     }
 
-    /// Where the answer goes, if that is a cell.
+    /// Returns the target if it is a cell.
     #[allow(unsafe_code)]
     fn cell(&self) -> Option<&ReplyCell<T, E>> {
         let cell = NonNull::new(self.target.cast::<ReplyCell<T, E>>());
         let cell = cell.filter(|_| self.target.addr() & 1 == 0)?;
-        // SAFETY: an even target is a cell, which lives until both sides are through.
+        // SAFETY: an even target is a cell, which lives until both sides have finished.
         Some(unsafe { cell.as_ref() })
     }
 
-    /// Where the answer goes, if that is a port.
+    /// Returns the target if it is a port.
     #[allow(unsafe_code)]
     fn port(&self) -> Option<&dyn ReplyPort<T, E>> {
         (self.target.addr() & 1 == 1).then(|| {
@@ -249,13 +254,14 @@ impl<T, E> Reply<T, E> {
                 .target
                 .map_addr(|address| address & !1)
                 .cast::<Box<dyn ReplyPort<T, E>>>();
-            // SAFETY: `to_port` leaked this box, which is taken by whoever owns the reply alone; a port is `Sync`.
+            // SAFETY: `to_port` leaked this box, only the reply's owner can reclaim it, and ports
+            // are `Sync`.
             &**unsafe { &*boxed }
         })
     }
 
-    /// Hangs `cancel_signal` where the caller drops it when it leaves. False if that cannot be done now: it has not looked for its
-    /// answer yet, or it is on another way.
+    /// Attaches `cancel_signal` to the caller's waker. Returns `false` if no waker is registered or
+    /// the target is not a cell.
     fn hang(&self, cancel_signal: &Arc<CancelSignal>) -> bool {
         let Some(place) = self.cell() else {
             return false;
@@ -280,7 +286,7 @@ impl<T, E> Reply<T, E> {
         self.complete(result.map_err(AskError::Handler));
     }
 
-    /// Sends an answer that is no error.
+    /// Sends a successful reply.
     ///
     /// ```
     /// # use akt::prelude::*;
@@ -288,7 +294,7 @@ impl<T, E> Reply<T, E> {
     /// # struct Desk { waiting: Vec<Reply<u64>> }
     /// #[handlers]
     /// impl Desk {
-    ///     /// The reply is an argument that is not sent: who asks waits until it is answered.
+    ///     /// The runtime supplies `reply`. The caller waits until it is sent.
     ///     #[handler]
     ///     fn next(&mut self, reply: Reply<u64>) {
     ///         self.waiting.push(reply);
@@ -307,11 +313,11 @@ impl<T, E> Reply<T, E> {
         self.send(Ok(value));
     }
 
-    /// Sends an answer, or why there is none.
+    /// Sends a value or an error.
     #[cfg_attr(not(debug_assertions), inline(always))]
     pub(crate) fn complete(self, outcome: Outcome<T, E>) {
         if self.target.is_null() {
-            // Nobody asked: most messages are told.
+            // Fast path: most messages are tells.
             std::mem::forget(self);
             drop(outcome);
             return;
@@ -328,7 +334,7 @@ impl<T, E> Reply<T, E> {
         }
     }
 
-    /// Where the answer goes; whoever takes it answers, or makes a reply of it again.
+    /// Extracts the target, which must then be completed or turned back into a reply.
     #[inline]
     fn into_target(self) -> Target<T, E> {
         let this = ManuallyDrop::new(self);
@@ -359,7 +365,7 @@ impl<T, E> Reply<T, E> {
 #[allow(unsafe_code)]
 #[cold]
 unsafe fn waker<T, E>(cell: NonNull<ReplyCell<T, E>>) -> Option<Waker> {
-    // SAFETY: the cell lives until both sides are through.
+    // SAFETY: the cell lives until both sides have finished.
     let place = unsafe { cell.as_ref() };
     let mut step = 0;
     loop {
@@ -374,7 +380,7 @@ unsafe fn waker<T, E>(cell: NonNull<ReplyCell<T, E>>) -> Option<Waker> {
                 return Some(waker);
             }
             Err(GONE) => return None,
-            // The receiver polls again, or leaves.
+            // The receiver is being polled or dropped.
             Err(_) => spin(&mut step),
         }
     }
@@ -385,7 +391,7 @@ unsafe fn waker<T, E>(cell: NonNull<ReplyCell<T, E>>) -> Option<Waker> {
 #[allow(unsafe_code)]
 #[inline]
 unsafe fn send<T, E>(cell: NonNull<ReplyCell<T, E>>, outcome: Outcome<T, E>) {
-    // SAFETY: the cell lives until both sides are through.
+    // SAFETY: the cell lives until both sides have finished.
     let place = unsafe { cell.as_ref() };
     // SAFETY: the value is the sender's until DONE.
     unsafe { place.value.put(outcome) };
@@ -404,7 +410,7 @@ unsafe fn send<T, E>(cell: NonNull<ReplyCell<T, E>>, outcome: Outcome<T, E>) {
         }
         Err(_) => {}
     }
-    // A waker is there, unless the receiver takes it back at this moment to poll again or to leave.
+    // A waker is registered, unless a concurrent poll or drop of the receiver is removing it.
     let mut step = 0;
     loop {
         match place
@@ -444,7 +450,7 @@ impl<T, E> Drop for Reply<T, E> {
     fn drop(&mut self) {
         if !self.target.is_null() {
             let unsent = std::mem::replace(self, Self::none());
-            // This thread may be unwinding: a port that panics as well would end the process.
+            // If this thread is unwinding, a panic escaping from the port would abort the process.
             contain(|| unsent.answer(Err(dropped())));
         }
     }
@@ -458,7 +464,7 @@ impl<T, E> fmt::Debug for Reply<T, E> {
     }
 }
 
-/// The caller's side. A future; dropping it tells the handler's side that nobody waits.
+/// The caller's end of the channel. Dropping this future marks the reply as abandoned.
 pub(crate) struct Receiver<T, E> {
     /// None once the outcome was taken.
     cell: Option<NonNull<ReplyCell<T, E>>>,
@@ -467,33 +473,33 @@ pub(crate) struct Receiver<T, E> {
 // SAFETY: as for Reply.
 #[allow(unsafe_code)]
 unsafe impl<T: Send, E: Send> Send for Receiver<T, E> {}
-// SAFETY: a shared receiver offers nothing.
+// SAFETY: methods on `&Receiver` access only atomics.
 #[allow(unsafe_code)]
 unsafe impl<T: Send, E: Send> Sync for Receiver<T, E> {}
 
 impl<T, E> Unpin for Receiver<T, E> {}
 
 impl<T, E> Receiver<T, E> {
-    /// Waits no more.
+    /// Stops waiting for the reply.
     pub(crate) fn close(&mut self) {
         drop(std::mem::replace(self, Self { cell: None }));
     }
 
-    /// Whether the answer is there.
+    /// Returns `true` if the reply has arrived.
     #[allow(unsafe_code)]
     #[inline]
     pub(crate) fn is_done(&self) -> bool {
         self.cell.is_some_and(|cell| {
-            // SAFETY: the cell lives until both sides are through.
+            // SAFETY: the cell lives until both sides have finished.
             unsafe { cell.as_ref() }.state.load(Ordering::Relaxed) == DONE
         })
     }
 
-    /// The word that says who has the reply, until the outcome was taken.
+    /// Returns the holder state, or `None` once the outcome is taken.
     #[allow(unsafe_code)]
     fn held(&self) -> Option<&Held> {
         let cell = self.cell?;
-        // SAFETY: the cell lives until both sides are through.
+        // SAFETY: the cell lives until both sides have finished.
         Some(&unsafe { cell.as_ref() }.held)
     }
 }
@@ -507,7 +513,7 @@ impl<T, E> Future for Receiver<T, E> {
         let Some(cell) = self.cell else {
             return Poll::Pending;
         };
-        // SAFETY: the cell lives until both sides are through.
+        // SAFETY: the cell lives until both sides have finished.
         let place = unsafe { cell.as_ref() };
         let mut step = 0;
         loop {
@@ -553,7 +559,7 @@ impl<T, E> Drop for Receiver<T, E> {
     #[allow(unsafe_code)]
     fn drop(&mut self) {
         let Some(cell) = self.cell.take() else { return };
-        // SAFETY: the cell lives until both sides are through.
+        // SAFETY: the cell lives until both sides have finished.
         let place = unsafe { cell.as_ref() };
         let mut step = 0;
         loop {
@@ -576,7 +582,7 @@ impl<T, E> Drop for Receiver<T, E> {
                         // SAFETY: LOCKED makes the waker ours.
                         let waker = unsafe { place.waker.take() };
                         place.state.store(GONE, Ordering::Release);
-                        // Its drop may panic, or tell others that this one has gone.
+                        // Drop it last: its destructor may panic or fire a cancel signal.
                         drop(waker);
                         return;
                     }

@@ -1,12 +1,11 @@
-//! One asker, several who may answer: a reply is split when a message is sent to several receivers.
+//! Splits a reply among several recipients of one message.
 //!
-//! All parts of one reply share a group, however often they are split further, so that many parts are as cheap as two.
-//! The first answer that is no failure goes to the asker at once. A failure is kept back until it is clear that no part
-//! will do better; then the last one is told.
+//! All parts share one group however often they are split, so the cost per part is constant. The
+//! first success reaches the caller immediately. If every part fails, the caller gets the last
+//! failure.
 //!
-//! Whoever sends the copies knows neither the types of the answer nor whether anybody asked: it holds messages of any
-//! actor. What it wants to know or to do beside copying goes through variables of the thread, around the call of the
-//! generated code that does the copy or the drop.
+//! The code that copies messages knows neither the reply type nor whether the message is an ask. It
+//! communicates with this module through thread-locals set around the generated copy or drop code.
 
 use std::cell::{Cell, RefCell};
 use std::mem;
@@ -19,31 +18,31 @@ use crate::actor::traits::Protocol;
 use crate::base::panic::{catch, contain};
 use crate::base::sync::{LocalKey, Mutex};
 
-/// An ask as a whole, for somebody who looks on: neither the types of the answer are known there, nor is anything of the
-/// message kept.
+/// An observer's type-erased view of an ask. It retains nothing of the message.
 pub(crate) trait Whole: Send + Sync {
-    /// Whether nobody waits for the answer any more: it is there, or the ask was given up.
+    /// Returns `true` if the ask has completed or been abandoned.
     fn is_over(&self) -> bool;
 
-    /// Rings when the asker has its answer; and when the ask is given up, if [`listen`](Self::listen) said so.
+    /// Returns the signal that fires on completion and, after [`listen`](Self::listen), on
+    /// abandonment.
     fn cancel_signal(&self) -> &CancelSignal;
 
-    /// Sees to it that the bell rings also when the ask is given up. False if that is not heard now: the asker is not of
-    /// this process, or has not looked for its answer yet. It may ring for nothing, and then has to be asked again.
+    /// Arms the signal to fire on abandonment. Returns `false` if the caller is remote or has not
+    /// polled yet. The signal may fire spuriously, and must then be rearmed.
     fn listen(&self) -> bool;
 
-    /// Ends the ask with `why`, unless it has its answer, whatever its parts do. A panic of a drop is contained.
+    /// Fails the ask with `why` unless it has completed. Panics in destructors are caught.
     fn end(&self, why: AskFault);
 }
 
 thread_local! {
-    /// Whether the parts that are made now count among those who may answer. Those of an onlooker do not.
+    /// Whether new parts count as potential repliers. An observer's part does not.
     static COUNTS: Cell<bool> = const { Cell::new(true) };
-    /// The ask whose reply was split for an onlooker.
+    /// The ask whose reply was split for an observer.
     static WHOLE: RefCell<Option<Arc<dyn Whole>>> = const { RefCell::new(None) };
 }
 
-/// Sets a variable of the thread until it is dropped.
+/// Overrides a thread-local until dropped.
 struct During(&'static LocalKey<Cell<bool>>, bool);
 
 impl During {
@@ -58,11 +57,12 @@ impl Drop for During {
     }
 }
 
-/// The ask that a message is, if somebody waits for the answer. An error says that the message cannot be copied.
+/// Returns a view of the message's ask, or `None` for a tell. Fails if the message cannot be
+/// copied.
 ///
-/// The way to the reply leads through the generated code that copies; the copy is dropped at once.
+/// The reply is reachable only through the generated copy code, so this makes a copy and drops it.
 pub(crate) fn observer<P: Protocol>(message: &mut P) -> Result<Option<Arc<dyn Whole>>, Uncopied> {
-    // A thread that ends has dropped the variable, perhaps: then nobody looks on.
+    // An exiting thread may have destroyed the thread-local, in which case there is no observer.
     let take_whole = || WHOLE.try_with(RefCell::take).ok().flatten();
     take_whole();
     let copy = {
@@ -79,11 +79,11 @@ pub(crate) fn observer<P: Protocol>(message: &mut P) -> Result<Option<Arc<dyn Wh
 pub(crate) struct Uncopied;
 
 impl<T: Send + 'static, E: Send + 'static> Reply<T, E> {
-    /// A second reply to the same asker, for another who may answer.
+    /// Creates another reply to the same caller.
     ///
-    /// Both, and what they are split into further, count as one: the first `Ok` is the answer, at once, and what comes
-    /// later is dropped. An error, or that one of them is dropped unanswered, is told only when all the others have
-    /// failed as well; the asker then gets the last failure. When nobody asked, there are two that nobody asked for.
+    /// The first `Ok` from any part completes the ask, and later results are dropped. If every part
+    /// fails or is dropped, the caller gets the last failure. Splitting an empty reply returns
+    /// another empty one.
     ///
     /// ```
     /// use akt::actor::Reply;
@@ -95,7 +95,7 @@ impl<T: Send + 'static, E: Send + 'static> Reply<T, E> {
     #[must_use = "a reply that is dropped counts as a failure"]
     pub fn split(&mut self) -> Self {
         if COUNTS.get() {
-            // Where the parts go is not followed: from now on nobody knows who will answer.
+            // Parts are not tracked, so the holder is unknown from here on.
             self.passes(Handover::Away);
         }
         let whole = match mem::replace(self, Self::none()).into_target() {
@@ -132,7 +132,7 @@ struct Group<T, E> {
 }
 
 impl<T: Send + 'static, E: Send + 'static> Group<T, E> {
-    /// Lets the onlooker see it, if the part is for one.
+    /// Publishes the group if the new part is an observer's.
     fn show(self: &Arc<Self>, counts: bool) {
         if !counts {
             let _ = WHOLE.try_with(|whole| whole.replace(Some(Arc::<Self>::clone(self))));
@@ -169,15 +169,15 @@ impl<T: Send + 'static, E: Send + 'static> Whole for Group<T, E> {
 }
 
 struct Parts<T, E> {
-    /// `None` once the asker has its answer.
+    /// `None` once the ask has completed.
     caller: Option<Reply<T, E>>,
-    /// How many have neither answered nor failed.
+    /// The number of outstanding parts.
     open: usize,
     /// The last failure.
     failure: Option<AskError<E>>,
 }
 
-/// One of those who may answer, and whether it is waited for.
+/// One part of a split reply, and whether it counts as a potential replier.
 struct Part<T, E>(Arc<Group<T, E>>, bool);
 
 impl<T: Send + 'static, E: Send + 'static> ReplyPort<T, E> for Part<T, E> {
@@ -199,8 +199,8 @@ impl<T: Send + 'static, E: Send + 'static> ReplyPort<T, E> for Part<T, E> {
                 return;
             }
         };
-        // What follows runs wakers and drops values of users, and must not meet the lock. The asker comes first: a drop
-        // may panic.
+        // Unlock before running wakers and user destructors. Reply first, because a destructor may
+        // panic.
         drop(parts);
         let answered = catch(|| match caller {
             Some(caller) => {
@@ -210,7 +210,7 @@ impl<T: Send + 'static, E: Send + 'static> ReplyPort<T, E> for Part<T, E> {
             None => drop(told),
         });
         if let Err(payload) = answered {
-            // Two panics at once would end the process.
+            // A double panic would abort the process.
             contain(|| drop(kept));
             resume_unwind(payload);
         }
@@ -334,7 +334,7 @@ mod tests {
         );
     }
 
-    /// What an onlooker sees of a reply.
+    /// Returns an observer's view of a reply.
     fn look<T: Send + 'static, E: Send + 'static>(
         reply: &mut Reply<T, E>,
     ) -> Option<Arc<dyn Whole>> {
@@ -404,7 +404,7 @@ mod tests {
             rung.as_mut().enable();
             assert!(whole.listen() && whole.listen());
             assert!(rung.as_mut().poll(&mut cx).is_pending());
-            // The asker looks again, and waits with another waker.
+            // Polling again replaces the caller's waker.
             assert_eq!(poll(&mut receiver), None);
             assert!(rung.as_mut().poll(&mut cx).is_ready());
             assert!(!whole.is_over());
@@ -456,7 +456,7 @@ mod tests {
             }
         }
         let sum = Arc::new(AtomicUsize::new(0));
-        // So many that parts which knew each other by a chain would end the stack.
+        // Enough parts to overflow the stack if they were chained.
         let parts = split(Reply::to_port(Box::new(Port(Arc::clone(&sum)))), 100_000);
         for part in parts {
             assert_eq!(sum.load(Ordering::Relaxed), 0);

@@ -1,4 +1,4 @@
-//! The reply cell: values, drops, wake-ups; under loom every interleaving of the two sides.
+//! Tests of the reply cell's values, drops and wakeups, including loom models.
 
 #[cfg(akt_loom)]
 mod modelled {
@@ -15,8 +15,9 @@ mod modelled {
     use crate::actor::error::AskError;
     use crate::actor::reply::{CancelSignal, Handover, Holder, Receiver, Reply};
 
-    /// Counts how often it was woken for an answer, and how often it was told of a handover. The latter is no step of the model:
-    /// whose turn it is to be told stands in a variable of the thread, and all threads of loom are one.
+    /// Counts reply wakeups and handover notifications. The second counter is not a loom atomic:
+    /// the handover is in a thread-local that all loom threads share, so it must not be a
+    /// preemption point.
     #[derive(Default)]
     struct Count(AtomicUsize, Plain);
 

@@ -1,4 +1,4 @@
-//! Why a reply was dropped that nobody has sent: whoever drops messages says it, and the askers hear it.
+//! Selects the error that a caller receives when its reply is dropped unsent.
 
 use std::cell::{Cell, RefCell};
 
@@ -6,32 +6,31 @@ use crate::actor::error::{AskError, AskFault};
 use crate::base::panic::contain;
 
 thread_local! {
-    /// Why the messages that this thread drops now were not handled; `None` while they are.
+    /// The reason that messages being dropped on this thread were not handled, if any.
     static UNHANDLED: RefCell<Option<AskFault>> = const { RefCell::new(None) };
-    /// Whether this thread has dropped a reply that somebody waits for.
+    /// Whether this thread has dropped the reply of an ask.
     static DROPPED: Cell<bool> = const { Cell::new(false) };
 }
 
-/// What an asker gets whose reply is dropped now.
+/// Returns the error for a reply that is being dropped.
 #[cold]
 pub(super) fn dropped<E>() -> AskError<E> {
     let _ = DROPPED.try_with(|dropped| dropped.set(true));
     if std::thread::panicking() {
         AskError::Panicked
     } else {
-        // A thread that ends drops its own variables in any order.
+        // An exiting thread may already have destroyed the thread-local, which loses the reason.
         let why = UNHANDLED.try_with(|why| why.borrow().clone());
         why.ok().flatten().unwrap_or(AskFault::NoReply).widen()
     }
 }
 
-/// Runs `drop_messages`, in which replies that are dropped mean that their message was never handled, since the actor
-/// has stopped.
+/// Runs `drop_messages`, failing the asks that it drops with `Stopped`.
 pub(crate) fn unhandled<R>(drop_messages: impl FnOnce() -> R) -> R {
     unhandled_since(AskFault::Stopped, drop_messages)
 }
 
-/// [`unhandled_since`], that also says whether somebody was waiting for an answer. A panic of a drop is contained.
+/// Like [`unhandled_since`], but catches panics and returns `true` if an ask was dropped.
 pub(crate) fn refused(why: AskFault, drop_messages: impl FnOnce()) -> bool {
     let before = DROPPED.replace(false);
     unhandled_since(why, || contain(drop_messages));
@@ -46,7 +45,7 @@ pub(crate) fn unhandled_since<R>(why: AskFault, drop_messages: impl FnOnce() -> 
             let _ = UNHANDLED.try_with(|why| why.replace(self.0.take()));
         }
     }
-    // As in `dropped`: without the variable nobody hears why.
+    // An exiting thread may already have destroyed the thread-local, which loses the reason.
     let before = UNHANDLED.try_with(|before| before.replace(Some(why)));
     let _reset = Reset(before.ok().flatten());
     drop_messages()

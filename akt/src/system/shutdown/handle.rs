@@ -1,4 +1,4 @@
-//! What a system offers of its end: hooks and phases, asking for it, waiting for it.
+//! The shutdown methods of `ActorSystem`.
 
 use std::borrow::Cow;
 use std::future::{Future, ready};
@@ -32,8 +32,10 @@ where
 }
 
 impl ActorSystem {
-    /// Calls `hook` once when the system shuts down, in that phase, and awaits what it returns. The short form of
-    /// [`add_shutdown_hook`](Self::add_shutdown_hook) for hooks that cannot fail, or whose panic is only reported.
+    /// Registers `hook` to run once in the given shutdown phase.
+    ///
+    /// This is shorthand for [`add_shutdown_hook`](Self::add_shutdown_hook) with an infallible
+    /// hook. A panic in the hook is only reported.
     ///
     /// # Errors
     /// As [`add_shutdown_hook`](Self::add_shutdown_hook).
@@ -49,8 +51,8 @@ impl ActorSystem {
         self.add_shutdown_hook(phase, once(name, hook))
     }
 
-    /// [`on_shutdown`](Self::on_shutdown) for a part of akt that a system has once. There is always room for it, so that an
-    /// error says one thing: the system is past that phase.
+    /// Like [`on_shutdown`](Self::on_shutdown), for akt's per-system services. The hook limit does
+    /// not apply, so an error means that the phase has already begun.
     pub(crate) fn on_shutdown_of_part<F>(
         &self,
         phase: Phase,
@@ -75,8 +77,10 @@ impl ActorSystem {
         self.core.shutdown_timeout
     }
 
-    /// Adds a hook to a phase of the shutdown, at any time before that phase begins. Hooks of a phase run one after
-    /// another, the one that was added last first, unless the phase is [concurrent](PhaseSpec::concurrent).
+    /// Adds a hook to a shutdown phase that has not begun.
+    ///
+    /// Hooks run sequentially in reverse order of registration, unless the phase is
+    /// [concurrent](PhaseSpec::concurrent).
     ///
     /// ```
     /// use std::time::Duration;
@@ -98,63 +102,68 @@ impl ActorSystem {
     /// ```
     ///
     /// # Errors
-    /// There is no such phase, it has begun or takes no hooks, or there are
-    /// [too many](crate::base::limits::SHUTDOWN_HOOKS).
+    /// Fails if the phase does not exist, has begun or accepts no hooks, or if there are [too
+    /// many](crate::base::limits::SHUTDOWN_HOOKS) hooks.
     pub fn add_shutdown_hook(&self, phase: Phase, hook: ShutdownHook) -> Result<(), PhaseError> {
         self.core.shutdown.add_hook(phase, hook)
     }
 
-    /// Adds a phase to the shutdown, at any time before the shutdown begins. See
-    /// [`ActorSystemBuilder::shutdown_phase`](crate::system::ActorSystemBuilder::shutdown_phase) for phases that name
-    /// each other.
+    /// Adds a shutdown phase. For phases that refer to each other, use
+    /// [`ActorSystemBuilder::shutdown_phase`](crate::system::ActorSystemBuilder::shutdown_phase).
     ///
     /// # Errors
-    /// The name is taken, a phase that it names does not exist, they would come before each other in a circle, there are
-    /// [too many](crate::base::limits::SHUTDOWN_PHASES), or the shutdown has begun.
+    /// Fails if the name is taken, a referenced phase does not exist, the ordering has a cycle,
+    /// there are [too many](crate::base::limits::SHUTDOWN_PHASES) phases, or shutdown has begun.
     pub fn add_shutdown_phase(&self, spec: PhaseSpec) -> Result<(), PhaseError> {
         self.core.shutdown.add_phase(spec)
     }
 
-    /// Shuts the system down, [phase](Phase) by phase: services leave the cluster while messaging works, then all actors
-    /// stop (children before their parents, siblings at once), then connections close. What has not stopped after the
-    /// shutdown timeout is killed. Each hook and each phase has its deadline, so the whole comes to an end.
+    /// Shuts the system down gracefully, one [phase](Phase) at a time.
     ///
-    /// Later calls wait for the first one, and get the same report. New top-level actors are refused when the actors are
-    /// told to stop. An actor that awaits the shutdown holds it up until it is killed. When it is over, subscriptions to
-    /// events end, after what they hold has been read.
+    /// Services leave the cluster while messaging still works, then actors stop (children before
+    /// parents, siblings concurrently), then connections close. Actors still running after the
+    /// shutdown timeout are killed. Every hook and phase has a deadline, so shutdown always
+    /// completes.
+    ///
+    /// Later calls wait for the same report. Spawning a top-level actor fails once actors begin to
+    /// stop. An actor that awaits the shutdown delays it until that actor is killed. Afterwards,
+    /// event subscriptions yield their buffered events and end.
     ///
     /// # Cancellation
-    /// The shutdown goes on when the future is dropped.
+    /// Shutdown continues if the future is dropped.
     pub async fn shutdown(&self) -> ShutdownReport {
         run::begin(&self.core);
         self.core.shutdown.over().await
     }
 
-    /// Shuts the system down without waiting for anybody: hooks that run are dropped, those that have not begun are not
-    /// run, and all actors are killed. Also cuts short a shutdown that has begun. It takes at most
-    /// [a second](crate::base::limits::SHUTDOWN_KILL_GRACE), which only handlers that compute without end use up.
+    /// Shuts the system down immediately, cutting short any graceful shutdown in progress.
+    ///
+    /// Running hooks are canceled, the rest are skipped, and all actors are killed. Waits at most
+    /// [a second](crate::base::limits::SHUTDOWN_KILL_GRACE) for handlers that do not yield.
     ///
     /// # Cancellation
-    /// The shutdown goes on when the future is dropped.
+    /// Shutdown continues if the future is dropped.
     pub async fn shutdown_now(&self) -> ShutdownReport {
         self.core.shutdown.hurry();
         self.shutdown().await
     }
 
-    /// Waits until the system has shut down, whoever asks for it. Does not ask for it itself.
+    /// Waits until the system has shut down, without initiating shutdown.
     ///
     /// # Cancellation
-    /// Dropping the future only stops the waiting.
+    /// Dropping the future has no effect on the system.
     pub async fn terminated(&self) -> ShutdownReport {
         self.core.shutdown.over().await
     }
 
-    /// Shuts the system down when the process is asked to end: by SIGTERM or Ctrl-C (SIGINT) on Unix, by Ctrl-C, closing
-    /// of the console or a shutdown of the machine on Windows. A second one [hurries](Self::shutdown_now) the shutdown.
+    /// Shuts the system down when the process receives a termination signal.
     ///
-    /// The signals are wired when this returns, and stay so for the rest of the process: they no longer end it by
-    /// themselves, `main` does by returning. The future waits until the system has shut down, by a signal or otherwise.
-    /// Dropping it leaves the signals wired. Calling this twice is as calling it once.
+    /// The signals are SIGTERM and SIGINT on Unix, and Ctrl-C, console close and system shutdown on
+    /// Windows. A second signal [forces](Self::shutdown_now) the shutdown.
+    ///
+    /// The handlers are installed before this returns and stay installed even if the future is
+    /// dropped. The signals then no longer terminate the process; return from `main` to exit. The
+    /// future completes when the system has shut down for any reason. This method is idempotent.
     ///
     /// ```no_run
     /// use akt::prelude::*;
@@ -167,7 +176,8 @@ impl ActorSystem {
     /// ```
     ///
     /// # Errors
-    /// The operating system refuses, or the tokio runtime has no I/O (`enable_all` brings it).
+    /// Fails if a signal handler cannot be installed or the tokio runtime has no I/O driver (see
+    /// `enable_all`).
     pub fn shutdown_on_signals(&self) -> io::Result<SignalShutdown> {
         signals::wire(Arc::clone(&self.core))
     }

@@ -1,20 +1,21 @@
-//! Actors that wait for each other: an ask that could never be answered is found when it begins to wait.
+//! Deadlock detection for asks between actors and grains, including hooks and lifecycle waits.
 //!
-//! While the handler of an actor waits for the answer to an ask, the actor handles nothing else. So an ask can never be
-//! answered when the actor that it is for waits, over any number of others, for the asker. Each actor keeps the asks that
-//! its handler waits for (*edges*); an ask that begins to wait adds its own edge and then follows the edges from its
-//! target. Of all asks that close a circle, the last one to add its edge sees the whole circle; if two come at the same
-//! moment, both do.
+//! An actor handles nothing else while a handler or hook awaits an ask. Each pending ask adds an
+//! edge to a wait-for graph and then searches from its target. An ask that closes a cycle fails
+//! with `AskError::Deadlock`. The last ask to add its edge sees the whole cycle; two concurrent
+//! asks may both see it. An edge to a grain leads to its current local activation.
 //!
-//! An edge counts as long as the actor is at the message in whose handler it began: one that was polled once and left
-//! lying does not. That of an *exclusive request* counts until its answer is sent, or is not waited for any more: the actor
-//! handles other messages then, but only those of `reentrant` handlers. So a way that comes to an actor by such a message
-//! does not go on over its exclusive requests.
+//! The graph also covers waiting for an actor to start or terminate, and a parent waiting for its
+//! children. These waits cannot fail, so if one closes a cycle, an ask in the cycle fails instead.
 //!
-//! And an edge counts only while the actor that was asked has the reply: in a message that waits there, or in a handler that
-//! runs. A handler may keep its reply, or give it to somebody else; when it is through, nobody knows who will answer, and
-//! the actor may be asked for something without harm. Of two actors that wait for each other by a reply that one of them
-//! keeps in its state, nobody is told.
+//! An edge counts only while the actor is handling the message that created it, which excludes an
+//! ask that was polled once and then stored. The edge of an *exclusive request* counts until the
+//! reply is sent or abandoned. The actor still runs `reentrant` handlers meanwhile, so a path that
+//! reaches it through a reentrant message does not follow its exclusive requests.
+//!
+//! The callee must also still hold the reply, in a queued message or a running handler. If a
+//! handler forwards the reply, or stores it and returns, the eventual replier is unknown. A
+//! deadlock through a reply stored in an actor's state is therefore not detected.
 
 pub(super) mod refused;
 pub(crate) mod request;
@@ -42,18 +43,19 @@ pub(crate) enum Callee {
     Slot(Arc<dyn Activations>),
 }
 
-/// An answer that an actor waits for.
+/// An outgoing edge of the wait-for graph.
 #[derive(Clone)]
 pub(crate) struct Waits {
     id: u64,
-    /// The number of the message in whose handler it began to wait; `None` for an exclusive request.
+    /// The sequence number of the message whose handler is waiting, or `None` for an exclusive
+    /// request.
     message: Option<u64>,
     target: Callee,
     /// The ask to fail in order to break a cycle, if this edge is an ask.
     ask: Weak<Waiter>,
-    /// Whether the target handles what it was sent also while it waits for an exclusive request.
+    /// Whether the callee handles the message even during an exclusive request.
     reentrant: bool,
-    /// Who has the reply.
+    /// The current holder of the reply.
     holder: Holder,
 }
 
@@ -86,29 +88,29 @@ impl Waits {
     }
 }
 
-/// Why an answer could never come.
+/// A detected deadlock.
 pub(crate) struct Cycle {
-    /// The way around, for people.
+    /// The cycle, formatted for the error message.
     pub(crate) told: Arc<str>,
-    /// Who was asked.
+    /// The callee of the failed ask.
     asked: AnyRef,
 }
 
 impl Cycle {
-    /// Has the one that was asked drop the message, by whose reply it sees that the ask is
-    /// [refused](crate::actor::reply::Receiver::refuse). An actor that asks whenever it is asked would handle it by asking again, and
-    /// so go round for ever with nobody waiting.
+    /// Makes the callee drop the message whose reply is
+    /// [refused](crate::actor::reply::Receiver::refuse). Handling it could trigger another ask and
+    /// loop forever with no caller waiting.
     pub(crate) fn drop_message(&self) {
         self.asked.send_system(SystemMessage::Refused);
     }
 
-    /// Whether the actor with this incarnation is the one that was asked.
+    /// Returns `true` if `uid` is the callee's incarnation.
     pub(crate) fn asks(&self, uid: u64) -> bool {
         self.asked.uid() == uid
     }
 }
 
-/// Takes the edge of an ask back when the ask is over. One of several is enough for that.
+/// A guard that removes an edge as soon as any clone is dropped.
 #[derive(Clone)]
 pub(crate) struct Edge {
     caller: AnyRef,
@@ -116,7 +118,7 @@ pub(crate) struct Edge {
 }
 
 impl Edge {
-    /// The reply changes hands.
+    /// Records a handover of the reply.
     pub(crate) fn passes(&self, handover: Handover) {
         let mut asks = self.caller.base().asks().lock();
         if let Some(waits) = asks.iter_mut().find(|waits| waits.id == self.id) {
@@ -138,11 +140,11 @@ impl Drop for Edge {
     }
 }
 
-/// Notes that the actor that runs on this thread waits for an answer of `target`. `None` outside of actors. What it has
-/// sent is `reentrant` if the target handles it also while it waits for an exclusive request; its reply has the `holder`.
+/// Adds an edge from the current actor to `target`, or returns `None` outside an actor. `reentrant`
+/// means that the target handles the message even during an exclusive request.
 ///
 /// # Errors
-/// The circle, if the answer could never come.
+/// Returns the cycle if the edge closes one.
 fn wait_for(
     target: Callee,
     reentrant: bool,
@@ -163,8 +165,7 @@ fn wait_for(
     .map(Some)
 }
 
-/// Notes that `caller` handles no other messages before the answer of `target`, but those of `reentrant` handlers. What it
-/// sends is `reentrant` in the sense of [`wait_for`], and its reply has the `holder`.
+/// Like [`wait_for`], for an exclusive request, during which `caller` runs only reentrant handlers.
 ///
 /// # Errors
 /// As for [`wait_for`].
@@ -232,15 +233,15 @@ fn break_cycles(caller: &AnyRef, target: &AnyRef, is_waiting: &dyn Fn() -> bool)
     }
 }
 
-/// An actor that is waited for, at the end of a way of edges.
+/// An actor reached by the graph search.
 #[derive(Clone)]
 struct Reached {
     actor: AnyRef,
-    /// Whether the last message of the way is one that the actor handles while it waits for an exclusive request.
+    /// Whether the callee handles the message even during an exclusive request.
     reentrant: bool,
-    /// Who has the reply of that message.
+    /// The current holder of the reply.
     holder: Holder,
-    /// The place of the one before it, so that the way can be told.
+    /// The index of the predecessor, used to reconstruct the path.
     before: usize,
     ask: Weak<Waiter>,
 }
@@ -257,14 +258,13 @@ impl Reached {
         }
     }
 
-    /// The actors that this one waits for, after the place `here`; `None` if it has the reply no more, so that the way does
-    /// not come here.
+    /// Returns the successors of this node, whose index is `here`, or `None` if the actor no longer
+    /// holds the reply.
     fn waits_for(&self, here: usize, caller: u64) -> Option<Vec<Self>> {
-        // Under the lock, both: an edge that is seen here was added before, by the thread that handled its message, so that
-        // what is read now is at least as new as the edge. Read before, the number could be the one of an earlier message,
-        // and an edge that counts would be taken for one that was left lying.
+        // Read the message number under the lock, so that it is at least as new as any visible
+        // edge. An older number would make a live edge look stale.
         let asks = self.actor.base().asks_if_any().map(Mutex::lock);
-        // One that is idle handles nothing: what its handlers asked was left lying.
+        // An idle actor is running no handler, so the edges of its asks are stale.
         let message = (!self.actor.is_idle()).then(|| self.actor.processed());
         if !self.holder.is(self.actor.uid(), message) {
             return None;
@@ -288,7 +288,7 @@ impl Reached {
         Some(next)
     }
 
-    /// Whether the way to `other` leads no further than this one.
+    /// Returns `true` if everything reachable from `other` is reachable from this node.
     fn covers(&self, other: &Self) -> bool {
         self.actor.uid() == other.actor.uid()
             && (!self.reentrant || other.reentrant)
@@ -296,7 +296,8 @@ impl Reached {
     }
 }
 
-/// The way over `first` to `caller`, if there is one. An asker that waits `exclusive` handles what is reentrant.
+/// Finds a path from `first` to `caller`. If the wait is `exclusive`, a reentrant message to the
+/// caller does not close a cycle.
 fn cycle(caller: &AnyRef, exclusive: bool, first: Reached) -> Option<Vec<Reached>> {
     let mut seen: SmallVec<[Reached; 4]> = smallvec![first];
     let mut here = 0;
@@ -345,7 +346,7 @@ mod tests {
     use super::{AnyRef, Callee, Cycle, Edge, Holder, Waits, add};
     use crate::actor::cell::tests::loom::Model;
 
-    /// The handler of `caller` waits for an answer of `target`.
+    /// Adds the edge of an ask from `caller` to `target`.
     fn ask(caller: &AnyRef, target: &AnyRef) -> Result<Edge, Cycle> {
         let (message, target) = (Some(caller.processed()), Callee::Actor(target.clone()));
         add(

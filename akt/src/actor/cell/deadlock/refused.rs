@@ -1,16 +1,16 @@
-//! Messages that are not handled, since their askers were told that they would wait in a circle for ever.
+//! Discards the messages of asks that failed with a deadlock error.
 //!
-//! The message of such an ask lies here already, and nobody but the owner of the mailbox can take it out. So the actor that was
-//! asked is told as well: it looks at its messages one by one, as one that is [observed](crate::actor::cell::metrics), until it has met
-//! the message, or has none left. Who just dropped its ask, or did not want to wait longer, is not meant: such messages are
-//! handled.
+//! The message is already queued, and only the mailbox's owner can remove it. The callee is
+//! notified and inspects each message, like an [observed](crate::actor::cell::metrics) actor, until
+//! it finds the message or the mailbox is empty. Asks that were merely dropped or timed out are not
+//! affected.
 //!
-//! An actor may have asked itself, by way of a router. It notes that at once: the message may be the next one that it takes, before it
-//! reads its system lane again.
+//! An actor that asks itself through a router records the refusal immediately, because it may
+//! dequeue the message before it next reads its system queue.
 //!
 //! # Soundness
 //!
-//! The lane is asked whether it is empty between two messages, by the turn that owns the actor.
+//! Only the turn that owns the actor checks whether the queue is empty, and only between messages.
 
 use crate::actor::cell::deadlock::Cycle;
 use crate::actor::cell::metrics::{Observation, Observer};
@@ -21,7 +21,7 @@ use crate::actor::traits::{Actor, Protocol};
 use crate::base::panic::contain;
 
 impl Engine {
-    /// Messages are looked at one by one from now on.
+    /// Enables per-message inspection.
     fn observes(&mut self) {
         self.observed = true;
         self.attention = true;
@@ -29,7 +29,7 @@ impl Engine {
 }
 
 impl<A: Actor> OwnedExtras<A> {
-    /// One more message is not to be handled.
+    /// Records that one more queued message must be discarded.
     fn expect_refused(&mut self) {
         self.observer
             .get_or_insert_with(|| Observer::new(Observation::default()))
@@ -38,7 +38,7 @@ impl<A: Actor> OwnedExtras<A> {
 }
 
 impl<A: Actor> Ctx<A> {
-    /// Has the one that was asked drop a message that closes a circle, though it was sent.
+    /// Makes the callee discard the already sent message that closed `cycle`.
     pub(crate) fn have_dropped(&mut self, cycle: &Cycle) {
         if cycle.asks(self.base().uid) {
             let (engine, rare) = self.rare_of_cell();
@@ -52,13 +52,13 @@ impl<A: Actor> Ctx<A> {
 
 #[allow(unsafe_code)]
 impl<A: Actor> Turn<A> {
-    /// Looks for one more message that is not to be handled.
+    /// Records that one more queued message must be discarded.
     pub(in crate::actor::cell) fn expect_refused(&mut self) {
         self.rare().expect_refused();
         self.engine().observes();
     }
 
-    /// Whether this is one of them.
+    /// Returns `true` if `message` is one of the expected refused messages.
     pub(in crate::actor::cell) fn is_refused(&mut self, message: &A::Protocol) -> bool {
         let observer = self.rare_if_any().and_then(|rare| rare.observer.as_mut());
         let Some(observer) = observer.filter(|observer| observer.refused > 0) else {
@@ -72,7 +72,7 @@ impl<A: Actor> Turn<A> {
         true
     }
 
-    /// The mailbox shows no message. Those that were not met by now had been taken before their askers were told.
+    /// Ends the search if no messages remain. Any not found were dequeued before their asks failed.
     pub(in crate::actor::cell) fn forget_refused(&mut self) {
         let is_kept = self
             .work_if_any()
@@ -88,7 +88,7 @@ impl<A: Actor> Turn<A> {
         }
     }
 
-    /// Takes messages where others do again, if there is nothing more to look for.
+    /// Returns to the fast path if inspection is no longer needed.
     fn observe_less(&mut self) {
         let Some(rare) = self.rare_if_any() else {
             return;
@@ -103,8 +103,8 @@ impl<A: Actor> Turn<A> {
     }
 }
 
-/// Nobody is told of it: the asker was before.
+/// Drops a refused message silently, because its caller already has the error.
 pub(in crate::actor::cell) fn drop_refused<P>(message: P) {
-    // A value of a user: its drop may panic.
+    // User destructors may panic.
     contain(|| drop(message));
 }

@@ -1,21 +1,22 @@
-//! What both ends of a request know of it while it is not over: whether an answer is waited for, and who waits for whom.
+//! State shared by both ends of a pending request, including its wait-for edge.
 //!
-//! An edge is there as long as the answer is not sent, as that of an ask. Whom a router has chosen is known when the message
-//! is sent, so the edge may come after the reply has changed hands, or after the answer.
+//! As with an ask, the edge exists until the reply is sent. A router picks the routee during the
+//! send, so the reply may be handed over or sent before the edge is added.
 
 use crate::actor::cell::deadlock::{self, Cycle, Edge};
 use crate::actor::refs::any::AnyRef;
 use crate::actor::reply::{Handover, Holder};
 use crate::base::sync::Mutex;
 
-/// A request that is not over. The actor that waits has it, and whoever answers finds it as long as that is so.
+/// A pending request. The requesting actor owns it, and the replier can reach it until it is
+/// dropped.
 #[derive(Default)]
 pub(crate) struct Open(Mutex<Waited>);
 
 struct Waited {
-    /// Who waits for whom, if other messages have to wait, until the answer is sent.
+    /// The wait-for edge of an exclusive request, until the reply is sent.
     edge: Option<Edge>,
-    /// Who has the reply.
+    /// The current holder of the reply.
     holder: Holder,
     is_answered: bool,
 }
@@ -31,7 +32,7 @@ impl Default for Waited {
 }
 
 impl Open {
-    /// Notes that `actor` handles nothing else before the answer of `asked`, unless that has been given.
+    /// Adds an exclusive edge from `actor` to `asked`, unless the reply was already sent.
     ///
     /// # Errors
     /// As for [`deadlock::wait_exclusively`].
@@ -41,7 +42,8 @@ impl Open {
         asked: deadlock::Callee,
         reentrant: bool,
     ) -> Result<(), Cycle> {
-        // Held all the time: an answer that comes meanwhile waits for it, and so do the next asks of whoever gives it.
+        // Holding the lock delays a concurrent reply, and so the replier's next ask, until the edge
+        // exists.
         let mut waited = self.0.lock();
         if !waited.is_answered {
             let edge = deadlock::wait_exclusively(actor, asked, reentrant, waited.holder)?;
@@ -50,7 +52,7 @@ impl Open {
         Ok(())
     }
 
-    /// The reply changes hands.
+    /// Records a handover of the reply.
     pub(in crate::actor) fn passes(&self, handover: Handover) {
         let mut waited = self.0.lock();
         waited.holder = waited.holder.after(handover);
@@ -59,7 +61,7 @@ impl Open {
         }
     }
 
-    /// The actor will handle other messages, though it has not seen the answer yet.
+    /// Removes the edge once the reply is sent, even though the actor has not received it yet.
     pub(in crate::actor) fn answered(&self) {
         let edge = {
             let mut waited = self.0.lock();

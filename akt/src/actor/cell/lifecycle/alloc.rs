@@ -1,15 +1,18 @@
-//! Making a cell, and freeing it.
+//! Cell allocation and deallocation.
 //!
 //! # Soundness
 //!
-//! - Every pointer to a cell is a copy of the one that [`create`] gets from the pool, and may reach all of its memory. One that is
-//!   made from a `&Base` may not: whoever casts from `Base` to `Cell<A>` relies on there being none.
-//! - The context is made with the address of its cell before anything is written there; nothing follows it before that.
-//! - [`abort`] may touch the body without a turn, since the cell is in no queue and the references to it are the caller's.
-//!   Its own turn, then, is the first and the last.
-//! - [`free`] is called once, by whoever brought the count to zero, from where nobody raises it. Weak references still find the
-//!   address then: it is taken from them first, under their lock. The cell still has the error that the actor ended by, a user's value
-//!   whose drop may panic: that ends here, so that memory and the parent's count are given back, each once.
+//! - Every cell pointer is a copy of the one that [`create`] gets from the pool, with provenance
+//!   over the whole allocation. Casts from `Base` to `Cell<A>` rely on none being derived from a
+//!   `&Base`.
+//! - The context receives the cell's address early, but does not dereference it until the cell is
+//!   initialized.
+//! - [`abort`] may access the body outside a turn because the cell is in no run queue and the
+//!   caller holds every reference. It then runs the actor's only turn.
+//! - [`free`] is called once, by the thread that brings the reference count to zero; the count
+//!   never rises again. It first clears the address seen by weak references, under their lock. The
+//!   cell may still hold a user's error whose destructor panics. That panic is caught, so the
+//!   memory and the parent reference are each released exactly once.
 
 use std::alloc::Layout;
 use std::any::Any;
@@ -39,7 +42,7 @@ use crate::base::sync::{AtomicU8, AtomicUsize, UnsafeCell};
 use crate::dispatch::{Home, Pace, Runnable, TaskHead};
 use crate::queue::{AtomicState, MpscQueue, Stack, pool};
 
-/// What a new cell is made of.
+/// The arguments for creating a cell.
 pub(crate) struct CellInit<A: Actor> {
     pub(crate) actor: A,
     pub(crate) factory: Option<Box<dyn Fn() -> A + Send + Sync>>,
@@ -53,13 +56,13 @@ pub(crate) struct CellInit<A: Actor> {
     pub(crate) handoff: Option<Box<dyn Handoff<A::Protocol>>>,
     pub(crate) idle: Option<Box<Idle>>,
     pub(crate) observation: Observation,
-    /// Whether somebody is told of its birth.
+    /// Whether the spawn is announced to observers.
     pub(crate) is_told: bool,
     pub(crate) uid: u64,
 }
 
 impl<A: Actor> CellInit<A> {
-    /// Whether the actor has none of what most actors do not have.
+    /// Returns `true` if the actor needs no `OwnedExtras`.
     #[inline]
     fn is_plain(&self) -> bool {
         self.factory.is_none()
@@ -70,8 +73,8 @@ impl<A: Actor> CellInit<A> {
             && !self.observation.is_needed()
     }
 
-    /// Whether the actor has a turn before its first message: because it has something to do, or because somebody is told of its
-    /// birth, which is to be before its end. Until that turn is scheduled, nothing can end it.
+    /// Returns `true` if the actor needs an initial turn, either for startup work or to order its
+    /// spawn announcement before its termination. It cannot terminate until that turn is scheduled.
     pub(crate) fn begins(&self) -> bool {
         A::HAS_START
             || A::HAS_STARTED
@@ -80,8 +83,9 @@ impl<A: Actor> CellInit<A> {
     }
 }
 
-/// Makes a cell with three counts: one for the actor itself, one for whoever is above it, one for the returned pointer. If it
-/// [begins with a turn](CellInit::begins), the cell is open and the caller must schedule it; else it is idle.
+/// Creates a cell with three references: for the actor, its parent or system, and the returned
+/// pointer. If it [needs an initial turn](CellInit::begins), the caller must schedule it; otherwise
+/// it is idle.
 #[cfg_attr(not(debug_assertions), inline(always))]
 #[allow(unsafe_code)]
 pub(crate) fn create<A: Actor>(birth: CellInit<A>) -> NonNull<Head<A::Protocol>> {
@@ -154,7 +158,7 @@ pub(crate) fn create<A: Actor>(birth: CellInit<A>) -> NonNull<Head<A::Protocol>>
     unsafe { memory.write(cell) };
     // SAFETY: the cell was written just now.
     let body = unsafe { memory.as_ref() }.body.with_mut(|body| body);
-    // SAFETY: nobody else knows of it yet.
+    // SAFETY: the cell is not shared yet.
     unsafe { &mut (*body).ctx }.stays_here();
     memory.cast()
 }
@@ -191,28 +195,28 @@ fn engine<A: Actor>(bound: Option<&MailboxPolicy>, observed: bool, present: Pres
     }
 }
 
-/// Ends an actor that nobody else knows and that has never run, on this thread. Its heir is not told: for the one
-/// who wanted to spawn it, it never was.
+/// Terminates, on this thread, an actor that was never shared or run. Its handoff is not notified,
+/// because the spawn never took effect.
 ///
 /// # Safety
-/// `head` is the start of a `Cell<A>` that [`create`] made, to which the caller has the only references.
+/// `head` is the start of a `Cell<A>` that [`create`] made, to which the caller has the only
+/// references.
 #[allow(unsafe_code)]
 pub(crate) unsafe fn abort<A: Actor>(head: NonNull<Head<A::Protocol>>) {
-    // SAFETY: as the caller promises.
+    // SAFETY: guaranteed by the caller.
     let body = unsafe { head.cast::<Cell<A>>().as_ref() }
         .body
         .with_mut(|body| body);
-    // SAFETY: the cell is in no queue, so nobody else has a reference to its body.
-    // SAFETY: the actor has never been scheduled, so nothing else accesses its body.
+    // SAFETY: the cell has never been in a run queue, so nothing else accesses its body.
     let extras = unsafe { &mut (*body).rare }.get_or_insert_default();
     (extras.handoff, extras.is_attached) = (None, true);
-    // SAFETY: as the caller promises.
+    // SAFETY: guaranteed by the caller.
     let base = unsafe { &head.as_ref().base };
     // A cell that was never run is not closed, and takes the message.
     let _ = base.system.push(SystemMessage::Stop(StopKind::Kill));
-    // The answer does not matter: idle or open, the one claim is the caller's.
+    // The result is irrelevant: the caller holds the only claim whether the cell is idle or open.
     let _ = base.gate.nudge();
-    // SAFETY: the claim is ours, since the cell is open by its creation or idle and known to nobody else.
+    // SAFETY: we hold the claim, because the cell was created open or is idle and unshared.
     let over = unsafe { Runnable::claim(head.cast()) }.run(Pace::Blocking);
     debug_assert!(
         over.claim().is_none(),
@@ -227,15 +231,16 @@ pub(in crate::actor::cell) unsafe fn free<A: Actor>(base: NonNull<Base>) -> Opti
     let mut cell = base.cast::<Cell<A>>();
     // SAFETY: the count is zero, and the cell is not freed yet.
     unsafe { base.as_ref() }.forget_weak();
-    // SAFETY: the count is zero: nobody else can reach the cell. Loom checks that every owner is through.
+    // SAFETY: the count is zero, so the cell is unreachable. Loom checks that every owner has
+    // finished.
     unsafe { cell.as_ref() }.body.with_mut(|_| ());
     // SAFETY: as above; no reference to a part of the cell is left here either.
     let parent = unsafe { cell.as_mut() }.head.base.parent.take();
     contain(|| {
-        // SAFETY: as above, and whoever brings the count to zero comes here once.
+        // SAFETY: as above, and the count reaches zero only once.
         unsafe { cell.drop_in_place() };
     });
-    // SAFETY: `create` took it from there with this layout.
+    // SAFETY: `create` allocated it from the pool with this layout.
     unsafe { pool::raw_free(cell.cast(), Layout::new::<Cell<A>>()) };
     parent.map(AnyRef::into_base)
 }

@@ -1,21 +1,21 @@
-//! Failure, restart, escalation: what is done when a turn goes wrong.
+//! Failure handling: restart, stop, suspension and escalation.
 //!
-//! The policy is in `supervision`; here it is asked and obeyed. An actor decides about its own failures, by the
-//! supervision that it was spawned with, so that a restart needs no message to anyone. What concerns others is told to
-//! them on the system lane: siblings, by the strategy of the parent, and the parent itself when a failure is escalated.
-//! They obey between two messages; one that waits in a handler drops what it was doing.
+//! This module applies the policy defined in `supervision`. An actor decides on its own failures
+//! using the supervision it was spawned with, so a restart needs no messages. System messages
+//! notify siblings, according to the parent's strategy, and the parent on escalation. They take
+//! effect between messages, or by canceling a pending handler.
 //!
 //! # Soundness
 //!
-//! What others tell the actor ([`Turn::follow`], [`Turn::child_escalated`]) comes also while a future is parked that borrows state
-//! and context. Until [`Turn::drop_pending`] has dropped it, only the engine and `rare` are touched here; whatever leads to
-//! another state goes through that first.
+//! [`Turn::follow`] and [`Turn::child_escalated`] may run while a parked future borrows the state
+//! and context. Only the engine and `rare` are accessed until [`Turn::drop_pending`] drops that
+//! future, and every path that replaces the state calls it first.
 //!
-//! A decider and a factory are users' code that runs while `rare` is borrowed, since they lie in it. They are given no context, and
-//! a parked future, which has one, is not polled meanwhile: so nothing reaches `rare` a second time.
+//! Deciders and factories are user code stored in `rare`, which is borrowed while they run. They
+//! receive no context and the parked future is not polled meanwhile, so `rare` is never aliased.
 //!
-//! The old state is taken out before it is dropped, and the fresh one is put in when the factory has returned it. If either
-//! panics, the place is empty and its flag says so.
+//! The old state is moved out before it is dropped, and the new state is stored after the factory
+//! returns. If either panics, the slot is empty and flagged as such.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -49,16 +49,17 @@ impl<A: Actor> Turn<A> {
             .is_some_and(|rare| rare.factory.is_some())
     }
 
-    /// What the handler or hook said by `ctx.fail(…)`.
+    /// Takes the failure reported through `ctx.fail(…)`.
     pub(in crate::actor::cell) fn take_failure(&mut self) -> Option<FailureOf<A>> {
-        // SAFETY: a failure is looked for between two messages, or when the future that failed is dropped: none is parked.
+        // SAFETY: no future is parked: this runs between messages or after the failed future was
+        // dropped.
         let error = unsafe { &mut (*self.body()).ctx }.take_failure()?;
         Some(Failure::from_error(error))
     }
 
-    /// The actor failed.
+    /// Handles a failure of the actor.
     pub(in crate::actor::cell) fn failed(&mut self, failure: FailureOf<A>) {
-        // Two failures of one message are one; the next state does not inherit it.
+        // Count one failure per message, and do not carry a second one over to the next state.
         drop(self.take_failure());
         self.note_failure(&failure);
         let phase = self.engine().phase;
@@ -68,14 +69,14 @@ impl<A: Actor> Turn<A> {
                 log::error(
                     &self.base().path(),
                     Some(&failure),
-                    "an actor failed while it stopped",
+                    "actor failed while stopping",
                 );
                 self.engine().is_down();
                 // A panicking stop hook is not run again.
                 self.engine().phase = Phase::Ended;
                 return;
             }
-            // What was about to happen happens.
+            // The restart or passivation proceeds.
             Phase::Renewing => return self.given_up(&Err(StartError::new(failure.to_string()))),
             Phase::Leaving => {
                 self.engine().is_down();
@@ -88,13 +89,13 @@ impl<A: Actor> Turn<A> {
         }
         let mut verdict = self.verdict(&failure);
         if verdict == Verdict::Resume && phase != Phase::Running {
-            // There is no state to go on with.
+            // There is no state to resume with.
             verdict = Verdict::Stop;
         }
         self.obey(verdict, failure);
     }
 
-    /// Counts a failure, and tells those who look on.
+    /// Counts a failure and publishes its lifecycle event.
     fn note_failure(&self, failure: &FailureOf<A>) {
         let base = self.base();
         base.count_failure();
@@ -105,7 +106,7 @@ impl<A: Actor> Turn<A> {
         });
     }
 
-    /// The first start failed: it is tried again, or the actor ends.
+    /// Retries a failed first start, or stops the actor.
     fn not_started(&mut self, failure: FailureOf<A>) {
         self.engine().is_down();
         let (has_factory, tried) = self.rare_if_any().map_or((false, 0), |rare| {
@@ -121,7 +122,7 @@ impl<A: Actor> Turn<A> {
             log::warn(
                 &self.base().path(),
                 Some(&failure),
-                "an actor did not start, and tries again",
+                "actor failed to start; retrying",
             );
             self.restart_after(pause);
             return;
@@ -130,11 +131,11 @@ impl<A: Actor> Turn<A> {
             Failure::Start(error) => self.notify_handoff(error),
             other => self.notify_handoff(other),
         }
-        // Whoever has spawned it is told at the end, when its children have ended and its name is free.
+        // The spawner is notified later, once the children have terminated and the name is free.
         self.fail_for_good(&failure);
     }
 
-    /// Asks the supervision of this actor.
+    /// Applies the actor's supervision policy to `failure`.
     fn verdict(&mut self, failure: &FailureOf<A>) -> Verdict {
         let (now, random) = (time::now(), self.base().services().random());
         let defaults = self.base().services().supervision().clone();
@@ -144,7 +145,7 @@ impl<A: Actor> Turn<A> {
             .and_then(|options| options.restart.clone())
             .unwrap_or(defaults.restart);
         let own = self.options().and_then(|options| options.decide.as_ref());
-        // A decider is a user's code.
+        // The decider is user code and may panic.
         let directive = catch(|| match (own, &defaults.decide) {
             (Some(decide), _) => decide(failure),
             (None, Some(decide)) => decide(&failure.erased()),
@@ -155,7 +156,7 @@ impl<A: Actor> Turn<A> {
             log::error(
                 &self.base().path(),
                 None,
-                "a decider panicked; its actor is stopped",
+                "supervision decider panicked; stopping the actor",
             );
             Directive::Stop
         });
@@ -169,7 +170,7 @@ impl<A: Actor> Turn<A> {
         let path = self.base().path();
         match verdict {
             Verdict::Resume => {
-                log::warn(&path, Some(&failure), "an actor failed and goes on");
+                log::warn(&path, Some(&failure), "actor failed; resuming");
                 if let Failure::Child(child) = &failure {
                     self.reinstate_children(&[child.uid]);
                 }
@@ -180,7 +181,7 @@ impl<A: Actor> Turn<A> {
                 self.restart_after(pause);
             }
             Verdict::Stop => {
-                log::error(&path, Some(&failure), "an actor failed and is stopped");
+                log::error(&path, Some(&failure), "actor failed; stopping");
                 self.order_siblings(Order::Stop);
                 if self.engine().phase == Phase::New {
                     self.notify_handoff(&failure);
@@ -191,7 +192,7 @@ impl<A: Actor> Turn<A> {
                 log::error(
                     &path,
                     Some(&failure),
-                    "an actor failed too often and is suspended",
+                    "actor exceeded its restart limit; suspending",
                 );
                 self.hold_failed();
             }
@@ -215,18 +216,18 @@ impl<A: Actor> Turn<A> {
         self.enter(Phase::Stopping);
     }
 
-    /// Suspends an actor that is not to go on with the state that it has.
+    /// Suspends an actor whose state must not be reused.
     fn hold_failed(&mut self) {
         self.drop_pending();
         self.suspend();
         self.rare().suspended_by_failure = true;
         let engine = self.engine();
         engine.is_down();
-        // Suspended is a state of an actor that runs.
+        // Suspension is part of the `Running` phase.
         engine.phase = Phase::Running;
     }
 
-    /// Leaves the decision to the parent, or to what the system does about failures at the top.
+    /// Escalates to the parent, or applies the root failure policy.
     fn escalate(&mut self, failure: FailureOf<A>) {
         let base = self.base();
         let (path, uid) = (base.path(), base.uid);
@@ -234,13 +235,14 @@ impl<A: Actor> Turn<A> {
             log::warn(
                 &path,
                 Some(&failure),
-                "an actor failed and leaves the decision to its parent",
+                "actor failed; escalating to its parent",
             );
             if let Failure::Child(child) = &failure {
                 let waiting = child.uid;
                 self.rare().escalated.push(waiting);
             } else {
-                // Between two states, or before it was up, there is nothing to go on with: it starts anew.
+                // A starting or restarting actor has no state to resume, so reinstatement must
+                // restart it.
                 self.rare().suspended_by_failure = self.engine().phase != Phase::Running;
                 let engine = self.engine();
                 engine.is_down();
@@ -258,7 +260,7 @@ impl<A: Actor> Turn<A> {
         log::error(
             &path,
             Some(&failure),
-            "a failure reached the top, and the actor is stopped",
+            "top-level actor escalated a failure; stopping",
         );
         let what = base.services().top_failure();
         self.fail_for_good(&failure);
@@ -267,7 +269,7 @@ impl<A: Actor> Turn<A> {
         }
     }
 
-    /// A child escalated its failure: it counts as one of this actor.
+    /// Treats a child's escalated failure as this actor's own.
     pub(in crate::actor::cell) fn child_escalated(&mut self, child: Arc<ChildFailure>) {
         match self.engine().phase {
             // It is going to be stopped anyway.
@@ -282,17 +284,17 @@ impl<A: Actor> Turn<A> {
                 let verdict = self.verdict(&failure);
                 let starting = self.engine().start == Start::First;
                 if starting && matches!(verdict, Verdict::Suspend | Verdict::Escalate) {
-                    // Somebody waits for its start, who is not to wait for what may never be decided.
+                    // The spawner must not wait for a decision that may never come.
                     self.not_started(failure);
                     return;
                 }
-                // A handler that waits goes on, unless the actor does not.
+                // A pending handler continues unless the verdict discards the state.
                 self.obey(verdict, failure);
             }
         }
     }
 
-    /// A sibling failed, and the strategy of the parent concerns this actor.
+    /// Applies the parent's strategy after a sibling failed.
     pub(in crate::actor::cell) fn follow(&mut self, order: Order) {
         let starting = self.engine().start == Start::First;
         let phase = self.engine().phase;
@@ -300,7 +302,7 @@ impl<A: Actor> Turn<A> {
         if matches!(phase, Phase::Leaving | Phase::Stopping | Phase::Ended)
             || (is_fresh && matches!(order, Order::Restart(_)))
         {
-            // It is fresh, or will be, or ends.
+            // The actor is already starting, restarting or stopping.
             return;
         }
         let has_factory = self.has_factory();
@@ -316,14 +318,14 @@ impl<A: Actor> Turn<A> {
         }
     }
 
-    /// Somebody asked for fresh state: after the message that is handled now.
+    /// Schedules a requested restart for after the current message.
     pub(in crate::actor::cell) fn restart_asked(&mut self) {
         let has_factory = self.has_factory();
         if !has_factory {
             log::warn(
                 &self.base().path(),
                 None,
-                "an actor that was to be restarted has no factory and goes on; spawn it by `spawn_with`",
+                "restart ignored: the actor has no factory; spawn it with `spawn_with`",
             );
             return;
         }
@@ -331,7 +333,7 @@ impl<A: Actor> Turn<A> {
         self.engine().attention = true;
     }
 
-    /// Whether to start anew now.
+    /// Takes the pending restart request.
     pub(in crate::actor::cell) fn take_restart(&mut self) -> bool {
         let rare = self.rare_if_any();
         rare.is_some_and(|rare| std::mem::take(&mut rare.restart_asked))
@@ -349,15 +351,16 @@ impl<A: Actor> Turn<A> {
             // What the old state was suspended for does not concern the new one.
             rare.suspended_by_failure = false;
             rare.escalated.clear();
-            // Whoever asked for fresh state gets it now.
+            // This satisfies any pending restart request.
             rare.restart_asked = false;
         }
         self.renew_after(pause);
     }
 
-    /// Every child has ended: builds fresh state, if the pause is over. Some: the turn must end.
+    /// Builds new state once the children have terminated and the backoff has elapsed. Returns
+    /// `Some` if the turn must end.
     ///
-    /// The mailbox, the references and the watchers are as they were.
+    /// The mailbox, references and watchers are preserved.
     pub(in crate::actor::cell) fn rebuild(&mut self) -> Option<Exit> {
         if self.stop_is_due() {
             self.forget_due();
@@ -367,7 +370,7 @@ impl<A: Actor> Turn<A> {
         if !self.is_due() {
             return self.wait();
         }
-        // A restart costs as a message does: an actor that fails again and again keeps its worker from nobody.
+        // A restart consumes budget, so that a crash loop cannot monopolize the worker.
         if self.budget == 0 {
             return Some(Exit::Again);
         }
@@ -400,7 +403,7 @@ impl<A: Actor> Turn<A> {
         None
     }
 
-    /// Drops the state, and what goes on for it.
+    /// Drops the state with its tasks, requests and timers.
     fn drop_state(&mut self) {
         self.clear_work();
         // SAFETY: a state is replaced when no future is parked that borrows the context.
@@ -410,23 +413,23 @@ impl<A: Actor> Turn<A> {
         contain(|| drop(old));
     }
 
-    /// The state, for whoever drops it.
+    /// Moves the state out of the cell.
     pub(in crate::actor::cell) fn take_state(&mut self) -> Option<A> {
         // SAFETY: an actor ends, or gets another state, when no future is parked.
         let Body { state, engine, .. } = unsafe { &mut *self.body() };
-        // SAFETY: the flag is the one of this cell.
+        // SAFETY: the flag belongs to this cell.
         unsafe { state.take(&mut engine.present) }
     }
 
     fn put_state(&mut self, fresh: A) {
         // SAFETY: as in `take_state`.
         let Body { state, engine, .. } = unsafe { &mut *self.body() };
-        // SAFETY: the flag is the one of this cell.
+        // SAFETY: the flag belongs to this cell.
         unsafe { state.put(&mut engine.present, fresh) };
     }
 }
 
-/// What the one is told who spawned an actor that did not start.
+/// Converts a start failure into the spawner's error.
 pub(in crate::actor::cell) fn start_error(failure: &Failure) -> SpawnError {
     match failure {
         Failure::Start(error) => match error.downcast_ref::<HookTimeout>() {

@@ -1,8 +1,7 @@
-//! Hooks for what happens in the middle of a life: the state is given up for a fresh one, the actor leaves memory, its
-//! behaviour changes.
+//! The restart, passivation and state-change hooks.
 //!
-//! Each runs between two messages, as a handler does: while it waits, the actor does. What ends the actor anyway, or its state,
-//! does so also when the hook fails.
+//! Like a handler, each runs between messages, and the actor waits for it. A restart or passivation
+//! proceeds even if its hook fails.
 
 use std::time::Duration;
 
@@ -16,7 +15,7 @@ use crate::base::time;
 use crate::supervision::Failure;
 
 impl<A: Actor> Turn<A> {
-    /// Gives the state up, and builds a fresh one when `pause` is over.
+    /// Begins a restart that builds new state after `pause`.
     pub(in crate::actor::cell) fn renew_after(&mut self, pause: Duration) {
         if A::HAS_RESTART && self.engine().start != Start::First {
             self.rare().pause = pause;
@@ -35,7 +34,7 @@ impl<A: Actor> Turn<A> {
         }
     }
 
-    /// Runs the hook of a state that is given up.
+    /// Runs the restart hook on the old state.
     pub(in crate::actor::cell) fn give_up(&mut self) {
         if let Some(outcome) = self.hook(Activity::RestartHook) {
             self.given_up(&outcome);
@@ -48,7 +47,7 @@ impl<A: Actor> Turn<A> {
         self.rebuild_after(pause);
     }
 
-    /// Runs the hook of an actor that leaves memory.
+    /// Runs the passivation hook.
     pub(in crate::actor::cell) fn take_leave(&mut self) {
         if let Some(outcome) = self.hook(Activity::PassivateHook) {
             self.left(&outcome);
@@ -66,7 +65,7 @@ impl<A: Actor> Turn<A> {
         }
     }
 
-    /// Whether the actor is in another state of behaviour than before the last message, and has a hook for that; if so, it runs.
+    /// Runs the state-change hook if the last message changed the behavior state.
     pub(in crate::actor::cell) fn tell_state(&mut self) -> Option<Attend> {
         let before = self.work_if_any()?.left.take()?;
         let now = self.engine().state;
@@ -90,7 +89,7 @@ impl<A: Actor> Turn<A> {
     }
 }
 
-/// The state of that number.
+/// Returns the behavior state with this index.
 pub(in crate::actor::cell) fn state_at<S: BehaviorState>(index: u8) -> S {
     let state = S::ALL.get(usize::from(index)).or_else(|| S::ALL.first());
     match state {

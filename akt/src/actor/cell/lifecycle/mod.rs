@@ -1,4 +1,4 @@
-//! Start, suspension, stop.
+//! The actor lifecycle: starting, suspending and stopping.
 //!
 //! ```text
 //!  New ── start hook ──▶ Started ── started hook ──▶ Running ── stop / drain ──▶ Stopping ── children ended ──▶ Ended
@@ -10,15 +10,17 @@
 //!
 //! # Soundness
 //!
-//! A hook is lent state and context as a handler is, and its future is parked in the same place. Phases are decided only when
-//! nothing is parked there; so a hook never meets the future of a handler, or of another hook. Its result is written through a slot
-//! to a variable of [`Turn::hook`], which no future can borrow: one that is parked gives its result to whoever polls it.
+//! A hook borrows the state and context as a handler does, and parks its future in the same slot. A
+//! phase's work starts only when nothing is parked, so a hook never overlaps a handler or another
+//! hook. An immediate result is written to a local of [`Turn::hook`] that no future can borrow; a
+//! parked future returns its result from `poll`.
 //!
-//! Stop, suspension and reinstatement are asked for on the system lane, also while a future is parked. They note what is wanted in the
-//! engine and `rare`; where the future is not to go on, for a kill or for fresh state, it is dropped first. What a context asked for
-//! itself lies in the context, and is read at the next decision.
+//! Stop, suspend and reinstate requests arrive on the system queue, possibly while a future is
+//! parked. They are recorded in the engine and `rare`. A kill or a replacement of the state drops
+//! the future first. Requests made through the context are stored there until the next decision.
 //!
-//! A future whose drop panics is out of its place by then, and its memory is given back: the actor goes on as if it had been dropped.
+//! A future is removed from its slot before it is dropped. If its destructor panics, its memory is
+//! still freed and the actor continues.
 
 pub(super) mod alloc;
 pub(super) mod failure;
@@ -53,7 +55,7 @@ use crate::base::time;
 use crate::supervision::{Failure, HookTimeout};
 
 impl Phase {
-    /// What comes when the start hook is through.
+    /// Returns the phase that follows the start hook.
     pub(super) const fn after_start<A: Actor>() -> Self {
         if A::HAS_STARTED {
             Self::Started
@@ -76,7 +78,7 @@ impl<A: Actor> Turn<A> {
         }
     }
 
-    /// Runs the hook of an actor that others can find now.
+    /// Runs the `started` hook, once the actor is visible to lookups.
     pub(super) fn greet(&mut self) {
         if self.stop_is_due() {
             self.enter(Phase::Stopping);
@@ -87,13 +89,14 @@ impl<A: Actor> Turn<A> {
         }
     }
 
-    /// Runs a hook; its outcome, if it is through at once.
+    /// Runs a hook and returns its outcome if it completes immediately.
     pub(super) fn hook(&mut self, activity: Activity) -> Option<Outcome> {
         self.engine().activity = activity;
         let waker = waker(self.base_ptr());
         let mut result = None;
-        // SAFETY: no future is parked, and the last reference to the engine has ended: the whole body is free until the hook has it. The
-        // context reaches the engine by itself, so `engine` is not used after the state was looked up.
+        // SAFETY: no future is parked, and the last reference to the engine has ended: the whole
+        // body is free until the hook has it. The context reaches the engine by itself, so `engine`
+        // is not used after the state was looked up.
         let Body {
             state,
             ctx,
@@ -101,7 +104,7 @@ impl<A: Actor> Turn<A> {
             engine,
             ..
         } = unsafe { &mut *self.body() };
-        // SAFETY: the flag is the one of this cell.
+        // SAFETY: the flag belongs to this cell.
         let Some(actor) = (unsafe { state.get(&engine.present) }) else {
             return Some(Ok(()));
         };
@@ -125,7 +128,7 @@ impl<A: Actor> Turn<A> {
         None
     }
 
-    /// How long the hook that runs may take.
+    /// Returns the timeout of the current hook.
     fn hook_limit(&mut self) -> Duration {
         let starts = matches!(
             self.engine().activity,
@@ -143,19 +146,19 @@ impl<A: Actor> Turn<A> {
         }
     }
 
-    /// The hook that is pending is to be given up, if its time is over.
+    /// Cancels the pending hook if it has timed out.
     pub(super) fn hook_is_over(&mut self) -> Option<Outcome> {
         if self.engine().activity == Activity::Message || !self.is_due() {
             return None;
         }
         let limit = self.hook_limit();
         let parked = self.pending().take();
-        // The future is a user's value: its drop may panic, and the hook is over all the same.
+        // The hook times out even if the future's destructor panics.
         contain(|| drop(parked));
         Some(Err(StartError::new(HookTimeout(limit))))
     }
 
-    /// The start hook is through.
+    /// Handles the outcome of the start hook.
     pub(super) fn started(&mut self, outcome: Outcome) {
         let failure = match outcome {
             Ok(()) => match self.take_failure() {
@@ -163,9 +166,9 @@ impl<A: Actor> Turn<A> {
                     let engine = self.engine();
                     engine.phase = Phase::after_start::<A>();
                     let before = std::mem::replace(&mut engine.start, Start::Through);
-                    // SAFETY: the hook is through, and the context is free.
+                    // SAFETY: the hook has completed, so the context is not borrowed.
                     if unsafe { &(*self.body()).ctx }.stops_at_once() {
-                        // Who inherits its messages must not start the next one for them, and so on for ever.
+                        // Otherwise the handoff would reactivate the actor for its backlog forever.
                         self.notify_handoff("its start hook stopped it");
                     }
                     if before == Start::First {
@@ -183,7 +186,7 @@ impl<A: Actor> Turn<A> {
         self.failed(failure);
     }
 
-    /// The hook after the start is through.
+    /// Handles the outcome of the `started` hook.
     pub(super) fn greeted(&mut self, outcome: Outcome) {
         match outcome {
             Ok(()) => {
@@ -194,10 +197,12 @@ impl<A: Actor> Turn<A> {
         }
     }
 
-    /// Gives the memory back that only the start has needed: it is more than the rest of an idle actor.
+    /// Frees the extras if only startup needed them. They are larger than the rest of an idle
+    /// actor.
     fn shed(&mut self) {
         if self.rare_if_any().is_some_and(|rare| rare.is_vacant()) {
-            // SAFETY: the hook is through, and with it every borrow by its context; the one of the line above has ended.
+            // SAFETY: the hook has completed, ending its context's borrows, and the borrow above
+            // has ended too.
             unsafe { (*self.body()).rare = None };
         }
     }
@@ -227,7 +232,7 @@ impl<A: Actor> Turn<A> {
         }
     }
 
-    /// Tells those who look on that a restart is through.
+    /// Publishes the `Restarted` event.
     pub(super) fn tell_restart(&mut self) {
         let count = self.base().restarts();
         if count > 0 {
@@ -236,7 +241,7 @@ impl<A: Actor> Turn<A> {
         }
     }
 
-    /// Tells the handoff why the actor did not start, so that it can tell those whose messages it inherits.
+    /// Passes the reason for a failed start to the handoff, which reports it to waiting callers.
     pub(super) fn notify_handoff(&mut self, why: &(impl fmt::Display + ?Sized)) {
         self.attach();
         if let Some(handoff) = self.rare_if_any().and_then(|rare| rare.handoff.as_mut()) {
@@ -244,7 +249,7 @@ impl<A: Actor> Turn<A> {
         }
     }
 
-    /// Makes a started actor visible, and tells the one who spawned it.
+    /// Publishes a started actor and notifies its spawner.
     fn announce(&mut self) {
         let base = self.base();
         if let Some(path) = base.named() {
@@ -257,7 +262,7 @@ impl<A: Actor> Turn<A> {
         }
     }
 
-    /// Somebody asked the actor to end.
+    /// Records a stop request.
     pub(super) fn stop_asked(&mut self, kind: StopKind) {
         let stronger = |kind| match kind {
             StopKind::Drain => 0,
@@ -286,7 +291,7 @@ impl<A: Actor> Turn<A> {
         if kind == StopKind::Kill {
             self.drop_pending();
             match self.engine().phase {
-                // A stop that is under way goes on, without its hook and with its children killed.
+                // A stop in progress continues, but skips its hook and kills the children.
                 Phase::New
                 | Phase::Started
                 | Phase::Running
@@ -302,16 +307,16 @@ impl<A: Actor> Turn<A> {
     /// Drops the pending future, whatever it was doing.
     pub(super) fn drop_pending(&mut self) {
         let parked = self.pending().take();
-        // The future is a user's value: its drop may panic, and the actor goes on anyway.
+        // User destructors may panic.
         contain(|| drop(parked));
         self.drop_context();
         self.forget_observed();
     }
 
-    /// Whether to stop now: a drain waits until everything was handled that was in the mailbox when it was asked, and for the
-    /// answers that are still made.
+    /// Returns `true` if the actor should stop now. A drain first waits for the messages queued
+    /// before it and for outstanding replies.
     pub(super) fn stop_is_due(&mut self) -> bool {
-        // SAFETY: no future is parked when a phase is decided, so nobody else borrows the context.
+        // SAFETY: no future is parked when a phase is decided, so nothing else borrows the context.
         let own = unsafe { &mut (*self.body()).ctx }.take_stop();
         if let Some(kind) = own {
             self.stop_asked(kind);
@@ -320,13 +325,14 @@ impl<A: Actor> Turn<A> {
         match engine.stop {
             None => false,
             Some(StopKind::Stop | StopKind::Kill) => true,
-            // One that is suspended would never come to the end of its mailbox.
+            // A suspended actor would never finish draining.
             Some(StopKind::Drain) if engine.held => true,
             Some(StopKind::Drain) => {
                 let end = self.rare().drain;
-                // SAFETY: this turn owns the actor, and asks before each message, so before the lane settles.
+                // SAFETY: this turn owns the actor and checks before each message, so before the
+                // queue settles.
                 if end.is_some_and(|end| unsafe { self.head().lane.is_past(end) }) {
-                    // The lane can say so only until it goes on.
+                    // Remember the result, because the mark is valid only until the queue advances.
                     self.rare().drain = None;
                 }
                 self.rare().drain.is_none() && !self.has_messages_inside() && !self.owes_answers()
@@ -334,15 +340,15 @@ impl<A: Actor> Turn<A> {
         }
     }
 
-    /// Whether the actor drains, and is past everything that was in its mailbox when it was asked to. What is in there now
-    /// came later, unless the mailbox is one with a lock, which takes nothing later.
+    /// Returns `true` if a draining actor has dequeued every message that preceded the drain.
+    /// Always `false` for a locked mailbox, which rejects later messages instead.
     pub(super) fn drains_past(&mut self) -> bool {
         let engine = self.engine();
         engine.stop == Some(StopKind::Drain) && !engine.side && self.rare().drain.is_none()
     }
 
-    /// An actor that drains has handled everything from its mailbox but what an answer has to come for. Messages that came
-    /// later are not handled, but for those of `reentrant` handlers: the answer may depend on them.
+    /// Waits for a draining actor's outstanding replies. Of the later messages, only `reentrant`
+    /// ones are handled, because the replies may depend on them.
     pub(super) fn wait_to_drain(&mut self) -> Attend {
         if !A::Protocol::MANNERS {
             return match self.wait() {
@@ -390,14 +396,14 @@ impl<A: Actor> Turn<A> {
         }
     }
 
-    /// Goes on after a suspension. One that failed too often starts with fresh state and a fresh budget.
+    /// Resumes a suspended actor. If it exceeded its restart limit, it restarts with a new budget.
     pub(super) fn reinstate(&mut self) {
         let engine = self.engine();
         if !std::mem::take(&mut engine.held) {
             return;
         }
         if engine.phase == Phase::Running {
-            // It goes on with its state, which so has earned its stop hook.
+            // The actor keeps its state, so its stop hook must run.
             engine.start = Start::Through;
         }
         let base = self.base();
@@ -417,7 +423,7 @@ impl<A: Actor> Turn<A> {
         self.reinstate_children(&waiting);
     }
 
-    /// What an actor above decided for a failure that these children escalated is to go on.
+    /// Resumes the children that were waiting for a decision on an escalated failure.
     pub(super) fn reinstate_children(&self, waiting: &[u64]) {
         for uid in waiting {
             if let Some(child) = self.base().child(*uid) {
@@ -432,7 +438,8 @@ impl<A: Actor> Turn<A> {
         engine.children_told = false;
     }
 
-    /// Tells the children to stop, and goes on when the last one has ended. Some: the turn must end.
+    /// Stops the children and continues once all have terminated. Returns `Some` if the turn must
+    /// end.
     pub(super) fn wait_for_children(&mut self) -> Option<Exit> {
         let kind = match self.engine().stop {
             Some(StopKind::Kill) => StopKind::Kill,
@@ -452,7 +459,7 @@ impl<A: Actor> Turn<A> {
         if self.base().await_children() {
             deadlock::wait_for_children(&AnyRef::borrow(self.base_ptr()));
             if self.fails_its_spawn() && self.is_due() {
-                // The start may have failed because of a child that hangs, and somebody waits to be told.
+                // A hung child may have caused the failed start, and the spawner is waiting.
                 for child in self.base().children() {
                     child.stop(StopKind::Kill);
                 }
@@ -466,13 +473,13 @@ impl<A: Actor> Turn<A> {
         self.rebuild()
     }
 
-    /// Whether it ends before it has started, and somebody waits for its start.
+    /// Returns `true` if the actor is stopping before its first start completed.
     fn fails_its_spawn(&mut self) -> bool {
         let engine = self.engine();
         engine.start == Start::First && engine.phase == Phase::Stopping
     }
 
-    /// Waits for a nudge. None: there was one already.
+    /// Releases the actor until it is woken. Returns `None` if a wakeup is already pending.
     pub(super) fn wait(&mut self) -> Option<Exit> {
         self.give_back();
         if self.base().gate.suspend() {
@@ -482,13 +489,15 @@ impl<A: Actor> Turn<A> {
         None
     }
 
-    /// Every child has ended: the stop hook, unless the actor was killed, has failed or never started.
+    /// Runs the stop hook after the children terminate, unless the actor was killed, failed or
+    /// never started.
     fn finish(&mut self) {
         self.check_fence();
         let engine = self.engine();
         let hook =
             A::HAS_STOP && engine.start == Start::Through && engine.stop != Some(StopKind::Kill);
-        // SAFETY: no future is parked in a phase that waits for children, and the stop hook has not begun.
+        // SAFETY: no future is parked in a phase that waits for children, and the stop hook has not
+        // begun.
         unsafe { &mut (*self.body()).ctx }.close();
         // The phase is set first: a hook that panics is not run again.
         self.engine().phase = Phase::Ended;
@@ -497,7 +506,7 @@ impl<A: Actor> Turn<A> {
         }
     }
 
-    /// The stop hook is through.
+    /// Handles the outcome of the stop hook.
     pub(super) fn stopped(&mut self, outcome: &Outcome) {
         if let Err(error) = outcome {
             log::hook_failed(&self.base().path(), "stop", &error);
@@ -505,7 +514,7 @@ impl<A: Actor> Turn<A> {
         self.engine().phase = Phase::Ended;
     }
 
-    /// Sees to it that the actor is woken at that moment, and forgets any earlier such wish.
+    /// Schedules a wakeup at `at`, replacing any previous one.
     pub(super) fn wake_at(&mut self, at: time::Instant) {
         self.forget_due();
         let actor = AnyRef::borrow(self.base_ptr());
@@ -513,7 +522,7 @@ impl<A: Actor> Turn<A> {
         self.rare().due = Some(Due { at, alarm });
     }
 
-    /// Whether the moment has come that the actor wanted to be woken at.
+    /// Returns `true` unless a scheduled wakeup is still in the future.
     pub(super) fn is_due(&mut self) -> bool {
         let due = self.rare_if_any().and_then(|rare| rare.due.as_ref());
         let is_due = due.is_none_or(|due| due.at <= time::now());

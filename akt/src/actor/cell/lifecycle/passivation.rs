@@ -1,24 +1,25 @@
-//! Passivation: an actor that leaves memory by itself, because it has nothing to do.
+//! Passivation: stopping an idle actor to free its memory.
 //!
 //! ```text
-//!   mailbox empty ──▶ look ──┬─ not yet ───────▶ idle; an alarm rings when it may be time
-//!     ▲    ▲                 ├─ not now ───────▶ idle; what holds the actor wakes it
-//!     │    └── alarm rings ──┘
-//!     └─────── message       └─ time to leave ─▶ Stopping, with its reason `Passivated`
+//!   mailbox empty ──▶ check ─┬─ not yet ───────▶ idle; a timer triggers the next check
+//!     ▲    ▲                 ├─ not now ───────▶ idle; outstanding work wakes the actor
+//!     │    └── timer fires ──┘
+//!     └─────── message       └─ passivate ─────▶ Stopping, with its reason `Passivated`
 //! ```
 //!
-//! The look is taken where a turn has found the mailbox empty, and only by actors that may leave: a message costs
-//! nothing for it. Whether messages were handled since the last look is seen in the count of them. There is one alarm at
-//! most, and it is not moved when messages come: when it rings too early, it is set for the rest.
+//! The check runs only when a turn finds the mailbox empty, and only for actors that can be
+//! passivated, so it has no per-message cost. Activity is detected from the processed-message
+//! count. There is at most one timer, and messages do not reset it: if it fires early, it is set
+//! for the remaining time.
 //!
 //! # Soundness
 //!
-//! Whether the actor is free is read in its context and at the head of its lane. The lane is the owner's at any time, the context
-//! only while no future is parked. A turn that found the mailbox empty has none; but [`Turn::leave`] is called from the system
-//! lane, which is read also while a handler waits, so it looks at `pending` before it asks. Without that look there would be two
-//! `&mut` to one context.
+//! The check reads the mailbox queue, which the owner may always do, and the context, which
+//! requires that no future is parked. That holds when a turn finds the mailbox empty.
+//! [`Turn::leave`], however, handles a system message and may run while a handler is pending, so it
+//! checks `pending` first to avoid aliasing the handler's `&mut` context.
 //!
-//! An alarm may ring after the actor has ended: it has a count of the cell, and wakes nobody then.
+//! The timer may fire after termination. It holds a counted reference, and the wake has no effect.
 
 use std::time::Duration;
 
@@ -32,45 +33,45 @@ use crate::actor::traits::Actor;
 use crate::base::limits::PASSIVATION_POLL_INTERVAL;
 use crate::base::time::{self, Instant};
 
-/// What others want of an actor that may leave.
+/// A passivation command.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Leave {
-    /// It is to stay until further notice.
+    /// Disables passivation until resumed.
     Pause,
-    /// It may leave again, when it has been idle anew.
+    /// Enables passivation and restarts the idle period.
     Resume,
-    /// It is to leave now, if it has nothing to do.
+    /// Passivates the actor now if it is idle.
     Now,
 }
 
-/// When an actor leaves, and what is known about that.
+/// The actor's passivation policy and state.
 pub(crate) struct Idle {
     when: Passivation,
     paused: bool,
-    /// How many messages had been handled at the last look.
+    /// The processed-message count at the last check.
     seen: u64,
-    /// Messages of the actor's own timers that are handled before the next look: they do not count as use.
+    /// The actor's own timer ticks since the last check. They do not count as activity.
     ticks: u64,
-    /// Whether the actor was used in another way than by a message.
+    /// Whether there was activity other than a message.
     touched: bool,
     /// When the actor was last used, as far as is known.
     last: Option<Instant>,
     alarm: Option<Due>,
 }
 
-/// What a look says.
+/// The result of a passivation check.
 #[derive(Debug, PartialEq, Eq)]
 enum Verdict {
-    /// The actor stays, until something happens.
+    /// Keep the actor active.
     Stay,
-    /// Then it is time, if nothing happens.
+    /// Passivate at this instant unless there is activity.
     At(Instant),
-    /// It is time.
+    /// Passivate now.
     Leave,
 }
 
 impl Idle {
-    /// For an actor that leaves at such a moment, or that an eviction may take. `None`: it does neither.
+    /// Returns `None` if the actor can be neither passivated nor evicted.
     pub(crate) fn new(when: Passivation, evictable: bool) -> Option<Box<Self>> {
         (evictable || when != Passivation::Never).then(|| {
             Box::new(Self {
@@ -85,12 +86,12 @@ impl Idle {
         })
     }
 
-    /// Whether the actor has to be looked at without a message having come.
+    /// Returns `true` if the policy needs a timer.
     pub(in crate::actor::cell) fn has_clock(&self) -> bool {
         matches!(self.when, Passivation::Idle(_))
     }
 
-    /// The mailbox is empty, and so many messages have been handled in all.
+    /// Evaluates the policy when the mailbox is empty. `processed` is the total message count.
     fn look(&mut self, processed: u64, now: Instant) -> Verdict {
         let handled = processed.saturating_sub(self.seen);
         self.seen = processed;
@@ -106,7 +107,7 @@ impl Idle {
             Passivation::Messages(limit) if processed >= limit.max(1) => Verdict::Leave,
             Passivation::Messages(_) => Verdict::Stay,
             Passivation::Idle(limit) => {
-                // A moment at least: an actor that begins is about to get what it was made for.
+                // Give a new actor time to receive the message it was spawned for.
                 let at = time::later(last, limit.max(Duration::from_millis(1)));
                 if at <= now {
                     Verdict::Leave
@@ -122,7 +123,7 @@ impl Idle {
         self.ticks += 1;
     }
 
-    /// The actor is used.
+    /// Records activity other than a message.
     pub(in crate::actor::cell) fn touch(&mut self) {
         self.touched = true;
     }
@@ -134,15 +135,15 @@ impl<A: Actor> Turn<A> {
         self.rare_if_any()?.idle.as_deref_mut()
     }
 
-    /// The actor is used in another way than by a message.
+    /// Records activity other than a message.
     pub(in crate::actor::cell) fn touch_idle(&mut self) {
         if let Some(idle) = self.idle() {
             idle.touch();
         }
     }
 
-    /// The mailbox was empty. True if the turn has to look at everything again, since the actor leaves or was told
-    /// something.
+    /// Checks for passivation when the mailbox is empty. Returns `true` if the actor began to
+    /// passivate or handled system messages, so the turn must reevaluate its state.
     #[cold]
     pub(in crate::actor::cell) fn look_idle(&mut self) -> bool {
         let (processed, now) = (self.base().processed(), time::now());
@@ -157,7 +158,7 @@ impl<A: Actor> Turn<A> {
                 if !self.is_free(now) {
                     return false;
                 }
-                // What others want comes first: it may be that the actor stays.
+                // System messages come first, because they may prevent passivation.
                 if self.base().gate.begin() {
                     self.system_lane();
                 } else {
@@ -168,7 +169,7 @@ impl<A: Actor> Turn<A> {
         }
     }
 
-    /// What others want of it.
+    /// Handles a passivation command.
     pub(in crate::actor::cell) fn leave(&mut self, what: Leave) {
         let now = time::now();
         let Some(idle) = self.idle() else { return };
@@ -189,7 +190,8 @@ impl<A: Actor> Turn<A> {
         }
     }
 
-    /// Whether nothing holds the actor in memory. Else the actor is woken when that may have changed.
+    /// Returns `true` if nothing prevents passivation. Otherwise the actor is woken when that may
+    /// have changed.
     fn is_free(&mut self, now: Instant) -> bool {
         let head = self.head();
         // SAFETY: this turn owns the actor.
@@ -198,11 +200,11 @@ impl<A: Actor> Turn<A> {
         {
             return false;
         }
-        // An answer wakes the actor; what is stashed comes back by a handler of a message.
+        // No timer is needed: a reply wakes the actor, and unstashing takes a message.
         if self.work_if_any().is_some_and(|work| work.holds()) {
             return false;
         }
-        // SAFETY: no future is parked: both callers have seen to that.
+        // SAFETY: both callers ensure that no future is parked.
         if unsafe { &(*self.body()).ctx }.has_tasks() {
             self.look_at(time::later(now, PASSIVATION_POLL_INTERVAL), now);
             return false;
@@ -222,7 +224,7 @@ impl<A: Actor> Turn<A> {
         });
     }
 
-    /// Sees to it that there is a look then, or before.
+    /// Ensures that a check runs no later than `at`.
     fn look_at(&mut self, at: Instant, now: Instant) {
         let set = self.idle().and_then(|idle| idle.alarm.as_ref());
         if set.is_some_and(|set| set.at > now && set.at <= at) {
@@ -236,7 +238,7 @@ impl<A: Actor> Turn<A> {
         }
     }
 
-    /// Takes the alarm back.
+    /// Cancels the passivation timer.
     pub(in crate::actor::cell) fn forget_idle(&mut self) {
         if let Some(due) = self.idle().and_then(|idle| idle.alarm.take()) {
             self.base().services().cancel_alarm(due.alarm);

@@ -1,18 +1,19 @@
-//! The last thing that an actor does: it closes its mailbox, drops its state, tells everyone.
+//! Termination: closes the mailbox, drops the state and notifies watchers.
 //!
-//! This runs outside the turn's guard against panics, since nothing may keep it from being finished: so every
-//! value of a user that is dropped or called here has a guard of its own.
+//! Termination must complete, so it runs outside the turn's panic guard and guards each call or
+//! drop of a user value separately.
 //!
 //! # Soundness
 //!
-//! A turn comes here from `Phase::Ended`, which it looks at only when no future is parked: state and context are borrowed by
-//! nobody. Others still have references, and may send and wake: the mailbox is closed before the state is dropped, which marks the
-//! gate as dead, so that nothing they do makes another claim. This turn stays the owner until it gives up the actor's own count,
-//! the last thing it does with the cell, since that may free it.
+//! A turn gets here from `Phase::Ended` only when no future is parked, so the state and context are
+//! not borrowed. Other threads may still send and wake. The mailbox is closed before the state is
+//! dropped, which marks the state word dead and prevents further claims. The turn remains the owner
+//! until it releases the actor's own reference. That is its last access, because it may free the
+//! cell.
 //!
-//! What is dropped here is taken out of the body first. So a drop that panics, or that sends to this very actor, meets no value
-//! that is half gone. If something unwinds all the same, the actor's count is never given up: the cell leaks, and is not freed under
-//! anybody.
+//! Values are moved out of the body before they are dropped, so a destructor that panics or sends
+//! to this actor never sees a partly dropped value. If something unwinds anyway, the actor's
+//! reference is never released: the cell leaks instead of being freed while in use.
 
 use std::mem::needs_drop;
 
@@ -40,7 +41,8 @@ use crate::base::sync::Ordering;
 
 #[allow(unsafe_code)]
 impl<A: Actor> Turn<A> {
-    /// Ends the actor, and gives up that it runs on this thread. The turn must not touch it afterwards.
+    /// Terminates the actor and clears it as the current one. The turn must not access it
+    /// afterwards.
     pub(in crate::actor::cell) fn end(&mut self, entered: Entered) {
         self.attach();
         let engine = self.engine();
@@ -74,16 +76,16 @@ impl<A: Actor> Turn<A> {
             log::error(
                 &self.base().path(),
                 None,
-                "the state of an actor panicked when it was dropped",
+                "panic while dropping actor state",
             );
         }
         let uid = self.base().uid;
-        // SAFETY: no future is parked, and nobody else borrows the context.
+        // SAFETY: no future is parked, and nothing else borrows the context.
         unsafe { &mut (*self.body()).ctx }.unwatch_all(uid);
         let keeps = handoff.as_ref().is_some_and(|handoff| handoff.keeps());
         let spawn_parts = keeps.then(|| self.take_spawn_parts()).flatten();
         let (watchers, spawner) = self.take_listeners();
-        // Whoever hears of the end may count on having back what was given to the actor.
+        // Watchers may rely on the actor's resources having been released.
         self.drop_rest();
         self.tell_watchers(watchers, reason);
         if let Some(mut handoff) = handoff {
@@ -94,21 +96,22 @@ impl<A: Actor> Turn<A> {
                 handoff.ended();
             });
         }
-        // After the heir, which may have something to tell before the end of the system.
+        // This follows the handoff, which may need to report something before the system
+        // terminates.
         self.leave_parent();
         self.tell_spawner(spawner, reason);
         if let Some(pinned) = &self.base().home().pinned {
             pinned.thread.stop();
         }
-        // What is freed now may be the cell, and with it the last of its system: extensions, values of users. Their drops
-        // run on this thread, and must not find an actor on it that is gone.
+        // The release may free the cell and its system, running user destructors on this thread.
+        // They must not see a dangling current actor.
         drop(entered);
         // SAFETY: the actor's own count; this turn does not touch the cell again.
         unsafe { Base::release(self.base_ptr()) };
     }
 
-    /// Hands what is left in the mailbox to the heir; without one to the dead letters, and asks in it fail with
-    /// `Stopped`.
+    /// Passes remaining messages to the handoff. Without one, they become dead letters and asks
+    /// fail with `Stopped`.
     fn close_mailbox(&mut self, reason: StopReason, handoff: Option<&dyn Handoff<A::Protocol>>) {
         let stashed = self.work_if_any().map(|work| work.stashed_places());
         let kept = self.take_kept();
@@ -132,7 +135,7 @@ impl<A: Actor> Turn<A> {
                 let letter = DeadLetter::new(path, base.uid, message.method(), why);
                 contain(|| base.services().dead_letter(letter));
             }
-            // A message is a user's value: its drop may panic, and the others are to be answered all the same.
+            // A panicking destructor must not leave the remaining callers waiting.
             contain(|| unhandled(|| drop(message)));
         };
         if let Some((kept, mut messages)) = kept {
@@ -141,7 +144,7 @@ impl<A: Actor> Turn<A> {
                 let why = if is_stashed {
                     DeadLetterReason::LeftInStash
                 } else {
-                    // It waited inside for its turn, and not because the actor wanted that.
+                    // The runtime deferred this message; the actor did not stash it.
                     DeadLetterReason::LeftInMailbox
                 };
                 leftover(message, why);
@@ -161,7 +164,7 @@ impl<A: Actor> Turn<A> {
         };
     }
 
-    /// What the actor kept back, and takes back every alarm. What else waits inside is dropped.
+    /// Takes the deferred messages, cancels all timers and drops other pending work.
     fn take_kept(&mut self) -> Option<(Row, Slab<A::Protocol>)> {
         let mut work = self.rare_if_any()?.work.take()?;
         self.silence(&mut work);
@@ -170,12 +173,12 @@ impl<A: Actor> Turn<A> {
         let mut kept = work.take_messages();
         kept.merge(std::mem::take(&mut work.late));
         let messages = std::mem::take(&mut work.messages);
-        // Callbacks and timers are values of users.
+        // User destructors may panic.
         contain(|| drop(work));
         Some((kept, messages))
     }
 
-    /// Who wants to hear of the end, and who waits for the start.
+    /// Takes the watchers and the spawner's reply.
     fn take_listeners(&mut self) -> (Option<Watchers>, Option<Reply<(), SpawnError>>) {
         let Some(rare) = self.rare_if_any() else {
             return (None, None);
@@ -192,7 +195,7 @@ impl<A: Actor> Turn<A> {
         if let Some(path) = base.named() {
             base.services().release(path, base.uid);
         }
-        // Whoever finds the lane closed reads the reason.
+        // A thread that finds the system queue closed reads the reason.
         base.reason.store(reason.code(), Ordering::Relaxed);
         if base.services().observes_lifecycle() {
             contain(|| base.event(|path, uid| Lifecycle::Stopped { path, uid, reason }));
@@ -218,7 +221,7 @@ impl<A: Actor> Turn<A> {
                 | SystemMessage::Late { .. }
                 | SystemMessage::Leave(_)
                 | SystemMessage::Refused => {}
-                // A value of a user: its drop may panic.
+                // User destructors may panic.
                 SystemMessage::Answer { answer, .. } => drop(contain(|| drop(answer))),
             }
         }
@@ -227,7 +230,7 @@ impl<A: Actor> Turn<A> {
         }
     }
 
-    /// The parent, or the system, has one less.
+    /// Removes the actor from its parent or system.
     fn leave_parent(&self) {
         let base = self.base();
         match &base.parent {
@@ -236,11 +239,11 @@ impl<A: Actor> Turn<A> {
         }
     }
 
-    /// Tells the one who spawned it, if it never started. The name is free by now, so that it can be spawned again.
+    /// Notifies the spawner if the actor never started. The name is already free for a retry.
     fn tell_spawner(&self, spawner: Option<Reply<(), SpawnError>>, reason: StopReason) {
         let Some(spawner) = spawner else { return };
         let failure = self.base().ended_by();
-        // The text of a failure is made by a user's code. If that panics, the reply says so when it is dropped.
+        // Formatting the failure runs user code. If it panics, dropping the reply reports that.
         contain(|| {
             spawner.send(Err(match failure {
                 Some(failure) => start_error(&failure),
@@ -249,15 +252,14 @@ impl<A: Actor> Turn<A> {
         });
     }
 
-    /// What the actor was made by.
+    /// Takes the actor's factory and options.
     fn take_spawn_parts(&mut self) -> Option<SpawnParts> {
         let rare = self.rare_if_any()?;
         let factory = Factory(rare.factory.take()?);
         Some(Box::new((factory, rare.options.take())))
     }
 
-    /// Drops what users gave to the actor, so that the cell, which the last reference anywhere frees, holds
-    /// nothing of theirs.
+    /// Drops user-supplied values now, instead of wherever the last reference frees the cell.
     fn drop_rest(&mut self) {
         // SAFETY: no future is parked. The borrow ends before anything is dropped.
         let body = unsafe { &mut *self.body() };

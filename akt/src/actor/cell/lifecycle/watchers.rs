@@ -1,4 +1,4 @@
-//! Who is told when an actor ends.
+//! Watchers to notify when an actor terminates.
 
 use std::collections::BTreeMap;
 
@@ -7,13 +7,13 @@ use crate::actor::refs::any::AnyRef;
 use crate::actor::reply::Reply;
 use crate::base::panic::contain;
 
-/// One who wants to be told.
+/// An actor or future to notify of termination.
 pub(crate) enum Watcher {
     Actor(AnyRef),
     Future(Reply<Terminated>),
 }
 
-/// All who want to be told. An actor of whom many others think must be able to forget each of them quickly.
+/// The watchers of one actor. Actors are keyed so that unwatching stays fast with many watchers.
 #[derive(Default)]
 pub(in crate::actor::cell) struct Watchers {
     actors: BTreeMap<u64, AnyRef>,
@@ -37,12 +37,12 @@ impl Watchers {
         self.actors.remove(&uid);
     }
 
-    /// Lets go of futures that were dropped, when they would make the list grow: whoever waits again and again,
-    /// each time for a moment, must not fill the memory.
+    /// Prunes abandoned futures before the list grows, so that repeated short waits do not leak
+    /// memory.
     fn forget_abandoned(&mut self) {
         if self.futures.len() == self.futures.capacity() {
             self.futures.retain(|reply| !reply.is_abandoned());
-            // Room for as many again, so that the next look comes when it pays.
+            // Double the capacity to amortize the next scan.
             self.futures.reserve(self.futures.len().max(4));
         }
     }
@@ -51,7 +51,7 @@ impl Watchers {
         self.actors.is_empty() && self.futures.is_empty()
     }
 
-    /// Tells everyone.
+    /// Notifies all watchers.
     pub(in crate::actor::cell) fn notify(self, terminated: &Terminated) {
         for actor in self.actors.into_values() {
             notify(Watcher::Actor(actor), terminated.clone());
@@ -62,8 +62,7 @@ impl Watchers {
     }
 }
 
-/// Tells one watcher that an actor has ended. Wakers are values of users: one that panics keeps no other from
-/// being told.
+/// Notifies one watcher. A panic in its waker is caught so that the others are still notified.
 pub(crate) fn notify(watcher: Watcher, terminated: Terminated) {
     contain(|| match watcher {
         Watcher::Actor(actor) => {

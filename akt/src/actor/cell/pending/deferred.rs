@@ -1,4 +1,4 @@
-//! Messages that were taken out of the mailbox and wait inside of the actor, in the order in which they came.
+//! Queues of messages that were dequeued from the mailbox and deferred, in arrival order.
 
 use std::collections::VecDeque;
 
@@ -9,16 +9,16 @@ use crate::base::numbered::give_memory_back;
 /// Where a message that reaches the actor comes from.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(in crate::actor::cell) struct Origin {
-    /// Its place among those that were kept back, a number of `OwnedExtras::next_id`; 0 if it comes straight from the mailbox.
+    /// The sequence number from `OwnedExtras::next_id`, or 0 if the message was never deferred.
     pub(in crate::actor::cell) place: u64,
-    /// Its sender, if it still holds its room in the mailbox.
+    /// The sender, if the message still holds a mailbox permit.
     pub(in crate::actor::cell) room: Option<u64>,
-    /// The number of the timer that it is a tick of; 0 if it is none.
+    /// The ID of the timer that produced the message, or 0.
     pub(in crate::actor::cell) timer: u64,
 }
 
 impl Origin {
-    /// Of a message that comes straight from the mailbox, and has this room there.
+    /// Returns the origin of a just-dequeued message with the permit `room`.
     pub(in crate::actor::cell) fn mailbox(room: Option<u64>) -> Self {
         Self {
             room,
@@ -34,7 +34,7 @@ pub(crate) struct Deferred<P> {
 }
 
 impl<P> Deferred<P> {
-    /// A message that holds no room, at its place.
+    /// Creates a deferred message with sequence number `place` and no permit.
     pub(in crate::actor::cell) fn new(message: P, place: u64) -> Self {
         let origin = Origin {
             place,
@@ -44,19 +44,18 @@ impl<P> Deferred<P> {
     }
 }
 
-/// What waits in a row: a message that lies somewhere else, and where it came from.
+/// A queue entry that refers to a message in the slab.
 #[derive(Debug, Clone, Copy)]
 struct Entry {
     origin: Origin,
-    /// Where among the messages of the actor it lies.
+    /// The message's slab key.
     at: usize,
 }
 
-/// Messages that wait, by their places: whatever row they go through, those that are kept for the same reason leave in
-/// the order in which they came.
+/// A queue of deferred messages, sorted by sequence number to preserve arrival order.
 ///
-/// The messages of all rows of an actor lie together: so they are not moved when they change rows, and what the rows do is
-/// compiled once, and not for each actor.
+/// All of an actor's queues share one slab. Messages therefore do not move when they change queues,
+/// and the queue logic is compiled once instead of per actor type.
 #[derive(Debug, Default)]
 pub(crate) struct Row(VecDeque<Entry>);
 
@@ -69,12 +68,12 @@ impl Row {
         self.0.is_empty()
     }
 
-    /// The place of the first.
+    /// Returns the first sequence number.
     pub(in crate::actor::cell) fn first_place(&self) -> Option<u64> {
         self.0.front().map(|entry| entry.origin.place)
     }
 
-    /// Takes a message in, at its place.
+    /// Inserts a message in sequence order.
     pub(in crate::actor::cell) fn push<P>(&mut self, messages: &mut Slab<P>, kept: Deferred<P>) {
         let at = messages.insert(kept.message);
         self.insert(Entry {
@@ -83,14 +82,14 @@ impl Row {
         });
     }
 
-    /// Most are the last.
+    /// Inserts an entry, usually at the back.
     fn insert(&mut self, entry: Entry) {
         let place = entry.origin.place;
         let at = self.0.partition_point(|other| other.origin.place <= place);
         self.0.insert(at, entry);
     }
 
-    /// Gives out the first.
+    /// Removes the first message.
     pub(in crate::actor::cell) fn pop<P>(&mut self, messages: &mut Slab<P>) -> Option<Deferred<P>> {
         let Entry { origin, at } = self.0.pop_front()?;
         let message = messages.try_remove(at)?;
@@ -98,25 +97,25 @@ impl Row {
         Some(Deferred { message, origin })
     }
 
-    /// Takes the first of `other` in; false if there is none.
+    /// Moves the first entry of `other` into this queue. Returns `false` if there is none.
     pub(in crate::actor::cell) fn take_first(&mut self, other: &mut Self) -> bool {
         let first = other.0.pop_front();
         first.map(|first| self.insert(first)).is_some()
     }
 
-    /// Takes all of `other` in, each at its place.
+    /// Merges `other` into this queue in sequence order.
     pub(in crate::actor::cell) fn merge(&mut self, mut other: Self) {
         if self.0.is_empty() {
             *self = other;
         } else if !other.0.is_empty() {
             self.0.append(&mut other.0);
-            // Two runs that are in order are merged by one look at each message.
+            // The sort merges two sorted runs in linear time.
             let all = self.0.make_contiguous();
             all.sort_by_key(|entry| entry.origin.place);
         }
     }
 
-    /// Takes out the messages that are no ticks of timers, and what is left are the ticks.
+    /// Removes and returns everything except timer ticks.
     pub(in crate::actor::cell) fn without_ticks(&mut self) -> Self {
         let all = std::mem::take(&mut self.0);
         let (messages, ticks) = all.into_iter().partition(|entry| entry.origin.timer == 0);
@@ -124,12 +123,12 @@ impl Row {
         Self(messages)
     }
 
-    /// The places of all, in their order.
+    /// Returns the sequence numbers in order.
     pub(in crate::actor::cell) fn places(&self) -> impl Iterator<Item = u64> {
         self.0.iter().map(|entry| entry.origin.place)
     }
 
-    /// Gives out all of them, each with its place.
+    /// Removes all messages, with their sequence numbers.
     pub(in crate::actor::cell) fn take_placed<P>(
         self,
         messages: &mut Slab<P>,
@@ -139,7 +138,7 @@ impl Row {
             .filter_map(|entry| Some((entry.origin.place, messages.try_remove(entry.at)?)))
     }
 
-    /// Gives out all of them.
+    /// Removes all messages.
     pub(in crate::actor::cell) fn take_all<P>(
         self,
         messages: &mut Slab<P>,

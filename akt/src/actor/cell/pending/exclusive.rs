@@ -1,18 +1,18 @@
-//! What waits while an exclusive request is in flight, and how it goes on.
+//! Defers messages during an exclusive request and resumes them afterwards.
 //!
-//! The actor goes on taking messages out of its mailbox then, since some may be of `reentrant` handlers, and puts the others
-//! aside. When the request is over they are to be handled as if they had never left. A lane has only newer ones, so they are
-//! handled before it. A mailbox with a lock gets them back: there a newer message may be more urgent than they are, or be of a
-//! sender that has its turn.
+//! The actor keeps dequeuing to find `reentrant` messages, and defers the rest. When the request
+//! completes, they must be handled as if they had stayed in the mailbox. The lock-free queue holds
+//! only newer messages, so deferred ones go first. A locked mailbox takes them back, because
+//! priority or sender fairness may favor a newer message.
 
 use crate::actor::cell::pending::deferred::{Deferred, Origin};
 use crate::actor::cell::turn::Turn;
 use crate::actor::traits::{Actor, Protocol};
 
 impl<A: Actor> Turn<A> {
-    /// Whether what the runtime tells the actor has to wait, as messages do that came before: for an exclusive request, or,
-    /// if it is the end of another actor, until what that one has sent is handled. Notes of timers make messages, which wait
-    /// by themselves, or run callbacks.
+    /// Returns `true` if a signal must be deferred. Timer callbacks and termination notices wait
+    /// for exclusive requests. A notice also waits behind deferred messages, which the terminated
+    /// actor may have sent. Timer messages are deferred separately.
     pub(in crate::actor::cell) fn tells_later(
         &mut self,
         timer: Option<u64>,
@@ -30,7 +30,7 @@ impl<A: Actor> Turn<A> {
         }
     }
 
-    /// Keeps what the runtime tells the actor behind the messages that it has to wait for.
+    /// Defers a signal behind the messages that must precede it.
     pub(in crate::actor::cell) fn put_behind(&mut self, kept: Deferred<A::Protocol>) {
         let is_exclusive = self.is_exclusive();
         let work = self.rare().work.get_or_insert_default();
@@ -42,8 +42,9 @@ impl<A: Actor> Turn<A> {
         self.publish_waiting();
     }
 
-    /// Gives a mailbox with a lock back what was put aside for an exclusive request, if it is over. False if there is nothing,
-    /// or no lock: then all stays where it is, and is handled before the mailbox, so that many such requests move nothing.
+    /// Returns deferred messages to a locked mailbox after an exclusive request, and reports
+    /// whether it did. With other mailboxes they stay in place and are handled first, so repeated
+    /// requests move nothing.
     pub(in crate::actor::cell) fn go_on(&mut self) -> bool {
         let goes_on =
             self.side().is_some() && self.work_if_any().is_some_and(|work| work.goes_on());
@@ -53,7 +54,8 @@ impl<A: Actor> Turn<A> {
         goes_on
     }
 
-    /// Brings back what was put aside: into the mailbox if it is one with a lock, else before it.
+    /// Moves messages from `aside` into the mailbox if it is a locked one, and otherwise to
+    /// `front`.
     pub(in crate::actor::cell) fn take_from_aside(&mut self) {
         let (bound, me) = (self.base().bound.clone(), self.base().uid);
         let Some(work) = self.work_if_any() else {
@@ -65,7 +67,7 @@ impl<A: Actor> Turn<A> {
         };
         let mut taken = Vec::with_capacity(aside.len());
         while let Some(kept) = aside.pop(&mut work.messages) {
-            // What came back from the stash or is of a timer is before the mailbox, and holds no room there.
+            // Unstashed messages and timer ticks hold no permit and precede the mailbox.
             match kept.origin.room {
                 Some(room) => taken.push((kept.message, room)),
                 None if kept.message.signal().is_some() => taken.push((kept.message, 0)),

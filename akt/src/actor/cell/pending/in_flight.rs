@@ -1,4 +1,4 @@
-//! How many futures an actor has left behind its mailbox, and who is told when one is over.
+//! Counts an actor's in-flight reply futures and notifies it when one completes.
 
 use std::sync::Arc;
 
@@ -10,18 +10,18 @@ use crate::base::sync::{AtomicBool, AtomicUsize, Ordering};
 #[derive(Debug, Default)]
 pub(crate) struct Later {
     count: AtomicUsize,
-    /// Whether the actor wants to be told when one is over.
+    /// Whether to notify the actor of the next completion.
     waits: AtomicBool,
 }
 
-/// One future that goes on; it is over when this is dropped.
+/// A guard that counts one future as in flight until dropped.
 pub(crate) struct Open {
     later: Arc<Later>,
     actor: AnyRef,
 }
 
 impl Later {
-    /// One more goes on.
+    /// Registers an in-flight future.
     pub(crate) fn begin(self: &Arc<Self>, actor: AnyRef) -> Open {
         self.count.fetch_add(1, Ordering::Relaxed);
         Open {
@@ -30,20 +30,20 @@ impl Later {
         }
     }
 
-    /// How many go on.
+    /// Returns the number of in-flight futures.
     pub(crate) fn count(&self) -> usize {
         self.count.load(Ordering::Acquire)
     }
 
-    /// The actor is told when one is over. Returns how many go on after it was noted that it waits: of this and the end of
-    /// one, one sees the other.
+    /// Requests a notification and returns the in-flight count. A concurrent completion is either
+    /// reflected in the count or triggers the notification.
     pub(crate) fn wait(&self) -> usize {
-        // An exchange, as the one in `end`: whichever comes second sees what was done before the first.
+        // Pairs with the swap in `end`: the second swap sees everything before the first.
         self.waits.swap(true, Ordering::AcqRel);
         self.count()
     }
 
-    /// One is over; true if the actor is to be told.
+    /// Records a completion. Returns `true` if the actor must be notified.
     fn end(&self) -> bool {
         self.count.fetch_sub(1, Ordering::Relaxed);
         self.waits.swap(false, Ordering::AcqRel)

@@ -1,30 +1,31 @@
-//! What waits inside of an actor beside its mailbox: messages that were put aside, answers, timers.
+//! Pending work outside the mailbox: deferred messages, replies and timers.
 //!
 //! ```text
 //!   mailbox ──┬──▶ handler ◀── front ◀─┬── stash      by `ctx.unstash()`
-//!             │                        ├── postponed  when the state of the behaviour changes
+//!             │                        ├── postponed  when the behavior state changes
 //!             │                        ├── aside      when no exclusive request is in flight any more (*)
 //!             └── not now ──▶          └── later      when less is in flight
 //! ```
 //!
-//! What is in `front` is handled before anything from the mailbox. Each message that is kept back has a place, by the
-//! order in which they were, and whatever comes back is handled by its place: so order is kept, however often a message
-//! has to wait.
+//! Messages in `front` are handled before the mailbox. A message gets a sequence number (`place`)
+//! when it is first deferred, which preserves order however often it is deferred again.
 //!
-//! (*) What was put aside of a mailbox with a lock goes back into that one: there it has its place also among what comes later.
+//! (*) Messages from a locked mailbox return to it, to be ordered among newer ones.
 //!
-//! The stash and what is postponed have a limit of their own. What is put aside still holds its room in a bounded mailbox,
-//! and is no more than that has; what an unbounded one takes, it may as well put aside.
+//! Stashed and postponed messages share the stash limit. Other deferred messages keep their mailbox
+//! permits, so the mailbox's capacity, if any, bounds them.
 //!
 //! # Soundness
 //!
-//! All of this lies in `rare`, which two sides reach: the turn, and the context that a handler has. [`Ctx::rare_of_cell`] goes from
-//! the context to its cell, and trusts that the cell is of the context's actor type and has no other reference to `engine` or
-//! `rare` at that moment. The first holds since a context that was moved is refused ([`Ctx::base_ptr`]); the second since a turn ends such
-//! references before it lends the context. What it returns borrows the context, so that user code cannot get the same twice.
+//! This data is stored in `rare`, which both the turn and a handler's context access.
+//! [`Ctx::rare_of_cell`] requires that the cell has the context's actor type and that no other
+//! reference to `engine` or `rare` exists. The first holds because a moved context is rejected
+//! ([`Ctx::base_ptr`]), the second because a turn ends such borrows before passing the context to
+//! user code. The result borrows the context, so it cannot be obtained twice.
 //!
-//! So callbacks are taken out of here before they run, and are called without a borrow of the rows: they may stash, ask and cancel,
-//! which changes them. One that panics is gone already; messages in the rows are whole, since no user's code runs while a row changes.
+//! Callbacks may stash, ask and cancel, so they are removed before they run, with no queue
+//! borrowed. A panic leaves the queues consistent, because no user code runs while one is being
+//! modified.
 
 pub(super) mod deferred;
 pub(super) mod exclusive;
@@ -54,46 +55,46 @@ use crate::dispatch::task::TaskHandle;
 use crate::dispatch::{AlarmId, Pace};
 use crate::queue::Settle;
 
-/// Runs in the actor when an answer is there; `None`: it did not come in time.
+/// A callback that runs in the actor with a result, or with `None` on timeout.
 pub(crate) type Then<A> = Box<dyn FnOnce(&mut A, &mut Ctx<A>, Option<Box<dyn Any + Send>>) + Send>;
 
-/// An answer that the actor waits for without being suspended.
+/// A pending request or pipe, which does not suspend the actor.
 pub(crate) struct Wait<A: Actor> {
     pub(crate) then: Then<A>,
     /// Whether other messages have to wait for it.
     pub(crate) exclusive: bool,
-    /// Rings when the answer is late.
+    /// The timer for the timeout.
     pub(crate) alarm: Option<AlarmId>,
-    /// What makes the answer.
+    /// The task that produces the result.
     pub(crate) task: Option<TaskHandle>,
-    /// Whoever answers sees by this whether the answer is still waited for.
+    /// Lets the replier see whether the request is still pending.
     pub(crate) open: Option<Arc<Open>>,
 }
 
-/// What waits inside of one actor.
+/// An actor's deferred messages, pending requests and timers.
 pub(crate) struct Work<A: Actor> {
-    /// The messages that stand in the rows.
+    /// Storage for the messages of all the queues below.
     pub(super) messages: Slab<A::Protocol>,
     /// To be handled before the mailbox.
     pub(super) front: Row,
-    /// Deferred back while an exclusive request is in flight. They still hold their room in the mailbox.
+    /// Deferred during an exclusive request. These keep their mailbox permits.
     pub(super) aside: Row,
-    /// Deferred back while too much is in flight: their handlers answer later. They still hold their room in the mailbox.
+    /// Messages for deferred-reply handlers, held at the in-flight limit. These keep their permits.
     pub(super) later: Row,
-    /// Came after everything that a drain handles: nobody handles them. They still hold their room in the mailbox.
+    /// Messages that arrived after a drain began and will not be handled. These keep their permits.
     pub(super) late: Row,
-    /// Deferred back until the state changes.
+    /// Deferred until the behavior state changes.
     pub(super) postponed: Row,
-    /// Deferred back by `ctx.stash(…)`.
+    /// Deferred by `ctx.stash(…)`.
     pub(super) stash: Row,
     /// The states under the current one.
     pub(crate) states: Vec<u8>,
-    /// The state before the last change, until the actor was told of it.
+    /// The previous behavior state, until the state-change hook runs.
     pub(super) left: Option<u8>,
     pub(crate) waits: Numbered<Wait<A>>,
-    /// Answers that came and were not handed to the actor yet; `None`: late.
+    /// Results not yet passed to their callbacks. `None` is a timeout.
     pub(crate) answers: VecDeque<(u64, Option<Box<dyn Any + Send>>)>,
-    /// How many requests are in flight that other messages have to wait for.
+    /// The number of exclusive requests in flight.
     pub(crate) exclusive: u32,
     pub(crate) timers: Timers<A>,
 }
@@ -119,7 +120,7 @@ impl<A: Actor> Default for Work<A> {
 }
 
 impl<A: Actor> Work<A> {
-    /// Whether something is to be done before the next message from the mailbox.
+    /// Returns `true` if pending work precedes the next mailbox message.
     fn is_urgent(&self) -> bool {
         !self.front.is_empty()
             || !self.answers.is_empty()
@@ -127,12 +128,12 @@ impl<A: Actor> Work<A> {
             || (self.exclusive > 0 && !A::Protocol::MANNERS)
     }
 
-    /// Whether messages were put aside for an exclusive request that is over.
+    /// Returns `true` if messages deferred by an exclusive request can now be handled.
     pub(super) fn goes_on(&self) -> bool {
         self.exclusive == 0 && !self.aside.is_empty()
     }
 
-    /// The first of those that are to be handled before the mailbox: what was put aside stays where it is until then.
+    /// Takes the oldest deferred message that is ready, from `front` or `aside`.
     pub(super) fn next_inside(&mut self) -> Option<Deferred<A::Protocol>> {
         let aside = self.aside.first_place().filter(|_| self.exclusive == 0);
         let front = self.front.first_place();
@@ -144,40 +145,40 @@ impl<A: Actor> Work<A> {
         row.pop(&mut self.messages)
     }
 
-    /// Whether the actor is to hear of something still: of a pipe or a request.
+    /// Returns `true` if a request or pipe is outstanding.
     fn awaits(&self) -> bool {
         !(self.waits.is_empty() && self.answers.is_empty())
     }
 
-    /// Whether something waits in here that the actor is to be kept in memory for.
+    /// Returns `true` if pending work prevents passivation.
     pub(super) fn holds(&self) -> bool {
         self.awaits()
             || !(self.front.is_empty() && self.aside.is_empty() && self.later.is_empty())
             || self.stashed() > 0
     }
 
-    /// How many messages were kept back until the actor wants them or its state changes.
+    /// Returns the number of stashed and postponed messages.
     pub(crate) fn stashed(&self) -> usize {
         self.stash.len() + self.postponed.len()
     }
 
-    /// How many messages wait that were taken out of the mailbox and are to be handled.
+    /// Returns the number of deferred messages outside the stash.
     fn waiting(&self) -> usize {
         self.front.len() + self.aside.len() + self.later.len() + self.late.len()
     }
 
-    /// Keeps a message back until it is wanted.
+    /// Stashes a message.
     pub(crate) fn stash_message(&mut self, message: A::Protocol, place: u64) {
         self.stash
             .push(&mut self.messages, Deferred::new(message, place));
     }
 
-    /// Brings back the oldest message of the stash.
+    /// Unstashes the oldest message.
     pub(crate) fn unstash(&mut self) -> bool {
         self.front.take_first(&mut self.stash)
     }
 
-    /// Brings back the whole stash.
+    /// Unstashes all messages and returns their number.
     pub(crate) fn unstash_all(&mut self) -> usize {
         let all = std::mem::take(&mut self.stash);
         let count = all.len();
@@ -185,12 +186,13 @@ impl<A: Actor> Work<A> {
         count
     }
 
-    /// The state has changed: what was postponed has another chance.
+    /// Requeues postponed messages after a state change.
     pub(crate) fn state_changed(&mut self) {
         self.front.merge(std::mem::take(&mut self.postponed));
     }
 
-    /// Takes back a wait; other messages go on when it was the last exclusive one, which the next look sees.
+    /// Removes a wait. If it was the last exclusive one, deferred messages resume at the next
+    /// check.
     pub(crate) fn end_wait(&mut self, id: u64) -> Option<Wait<A>> {
         let mut wait = self.waits.remove(id)?;
         wait.open = None;
@@ -198,14 +200,14 @@ impl<A: Actor> Work<A> {
         Some(wait)
     }
 
-    /// The places of those that the actor has put into its stash, or its state has.
+    /// Returns the sequence numbers of stashed and postponed messages.
     pub(super) fn stashed_places(&self) -> BTreeSet<u64> {
         let all = self.stash.places().chain(self.postponed.places());
         all.collect()
     }
 
-    /// Gives out every message that was kept back and is to be handled, in their order. Timers end with what they were set
-    /// by, so that their ticks are dropped.
+    /// Takes the deferred messages in order, except those in `late`. Ticks are dropped, because
+    /// timers end with the state that set them.
     pub(super) fn take_messages(&mut self) -> Row {
         let mut all = std::mem::take(&mut self.front);
         all.merge(std::mem::take(&mut self.aside));
@@ -213,7 +215,7 @@ impl<A: Actor> Work<A> {
         all.merge(std::mem::take(&mut self.postponed));
         all.merge(std::mem::take(&mut self.stash));
         let messages = all.without_ticks();
-        // Messages are values of users.
+        // User destructors may panic.
         all.take_all(&mut self.messages).for_each(|tick| {
             contain(|| drop(tick));
         });
@@ -223,13 +225,12 @@ impl<A: Actor> Work<A> {
 
 #[allow(unsafe_code)]
 impl<A: Actor> Ctx<A> {
-    /// What waits inside of this actor, made if need be.
+    /// Returns the pending work, allocating it on first use.
     pub(crate) fn work(&mut self) -> &mut Work<A> {
         self.rare_of_cell().1.work.get_or_insert_default()
     }
 
-    /// A number that nothing in this actor has or had, also before a restart: what comes late for an old one finds
-    /// nothing.
+    /// Returns an ID that is unique across restarts, so that a late result cannot match a new wait.
     pub(crate) fn next_id(&mut self) -> u64 {
         self.rare_of_cell().1.next_id()
     }
@@ -237,25 +238,27 @@ impl<A: Actor> Ctx<A> {
     /// The parts of this context's cell that belong to the actor's engine.
     pub(super) fn rare_of_cell(&mut self) -> (&mut Engine, &mut OwnedExtras<A>) {
         let cell = self.base_ptr().cast::<super::Cell<A>>();
-        // SAFETY: the context lies in that cell, which is of its actor's type.
+        // SAFETY: the context is stored in this cell, which has the same actor type.
         let body = unsafe { (*cell.as_ptr()).body.with_mut(|body| body) };
-        // SAFETY: whoever lends the context has ended its references to the engine, which lies apart from state and context.
+        // SAFETY: the turn ends its engine borrows before passing out the context, and the engine
+        // is disjoint from the state and context.
         let engine = unsafe { &mut (*body).engine };
-        // SAFETY: as for the engine, and the two lie apart.
+        // SAFETY: as for the engine, and the two fields are disjoint.
         let rare = unsafe { &mut (*body).rare };
         (engine, rare.get_or_insert_default())
     }
 
-    /// The place of the current state.
+    /// Returns the index of the behavior state.
     pub(crate) fn state_index(&self) -> u8 {
         let cell = self.base_ptr().cast::<super::Cell<A>>();
         // SAFETY: as in `rare_of_cell`.
         let body = unsafe { (*cell.as_ptr()).body.with_mut(|body| body) };
-        // SAFETY: it is written with `&mut` of the context, which nobody has now, or by a turn when the context is lent to nobody.
+        // SAFETY: it is written only through `&mut Ctx` or by a turn while the context is not
+        // borrowed, and `&self` excludes both.
         unsafe { (*body).engine.state }
     }
 
-    /// A message that is handled before what is in the mailbox.
+    /// Queues a message ahead of the mailbox.
     pub(crate) fn handle_next(&mut self, message: A::Protocol) {
         let place = self.next_id();
         let work = self.work();
@@ -265,7 +268,7 @@ impl<A: Actor> Ctx<A> {
         self.look();
     }
 
-    /// How many messages may be kept back.
+    /// Returns the capacity of the stash.
     pub(crate) fn stash_limit(&mut self) -> usize {
         let options = self.rare_of_cell().1.options.as_ref();
         options
@@ -273,7 +276,7 @@ impl<A: Actor> Ctx<A> {
             .unwrap_or(A::STASH)
     }
 
-    /// Notes how many messages are kept back, and how many wait, for those who ask.
+    /// Publishes the numbers of stashed and deferred messages.
     pub(crate) fn publish_stash(&mut self) {
         let work = self.rare_of_cell().1.work.as_ref();
         let (stashed, waiting) = work.map_or((0, 0), |work| (work.stashed(), work.waiting()));
@@ -298,7 +301,8 @@ impl<A: Actor> Ctx<A> {
 }
 
 impl<A: Actor> Turn<A> {
-    /// The budget is spent. A worker that counts messages is told if none is left, so that the actor has no turn for nothing.
+    /// Ends a turn whose budget is spent. With `Pace::Messages`, an actor with an empty mailbox
+    /// goes idle to avoid an empty turn.
     #[cold]
     #[allow(unsafe_code)]
     pub(super) fn spent(&mut self) -> Exit {
@@ -319,7 +323,7 @@ impl<A: Actor> Turn<A> {
         }
     }
 
-    /// Notes how many messages wait inside, for those who ask.
+    /// Publishes the number of deferred messages.
     pub(super) fn publish_waiting(&mut self) {
         let waiting = self.work_if_any().map_or(0, |work| work.waiting());
         self.base().set_inside(waiting);
@@ -329,43 +333,46 @@ impl<A: Actor> Turn<A> {
         self.rare_if_any()?.work.as_deref_mut()
     }
 
-    /// Whether something is to be done before the next message from the mailbox.
+    /// Returns `true` if pending work precedes the next mailbox message.
     pub(super) fn is_urgent(&mut self) -> bool {
         self.work_if_any().is_some_and(|work| work.is_urgent())
             || self.may_answer_later()
             || (self.engine().side && self.side().is_some_and(|side| side.len() > 0))
     }
 
-    /// Whether messages wait inside that were taken from the mailbox, and will be handled.
+    /// Returns `true` if deferred messages or messages in a locked mailbox remain to be handled.
     pub(super) fn has_messages_inside(&mut self) -> bool {
         self.work_if_any().is_some_and(|work| {
             !(work.front.is_empty() && work.aside.is_empty() && work.later.is_empty())
         }) || self.side().is_some_and(|side| side.len() > 0)
     }
 
-    /// Whether the actor has asked for its end, or failed, in what it just did.
+    /// Returns `true` if the last callback requested a stop or reported a failure.
     #[allow(unsafe_code)]
     pub(super) fn wants_end(&mut self) -> bool {
-        // SAFETY: this is asked between calls of the actor, so nobody else borrows the context.
+        // SAFETY: this runs between handlers, when no future is parked and the context is not
+        // borrowed.
         unsafe { &(*self.body()).ctx }.has_request()
     }
 
-    /// Whether futures go on by which messages are answered, or which the actor hears of. It is woken when one of them is over.
+    /// Returns `true` if deferred replies, requests or pipes are outstanding. The actor is woken
+    /// when one completes.
     #[allow(unsafe_code)]
     pub(super) fn owes_answers(&mut self) -> bool {
-        // SAFETY: this is asked between messages, so nobody else borrows the context.
+        // SAFETY: this runs between handlers, when no future is parked and the context is not
+        // borrowed.
         let ctx = unsafe { &mut (*self.body()).ctx };
         let later = ctx.count_later() > 0 && ctx.await_later() > 0;
         later || self.work_if_any().is_some_and(|work| work.awaits())
     }
 
-    /// Whether other messages have to wait for an answer.
+    /// Returns `true` if an exclusive request is in flight.
     pub(super) fn is_exclusive(&mut self) -> bool {
         self.work_if_any().is_some_and(|work| work.exclusive > 0)
     }
 
-    /// Whether a message is to be handled now that has this place among those that were kept back; 0 if it comes straight
-    /// from the mailbox.
+    /// Returns `true` if a message can be handled now. `place` is its sequence number, or 0 if it
+    /// was never deferred.
     pub(super) fn admits(&mut self, manner: HandlerOptions, place: u64) -> bool {
         if A::TAKES_ALL {
             return true;
@@ -377,20 +384,19 @@ impl<A: Actor> Turn<A> {
             && (!manner.blocking || self.may_block())
     }
 
-    /// Whether a message came after everything that a drain handles, and is not one that the answer may depend on which the
-    /// drain waits for.
+    /// Returns `true` for a non-reentrant message that arrived after a drain began.
     pub(super) fn is_late(&mut self, manner: HandlerOptions, place: u64) -> bool {
         place == 0 && !manner.reentrant && self.drains_past()
     }
 
-    /// Whether a message that is answered later has to wait: until less is in flight, or behind others that do. There may
-    /// be room again, of which this turn was not told yet.
+    /// Returns `true` if a deferred-reply message must wait for in-flight capacity, or behind older
+    /// ones. Those may still be queued although capacity has just been freed.
     fn waits_for_room(&mut self, place: u64) -> bool {
         let first = self.work_if_any().and_then(|work| work.later.first_place());
         first.is_some_and(|first| place == 0 || first < place) || !self.has_room_in_flight()
     }
 
-    /// Keeps a message back that is not to be handled now, or refuses it.
+    /// Defers or rejects a message that cannot be handled now.
     pub(super) fn put_aside(
         &mut self,
         message: A::Protocol,
@@ -413,7 +419,7 @@ impl<A: Actor> Turn<A> {
         if (manner.states >> state) & 1 == 1 && manner.later && self.waits_for_room(place) {
             let work = self.rare().work.get_or_insert_default();
             work.later.push(&mut work.messages, kept);
-            // There may be room for the first of them.
+            // There may be capacity for the oldest one.
             self.engine().attention = true;
             return self.publish_waiting();
         }
@@ -450,7 +456,7 @@ impl<A: Actor> Turn<A> {
         }
     }
 
-    /// A message with its place among those that are kept back.
+    /// Assigns a sequence number to a message that has none.
     pub(super) fn keep(
         &mut self,
         message: A::Protocol,
@@ -462,7 +468,7 @@ impl<A: Actor> Turn<A> {
         Deferred { message, origin }
     }
 
-    /// A message is to be handled before what is in the mailbox.
+    /// Queues a message ahead of the mailbox.
     pub(super) fn keep_first(&mut self, kept: Deferred<A::Protocol>) {
         let work = self.rare().work.get_or_insert_default();
         work.front.push(&mut work.messages, kept);
@@ -470,29 +476,31 @@ impl<A: Actor> Turn<A> {
         self.publish_waiting();
     }
 
-    /// Whether a message that is taken out of a mailbox with a lock may have to keep its room there.
+    /// Returns `true` if the next message from a locked mailbox may need to keep its permit.
     pub(super) fn holds_back(&mut self) -> bool {
         A::Protocol::MANNERS && (self.is_exclusive() || self.waits_for_room(0))
     }
 
-    /// Whether one more answer may come later. If not, the actor is woken when that may have changed.
+    /// Returns `true` below the in-flight limit. Otherwise the actor is woken when capacity is
+    /// freed.
     #[allow(unsafe_code)]
     fn has_room_in_flight(&mut self) -> bool {
         let waits = self.work_if_any().map_or(0, |work| work.waits.len());
         let limit = usize::try_from(A::IN_FLIGHT).unwrap_or(usize::MAX).max(1);
-        // SAFETY: it is asked between two messages, when no future is parked that borrows the context.
+        // SAFETY: this runs between handlers, when no future is parked and the context is not
+        // borrowed.
         let ctx = unsafe { &mut (*self.body()).ctx };
         waits + ctx.count_later() < limit || waits + ctx.await_later() < limit
     }
 
-    /// Whether a message that waits until less is in flight can be handled.
+    /// Returns `true` if a message held at the in-flight limit can now be handled.
     fn may_answer_later(&mut self) -> bool {
         self.work_if_any()
             .is_some_and(|work| !work.later.is_empty() && work.exclusive == 0)
             && self.has_room_in_flight()
     }
 
-    /// The next message that waited until less is in flight, if that is so.
+    /// Takes the next message held at the in-flight limit, if there is capacity.
     pub(super) fn next_later(&mut self) -> Option<Deferred<A::Protocol>> {
         if !self.may_answer_later() {
             return None;
@@ -501,7 +509,7 @@ impl<A: Actor> Turn<A> {
             .and_then(|work| work.later.pop(&mut work.messages))
     }
 
-    /// A message that held its room in the mailbox does so no more.
+    /// Releases a message's mailbox permit.
     pub(super) fn give_room(&mut self, room: Option<u64>) {
         let Some(sender) = room else { return };
         match self.side() {
@@ -516,7 +524,7 @@ impl<A: Actor> Turn<A> {
             .unwrap_or(A::STASH)
     }
 
-    /// An answer has come, or is late.
+    /// Queues the result or timeout of a request or pipe.
     pub(super) fn answered(&mut self, id: u64, answer: Option<Box<dyn Any + Send>>) {
         if let Some(work) = self.work_if_any()
             && work.waits.contains(id)
@@ -525,11 +533,11 @@ impl<A: Actor> Turn<A> {
             self.engine().attention = true;
             return;
         }
-        // Nobody waits for it any more. It is a value of a user: its drop may panic, which is no failure of this actor.
+        // The wait is gone. A panic in the result's destructor must not fail this actor.
         contain(|| drop(answer));
     }
 
-    /// InlineSlots the oldest answer to the actor. False if there is none.
+    /// Passes the oldest result to its callback. Returns `false` if there is none.
     pub(super) fn hand_answer(&mut self) -> bool {
         let Some((id, answer)) = self.work_if_any().and_then(|work| work.answers.pop_front())
         else {
@@ -548,7 +556,8 @@ impl<A: Actor> Turn<A> {
         true
     }
 
-    /// A restart: what belonged to the old state ends, messages that it kept back are handled by the new one.
+    /// Cancels the old state's requests and timers on restart. Deferred messages go to the new
+    /// state.
     pub(super) fn clear_work(&mut self) {
         self.engine().state = 0;
         self.base().set_state(0);
@@ -571,11 +580,11 @@ impl<A: Actor> Turn<A> {
             self.engine().attention = true;
         }
         self.publish_waiting();
-        // Callbacks and timers are values of users.
+        // User destructors may panic.
         contain(|| drop(work));
     }
 
-    /// Takes back every alarm.
+    /// Cancels all timers.
     pub(super) fn silence(&self, work: &mut Work<A>) {
         let services = self.base().services();
         let late = work.waits.values_mut().filter_map(|wait| wait.alarm.take());

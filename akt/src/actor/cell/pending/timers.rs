@@ -1,9 +1,9 @@
-//! The timers of one actor: keyed, cancelled with it, and never heard once they are cancelled.
+//! Keyed per-actor timers. They end with the actor, and a canceled timer is never delivered.
 //!
-//! A timer rings by an alarm of the system, which puts a note with the timer's number into the actor's mailbox. When the
-//! note is handled, the number decides: a timer that was cancelled or set anew meanwhile has another one. An interval is
-//! set again only then, so that there is one note of it at most, however slow the actor is. A message of a timer that has
-//! to wait is marked by the number as well, and of an interval there are no more at once than are made up for.
+//! When a timer fires, a signal with its ID is queued in the mailbox. The signal is ignored if the
+//! timer has since been canceled or replaced. An interval is rearmed only when its signal is
+//! handled, so at most one is queued however slow the actor is. Deferred ticks also carry the ID,
+//! and the missed-tick policy limits their number.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -28,11 +28,11 @@ type Callback<A> = Box<dyn FnMut(&mut A, &mut Ctx<A>) + Send>;
 
 /// What a timer does in its actor.
 pub(crate) enum Action<A: Actor> {
-    /// This message is handled.
+    /// Delivers this message.
     Message(A::Protocol),
-    /// The message that this makes is handled.
+    /// Delivers the message that the closure returns.
     Make(Box<dyn FnMut() -> A::Protocol + Send>),
-    /// This runs.
+    /// Runs a callback.
     Run(Callback<A>),
 }
 
@@ -40,15 +40,15 @@ pub(crate) enum Action<A: Actor> {
 pub(crate) struct Timer<A: Actor> {
     pub(crate) action: Action<A>,
     pub(crate) due: Instant,
-    /// Of one that rings again and again.
+    /// The period of a repeating timer.
     pub(crate) interval: Option<Duration>,
     pub(crate) catch_up: MissedTickPolicy,
     pub(crate) alarm: AlarmId,
-    /// How many of its messages wait inside of the actor.
+    /// The number of its ticks that are deferred.
     pub(crate) waiting: u32,
 }
 
-/// What a timer is named by.
+/// A timer's key.
 type Key = Cow<'static, str>;
 
 /// The timers of one actor.
@@ -75,7 +75,7 @@ impl<A: Actor> Timers<A> {
         self.by_key.contains_key(key)
     }
 
-    /// Takes in a timer; gives back the one that had its key.
+    /// Inserts a timer and returns the one it replaces.
     pub(crate) fn insert(&mut self, number: u64, key: Key, timer: Timer<A>) -> Option<Timer<A>> {
         let before = self.by_key.insert(key.clone(), number);
         self.by_number.insert(number, (key, timer));
@@ -89,7 +89,8 @@ impl<A: Actor> Timers<A> {
         self.by_number.remove(number).map(|(_, timer)| timer)
     }
 
-    /// A message of the timer is handled, and with that the timer is over if it rings once.
+    /// Records that a tick was handled or rejected, which removes a one-shot timer. ID 0 is
+    /// ignored.
     fn ticked(&mut self, number: u64) {
         let Some((_, timer)) = self.by_number.get_mut(number) else {
             return;
@@ -108,7 +109,7 @@ impl<A: Actor> Timers<A> {
         all.into_values().map(|(_, timer)| timer)
     }
 
-    /// Takes back every alarm.
+    /// Cancels all timers.
     pub(in crate::actor::cell) fn silence(&self, services: &dyn Services) {
         for (_, timer) in self.by_number.values() {
             services.cancel_alarm(timer.alarm);
@@ -116,7 +117,7 @@ impl<A: Actor> Timers<A> {
     }
 }
 
-/// When an interval rings next, and how often it has to ring now for what was missed.
+/// Returns an interval's next deadline and the number of ticks to deliver now.
 fn next(
     due: Instant,
     interval: Duration,
@@ -142,7 +143,7 @@ fn most(catch_up: MissedTickPolicy) -> u32 {
 }
 
 impl<A: Actor> Turn<A> {
-    /// The note of a timer has come.
+    /// Handles a timer signal.
     pub(in crate::actor::cell) fn timer_rang(&mut self, number: u64) {
         let Some((key, mut timer)) = self
             .work_if_any()
@@ -182,7 +183,7 @@ impl<A: Actor> Turn<A> {
         self.keep_timer(number, key, timer);
         let outcome = catch(|| match &mut action {
             Action::Message(_) => {}
-            // Those that were not handled yet count among what is made up for.
+            // Unhandled ticks count against the catch-up limit.
             Action::Make(make) => (0..times.min(most)).for_each(|_| {
                 let message = make();
                 self.tick_waits(number);
@@ -203,13 +204,13 @@ impl<A: Actor> Turn<A> {
         {
             timer.action = action;
         }
-        // It is a failure of the actor, which may go on after it: then so does the timer.
+        // The panic fails the actor. The action was restored first, so the timer survives a resume.
         if let Err(payload) = outcome {
             resume_unwind(payload);
         }
     }
 
-    /// One more message of the timer waits.
+    /// Counts a deferred tick.
     fn tick_waits(&mut self, number: u64) {
         let timers = self.work_if_any().map(|work| &mut work.timers.by_number);
         if let Some((_, timer)) = timers.and_then(|timers| timers.get_mut(number)) {
@@ -217,7 +218,7 @@ impl<A: Actor> Turn<A> {
         }
     }
 
-    /// A message of a timer, which is handled before what is in the mailbox.
+    /// Queues a tick ahead of the mailbox.
     fn ticks(&mut self, message: A::Protocol, timer: u64) {
         let origin = Origin {
             timer,
@@ -241,7 +242,8 @@ impl<A: Actor> Turn<A> {
         self.tick_ends(number);
     }
 
-    /// A message of a timer waits no more: it is handled, or refused. 0: it is of none.
+    /// Records that a tick was handled or rejected, which removes a one-shot timer. ID 0 is
+    /// ignored.
     pub(in crate::actor::cell) fn tick_ends(&mut self, number: u64) {
         if number != 0
             && let Some(work) = self.work_if_any()

@@ -1,9 +1,10 @@
-//! Models of a whole cell: the real turn, gate, lane, system lane, reply and count, with two workers.
+//! Loom models of a whole cell with two workers, using the real turn, state word, queues, reply and
+//! reference count.
 //!
-//! A model takes claims from a dispatcher without workers and runs them, on the threads that loom interleaves. Who takes a claim
-//! sees what was done before it was queued, and no other order comes from the queue.
-//! Loom checks every access to the body and to the consumer's end of the lane, so two owners at once, or an owner
-//! that did not see what the one before it wrote, fail the model even if nothing else goes wrong.
+//! A model takes claims from a dispatcher without workers and runs them on loom threads. Queuing a
+//! claim happens before taking it; the run queue provides no other ordering. Loom checks every
+//! access to the body and the consumer side of the mailbox, so concurrent owners or an
+//! unsynchronized ownership transfer fail the model.
 
 use std::any::Any;
 use std::future::Future;
@@ -33,7 +34,7 @@ use crate::dispatch::task::TaskHandle;
 use crate::dispatch::{AlarmId, Fairness, Handle, Home, Pace};
 use crate::supervision::Supervision;
 
-/// What happened, and the system that is not there.
+/// A mock system that records what happened.
 #[derive(Default)]
 struct World {
     handled: Mutex<Vec<u32>>,
@@ -232,7 +233,7 @@ impl Model {
             is_told: false,
             uid,
         });
-        // SAFETY: `create` gave us a count for whoever is above, who is nobody here.
+        // SAFETY: `create` returned a reference for the parent, and there is no parent here.
         drop(unsafe { AnyRef::from_base(head.cast()) });
         Self {
             world,
