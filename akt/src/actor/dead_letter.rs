@@ -9,17 +9,18 @@ use crate::actor::path::ActorPath;
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct DeadLetter {
-    /// Whom it was for.
+    /// The path of the recipient.
     pub path: ActorPath,
-    /// The incarnation that it was for; 0 if that is not known.
+    /// The incarnation of the recipient, or 0 if unknown.
     pub uid: u64,
     /// The method that it called.
     pub method: &'static str,
     /// Why it was not handled.
     pub reason: DeadLetterReason,
-    /// The actor that sent it, or set the schedule that did, if that is known: of a message that could not be taken as it
-    /// was sent. Messages do not carry their sender, so it is not known of those that an actor had taken, and left; those
-    /// that were sent outside of actors, and those from other nodes, have none.
+    /// The actor that sent or scheduled the message, if it was rejected at send time.
+    ///
+    /// Messages do not carry their sender, so this is `None` for a message that was already queued.
+    /// It is also `None` for messages sent from outside an actor or from another node.
     pub sender: Option<ActorPath>,
 }
 
@@ -39,7 +40,7 @@ impl DeadLetter {
         }
     }
 
-    /// The same, of a message that is being sent on this thread.
+    /// Records the actor running on this thread as the sender.
     #[must_use]
     pub(crate) fn sent_here(mut self) -> Self {
         self.sender = current::sender().map(|sender| sender.path);
@@ -51,17 +52,17 @@ impl DeadLetter {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum DeadLetterReason {
-    /// It was told to an actor that had stopped.
+    /// The recipient had already stopped.
     Stopped,
     /// It was still in the mailbox when the actor stopped.
     LeftInMailbox,
-    /// It could not be sent: the node that it was for was not reached, or this one was shutting down.
+    /// The destination node was unreachable, or this node was shutting down.
     ///
-    /// What had been handed to a connection that is lost then makes no dead letter. It may have arrived, and nobody
-    /// knows how much of it did.
+    /// Messages already passed to a connection that is then lost are not reported as dead letters,
+    /// because they may have arrived.
     Undeliverable,
-    /// It came from another node, and this one did not take it: there is no such actor here, its mailbox is full, or the
-    /// grain is not run here.
+    /// This node refused a remote message: the actor does not exist, its mailbox is full, or the
+    /// grain is not hosted here.
     Refused,
     /// It came from another node and could not be decoded.
     Undecodable,
@@ -69,15 +70,15 @@ pub enum DeadLetterReason {
     MailboxFull,
     /// It was in the stash when the actor stopped.
     LeftInStash,
-    /// It came in a state in which it is not handled, and the stash was full.
+    /// The current state does not handle the message, and the stash was full.
     StashFull,
-    /// It came in a state in which it is not handled.
+    /// The current state does not handle the message.
     WrongState,
-    /// The mailbox was full, and drops what is too much.
+    /// The overflow policy of a full mailbox dropped the message.
     Dropped,
-    /// It was sent when its time had come, by a schedule, and there was no room for it.
+    /// There was no capacity for a scheduled message when it was due.
     NoRoom,
-    /// It had [expired](crate::actor::Call::expires_in) when its actor came to it.
+    /// The message [expired](crate::actor::Call::expires_in) before the actor dequeued it.
     Expired,
 }
 
@@ -87,15 +88,15 @@ impl fmt::Display for DeadLetterReason {
             Self::Stopped => "the actor had stopped",
             Self::LeftInMailbox => "left in the mailbox of an actor that stopped",
             Self::Undeliverable => "could not be sent",
-            Self::Refused => "came from another node and was not taken",
+            Self::Refused => "refused by the receiving node",
             Self::Undecodable => "could not be decoded",
             Self::MailboxFull => "the mailbox was full",
             Self::LeftInStash => "left in the stash of an actor that stopped",
             Self::StashFull => "the stash was full",
-            Self::WrongState => "not handled in the state of the actor",
+            Self::WrongState => "not handled in the actor's current state",
             Self::Dropped => "dropped by a full mailbox",
-            Self::NoRoom => "there was no room when its time came",
-            Self::Expired => "it had expired",
+            Self::NoRoom => "no capacity for the scheduled message",
+            Self::Expired => "the message expired",
         })
     }
 }

@@ -1,7 +1,7 @@
-//! What can go wrong between a sender and a handler.
+//! Errors from sending messages and spawning actors.
 //!
-//! A message that was not taken gives a [`SendFault`], with the message, in [`Unsent`] or [`TellError`]. An ask
-//! gives an [`AskError`]: the handler's own error, or why there is no answer.
+//! A rejected message is returned with a [`SendFault`] in [`Unsent`] or [`TellError`]. A failed ask
+//! returns an [`AskError`], which is either the handler's error or a runtime failure.
 
 use std::convert::Infallible;
 use std::error::Error;
@@ -14,31 +14,33 @@ use crate::actor::spawn::naming::WireNameTaken;
 use crate::actor::traits::Protocol;
 use crate::wire::{EncodeError, KeyError};
 
-/// Why a message was not taken.
+/// The reason a message was not accepted.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum SendFault {
     /// The actor has stopped.
     #[error("the actor has stopped; look it up or spawn it again")]
     Stopped,
-    /// The actor's bounded mailbox is full; `send()` instead of `tell()` waits for room, unless the mailbox is on another
-    /// node.
-    #[error("the mailbox is full; wait for room with `send()`")]
+    /// The bounded mailbox is full. Use `send()` instead of `tell()` to wait for capacity in a
+    /// local mailbox.
+    #[error("the mailbox is full; use `send()` to wait for capacity")]
     MailboxFull,
-    /// No actor of that name or incarnation lives on the node that was asked.
-    #[error("there is no such actor, or no more; look it up again")]
+    /// The destination node has no actor with that name or incarnation.
+    #[error("no such actor; it may have stopped, so look it up again")]
     NoSuchActor,
-    /// The message is for the actor itself and never leaves the process.
+    /// The handler is private or `local`, so the message cannot be sent between nodes.
     #[error(
-        "the message cannot leave the process: its handler is private or `local`; make it `pub`, or ask on its own node"
+        "the message cannot be sent between nodes: its handler is private or `local`; make it \
+         `pub` and not `local`, or call it on the actor's node"
     )]
     LocalOnly,
     /// The actor is not declared `remote`.
     #[error("the actor cannot be reached from other nodes; declare it `#[actor(remote)]`")]
     NotRemote,
-    /// The message is larger than what may travel.
+    /// The serialized message exceeds the size limit.
     #[error(
-        "the message has {bytes} bytes, and {limit} may travel; send it in parts, or raise the limit on every node"
+        "message too large ({bytes} bytes, limit {limit}); split it or raise `message_limit` on \
+         every node"
     )]
     TooLarge {
         /// Size of the encoded message, in bytes.
@@ -50,59 +52,58 @@ pub enum SendFault {
     #[error("the message could not be encoded: {0}")]
     Encode(#[from] EncodeError),
     /// The node of the actor cannot be reached.
-    #[error("the node cannot be reached; try again when it can: {0}")]
+    #[error("the node cannot be reached; retry later: {0}")]
     Unreachable(Arc<str>),
-    /// The node that was asked runs no grain service: this one, or the one that owns the grain.
-    #[error(
-        "the node runs no grain service; start `Grains` on every node before grains are called"
-    )]
+    /// This node or the grain's owner runs no grain service.
+    #[error("the node runs no grain service; start `Grains` on it before calling grains")]
     NoGrains,
-    /// The node that owns the grain does not run its kind.
-    #[error("the node that owns the grain does not run its kind; register the kind on every node")]
+    /// No cluster member hosts this grain kind.
+    #[error("no cluster member hosts this grain kind; register it on at least one node")]
     NoSuchGrainKind,
     /// The key of the grain cannot be used.
-    #[error("the key of the grain cannot be used: {0}")]
+    #[error("invalid grain key: {0}")]
     GrainKey(#[from] KeyError),
-    /// The nodes do not agree on the owner of the grain at this moment; try again.
-    #[error("the grain is moving between nodes; try again")]
+    /// The nodes currently disagree on the grain's owner, or its handoff timed out. Try again.
+    #[error("the grain is moving between nodes, or its handoff timed out; try again")]
     GrainMoving,
-    /// The start hook of the grain failed, or it panicked before it had started: with what it said. The next call tries
-    /// again.
-    #[error("the grain did not start; call it again when it can: {0}")]
+    /// The grain failed or panicked during startup, with this message. The next call retries.
+    #[error("the grain did not start; the next call retries: {0}")]
     GrainNotStarted(Arc<str>),
-    /// Too much is queued for the node of the actor; `send()` instead of `tell()` waits for room.
-    #[error("too much is queued for that node; wait for room with `send()`")]
+    /// The send queue for the actor's node is full. Use `send()` to wait for capacity.
+    #[error("the send queue for that node is full; use `send()` to wait for capacity")]
     Backpressure,
-    /// A router has nobody who could take the message.
+    /// A router could not route the message.
     #[error(transparent)]
     NotRouted(#[from] NotRouted),
 }
 
-/// Why a router gave a message back.
+/// The reason a router rejected a message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, thiserror::Error)]
 #[non_exhaustive]
 pub enum NotRouted {
-    /// It has no routee, or all of them have just ended.
-    #[error("the router has no routee at this moment; add one, or try again when it has")]
+    /// The router has no live routees.
+    #[error("the router has no routees; add one or retry later")]
     NoRoutees,
     /// It sends a copy to each of several routees, and the message cannot be copied.
     #[error(
-        "the router sends copies, and an argument of this message cannot be cloned; make its type `Clone`, or route to one"
+        "an argument cannot be cloned for multiple routees; implement `Clone` for it or route to \
+         a single routee"
     )]
     NotCloneable,
 }
 
 impl SendFault {
-    /// Whether there was only no room at this moment, so that waiting helps.
+    /// Returns `true` if the mailbox or send queue was full, so waiting can help.
     #[must_use]
     pub fn is_full(&self) -> bool {
         matches!(self, Self::MailboxFull | Self::Backpressure)
     }
 
-    /// Whether the same message may be taken later, so that trying again makes sense.
+    /// Returns `true` if retrying the same message may succeed.
     ///
-    /// [`Stopped`](Self::Stopped) and [`NoSuchActor`](Self::NoSuchActor) count: a grain comes back by itself, and each
-    /// attempt may look the actor up again. What would need another message, or another deployment, does not.
+    /// This includes [`Stopped`](Self::Stopped) and [`NoSuchActor`](Self::NoSuchActor), because
+    /// grains are reactivated and a retry can look the actor up again. It excludes faults that
+    /// require a different message or deployment.
     #[must_use]
     pub fn is_transient(&self) -> bool {
         match self {
@@ -126,16 +127,16 @@ impl SendFault {
     }
 }
 
-/// A message that was not taken, as it came.
+/// A rejected message and the reason for the rejection.
 pub struct Unsent<P> {
-    /// Why.
+    /// The reason a message was not accepted.
     pub fault: SendFault,
-    /// The message, given back.
+    /// The original message.
     pub message: P,
 }
 
 impl<P: Protocol> Unsent<P> {
-    /// The same without the context that the message carried, which its sender has not seen.
+    /// Removes the context that the runtime attached to the message.
     #[cold]
     pub(crate) fn plain(self) -> Self {
         Self {
@@ -160,13 +161,13 @@ pub struct TellError<P> {
 }
 
 impl<P> TellError<P> {
-    /// Why the message was not taken.
+    /// Returns the reason the message was not accepted.
     #[must_use]
     pub fn fault(&self) -> &SendFault {
         &self.fault
     }
 
-    /// The message.
+    /// Returns the rejected message.
     #[must_use]
     pub fn into_message(self) -> P {
         *self.message
@@ -203,13 +204,13 @@ impl<P> Error for TellError<P> {
     }
 }
 
-/// An ask that failed: the handler's own error, or why there is no answer.
+/// The error of a failed ask: either the handler's error or a runtime failure.
 ///
-/// `E` is the error type of the handler; for a handler that cannot fail it is [`Infallible`].
+/// `E` is the handler's error type, or [`Infallible`] if the handler cannot fail.
 ///
-/// As an [`Error`] it reads as the handler's error, and needs no more of `E` than that it can be shown: `E` may be a
-/// `String`. So [`Error::source`] cannot give the handler's error; [`handler`](Self::handler) and
-/// [`into_handler`](Self::into_handler) do.
+/// The [`Error`] implementation displays the handler's error directly and requires only `Debug` and
+/// `Display`, so `E` can be a `String`. As a result, [`Error::source`] cannot return the handler's
+/// error; use [`handler`](Self::handler) or [`into_handler`](Self::into_handler).
 ///
 /// ```
 /// use akt::prelude::*;
@@ -222,9 +223,9 @@ impl<P> Error for TellError<P> {
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum AskError<E = Infallible> {
-    /// The handler returned this error: it is a reply, the actor lives on.
+    /// The handler replied with this error. The actor keeps running.
     Handler(E),
-    /// No answer came in time; the message may still be handled.
+    /// The ask timed out. The message may still be handled.
     Timeout,
     /// The actor has stopped; the message was not handled.
     Stopped,
@@ -232,11 +233,11 @@ pub enum AskError<E = Infallible> {
     NoReply,
     /// The handler panicked.
     ///
-    /// The reply says so when it is dropped unsent, if the thread that drops it is unwinding
-    /// ([`std::thread::panicking`]). For the handlers that `#[handlers]` writes, which keep their reply to the end, that
-    /// is exact. Where code written by hand gives a [`Reply`](crate::actor::Reply) away, a panic of the handler does not
-    /// reach it: the ask ends with [`NoReply`](Self::NoReply), whenever the reply is dropped. And a reply that is dropped
-    /// because something else on its thread panics is told as `Panicked`.
+    /// This is reported when an unsent reply is dropped on an unwinding thread
+    /// ([`std::thread::panicking`]). That is exact for generated handlers, which hold their reply
+    /// until they return. If a handler moves its [`Reply`](crate::actor::Reply) elsewhere and then
+    /// panics, the ask fails with [`NoReply`](Self::NoReply) when the reply is dropped. A reply
+    /// dropped by an unrelated panic is reported as `Panicked`.
     Panicked,
     /// The actor's bounded mailbox is full; the message was not handled.
     MailboxFull,
@@ -253,25 +254,27 @@ pub enum AskError<E = Infallible> {
         /// Fingerprint of the method's types on the other node.
         theirs: u32,
     },
-    /// Bytes that are no valid value of the expected type.
+    /// The message or its reply could not be deserialized.
     Decode(Arc<str>),
     /// The message was not sent, for another reason.
     NotSent(SendFault),
     /// The other node refused, for a reason that this version does not know.
     Refused(Arc<str>),
-    /// The actor does not handle the message in the state that it is in, whose name this is; it was not handled.
+    /// The message was not handled because the named state does not accept it.
     Rejected(Arc<str>),
-    /// The answer could never come: the actor that was asked waits for one that waits, in the end, for the asker. The
-    /// circle, for people. The message is taken back, and not handled. Only if two of the circle ask at the same moment, so that
-    /// both are told, it may be handled already.
+    /// The ask would deadlock: its target waits, directly or indirectly, for the caller. Contains a
+    /// description of the cycle.
+    ///
+    /// The message is withdrawn and not handled. The exception is when two asks close the cycle
+    /// simultaneously and both fail; the message may then have been handled.
     Deadlock(Arc<str>),
 }
 
-/// What an ask can fail with apart from the handler's own error.
+/// An ask failure other than the handler's own error.
 pub type AskFault = AskError<Infallible>;
 
 impl<E> AskError<E> {
-    /// Whether the message surely was not handled, so that sending it again is safe.
+    /// Returns `true` if the message was definitely not handled, so it is safe to resend.
     #[must_use]
     pub fn not_delivered(&self) -> bool {
         matches!(
@@ -285,18 +288,18 @@ impl<E> AskError<E> {
         )
     }
 
-    /// Whether asking again later may bring an answer. It does not say that asking again is safe:
-    /// [`not_delivered`](Self::not_delivered) does.
+    /// Returns `true` if a retry may succeed. Use [`not_delivered`](Self::not_delivered) to check
+    /// whether a retry is safe.
     ///
-    /// | | why |
+    /// | Error | Transient |
     /// |---|---|
-    /// | `Timeout`, `NoReply`, `Panicked`, `Lost` | yes: the next answer may come; but this message may have been handled |
-    /// | `MailboxFull`, `Unreachable` | yes: the message was not handled |
-    /// | `Stopped` | yes: a grain comes back by itself, and each attempt may look the actor up again |
-    /// | `Rejected` | yes: the actor may be in another state then |
-    /// | `NotSent` | as [`SendFault::is_transient`] says |
-    /// | `Handler` | no: it is the answer |
-    /// | `Incompatible`, `Decode`, `Refused`, `Deadlock` | no: the same message meets the same code |
+    /// | `Timeout`, `NoReply`, `Panicked`, `Lost` | Yes, but the message may have been handled |
+    /// | `MailboxFull`, `Unreachable` | Yes; the message was not handled |
+    /// | `Stopped` | Yes; grains are reactivated, and a retry can repeat the lookup |
+    /// | `Rejected` | Yes; the state may change |
+    /// | `NotSent` | See [`SendFault::is_transient`] |
+    /// | `Handler` | No; it is the reply |
+    /// | `Incompatible`, `Decode`, `Refused`, `Deadlock` | No; a retry runs the same code |
     #[must_use]
     pub fn is_transient(&self) -> bool {
         match self {
@@ -317,7 +320,7 @@ impl<E> AskError<E> {
         }
     }
 
-    /// The handler's own error, if it is one.
+    /// Returns the handler's error, if this is one.
     #[must_use]
     pub fn handler(&self) -> Option<&E> {
         match self {
@@ -326,10 +329,10 @@ impl<E> AskError<E> {
         }
     }
 
-    /// Tells the handler's own error from the runtime's reasons.
+    /// Extracts the handler's error.
     ///
     /// # Errors
-    /// Why there is no answer.
+    /// Returns the runtime failure for any other variant.
     pub fn into_handler(self) -> Result<E, AskFault> {
         Err(match self {
             Self::Handler(error) => return Ok(error),
@@ -361,27 +364,29 @@ impl<E> AskError<E> {
         match self {
             Self::Handler(_) => f.write_str("the handler returned an error"),
             Self::Timeout => f.write_str(
-                "no answer came in time, and the message may still be handled; ask again only if twice does no harm",
+                "the ask timed out, and the message may still be handled; retry only if it is \
+                 idempotent",
             ),
             Self::Stopped => f.write_str(
                 "the actor has stopped, and the message was not handled; look the actor up or spawn it again",
             ),
             Self::NoReply => f.write_str(
-                "the handler ended without an answer, or was killed; ask again only if twice does no harm",
+                "the handler dropped its reply or was killed; retry only if the message is \
+                 idempotent",
             ),
             Self::Panicked => {
-                f.write_str("the handler panicked; the log of its node says where and why")
+                f.write_str("the handler panicked; see the log of its node for details")
             }
             Self::MailboxFull => {
                 f.write_str("the mailbox is full, and the message was not handled; ask again later")
             }
             Self::Unreachable(why) => {
-                write!(f, "the node cannot be reached; try again when it can: {why}")
+                write!(f, "the node cannot be reached; retry later: {why}")
             }
             Self::Lost(why) => write!(
                 f,
-                "the node was lost before it answered, and the message may have been handled; \
-                 ask again only if twice does no harm: {why}"
+                "connection lost before the reply, and the message may have been handled; retry \
+                 only if it is idempotent: {why}"
             ),
             Self::Incompatible {
                 method,
@@ -389,26 +394,27 @@ impl<E> AskError<E> {
                 theirs,
             } => write!(
                 f,
-                "the nodes do not agree on the types of `{method}` (schema {ours:08x} here, {theirs:08x} there): \
-                 run the same version on both"
+                "schema mismatch for `{method}` (local {ours:08x}, remote {theirs:08x}); run the \
+                 same version on both nodes"
             ),
-            Self::Decode(why) => write!(f, "the message or its answer could not be decoded: {why}"),
+            Self::Decode(why) => write!(f, "the message or its reply could not be decoded: {why}"),
             Self::NotSent(fault) => write!(f, "{fault}"),
             Self::Refused(why) => write!(f, "the other node refused the call: {why}"),
             Self::Rejected(state) => write!(
                 f,
-                "the actor does not handle this message in its state `{state}`; ask again when that has changed"
+                "the actor does not handle this message in state `{state}`; retry after the state \
+                 changes"
             ),
             Self::Deadlock(cycle) => write!(
                 f,
-                "the actors wait for each other: {cycle}; tell instead of asking, or let one of them make a request"
+                "deadlock detected: {cycle}; replace one ask with a tell or `ctx.request`"
             ),
         }
     }
 }
 
 impl AskFault {
-    /// The same fault, as the error of a handler whose own error is `E`.
+    /// Converts this fault to an `AskError` with handler error type `E`.
     #[must_use]
     pub fn widen<E>(self) -> AskError<E> {
         match self {
@@ -467,7 +473,7 @@ impl<E: fmt::Debug + fmt::Display> Error for AskError<E> {
     }
 }
 
-/// An actor that could not be started.
+/// The reason an actor could not be spawned.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum SpawnError {
@@ -475,46 +481,40 @@ pub enum SpawnError {
     #[error("the name `{0}` is taken; stop its owner first, or choose another")]
     NameTaken(String),
     /// The name is empty, too long, or holds `/`, `$` or a control character.
-    #[error(
-        "`{0}` is no valid name: it must be 1 to 256 bytes without `/`, `$` and control characters"
-    )]
+    #[error("invalid actor name `{0}`: use 1 to 256 bytes without `/`, `$` or control characters")]
     NameInvalid(String),
-    /// Other nodes could not tell the type of the actor, or a protocol that it implements, from another one of this system.
-    /// Asked of actors with a name, which is how other nodes find them.
+    /// The actor's type or one of its protocols has the same wire name as another type in this
+    /// system. Checked for named actors, which other nodes can look up.
     #[error(transparent)]
     WireNameTaken(#[from] Box<WireNameTaken>),
     /// The start hook failed.
     #[error("the start hook failed: {0}")]
     Start(StartError),
-    /// The start hook was not through in time.
-    #[error(
-        "the start hook was not through after {0:?}; give it more time with `.start_timeout(…)`, or do the slow part later"
-    )]
+    /// The start hook timed out.
+    #[error("start hook timed out after {0:?}; consider increasing `start_timeout`")]
     TimedOut(Duration),
-    /// The actor was stopped, or panicked, before its start hook was through.
-    #[error("the actor ended before it had started: {0}")]
+    /// The actor was stopped or panicked before its start hook completed.
+    #[error("the actor terminated during startup: {0}")]
     Ended(String),
-    /// The actor requires a value that its spawn has not given it.
+    /// A required dependency was not provided.
     #[error("the actor requires a `{0}`; give it one with `.with(…)`")]
     Missing(&'static str),
     /// The system has no dispatcher of that name.
     #[error("there is no dispatcher `{0}`; add it with `ActorSystemBuilder::dispatcher`")]
     NoSuchDispatcher(String),
     /// The operating system refused a thread for the actor.
-    #[error(
-        "a thread could not be started; allow the process more threads, or pin fewer actors: {0}"
-    )]
+    #[error("failed to start a thread; raise the process's thread limit or pin fewer actors: {0}")]
     Thread(String),
     /// The system, or the parent, is stopping.
-    #[error("the system or the parent is stopping, and takes no new actors; spawn before it does")]
+    #[error("the system or the parent is stopping; spawn actors before shutdown begins")]
     Stopping,
 }
 
-/// Why a start or stop hook failed: any error, by `?` or [`StartError::new`].
+/// The error of a start or stop hook. Create it from any error with `?` or [`StartError::new`].
 pub struct StartError(Arc<dyn Error + Send + Sync>);
 
 impl StartError {
-    /// Wraps an error or a text.
+    /// Wraps an error or a string.
     pub fn new(error: impl Into<Box<dyn Error + Send + Sync>>) -> Self {
         Self(Arc::from(error.into()))
     }
@@ -534,7 +534,7 @@ impl StartError {
     }
 }
 
-// `StartError` itself is no `Error`, so that every error converts to it by `?`; `inner` gives the error.
+// `StartError` does not implement `Error`, which would conflict with this blanket conversion.
 impl<E: Error + Send + Sync + 'static> From<E> for StartError {
     fn from(error: E) -> Self {
         Self(Arc::new(error))

@@ -1,7 +1,7 @@
-//! What happens in the life of an actor, as an event for whoever looks on.
+//! Actor lifecycle events.
 //!
-//! The engine tells it through `Services::lifecycle`, and only when somebody listens: an actor that nobody observes
-//! pays for none of this.
+//! The cell publishes them through `Services::lifecycle` only when there is a subscriber, so
+//! unobserved actors pay nothing.
 
 use std::fmt;
 use std::sync::Arc;
@@ -9,80 +9,80 @@ use std::sync::Arc;
 use crate::actor::message::StopReason;
 use crate::actor::path::ActorPath;
 
-/// A step in the life of an actor. Published on the event stream of its system; see `ActorSystem::events`.
+/// A lifecycle event, published on the system's event stream (`ActorSystem::events`).
 ///
-/// Each names the actor by its path and its incarnation. Steps of one actor come in the order in which they happened.
+/// Each event identifies the actor by path and incarnation. Events of one actor arrive in order.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Lifecycle {
-    /// Its start hook is through, and it takes messages.
+    /// The start hook completed and the actor is handling messages.
     Started {
-        /// Where the actor is.
+        /// The actor's path.
         path: ActorPath,
         /// Its incarnation.
         uid: u64,
     },
-    /// It has ended: the last event of its incarnation.
+    /// The actor terminated. This is the last event of its incarnation.
     Stopped {
-        /// Where the actor was.
+        /// The actor's path.
         path: ActorPath,
         /// Its incarnation.
         uid: u64,
-        /// Why it ended.
+        /// The reason the actor terminated.
         reason: StopReason,
     },
-    /// It failed, got fresh state, and its start hook is through again.
+    /// The actor was restarted with fresh state and its start hook completed.
     Restarted {
-        /// Where the actor is.
+        /// The actor's path.
         path: ActorPath,
         /// Its incarnation, which a restart keeps.
         uid: u64,
-        /// How often it has been restarted, this time included.
+        /// The number of restarts, including this one.
         count: u32,
     },
-    /// It panicked or called `ctx.fail`; what its supervision decided comes as an event of its own.
+    /// The actor panicked or called `ctx.fail`. The supervision outcome is a separate event.
     Failed {
-        /// Where the actor is.
+        /// The actor's path.
         path: ActorPath,
         /// Its incarnation.
         uid: u64,
-        /// What it failed with.
+        /// The failure message.
         text: Arc<str>,
     },
     /// It handles no messages until it is reinstated.
     Suspended {
-        /// Where the actor is.
+        /// The actor's path.
         path: ActorPath,
         /// Its incarnation.
         uid: u64,
     },
     /// It handles messages again after it was suspended.
     Reinstated {
-        /// Where the actor is.
+        /// The actor's path.
         path: ActorPath,
         /// Its incarnation.
         uid: u64,
     },
-    /// It leaves memory because it was idle; `Stopped` follows.
+    /// The actor is being passivated. `Stopped` follows.
     Passivated {
-        /// Where the actor was.
+        /// The actor's path.
         path: ActorPath,
         /// Its incarnation.
         uid: u64,
     },
-    /// It was born as the child of another actor; `Started` follows when it has started.
+    /// A child actor was spawned. `Started` follows once it has started.
     ChildSpawned {
-        /// Where the child is.
+        /// The child's path.
         path: ActorPath,
         /// The incarnation of the child.
         uid: u64,
-        /// Where its parent is.
+        /// The parent's path.
         parent: ActorPath,
     },
 }
 
 impl Lifecycle {
-    /// Where the actor is, or was.
+    /// Returns the actor's path.
     #[must_use]
     pub fn path(&self) -> &ActorPath {
         match self {

@@ -1,4 +1,4 @@
-//! What travels to an actor apart from its own protocol: open messages and signals.
+//! Standalone (open) message types and runtime signals.
 
 use std::fmt;
 
@@ -8,23 +8,23 @@ use crate::actor::reply::Reply;
 use crate::actor::traits::Protocol;
 use crate::supervision::Failure;
 
-/// A type that is sent as a value of its own, to any actor with a `#[handler(message)]` for it.
+/// A standalone message that can be sent to any actor with a `#[handler(message)]` for it.
 ///
-/// Written by `#[message]`.
+/// Implemented by `#[message]`.
 pub trait Message: Send + 'static {
-    /// The stable name: what the wire identity is made of.
+    /// The stable name from which the wire ID is derived.
     const NAME: &'static str;
 }
 
-/// A protocol with a handler for the open message `M`. Written by `#[handler(message)]`.
+/// A protocol with a handler for the standalone message `M`. Implemented by `#[handler(message)]`.
 #[diagnostic::on_unimplemented(
     message = "this actor has no handler for message `{M}`",
     label = "`{M}` is not handled",
     note = "write `#[handler(message)] pub fn on_message(&mut self, message: {M})` in the actor's `#[handlers]` block",
-    note = "if rustc says `_` for the message, it does not know yet which one is meant: write it out, as in `recipient::<Transfer>()`"
+    note = "if the message type is shown as `_`, specify it, as in `recipient::<Transfer>()`"
 )]
 pub trait Accepts<M>: Protocol {
-    /// What the handler answers.
+    /// The handler's reply type.
     type Ok: Send + 'static;
     /// The handler's own error; `Infallible` if it has none.
     type Err: Send + 'static;
@@ -32,41 +32,42 @@ pub trait Accepts<M>: Protocol {
     /// Puts the message into the protocol.
     fn wrap(message: M) -> Self;
 
-    /// Takes the message out again.
+    /// Extracts the message.
     ///
     /// # Errors
-    /// Gives the value back if it is not this message.
+    /// Returns `self` if it is a different message.
     fn unwrap(self) -> Result<M, Self>;
 
-    /// The place of the reply; `None` if the value is not this message.
+    /// Returns the reply slot, or `None` if this is a different message.
     fn reply(&mut self) -> Option<&mut Reply<Self::Ok, Self::Err>>;
 }
 
-/// What the runtime tells an actor.
+/// A notification from the runtime to an actor.
 #[derive(Debug, Clone)]
 #[non_exhaustive]
 pub enum Signal {
-    /// A watched actor has ended.
+    /// A watched actor has terminated.
     Terminated(Box<Terminated>),
-    /// The timer of this number rang. The runtime handles it; no actor gets it.
+    /// The timer with this ID fired. The runtime handles this signal itself.
     #[doc(hidden)]
     Timer(u64),
 }
 
-/// A watched actor has ended.
+/// A notification that a watched actor has terminated.
 ///
-/// Comes exactly once for each watch, after every message that the watched actor sent to the watcher; at once if
-/// it had ended before. Handled by the method that is marked `#[on(terminated)]`.
+/// It is delivered to the `#[on(terminated)]` method exactly once per watch, after all messages
+/// that the watched actor sent to the watcher. If the actor had already terminated, it is sent
+/// immediately.
 #[derive(Debug, Clone)]
 #[non_exhaustive]
 pub struct Terminated {
-    /// Where the actor was.
+    /// The actor's path.
     pub path: ActorPath,
     /// Its incarnation: an actor that takes the same name later has another.
     pub uid: u64,
-    /// Why it ended.
+    /// The reason the actor terminated.
     pub reason: StopReason,
-    /// What it failed with, if it ended by a failure.
+    /// The failure that terminated the actor, if any.
     pub failure: Option<Failure>,
 }
 
@@ -85,14 +86,14 @@ impl Terminated {
         }
     }
 
-    /// Whether this is the end of the actor behind `reference`, and of this incarnation of it.
+    /// Returns `true` if this notification is about the incarnation that `reference` points to.
     #[must_use]
     pub fn is<P: Protocol>(&self, reference: &ActorRef<P>) -> bool {
         reference.is_local() && reference.uid() == self.uid
     }
 }
 
-/// Why an actor ended.
+/// The reason the actor terminated.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum StopReason {
@@ -102,9 +103,9 @@ pub enum StopReason {
     Killed,
     /// It failed and had no restart left, or its start hook failed.
     Failed,
-    /// It left memory because it had nothing to do, or had handled as many messages as it was spawned for.
+    /// It was passivated because it was idle or reached its message limit.
     Passivated,
-    /// It had ended before, or is not of this process; why is not known here.
+    /// The reason is unknown because the actor had already terminated or is not local.
     AlreadyStopped,
 }
 
@@ -138,7 +139,7 @@ impl fmt::Display for StopReason {
             Self::Killed => "killed",
             Self::Failed => "failed",
             Self::Passivated => "passivated",
-            Self::AlreadyStopped => "had stopped before",
+            Self::AlreadyStopped => "already stopped",
         })
     }
 }

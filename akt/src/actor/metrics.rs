@@ -1,4 +1,4 @@
-//! Numbers about one actor, for whoever looks on: plain data, and what it is read from.
+//! Per-actor metrics and their snapshots.
 
 use std::fmt;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -6,71 +6,74 @@ use std::time::Duration;
 
 use crate::base::time::{self, Instant};
 
-/// What is measured of an actor beside its counters. Set by `Spawn::metrics`, and for all actors of a system by
+/// The metrics collected for an actor. Set it per actor with `Spawn::metrics`, or per system with
 /// `ActorSystemBuilder::metrics`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]
 #[non_exhaustive]
 pub enum MetricsLevel {
-    /// Nothing: counters only, which cost nothing.
+    /// Counters only, at no extra cost.
     #[default]
     Counters,
-    /// How long it handles its messages, and when it did so last. Costs two looks at the clock for each message.
+    /// Also records handler durations and the last activity. Costs two clock reads per message.
     Timing,
 }
 
-/// Numbers about one actor at one moment: see [`ActorRef::stats`](crate::actor::ActorRef::stats).
+/// A snapshot of an actor's metrics, returned by
+/// [`ActorRef::stats`](crate::actor::ActorRef::stats).
 ///
-/// They are read one after the other while the actor goes on; each is right by itself, and two need not fit together.
+/// The fields are read one at a time while the actor runs, so they may be inconsistent with each
+/// other.
 #[derive(Debug, Clone, PartialEq)]
 #[non_exhaustive]
 pub struct ActorStats {
-    /// Messages that it has taken to handle, since its birth; restarts do not reset it.
+    /// The number of messages dequeued since the spawn. Restarts do not reset it.
     pub processed: u64,
-    /// How often it was restarted.
+    /// The number of restarts.
     pub restarts: u32,
-    /// How often it has failed.
+    /// The number of failures.
     pub failures: u32,
-    /// Messages that wait to be handled: in its mailbox, and those that it has taken and put aside, for an exclusive request
-    /// or because too much is in flight. An estimate while others send.
+    /// The number of waiting messages, including those deferred by an exclusive request or the
+    /// in-flight limit. Approximate during concurrent sends.
     pub mailbox: usize,
-    /// Messages that it keeps back: those that it has stashed, and those that wait for another state.
+    /// The number of messages stashed explicitly or waiting for another state.
     pub stashed: usize,
-    /// Its children that have not ended.
+    /// The number of live children.
     pub children: usize,
-    /// The name of its state of behaviour; `default` if it has no states.
+    /// The name of the behavior state, or `default` if the actor has no states.
     pub state: &'static str,
     /// Whether it is suspended.
     pub suspended: bool,
-    /// How long ago it was born: of named actors, and of those that are measured. An unnamed one that is idle has no room
-    /// for it.
+    /// The time since the spawn. To keep idle actors small, it is recorded only for named actors
+    /// and those with timing enabled.
     pub uptime: Option<Duration>,
-    /// How long it handled its messages, if that [is measured](MetricsLevel::Timing).
+    /// Handler durations, if [timing is enabled](MetricsLevel::Timing).
     pub timing: Option<Box<Timing>>,
 }
 
 /// How many buckets a histogram has; the last one takes what is longer.
 const BUCKETS: usize = 28;
 
-/// How long an actor handled its messages: from the moment at which it took one to that at which the handler was through,
-/// with the time for which the handler waited. Messages that are not through are not in it.
+/// Handler durations, measured from dequeue to completion, including time spent awaiting. Only
+/// completed messages are counted.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Timing {
     /// How many messages were measured.
     pub count: u64,
-    /// All their times together.
+    /// The sum of all durations.
     pub total: Duration,
     /// The longest one.
     pub longest: Duration,
-    /// How long ago the actor was through with its last message; `None` if there was none.
+    /// The time since the last message completed, if there was one.
     pub last_activity: Option<Duration>,
     buckets: [u64; BUCKETS],
 }
 
 impl Timing {
-    /// The histogram: how many messages took less than each duration, and not less than the one before. The durations
-    /// are 1 µs, 2 µs, 4 µs, and so on to about a minute; what is longer is in the last one, which is the longest possible
-    /// duration.
+    /// Returns the histogram as pairs of exclusive upper bound and non-cumulative count.
+    ///
+    /// The bounds double from 1 µs to about a minute. The last bucket holds all longer durations,
+    /// and its bound is the maximum duration.
     pub fn buckets(&self) -> impl Iterator<Item = (Duration, u64)> + '_ {
         let counts = self.buckets.iter().copied();
         counts
@@ -78,9 +81,10 @@ impl Timing {
             .map(|(index, count)| (limit(index), count))
     }
 
-    /// A duration that a part `share` of the messages did not exceed, between 0 and 1: 0.99 for the 99th percentile. It is
-    /// the limit of a bucket, so it is up to twice too long, and never longer than the longest message. Zero if there was no
-    /// message.
+    /// Returns the quantile `share`, between 0 and 1. Use 0.99 for the 99th percentile.
+    ///
+    /// The result is a bucket bound, so it can be up to twice the true value, but it never exceeds
+    /// the longest duration. It is zero if no message was measured.
     #[must_use]
     #[allow(
         clippy::cast_precision_loss,
@@ -112,7 +116,7 @@ impl fmt::Display for Timing {
     }
 }
 
-/// What is less than this is in the bucket, or in one before.
+/// Returns the exclusive upper bound of a bucket.
 fn limit(bucket: usize) -> Duration {
     match u32::try_from(bucket) {
         Ok(exponent) if bucket + 1 < BUCKETS => Duration::from_micros(1 << exponent),
@@ -127,10 +131,10 @@ fn bucket(duration: Duration) -> usize {
     usize::try_from(bits).unwrap_or(BUCKETS).min(BUCKETS - 1)
 }
 
-/// What [`Timing`] is read from. Only the owner of a turn writes it.
+/// The counters behind [`Timing`]. Only the owner of the turn writes them.
 #[derive(Debug)]
 pub(crate) struct Clocked {
-    /// What the last activity is counted from.
+    /// The reference instant for the last activity.
     born: Instant,
     buckets: [AtomicU64; BUCKETS],
     /// In nanoseconds.
@@ -154,7 +158,7 @@ impl Clocked {
     pub(crate) fn note(&self, start: Instant, end: Instant) {
         let took = end.saturating_duration_since(start);
         let (nanos, last) = (nanos(took), nanos(end.saturating_duration_since(self.born)));
-        // Nobody else writes: loads and stores, not exchanges.
+        // There is a single writer, so no read-modify-write operation is needed.
         let add = |place: &AtomicU64, more: u64| {
             let now = place.load(Ordering::Relaxed).saturating_add(more);
             place.store(now, Ordering::Relaxed);

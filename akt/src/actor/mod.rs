@@ -1,20 +1,19 @@
-//! Layer 3: the contract of an actor and the engine that runs it.
+//! Actors, references and message handling.
 //!
-//! An actor is a value with handlers. Its messages are handled one at a time, in the order in which each sender
-//! sent them; while a handler awaits, the actor waits with it. What an actor holds is its own: nobody else reads
-//! or writes it.
+//! An actor is a value with handlers and exclusive access to its state. It handles one message at a
+//! time, in the order each sender sent them. While a handler awaits, other messages wait.
 //!
 //! ```text
 //!  AccountRef::deposit(5)  ──▶ Call ── .tell() ─▶ mailbox ─▶ Account::dispatch ─▶ Account::deposit
 //!                               └───── .await ─▶ mailbox ─▶        …          ─▶ Reply ─▶ the asker
 //! ```
 //!
-//! | what goes wrong | what happens |
+//! | Event | Result |
 //! |---|---|
-//! | a handler returns `Err(e)` | it is the answer: the caller gets `AskError::Handler(e)`, the actor goes on |
-//! | a handler panics, or calls `ctx.fail(e)` | supervision: the actor is restarted or stopped |
-//! | an actor ends with messages in its mailbox | asks fail with `Stopped`, all are dead letters |
-//! | a reply is dropped | the ask fails at once |
+//! | A handler returns `Err(e)` | The caller gets `AskError::Handler(e)`; the actor continues |
+//! | A handler panics or calls `ctx.fail(e)` | Supervision restarts or stops the actor |
+//! | An actor terminates with queued messages | They become dead letters; asks fail with `Stopped` |
+//! | A reply is dropped | The ask fails immediately |
 
 pub(crate) mod call;
 pub(crate) mod cell;
@@ -65,7 +64,7 @@ pub(crate) use refs::recipient::Ended;
 pub use refs::recipient::Recipient;
 pub use refs::target::{RefTarget, StopKind, Waiting};
 pub use refs::weak::WeakActorRef;
-#[allow(unused_imports, reason = "only the test kit stands in for actors")]
+#[allow(unused_imports, reason = "used only by the test kit")]
 pub(crate) use remoting::codec::decode_inbound;
 pub use remoting::codec::{MethodInfo, WireProtocol};
 pub use remoting::name::WireName;

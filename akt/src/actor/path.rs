@@ -1,45 +1,46 @@
-//! Where an actor is in the tree of its system.
+//! Actor paths.
 
 use std::fmt;
 use std::sync::Arc;
 
 use crate::base::limits::NAME_BYTES_MAX;
 
-/// The place of an actor in its system's tree, as text: `/user/bank/teller`.
+/// The path of an actor in its system's tree, such as `/user/bank/teller`.
 ///
-/// Named actors keep their path over restarts; a path can be taken again when its actor has ended, so the
-/// identity of an actor is its path and its incarnation (`ActorRef::uid`). An actor without a name appears as
-/// `$` and its incarnation in base 36.
+/// A path survives restarts and can be reused after the actor terminates, so an actor is identified
+/// by its path and incarnation (`ActorRef::uid`). An unnamed actor appears as `$` followed by its
+/// incarnation in base 36.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ActorPath(Arc<str>);
 
 impl ActorPath {
-    /// The root under which all actors of users stand.
+    /// The root of all user actors.
     pub(crate) const USER: &'static str = "/user";
 
     pub(crate) fn new(text: impl Into<Arc<str>>) -> Self {
         Self(text.into())
     }
 
-    /// The path of the actor `name` below `parent`. Put together without the machinery of formatting, which would be a fifth of
-    /// what it takes to spawn a named actor.
+    /// Joins `parent` and `name`. Avoids `format!`, which would be a fifth of the cost of a named
+    /// spawn.
     pub(crate) fn below(parent: &str, name: &str) -> Self {
         Self::new([parent, "/", name].concat())
     }
 
-    /// The path as text.
+    /// Returns the path as a string.
     #[must_use]
     pub fn as_str(&self) -> &str {
         &self.0
     }
 
-    /// The last part: the actor's own name.
+    /// Returns the last segment, which is the actor's name.
     #[must_use]
     pub fn name(&self) -> &str {
         self.0.rsplit('/').next().unwrap_or_default()
     }
 
-    /// The path of the actor that a lookup by `name` means: a path as it is, a bare name under `/user`.
+    /// The path of the actor that a lookup by `name` means: a path as it is, a bare name under
+    /// `/user`.
     pub(crate) fn resolve(name: &str) -> String {
         if name.starts_with('/') {
             name.to_owned()

@@ -1,4 +1,4 @@
-//! What the compiler made of an actor or a protocol: names and numbers between nodes, and how much room messages and futures take.
+//! Reports of the wire names, IDs and memory sizes of actors and protocols.
 
 use std::any::type_name;
 use std::fmt;
@@ -8,8 +8,8 @@ use crate::actor::remoting::codec::{MethodInfo, Remoting, WireProtocol};
 use crate::actor::traits::Actor;
 use crate::wire::MethodId;
 
-/// Tells what the compiler made of an actor, `report::<Account>()`, or of a protocol, `report::<dyn Ledger>()`: for a look at it,
-/// and for tests that hold on to a size.
+/// Returns the wire IDs and memory sizes of an actor (`report::<Account>()`) or a protocol
+/// (`report::<dyn Ledger>()`), for inspection or size regression tests.
 ///
 /// ```
 /// use akt::prelude::*;
@@ -36,7 +36,7 @@ use crate::wire::MethodId;
 /// println!("{report}");
 /// ```
 ///
-/// Of an actor that other nodes call by a protocol alone, it tells the ids of that one:
+/// If an actor is remote only through a protocol, the report shows that protocol's IDs:
 ///
 /// ```
 /// use akt::prelude::*;
@@ -67,27 +67,29 @@ pub fn report<A: Facet + ?Sized>() -> Report {
     A::report()
 }
 
-/// What the compiler made of an actor or a protocol; made by [`report()`]. Shown as a table.
+/// The wire IDs and memory sizes returned by [`report()`]. Displays as a table.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Report {
     /// The path of the type.
     pub type_name: &'static str,
-    /// What the actor or the protocol is called between nodes.
+    /// The wire name.
     pub name: &'static str,
-    /// Whether other nodes can call it: an actor by all of its handlers, or by one of its [`protocols`](Self::protocols).
+    /// Whether other nodes can call it: an actor by all of its handlers, or by one of its
+    /// [`protocols`](Self::protocols).
     pub is_remote: bool,
     /// Bytes of the actor's state; a protocol has none.
     pub state_bytes: usize,
-    /// Bytes of any of its messages in the mailbox: as many as the largest one needs. What is more than 64 makes each message
-    /// larger: put a rare large argument into a `Box`. Messages of a protocol lie in the mailbox as those of the actor.
+    /// The size of a queued message in bytes, determined by the largest one. Anything beyond 64
+    /// bytes enlarges every message, so box large, rarely used arguments. Protocol messages are
+    /// queued as the actor's own messages.
     pub message_bytes: usize,
-    /// The handlers that are `pub`, or the methods of the protocol. Ids and fingerprints are 0 where other nodes do not call them
-    /// by this type.
+    /// The handlers that are `pub`, or the methods of the protocol. Ids and fingerprints are 0
+    /// where other nodes do not call them by this type.
     pub methods: Vec<MethodInfo>,
     /// The protocols that the actor implements, in the order in which it names them.
     pub protocols: Vec<ReportedProtocol>,
-    /// Bytes of the futures of its async handlers, which are taken while these run.
+    /// The size in bytes of each async handler's future, used while the handler runs.
     pub futures: &'static [(&'static str, usize)],
 }
 
@@ -97,7 +99,7 @@ pub struct Report {
 pub struct ReportedProtocol {
     /// The path of the trait, after `dyn`.
     pub type_name: &'static str,
-    /// What it is called between nodes.
+    /// The wire name.
     pub name: &'static str,
     /// Whether other nodes can call the actor by it.
     pub is_remote: bool,
@@ -106,7 +108,7 @@ pub struct ReportedProtocol {
 }
 
 impl Report {
-    /// What can be told of actors and protocols alike.
+    /// Builds the fields that actors and protocols have in common.
     pub(super) fn of<F: Facet + ?Sized>() -> Self {
         let is_remote = <<F::Protocol as WireProtocol>::Remoting as Remoting>::REMOTE;
         Self {

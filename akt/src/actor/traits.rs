@@ -1,4 +1,4 @@
-//! What makes a type an actor. The macros write all of this; it can be written by hand as well.
+//! The core actor traits. The macros implement them, but they can also be implemented manually.
 
 use std::any::Any;
 use std::fmt;
@@ -14,37 +14,38 @@ use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::remoting::codec::{RemoteYes, Remoting, WireProtocol};
 use crate::actor::remoting::transport::InboundCall;
 
-/// What `#[actor]` (or `#[grain]`) says about a struct.
+/// The settings declared by `#[actor]` or `#[grain]`.
 ///
-/// That the struct is `Send` is asked for by [`Actor`], and there alone, so that rustc reports it in one place.
+/// Only [`Actor`] requires `Send`, so that rustc reports a violation once.
 #[diagnostic::on_unimplemented(
     message = "`{Self}` is not declared as an actor",
     label = "needs `#[actor]` on the struct",
-    note = "write `#[actor]` on the struct; it also declares the reference, which is named like the struct with `Ref` behind"
+    note = "add `#[actor]` to the struct; this also declares the reference type, such as \
+            `AccountRef` for `Account`"
 )]
 pub trait ActorSpec: Sized + 'static {
     /// Whether the actor can be reached from other nodes.
     type Remoting: Remoting;
-    /// The stable name: what the wire identity is made of.
+    /// The stable name from which the wire ID is derived.
     const NAME: &'static str;
-    /// What the actor fails with, by `ctx.fail(error)`: `#[actor(fails = E)]`; [`Infallible`](std::convert::Infallible)
-    /// if it has no error of its own.
+    /// The error type for `ctx.fail(error)`, set by `#[actor(fails = E)]`. Defaults to
+    /// [`Infallible`](std::convert::Infallible).
     type Fault: std::error::Error + Send + Sync + 'static;
-    /// The states of its behaviours; [`NoStates`](crate::actor::NoStates) if it has none.
+    /// The behavior states, or [`NoStates`](crate::actor::NoStates).
     type State: BehaviorState;
-    /// The mailbox that the actor gets unless the spawn says otherwise.
+    /// The default mailbox.
     const MAILBOX: MailboxKind;
-    /// How many messages may wait in its stash unless the spawn says otherwise.
+    /// The default stash capacity.
     const STASH: usize = crate::base::limits::STASH;
-    /// How many pipes, requests and later answers it may have in flight together.
+    /// The combined limit on pipes, requests and deferred replies in flight.
     const IN_FLIGHT: u32 = crate::base::limits::IN_FLIGHT;
-    /// When it leaves memory by itself unless the spawn says otherwise.
+    /// The default passivation policy.
     const PASSIVATION: Passivation = Passivation::Never;
 
-    /// Most bytes that the future of a handler may have.
+    /// The maximum size of a handler's future, in bytes.
     const MAX_FUTURE: usize = usize::MAX;
 
-    /// What its spawn has to give it: `#[actor(requires(…))]`.
+    /// Returns the dependencies declared by `#[actor(requires(…))]`.
     #[must_use]
     fn requires() -> Vec<Requirement> {
         Vec::new()
@@ -63,80 +64,80 @@ pub trait TypedRef: Clone + Send + Sync + 'static {
     fn as_actor_ref(&self) -> &ActorRef<Self::Protocol>;
 }
 
-/// The actor that a reference was declared for. Written by `#[actor]` beside the reference.
+/// Maps a reference type to its actor. Implemented by `#[actor]`.
 ///
-/// Generated code asks for the facts of an actor by way of its reference: when `#[actor]` is missing there is no
-/// reference, and rustc says so once instead of at each fact.
+/// Generated code reads an actor's settings through its reference type, so a missing `#[actor]`
+/// causes one error instead of one per setting.
 pub trait DeclaredRef {
     /// The actor.
     type Actor: ActorSpec;
-    /// What writes the reference into messages.
+    /// The codec that serializes the reference.
     type Codec;
 }
 
-/// Whether an actor can be called from other nodes, as generated code asks for it.
+/// The bound that generated code uses to require a remote actor.
 ///
-/// With a lifetime, because rustc refuses a bound without any that does not hold, where this one only makes an implementation
-/// one that is never there.
+/// rustc rejects an unsatisfied bound that has no generic parameters. With the lifetime, it only
+/// disables the implementation.
 #[diagnostic::on_unimplemented(
-    message = "this reference cannot travel between nodes, which cannot call the actor by it",
-    label = "a reference that stays in its process",
-    note = "write `#[actor(remote)]` on the struct of the actor, or `#[protocol(remote)]` on the trait if it is the reference of a protocol"
+    message = "this reference cannot be sent between nodes",
+    label = "its actor or protocol is not `remote`",
+    note = "add `#[actor(remote)]` to the actor's struct, or `#[protocol(remote)]` to the \
+            protocol's trait"
 )]
 pub trait Crosses<'a> {}
 
 impl Crosses<'_> for RemoteYes {}
 
-/// The closed set of messages of one actor. Written by `#[handlers]`.
+/// The closed set of an actor's messages. Implemented by `#[handlers]`.
 ///
-/// That messages are `Send` is asked for by [`Actor::Protocol`], and there alone, so that rustc reports a message that
-/// is not in one place.
+/// Only [`Actor::Protocol`] requires `Send`, so that rustc reports a violation once.
 pub trait Protocol: Sized + 'static {
     /// Whether a handler has options that change how its messages are treated.
     const MANNERS: bool = false;
-    /// Whether these are the messages of a protocol, which the actor behind the reference treats as its own.
+    /// Whether these are the messages of a protocol, which the actor behind the reference treats as
+    /// its own.
     #[doc(hidden)]
     const DECLARED: bool = false;
 
-    /// How long askers wait who do not say it, in milliseconds, by the names of those handlers that have such a limit. For those to
-    /// whom [`manner`](Self::manner) says nothing, since they have no message of the actor.
+    /// Default ask timeouts in milliseconds, by handler name. Used by callers that lack the actor's
+    /// message type and so cannot use [`manner`](Self::manner).
     #[doc(hidden)]
     const TIMEOUTS: &'static [(&'static str, u32)] = &[];
 
-    /// How the message is treated.
+    /// Returns the options of the message's handler.
     fn manner(&self) -> HandlerOptions {
         HandlerOptions::PLAIN
     }
 
-    /// Whether the message is more, or less, than a call of a method from this process: a signal, a call from another
-    /// node, or one with a context around it.
+    /// Returns `true` if this is a signal, a remote call or a message with a context.
     fn is_special(&self) -> bool {
         self.signal().is_some()
     }
 
-    /// Puts a context around the message. A protocol that has no place for one drops it.
+    /// Attaches a context. A protocol that cannot store one drops it.
     #[must_use]
     fn carry(self, context: Box<MessageContext>) -> Self {
         drop(context);
         self
     }
 
-    /// Takes the context off again.
+    /// Detaches the context.
     ///
     /// # Errors
-    /// Gives the message back if it has none.
+    /// Returns the message if it has no context.
     fn uncarry(self) -> Result<(Self, Box<MessageContext>), Self> {
         Err(self)
     }
 
-    /// A second message like this one, for several receivers, if all its arguments can be cloned. Who asked gets the first
-    /// answer that is no failure; when all fail, the last failure.
+    /// Clones the message for another recipient, if all arguments can be cloned. The caller gets
+    /// the first successful reply, or the last failure if all fail.
     fn duplicate(&mut self) -> Option<Self> {
         None
     }
 
-    /// Whether the asker was told that it would wait in a circle, and for ever
-    /// ([`Deadlock`](crate::actor::AskError::Deadlock)), so that the message is not to be handled.
+    /// Returns `true` if the ask failed with [`Deadlock`](crate::actor::AskError::Deadlock), so the
+    /// message must be skipped.
     fn is_refused(&self) -> bool {
         false
     }
@@ -144,10 +145,10 @@ pub trait Protocol: Sized + 'static {
     /// The method that this message calls, for logs and dead letters.
     fn method(&self) -> &'static str;
 
-    /// Writes the arguments for people, but for those that are to be kept out of logs.
+    /// Formats the arguments, except redacted ones.
     ///
     /// # Errors
-    /// As the formatter says.
+    /// Propagates formatter errors.
     fn show(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let _ = f;
         Ok(())
@@ -159,7 +160,7 @@ pub trait Protocol: Sized + 'static {
         None
     }
 
-    /// Wraps what the runtime tells the actor.
+    /// Wraps a runtime signal.
     fn from_signal(signal: Signal) -> Self;
 
     /// The signal inside, if the message is one.
@@ -168,48 +169,49 @@ pub trait Protocol: Sized + 'static {
     /// Wraps a call from another node, to be decoded in the actor's turn.
     fn from_inbound(call: Box<InboundCall>) -> Self;
 
-    /// Takes the call from another node out again, so that what one actor did not handle can go to another.
+    /// Extracts an unhandled remote call so that it can be forwarded.
     ///
     /// # Errors
-    /// Gives the value back if it is no such call.
+    /// Returns `self` if it is not a remote call.
     fn into_inbound(self) -> Result<Box<InboundCall>, Self>;
 }
 
-/// An actor: state with handlers. Written by `#[handlers]`.
+/// An actor: state with handlers. Implemented by `#[handlers]`.
 #[diagnostic::on_unimplemented(
-    message = "`{Self}` is no actor with handlers",
+    message = "`{Self}` is not an actor with handlers",
     label = "has no handlers",
     note = "write `#[handlers] impl {Self} {{ … }}`; the block may be empty",
-    note = "a reference is no actor: write `Account` for `AccountRef`"
+    note = "if this is a reference type, use the actor type: `Account` instead of `AccountRef`"
 )]
-// rustc shows the line with `Send` to whose state is not, and rustfmt would lose what it says.
+// rustc quotes the `Send` line, with its hint, when a state is not `Send`. rustfmt would remove the
+// hint.
 #[rustfmt::skip]
 pub trait Actor: ActorSpec
 where
-    Self: Send, // it changes threads: write `Arc` for `Rc`, and keep outside of the actor what cannot leave its thread
+    Self: Send, // actors move between threads: use `Arc` instead of `Rc`, and keep thread-bound values outside
 {
     /// The messages of this actor.
     type Protocol: WireProtocol + Send;
     /// The typed reference: `AccountRef` for `Account`.
     type Ref: TypedRef<Protocol = Self::Protocol>;
-    /// Whether it takes every message in every state: only what stands in for another actor does.
+    /// Whether the actor accepts every message in every state. Only test doubles do.
     #[doc(hidden)]
     const TAKES_ALL: bool = false;
     /// Whether there is a start hook.
     const HAS_START: bool = false;
-    /// Whether there is a hook for the moment after the start.
+    /// Whether there is a `started` hook.
     const HAS_STARTED: bool = false;
     /// Whether there is a stop hook.
     const HAS_STOP: bool = false;
-    /// Whether there is a hook for a state that is given up for a fresh one.
+    /// Whether there is a restart hook.
     const HAS_RESTART: bool = false;
-    /// Whether there is a hook for an actor that leaves memory.
+    /// Whether there is a passivation hook.
     const HAS_PASSIVATE: bool = false;
-    /// Whether there is a hook for a change of its behaviour.
+    /// Whether there is a state change hook.
     const HAS_STATE_CHANGE: bool = false;
-    /// How many bytes the futures of its async handlers have, by the names of these.
+    /// The size in bytes of each async handler's future, by handler name.
     const FUTURES: &'static [(&'static str, usize)] = &[];
-    /// Which of these have memory of their own: `#[handler(boxed)]`.
+    /// The handlers marked `#[handler(boxed)]`.
     const BOXED: &'static [&'static str] = &[];
 
     /// Handles one message: at once, or by a future in `slot`.
@@ -226,7 +228,7 @@ where
         slot.done(Ok(()))
     }
 
-    /// Runs the hook for the moment when others can find the actor.
+    /// Runs the `started` hook, once the actor can be looked up.
     fn started<'a>(&'a mut self, ctx: &'a mut Ctx<Self>, slot: HookSlot<'a>) -> Step<'a> {
         let _ = ctx;
         slot.done(Ok(()))
@@ -238,7 +240,7 @@ where
         slot.done(Ok(()))
     }
 
-    /// Runs the hook for something that happens in the middle of a life.
+    /// Runs the restart, passivation or state change hook.
     fn moment<'a>(
         &'a mut self,
         moment: HookEvent<Self::State>,
@@ -250,9 +252,9 @@ where
     }
 }
 
-/// Every [`Actor`], for its reference, which names its messages and asks nothing else of it.
+/// Gives a reference the message type of an [`Actor`] without requiring its other bounds.
 #[diagnostic::on_unimplemented(
-    message = "`{Self}` is no actor with handlers",
+    message = "`{Self}` is not an actor with handlers",
     label = "write `#[handlers]` on its `impl` block",
     note = "write `#[handlers] impl {Self} {{ … }}`; the block may be empty"
 )]
@@ -266,36 +268,36 @@ impl<A: Actor> Handles for A {
     type Protocol = A::Protocol;
 }
 
-/// Every [`Actor`] with its reference `R`, for what there is only if there are handlers.
+/// An [`Actor`] with reference type `R`. Gates items that exist only if there are handlers.
 ///
-/// With a lifetime for the reason that [`Crosses`] has one: that the handlers are missing is said elsewhere.
+/// The lifetime works as in [`Crosses`]; missing handlers are reported elsewhere.
 pub trait HasHandlers<'a, R>: Actor<Ref = R> {}
 
 impl<A: Actor> HasHandlers<'_, A::Ref> for A {}
 
-/// What happens to an actor in the middle of its life.
+/// An event that triggers a hook between start and stop.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum HookEvent<S> {
-    /// This state is given up for a fresh one.
+    /// The actor's state is about to be replaced by a restart.
     Restart,
-    /// It leaves memory, since it has nothing to do.
+    /// The actor is being passivated.
     Passivate,
-    /// Its behaviour has changed, from this state.
+    /// The behavior changed from the given state.
     StateChange(S),
 }
 
-/// What a start or stop hook may return: nothing, or a result.
+/// The return type of a start or stop hook: `()` or a `Result`.
 #[diagnostic::on_unimplemented(
     message = "a hook cannot return `{Self}`",
     label = "return nothing or a `Result<(), E>`",
     note = "`E` may be any error type; `StartError` wraps them all"
 )]
 pub trait HookResult {
-    /// The result as the runtime sees it.
+    /// Converts the value to a `Result`.
     ///
     /// # Errors
-    /// What the hook returned.
+    /// Returns the contained error.
     fn into_result(self) -> Result<(), StartError>;
 }
 
@@ -311,18 +313,19 @@ impl<E: HookError> HookResult for Result<(), E> {
     }
 }
 
-/// What a start or stop hook may fail with: every error type, and [`StartError`] itself.
+/// The error type of a start or stop hook: any error, or [`StartError`].
 #[diagnostic::on_unimplemented(
     message = "a hook cannot fail with `{Self}`",
-    label = "`{Self}` is no `std::error::Error + Send + Sync`",
-    note = "implement `std::error::Error` for it, or return `Result<(), StartError>`; `StartError::new(…)` makes one of a text or a boxed error"
+    label = "`{Self}` does not implement `std::error::Error + Send + Sync`",
+    note = "implement `std::error::Error` for it, or return `Result<(), StartError>`; \
+            `StartError::new(…)` accepts a string or a boxed error"
 )]
 pub trait HookError {
-    /// The error as the runtime sees it.
+    /// Converts the error to a `StartError`.
     fn into_start_error(self) -> StartError;
 }
 
-// A missing `Error` is told of as what it means here.
+// Reports a missing `Error` implementation with this trait's diagnostic.
 #[diagnostic::do_not_recommend]
 impl<E: Into<StartError>> HookError for E {
     fn into_start_error(self) -> StartError {
@@ -330,7 +333,7 @@ impl<E: Into<StartError>> HookError for E {
     }
 }
 
-/// The context of the actor `A`, as a handler or a hook takes it: with its type or without.
+/// The context argument of a handler or hook of `A`, typed or untyped.
 #[diagnostic::on_unimplemented(
     message = "`{Self}` is not the context of this actor",
     label = "not the context of `{A}`",
@@ -366,10 +369,10 @@ impl<A: Actor> ContextOf<A> for Ctx {
 
 /// The parts of a handler's `Result`, also behind an alias such as `io::Result<T>`.
 #[diagnostic::on_unimplemented(
-    message = "`{Self}` is named `Result`, and is not the one of the standard library",
-    label = "taken for the standard `Result`, which it is not",
-    note = "a handler may answer with any type, but `Result` is known by its name: call this one otherwise where the handler is, as by \
-            `use crate::Result as Outcome`, or write `std::result::Result`"
+    message = "`{Self}` is named `Result` but is not `std::result::Result`",
+    label = "expected the standard `Result`",
+    note = "the macro recognizes `Result` by name: import this type under another name, as in \
+            `use crate::Result as Outcome`, or use `std::result::Result`"
 )]
 pub trait ResultParts {
     /// The success type.
@@ -377,10 +380,10 @@ pub trait ResultParts {
     /// The error type.
     type Err;
 
-    /// The result itself.
+    /// Converts the value to a `Result`.
     ///
     /// # Errors
-    /// As the value says.
+    /// Returns the contained error.
     fn into_result(self) -> Result<Self::Ok, Self::Err>;
 }
 

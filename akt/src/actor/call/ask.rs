@@ -1,10 +1,8 @@
-//! Calls: what a method of a generated reference returns, and the futures that it becomes.
+//! Calls and ask futures.
 //!
-//! A call is a message that is ready to be sent, with the place in it where the reply goes. Awaiting it asks,
-//! [`Call::tell`] tells; nothing is sent before. The call borrows its reference; the future of an ask borrows
-//! nothing, so it can be spawned.
-//!
-//! Asks with a limit of their own.
+//! A method of a generated reference returns a call: an unsent message with a slot for its reply.
+//! Awaiting the call asks, and [`Call::tell`] tells. The call borrows its reference, but the ask
+//! future borrows nothing and can be spawned.
 
 use std::convert::Infallible;
 use std::fmt;
@@ -46,7 +44,7 @@ pub struct Call<'a, P, T, E = Infallible> {
 }
 
 impl<'a, P, T, E> Call<'a, P, T, E> {
-    /// A call of `target` by `message`, whose reply goes where `reply` says.
+    /// Creates a call to `target`. `reply` locates the reply slot in `message`.
     #[inline]
     pub fn new(
         target: &'a ActorRef<P>,
@@ -62,19 +60,19 @@ impl<'a, P, T, E> Call<'a, P, T, E> {
 }
 
 impl<'a, P, T, E> Call<'a, P, T, E> {
-    /// Whom it calls, and the message, for whoever sends it later without waiting for an answer.
+    /// Returns the target and the message, for a later tell.
     pub(crate) fn into_parts(self) -> (&'a ActorRef<P>, P) {
         (self.target, self.message)
     }
 }
 
 impl<'a, P, T, E> Call<'a, P, T, E> {
-    /// Whom it is for.
+    /// Returns the recipient.
     pub(crate) fn target(&self) -> &'a ActorRef<P> {
         self.target
     }
 
-    /// Whom it is for, the message, and where its reply goes.
+    /// Returns the target, the message and the accessor of its reply slot.
     #[allow(
         clippy::type_complexity,
         reason = "the parts are taken apart where they are used"
@@ -83,7 +81,7 @@ impl<'a, P, T, E> Call<'a, P, T, E> {
         (self.target, self.message, self.reply)
     }
 
-    /// Whom it is for, and the message with its reply.
+    /// Returns the target and the message with `reply` attached.
     pub(crate) fn into_parts_with(mut self, reply: Reply<T, E>) -> (&'a ActorRef<P>, P) {
         if let Some(place) = (self.reply)(&mut self.message) {
             *place = reply;
@@ -93,36 +91,37 @@ impl<'a, P, T, E> Call<'a, P, T, E> {
 }
 
 impl<'a, P: Protocol + Send, T: Send + 'static, E: Send + 'static> Call<'a, P, T, E> {
-    /// Sends the message without waiting for an answer. Never waits.
+    /// Sends the message without waiting for capacity or a reply.
     ///
     /// # Errors
-    /// Gives the message back when the actor has stopped, its bounded mailbox or the queue to its node is full, or it
-    /// cannot be reached.
+    /// Returns the message if the actor has stopped or is unreachable, or if its mailbox or the
+    /// queue to its node is full.
     ///
     /// # Ordering
-    /// Messages from one sender to one actor are handled in the order in which they were sent.
+    /// Messages from one sender to one actor are handled in the order they were sent.
     #[inline]
     pub fn tell(self) -> Result<(), TellError<P>> {
         self.target.deliver_or_note(self.message)
     }
 
-    /// Sends the message without waiting for an answer; while there is no room for it, waits.
+    /// Sends the message, waiting for capacity if necessary. Does not wait for a reply.
     ///
-    /// That is room in the bounded mailbox of an actor or grain of this node, or in the queue to the node of another
-    /// one. A queue says nothing of the mailbox at its end: a message that finds that one full is a dead letter on its
-    /// node, and an ask fails with [`MailboxFull`](AskError::MailboxFull). To send no faster than a remote actor
-    /// handles, ask it. Actors that wait for room of each other in a circle may wait for ever.
+    /// Backpressure comes from the bounded mailbox of a local actor or grain, or from the send
+    /// queue to another node. It does not come from a remote mailbox: if that is full, the message
+    /// becomes a dead letter there, and an ask fails with [`MailboxFull`](AskError::MailboxFull).
+    /// Use asks to match the pace of a remote actor. Actors that wait for capacity in a cycle can
+    /// deadlock.
     ///
     /// # Errors
-    /// Gives the message back when the actor has stopped or cannot be reached, also when its node is lost while the
-    /// message waits for room.
+    /// Returns the message if the actor has stopped or is unreachable, including when its node is
+    /// lost during the wait.
     ///
     /// # Ordering
-    /// As for [`tell`](Self::tell), when each message is sent before the next one is begun. Those who wait are woken in
-    /// the order in which they began to.
+    /// The same as [`tell`](Self::tell), if each send completes before the next begins. Waiting
+    /// senders are woken in FIFO order.
     ///
     /// # Cancellation
-    /// Dropping the future before it is ready sends nothing.
+    /// If the future is dropped before it completes, nothing is sent.
     pub async fn send(self) -> Result<(), TellError<P>> {
         self.target
             .deliver_waiting(self.message)
@@ -130,31 +129,33 @@ impl<'a, P: Protocol + Send, T: Send + 'static, E: Send + 'static> Call<'a, P, T
             .map_err(|unsent| self.target.dead(unsent))
     }
 
-    /// The same call, which gives up as [`Timeout`](AskError::Timeout) when there is no answer after `limit`, waiting for
-    /// room included. The message may still be handled then. Nothing is sent before it is awaited.
+    /// Sets a timeout for the ask, which includes any wait for capacity.
     ///
-    /// An ask of an actor on another node also ends when the time that its remoting is set to has passed since it was
-    /// sent: a longer `limit` does not extend that. With a shorter one, as when the future is dropped, the place that the
-    /// ask holds among those that wait for that node is free again when the answer comes or that time has passed.
+    /// After `limit`, the ask fails with [`Timeout`](AskError::Timeout), but the message may still
+    /// be handled. Nothing is sent until the call is awaited.
+    ///
+    /// A remote ask is also subject to the remoting timeout, which `limit` cannot extend. If it
+    /// times out earlier or is dropped, it counts toward that node's pending asks until the reply
+    /// arrives or the remoting timeout elapses.
     ///
     /// # Panics
-    /// When the answer is awaited without a tokio runtime around it, whose timer it needs. Everything else needs none.
+    /// Panics if awaited outside a tokio runtime. Only the timer needs a runtime.
     pub fn timeout(self, limit: Duration) -> TimedCall<'a, P, T, E> {
         TimedCall { call: self, limit }
     }
 
-    /// Sends the message and returns the future of its answer.
+    /// Sends the message and returns a future for the reply.
     #[inline]
     fn ask(self) -> Ask<T, E> {
         let method = Method::at((self.reply as *const ()).addr());
-        // Who has a context would run the other one inside of it.
+        // An actor run inline would inherit the caller's message context.
         match method.expect() {
             Expect::Quick if !is_set() => {
                 let target = self.target;
                 let (mut ask, lent) = dispatch::lend(|| self.ask_plainly());
                 match lent {
                     Some(lent) if target.is_taken_by(lent) => ask.lent = Some((lent, method)),
-                    // Whom else the message has scheduled on its way is not for the asker to run.
+                    // The caller must not run any other actor that the delivery scheduled.
                     Some(lent) => dispatch::let_go(lent),
                     None => {}
                 }
@@ -170,13 +171,13 @@ impl<'a, P: Protocol + Send, T: Send + 'static, E: Send + 'static> Call<'a, P, T
         }
     }
 
-    /// As [`Call::ask`], and the actor is run by a worker.
+    /// Like [`Call::ask`], but never runs the actor inline.
     #[inline]
     fn ask_plainly(self) -> Ask<T, E> {
         self.ask_within(false)
     }
 
-    /// The same for an asker who may have a limit of its own, in place of that of the method.
+    /// Sends the ask. With `own_limit`, the caller's timeout replaces the method's.
     #[inline]
     pub(in crate::actor) fn ask_within(mut self, own_limit: bool) -> Ask<T, E> {
         let (reply, receiver) = Reply::pair();
@@ -210,16 +211,16 @@ impl<'a, P: Protocol + Send, T: Send + 'static, E: Send + 'static> Call<'a, P, T
     }
 }
 
-/// What few asks have.
+/// Rarely used fields of an ask.
 struct AskExtras {
     sending: Sending,
     /// Whether an actor handles the message also while it waits for an exclusive request.
     reentrant: bool,
-    /// Ends the ask: at the deadline of the context that it was made in, or when the time of its method is over.
+    /// Fires at the context's deadline or the method's timeout.
     limit: Option<Deadline>,
     /// Replaces `Ask::target` for an actor that can be reactivated.
     slot: Option<Arc<dyn Activations>>,
-    /// How long the answer takes is not known yet.
+    /// Set while the method's latency is being measured.
     measured: Option<Measured>,
 }
 
@@ -245,13 +246,13 @@ impl<P: Protocol + Send, T: Send + 'static, E: Send + 'static> IntoFuture for Ca
 enum Sending {
     /// The message was sent.
     Done,
-    /// Waits for room in a bounded mailbox, or in the queue to another node.
+    /// Waiting for capacity in a mailbox or send queue.
     Waiting(Pin<Box<dyn Future<Output = Result<(), AskFault>> + Send>>),
     Failed(AskFault),
 }
 
 impl Sending {
-    /// What becomes of a message that was not taken.
+    /// Returns the state for a rejected message.
     #[cold]
     fn failed<P: Protocol + Send>(target: &ActorRef<P>, unsent: Unsent<P>) -> Self {
         let Unsent { fault, message } = unsent;
@@ -268,35 +269,40 @@ impl Sending {
     }
 }
 
-/// The answer to an ask, on its way.
+/// A future for the reply to an ask.
 ///
-/// The message was sent when this was made, unless there was no room for it: then it is sent by the poll that finds
-/// room. Whoever asks several times before the first answer, and counts on the order, awaits [`Ask::sent`] in between.
+/// The message is sent when this future is created. If there is no capacity, a later poll sends it.
+/// To keep several outstanding asks in order, await [`Ask::sent`] between them.
 ///
 /// # Cancellation
-/// Dropping it gives up the answer; the message may still be handled, unless it still waited for room. A handler that has
-/// the [`Reply`] of the ask can see that nobody waits any more, and an async one [by its context](crate::actor::Ctx::is_abandoned).
+/// Dropping the future discards the reply. The message may still be handled, unless it was waiting
+/// for capacity. A handler can detect the cancellation through its [`Reply`] or, if async, [its
+/// context](crate::actor::Ctx::is_abandoned).
 ///
 /// # Threads
-/// The first look for the answer may run the handler, on the thread that looks: when the actor was idle, earlier answers of
-/// that method came within microseconds, and the one who looks is an actor, or a task of the runtime on which the actor's system
-/// has several workers. Then a limit that the task has set by other means, such as `tokio::time::timeout` or `select!`, is heeded
-/// after the handler has given way; an ask with a [`timeout`](Call::timeout) of its own never runs a handler. What the task has set for
-/// itself, as `task_local!` and spans of tracing do, can be seen by the handler; and a lock that is held while the ask is polled, which
-/// only a `poll` written by hand can do, must be none that the handler takes, or both wait for ever.
+/// The first poll may run the handler inline on the polling thread. This requires that the actor
+/// was idle, that the method has been replying within microseconds, and that the caller is an actor
+/// or a task on the runtime where the actor's system has multiple workers.
+///
+/// An external timeout such as `tokio::time::timeout` or `select!` then takes effect only after the
+/// handler yields. An ask with its own [`timeout`](Call::timeout) never runs inline. An inline
+/// handler can see the caller's `task_local!` values and tracing spans. A manual `poll`
+/// implementation deadlocks if it polls the ask while holding a lock that the handler takes.
 ///
 /// # Deadlocks
-/// An ask in the handler of an actor can never be answered when the actor that is asked waits, over any number of others,
-/// for the asker; by an ask in a handler, or by an exclusive [request](crate::actor::Ctx::request). That is found when the ask begins to wait, and it fails with [`Deadlock`](AskError::Deadlock), which
-/// tells the circle. It is found also if one of the handlers would give up after a time. The message is not handled then.
-#[must_use = "an answer must be awaited; use `.tell()` to send without an answer"]
+/// An ask from a handler or hook of an actor or grain cannot complete if its target waits, directly
+/// or indirectly, for the caller. Detection covers asks, exclusive
+/// [requests](crate::actor::Ctx::request) and lifecycle waits. The ask fails with
+/// [`Deadlock`](AskError::Deadlock), which describes the cycle, and the message is not handled.
+/// This happens even if a wait in the cycle has a timeout.
+#[must_use = "a reply must be awaited; use `.tell()` to send without waiting for one"]
 pub struct Ask<T, E = Infallible> {
     receiver: Receiver<T, E>,
-    /// The actor that may be run when the answer is looked for first, and by which method it was asked.
+    /// The actor that the first poll may run inline, and the method called.
     lent: Option<(InlineTicket, Method)>,
-    /// Whom an actor asks, until it is known that the answer is not there at once.
+    /// The target of an actor's ask, kept until the ask has to wait.
     target: Option<AnyRef>,
-    /// Once the ask of an actor waits.
+    /// Set once an actor's ask has to wait.
     waiter: Option<Arc<Waiter>>,
     rare: Option<Box<AskExtras>>,
 }
@@ -306,7 +312,7 @@ impl<T, E> Future for Ask<T, E> {
 
     #[inline]
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
-        // An actor that has answered already may have been lent again, by a later ask that somebody else looks after.
+        // An actor that has replied may already be reserved for inline execution by another caller.
         if self.receiver.is_done() {
             self.lent = None;
         }
@@ -333,7 +339,7 @@ impl<T, E> Future for Ask<T, E> {
             if polled.is_pending() {
                 return self.waits(cx);
             }
-            // The future may be kept, but the actor not because of that.
+            // A retained future must not retain the actor.
             self.target = None;
         }
         polled
@@ -341,8 +347,8 @@ impl<T, E> Future for Ask<T, E> {
 }
 
 impl<T, E> Ask<T, E> {
-    /// Waits until the message is sent, or surely will not be, which the answer then says. Only an ask for which there
-    /// was no room waits here.
+    /// Waits until the message is sent or sending has failed, which the reply then reports.
+    /// Completes immediately unless the ask is waiting for capacity.
     ///
     /// ```
     /// # use akt::prelude::*;
@@ -362,7 +368,7 @@ impl<T, E> Ask<T, E> {
     /// ```
     ///
     /// # Cancellation
-    /// Nothing is lost; the message is sent when it or the answer is awaited again.
+    /// This method is cancel safe. Sending resumes when it or the reply is awaited again.
     pub async fn sent(&mut self) {
         poll_fn(|cx| self.poll_sending(cx).map(drop)).await;
     }
@@ -379,7 +385,7 @@ impl<T, E> Ask<T, E> {
         })
     }
 
-    /// Ends the ask when that time has passed, or before, if it would.
+    /// Sets the timeout, unless an earlier one is set.
     fn ends_after(&mut self, left: Duration) {
         let end = time::later(time::now(), left);
         let rare = self.rare();
@@ -441,7 +447,7 @@ impl<T, E> Ask<T, E> {
         }
     }
 
-    /// The answer is not there.
+    /// Handles a poll that found no reply.
     #[inline(never)]
     fn waits(&mut self, cx: &mut Context<'_>) -> Poll<Result<T, AskError<E>>> {
         if let Some(cycle) = self.waiter.as_ref().and_then(|waiter| waiter.take_cycle()) {
@@ -452,10 +458,11 @@ impl<T, E> Ask<T, E> {
         }
         if let Some(target) = self.take_callee() {
             if current::poller(cx.waker()) == Poller::Other {
-                // A handler that blocks on this would keep whom it has asked behind itself.
+                // If the handler blocks on this future, the target would be stuck behind it on this
+                // worker.
                 dispatch::leave_next();
             }
-            // One that waits for room is not there yet, whoever handles it then.
+            // A message that waits for capacity is not queued yet, whatever its handler's options.
             let (is_there, reentrant) = self.rare.as_ref().map_or((true, false), |rare| {
                 let is_there = !matches!(rare.sending, Sending::Waiting(_));
                 (is_there, is_there && rare.reentrant)
@@ -467,7 +474,7 @@ impl<T, E> Ask<T, E> {
                 && let Err(cycle) =
                     waiter.wait_for(target, reentrant, || self.receiver.await_handover())
             {
-                // The answer may have come while the circle was looked for, by somebody whom the actor gave the reply.
+                // The actor may have passed the reply on, so it can arrive during cycle detection.
                 polled = self.poll_receiver(cx);
                 if polled.is_pending() {
                     self.receiver.refuse();
@@ -492,14 +499,14 @@ impl<T, E> Ask<T, E> {
         }
     }
 
-    /// Its time is over: nobody waits for the answer any more, although the future may be kept.
+    /// Abandons the ask after a timeout, even if the future is retained.
     pub(in crate::actor) fn give_up(&mut self) {
         self.receiver.close();
         self.target = None;
         self.forget();
     }
 
-    /// The edge goes with the answer, not with the future, which may be kept.
+    /// Removes the wait-for edge on completion, because the future may be retained.
     fn forget(&mut self) {
         self.waiter = None;
         self.rare = None;
@@ -535,7 +542,7 @@ impl<T, E> fmt::Debug for Ask<T, E> {
     }
 }
 
-/// A call with a limit, ready to be asked; made by [`Call::timeout`].
+/// A call with a timeout, created by [`Call::timeout`].
 #[must_use = "a call does nothing until it is asked with `.await`"]
 pub struct TimedCall<'a, P, T, E = Infallible> {
     pub(in crate::actor) call: Call<'a, P, T, E>,
@@ -548,11 +555,11 @@ impl<P: Protocol + Send, T: Send + 'static, E: Send + 'static> IntoFuture
     type Output = Result<T, AskError<E>>;
     type IntoFuture = TimedAsk<T, E>;
 
-    /// Sends the message; the limit counts from here.
+    /// Sends the message and starts the timeout.
     fn into_future(self) -> TimedAsk<T, E> {
         TimedAsk {
             deadline: Deadline::new(time::later(time::now(), self.limit)),
-            // Its limit holds also when the handler keeps its thread.
+            // The timeout must fire even if the handler blocks its thread.
             ask: self.call.ask_within(true),
             limit: self.limit,
         }
@@ -568,11 +575,11 @@ impl<P: Protocol, T, E> fmt::Debug for TimedCall<'_, P, T, E> {
     }
 }
 
-/// The answer to an ask with a limit, on its way.
+/// A future for the reply to an ask with a timeout.
 ///
 /// # Cancellation
-/// As for [`Ask`].
-#[must_use = "an answer must be awaited"]
+/// See [`Ask`].
+#[must_use = "a reply must be awaited"]
 pub struct TimedAsk<T, E = Infallible> {
     ask: Ask<T, E>,
     deadline: Deadline,

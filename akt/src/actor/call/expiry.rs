@@ -1,4 +1,4 @@
-//! Messages that are worth nothing after a time: an actor that comes to one too late does not handle it.
+//! Message expiry (time to live).
 
 use std::convert::Infallible;
 use std::fmt;
@@ -20,13 +20,14 @@ pub struct ExpiringCall<'a, P, T, E = Infallible> {
 }
 
 impl<'a, P: Protocol + Send, T: Send + 'static, E: Send + 'static> Call<'a, P, T, E> {
-    /// The same call, whose message is worth nothing when `after` has passed since it was sent: an actor that comes to it
-    /// later does not handle it. It is a [dead letter](crate::actor::DeadLetterReason::Expired) then, and its ask fails with
-    /// [`Timeout`](AskError::Timeout).
+    /// Makes the message expire once `after` has elapsed since it was sent.
     ///
-    /// That is looked at when the actor comes to the message, also to one that had to wait for another state of
-    /// the actor: nothing is taken out of a mailbox before. What the handler sends does not expire with it. It holds within this
-    /// process; an actor on another node handles the message whenever it comes.
+    /// An expired message becomes a [dead letter](crate::actor::DeadLetterReason::Expired), and its
+    /// ask fails with [`Timeout`](AskError::Timeout).
+    ///
+    /// Expiry is checked when the actor reaches the message, including after a wait for another
+    /// state. Until then it stays in the mailbox. Messages that the handler sends do not inherit
+    /// the expiry, and remote actors ignore it.
     ///
     /// ```
     /// # use std::time::Duration;
@@ -46,7 +47,7 @@ impl<'a, P: Protocol + Send, T: Send + 'static, E: Send + 'static> Call<'a, P, T
     /// # akt::system::block_on(async {
     /// # let system = ActorSystem::new("example")?;
     /// let display = system.spawn(Display(0.0)).await?;
-    /// // The next measurement comes in a second, and nobody wants to see the old one then.
+    /// // The next measurement arrives in a second and makes this one obsolete.
     /// display.show(21.5).expires_in(Duration::from_secs(1)).tell()?;
     /// # system.shutdown().await;
     /// # Ok(()) }) }
@@ -57,27 +58,27 @@ impl<'a, P: Protocol + Send, T: Send + 'static, E: Send + 'static> Call<'a, P, T
 }
 
 impl<'a, P: Protocol + Send, T: Send + 'static, E: Send + 'static> ExpiringCall<'a, P, T, E> {
-    /// What puts the moment around the message, with the context that it would have had.
+    /// Returns the current context with the expiry added.
     fn context(&self) -> MessageContext {
         let context = MessageContext::current().unwrap_or_default();
         context.expiring(time::later(time::now(), self.after))
     }
 
-    /// As [`Call::tell`].
+    /// Sends the message like [`Call::tell`].
     ///
     /// # Errors
-    /// As [`Call::tell`]. The message that is given back does not expire any more.
+    /// See [`Call::tell`]. A returned message no longer expires.
     pub fn tell(self) -> Result<(), TellError<P>> {
         self.context().enter(|| self.call.tell())
     }
 
-    /// As [`Call::send`]. The time counts from here, waiting for room included.
+    /// Sends the message like [`Call::send`]. Waiting for capacity counts toward the expiry.
     ///
     /// # Errors
-    /// As [`Call::send`]. The message that is given back does not expire any more.
+    /// See [`Call::send`]. A returned message no longer expires.
     ///
     /// # Cancellation
-    /// As [`Call::send`].
+    /// See [`Call::send`].
     pub async fn send(self) -> Result<(), TellError<P>> {
         self.context().scope(self.call.send()).await
     }

@@ -1,9 +1,9 @@
-//! Which methods answer quickly.
+//! Per-method latency estimates, which decide whether an ask runs inline.
 //!
-//! An asker may run the actor that it asks: see [`dispatch::lend`](crate::dispatch::lend). That is good for both when the
-//! answer comes at once, and bad when the handler computes for long, since the asker may have more to do meanwhile: another
-//! ask, a limit of its own. So each thread remembers of the methods that it asks how long their answers take. One that has
-//! been quick several times in a row is taken for quick; then it is looked at now and then whether it still is.
+//! A caller can run the actor it asks; see [`dispatch::lend`](crate::dispatch::lend). That helps
+//! with fast handlers, but a slow one delays the caller's other asks and timeouts. Each thread
+//! therefore tracks the latency of the methods it calls. A method counts as fast after several
+//! consecutive fast replies and is sampled from then on.
 
 use std::cell::Cell;
 use std::time::{Duration, Instant};
@@ -11,21 +11,21 @@ use std::time::{Duration, Instant};
 use crate::base::time::{cpu_now, cpu_since};
 use crate::dispatch;
 
-/// Where a thread remembers methods: in the row that their number says, of which the oldest makes room.
+/// Rows in the per-thread set-associative cache. Each row evicts its oldest entry.
 const ROWS: usize = 64;
 const IN_ROW: usize = 2;
-/// Quick answers in a row after which a method is taken for quick.
+/// Consecutive fast replies after which a method counts as fast.
 const ENOUGH: i8 = if cfg!(akt_shuttle) { 1 } else { 8 };
 /// Asks that are not measured after a slow one.
 const PAUSE: i8 = 32;
-/// What is quick: a little longer than it takes to wake a thread, so that others' handlers are quick also where the asker has
-/// to be woken.
+/// The threshold for a fast reply. It is slightly above a thread's wake-up time, so that a handler
+/// can qualify even when the caller has to be woken.
 const QUICK: Duration = Duration::from_micros(50);
-/// Of so many quick answers one is measured at least, and of half as many on average.
+/// The maximum sampling interval for fast replies. The average is half of it.
 const SELDOM: u32 = 32;
 
-/// A method, as a number that others hardly have: where the function lies that finds its reply. Two that the compiler has made
-/// one of pass for one method, and are quick only while both are.
+/// Identifies a method by the address of its reply accessor. If the compiler merges two accessors,
+/// the methods count as fast only while both are.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(in crate::actor) struct Method(usize);
 
@@ -33,18 +33,18 @@ pub(in crate::actor) struct Method(usize);
 #[derive(Clone, Copy)]
 struct LatencyEstimate {
     method: usize,
-    /// Quick answers in a row; below zero, asks that are not to be measured.
+    /// Consecutive fast replies or, if negative, the number of asks to skip.
     quick: i8,
 }
 
-/// What is to be expected of an ask.
+/// The expected latency of an ask.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(in crate::actor) enum Expect {
-    /// A quick answer.
+    /// Probably fast.
     Quick,
-    /// Nobody knows: to be [measured](Method::took).
+    /// Needs to be [measured](Method::took).
     Unknown,
-    /// A slow answer, most likely.
+    /// Probably slow.
     Slow,
 }
 
@@ -52,7 +52,7 @@ type Row = [Cell<LatencyEstimate>; IN_ROW];
 
 thread_local! {
     static ESTIMATES: [Row; ROWS] = const { [const { [const { Cell::new(NONE) }; IN_ROW] }; ROWS] };
-    /// Quick answers until the next one is measured.
+    /// Fast replies until the next sample.
     static UNTIL: Cell<u32> = const { Cell::new(0) };
     static LOOKS: Cell<Looks> = const { Cell::new(Looks { every: 1, last: None, dice: 0 }) };
 }
@@ -63,7 +63,7 @@ const NONE: LatencyEstimate = LatencyEstimate {
 };
 
 impl Method {
-    /// The one whose function lies there.
+    /// Identifies the method whose reply accessor is at `address`.
     pub(in crate::actor) fn at(address: usize) -> Self {
         Self(address)
     }
@@ -92,7 +92,7 @@ impl Method {
         })
     }
 
-    /// What is to be expected of one more ask.
+    /// The expected latency of an ask.
     pub(in crate::actor) fn expect(self) -> Expect {
         self.with(|estimate| match estimate.quick {
             ENOUGH => Expect::Quick,
@@ -104,7 +104,7 @@ impl Method {
         })
     }
 
-    /// An answer was there after such a time.
+    /// Records a latency sample.
     pub(in crate::actor) fn took(self, time: Duration) {
         self.with(|estimate| {
             estimate.quick = if time > QUICK {
@@ -115,7 +115,7 @@ impl Method {
         });
     }
 
-    /// Runs what answers quickly, and looks now and then whether it did.
+    /// Runs a fast handler and occasionally samples its latency.
     pub(in crate::actor) fn answering(self, run: impl FnOnce()) {
         let until = UNTIL.get();
         if until > 0 {
@@ -132,7 +132,7 @@ impl Method {
     }
 }
 
-/// How often a thread looks at the clock for what it runs as an asker.
+/// A thread's sampling rate for inline asks.
 #[derive(Clone, Copy)]
 struct Looks {
     every: u32,
@@ -141,8 +141,9 @@ struct Looks {
 }
 
 impl Looks {
-    /// How many answers are not measured after that one. Those of an asker that computes for long between its asks are
-    /// all measured, since they are how the thread notices [that others wait for it](dispatch::has_to_yield).
+    /// Returns how many replies to skip before the next sample. If the caller computes for long
+    /// between asks, all are sampled, because that is how the thread notices [that it has to
+    /// yield](dispatch::has_to_yield).
     fn next(&mut self, now: Instant) -> u32 {
         let last = self.last.replace(now);
         let is_dense =
@@ -152,8 +153,9 @@ impl Looks {
         } else {
             1
         };
-        // By chance, since askers that ask in turns would have a count meet the same method each time. The generator of
-        // Numerical Recipes (2nd edition, chapter 7.1), whose upper bits are the good ones.
+        // Randomized, because a fixed interval could always hit the same one of several alternating
+        // methods. This is the generator from Numerical Recipes (2nd edition, chapter 7.1), whose
+        // upper bits are the most random.
         self.dice = self
             .dice
             .wrapping_mul(1_664_525)
@@ -162,7 +164,7 @@ impl Looks {
     }
 }
 
-/// When an ask was sent that is measured.
+/// The start of a measured ask.
 pub(in crate::actor) struct Measured {
     pub(in crate::actor) method: Method,
     since: Instant,

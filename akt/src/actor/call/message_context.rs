@@ -1,8 +1,8 @@
-//! What travels with a message beside its arguments: when it is due, which trace it belongs to, what the program adds.
+//! Context propagation: deadlines, traces and baggage.
 //!
-//! A context belongs to what runs on a thread at this moment: a handler has that of its message, a task that of the
-//! [`scope`](MessageContext::scope) it is in. What is sent there carries it on. While no context is set, sending a message
-//! looks at one variable of the thread and no more.
+//! The current context is thread-local. A handler has its message's context, and a task has that of
+//! its [`scope`](MessageContext::scope). Outgoing messages inherit it. Without a context, a send
+//! costs one thread-local read.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -17,14 +17,14 @@ use crate::actor::traits::Protocol;
 use crate::base::limits::{BAGGAGE_BYTES, BAGGAGE_ENTRIES};
 use crate::base::time::{self, Instant};
 
-/// What travels with a message beside its arguments, from a sender that has something of the kind.
+/// A deadline, trace and baggage that propagate with messages.
 ///
-/// It is handed on: what a handler sends, asks, schedules by a timer or pipes carries the context of the message that it
-/// handles, and so do the callbacks of its timers, pipes and requests. An ask that carries a deadline ends at it with
-/// [`Timeout`](crate::actor::AskError::Timeout). Most messages carry nothing, and cost nothing for it. Contexts stay within
-/// the process.
+/// A handler's tells, asks, timers, pipes and requests, including their callbacks, inherit the
+/// context of the current message. An ask fails with [`Timeout`](crate::actor::AskError::Timeout)
+/// at the deadline. Messages without a context have no overhead. Contexts do not propagate to other
+/// nodes.
 ///
-/// Cheap to clone: clones share what they hold.
+/// Clones are cheap and share their data.
 ///
 /// ```
 /// use akt::actor::MessageContext;
@@ -32,7 +32,7 @@ use crate::base::time::{self, Instant};
 /// # tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(async {
 /// let context = MessageContext::new().with("tenant", "acme").with_trace("00-4bf92f35-01");
 /// let tenant = context.scope(async {
-///     // What is asked and told here carries the context.
+///     // Asks and tells in this scope carry the context.
 ///     MessageContext::current().and_then(|context| context.get("tenant").map(str::to_owned))
 /// });
 /// assert_eq!(tenant.await.as_deref(), Some("acme"));
@@ -42,7 +42,7 @@ use crate::base::time::{self, Instant};
 #[derive(Clone, Default)]
 pub struct MessageContext(
     Arc<Inner>,
-    /// When the message expires that it is around. Of that one alone: it is not handed on.
+    /// The expiry of this message. It does not propagate.
     Option<Instant>,
 );
 
@@ -54,19 +54,19 @@ struct Inner {
 }
 
 thread_local! {
-    /// Whether `CONTEXT` holds one: what a sender looks at.
+    /// Whether `CONTEXT` is set. Checked on every send.
     static IS_SET: Cell<bool> = const { Cell::new(false) };
     static CONTEXT: RefCell<Option<MessageContext>> = const { RefCell::new(None) };
 }
 
 impl MessageContext {
-    /// A context with nothing in it.
+    /// Creates an empty context.
     #[must_use]
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// The context of what runs on this thread now: of the message that is handled, or of the scope around.
+    /// Returns the context of the current message or the enclosing scope.
     #[must_use]
     pub fn current() -> Option<Self> {
         if !IS_SET.get() {
@@ -76,14 +76,16 @@ impl MessageContext {
         current.ok().flatten()
     }
 
-    /// The same with an entry of the program's own, in the place of an earlier one with that key. At most
-    /// [`BAGGAGE_ENTRIES`] are kept, with [`BAGGAGE_BYTES`] in all keys and values: an entry beyond that is left out, and one
-    /// that it would replace is too. Baggage travels with every message.
+    /// Adds a baggage entry, replacing any with the same key.
+    ///
+    /// Baggage accompanies every message, so it is limited to [`BAGGAGE_ENTRIES`] entries and
+    /// [`BAGGAGE_BYTES`] of keys and values. An entry over the limit is dropped, along with the one
+    /// it would replace.
     #[must_use]
     pub fn with(mut self, key: impl Into<Arc<str>>, value: impl Into<Arc<str>>) -> Self {
         let (key, value) = (key.into(), value.into());
         let inner = Arc::make_mut(&mut self.0);
-        // What was there says no longer what the program wants to say.
+        // The old value is stale even if the new one does not fit.
         inner.baggage.remove(&key);
         let kept = inner.baggage.iter();
         let bytes: usize = kept.map(|(key, value)| key.len() + value.len()).sum();
@@ -93,14 +95,14 @@ impl MessageContext {
         } else {
             tracing::debug!(
                 bytes = new,
-                "a context has no room for an entry, which is left out"
+                "baggage limit exceeded; dropping the entry from the message context"
             );
         }
         self
     }
 
-    /// The same with the trace that it belongs to: the value of a W3C `traceparent` header, or whatever the program uses.
-    /// One with more than [`BAGGAGE_BYTES`] is left out.
+    /// Sets the trace, such as a W3C `traceparent` value. A value longer than [`BAGGAGE_BYTES`] is
+    /// dropped.
     #[must_use]
     pub fn with_trace(mut self, trace: impl Into<Arc<str>>) -> Self {
         let trace = Some(trace.into()).filter(|trace: &Arc<str>| trace.len() <= BAGGAGE_BYTES);
@@ -108,7 +110,7 @@ impl MessageContext {
         self
     }
 
-    /// The same with a moment after which nobody waits for the outcome. An earlier one that is there already stays.
+    /// Sets the deadline, unless an earlier one is set.
     #[must_use]
     pub fn with_deadline(mut self, deadline: Instant) -> Self {
         let inner = Arc::make_mut(&mut self.0);
@@ -120,19 +122,19 @@ impl MessageContext {
         self
     }
 
-    /// [`with_deadline`](Self::with_deadline), so long from now.
+    /// Calls [`with_deadline`](Self::with_deadline) with a deadline `limit` from now.
     #[must_use]
     pub fn within(self, limit: Duration) -> Self {
         self.with_deadline(time::later(time::now(), limit))
     }
 
-    /// The moment after which nobody waits for the outcome.
+    /// Returns the deadline.
     #[must_use]
     pub fn deadline(&self) -> Option<Instant> {
         self.0.deadline
     }
 
-    /// Whether that moment has passed, so that work for it would be in vain.
+    /// Returns `true` if the deadline has passed.
     #[must_use]
     pub fn is_expired(&self) -> bool {
         self.0
@@ -145,17 +147,17 @@ impl MessageContext {
         self.is_expired()
     }
 
-    /// The same for a message that is worth nothing after `moment`.
+    /// Sets the message's expiry.
     pub(crate) fn expiring(self, moment: Instant) -> Self {
         Self(self.0, Some(moment))
     }
 
-    /// The same for what is sent while the message is handled.
+    /// Returns the context to propagate, without the expiry.
     pub(crate) fn handed_on(self) -> Self {
         Self(self.0, None)
     }
 
-    /// Whether the message that it is around is worth nothing any more.
+    /// Returns `true` if the message has expired.
     pub(crate) fn has_expired(&self) -> bool {
         self.1.is_some_and(|moment| moment <= time::now())
     }
@@ -166,22 +168,24 @@ impl MessageContext {
         self.0.trace.as_deref()
     }
 
-    /// What the program put there under `key`.
+    /// Returns the baggage value for `key`.
     #[must_use]
     pub fn get(&self, key: &str) -> Option<&str> {
         self.0.baggage.get(key).map(|value| &**value)
     }
 
-    /// Everything that the program put there, by key.
+    /// Returns all baggage entries, ordered by key.
     pub fn baggage(&self) -> impl Iterator<Item = (&str, &str)> {
         self.0.baggage.iter().map(|(key, value)| (&**key, &**value))
     }
 
-    /// Runs `future` with this context around it. What is sent in it carries the context; an ask is sent where it is
-    /// written, so give `async { account.deposit(5).await }` and not an ask that was made before.
+    /// Runs `future` in this context.
+    ///
+    /// An existing ask has already been sent, so create it inside the future:
+    /// `async { account.deposit(5).await }`.
     ///
     /// # Cancellation
-    /// As for the future itself.
+    /// This is cancel safe if `future` is.
     pub async fn scope<F: Future>(self, future: F) -> F::Output {
         let mut future = pin!(future);
         poll_fn(|cx| {
@@ -191,7 +195,7 @@ impl MessageContext {
         .await
     }
 
-    /// Runs `run` with this context around it.
+    /// Calls `run` in this context.
     pub fn enter<R>(self, run: impl FnOnce() -> R) -> R {
         let _entered = Scope::enter(Some(self));
         run()
@@ -208,7 +212,7 @@ impl fmt::Debug for MessageContext {
     }
 }
 
-/// A context that is set on this thread; the one before comes back when this is dropped.
+/// A guard that restores the thread's previous context on drop.
 pub(crate) struct Scope {
     before: Option<MessageContext>,
 }
@@ -216,7 +220,7 @@ pub(crate) struct Scope {
 impl Scope {
     pub(crate) fn enter(context: Option<MessageContext>) -> Self {
         let is_set = context.is_some();
-        // A thread that ends has dropped the variable, perhaps, and has no context any more.
+        // The thread-local may already be destroyed during thread exit.
         let before = CONTEXT.try_with(|current| current.replace(context));
         IS_SET.set(is_set && before.is_ok());
         Self {
@@ -238,7 +242,7 @@ pub(crate) fn is_set() -> bool {
     IS_SET.get()
 }
 
-/// The message with the context of this thread around it, if there is one.
+/// Attaches the current context, if any, to the message.
 #[inline]
 pub(crate) fn carry<P: Protocol>(message: P) -> P {
     if IS_SET.get() { put(message) } else { message }
@@ -256,7 +260,7 @@ fn put<P: Protocol>(message: P) -> P {
     }
 }
 
-/// The message as it was before [`carry`], to be given back.
+/// Reverses [`carry`] before a message is returned to its sender.
 #[cold]
 pub(crate) fn uncarry<P: Protocol>(message: P) -> P {
     match message.uncarry() {

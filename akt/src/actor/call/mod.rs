@@ -7,6 +7,6 @@ pub(super) mod latency;
 pub(crate) mod message_context;
 #[cfg_attr(
     not(feature = "remote"),
-    allow(dead_code, reason = "only other nodes are told")
+    allow(dead_code, reason = "used only by remoting")
 )]
 pub(crate) mod timeouts;

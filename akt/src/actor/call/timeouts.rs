@@ -1,11 +1,11 @@
-//! How long askers wait who do not say it, for those who know an actor by a protocol alone.
+//! Default ask timeouts for callers that know an actor only through a protocol.
 //!
-//! A handler says it: `#[handler(timeout = "5s")]`. Whoever has the type of the actor finds it in the message. Another node may have
-//! the protocol and nothing else, so it is told with the reference: in the answer to a lookup, or before the
-//! [address](crate::actor::refs::address) that stands in a message.
+//! A caller with the actor's type reads `#[handler(timeout = "5s")]` from the message. Another node
+//! may have only the protocol, so the timeouts are sent with the reference: in the lookup reply, or
+//! as a prefix of the serialized [address](crate::actor::refs::address).
 //!
 //! ```text
-//! within 1f3a=50,22bb=1000 actor 10.0.0.1:7000 19a3c5f2b01 4f /user/teller     ids of methods, and milliseconds
+//! within 1f3a=50,22bb=1000 actor 10.0.0.1:7000 19a3c5f2b01 4f /user/teller     method ID=ms
 //! ```
 
 use std::fmt;
@@ -17,7 +17,7 @@ use crate::actor::refs::address::NoAddress;
 use crate::actor::remoting::codec::MethodInfo;
 use crate::wire::{Method, MethodId};
 
-/// The limits of the handlers that have one, by the methods of a protocol.
+/// Handler timeouts by protocol method.
 #[derive(Debug, Clone, Default)]
 pub struct Timeouts(Option<Arc<[Timeout]>>);
 
@@ -35,7 +35,7 @@ impl Timeouts {
         Self((!all.is_empty()).then(|| all.into()))
     }
 
-    /// Those of an actor whose handlers have these, by what the protocol declares: both have the same names.
+    /// Matches handler timeouts to protocol methods by name.
     pub(crate) fn declared(handlers: &[(&str, u32)], methods: &[&'static Method]) -> Self {
         if handlers.is_empty() {
             return Self::default();
@@ -61,7 +61,7 @@ impl Timeouts {
         }
     }
 
-    /// What another node is told.
+    /// Returns the wire representation.
     pub(crate) fn told(&self) -> Told {
         let all = self.0.iter().flat_map(|all| all.iter());
         let told = all.flat_map(|timeout| {
@@ -72,11 +72,11 @@ impl Timeouts {
     }
 }
 
-/// The same between nodes: in milliseconds, by each id that a method answers to.
+/// Timeouts on the wire: milliseconds for each method ID and alias.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Told(pub(crate) Vec<(u32, u32)>);
 
-/// What a text with limits begins with.
+/// The prefix of an address with timeouts.
 const WITHIN: &str = "within ";
 
 impl fmt::Display for Told {
@@ -94,10 +94,10 @@ impl fmt::Display for Told {
 }
 
 impl Told {
-    /// What a text begins with, and the rest of it.
+    /// Splits the timeout prefix from a string.
     ///
     /// # Errors
-    /// When it begins like this, and cannot be read.
+    /// Fails if the prefix is malformed.
     pub(crate) fn split(text: &str) -> Result<(Self, &str), NoAddress> {
         let Some((told, rest)) = text
             .strip_prefix(WITHIN)
@@ -114,7 +114,7 @@ impl Told {
         Ok((Self(told.ok_or(NoAddress)?), rest))
     }
 
-    /// What it says of these methods. They are described only if it says anything.
+    /// Resolves the IDs. Calls `methods` only if there are timeouts.
     pub(crate) fn of(&self, methods: impl FnOnce() -> Vec<MethodInfo>) -> Timeouts {
         if self.0.is_empty() {
             return Timeouts::default();

@@ -1,4 +1,4 @@
-//! Behaviours and the stash: what an actor does about messages that it cannot handle now.
+//! Behavior states and the stash.
 
 use std::fmt;
 
@@ -12,7 +12,8 @@ use crate::actor::traits::{Actor, Protocol};
 use crate::base::limits::BEHAVIOR_STACK;
 
 impl<A: Actor> Ctx<A> {
-    /// The state that the actor is in: the first one of its `#[actor(states(…))]` at its start and after a restart.
+    /// Returns the current state. After a start or restart, it is the first in
+    /// `#[actor(states(…))]`.
     #[must_use]
     pub fn state(&self) -> A::State {
         let index = usize::from(self.state_index());
@@ -23,19 +24,18 @@ impl<A: Actor> Ctx<A> {
         }
     }
 
-    /// Changes to `state`, from the next message on. States that were stacked are forgotten.
+    /// Switches to `state` for the next message and clears the state stack.
     ///
-    /// Messages that were postponed, because they came in a state in which they are not handled, have another chance now,
-    /// in their order and ahead of newer ones.
+    /// Messages deferred by the previous state are retried in order, ahead of newer ones.
     pub fn become_(&mut self, state: A::State) {
         self.work().states.clear();
         self.set_state_index(state.index());
     }
 
-    /// Changes to `state`, and remembers the one before for [`unbecome`](Self::unbecome).
+    /// Switches to `state` and saves the current state for [`unbecome`](Self::unbecome).
     ///
     /// # Errors
-    /// [`StackFull`] when [`BEHAVIOR_STACK`] states are remembered already.
+    /// Returns [`StackFull`] if [`BEHAVIOR_STACK`] states are already saved.
     pub fn become_stacked(&mut self, state: A::State) -> Result<(), StackFull> {
         let before = self.state_index();
         let states = &mut self.work().states;
@@ -47,8 +47,8 @@ impl<A: Actor> Ctx<A> {
         Ok(())
     }
 
-    /// Goes back to the state before the last [`become_stacked`](Self::become_stacked). False if there is none: the state
-    /// stays as it is.
+    /// Restores the state saved by [`become_stacked`](Self::become_stacked). Returns `false` and
+    /// does nothing if there is none.
     pub fn unbecome(&mut self) -> bool {
         let Some(before) = self.work().states.pop() else {
             return false;
@@ -57,15 +57,18 @@ impl<A: Actor> Ctx<A> {
         true
     }
 
-    /// Keeps a message back until [`unstash`](Self::unstash) or [`unstash_all`](Self::unstash_all): a call of this actor,
-    /// or one that [answers](Call::reply_to) somebody who asked. It is handled by this actor, whichever reference it was
-    /// made with.
+    /// Stashes a message until [`unstash`](Self::unstash) or [`unstash_all`](Self::unstash_all) is
+    /// called.
     ///
-    /// The stash survives a restart, which brings it back into the mailbox. When the actor ends, what is left of it goes to
-    /// the dead letters, and asks in it fail with `Stopped`.
+    /// The message is a call, optionally with [a reply attached](Call::reply_to). This actor
+    /// handles it regardless of the reference that created it.
+    ///
+    /// A restart returns stashed messages to the mailbox. On termination they become dead letters,
+    /// and asks fail with `Stopped`.
     ///
     /// # Errors
-    /// Gives the message back when the stash is full, by default with [1024](crate::base::limits::STASH) messages.
+    /// Returns the message if the stash is full. The default capacity is
+    /// [1024](crate::base::limits::STASH).
     pub fn stash(
         &mut self,
         call: impl IntoMessage<A::Protocol>,
@@ -82,7 +85,7 @@ impl<A: Actor> Ctx<A> {
         Ok(())
     }
 
-    /// Brings the oldest message of the stash back, ahead of newer ones. False if there is none.
+    /// Requeues the oldest stashed message ahead of newer ones. Returns `false` if there is none.
     pub fn unstash(&mut self) -> bool {
         self.look();
         let is_back = self.work().unstash();
@@ -90,7 +93,7 @@ impl<A: Actor> Ctx<A> {
         is_back
     }
 
-    /// Brings all messages of the stash back, in their order and ahead of newer ones. Returns how many there were.
+    /// Requeues all stashed messages in order, ahead of newer ones, and returns their count.
     pub fn unstash_all(&mut self) -> usize {
         self.look();
         let count = self.work().unstash_all();
@@ -98,16 +101,16 @@ impl<A: Actor> Ctx<A> {
         count
     }
 
-    /// How many messages are kept back, by [`stash`](Self::stash) or because of the state.
+    /// Returns the number of messages deferred by [`stash`](Self::stash) or by the current state.
     #[must_use]
     pub fn stashed(&mut self) -> usize {
         self.work().stashed()
     }
 }
 
-/// A message that can be kept for later: a [`Call`], or what [`Call::reply_to`] makes of it.
+/// A message that can be deferred: a [`Call`] or the result of [`Call::reply_to`].
 pub trait IntoMessage<P> {
-    /// Whom it is for.
+    /// Returns the recipient.
     fn receiver(&self) -> &ActorRef<P>;
 
     /// The message itself.
@@ -124,7 +127,7 @@ impl<P, T, E> IntoMessage<P> for Call<'_, P, T, E> {
     }
 }
 
-/// A call whose answer goes to somebody who has asked already; made by [`Call::reply_to`].
+/// A call that replies to an existing caller, created by [`Call::reply_to`].
 #[must_use = "nothing is sent until `.tell()`, and a dropped one fails the ask"]
 pub struct Forward<'a, P> {
     pub(in crate::actor) target: &'a ActorRef<P>,
@@ -132,10 +135,10 @@ pub struct Forward<'a, P> {
 }
 
 impl<P: Protocol> Forward<'_, P> {
-    /// Sends the message. The answer goes to the one who asked.
+    /// Sends the message. The reply goes to the original caller.
     ///
     /// # Errors
-    /// As for [`Call::tell`]; the message that is given back holds the reply, which fails the ask when it is dropped.
+    /// See [`Call::tell`]. The returned message holds the reply, so dropping it fails the ask.
     pub fn tell(self) -> Result<(), TellError<P>> {
         self.target.deliver_or_note(self.message)
     }
@@ -161,7 +164,7 @@ impl<P: Protocol> fmt::Debug for Forward<'_, P> {
 }
 
 impl<'a, P: Protocol, T, E> Call<'a, P, T, E> {
-    /// The same call, whose answer goes to whoever waits for `reply`: how a handler hands its asker on to another actor.
+    /// Directs the result of this call to `reply`, which forwards an ask to another actor.
     ///
     /// ```
     /// # use akt::prelude::*;
@@ -186,7 +189,7 @@ impl<'a, P: Protocol, T, E> Call<'a, P, T, E> {
 pub struct StashFull<P>(Box<P>);
 
 impl<P> StashFull<P> {
-    /// The message.
+    /// Returns the rejected message.
     #[must_use]
     pub fn into_message(self) -> P {
         *self.0

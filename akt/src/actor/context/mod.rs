@@ -1,12 +1,16 @@
-//! What a handler may do beside its own work: spawn children, watch, stop, fail.
+//! The actor context, through which handlers spawn children, watch, stop and fail.
 //!
 //! # Soundness
 //!
-//! A context lies in the cell that it points to, and is lent by the owner of a turn only, in which the actor's own count keeps the
-//! cell: so the pointer is valid whenever a method runs. Users get it by `&mut`, and who has two of them at once, from a turn inside
-//! of another, can exchange them by `std::mem::swap`. Then each would point to a cell that may be of another type, and be freed
-//! before this one. So a context knows how far behind the start of its cell it lies, and [`Ctx::base_ptr`], the only way to the
-//! pointer, panics if that is not so, before it is followed. What else is in a context may be exchanged: it depends on no cell.
+//! A context is stored in the cell it points to. Only the owner of a turn lends it out, and the
+//! actor's own reference count keeps the cell alive during the turn, so the pointer is valid
+//! whenever a method runs.
+//!
+//! With nested turns, user code can hold two `&mut` contexts and `std::mem::swap` them. Each would
+//! then point to a cell that may have another type or be freed first. A context therefore records
+//! its offset in its cell. [`Ctx::base_ptr`], the only accessor of the pointer, panics on a
+//! mismatch before any dereference. The other fields do not depend on the cell and are safe to
+//! swap.
 
 pub(super) mod behavior;
 pub(super) mod pipe;
@@ -40,28 +44,30 @@ use crate::actor::traits::{Actor, Protocol, TypedRef};
 use crate::dispatch::task::TaskHandle;
 use crate::supervision::Strategy;
 
-/// The actor type of a context whose actor's type does not matter.
+/// The actor type parameter of an untyped context.
 #[derive(Debug)]
 pub enum AnyActor {}
 
-/// An actor's view of its surroundings. Handlers and hooks take it as `ctx: &mut Ctx`, or as
-/// `ctx: &mut Ctx<Self>` to get the actor's own typed reference by [`Ctx::this`].
+/// An actor's interface to the runtime.
 ///
-/// It stays with its actor: one that was exchanged with the context of another actor, by [`std::mem::swap`], panics when it is used.
+/// Handlers and hooks take `ctx: &mut Ctx`, or `ctx: &mut Ctx<Self>` for typed methods such as
+/// [`Ctx::this`].
+///
+/// A context panics on use if it was exchanged with another actor's through [`std::mem::swap`].
 #[repr(C)]
 pub struct Ctx<A = AnyActor> {
     base: NonNull<Base>,
     rare: Option<Box<CtxExtras>>,
-    /// How many bytes behind `base` it lies.
+    /// The context's byte offset from `base`.
     distance: u32,
     stop: Option<StopKind>,
-    /// Something waits for the engine: a stop or a failure.
+    /// Whether a stop or a failure is pending.
     request: bool,
     closed: bool,
     actor: PhantomData<fn() -> A>,
 }
 
-/// What most contexts never need.
+/// Lazily allocated context fields.
 #[derive(Default)]
 pub(crate) struct CtxExtras {
     /// The actors that are watched, by incarnation.
@@ -69,16 +75,17 @@ pub(crate) struct CtxExtras {
     failure: Option<Box<dyn Error + Send + Sync>>,
     identity: Option<Arc<dyn Any + Send + Sync>>,
     dependencies: Dependencies,
-    /// What goes on behind the mailbox.
+    /// The tasks of deferred replies.
     tasks: Vec<TaskHandle>,
-    /// How many of them are not over.
+    /// The count of pending deferred replies.
     later: Option<Arc<Later>>,
 }
 
-// SAFETY: the pointer is to the cell that the context lies in, and goes with it from owner to owner.
+// SAFETY: the pointer targets the containing cell, and the context changes owners with that cell.
 #[allow(unsafe_code)]
 unsafe impl<A> Send for Ctx<A> {}
-// SAFETY: shared access reads the shared part of the cell, and what is written only while nobody has the context by reference.
+// SAFETY: shared access reads only the cell's shared part and fields that are never written while
+// the context is borrowed.
 #[allow(unsafe_code)]
 unsafe impl<A> Sync for Ctx<A> {}
 
@@ -107,13 +114,13 @@ impl<A> Ctx<A> {
         }
     }
 
-    /// The context lies where it will stay, and can be used from now on.
+    /// Records the context's final position, which makes it usable.
     #[cfg_attr(not(debug_assertions), inline(always))]
     pub(crate) fn stays_here(&mut self) {
         self.distance = self.measured().unwrap_or(u32::MAX);
     }
 
-    /// How many bytes behind `base` it lies now, if that can be.
+    /// Returns the current byte offset from `base`, if it is in range.
     #[cfg_attr(not(debug_assertions), inline(always))]
     fn measured(&self) -> Option<u32> {
         let distance = ptr::from_ref(self)
@@ -125,19 +132,19 @@ impl<A> Ctx<A> {
     #[inline]
     #[allow(unsafe_code)]
     pub(crate) fn base(&self) -> &Base {
-        // SAFETY: the context lies in that cell, which its turn keeps.
+        // SAFETY: the context is stored in this cell, which the current turn keeps alive.
         unsafe { self.base_ptr().as_ref() }
     }
 
-    /// The cell that the context lies in.
+    /// Returns the containing cell.
     ///
     /// # Panics
-    /// If the context was exchanged with that of another actor: see the head of this file.
+    /// Panics if the context was swapped with another actor's. See the module docs.
     #[inline]
     pub(crate) fn base_ptr(&self) -> NonNull<Base> {
         assert!(
             self.measured() == Some(self.distance),
-            "this context was exchanged with that of another actor: leave each with its own"
+            "this context was exchanged with that of another actor; do not swap contexts"
         );
         self.base
     }
@@ -146,7 +153,7 @@ impl<A> Ctx<A> {
         self.rare.get_or_insert_default()
     }
 
-    /// The same context without the actor's type.
+    /// Returns this context with the actor type erased.
     #[must_use]
     #[allow(unsafe_code)]
     pub fn untyped(&self) -> &Ctx {
@@ -154,14 +161,14 @@ impl<A> Ctx<A> {
         unsafe { &*ptr::from_ref(self).cast::<Ctx>() }
     }
 
-    /// The same context without the actor's type.
+    /// Returns this context with the actor type erased.
     #[allow(unsafe_code)]
     pub fn untyped_mut(&mut self) -> &mut Ctx {
         // SAFETY: the parameter appears in a PhantomData only, and the layout is repr(C).
         unsafe { &mut *ptr::from_mut(self).cast::<Ctx>() }
     }
 
-    /// Where this actor is.
+    /// Returns the actor's path.
     #[must_use]
     pub fn path(&self) -> ActorPath {
         self.base().path()
@@ -173,14 +180,15 @@ impl<A> Ctx<A> {
         self.base().uid
     }
 
-    /// A child of this actor, ready to be spawned. Children end when their parent ends or restarts.
+    /// Returns a builder for a child actor. Children stop when their parent terminates or restarts.
     ///
-    /// Without a factory it cannot be restarted: the first failure stops it. See [`Ctx::spawn_with`].
+    /// The child has no factory and cannot restart, so its first failure stops it. See
+    /// [`Ctx::spawn_with`].
     pub fn spawn<C: Actor>(&mut self, child: C) -> SpawnOf<'_, C, Once<C>> {
         Spawn::child(self.untyped_mut(), Once(child))
     }
 
-    /// A child of this actor, built by `factory` now and for each restart.
+    /// Returns a builder for a child that `factory` creates at the start and on each restart.
     pub fn spawn_with<C: Actor, F>(&mut self, factory: F) -> SpawnOf<'_, C, Factory<C>>
     where
         F: Fn() -> C + Send + Sync + 'static,
@@ -188,23 +196,26 @@ impl<A> Ctx<A> {
         Spawn::child(self.untyped_mut(), Factory(Box::new(factory)))
     }
 
-    /// The children that have not ended, in the order in which they were spawned.
+    /// Returns the live children in spawn order.
     #[must_use]
     pub fn children(&self) -> Vec<AnyRef> {
         self.base().children()
     }
 
-    /// Whom else a failure of one child concerns; by default nobody. It counts from now on, for all children.
+    /// Sets which siblings a child's failure affects; by default, none. Applies to all children
+    /// from now on.
     ///
-    /// A sibling that is to be restarted and has no factory is stopped. It obeys between two messages; a handler that
-    /// waits is dropped. What the sibling's own budget allows does not count for it.
+    /// A sibling without a factory is stopped instead of restarted. The directive takes effect
+    /// between messages, and an awaiting handler is dropped. The sibling's own restart budget does
+    /// not apply.
     pub fn strategy(&mut self, strategy: Strategy) {
         self.base().set_strategy(strategy);
     }
 
-    /// Whether whoever asked for what this handler does waits no more: the ask was dropped or timed out, the request was
-    /// cancelled, or another one has answered. Work for the answer is in vain then. To look costs nothing worth mentioning,
-    /// so an async handler may do so between its steps.
+    /// Returns `true` if the caller is no longer waiting for the reply.
+    ///
+    /// The ask was dropped or timed out, the request was canceled, or another recipient replied.
+    /// The check is cheap enough to make between the steps of an async handler.
     ///
     /// ```
     /// # #[cfg(feature = "macros")] mod example {
@@ -230,15 +241,15 @@ impl<A> Ctx<A> {
     /// ```
     ///
     /// # Limits
-    /// Nothing wakes a handler for this: it sees it when it looks. False if nobody has asked, since a message that was told
-    /// is to be handled; false for askers on other nodes, of whom it is not known; and false outside of async handlers that
-    /// return their answer. One that takes a [`Reply`] has [`Reply::is_abandoned`].
+    /// Cancellation does not wake the handler. This returns `false` for tells, for remote callers,
+    /// and outside async handlers that return their reply. A handler that takes a [`Reply`] can use
+    /// [`Reply::is_abandoned`].
     #[must_use]
     pub fn is_abandoned(&self) -> bool {
         current::is_abandoned(self.base_ptr())
     }
 
-    /// How often this actor was restarted: 0 in its first life.
+    /// Returns the number of times the actor has restarted.
     #[must_use]
     pub fn restarts(&self) -> u32 {
         self.base().restarts()
@@ -258,22 +269,24 @@ impl<A> Ctx<A> {
         }
     }
 
-    /// Fails this actor after the current message: its supervision decides. The answer of the current message is
-    /// still sent. In a start hook it fails the start.
+    /// Fails this actor after the current message, which triggers supervision. The current reply is
+    /// still sent. In a start hook, this fails the start.
     ///
-    /// An error of the actor's own type, `#[actor(fails = E)]`, reaches its decider as that
-    /// ([`Failure::Error`](crate::supervision::Failure::Error)), any other one as
+    /// The decider receives an error of the type in `#[actor(fails = E)]` as
+    /// [`Failure::Error`](crate::supervision::Failure::Error), and any other as
     /// [`Failure::Other`](crate::supervision::Failure::Other).
     pub fn fail(&mut self, error: impl Into<Box<dyn Error + Send + Sync>>) {
         self.rare().failure = Some(error.into());
         self.request = true;
     }
 
-    /// Asks to be told when `target` ends, by the method that is marked `#[on(terminated)]`: exactly once, after
-    /// every message that it sent to this actor, and at once if it has ended before. Watching twice is once.
+    /// Watches `target` for termination. Repeated calls have no effect.
+    ///
+    /// The `#[on(terminated)]` method runs exactly once, after all messages that `target` sent to
+    /// this actor. If `target` has already terminated, the notification is sent immediately.
     ///
     /// # Errors
-    /// [`NotLocal`] if the actor is not of this process.
+    /// Returns [`NotLocal`] if the actor is not local.
     pub fn watch<P: Protocol>(&mut self, target: &ActorRef<P>) -> Result<(), NotLocal> {
         let target = target.local().ok_or(NotLocal)?;
         let uid = target.uid();
@@ -283,7 +296,7 @@ impl<A> Ctx<A> {
         Ok(())
     }
 
-    /// Takes back [`Ctx::watch`]: after this, no `Terminated` of `target` is handled.
+    /// Cancels [`Ctx::watch`]. No `Terminated` for `target` is handled afterward.
     pub fn unwatch<P: Protocol>(&mut self, target: &ActorRef<P>) {
         let Some(target) = target.local() else { return };
         let uid = target.uid();
@@ -291,18 +304,20 @@ impl<A> Ctx<A> {
         target.unwatch(self.uid());
     }
 
-    /// Goes on with the answer to the current message behind the mailbox: the actor takes the next message at once, and
-    /// `reply` is answered when `future` is through. What a handler becomes that returns a future.
+    /// Runs `future` concurrently with the actor and sends its output to `reply`. Handlers that
+    /// return a future use this.
     ///
-    /// A panic of the future fails the ask as [`Panicked`](crate::actor::AskError::Panicked) and is not one of the actor,
-    /// which may have handled other messages since. The future is dropped when the actor ends or is restarted.
+    /// A panic in the future fails the ask with [`Panicked`](crate::actor::AskError::Panicked). It
+    /// does not fail the actor, which may have moved on to other messages. The future is dropped on
+    /// termination or restart.
     ///
-    /// At most [1024](crate::base::limits::IN_FLIGHT) of them, together with the pipes and requests of the actor, or as many
-    /// as `#[actor(in_flight = …)]` says, go on at once. Beyond that the messages for such handlers wait with their room in
-    /// the mailbox, in their order; other messages are handled.
+    /// Deferred replies, pipes and requests share a limit of
+    /// [1024](crate::base::limits::IN_FLIGHT), configurable with `#[actor(in_flight = …)]`. At the
+    /// limit, messages for such handlers wait in order and still use mailbox capacity. Other
+    /// messages are handled.
     pub fn detach<F, T, E>(&mut self, future: F, reply: Reply<T, E>)
     where
-        F: Future<Output = Result<T, E>> + Send + 'static, // it runs on any thread: move only what is `Send` into it
+        F: Future<Output = Result<T, E>> + Send + 'static, // runs on any thread, so it can capture only `Send` values
         T: Send + 'static,
         E: Send + 'static,
     {
@@ -321,13 +336,13 @@ impl<A> Ctx<A> {
         let tasks = &mut self.rare().tasks;
         if tasks.len() == tasks.capacity() {
             tasks.retain(|task| !task.is_over());
-            // Room for as many again, so that the next look comes when it pays.
+            // Double the capacity to amortize the next scan.
             tasks.reserve(tasks.len().max(4));
         }
         tasks.push(task);
     }
 
-    /// The reply of the message that is handled now is given to its handler, which may keep it or give it away.
+    /// Records that the handler takes ownership of the current reply.
     #[doc(hidden)]
     #[must_use]
     pub fn hand<T, E>(&self, reply: Reply<T, E>) -> Reply<T, E> {
@@ -336,23 +351,23 @@ impl<A> Ctx<A> {
         reply
     }
 
-    /// Counts what goes on behind the mailbox.
+    /// The count of pending deferred replies.
     fn later(&mut self) -> &Arc<Later> {
         self.rare().later.get_or_insert_default()
     }
 
-    /// How many futures go on behind the mailbox.
+    /// The count of pending deferred replies.
     pub(crate) fn count_later(&self) -> usize {
         let later = self.rare.as_ref().and_then(|rare| rare.later.as_ref());
         later.map_or(0, |later| later.count())
     }
 
-    /// Has the actor woken when one of them is over. How many go on then still.
+    /// Wakes the actor when a deferred reply completes. Returns how many are pending.
     pub(crate) fn await_later(&mut self) -> usize {
         self.later().wait()
     }
 
-    /// What the actor was spawned for, if the spawn said so: the key of a grain.
+    /// Returns the identity set at spawn, such as a grain's key.
     #[must_use]
     pub fn identity<K: Send + Sync + 'static>(&self) -> Option<&K> {
         match self.base().owner() {
@@ -361,7 +376,7 @@ impl<A> Ctx<A> {
         }
     }
 
-    /// What the actor was given by its spawn with `.with(value)`, by type.
+    /// Returns the dependency of type `T` provided with `.with(value)`.
     #[must_use]
     pub fn dependency<T: Send + Sync + 'static>(&self) -> Option<Arc<T>> {
         self.rare.as_ref()?.dependencies.get()
@@ -379,23 +394,23 @@ impl<A> Ctx<A> {
         ));
     }
 
-    /// The system's services, for extension traits of upper floors.
+    /// Returns the system's services, for extension traits in higher layers.
     pub(crate) fn services(&self) -> &(dyn Any + Send + Sync) {
         self.base().services().as_any()
     }
 
-    /// Sees to it that the engine looks before the next message.
+    /// Makes the cell check for pending work before the next message.
     pub(crate) fn look(&mut self) {
         self.request = true;
     }
 
-    /// What goes on behind the mailbox, to be dropped.
+    /// Takes the tasks of deferred replies so that they can be dropped.
     pub(crate) fn take_tasks(&mut self) -> Vec<TaskHandle> {
         let rare = self.rare.as_mut();
         rare.map_or_else(Vec::new, |rare| std::mem::take(&mut rare.tasks))
     }
 
-    /// Whether something goes on behind the mailbox.
+    /// Returns `true` if a deferred reply is pending.
     pub(crate) fn has_tasks(&self) -> bool {
         let rare = self.rare.as_ref();
         rare.is_some_and(|rare| rare.tasks.iter().any(|task| !task.is_over()))
@@ -407,7 +422,7 @@ impl<A> Ctx<A> {
         self.request && std::mem::take(&mut self.request)
     }
 
-    /// Whether a stop or a failure waits for the engine.
+    /// Whether a stop or a failure is pending.
     pub(crate) fn has_request(&self) -> bool {
         self.request
     }
@@ -425,7 +440,7 @@ impl<A> Ctx<A> {
         self.rare.as_mut()?.failure.take()
     }
 
-    /// Whether a signal is to be handled: not the end of an actor that is no longer watched.
+    /// Returns `false` for the termination of an actor that is no longer watched.
     pub(crate) fn admits(&mut self, signal: &Signal) -> bool {
         let Signal::Terminated(terminated) = signal else {
             return true;
@@ -437,7 +452,7 @@ impl<A> Ctx<A> {
     }
 
     /// # Errors
-    /// When the actor is past its children.
+    /// Fails if the actor no longer accepts children.
     pub(crate) fn check_open(&self) -> Result<(), SpawnError> {
         if self.closed {
             Err(SpawnError::Stopping)
@@ -446,7 +461,7 @@ impl<A> Ctx<A> {
         }
     }
 
-    /// Takes back every watch, when the actor `uid` ends: what it watches must not remember it for ever.
+    /// Removes all watches of the terminating actor `uid`, so that they do not leak.
     pub(crate) fn unwatch_all(&mut self, uid: u64) {
         let Some(rare) = &mut self.rare else { return };
         for watched in std::mem::take(&mut rare.watching).into_values() {
@@ -459,7 +474,7 @@ impl<A> Ctx<A> {
         self.closed = true;
     }
 
-    /// What the context holds of users, to be dropped where that cannot harm.
+    /// Takes the user values out so that they can be dropped safely.
     pub(crate) fn take_rare(&mut self) -> Option<Box<CtxExtras>> {
         self.rare.take()
     }
@@ -481,7 +496,7 @@ impl<A: Actor> Ctx<A> {
             return A::Ref::from_actor_ref(*grain);
         }
         self.base().retain();
-        // SAFETY: the context lies in a cell of A, and the count was just taken.
+        // SAFETY: the context is stored in a cell of A, and the count was just incremented.
         A::Ref::from_actor_ref(unsafe { ActorRef::from_head(self.base_ptr().cast()) })
     }
 }
@@ -495,11 +510,9 @@ impl<A> fmt::Debug for Ctx<A> {
     }
 }
 
-/// The actor is not of this process, and what was asked of it can be asked of actors of this process only.
+/// The operation requires an actor in this process.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error(
-    "only actors of this process can be watched, suspended or reinstated; do it on the actor's own node"
-)]
+#[error("this operation requires a local actor; perform it on the actor's own node")]
 #[non_exhaustive]
 pub struct NotLocal;
 
@@ -511,7 +524,7 @@ mod tests {
     use super::Ctx;
     use crate::base::panic::catch;
 
-    /// Lies as a cell does, with nothing in it that could be reached.
+    /// A fake cell that contains only a context.
     struct Cell(Ctx);
 
     fn cell() -> Box<Cell> {

@@ -1,4 +1,4 @@
-//! Answers that come to an actor later, while it goes on: pipes from futures, and requests to other actors.
+//! Pipes and requests, which deliver results to an actor without suspending it.
 
 use std::any::Any;
 use std::fmt;
@@ -27,7 +27,7 @@ use crate::base::time::{self, Instant};
 use crate::dispatch::task::TaskHandle;
 use crate::supervision::Failure;
 
-/// Names something that an actor waits for without being suspended; for [`Ctx::cancel`].
+/// Identifies a pipe or request for [`Ctx::cancel`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct WaitId(u64);
 
@@ -35,32 +35,31 @@ pub struct WaitId(u64);
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum PipeError {
-    /// It was not through in time, and was dropped.
-    #[error("the future was not through in time, and was dropped")]
+    /// The future timed out and was dropped.
+    #[error("the future timed out and was dropped")]
     Timeout,
-    /// The actor has too many pipes, requests and later answers in flight, and the future did not run.
+    /// The future did not run because the actor reached its in-flight limit.
     #[error(
-        "the actor has too much in flight; wait for outcomes, or allow more with `in_flight = …`"
+        "the actor has too many operations in flight; wait for some to complete or raise \
+         `in_flight`"
     )]
     TooMany,
-    /// It panicked, with this text.
+    /// The future panicked with this message.
     #[error("the future {0}")]
     Panicked(Arc<str>),
 }
 
-/// The actor has too many requests, pipes and later answers in flight.
+/// The actor has too many requests, pipes and deferred replies in flight.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error(
-    "the actor has too many requests in flight; wait for answers, or allow more with `in_flight = …`"
-)]
+#[error("the actor has too many requests in flight; wait for replies or raise `in_flight`")]
 #[non_exhaustive]
 pub struct TooManyRequests;
 
 impl<A: Actor> Ctx<A> {
-    /// Runs `future` beside the actor, which goes on with other messages; what comes out is handed to the actor.
+    /// Runs `future` concurrently and delivers its output to the actor.
     ///
-    /// The future runs as a task of its own. It is dropped when the actor ends or restarts. A panic in it does no harm to
-    /// the actor: it is an outcome.
+    /// The future runs as a separate task and is dropped when the actor terminates or restarts. A
+    /// panic is delivered as an error and does not fail the actor.
     ///
     /// ```
     /// # #[cfg(feature = "macros")] mod example {
@@ -86,7 +85,7 @@ impl<A: Actor> Ctx<A> {
     /// }
     /// # }
     /// ```
-    #[must_use = "nothing runs until it is said what is done with the outcome"]
+    #[must_use = "a pipe does nothing until `.then()` or `.tell()` is called"]
     pub fn pipe<F>(&mut self, future: F) -> Pipe<'_, A, F>
     where
         F: Future<Output: Send + 'static> + Send + 'static,
@@ -98,8 +97,10 @@ impl<A: Actor> Ctx<A> {
         }
     }
 
-    /// Stops waiting for a [pipe](Self::pipe) or a [request](Self::request): it is not heard any more. A piped future is
-    /// dropped; the message of a request may still be handled. False if it was over already.
+    /// Cancels a [pipe](Self::pipe) or [request](Self::request), so that its result is never
+    /// delivered. Returns `false` if it had already completed.
+    ///
+    /// A piped future is dropped. A request's message may still be handled.
     pub fn cancel(&mut self, wait: WaitId) -> bool {
         let Some(ended) = self.work().end_wait(wait.0) else {
             return false;
@@ -111,7 +112,7 @@ impl<A: Actor> Ctx<A> {
         true
     }
 
-    /// How many pipes, requests and later answers the actor has in flight.
+    /// Returns the number of pipes, requests and deferred replies in flight.
     #[must_use]
     pub fn in_flight(&mut self) -> usize {
         self.work().waits.len() + self.count_later()
@@ -122,7 +123,7 @@ impl<A: Actor> Ctx<A> {
         self.in_flight() >= usize::try_from(A::IN_FLIGHT).unwrap_or(usize::MAX)
     }
 
-    /// Waits for an answer without being suspended.
+    /// Registers a callback for a pending result.
     fn wait_for(
         &mut self,
         until: Option<Instant>,
@@ -154,7 +155,7 @@ impl<A: Actor> Ctx<A> {
         id
     }
 
-    /// Starts what makes the answer `id`.
+    /// Spawns the task that produces result `id`.
     fn start_task(&mut self, id: u64, task: impl Future<Output = ()> + Send + 'static) {
         let services = self.base().services();
         let task: TaskHandle = match MessageContext::current() {
@@ -168,15 +169,15 @@ impl<A: Actor> Ctx<A> {
 }
 
 impl<A: Actor> Ctx<A> {
-    /// Asks another actor and goes on: the answer is handed to this actor when it comes. For actors that say by
-    /// `#[actor(reentrancy = …)]` what becomes of other messages meanwhile.
+    /// Asks another actor and delivers the reply to a callback. Requires
+    /// `#[actor(reentrancy = …)]`, which controls how other messages are treated meanwhile.
     ///
-    /// Unlike an ask that is awaited, a request does not suspend its actor, so that actors that request of each other do
-    /// not wait for each other for ever.
-    #[must_use = "nothing is sent until it is said what is done with the answer"]
+    /// Unlike an awaited ask, a request does not suspend the actor, so actors can make requests to
+    /// each other.
+    #[must_use = "a request is not sent until `.then()` is called"]
     pub fn request<P, T, E>(&mut self, call: Call<'_, P, T, E>) -> Request<'_, A, T, E>
     where
-        // Here and not at the block: there the compiler would say that there is no such method.
+        // With this bound on the impl block, rustc would report a missing method.
         A: Reentrant,
         P: Protocol + Send,
         T: Send + 'static,
@@ -203,7 +204,7 @@ impl<A: Actor> Ctx<A> {
             };
             if unsent.fault.is_full() {
                 let waiting = async move {
-                    // Why it was not sent reaches the asker as what becomes of the reply in it.
+                    // The send error reaches the caller through the message's reply.
                     if let Err(unsent) = target.deliver_waiting(unsent.message).await {
                         let fault = AskFault::from(unsent.fault);
                         crate::actor::reply::unhandled_since(fault, || drop(unsent.message));
@@ -227,7 +228,7 @@ impl<A: Actor> Ctx<A> {
 }
 
 /// A future whose outcome is handed to the actor; made by [`Ctx::pipe`].
-#[must_use = "nothing runs until it is said what is done with the outcome"]
+#[must_use = "a pipe does nothing until `.then()` or `.tell()` is called"]
 pub struct Pipe<'a, A: Actor, F> {
     ctx: &'a mut Ctx<A>,
     future: F,
@@ -240,17 +241,16 @@ where
     F: Future<Output = T> + Send + 'static,
     T: Send + 'static,
 {
-    /// How long the future may take. After that it is dropped, and its outcome is [`PipeError::Timeout`].
+    /// Sets a timeout, after which the future is dropped and the result is [`PipeError::Timeout`].
     pub fn timeout(mut self, limit: Duration) -> Self {
         self.limit = Some(limit);
         self
     }
 
-    /// Runs the future, and `then` in the actor, between two messages, when it is through.
+    /// Starts the future. When it completes, `then` runs in the actor between messages.
     ///
-    /// When as many pipes, requests and later answers are in flight as the actor allows, by default
-    /// [1024](crate::base::limits::IN_FLIGHT), the future is dropped without being run, and its outcome is
-    /// [`PipeError::TooMany`].
+    /// At the in-flight limit ([1024](crate::base::limits::IN_FLIGHT) by default), the future is
+    /// dropped unpolled and the result is [`PipeError::TooMany`].
     pub fn then<D>(self, then: D) -> WaitId
     where
         D: FnOnce(&mut A, &mut Ctx<A>, Result<T, PipeError>) + Send + 'static,
@@ -281,9 +281,9 @@ where
         WaitId(id)
     }
 
-    /// Runs the future, and sends the actor the message that `call` makes of its outcome.
+    /// Starts the future and sends the actor the message that `call` builds from the result.
     ///
-    /// It is handled before what is in the mailbox, and needs no room there.
+    /// The message is handled ahead of the mailbox and needs no capacity.
     pub fn tell<C, R, E>(self, call: C) -> WaitId
     where
         C: for<'r> FnOnce(&'r A::Ref, Result<T, PipeError>) -> Call<'r, A::Protocol, R, E>
@@ -322,17 +322,17 @@ async fn guarded<F: Future>(future: F) -> Result<F::Output, PipeError> {
 }
 
 enum Sent {
-    /// The actor that has taken the message is told where only that tells who is asked.
+    /// Sent. Holds the recipient if it was not known before delivery.
     Done(Option<Callee>),
     Waits(std::pin::Pin<Box<dyn Future<Output = ()> + Send>>),
 }
 
-/// A question to another actor; made by [`Ctx::request`].
-#[must_use = "nothing is sent until it is said what is done with the answer"]
+/// A request to another actor, created by [`Ctx::request`].
+#[must_use = "a request is not sent until `.then()` is called"]
 pub struct Request<'a, A: Actor, T, E> {
     ctx: &'a mut Ctx<A>,
     send: Box<dyn FnOnce(Reply<T, E>) -> Sent + 'a>,
-    /// Whom it asks, if that is an actor of this process and known before.
+    /// The target, if it is local and known before delivery.
     asked: Option<AnyRef>,
     /// Whether that one handles the message also while it waits for an exclusive request.
     reentrant: bool,
@@ -346,36 +346,37 @@ where
     T: Send + 'static,
     E: Send + 'static,
 {
-    /// How long to wait for the answer; after that it is [`AskError::Timeout`]. By default the actor waits until there is
-    /// an answer, or surely will be none. It waits no longer than to the [deadline](MessageContext::deadline) of the message
-    /// that it handles.
+    /// Sets a timeout, after which the result is [`AskError::Timeout`]. By default, the actor waits
+    /// for a reply or a failure. The current message's [deadline](MessageContext::deadline) always
+    /// applies.
     pub fn timeout(mut self, limit: Duration) -> Self {
         self.limit = Some(limit);
         self
     }
 
-    /// Other messages wait, in the order of the mailbox, until the answer is there; all but those of handlers that are `reentrant`.
+    /// Defers other messages in mailbox order until the reply arrives, except those for `reentrant`
+    /// handlers.
     pub fn exclusive(mut self) -> Self {
         self.exclusive = true;
         self
     }
 
-    /// Other messages are handled before the answer comes.
+    /// Allows other messages to be handled before the reply arrives.
     pub fn interleaved(mut self) -> Self {
         self.exclusive = false;
         self
     }
 
-    /// Sends the message, and runs `then` in the actor, between two messages, when the answer is there.
+    /// Sends the message. When the reply arrives, `then` runs in the actor between messages.
     ///
     /// # Deadlocks
-    /// An exclusive request of an actor that waits itself, over any number of others, for this one is not sent: its answer
-    /// is [`Deadlock`](AskError::Deadlock), which tells the circle. So is that of an ask that would wait for this actor in
-    /// vain; not one of a message that a `reentrant` handler takes. Whom a router asks is known only when the message is sent; in a
-    /// circle that one drops it, and does not handle it.
+    /// An exclusive request to an actor that directly or indirectly waits for this one is not sent,
+    /// and fails with [`Deadlock`](AskError::Deadlock). An ask that closes a cycle through this
+    /// request also fails, unless its handler is `reentrant`. A router's routee is known only after
+    /// sending, so in a cycle the routee drops the message unhandled.
     ///
     /// # Errors
-    /// [`TooManyRequests`] when as many are in flight as the actor allows; nothing is sent then.
+    /// Returns [`TooManyRequests`] and sends nothing if the in-flight limit is reached.
     pub fn then<D>(self, then: D) -> Result<WaitId, TooManyRequests>
     where
         D: FnOnce(&mut A, &mut Ctx<A>, Result<T, AskError<E>>) + Send + 'static,
@@ -393,7 +394,7 @@ where
         }
         let limit = limit.map(|limit| time::later(time::now(), limit));
         let deadline = MessageContext::current().and_then(|context| context.deadline());
-        // Whichever comes first: nobody waits longer for what the actor does for its asker.
+        // Use the earlier one: the actor's own caller stops waiting at the deadline.
         let until = limit.into_iter().chain(deadline).min();
         let id = ctx.wait_for(until, exclusive, move |actor, ctx, answer| {
             let answer = answer.and_then(|answer| answer.downcast::<Result<T, AskError<E>>>().ok());
@@ -454,19 +455,19 @@ impl<A: Actor, T, E> fmt::Debug for Request<'_, A, T, E> {
     }
 }
 
-/// Where the answer of a request goes.
+/// The destination of a request's reply.
 struct Answers {
     actor: AnyRef,
     id: u64,
     exclusive: bool,
     /// Gone when the actor waits no more.
     open: Weak<Open>,
-    /// Whether the actor was told, after the message was sent, that there can be no answer: where that may happen.
+    /// Set if a deadlock is reported after sending. `None` if that cannot happen.
     refusal: Option<Arc<AtomicBool>>,
 }
 
 impl Answers {
-    /// The request, if somebody may wait in a circle because of it.
+    /// Returns the request if it can be part of a deadlock.
     fn exclusive(&self) -> Option<Arc<Open>> {
         self.open.upgrade().filter(|_| self.exclusive)
     }

@@ -17,11 +17,11 @@ use crate::base::limits::SCHEDULE_INTERVAL_MIN;
 use crate::base::time;
 
 impl<A: Actor> Ctx<A> {
-    /// A timer of this actor, named by `key`; one that has this key already is replaced when the new one is set.
+    /// Returns a builder for the timer `key`. Scheduling it replaces any timer with the same key.
     ///
-    /// A timer is the actor's own: it ends with it, and with its restart, and needs no task. Once it is cancelled or
-    /// replaced it is never heard, also when it had rung already and its message was waiting. It rings through the mailbox
-    /// like a message, and never before its time.
+    /// Timers need no task and are canceled on termination or restart. They fire through the
+    /// mailbox, and never early. A canceled or replaced timer is never delivered, even if it had
+    /// already fired.
     ///
     /// ```
     /// # #[cfg(feature = "macros")] mod example {
@@ -53,7 +53,7 @@ impl<A: Actor> Ctx<A> {
     /// }
     /// # }
     /// ```
-    #[must_use = "a timer does nothing until it is told when to ring"]
+    #[must_use = "a timer does nothing until it is scheduled"]
     pub fn timer(&mut self, key: impl Into<Cow<'static, str>>) -> TimerSetup<'_, A> {
         TimerSetup {
             ctx: self,
@@ -63,7 +63,7 @@ impl<A: Actor> Ctx<A> {
         }
     }
 
-    /// Cancels the timer with this key: it is not heard any more. False if there is none.
+    /// Cancels the timer `key`. Returns `false` if there is none.
     pub fn cancel_timer(&mut self, key: &str) -> bool {
         let Some(timer) = self.work().timers.remove(key) else {
             return false;
@@ -79,13 +79,13 @@ impl<A: Actor> Ctx<A> {
         }
     }
 
-    /// Whether a timer with this key is set.
+    /// Returns `true` if the timer `key` is set.
     #[must_use]
     pub fn has_timer(&mut self, key: &str) -> bool {
         self.work().timers.contains(key)
     }
 
-    /// How many timers are set.
+    /// Returns the number of active timers.
     #[must_use]
     pub fn timers(&mut self) -> usize {
         self.work().timers.len()
@@ -93,7 +93,7 @@ impl<A: Actor> Ctx<A> {
 }
 
 /// A timer to be set; made by [`Ctx::timer`].
-#[must_use = "a timer does nothing until it is told when to ring"]
+#[must_use = "a timer does nothing until it is scheduled"]
 pub struct TimerSetup<'a, A: Actor> {
     ctx: &'a mut Ctx<A>,
     key: Cow<'static, str>,
@@ -102,21 +102,21 @@ pub struct TimerSetup<'a, A: Actor> {
 }
 
 impl<A: Actor> TimerSetup<'_, A> {
-    /// When an interval rings first; by default after one interval.
+    /// Sets the delay before the first tick. Defaults to one interval.
     pub fn starting_after(mut self, delay: Duration) -> Self {
         self.first = Some(delay);
         self
     }
 
-    /// What becomes of the moments of an interval that are missed; by default [`MissedTickPolicy::Skip`].
+    /// Sets the policy for missed ticks. Defaults to [`MissedTickPolicy::Skip`].
     pub fn catch_up(mut self, catch_up: MissedTickPolicy) -> Self {
         self.catch_up = catch_up;
         self
     }
 
-    /// The message is handled after `delay`. If it is for another actor of the same type, it is sent then.
+    /// Delivers the message after `delay`, to this actor or another of the same type.
     ///
-    /// The context is in use from [`Ctx::timer`] on, so a reference to this actor is taken before: `let me = ctx.this();`.
+    /// [`Ctx::timer`] borrows the context, so get the reference first: `let me = ctx.this();`.
     pub fn once(self, delay: Duration, call: impl IntoMessage<A::Protocol>) {
         let other = call.receiver().uid() != self.ctx.uid();
         let target = other.then(|| call.receiver().clone());
@@ -127,10 +127,10 @@ impl<A: Actor> TimerSetup<'_, A> {
         }
     }
 
-    /// A message is handled after every `interval`, of at least a millisecond; made for each time by `call`.
+    /// Delivers a message built by `call` every `interval` (at least one millisecond).
     ///
-    /// The rhythm is that of the clock: it does not shift by the time that handlers take. What is missed is made up for as
-    /// [`catch_up`](Self::catch_up) says.
+    /// The rate is fixed and does not drift with handler time. [`catch_up`](Self::catch_up)
+    /// controls missed ticks.
     pub fn every<F, T, E>(self, interval: Duration, mut call: F)
     where
         F: for<'r> FnMut(&'r A::Ref) -> Call<'r, A::Protocol, T, E> + Send + 'static,
@@ -143,7 +143,7 @@ impl<A: Actor> TimerSetup<'_, A> {
         self.repeat(interval, Action::Make(Box::new(make)));
     }
 
-    /// `run` runs in the actor after `delay`.
+    /// Calls `run` in the actor after `delay`.
     pub fn run_once(self, delay: Duration, run: impl FnOnce(&mut A, &mut Ctx<A>) + Send + 'static) {
         let mut run = Some(run);
         let context = MessageContext::current();
@@ -156,7 +156,7 @@ impl<A: Actor> TimerSetup<'_, A> {
         self.set(delay, None, Action::Run(Box::new(run)));
     }
 
-    /// `run` runs in the actor after every `interval`, as with [`every`](Self::every).
+    /// Calls `run` in the actor every `interval`, on the same schedule as [`every`](Self::every).
     pub fn run_every(
         self,
         interval: Duration,

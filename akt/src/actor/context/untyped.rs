@@ -1,18 +1,18 @@
-//! What a context cannot do that does not name its actor: `&mut Ctx` for `&mut Ctx<Self>`.
+//! Diagnostics for calling a `Ctx<Self>` method on an untyped `Ctx`.
 //!
-//! Each method of `Ctx<A>` that needs the actor's type is here a second time, for what rustc then says. Nobody can call it.
-//! No macro writes them, since rustc would show it to whoever sees the error.
+//! Each typed method has an uncallable duplicate here that produces a helpful error. They are not
+//! macro-generated, because rustc would show the macro in the error.
 
 use crate::actor::context::{AnyActor, Ctx};
 
-/// What only a context has that names its actor. Nothing implements it.
+/// An unimplemented bound that reports the need for a typed context.
 #[diagnostic::on_unimplemented(
-    message = "this context does not name its actor, whose type the method needs to know",
+    message = "this method requires a typed context",
     label = "needs `Ctx<Self>`",
-    note = "write `&mut Ctx<Self>` for `&mut Ctx` in the head of the handler"
+    note = "change `&mut Ctx` to `&mut Ctx<Self>` in the handler's signature"
 )]
 pub trait NamesActor<R> {
-    /// What the method returns.
+    /// Provides the method's return type.
     fn never(ctx: &Ctx) -> R;
 }
 

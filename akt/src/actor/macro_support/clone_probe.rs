@@ -1,15 +1,14 @@
-//! How generated code copies a message for several receivers, without asking users for `Clone`.
+//! Clones messages for multiple recipients without requiring a `Clone` bound.
 //!
-//! Whether an argument can be cloned is decided where the code of the actor is compiled, for each argument by itself:
-//! [`CloneProbe::copy`] is a method of the probe where its type is `Clone`, and rustc prefers such a method to
-//! the one of the trait [`NotClone`], which is there for every type. Of a generic parameter rustc knows what its bounds
-//! say: without `Clone` among them it counts as one that cannot be cloned.
+//! Each argument is probed at compile time. [`CloneProbe::copy`] is an inherent method for `Clone`
+//! types, and rustc prefers it to the blanket fallback in [`NotClone`]. A type parameter counts as
+//! cloneable only if it has a `Clone` bound.
 
 use crate::actor::call::message_context::MessageContext;
 use crate::actor::reply::Reply;
 use crate::actor::traits::Protocol;
 
-/// An argument of a message, of which a copy is asked for.
+/// Probes whether a message argument can be cloned.
 #[derive(Debug)]
 pub struct CloneProbe<'a, T>(pub &'a T);
 
@@ -25,13 +24,13 @@ impl<T: Clone> CloneProbe<'_, T> {
     }
 }
 
-/// The reply of a message, of which a second one is asked for. A type that cannot be sent is reported where it is
-/// declared; here it is nothing that rustc would have to report once more.
+/// Probes whether a reply can be split. Avoids a second error for a non-`Send` type, which is
+/// already reported at its declaration.
 #[derive(Debug)]
 pub struct SplitProbe<'a, T, E>(pub &'a mut Reply<T, E>);
 
 impl<T: Send + 'static, E: Send + 'static> SplitProbe<'_, T, E> {
-    /// A second reply to the same asker: see [`Reply::split`].
+    /// Returns a second reply to the same caller. See [`Reply::split`].
     #[must_use]
     #[allow(
         clippy::unnecessary_wraps,
@@ -42,9 +41,9 @@ impl<T: Send + 'static, E: Send + 'static> SplitProbe<'_, T, E> {
     }
 }
 
-/// What a probe of a type that is not `Clone` says. Generated code has the trait in scope.
+/// The fallback for types that are not `Clone`. Generated code imports it.
 pub trait NotClone<T> {
-    /// No copy.
+    /// Returns `None`.
     fn copy(&self) -> Option<T> {
         None
     }

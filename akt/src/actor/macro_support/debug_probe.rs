@@ -1,18 +1,18 @@
-//! How the arguments of a message are shown in logs, without asking users for `Debug`.
+//! Formats message arguments for logs without requiring a `Debug` bound.
 //!
-//! As for [`copies`](crate::actor::CloneProbe): a method of the probe where the type can be shown, and one of a trait that is
-//! there for every type.
+//! As in [`CloneProbe`](crate::actor::CloneProbe), an inherent method takes precedence over a
+//! blanket trait method.
 
 use std::fmt;
 
 use crate::actor::traits::Protocol;
 
-/// An argument of a message that is to be shown.
+/// Probes whether a message argument implements `Debug`.
 #[derive(Debug)]
 pub struct ShowProbe<'a, T>(pub &'a T);
 
 impl<'a, T: fmt::Debug> ShowProbe<'a, T> {
-    /// The argument, for people.
+    /// Returns the argument for formatting.
     #[must_use]
     #[allow(
         clippy::unnecessary_wraps,
@@ -23,9 +23,9 @@ impl<'a, T: fmt::Debug> ShowProbe<'a, T> {
     }
 }
 
-/// What a probe of a type that is not `Debug` says. Generated code has the trait in scope.
+/// The fallback for types that are not `Debug`. Generated code imports it.
 pub trait NotShown {
-    /// Nothing.
+    /// Returns `None`.
     fn shown(&self) -> Option<&'static dyn fmt::Debug> {
         None
     }
@@ -36,16 +36,17 @@ impl<T> NotShown for ShowProbe<'_, T> {}
 /// [`Implements::hides`](crate::actor::Implements::hides) of one protocol of an actor.
 pub type Hides<P> = fn(&P, usize) -> bool;
 
-/// Whether a protocol that the actor implements keeps this argument out of logs; `None` is one that has errors.
+/// Returns `true` if one of the actor's protocols redacts this argument. A `None` entry is a
+/// protocol with compile errors.
 pub fn is_hidden<P>(protocols: &[Option<Hides<P>>], message: &P, argument: usize) -> bool {
     let mut protocols = protocols.iter().flatten();
     protocols.any(|hides| hides(message, argument))
 }
 
-/// Writes arguments as `amount: 5, to: …`: without a value are those that cannot be shown, or are not to be.
+/// Formats arguments as `amount: 5, to: …`, omitting redacted and non-`Debug` values.
 ///
 /// # Errors
-/// As the formatter says.
+/// Propagates formatter errors.
 pub fn show(
     f: &mut fmt::Formatter<'_>,
     arguments: &[(&str, Option<&dyn fmt::Debug>)],
@@ -60,7 +61,7 @@ pub fn show(
     Ok(())
 }
 
-/// The arguments of a message for logs, as the spans of messages have them: without those that are `#[redact]`ed.
+/// Formats a message's arguments as its span does, omitting `#[redact]` values.
 pub fn shown<P: Protocol>(message: &P) -> impl fmt::Display + '_ {
     Shown(message)
 }

@@ -1,6 +1,7 @@
-//! Generic bodies that generated code calls for messages with a context around them.
+//! Helpers that generated code calls for messages with a context.
 //!
-//! Not inlined where that would make the code of an actor's own messages larger: most messages have no context.
+//! Most messages have no context, so these are not inlined where that would enlarge the common
+//! path.
 
 use crate::actor::call::message_context::MessageContext;
 use crate::actor::cell::{Slot, Step};
@@ -8,11 +9,11 @@ use crate::actor::context::Ctx;
 use crate::actor::message::Accepts;
 use crate::actor::traits::Actor;
 
-/// A message with the context around it.
+/// A message and its context.
 type Carried<P> = (P, Box<MessageContext>);
 
-/// Handles a message that still has its context. The engine takes contexts off before it dispatches; so this is only
-/// for those who call `dispatch` themselves, and the context has no effect here.
+/// Dispatches a message and ignores its context. The cell detaches contexts first, so only direct
+/// callers of `dispatch` reach this.
 #[inline(never)]
 pub fn dispatch_carried<'a, A: Actor>(
     actor: &'a mut A,
@@ -24,10 +25,10 @@ pub fn dispatch_carried<'a, A: Actor>(
     actor.dispatch(message, ctx, slot)
 }
 
-/// [`Accepts::unwrap`] of the message inside.
+/// Applies [`Accepts::unwrap`] to the inner message.
 ///
 /// # Errors
-/// Gives the value back, with its context, if it is not this message.
+/// Returns the value with its context if it is a different message.
 pub fn unwrap_carried<P: Accepts<M>, M>((message, context): Carried<P>) -> Result<M, P> {
     message.unwrap().map_err(|other| other.carry(context))
 }

@@ -1,17 +1,17 @@
-//! How large the futures of handlers are, and the limit that an actor sets: `#[actor(max_future = 1024)]`.
+//! Compile-time checks of handler future sizes against `#[actor(max_future = 1024)]`.
 
 use crate::actor::traits::Actor;
 
-/// Bytes of what a function returns, which is not called for that.
+/// Returns the size of a function's return type without calling it.
 #[must_use]
 pub const fn future_bytes<A, F>(_: fn(A) -> F) -> usize {
     size_of::<F>()
 }
 
-/// Refuses, at compile time, a handler whose future is larger than its actor allows.
+/// Asserts that a handler's future fits the actor's size limit.
 ///
 /// # Panics
-/// When it is; in a `const` this is a compile error, which points at the caller.
+/// Panics if it does not. In a `const`, this is a compile error at the call site.
 #[track_caller]
 pub const fn assert_future_fits<A: Actor>(handler: &str) {
     assert_fits(A::FUTURES, handler, A::MAX_FUTURE);
@@ -29,18 +29,18 @@ const fn assert_fits(futures: &[(&str, usize)], handler: &str, limit: usize) {
         if is_same(futures[i].0, handler) {
             assert!(
                 futures[i].1 <= limit,
-                "the future of this handler is larger than `max_future` of its actor: keep large values in a `Box`, \
-                 or write `#[handler(boxed)]`, which gives the future memory of its own; `akt::report` tells the sizes"
+                "the future of this handler is larger than `max_future`: put large values in a \
+                 `Box`, or box the future with `#[handler(boxed)]`; `akt::report` shows the sizes"
             );
         }
         i += 1;
     }
 }
 
-/// The same for all handlers of an actor but those that are `boxed`.
+/// Checks the futures of all handlers that are not `boxed`.
 ///
 /// # Panics
-/// As [`assert_future_fits`].
+/// See [`assert_future_fits`].
 #[track_caller]
 #[allow(
     clippy::indexing_slicing,

@@ -1,4 +1,4 @@
-//! The future of a handler that can see whether its asker still waits.
+//! A future wrapper that lets a handler check whether its caller is still waiting.
 
 use std::future::Future;
 use std::pin::Pin;
@@ -7,8 +7,8 @@ use std::task::{Context, Poll};
 use crate::actor::cell::current;
 use crate::actor::reply::Reply;
 
-/// Polls a handler's future; its context knows meanwhile who waits for the answer. Made by generated code for async handlers
-/// that take a context.
+/// Exposes the reply to the context while polling a handler. Generated code uses it for async
+/// handlers that take a context.
 #[must_use = "a handler does nothing until it is polled"]
 #[derive(Debug)]
 pub struct Answering<'a, T, E, F> {

@@ -1,9 +1,9 @@
-//! Async handlers and hooks that take the actor by `&self`: while one of them waits, its future goes from thread to thread, and all of
-//! these read the state.
+//! Diagnostics for async handlers and hooks that take `&self`.
 //!
-//! What rustc says of a state that cannot be shared speaks of the future, and of an `.await` that may not be there. So generated
-//! code asks for the handler's slot by a [`ShareProbe`]: rustc prefers the method that the probe itself has for a state that is
-//! `Sync`, and finds for all others that of [`NotShared`], which says what to write instead.
+//! Their futures move between threads, so the state must be `Sync`. rustc's own error blames the
+//! future and an `.await` that may not exist. Generated code therefore gets the slot through a
+//! [`ShareProbe`]. A `Sync` state resolves to the inherent method, and others resolve to
+//! [`NotShared`], whose error suggests the fix.
 
 use std::future::Future;
 use std::marker::PhantomData;
@@ -16,12 +16,12 @@ use crate::actor::error::StartError;
 pub struct ShareProbe<A>(PhantomData<fn() -> A>);
 
 impl<A> ShareProbe<A> {
-    /// The question.
+    /// The probe value.
     pub const NEW: Self = Self(PhantomData);
 }
 
 impl<A: Send> ShareProbe<A> {
-    /// The slot as it is, for a handler that has the actor for itself.
+    /// Returns the slot unchanged, for a `&mut self` handler.
     #[inline(always)]
     pub fn slot_mut<S>(self, slot: S) -> S {
         slot
@@ -29,27 +29,27 @@ impl<A: Send> ShareProbe<A> {
 }
 
 impl<A: Sync> ShareProbe<A> {
-    /// The slot as it is.
+    /// Returns the slot unchanged.
     #[inline(always)]
     pub fn slot<S>(self, slot: S) -> S {
         slot
     }
 }
 
-/// Every type that is `Sync`; only for what rustc says of the others.
+/// A `Sync` bound with a custom diagnostic.
 #[diagnostic::on_unimplemented(
-    message = "an async handler cannot borrow `{Self}` by `&self`: threads cannot share it, since it is not `Sync`",
+    message = "an async handler cannot take `&self` because `{Self}` is not `Sync`",
     label = "write `&mut self`",
-    note = "an actor handles one message after the other, so `&mut self` keeps nobody waiting who would not wait anyway"
+    note = "an actor handles one message at a time, so `&mut self` does not reduce concurrency"
 )]
 pub trait SharedState {}
 
 #[diagnostic::do_not_recommend]
 impl<A: Sync> SharedState for A {}
 
-/// What a probe of a state that is `Send` and not `Sync` gives. Generated code has the trait in scope.
+/// The fallback for a state that is `Send` but not `Sync`. Generated code imports it.
 pub trait NotShared<A>: Sized {
-    /// A place in which nothing ever runs: there is an error.
+    /// Returns a placeholder slot for code that fails to compile.
     fn slot<S>(self, slot: S) -> Refused<S>
     where
         A: SharedState,
@@ -60,15 +60,15 @@ pub trait NotShared<A>: Sized {
 
 impl<A: Send> NotShared<A> for ShareProbe<A> {}
 
-/// What every other probe gives: of a state that cannot even leave its thread, that is said once, where it becomes an actor. Generated
-/// code has the trait in scope.
+/// The fallback for a state that is not `Send`, which the actor's declaration already reports.
+/// Generated code imports it.
 pub trait NotMoved: Sized {
-    /// A place in which nothing ever runs: there is an error.
+    /// Returns a placeholder slot for code that fails to compile.
     fn slot<S>(self, slot: S) -> Refused<S> {
         Refused(slot)
     }
 
-    /// The same for a handler that has the actor for itself.
+    /// Returns a placeholder slot for a `&mut self` handler.
     fn slot_mut<S>(self, slot: S) -> Refused<S> {
         Refused(slot)
     }
@@ -76,7 +76,7 @@ pub trait NotMoved: Sized {
 
 impl<A> NotMoved for &ShareProbe<A> {}
 
-/// Takes futures that are not `Send`, so that rustc has nothing to add.
+/// Accepts non-`Send` futures to suppress follow-up errors.
 #[derive(Debug)]
 pub struct Refused<S>(S);
 

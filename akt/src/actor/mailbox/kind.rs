@@ -1,43 +1,44 @@
-//! Which mailboxes there are.
+//! Mailbox kinds and overflow policies.
 
-/// How much a mailbox holds, and in which order it gives it out.
+/// The capacity and ordering of a mailbox.
 ///
-/// System messages, such as a stop, never wait in it; and it survives restarts. Its length is known without counting.
+/// Mailboxes survive restarts and track their length. System messages, such as a stop, bypass them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum MailboxKind {
-    /// No limit: `tell` succeeds as long as the actor lives. In the order of arrival; kept in segments that are given
-    /// back as they empty.
+    /// An unbounded FIFO queue: `tell` succeeds while the actor is alive. Its segments are released
+    /// as they empty.
     Unbounded,
-    /// At most `capacity` messages wait, in the order of arrival.
+    /// A FIFO queue of at most `capacity` messages.
     ///
-    /// Room is given back in batches, of half of the capacity and at most 16 messages, and whenever the actor stops
-    /// running or waits. So while a handler computes, a mailbox may refuse that has room for less than a batch; it never takes
-    /// more than its capacity.
+    /// Capacity is released in batches of half the capacity (at most 16), and whenever the actor
+    /// yields or awaits. While a handler runs, the mailbox may therefore reject a message with less
+    /// than one batch free. It never exceeds its capacity.
     Bounded {
-        /// Messages that may wait, at least 1.
+        /// The capacity, at least 1.
         capacity: usize,
-        /// What is done with one more.
+        /// The policy for a message sent to a full mailbox.
         overflow: Overflow,
     },
-    /// The most urgent message first, as `#[handler(priority = …)]` says.
+    /// Delivers the message with the highest `#[handler(priority = …)]` first.
     Priority {
-        /// Messages that may wait, at least 1; none: no limit. One more is given back as from a full mailbox.
+        /// The capacity (at least 1), or `None` for no limit. Excess messages are returned to the
+        /// sender.
         capacity: Option<usize>,
-        /// Whether equally urgent messages keep their order.
+        /// Whether messages of equal priority keep their order.
         stable: bool,
     },
-    /// One message of each sender in turn, so that a busy sender keeps nobody waiting. A sender is an actor, or all that
-    /// is no actor.
+    /// Serves senders round-robin, so that a busy one cannot starve the others. All code outside
+    /// actors counts as one sender.
     Fair {
-        /// Messages of one sender that may wait, at least 1; none: no limit. One more is given back as from a full
-        /// mailbox.
+        /// The capacity per sender (at least 1), or `None` for no limit. Excess messages are
+        /// returned to the sender.
         capacity: Option<usize>,
     },
 }
 
 impl MailboxKind {
-    /// At most `capacity` messages wait; one more is [given back](Overflow::Backpressure).
+    /// Returns a bounded mailbox that applies [backpressure](Overflow::Backpressure) when full.
     #[must_use]
     pub const fn bounded(capacity: usize) -> Self {
         Self::Bounded {
@@ -47,34 +48,35 @@ impl MailboxKind {
     }
 }
 
-/// The capacity of a mailbox that is a constant expression: `mailbox = bounded(ROOM)`.
+/// Validates a constant capacity, as in `mailbox = bounded(CAPACITY)`.
 ///
 /// # Panics
-/// When it is 0; in a `const` this is a compile error, which points at the caller.
+/// Panics if it is 0. In a `const`, this is a compile error at the call site.
 #[must_use]
 #[track_caller]
 pub const fn capacity(capacity: usize) -> usize {
     assert!(
         capacity > 0,
-        "a mailbox of capacity 0 never holds a message: give it room for 1 at least, or write `mailbox = unbounded`"
+        "mailbox capacity must be at least 1; for no limit, use `mailbox = unbounded`"
     );
     capacity
 }
 
-/// What a full bounded mailbox does with one more message.
+/// The policy for a message sent to a full mailbox.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]
 #[non_exhaustive]
 pub enum Overflow {
-    /// `tell` fails with `MailboxFull` and gives the message back; `send` and asks wait for room.
+    /// `tell` returns the message with `MailboxFull`; `send` and asks wait for capacity.
     #[default]
     Backpressure,
-    /// `tell`, `send` and asks fail with `MailboxFull`; nobody waits.
+    /// `tell`, `send` and asks fail immediately with `MailboxFull`.
     Reject,
-    /// The new message is dropped, and is a dead letter; the send succeeds, an ask fails with `MailboxFull`.
+    /// The new message is dropped, and is a dead letter; the send succeeds, an ask fails with
+    /// `MailboxFull`.
     DropNewest,
-    /// The oldest message that waits is dropped and is a dead letter, its ask fails with `MailboxFull`; the new one takes
-    /// its place. What the actor has taken out and put aside, while too much is in flight or to look for messages of
-    /// `reentrant` handlers behind an exclusive request, is not dropped: when all room is taken by that, it is the new
-    /// message that is.
+    /// The oldest queued message becomes a dead letter, and its ask fails with `MailboxFull`.
+    ///
+    /// Messages already deferred by the in-flight limit or an exclusive request are never dropped.
+    /// If they use all the capacity, the new message is dropped instead.
     DropOldest,
 }

@@ -1,8 +1,7 @@
-//! Mailboxes that need a lock: those that do not give messages out in the order of their arrival, or that throw old ones
-//! away. They stand beside the lane, which such an actor does not use.
+//! Priority, fair and drop-oldest mailboxes, which use a lock instead of the lock-free queue.
 //!
-//! Signals, the end of a watched actor and the ring of a timer, lie among the messages: the end of an actor must not
-//! overtake what it sent. They take no room, and are never thrown away.
+//! Termination and timer signals are queued with the messages, because an actor's termination must
+//! not overtake what it sent. Signals use no capacity and are never dropped.
 
 use std::any::Any;
 use std::collections::BTreeMap;
@@ -29,21 +28,21 @@ struct Inner<P> {
     order: Order,
     /// How many of the messages may be handled while an exclusive request is in flight.
     passing: usize,
-    /// Messages that may wait: of one sender in a fair mailbox, in all in the others.
+    /// The capacity: per sender in a fair mailbox, otherwise in total.
     capacity: usize,
-    /// Messages that the actor has taken out and cannot handle yet, by sender: they still hold their room.
+    /// Deferred message counts by sender. These messages still use capacity.
     held: BTreeMap<u64, usize>,
-    /// Takes nothing any more.
+    /// Whether new messages are rejected.
     sealed: bool,
     /// Whether it can be drained: what comes later is refused.
     closed: bool,
 }
 
-/// In which order the messages are given out, by where they lie. That is compiled once, and not for each actor.
+/// Orders messages by slot index. Not generic, so it is compiled only once.
 enum Order {
     /// The oldest first; it is also the one that is thrown away.
     DropOldest {
-        /// Signals are marks.
+        /// Signals are the marked entries.
         queue: Marked<usize>,
         /// How many of them are signals.
         signals: usize,
@@ -52,10 +51,10 @@ enum Order {
     Fair(Fair<usize>),
 }
 
-/// What became of a message.
+/// The result of enqueuing a message.
 pub(crate) enum Offered<P> {
     In,
-    /// It is in, and this one, the oldest, was thrown away for it.
+    /// The mailbox was full and dropped this message.
     InsteadOf(P),
     Full(P),
     Closed(P),
@@ -98,8 +97,8 @@ impl<P: Protocol> LockedMailbox<P> {
         self.length.load(Ordering::Acquire)
     }
 
-    /// Takes a message of `sender` in, if there is room. With `None` in any case: it is one that a predecessor of the
-    /// actor had taken, and comes before all others of whoever has sent it.
+    /// Enqueues a message if there is capacity. With no `sender`, it was accepted by a previous
+    /// activation: it ignores the capacity and precedes its sender's other messages.
     pub(crate) fn offer(&self, message: P, sender: Option<u64>) -> Offered<P> {
         let mut inner = self.inner.lock();
         if inner.sealed {
@@ -119,12 +118,12 @@ impl<P: Protocol> LockedMailbox<P> {
             Order::DropOldest { queue, signals } => {
                 let held = held_by_all(held);
                 if queue.len() - *signals + held >= capacity {
-                    // Signals are few, and stay.
+                    // Signals are rare and never dropped.
                     let oldest = queue.iter().position(|(_, is_signal)| !is_signal);
                     let oldest = oldest.and_then(|oldest| queue.remove(oldest));
                     thrown = oldest.and_then(|(oldest, _)| messages.try_remove(oldest));
                     if thrown.is_none() && held > 0 {
-                        // All that waits is with the actor.
+                        // Deferred messages use all the capacity.
                         return Offered::InsteadOf(message);
                     }
                 }
@@ -159,7 +158,7 @@ impl<P: Protocol> LockedMailbox<P> {
         }
     }
 
-    /// Takes a signal in; gives it back when the actor has ended. `me` is the actor itself.
+    /// Enqueues a signal, or returns it if the actor has terminated. `me` is the actor's own ID.
     pub(crate) fn signal(&self, signal: Signal, me: u64) -> Result<(), Signal> {
         let mut inner = self.inner.lock();
         if inner.closed {
@@ -187,8 +186,8 @@ impl<P: Protocol> LockedMailbox<P> {
         Ok(())
     }
 
-    /// The next message. With `keep` it still holds its room, until that is [given back](Self::give_room) by its sender,
-    /// who is told then.
+    /// Dequeues the next message. With `keep`, also returns its sender, whose capacity stays in use
+    /// until [released](Self::give_room).
     pub(crate) fn pop(&self, keep: bool) -> Option<(P, Option<u64>)> {
         let mut inner = self.inner.lock();
         let (sender, place) = match &mut inner.order {
@@ -211,15 +210,15 @@ impl<P: Protocol> LockedMailbox<P> {
         Some((next, room))
     }
 
-    /// Whether something waits that may be handled while an exclusive request is in flight. If not, nothing is to be taken out
-    /// only to be given back after it.
+    /// Returns `true` if a queued message may be handled during an exclusive request. This avoids
+    /// dequeuing messages only to requeue them.
     pub(crate) fn has_passing(&self) -> bool {
         self.inner.lock().passing > 0
     }
 
-    /// Takes back what the actor `me` has taken out and could not handle, in the order in which it was given out, each with
-    /// the sender whose room it holds: it is in its place again, before what came later and behind what is more urgent.
-    /// A mailbox that takes nothing new takes it all the same.
+    /// Requeues messages that actor `me` deferred, given in dequeue order with the sender whose
+    /// capacity each uses. They precede newer messages and follow those of higher priority. A
+    /// sealed mailbox also accepts them.
     pub(crate) fn take_back(&self, taken: Vec<(P, u64)>, me: u64) {
         let count = taken.len();
         let mut inner = self.inner.lock();
@@ -251,7 +250,7 @@ impl<P: Protocol> LockedMailbox<P> {
         self.length.fetch_add(count, Ordering::Release);
     }
 
-    /// A message of `sender` that the actor has taken out needs no room any more.
+    /// Releases the capacity of a deferred message from `sender`.
     pub(crate) fn give_room(&self, sender: u64) {
         self.inner.lock().give_room(sender);
     }
@@ -280,8 +279,8 @@ impl<P> Inner<P> {
     }
 }
 
-/// Whether a message may be handled, or refused, while an exclusive request is in flight. Of a call from another node and of one
-/// that has a context that is known when it is looked at.
+/// Returns `true` if a message may be handled or rejected during an exclusive request. Remote calls
+/// and messages with a context must be unwrapped to find out.
 fn passes<P: Protocol>(message: &P) -> bool {
     match message.signal() {
         Some(Signal::Terminated(_)) => false,
@@ -293,7 +292,8 @@ fn passes<P: Protocol>(message: &P) -> bool {
     }
 }
 
-/// The sender and the urgency that give a signal its place: the end of an actor comes after everything that it has sent.
+/// Returns the sender and priority that order a signal. An actor's termination follows everything
+/// it sent.
 fn place_of(signal: &Signal, me: u64) -> (u64, u8) {
     match signal {
         Signal::Terminated(terminated) => (terminated.uid, 0),
@@ -301,10 +301,10 @@ fn place_of(signal: &Signal, me: u64) -> (u64, u8) {
     }
 }
 
-/// How many messages are held; all are under one sender where senders are not told from each other.
+/// Returns the total number of deferred messages. Mailboxes that ignore senders use a single key.
 fn held_by_all(held: &BTreeMap<u64, usize>) -> usize {
     held.values().sum()
 }
 
-/// A side mailbox whose protocol is not known.
+/// A type-erased `LockedMailbox`.
 pub(crate) type AnySide = Box<dyn Any + Send + Sync>;

@@ -1,5 +1,4 @@
-//! What a mailbox has that is not just a lane: permits that senders take and the actor gives back, or a mailbox with a
-//! lock.
+//! The state of non-default mailboxes: capacity permits or a locked queue.
 
 use std::fmt;
 use std::sync::Arc;
@@ -15,27 +14,28 @@ use crate::actor::traits::Protocol;
 use crate::base::panic::in_line;
 use crate::base::sync::{AtomicBool, AtomicUsize, Ordering};
 
-/// Permits for the messages that may wait in one mailbox.
+/// The capacity permits of a mailbox.
 ///
-/// A permit is taken before a message is queued and given back when the actor takes the message out. Waiters are
-/// served in the order in which they came.
+/// A sender acquires a permit before enqueuing, and the actor releases it on dequeue. Waiters are
+/// served in FIFO order.
 pub(crate) struct MailboxPolicy {
     room: Semaphore,
     overflow: Overflow,
-    /// The mailbox itself, if it is one with a lock: a `LockedMailbox<P>` for the protocol `P` of the actor.
+    /// The mailbox itself, if it is one with a lock: a `LockedMailbox<P>` for the protocol `P` of
+    /// the actor.
     side: Option<AnySide>,
-    /// How messages travel before they are queued: a `Travel<P>`, in systems of tests.
+    /// The `Travel<P>` that round-trips messages through serialization in test systems.
     travel: Option<AnySide>,
     /// Permits are given back in batches of this many: a lock per batch, not per message.
     batch: u8,
-    /// Messages that were queued without a permit: as many permits are kept when they are given back.
+    /// The number of messages queued without a permit. That many releases are skipped.
     debt: AtomicUsize,
-    /// Whether the actor drains: who waits for room then waits in vain.
+    /// Whether the actor is draining, in which case waiting senders fail.
     drains: AtomicBool,
 }
 
 impl MailboxPolicy {
-    /// What a mailbox of this kind has beside its lane.
+    /// Creates the mailbox's policy, if it needs one.
     #[inline]
     pub(crate) fn new<P: Protocol + Send>(kind: MailboxKind) -> Option<Arc<Self>> {
         if kind == MailboxKind::Unbounded {
@@ -44,8 +44,8 @@ impl MailboxPolicy {
         Self::parts::<P>(kind).map(Arc::new)
     }
 
-    /// As [`MailboxPolicy::new`], and every message is put onto the wire and taken off it before it is queued. An unbounded mailbox
-    /// has room for so many that it is never full.
+    /// Like [`MailboxPolicy::new`], but serializes and deserializes each message before queuing it.
+    /// An unbounded mailbox gets a capacity that it never reaches.
     pub(crate) fn serialising<P: WireProtocol + Send>(kind: MailboxKind) -> Option<Arc<Self>> {
         let kind = match kind {
             MailboxKind::Unbounded => MailboxKind::bounded(Semaphore::MAX_PERMITS),
@@ -78,13 +78,13 @@ impl MailboxPolicy {
         })
     }
 
-    /// Whether messages travel here.
+    /// Returns `true` if loopback serialization is enabled.
     #[inline]
     pub(crate) fn travels(&self) -> bool {
         self.travel.is_some()
     }
 
-    /// Lets a message travel, if messages do here.
+    /// Applies loopback serialization, if enabled.
     pub(crate) fn travel<P: Protocol>(&self, message: P) -> Travelled<P> {
         let travel = self.travel.as_ref();
         match travel.and_then(|travel| travel.downcast_ref::<Travel<P>>()) {
@@ -93,7 +93,7 @@ impl MailboxPolicy {
         }
     }
 
-    /// What is done with a message for which there is no room.
+    /// The policy for a message sent to a full mailbox.
     pub(crate) fn overflow(&self) -> Overflow {
         self.overflow
     }
@@ -116,7 +116,7 @@ impl MailboxPolicy {
         }
     }
 
-    /// Waits for a permit. Dropping the future gives up the place in the line.
+    /// Waits for a permit. Dropping the future loses its position in the queue.
     pub(crate) async fn take(&self) -> Result<(), SendFault> {
         match in_line(self.room.acquire()).await {
             Ok(permit) => {
@@ -127,16 +127,16 @@ impl MailboxPolicy {
         }
     }
 
-    /// The actor handles what it has, and nothing newer. To be said before it gives back another permit.
+    /// Marks the actor as draining. Must be called before it releases another permit.
     pub(crate) fn drain(&self) {
         self.drains.store(true, Ordering::Release);
     }
 
-    /// Whether a permit that was [taken](Self::take) is for a message that would not be handled. Then the next in the line has
-    /// it, to be told the same.
+    /// Returns `true` if the message for an [acquired](Self::take) permit would not be handled. The
+    /// permit then passes to the next waiter, which makes the same check.
     pub(crate) fn is_in_vain<P: Protocol>(&self, message: &P) -> bool {
         let in_vain = self.drains.load(Ordering::Acquire)
-            // The drain may wait for an answer that depends on it.
+            // The drain may be waiting for a reply that depends on this message.
             && !(P::MANNERS && message.manner().reentrant);
         if in_vain {
             self.room.add_permits(1);
@@ -148,7 +148,7 @@ impl MailboxPolicy {
         self.batch
     }
 
-    /// Takes a permit, or owes it: for a message that was accepted before.
+    /// Acquires a permit for an already accepted message, or records a debt.
     pub(crate) fn take_or_owe(&self) {
         if self.try_take() == Err(SendFault::MailboxFull) {
             self.debt.fetch_add(1, Ordering::Relaxed);
@@ -157,7 +157,7 @@ impl MailboxPolicy {
 
     pub(crate) fn give_back(&self, permits: u32) {
         let permits = usize::try_from(permits).unwrap_or_default();
-        // Only the actor pays, so nobody else makes the debt smaller in between.
+        // Only the actor decreases the debt, so it cannot shrink concurrently.
         let paid = self.debt.load(Ordering::Relaxed).min(permits);
         if paid > 0 {
             self.debt.fetch_sub(paid, Ordering::Relaxed);
@@ -167,7 +167,7 @@ impl MailboxPolicy {
         }
     }
 
-    /// Fails everyone who waits or comes later.
+    /// Fails all current and future waiters.
     pub(crate) fn close(&self) {
         self.room.close();
     }

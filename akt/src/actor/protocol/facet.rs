@@ -1,9 +1,8 @@
-//! The facets of an actor: all that it is, and each protocol that it implements, for those who do not know its type.
+//! Facets: an actor's full interface and the protocols it implements.
 //!
-//! What an actor implements is a constant of its messages, [`WireProtocol::PROTOCOLS`], which its cell knows without any type. By
-//! that a reference is found that has the methods of a protocol, whoever asks for it: by a name, or by an address that came from
-//! another node. Between nodes a call by a protocol has the ids and the types that the protocol declares, so that caller and
-//! actor agree whatever the actor calls its arguments.
+//! The cell has type-erased access to [`WireProtocol::PROTOCOLS`], so a lookup by name or remote
+//! address can produce a protocol reference. Remote calls through a protocol use its IDs and types,
+//! so they do not depend on how the actor names its arguments.
 
 use std::any::{Any, TypeId, type_name};
 use std::fmt;
@@ -20,10 +19,10 @@ use crate::actor::spawn::naming::Declared;
 use crate::actor::traits::{Actor, Crosses, TypedRef};
 use crate::wire::{Method, MethodId};
 
-/// What an actor can be called as: `Account`, which is all of it, or `dyn Ledger`, a protocol that it implements.
+/// An interface to an actor: its full type (`Account`) or one of its protocols (`dyn Ledger`).
 ///
-/// Where a function takes a facet, whoever calls it needs the type of the actor, or only the crate with the protocol. What comes
-/// back has the methods of the facet and no others.
+/// With a protocol, the caller needs only the crate that declares it. The resulting reference has
+/// only the facet's methods.
 ///
 /// ```
 /// use akt::prelude::*;
@@ -58,7 +57,7 @@ use crate::wire::{Method, MethodId};
 /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
 /// let system = ActorSystem::new("bank")?;
 /// system.spawn(Account(5)).name("account").await?;
-/// // Nobody who finds it so has to know of `Account`, and nobody can do more than what the facet says.
+/// // The caller does not need `Account` and can use only the protocol's methods.
 /// let till: TillRef = system.find::<dyn Till>("account").ok_or("no account")?;
 /// let ledger: LedgerRef = system.find::<dyn Ledger>("account").ok_or("no account")?;
 /// till.pay(2).await?;
@@ -67,8 +66,8 @@ use crate::wire::{Method, MethodId};
 /// ```
 #[diagnostic::on_unimplemented(
     message = "`{Self}` is neither an actor nor a protocol",
-    label = "name the actor or `dyn` and the protocol, not a reference",
-    note = "write `Account` for `AccountRef`, and `dyn Ledger` for `LedgerRef`",
+    label = "expected an actor type or `dyn Protocol`",
+    note = "use `Account` instead of `AccountRef`, and `dyn Ledger` instead of `LedgerRef`",
     note = "an actor has `#[actor]` on the struct and `#[handlers]` on its `impl` block"
 )]
 pub trait Facet {
@@ -77,10 +76,10 @@ pub trait Facet {
     /// The reference with its methods.
     type Ref: Clone + Send + Sync + 'static;
 
-    /// Gives a reference the methods.
+    /// Wraps a reference in the generated reference type.
     fn reference(actor: ActorRef<Self::Protocol>) -> Self::Ref;
 
-    /// What the compiler made of it: [`report()`](crate::report()).
+    /// Builds the result of [`report()`](crate::report().
     #[doc(hidden)]
     fn report() -> Report {
         Report::of::<Self>()
@@ -101,10 +100,11 @@ impl<A: Actor> Facet for A {
     }
 }
 
-/// A facet by which other nodes can call: an actor that is `remote`, a grain, or a protocol that is `remote`.
+/// A facet by which other nodes can call: an actor that is `remote`, a grain, or a protocol that is
+/// `remote`.
 #[diagnostic::on_unimplemented(
-    message = "other nodes cannot call `{Self}`, so it cannot be looked up there",
-    label = "stays in its process",
+    message = "`{Self}` cannot be looked up on another node",
+    label = "not declared `remote`",
     note = "write `#[actor(remote)]` on the struct of the actor, or `#[protocol(remote)]` on the trait"
 )]
 pub trait RemoteFacet: Facet {}
@@ -120,7 +120,7 @@ where
 /// A protocol that the actor with the messages `P` implements. Written by `#[handlers(Ledger)]`.
 pub struct Implemented<P> {
     info: ProtocolInfo,
-    /// What other nodes can call; nothing if the protocol is not remote.
+    /// The remote methods. Empty if the protocol is not remote.
     methods: &'static [&'static Method],
     open: fn(InboundCall) -> Result<P, RejectedCall>,
     narrow: fn(&ActorRef<P>) -> Box<dyn Any + Send>,
@@ -155,14 +155,14 @@ impl<P> fmt::Debug for Implemented<P> {
     }
 }
 
-/// A protocol as it is known without types.
+/// A type-erased description of a protocol.
 #[cfg_attr(
     not(feature = "remote"),
     allow(dead_code, reason = "only other nodes ask for all of it")
 )]
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct ProtocolInfo {
-    /// What its messages are called between nodes.
+    /// The wire name.
     pub(crate) name: &'static str,
     /// Whether other nodes can call by it.
     pub(crate) remote: bool,
@@ -170,13 +170,13 @@ pub(crate) struct ProtocolInfo {
     pub(crate) messages: fn() -> TypeId,
     /// `dyn bank::Ledger`, as the compiler writes it.
     pub(crate) ty: fn() -> &'static str,
-    /// What can be called from other nodes.
+    /// The methods that other nodes can call.
     pub(crate) methods: fn() -> Vec<MethodInfo>,
-    /// How long who calls by it waits for them, unless it says so.
+    /// Their default ask timeouts.
     pub(crate) timeouts: fn() -> Timeouts,
 }
 
-/// The protocols of an actor, as its cell knows them.
+/// The type-erased protocols of an actor.
 #[cfg_attr(
     not(feature = "remote"),
     allow(dead_code, reason = "only other nodes ask for all of it")
@@ -208,7 +208,8 @@ impl AnyRef {
         facets.map_or_else(Vec::new, |facets| (facets.remote)())
     }
 
-    /// The actor by messages of type `P`: its own, or those of a protocol that it implements.
+    /// Returns a reference with message type `P`, which is the actor's own or that of one of its
+    /// protocols.
     pub(crate) fn facet<P: WireProtocol>(&self) -> Option<ActorRef<P>> {
         if let Some(actor) = self.downcast() {
             return Some(actor);
@@ -245,7 +246,7 @@ pub(crate) fn by_messages<P: WireProtocol>(
     Some((protocol.narrow)(actor))
 }
 
-/// The protocols by which other nodes can call an actor with the messages `P`, as their names are taken.
+/// Returns the actor's remote protocols, for wire name registration.
 pub(in crate::actor) fn declared<P: WireProtocol>() -> impl Iterator<Item = Declared> {
     implemented::<P>()
         .filter(|protocol| protocol.remote)
@@ -264,10 +265,11 @@ fn declaring<P: WireProtocol>(method: MethodId) -> Option<(&'static Implemented<
     })
 }
 
-/// Reads a call that is for none of the handlers by their own names: one by a protocol, or of another build.
+/// Decodes a call that matches no handler's own ID, because it uses a protocol or comes from
+/// another version.
 ///
 /// # Errors
-/// Gives the call back with what to answer.
+/// Returns the rejected call with the fault to send.
 pub fn decode_implemented<P: WireProtocol>(call: InboundCall) -> Result<P, RejectedCall> {
     match declaring::<P>(call.method()) {
         Some((protocol, _)) => (protocol.open)(call),
@@ -275,7 +277,7 @@ pub fn decode_implemented<P: WireProtocol>(call: InboundCall) -> Result<P, Rejec
     }
 }
 
-/// What a method is called that others call by this id: one of the actor, or of a protocol that it implements.
+/// Returns the name of the handler or protocol method with this ID.
 pub(crate) fn method_name<P: WireProtocol>(method: MethodId) -> Option<&'static str> {
     let own = P::methods().into_iter().find(|own| own.id == method);
     let own = own.map(|own| own.name);

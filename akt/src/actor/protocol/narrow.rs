@@ -1,11 +1,12 @@
-//! References that are narrowed to a protocol: an actor by what it promises, whatever it is.
+//! References narrowed to a protocol.
 //!
-//! `#[protocol]` on a trait makes a [`Contract`] of `dyn Trait`: the messages of its methods, and a reference that has
-//! these methods and no others. `#[handlers(Ledger)]` on an actor makes its messages [`Implements`] the contract: each
-//! message of the contract is one of the actor's. A narrowed reference is an [`ActorRef`] of the contract's messages
-//! whose target translates them and hands them to the actor's own reference, in the sender's turn. So it costs a
-//! pointer call for each message and no allocation, and all that is true of calls of an actor is true of it; the
-//! actor's own references know nothing of it.
+//! `#[protocol]` implements [`Contract`] for `dyn Trait`, with a message type and a reference type.
+//! `#[handlers(Ledger)]` generates [`Implements`], which maps each protocol message to one of the
+//! actor's.
+//!
+//! A narrowed reference is an [`ActorRef`] whose target translates messages on the sender's thread
+//! and forwards them to the actor's own reference. This costs one indirect call per message and no
+//! allocation. The usual call guarantees apply, and the actor's own references are unaffected.
 
 use std::any::Any;
 use std::fmt;
@@ -30,11 +31,12 @@ use crate::actor::reply::Reply;
 use crate::actor::traits::Protocol;
 use crate::wire::{Method, Offered};
 
-/// What a protocol declares: the messages of its methods. Written by `#[protocol]` for `dyn Ledger`.
+/// The message and reference types of a protocol. Implemented for `dyn Ledger` by `#[protocol]`.
 #[diagnostic::on_unimplemented(
     message = "`{Self}` is not declared as a protocol",
     label = "needs `#[protocol]` on the trait",
-    note = "write `#[protocol]` on the trait; it also declares the reference, which is named like the trait with `Ref` behind"
+    note = "add `#[protocol]` to the trait; this also declares the reference type, such as \
+            `LedgerRef` for `Ledger`"
 )]
 pub trait Contract: 'static {
     /// A message for each method.
@@ -47,22 +49,24 @@ pub trait Contract: 'static {
     const METHODS: &'static [&'static Method];
 }
 
-/// The reference that `#[protocol]` generates: a newtype around [`NarrowRef`] with the methods of the protocol.
+/// The reference that `#[protocol]` generates: a newtype around [`NarrowRef`] with the methods of
+/// the protocol.
 pub trait ContractRef: Clone + Send + Sync + 'static {
     /// The protocol, as `dyn Ledger`.
     type Contract: Contract<Ref = Self> + ?Sized;
 
-    /// Gives the reference its methods.
+    /// Wraps a reference in the generated reference type.
     fn from_narrow_ref(narrow: NarrowRef<<Self::Contract as Contract>::Messages>) -> Self;
 
     /// The reference inside.
     fn as_narrow_ref(&self) -> &NarrowRef<<Self::Contract as Contract>::Messages>;
 }
 
-/// Messages of an actor among which are those of the contract `C`. Written by `#[handlers(Ledger)]`.
+/// An actor's message type that includes the messages of contract `C`. Implemented by
+/// `#[handlers(Ledger)]`.
 pub trait Implements<C: Contract + ?Sized>: Protocol {
-    /// A message of the contract as one of the actor, and one of the actor as one of the contract: with the same arguments
-    /// and the same reply. A message that calls no method of the contract comes back as it is.
+    /// Converts between contract and actor messages in either direction, keeping the arguments and
+    /// reply. A message outside the contract is returned unchanged.
     fn translate(message: Side<C::Messages, Self>) -> Side<C::Messages, Self>;
 
     /// Whether the contract keeps that argument of a message of the actor out of logs.
@@ -75,21 +79,21 @@ pub trait Implements<C: Contract + ?Sized>: Protocol {
 /// A message of a contract, or of an actor that implements it.
 #[derive(Debug)]
 pub enum Side<D, H> {
-    /// Of the contract.
+    /// A message of the contract.
     Declared(D),
-    /// Of the actor.
+    /// A message of the actor.
     Handled(H),
 }
 
-/// A reference that one of an actor with messages `P` can be narrowed to: that of a protocol which the actor implements.
+/// The reference type of a protocol implemented by the actor with message type `P`.
 #[diagnostic::on_unimplemented(
     message = "`{Self}` is not the reference of a protocol that this actor implements",
     label = "cannot be narrowed to `{Self}`",
     note = "name the reference, `narrow::<LedgerRef>()`, not the protocol `dyn Ledger`",
-    note = "name the protocol where the actor's handlers are: `#[handlers(Ledger)] impl Account {{ … }}`"
+    note = "list the protocol on the actor's handlers: `#[handlers(Ledger)] impl Account {{ … }}`"
 )]
 pub trait NarrowOf<P: Protocol>: Sized {
-    /// The actor by the protocol.
+    /// Narrows `actor` to the protocol.
     fn narrow_of(actor: &ActorRef<P>) -> Self;
 }
 
@@ -104,7 +108,7 @@ where
     }
 }
 
-/// The actor by the messages of a protocol.
+/// Narrows `actor` to the protocol.
 pub(in crate::actor) fn narrowed_to<P, C>(actor: &ActorRef<P>) -> ActorRef<C::Messages>
 where
     P: Implements<C> + Send,
@@ -117,17 +121,17 @@ where
     ActorRef::from_target(Arc::new(target))
 }
 
-/// The two ways between what a protocol declares and what a handler has: of the same type, both hand it on.
+/// Identity conversions between a protocol's type and the matching type of a handler.
 pub type Agreement<D, H> = (fn(D) -> H, fn(H) -> D);
 
-/// An argument of a handler that is as its protocol declares it: of the same type. Only for what rustc says of others.
+/// Asserts that an argument type matches the protocol, with a custom diagnostic.
 #[diagnostic::on_unimplemented(
-    message = "an argument of this handler is not what the protocol declares",
-    label = "is `{Self}`, and the protocol declares `{D}`",
+    message = "this handler's argument type does not match the protocol",
+    label = "found `{Self}`, but the protocol declares `{D}`",
     note = "write the type that the protocol declares, or take the protocol out of `#[handlers(…)]`"
 )]
 pub trait DeclaredArgument<D>: Sized {
-    /// Both ways.
+    /// The conversions in both directions.
     const AGREEMENT: Agreement<D, Self>;
 }
 
@@ -136,14 +140,14 @@ impl<T> DeclaredArgument<T> for T {
     const AGREEMENT: Agreement<T, T> = (same, same);
 }
 
-/// What a handler borrows as `&Archived<T>`, as its protocol declares it: of the same type. Only for what rustc says of others.
+/// Asserts that an `&Archived<T>` argument matches the protocol, with a custom diagnostic.
 #[diagnostic::on_unimplemented(
-    message = "an argument of this handler is not what the protocol declares",
-    label = "is `&Archived<{Self}>`, and the protocol declares `&Archived<{D}>`",
+    message = "this handler's argument type does not match the protocol",
+    label = "found `&Archived<{Self}>`, but the protocol declares `&Archived<{D}>`",
     note = "write the type that the protocol declares, or take the protocol out of `#[handlers(…)]`"
 )]
 pub trait DeclaredView<D>: Sized {
-    /// Both ways.
+    /// The conversions in both directions.
     const AGREEMENT: Agreement<Offered<D>, Offered<Self>>;
 }
 
@@ -152,14 +156,14 @@ impl<T> DeclaredView<T> for T {
     const AGREEMENT: Agreement<Offered<T>, Offered<T>> = (same, same);
 }
 
-/// A reply of a handler that is as its protocol declares it: of the same types. Only for what rustc says of others.
+/// Asserts that a reply type matches the protocol, with a custom diagnostic.
 #[diagnostic::on_unimplemented(
-    message = "this handler does not answer what the protocol declares",
-    label = "answers by `{Self}`, and the protocol declares `{D}`",
+    message = "this handler's reply type does not match the protocol",
+    label = "found `{Self}`, but the protocol declares `{D}`",
     note = "return the type that the protocol declares, or take the protocol out of `#[handlers(…)]`"
 )]
 pub trait DeclaredReply<D>: Sized {
-    /// Both ways.
+    /// The conversions in both directions.
     const AGREEMENT: Agreement<D, Self>;
 }
 
@@ -168,21 +172,21 @@ impl<T> DeclaredReply<T> for T {
     const AGREEMENT: Agreement<T, T> = (same, same);
 }
 
-/// [`DeclaredArgument::AGREEMENT`], whose types are found where it is used.
+/// Returns [`DeclaredArgument::AGREEMENT`] with inferred types.
 #[must_use]
 #[inline]
 pub fn declared_argument<D, H: DeclaredArgument<D>>() -> Agreement<D, H> {
     H::AGREEMENT
 }
 
-/// [`DeclaredView::AGREEMENT`], whose types are found where it is used.
+/// Returns [`DeclaredView::AGREEMENT`] with inferred types.
 #[must_use]
 #[inline]
 pub fn declared_view<D, H: DeclaredView<D>>() -> Agreement<Offered<D>, Offered<H>> {
     H::AGREEMENT
 }
 
-/// [`DeclaredReply::AGREEMENT`], whose types are found where it is used.
+/// Returns [`DeclaredReply::AGREEMENT`] with inferred types.
 #[must_use]
 #[inline]
 pub fn declared_reply<D, H: DeclaredReply<D>>() -> Agreement<D, H> {
@@ -194,13 +198,13 @@ fn same<T>(value: T) -> T {
     value
 }
 
-/// A reference to some actor that implements a protocol, which is all that can be asked of it.
+/// A reference that exposes only one protocol of an actor, created by [`ActorRef::narrow`].
 ///
-/// Generated references (`LedgerRef`) are newtypes around it with the methods of the protocol; they deref to it. Made by
-/// [`ActorRef::narrow`]. It cannot stop the actor, and the actor's own reference cannot be had of it again.
+/// Generated references such as `LedgerRef` wrap it and deref to it. It cannot stop the actor or be
+/// converted back to the full reference.
 ///
-/// Cheap to clone; equal when they refer to the same incarnation of the same actor. Like other references it keeps the
-/// memory of the actor and not the actor.
+/// Clones are cheap, and references to the same incarnation are equal. A reference keeps the
+/// actor's allocation alive but does not keep the actor running.
 pub struct NarrowRef<M> {
     actor: ActorRef<M>,
 }
@@ -212,13 +216,13 @@ impl<M> From<ActorRef<M>> for NarrowRef<M> {
 }
 
 impl<M: Protocol> NarrowRef<M> {
-    /// The reference by the messages, which can also stop the actor.
+    /// Returns the underlying reference, which can also stop the actor.
     #[cfg(feature = "remote")]
     pub(crate) fn as_actor_ref(&self) -> &ActorRef<M> {
         &self.actor
     }
 
-    /// A call of the actor, as the methods of the generated reference make it.
+    /// Creates a call. Used by the methods of the generated reference.
     #[doc(hidden)]
     #[inline]
     pub fn call<T, E>(
@@ -229,50 +233,52 @@ impl<M: Protocol> NarrowRef<M> {
         Call::new(&self.actor, message, reply)
     }
 
-    /// Where the actor is.
+    /// Returns the actor's path.
     #[must_use]
     pub fn path(&self) -> ActorPath {
         self.actor.path()
     }
 
-    /// The incarnation: what tells this actor from others, also from a later one of the same name.
+    /// Returns the incarnation ID, which distinguishes this actor from others, including later ones
+    /// with the same name.
     #[must_use]
     pub fn uid(&self) -> u64 {
         self.actor.uid()
     }
 
-    /// Whether the actor is one of this process.
+    /// Returns `true` if the actor runs in this process.
     #[must_use]
     pub fn is_local(&self) -> bool {
         self.actor.is_local()
     }
 
-    /// Whether the actor is one of this process and has ended. False for others: nobody can know.
+    /// Returns `true` if the actor is local and has terminated. Always `false` for other actors.
     #[must_use]
     pub fn is_stopped(&self) -> bool {
         self.actor.is_stopped()
     }
 
-    /// Waits until the actor has ended, and says how. At once if it had ended before, or is not of this process.
+    /// Waits for the actor to terminate and returns the reason. Completes immediately if it has
+    /// already terminated or is not local.
     ///
     /// # Cancellation
-    /// Dropping the future only stops the waiting.
+    /// Dropping the future does not affect the actor.
     pub async fn stopped(&self) -> Terminated {
         self.actor.stopped().await
     }
 
-    /// [`Ctx::watch`] of the actor: the one of `ctx` is told when it ends. The `uid` of the `Terminated` is [`uid`] of
-    /// this reference.
+    /// Watches the actor from `ctx`, like [`Ctx::watch`]. The `Terminated` notification carries
+    /// this reference's [`uid`].
     ///
     /// # Errors
-    /// [`NotLocal`] if the actor is not of this process.
+    /// Returns [`NotLocal`] if the actor is not local.
     ///
     /// [`uid`]: Self::uid
     pub fn watch<A>(&self, ctx: &mut Ctx<A>) -> Result<(), NotLocal> {
         ctx.watch(&self.actor)
     }
 
-    /// Takes back [`watch`](Self::watch).
+    /// Cancels [`watch`](Self::watch).
     pub fn unwatch<A>(&self, ctx: &mut Ctx<A>) {
         ctx.unwatch(&self.actor);
     }
@@ -307,10 +313,11 @@ impl<M: Protocol> fmt::Debug for NarrowRef<M> {
 }
 
 impl<P: Protocol> ActorRef<P> {
-    /// The same actor by a protocol that it implements: a reference with the methods of the protocol and no others, which
-    /// any other actor that implements it can take the place of. Costs one allocation; clones of it cost none.
+    /// Returns a reference that exposes only one of the actor's protocols.
     ///
-    /// Works on every reference: of actors of this process and of others, of grains, routers and mocks.
+    /// It has the same type for every actor that implements the protocol. Narrowing allocates once,
+    /// and cloning does not allocate. It works for local and remote actors, grains, routers and
+    /// mocks.
     ///
     /// ```
     /// # use akt::prelude::*;
@@ -346,7 +353,7 @@ impl<P: Protocol> ActorRef<P> {
     }
 }
 
-/// What a narrowed reference leads to: the actor's own one, by way of the translation.
+/// The target of a narrowed reference, which translates and forwards messages.
 struct Narrowed<P, C: ?Sized> {
     actor: ActorRef<P>,
     contract: PhantomData<fn() -> PhantomData<C>>,
@@ -419,7 +426,7 @@ where
     }
 }
 
-/// The message of the actor for one of the contract.
+/// Converts a contract message to an actor message.
 #[inline]
 pub(in crate::actor) fn widened<P: Implements<C>, C: Contract + ?Sized>(message: C::Messages) -> P {
     match P::translate(Side::Declared(message)) {
@@ -428,7 +435,7 @@ pub(in crate::actor) fn widened<P: Implements<C>, C: Contract + ?Sized>(message:
     }
 }
 
-/// The message of the contract for one of the actor.
+/// Converts an actor message to a contract message.
 fn narrowed<P: Implements<C>, C: Contract + ?Sized>(message: P) -> C::Messages {
     match P::translate(Side::Handled(message)) {
         Side::Declared(message) => message,
@@ -436,7 +443,7 @@ fn narrowed<P: Implements<C>, C: Contract + ?Sized>(message: P) -> C::Messages {
     }
 }
 
-/// How the actor treats a message of the contract, which is given back.
+/// Returns the message and the options of its handler, translating a protocol message to find them.
 fn manner_of<P: Implements<C>, C: Contract + ?Sized>(
     message: C::Messages,
 ) -> (C::Messages, HandlerOptions) {
@@ -453,7 +460,7 @@ fn given_back<P: Implements<C>, C: Contract + ?Sized>(unsent: Unsent<P>) -> Unse
     }
 }
 
-/// A message that calls no method, or has a context around it, as one of the other protocol.
+/// Converts a signal, remote call or message with a context to the other protocol.
 #[cold]
 fn special<P: Protocol, Q: Protocol>(message: P, call: fn(P) -> Q) -> Q {
     let message = match message.uncarry() {
@@ -465,6 +472,6 @@ fn special<P: Protocol, Q: Protocol>(message: P, call: fn(P) -> Q) -> Q {
     }
     match message.into_inbound() {
         Ok(inbound) => Q::from_inbound(inbound),
-        Err(_) => unreachable!("invariant: what goes this way calls a method of the contract"),
+        Err(_) => unreachable!("invariant: a translated message calls a method of the contract"),
     }
 }

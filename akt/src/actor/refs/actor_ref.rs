@@ -1,16 +1,13 @@
-//! References: how the rest of the program holds an actor.
+//! Typed actor references and their lifecycle controls.
 //!
-//! [`ActorRef`] is typed by the protocol and reaches a local mailbox directly or anything else through a port. It does not
-//! keep the actor running: an actor lives until it is stopped. It keeps only its memory, so that it can say that it has ended.
-//!
-//! What can be asked of an actor beside its messages and its end: to wait, to go on, to start anew.
-//!
-//! When two references are equal, and how references are shown.
+//! An [`ActorRef`] reaches a local mailbox directly and anything else through a `RefTarget`. An
+//! actor runs until it is stopped, regardless of references. They keep only its allocation alive,
+//! so that they can report its termination.
 //!
 //! # Soundness
 //!
-//! It holds one count of the cell (see `actor::cell`), so the pointer is valid as long as it lives, and is made only from the
-//! head of a cell of an actor with protocol `P`.
+//! A local reference owns one reference count of the cell (see `actor::cell`), so its pointer stays
+//! valid. It is created only from the head of a cell with protocol `P`.
 
 use std::fmt;
 use std::hash::{Hash, Hasher};
@@ -46,8 +43,8 @@ enum Target<P> {
 
 /// A reference to an actor that takes the messages of protocol `P`.
 ///
-/// Generated references (`AccountRef`) are newtypes around it with the actor's methods; they deref to it.
-/// Cheap to clone; equal when they refer to the same incarnation of the same actor.
+/// Generated references (`AccountRef`) are newtypes around it with the actor's methods; they deref
+/// to it. Cheap to clone; equal when they refer to the same incarnation of the same actor.
 pub struct ActorRef<P> {
     target: Target<P>,
     protocol: std::marker::PhantomData<fn(P)>,
@@ -66,7 +63,7 @@ impl<P: Protocol> ActorRef<P> {
         }
     }
 
-    /// A reference to whatever `target` reaches.
+    /// Creates a reference that delivers to `target`.
     #[must_use]
     pub fn from_target(target: Arc<dyn RefTarget<P>>) -> Self {
         Self {
@@ -75,19 +72,19 @@ impl<P: Protocol> ActorRef<P> {
         }
     }
 
-    /// Sends a message. Never waits.
+    /// Sends the message without waiting for capacity or a reply.
     ///
     /// # Errors
-    /// Gives the message back when the actor has stopped, its bounded mailbox or the queue to its node is full, or it
-    /// cannot be reached.
+    /// Returns the message if the actor has stopped or is unreachable, or if its mailbox or the
+    /// queue to its node is full.
     ///
     /// # Ordering
-    /// Messages from one sender to one actor are handled in the order in which they were sent.
+    /// Messages from one sender to one actor are handled in the order they were sent.
     #[cfg_attr(not(debug_assertions), inline(always))]
     pub fn deliver(&self, message: P) -> Result<(), Unsent<P>> {
         match &self.target {
-            // Not `carry`, which has its message in memory: what is written there in parts and read as a whole has to be waited
-            // for, which takes as long as a tenth of a small message.
+            // Avoid `carry`, which spills the message to memory. Writing it by field and reading it
+            // whole stalls store forwarding, at about a tenth of the cost of a small message.
             Target::Local(cell) if !message_context::is_set() => {
                 // SAFETY: our count keeps the cell alive, and its protocol is P.
                 unsafe { Head::offer(cell.0.cast(), message) }.map_err(Unsent::plain)
@@ -103,14 +100,14 @@ impl<P: Protocol> ActorRef<P> {
         unsafe { Head::offer(cell.0.cast(), carry(message)) }.map_err(Unsent::plain)
     }
 
-    /// Sends a message; while there is no room for it, waits. See [`Call::send`](crate::actor::Call::send) for what that
-    /// means with grains and other nodes.
+    /// Sends a message, waiting for capacity if necessary. See
+    /// [`Call::send`](crate::actor::Call::send) for grains and remote actors.
     ///
     /// # Errors
-    /// Gives the message back when the actor has stopped or cannot be reached.
+    /// Returns the message if the actor has stopped or is unreachable.
     ///
     /// # Cancellation
-    /// Dropping the future before it is ready sends nothing.
+    /// If the future is dropped before it completes, nothing is sent.
     pub async fn deliver_waiting(&self, mut message: P) -> Result<(), Unsent<P>>
     where
         P: Send,
@@ -164,7 +161,8 @@ impl<P: Protocol> ActorRef<P> {
         })
     }
 
-    /// [`ActorRef::deliver`] for a tell: a message for an actor that has stopped is noted as a dead letter.
+    /// [`ActorRef::deliver`] for a tell: a message for an actor that has stopped is noted as a dead
+    /// letter.
     #[inline]
     pub(crate) fn deliver_or_note(&self, message: P) -> Result<(), TellError<P>> {
         self.deliver(message).map_err(|unsent| self.dead(unsent))
@@ -178,7 +176,7 @@ impl<P: Protocol> ActorRef<P> {
         unsent.into()
     }
 
-    /// Notes that a tell of this method was given back because the actor has stopped.
+    /// Records a dead letter for a tell to a stopped actor.
     pub(in crate::actor) fn note_dead(&self, method: &'static str) {
         match &self.target {
             Target::Local(cell) => {
@@ -191,10 +189,10 @@ impl<P: Protocol> ActorRef<P> {
         }
     }
 
-    /// Sends an open message without waiting for its answer.
+    /// Sends a standalone message without waiting for a reply.
     ///
     /// # Errors
-    /// As [`ActorRef::deliver`].
+    /// See [`ActorRef::deliver`].
     pub fn tell_message<M>(&self, message: M) -> Result<(), TellError<P>>
     where
         P: Accepts<M>,
@@ -202,7 +200,7 @@ impl<P: Protocol> ActorRef<P> {
         self.deliver_or_note(P::wrap(message))
     }
 
-    /// This actor as a recipient of open messages of type `M`.
+    /// Returns this actor as a recipient of standalone messages of type `M`.
     #[must_use]
     pub fn recipient<M: Send + 'static>(&self) -> Recipient<M>
     where
@@ -211,7 +209,7 @@ impl<P: Protocol> ActorRef<P> {
         Recipient::new(self.clone())
     }
 
-    /// Where the actor is.
+    /// Returns the actor's path.
     #[must_use]
     pub fn path(&self) -> ActorPath {
         match &self.target {
@@ -220,7 +218,8 @@ impl<P: Protocol> ActorRef<P> {
         }
     }
 
-    /// The incarnation: what tells this actor from others, also from a later one of the same name.
+    /// Returns the incarnation ID, which distinguishes this actor from others, including later ones
+    /// with the same name.
     #[must_use]
     pub fn uid(&self) -> u64 {
         match &self.target {
@@ -229,7 +228,7 @@ impl<P: Protocol> ActorRef<P> {
         }
     }
 
-    /// Whether the actor is one of this process.
+    /// Returns `true` if the actor runs in this process.
     #[must_use]
     pub fn is_local(&self) -> bool {
         match &self.target {
@@ -238,7 +237,7 @@ impl<P: Protocol> ActorRef<P> {
         }
     }
 
-    /// Whether the actor is one of this process and has ended. False for others: nobody can know.
+    /// Returns `true` if the actor is local and has terminated. Always `false` for other actors.
     #[must_use]
     pub fn is_stopped(&self) -> bool {
         match &self.target {
@@ -250,30 +249,32 @@ impl<P: Protocol> ActorRef<P> {
         }
     }
 
-    /// Whether the actor is one of this process, handles nothing now and has no message waiting.
+    /// Returns `true` if the actor is local and idle, with an empty mailbox.
     #[cfg(feature = "cluster")]
     pub(crate) fn is_idle(&self) -> bool {
         matches!(&self.target, Target::Local(cell) if cell.base().gate.is_idle())
     }
 
-    /// Asks the actor to stop after the message that it handles now. What is left in its mailbox goes to the dead
-    /// letters, and asks in it fail with `Stopped`.
+    /// Stops the actor after its current message. Queued messages become dead letters, and asks
+    /// fail with `Stopped`.
     ///
-    /// An actor looks for a stop when a handler that had to wait is through, and between its turns: one that is
-    /// flooded may handle up to [`THROUGHPUT`](crate::base::limits::THROUGHPUT) more messages.
+    /// The actor checks for a stop between turns and after a handler that awaited, so a busy actor
+    /// may handle up to [`THROUGHPUT`](crate::base::limits::THROUGHPUT) more messages.
     pub fn stop(&self) {
         self.end(StopKind::Stop);
     }
 
-    /// Asks the actor to stop after everything that is in its mailbox now, and when the answers are given that are made behind
-    /// it: by futures, pipes and requests. One that never ends keeps the actor until a [`stop`](Self::stop). What comes later
-    /// is left in the mailbox, and who waits for room in it is told that the actor has stopped.
+    /// Stops the actor once its queued messages, deferred replies, pipes and requests have
+    /// completed.
+    ///
+    /// If one never completes, the actor runs until [`stop`](Self::stop) is called. Later messages
+    /// are left in the mailbox, and senders waiting for capacity fail with `Stopped`.
     pub fn drain(&self) {
         self.end(StopKind::Drain);
     }
 
-    /// Asks the actor to stop at once: a pending handler is dropped where it waits, the stop hook does not run,
-    /// and children are killed as well. A handler that computes is not interrupted.
+    /// Kills the actor and its children. An awaiting handler is dropped and the stop hook is
+    /// skipped. Running synchronous code is not interrupted.
     pub fn kill(&self) {
         self.end(StopKind::Kill);
     }
@@ -286,10 +287,11 @@ impl<P: Protocol> ActorRef<P> {
         }
     }
 
-    /// Waits until the actor has ended, and says how. At once if it had ended before, or is not of this process.
+    /// Waits for the actor to terminate and returns the reason. Completes immediately if it has
+    /// already terminated or is not local.
     ///
     /// # Cancellation
-    /// Dropping the future only stops the waiting.
+    /// Dropping the future does not affect the actor.
     pub async fn stopped(&self) -> Terminated {
         let Some(AnyRef(cell)) = self.local() else {
             return Terminated::new(self.path(), self.uid(), StopReason::AlreadyStopped, None);
@@ -320,10 +322,10 @@ impl<P: Protocol> ActorRef<P> {
         }
     }
 
-    /// Queues a message that another actor had accepted, whether or not there is room in the mailbox of this one.
+    /// Enqueues a message that another actor had accepted, ignoring the capacity.
     ///
     /// # Errors
-    /// Gives the message back when the actor has stopped, or is not of this process.
+    /// Returns the message if the actor has stopped or is not local.
     pub(crate) fn hand_over(&self, message: P) -> Result<(), P> {
         let Target::Local(cell) = &self.target else {
             return Err(message);
@@ -355,7 +357,8 @@ impl<P: Protocol> ActorRef<P> {
         }
     }
 
-    /// How the actor treats a message, which is given back: one of a protocol as that of its own which it is made into.
+    /// Returns the message and the options of its handler, translating a protocol message to find
+    /// them.
     pub(in crate::actor) fn manner_of(&self, message: P) -> (P, HandlerOptions) {
         let manners = match &self.target {
             Target::Port(port) if P::DECLARED => port.manners(),
@@ -369,10 +372,10 @@ impl<P: Protocol> ActorRef<P> {
         (message, manner)
     }
 
-    /// What other nodes are told with the reference: see [`RefTarget::timeouts`].
+    /// Returns the timeouts to send with the reference. See [`RefTarget::timeouts`].
     #[cfg_attr(
         not(feature = "remote"),
-        allow(dead_code, reason = "only other nodes are told")
+        allow(dead_code, reason = "used only by remoting")
     )]
     pub(crate) fn timeouts(&self) -> Timeouts {
         match &self.target {
@@ -381,7 +384,7 @@ impl<P: Protocol> ActorRef<P> {
         }
     }
 
-    /// Where other nodes find it, unless it is an actor of this process: that decides its node.
+    /// Returns the target's address. A local actor has none here, because its node assigns it.
     pub(crate) fn address(&self) -> Option<Address> {
         match &self.target {
             Target::Local(_) => None,
@@ -389,7 +392,7 @@ impl<P: Protocol> ActorRef<P> {
         }
     }
 
-    /// Who has taken the message that this thread has delivered here just now: see [`RefTarget::taker`].
+    /// Returns the recipient of this thread's last delivery. See [`RefTarget::taker`].
     pub(crate) fn taker(&self) -> Option<AnyRef> {
         match &self.target {
             Target::Local(cell) => Some(AnyRef(cell.clone())),
@@ -405,7 +408,7 @@ impl<P: Protocol> ActorRef<P> {
         }
     }
 
-    /// Whether the actor that was lent has taken the message which this thread has delivered here just now.
+    /// Returns `true` if the ticket's actor received this thread's last delivery.
     #[inline]
     pub(crate) fn is_taken_by(&self, lent: crate::dispatch::InlineTicket) -> bool {
         match &self.target {
@@ -416,7 +419,7 @@ impl<P: Protocol> ActorRef<P> {
         }
     }
 
-    /// Where the actors of its system live, if that is there.
+    /// Returns the `Home` of the reference's system, if available.
     pub(crate) fn home(&self) -> Option<Arc<Home>> {
         match &self.target {
             Target::Local(cell) => Some(Arc::clone(cell.base().home())),
@@ -427,17 +430,17 @@ impl<P: Protocol> ActorRef<P> {
 
 #[allow(unsafe_code)]
 impl<P: Protocol> ActorRef<P> {
-    /// The actor whose weak references find it at `place`, if it has not ended.
+    /// Upgrades a weak slot, unless the actor has terminated.
     ///
-    /// The place must be that of a cell of an actor with protocol `P`.
+    /// The slot must belong to a cell with protocol `P`.
     pub(in crate::actor) fn at(place: &WeakPlace) -> Option<Self> {
         let base = place.upgrade()?;
-        // SAFETY: the count was taken just now; the cell is as the caller says.
+        // SAFETY: the count was just incremented, and the caller guarantees the cell's protocol.
         let strong = unsafe { Self::from_head(base.cast()) };
         (!strong.is_stopped()).then_some(strong)
     }
 
-    /// Where weak references find the actor, if it is one of this process.
+    /// Returns the slot shared by weak references, if the actor is local.
     pub(in crate::actor) fn weak_place(&self) -> Option<Arc<WeakPlace>> {
         match &self.target {
             Target::Local(cell) => Some(WeakPlace::of(cell.0)),
@@ -460,52 +463,57 @@ impl<P> Clone for ActorRef<P> {
 }
 
 impl<P: Protocol> ActorRef<P> {
-    /// The numbers of this actor at this moment. Nothing is sent to it, and it is not held up.
-    ///
-    /// Of an actor that has ended they are those of its end.
+    /// Returns a snapshot of the actor's metrics without messaging or blocking it. A terminated
+    /// actor reports its final values.
     ///
     /// # Errors
-    /// [`NotLocal`] if the actor is not of this process.
+    /// Returns [`NotLocal`] if the actor is not local.
     pub fn stats(&self) -> Result<ActorStats, NotLocal> {
         Ok(self.local().ok_or(NotLocal)?.stats())
     }
 }
 
 impl<P: Protocol> ActorRef<P> {
-    /// Suspends the actor after the message that it handles now: it takes messages and handles none, until it is
-    /// [reinstated](Self::reinstate) or stopped. A restart, by supervision, ends a suspension as well; a drain of a
-    /// suspended actor is a stop. As with a [stop](Self::stop), an actor that is flooded may handle some more messages
-    /// before it looks.
+    /// Suspends the actor after its current message.
+    ///
+    /// Messages are queued until the actor is [reinstated](Self::reinstate), restarted by
+    /// supervision or stopped. Draining a suspended actor stops it. As with [stop](Self::stop), a
+    /// busy actor may first handle a few more messages.
     ///
     /// # Errors
-    /// [`NotLocal`] if the actor is not of this process.
+    /// Returns [`NotLocal`] if the actor is not local.
     pub fn suspend(&self) -> Result<(), NotLocal> {
         self.local().ok_or(NotLocal)?.suspend();
         Ok(())
     }
 
-    /// Restarts the actor after the message that it handles now: its children end, its state is dropped without a stop
-    /// hook, and the factory builds a fresh one; mailbox, references and watchers stay as they are. It costs nothing of the
-    /// budget of its supervision, and ends a suspension. An actor without a factory goes on as it was, which is logged.
+    /// Restarts the actor after its current message.
+    ///
+    /// Its children stop, its state is dropped without the stop hook, and the factory builds a new
+    /// one. The mailbox, references and watchers are kept. The restart ends a suspension and does
+    /// not count against the restart budget. An actor without a factory logs the request and
+    /// continues unchanged.
     ///
     /// # Errors
-    /// [`NotLocal`] if the actor is not of this process.
+    /// Returns [`NotLocal`] if the actor is not local.
     pub fn restart(&self) -> Result<(), NotLocal> {
         self.local().ok_or(NotLocal)?.restart();
         Ok(())
     }
 
-    /// Whether the actor is one of this process and suspended.
+    /// Returns `true` if the actor is local and suspended.
     #[must_use]
     pub fn is_suspended(&self) -> bool {
         self.local().is_some_and(|actor| actor.is_suspended())
     }
 
-    /// Lets an actor go on that was suspended: by [`suspend`](Self::suspend), or by its supervision because it failed
-    /// too often; that one is restarted, with a fresh budget. Nothing happens to an actor that is not suspended.
+    /// Resumes an actor paused by [`suspend`](Self::suspend) or by supervision.
+    ///
+    /// An actor suspended for repeated failures restarts with a fresh budget. This does nothing if
+    /// the actor is not suspended.
     ///
     /// # Errors
-    /// [`NotLocal`] if the actor is not of this process.
+    /// Returns [`NotLocal`] if the actor is not local.
     pub fn reinstate(&self) -> Result<(), NotLocal> {
         self.local().ok_or(NotLocal)?.reinstate();
         Ok(())

@@ -1,26 +1,26 @@
-//! What becomes of a reference that is part of a message: an address on the way, which is a text.
+//! Addresses: the string form of a reference in a serialized message.
 //!
 //! ```text
-//! actor 10.0.0.1:7000 19a3c5f2b01 4f /user/teller     address of the node, its run, the incarnation, the path
-//! grain 8f0c62be8a1b3d55 0000000000000007             kind and key, wherever the grain is
-//! here 3                                              a message that does not leave its process: see `loopback`
+//! actor 10.0.0.1:7000 19a3c5f2b01 4f /user/teller     node, node incarnation, actor uid, path
+//! grain 8f0c62be8a1b3d55 0000000000000007             kind, key
+//! here 3                                              index for `remoting::loopback`
 //! ```
 //!
-//! Before the address of one that is known by a protocol alone stands how long its handlers let askers wait, if they say so: see
-//! `timeouts`.
+//! The address of a protocol reference is prefixed with its handlers' default timeouts, if any. See
+//! `call::timeouts`.
 
 use std::fmt;
 use std::net::SocketAddr;
 use std::str::FromStr;
 
-/// Where an actor is found.
+/// The serialized location of an actor.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Address {
-    /// An incarnation of an actor, on a run of a node.
+    /// An incarnation of an actor on an incarnation of a node.
     Actor {
         /// The address of the node.
         node: SocketAddr,
-        /// Which run of it.
+        /// The node's incarnation.
         run: u64,
         /// The incarnation.
         uid: u64,
@@ -34,7 +34,7 @@ pub enum Address {
         /// The bytes of its key.
         key: Vec<u8>,
     },
-    /// A reference that is kept while its message is written and read again.
+    /// The index of a reference stored during loopback serialization.
     Here(usize),
 }
 
@@ -56,9 +56,9 @@ impl fmt::Display for Address {
     }
 }
 
-/// A text that is no address.
+/// The string is not a valid address.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("a reference cannot be read")]
+#[error("invalid actor address")]
 pub struct NoAddress;
 
 impl FromStr for Address {

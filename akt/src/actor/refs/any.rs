@@ -1,11 +1,11 @@
-//! References to actors of this process whose type is not known, and the counted pointer in all references.
+//! Type-erased local references, and the counted pointer that all local references use.
 //!
-//! They do not keep an actor running, only its memory.
+//! They keep an actor's allocation alive but do not keep it running.
 //!
 //! # Soundness
 //!
-//! A reference holds one count of the cell (see `actor::cell`), so the pointer is valid as long as it lives. It does only what
-//! is in the cell's own vtable.
+//! A reference owns one reference count of the cell (see `actor::cell`), so its pointer stays
+//! valid. Type-dependent operations go through the cell's own vtable.
 
 use std::ptr::NonNull;
 
@@ -22,7 +22,7 @@ use crate::actor::traits::Protocol;
 /// A counted pointer to a cell.
 pub(in crate::actor) struct Counted(pub(in crate::actor) NonNull<Base>);
 
-// SAFETY: what is shared of a cell is thread-safe; what is not belongs to the owner of a turn.
+// SAFETY: the shared part of a cell is thread-safe, and only the owner of a turn accesses the rest.
 #[allow(unsafe_code)]
 unsafe impl Send for Counted {}
 // SAFETY: as above.
@@ -60,12 +60,12 @@ impl Clone for Counted {
 impl Drop for Counted {
     #[allow(unsafe_code)]
     fn drop(&mut self) {
-        // SAFETY: our count, which nobody uses after this.
+        // SAFETY: we own this count and do not use it again.
         unsafe { Base::release(self.0) };
     }
 }
 
-/// A reference to an actor of this process whose type is not known.
+/// A type-erased reference to a local actor.
 #[derive(Clone)]
 pub struct AnyRef(pub(in crate::actor) Counted);
 
@@ -95,19 +95,19 @@ impl AnyRef {
         self.0.base()
     }
 
-    /// The incarnation: no other actor of this process has it or had it.
+    /// Returns the incarnation ID, which is never reused in this process.
     #[must_use]
     pub fn uid(&self) -> u64 {
         self.0.base().uid
     }
 
-    /// Where the actor is.
+    /// Returns the actor's path.
     #[must_use]
     pub fn path(&self) -> ActorPath {
         self.0.base().path()
     }
 
-    /// Whether the actor has ended.
+    /// Returns `true` if the actor has terminated.
     #[must_use]
     pub fn is_stopped(&self) -> bool {
         self.0.base().gate.is_dead()
@@ -118,72 +118,72 @@ impl AnyRef {
         self.0.base().gate.is_idle()
     }
 
-    /// Whether the actor has something in work; `None` if it is queued or runs, of which more is not known.
+    /// Returns whether the actor has pending work, or `None` if that is unknown because it is
+    /// scheduled or running.
     pub(crate) fn is_busy(&self) -> Option<bool> {
         self.0.base().gate.is_busy()
     }
 
-    /// What the actor is called between nodes, if it can be reached from there: its declared name, and its type parameters if it has
-    /// some.
+    /// Returns the wire name of a remote actor: its declared name and any type arguments.
     #[must_use]
     pub fn remote_name(&self) -> Option<&'static str> {
         let vtable: &CellVTable = self.0.base().vtable();
         vtable.remote.then(|| (vtable.name)().text)
     }
 
-    /// The methods that can be called from other nodes, if any can; made anew for each call.
+    /// Builds the list of methods that other nodes can call.
     #[must_use]
     pub fn methods(&self) -> Vec<crate::actor::MethodInfo> {
         (self.0.base().vtable().methods)()
     }
 
-    /// Its system, for the floors that know that type.
+    /// Returns the actor's system, for higher layers to downcast.
     #[cfg(feature = "remote")]
     pub(crate) fn services(&self) -> &(dyn std::any::Any + Send + Sync) {
         self.0.base().services().as_any()
     }
 
-    /// What tells its protocol from others.
+    /// Returns the type ID of the actor's protocol.
     pub(crate) fn protocol(&self) -> std::any::TypeId {
         (self.0.base().vtable().protocol)()
     }
 
-    /// Asks the actor to end.
+    /// Requests that the actor stop.
     pub fn stop(&self, how: StopKind) {
         // An actor that has ended needs no stop.
         let _ = self.0.system(SystemMessage::Stop(how));
     }
 
-    /// Where the actor lies: for comparing.
+    /// Returns the cell's address, for comparisons.
     pub(crate) fn address(&self) -> usize {
         self.0.0.as_ptr().addr()
     }
 
-    /// How many messages the actor has taken from its mailbox so far.
+    /// Returns the number of messages dequeued so far.
     #[must_use]
     pub fn processed(&self) -> u64 {
         self.0.base().processed()
     }
 
-    /// How often the actor was restarted.
+    /// Returns the number of times the actor has restarted.
     #[must_use]
     pub fn restarts(&self) -> u32 {
         self.0.base().restarts()
     }
 
-    /// How often the actor has failed.
+    /// Returns the number of times the actor has failed.
     #[must_use]
     pub fn failures(&self) -> u32 {
         self.0.base().failures()
     }
 
-    /// The children of the actor that have not ended, in the order in which they were spawned.
+    /// Returns the live children in spawn order.
     #[must_use]
     pub fn children(&self) -> Vec<Self> {
         self.0.base().children()
     }
 
-    /// The numbers of the actor at this moment: see [`ActorRef::stats`].
+    /// Returns a snapshot of the actor's metrics. See [`ActorRef::stats`].
     #[must_use]
     pub fn stats(&self) -> ActorStats {
         // SAFETY: our count keeps the cell alive.
@@ -212,7 +212,7 @@ impl AnyRef {
         self.send_system(SystemMessage::Restart);
     }
 
-    /// Lets a suspended actor go on: see [`ActorRef::reinstate`].
+    /// Resumes a suspended actor. See [`ActorRef::reinstate`].
     pub fn reinstate(&self) {
         self.send_system(SystemMessage::Reinstate);
     }
@@ -220,7 +220,7 @@ impl AnyRef {
     /// Delivers a call from another node.
     ///
     /// # Errors
-    /// Gives the call back with the reason.
+    /// Returns the call and the reason it was rejected.
     pub fn deliver_inbound(&self, call: InboundCall) -> Result<(), (SendFault, InboundCall)> {
         // SAFETY: our count keeps the cell alive.
         unsafe { Base::deliver_inbound(self.0.0, call) }
@@ -232,7 +232,8 @@ impl AnyRef {
         let is = self.protocol() == std::any::TypeId::of::<P>();
         is.then(|| {
             let head = self.clone().into_base().cast();
-            // SAFETY: the base is the start of the cell, whose protocol this is, and the clone's count is given up.
+            // SAFETY: the base is the start of the cell, whose protocol this is, and the clone's
+            // count is given up.
             unsafe { ActorRef::from_head(head) }
         })
     }
@@ -249,7 +250,7 @@ impl AnyRef {
         }
     }
 
-    /// Wakes the actor, to look whether there is something to do.
+    /// Wakes the actor so that it checks for work.
     pub(crate) fn wake(&self) {
         // SAFETY: our count keeps the cell alive.
         unsafe { Base::wake(self.0.0) };
@@ -274,7 +275,7 @@ impl AnyRef {
 }
 
 impl AnyRef {
-    /// How many children of the actor have not ended.
+    /// Returns the number of live children.
     #[must_use]
     pub fn child_count(&self) -> usize {
         self.base().child_count()

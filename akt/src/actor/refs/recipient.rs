@@ -1,4 +1,4 @@
-//! References by message: whoever handles `M`, of whatever actor.
+//! References typed by a single message.
 
 use std::fmt;
 use std::future::Future;
@@ -10,9 +10,9 @@ use crate::actor::message::Accepts;
 use crate::actor::path::ActorPath;
 use crate::actor::refs::actor_ref::ActorRef;
 
-/// A reference to some actor that has a `#[handler(message)]` for `M`.
+/// A reference to any actor that has a `#[handler(message)]` for `M`.
 ///
-/// The open, boxed path beside the closed, typed one: for topics, routers and plug-ins. Made by
+/// It erases the actor's type, which suits topics, routers and plugins. Created by
 /// [`ActorRef::recipient`].
 pub struct Recipient<M> {
     target: Arc<dyn Tell<M>>,
@@ -81,10 +81,10 @@ impl<M: Send + 'static> Recipient<M> {
         }
     }
 
-    /// Sends the message without waiting for an answer.
+    /// Sends the message without waiting for a reply.
     ///
     /// # Errors
-    /// Gives the message back when it was not taken.
+    /// Returns the message if it was not accepted.
     pub fn tell(&self, message: M) -> Result<(), TellError<M>> {
         self.target.tell(message).map_err(Into::into)
     }
@@ -94,17 +94,17 @@ impl<M: Send + 'static> Recipient<M> {
         self.target.offer(message)
     }
 
-    /// What tells the actor from others: whether it is one of this process, and its incarnation.
+    /// Returns the actor's identity: whether it is local, and its incarnation.
     pub(crate) fn key(&self) -> (bool, u64) {
         self.target.key()
     }
 
-    /// Ready when the actor has ended; `None` if it is not of this process, so that nobody can know.
+    /// Returns a future for the actor's termination, or `None` if it is not local.
     pub(crate) fn ended(&self) -> Option<Ended> {
         self.target.ended()
     }
 
-    /// Where the actor is.
+    /// Returns the actor's path.
     #[must_use]
     pub fn path(&self) -> ActorPath {
         self.target.path()

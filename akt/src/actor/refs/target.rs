@@ -12,32 +12,34 @@ use crate::actor::path::ActorPath;
 use crate::actor::refs::address::Address;
 use crate::actor::refs::any::AnyRef;
 
-/// A message on its way to where there was no room for it; made by [`RefTarget::deliver_waiting`].
+/// A send that waits for capacity, returned by [`RefTarget::deliver_waiting`].
 pub type Waiting<'a, P> = Pin<Box<dyn Future<Output = Result<(), Unsent<P>>> + Send + 'a>>;
 
-/// How messages are treated by a target that may know more of it than they do.
+/// The source of a message's handler options.
 #[derive(Debug)]
 pub enum OptionsSource<'a, P> {
-    /// As they say.
+    /// The message itself.
     Own,
-    /// As those that the target makes of them: this looks, and gives the message back.
+    /// A function that translates the message, reads the options and returns both.
     Of(fn(P) -> (P, HandlerOptions)),
-    /// Only this is known.
+    /// Only the timeouts are known.
     Within(&'a Timeouts),
 }
 
-/// An actor that is not a mailbox of this process: behind a connection, or to be activated first.
+/// A message destination other than a local mailbox, such as a remote actor or one activated on
+/// demand.
 pub trait RefTarget<P>: Send + Sync + 'static {
-    /// Takes a message, or gives it back.
+    /// Accepts a message for delivery. `Ok` does not mean that it has arrived.
     ///
     /// # Errors
-    /// Why the message was not taken. `Ok` means that it is on its way, not that it arrived.
+    /// Returns the message and the reason it was rejected.
     fn deliver(&self, message: P) -> Result<(), Unsent<P>>;
 
-    /// Takes a message that [`deliver`](Self::deliver) gave back as [full](SendFault::is_full), once there is room.
-    /// Those who wait are woken in the order in which they began to. Dropping the future delivers nothing.
+    /// Waits for capacity and sends a message that [`deliver`](Self::deliver) rejected as
+    /// [full](crate::actor::SendFault::is_full). Waiters are woken in FIFO order. Dropping the
+    /// future sends nothing.
     ///
-    /// A target that is never full, or knows no moment at which it has room, tries once more and waits for nothing.
+    /// A target that is never full or cannot signal capacity retries once without waiting.
     fn deliver_waiting(&self, message: P) -> Waiting<'_, P>
     where
         P: Send + 'static,
@@ -45,29 +47,29 @@ pub trait RefTarget<P>: Send + Sync + 'static {
         Box::pin(ready(self.deliver(message)))
     }
 
-    /// Where the actor is, for people.
+    /// Returns the actor's path.
     fn path(&self) -> ActorPath;
 
-    /// What tells this target from others: two references are equal when their targets' identities are.
+    /// Returns the ID that determines whether two references are equal.
     fn identity(&self) -> u64;
 
-    /// Asks the actor to end.
+    /// Requests that the actor stop.
     fn stop(&self, how: StopKind);
 
-    /// Notes that a tell of this method was given back because the actor has stopped. By default nothing: it is noted
-    /// where that is known.
+    /// Records a dead letter for a tell to a stopped actor. The default does nothing and leaves
+    /// that to the code that detects the stop.
     fn dead_letter(&self, method: &'static str) {
         let _ = method;
     }
 
-    /// The actor of this process that everything goes to, if that is one and stays the same.
+    /// Returns the local actor that receives all messages, if there is a fixed one.
     #[doc(hidden)]
     fn local(&self) -> Option<AnyRef> {
         None
     }
 
-    /// The actor of this process that has taken the message which this thread has delivered just now, if it surely is the
-    /// only one: whom an ask waits for.
+    /// Returns the sole local recipient of this thread's last delivery, if known. This is the actor
+    /// that an ask waits for.
     #[doc(hidden)]
     fn taker(&self) -> Option<AnyRef> {
         self.local()
@@ -79,32 +81,32 @@ pub trait RefTarget<P>: Send + Sync + 'static {
         None
     }
 
-    /// How messages are treated.
+    /// Returns the source of handler options.
     #[doc(hidden)]
     fn manners(&self) -> OptionsSource<'_, P> {
         OptionsSource::Own
     }
 
-    /// What other nodes are told with the reference, if they know the actor by these messages alone.
+    /// Returns the timeouts to send with the reference to nodes that know only this protocol.
     #[doc(hidden)]
     fn timeouts(&self) -> Timeouts {
         Timeouts::default()
     }
 
-    /// Where other nodes find it, if it is none of this process or everywhere the same.
+    /// Returns the address of a remote or location-independent target.
     #[doc(hidden)]
     fn address(&self) -> Option<Address> {
         None
     }
 
-    /// Where the actors of the system live that this reference belongs to, if there is one: for what is sent later.
+    /// Returns the runtime state of the reference's system, if any, for delayed sends.
     #[doc(hidden)]
     fn home(&self) -> Option<Arc<dyn Any + Send + Sync>> {
         None
     }
 }
 
-/// How an actor is asked to end.
+/// How an actor is stopped.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum StopKind {

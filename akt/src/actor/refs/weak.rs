@@ -1,4 +1,4 @@
-//! References that keep not even the memory of their actor.
+//! Weak actor references.
 
 use std::fmt;
 use std::marker::PhantomData;
@@ -9,16 +9,18 @@ use crate::actor::context::NotLocal;
 use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::traits::Protocol;
 
-/// A reference that keeps not even the memory of its actor, for caches and the like. Made by [`ActorRef::downgrade`].
+/// A reference that does not keep the actor's allocation alive, for uses such as caches. Created by
+/// [`ActorRef::downgrade`].
 ///
-/// No reference of akt keeps an actor running, but others keep its memory until they are dropped, also when it has ended.
+/// No reference keeps an actor running, but strong references retain its allocation even after it
+/// terminates.
 pub struct WeakActorRef<P> {
     place: Arc<WeakPlace>,
     protocol: PhantomData<fn(P)>,
 }
 
 impl<P: Protocol> WeakActorRef<P> {
-    /// A reference to the actor, if it has not ended.
+    /// Returns a strong reference, or `None` if the actor has terminated.
     #[must_use]
     pub fn upgrade(&self) -> Option<ActorRef<P>> {
         ActorRef::at(&self.place)
@@ -41,10 +43,10 @@ impl<P> fmt::Debug for WeakActorRef<P> {
 }
 
 impl<P: Protocol> ActorRef<P> {
-    /// A reference that does not keep the memory of the actor.
+    /// Creates a weak reference to the actor.
     ///
     /// # Errors
-    /// [`NotLocal`] if the actor is not of this process.
+    /// Returns [`NotLocal`] if the actor is not local.
     pub fn downgrade(&self) -> Result<WeakActorRef<P>, NotLocal> {
         let place = self.weak_place().ok_or(NotLocal)?;
         Ok(WeakActorRef {

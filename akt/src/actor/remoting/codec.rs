@@ -1,8 +1,8 @@
-//! Generic bodies that generated code calls to put messages onto a wire and to take them off it.
+//! Serialization helpers for generated code.
 //!
-//! A macro that sees `#[handlers]` cannot know whether the struct said `remote`. So the generated code is the same
-//! for both and goes through [`Codec`], which the type [`ActorSpec::Remoting`] chooses: for [`RemoteNo`] every
-//! type has a codec that refuses, for [`RemoteYes`] only the types that can travel have one.
+//! `#[handlers]` cannot see whether the struct is `remote`, so it always goes through [`Codec`],
+//! selected by [`ActorSpec::Remoting`]. [`RemoteNo`] has a failing codec for every type.
+//! [`RemoteYes`] has codecs only for serializable types.
 //!
 //! [`ActorSpec::Remoting`]: crate::actor::ActorSpec::Remoting
 
@@ -28,7 +28,7 @@ use crate::wire::{
 
 /// Whether an actor can be reached from other nodes: [`RemoteYes`] or [`RemoteNo`].
 pub trait Remoting: Send + Sync + 'static {
-    /// The answer as a value.
+    /// Whether the actor is remote.
     const REMOTE: bool;
 }
 
@@ -36,7 +36,7 @@ pub trait Remoting: Send + Sync + 'static {
 #[derive(Debug)]
 pub enum RemoteYes {}
 
-/// The actor stays in its process.
+/// The actor is reachable only within its process.
 #[derive(Debug)]
 pub enum RemoteNo {}
 
@@ -48,18 +48,18 @@ impl Remoting for RemoteNo {
     const REMOTE: bool = false;
 }
 
-/// How a kind of actor puts `T` onto a wire.
+/// Serializes `T` for a remote actor, or fails for a local one.
 #[diagnostic::on_unimplemented(
-    message = "`{T}` cannot travel between nodes",
-    label = "this actor is `remote`, and `{T}` is no wire type",
-    note = "put `#[message]` on the type if it is yours, take `remote` off the actor, or make the handler private so that it is only \
-            called by the actor itself"
+    message = "`{T}` cannot be sent between nodes",
+    label = "this actor is `remote`, but `{T}` is not serializable",
+    note = "add `#[message]` to the type, remove `remote` from the actor, or make the handler \
+            private"
 )]
 pub trait Codec<T>: Remoting {
-    /// Appends the bytes of a value. `arguments` says what its parts are called, if it is the arguments of a handler.
+    /// Appends the serialized value. `arguments` names the fields of a handler's argument tuple.
     ///
     /// # Errors
-    /// When the value is too large, or the actor is not remote.
+    /// Fails if the value is too large or the actor is not remote.
     fn encode(
         value: &T,
         form: Encoding,
@@ -67,19 +67,19 @@ pub trait Codec<T>: Remoting {
         out: &mut AlignedBuffer,
     ) -> Result<(), EncodeError>;
 
-    /// Reads an answer from its bytes, checking every one.
+    /// Validates and deserializes a reply.
     ///
     /// # Errors
-    /// When the bytes are no `T`, or the actor is not remote.
+    /// Fails if the bytes are not a valid `T` or the actor is not remote.
     fn decode(bytes: &[u8], form: Encoding) -> Result<T, DecodeError>;
 
-    /// Reads the arguments of a handler, which may hold on to parts of the bytes.
+    /// Deserializes handler arguments, which may retain slices of `body`.
     ///
     /// # Errors
-    /// As for [`decode`](Self::decode).
+    /// See [`decode`](Self::decode).
     fn open(body: &Bytes, form: Encoding, arguments: &'static Arguments) -> Result<T, DecodeError>;
 
-    /// What the type looks like on the wire, as a number; 0 if the actor is not remote.
+    /// Returns the type's schema fingerprint, or 0 if the actor is not remote.
     fn fingerprint() -> u64;
 }
 
@@ -141,14 +141,14 @@ impl<T> Codec<T> for RemoteNo {
     }
 }
 
-/// How an actor is reached of which it is known whether `ALL` types of its handlers can travel.
+/// Selects the remoting mode based on whether `ALL` handler types are serializable.
 ///
-/// If one cannot, rustc says so where the user wrote it, by [`TravelsBetweenNodes`]; the rest of the generated code has nothing to add,
-/// and is compiled as for an actor that stays.
+/// If one is not, [`TravelsBetweenNodes`] reports it at the user's type. The remaining code
+/// compiles as a local actor to avoid follow-up errors.
 #[derive(Debug)]
 pub struct IfAllTravel<const ALL: bool>;
 
-/// The answer of [`IfAllTravel`] for an actor that is declared as `R` says.
+/// The result of [`IfAllTravel`] for an actor declared with mode `R`.
 pub trait Reach<R> {
     /// `R`, or [`RemoteNo`].
     type Remoting: Remoting;
@@ -162,21 +162,20 @@ impl<R: Remoting> Reach<R> for IfAllTravel<false> {
     type Remoting = RemoteNo;
 }
 
-/// A type that has a codec, as generated code names each type of a handler once, for the error at the user's type.
+/// Asserts that a handler's type has a codec, so that the error points at that type.
 #[derive(Debug)]
 pub struct TravelsBetweenNodes<R: Codec<T>, T>(PhantomData<fn() -> (R, T)>);
 
-/// A type that can be sent to an actor or back, as generated code names each type of a handler once, for the error at
-/// the user's type.
+/// Asserts that a handler's type is `Send`, so that the error points at that type.
 #[derive(Debug)]
 pub struct Sends<T: MovesBetweenThreads>(PhantomData<fn() -> T>);
 
-/// Every type that is `Send + 'static`; only for what rustc says of the others.
+/// A `Send + 'static` bound with a custom diagnostic.
 #[diagnostic::on_unimplemented(
-    message = "`{Self}` cannot be in a message or an answer: it cannot be sent between threads",
+    message = "`{Self}` cannot be used in a message or reply: it cannot be sent between threads",
     label = "not `Send`",
-    note = "write `Arc` for `Rc`, `Mutex` for `RefCell` and `Box<dyn Error + Send + Sync>` for `Box<dyn Error>`, or keep the value in the actor and \
-            send what others need of it"
+    note = "replace `Rc` with `Arc`, `RefCell` with `Mutex` and `Box<dyn Error>` with `Box<dyn \
+            Error + Send + Sync>`, or keep the value in the actor and send only the data needed"
 )]
 pub trait MovesBetweenThreads: 'static {}
 
@@ -186,13 +185,14 @@ impl<T: Send + 'static> MovesBetweenThreads for T {}
 /// One method of a protocol, as it is on the wire.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct MethodInfo {
-    /// Its id: a hash of its name between nodes.
+    /// The hash of the method's wire name.
     pub id: MethodId,
     /// Its name.
     pub name: &'static str,
-    /// The names and types of its arguments and the type of its reply, as a number; 0 if the actor is not remote.
+    /// A hash of the argument names, argument types and reply type, or 0 if the actor is not
+    /// remote.
     pub fingerprint: u32,
-    /// The ids of other names that it answers to.
+    /// The IDs of the method's aliases.
     pub aliases: &'static [MethodId],
 }
 
@@ -225,7 +225,7 @@ where
     wire::fold_fingerprint(arguments.rotate_left(1) ^ reply)
 }
 
-/// A protocol that can be put onto a wire. Written by `#[handlers]`.
+/// A protocol with serialization support. Implemented by `#[handlers]`.
 pub trait WireProtocol: Protocol {
     /// Whether the actor is remote.
     type Remoting: Remoting;
@@ -234,7 +234,7 @@ pub trait WireProtocol: Protocol {
     /// The protocols that the actor implements; one that has errors is `None`.
     const PROTOCOLS: &'static [Option<Implemented<Self>>] = &[];
 
-    /// What it is called between nodes: the same, with the type parameters of an actor that has some.
+    /// Returns the wire name, including any type arguments.
     #[must_use]
     fn name() -> WireName {
         const { WireName::new(Self::NAME) }
@@ -243,26 +243,26 @@ pub trait WireProtocol: Protocol {
     /// The methods that can be called from other nodes, in source order.
     fn methods() -> Vec<MethodInfo>;
 
-    /// Writes the message as a call.
+    /// Serializes the message as a call.
     ///
     /// # Errors
-    /// Gives the message back with the reason.
+    /// Returns the message and the reason it was not sent.
     fn encode(self, out: &mut dyn Outbound) -> Result<(), Unsent<Self>>;
 
-    /// Reads a call from another node.
+    /// Deserializes a call from another node.
     ///
     /// # Errors
-    /// Gives the call back with what to answer.
+    /// Returns the rejected call with the fault to send.
     fn decode(call: InboundCall) -> Result<Self, RejectedCall>;
 }
 
-/// A call that could not be written: its arguments, and who waits for the answer.
+/// The arguments and reply of a call that could not be sent.
 pub type UnsentCall<A, T, E> = Unsent<(A, Reply<T, E>)>;
 
-/// Writes one call: the body, then the commitment with the asker who waits.
+/// Serializes a call and commits it with its pending reply.
 ///
 /// # Errors
-/// Gives the arguments back with the reason.
+/// Returns the arguments and the reason they were not sent.
 pub fn send_call<R, A, T, E>(
     out: &mut dyn Outbound,
     method: &'static Method,
@@ -298,16 +298,16 @@ where
     Ok(())
 }
 
-/// What becomes of a message with an argument that could not be written for its handler: its asker is told.
+/// Reports to the caller that an argument could not be serialized.
 #[cold]
 pub fn unwritten<T, E>(error: EncodeError, reply: Reply<T, E>) {
     if !reply.is_some() {
-        tracing::warn!(%error, "a message was not handled, since an argument could not be written");
+        tracing::warn!(%error, "dropping a message: failed to serialize an argument");
     }
     reply.complete(Err(AskError::NotSent(SendFault::Encode(error))));
 }
 
-/// The refusal to put a private message onto a wire.
+/// Returns the error for a message that cannot be sent between nodes.
 pub fn local_only<P>(message: P) -> Unsent<P> {
     Unsent {
         fault: SendFault::LocalOnly,
@@ -315,10 +315,10 @@ pub fn local_only<P>(message: P) -> Unsent<P> {
     }
 }
 
-/// Decodes a call from another node and handles it. One that cannot be decoded is refused, or a dead letter if it was
-/// told; one whose asker has stopped waiting is dropped before any work is done for it.
+/// Decodes and handles a remote call. An undecodable ask is rejected, and an undecodable tell
+/// becomes a dead letter. A call past its deadline is dropped without decoding.
 ///
-/// Not inlined: the code of an actor's own messages stays small.
+/// Not inlined, to keep the local dispatch path small.
 #[inline(never)]
 pub fn dispatch_inbound<'a, A: Actor>(
     actor: &'a mut A,
@@ -332,7 +332,7 @@ pub fn dispatch_inbound<'a, A: Actor>(
     }
 }
 
-/// Decodes a call from another node; `None` if that was all that could be done with it.
+/// Decodes a remote call. Returns `None` if it was rejected or dropped.
 pub(crate) fn decode_inbound<A: Actor>(call: InboundCall, ctx: &Ctx<A>) -> Option<A::Protocol> {
     if call.is_late() {
         call.drop_late();
@@ -354,17 +354,18 @@ pub(crate) fn decode_inbound<A: Actor>(call: InboundCall, ctx: &Ctx<A>) -> Optio
 
 type DecodeReply<T, E> = fn(&[u8], Encoding) -> Result<Result<T, E>, DecodeError>;
 
-/// An asker of this node whose answer comes from another.
+/// A local caller waiting for a remote reply.
 struct Awaited<T, E> {
     reply: Reply<T, E>,
-    /// How the answer is written: as the call was.
+    /// The reply's encoding, which matches the call's.
     form: Encoding,
     decode: DecodeReply<T, E>,
     method: &'static Method,
 }
 
 impl<T, E> Awaited<T, E> {
-    /// The fault with the method's name for its id, since a node that has no such method only knows the id.
+    /// Replaces the method ID in a fault with its name, which a peer without the method cannot
+    /// know.
     #[cold]
     fn named(&self, fault: AskFault) -> AskFault {
         match fault {
@@ -388,7 +389,7 @@ impl<T: Send, E: Send> PendingReply for Awaited<T, E> {
     }
 }
 
-/// An asker of another node: the handler's answer is encoded and goes to the sink.
+/// Serializes a handler's reply and sends it to a remote caller.
 struct Sink<T, E> {
     sink: Box<dyn ReplySink>,
     form: Encoding,
@@ -423,18 +424,18 @@ impl InboundCall {
         self.method
     }
 
-    /// The time that is left until whoever asked stops waiting; `None` for a tell, which nobody waits for.
+    /// Returns the time until the caller's deadline, or `None` for a tell.
     pub(crate) fn time_left(&self) -> Option<Duration> {
         self.deadline
             .map(|deadline| deadline.saturating_duration_since(time::now()))
     }
 
-    /// Whether whoever asked has stopped waiting.
+    /// Returns `true` if the caller's deadline has passed.
     pub(crate) fn is_late(&self) -> bool {
         self.time_left().is_some_and(|left| left.is_zero())
     }
 
-    /// Ends a call that is late.
+    /// Drops a call whose deadline has passed.
     #[cold]
     pub(crate) fn drop_late(mut self) {
         if let Some(sink) = self.sink.take() {
@@ -442,10 +443,10 @@ impl InboundCall {
         }
     }
 
-    /// Decodes the arguments, and prepares the way of the answer.
+    /// Decodes the arguments and creates the reply.
     ///
     /// # Errors
-    /// When the two nodes disagree on the method's types, or the bytes are no valid arguments.
+    /// Fails on a schema mismatch or invalid arguments.
     pub fn open<R, A, T, E>(
         mut self,
         method: &'static Method,
@@ -494,7 +495,7 @@ impl InboundCall {
         }
     }
 
-    /// The refusal of a method that the protocol does not have.
+    /// Rejects a call to an unknown method.
     #[must_use]
     pub fn unknown_method(mut self) -> RejectedCall {
         let why = format!(
@@ -507,7 +508,7 @@ impl InboundCall {
         }
     }
 
-    /// Answers that the call was not handled.
+    /// Rejects the call with `fault`.
     pub fn refuse(mut self, fault: AskFault) {
         RejectedCall {
             sink: self.sink.take(),
@@ -517,15 +518,15 @@ impl InboundCall {
     }
 }
 
-/// A call from another node that cannot be handled, with what to answer.
+/// A remote call that cannot be handled, with the fault to send.
 pub struct RejectedCall {
     sink: Option<Box<dyn ReplySink>>,
     fault: AskFault,
 }
 
 impl RejectedCall {
-    /// Answers the caller. Nobody waits for the answer to a tell, which is not worth more than a trace: peers decide how
-    /// many there are.
+    /// Sends the fault to the caller. A rejected tell is logged only at debug level, because peers
+    /// control how many arrive.
     pub fn reject(self) {
         match self.sink {
             Some(sink) => sink.fault(self.fault),

@@ -1,5 +1,5 @@
-//! A message that is put onto the wire and taken off it again although it stays in its process, so that tests find what
-//! does not survive the way. Only systems of tests ask for it, and only the mailboxes of remote actors have it.
+//! Loopback serialization, which round-trips local messages so that tests catch serialization bugs.
+//! It applies only to remote actors in test systems.
 
 use std::any::Any;
 use std::cell::RefCell;
@@ -10,25 +10,25 @@ use crate::actor::remoting::codec::WireProtocol;
 use crate::actor::remoting::transport::{Encode, InboundCall, Outbound, PendingReply, ReplySink};
 use crate::wire::{AlignedBuffer, EncodeError, Encoding, Method, MethodId, Wire};
 
-/// What became of a message on the way.
+/// The result of a round trip.
 pub(crate) enum Travelled<P> {
-    /// It is as another process would get it. Its answer will travel as well.
+    /// The message as another node would receive it. Its reply is also serialized.
     Here(P),
-    /// It could not be written.
+    /// Serialization failed.
     NotSent(Unsent<P>),
-    /// It was written and could not be read, which its asker was told. This is its method.
+    /// Deserialization failed and the caller was notified. Holds the method name.
     Lost(&'static str),
 }
 
-/// Sends a message around.
+/// Round-trips a message.
 pub(crate) type Travel<P> = fn(P) -> Travelled<P>;
 
 thread_local! {
-    /// References that the message on its way holds, which are no bytes.
+    /// References in the current message, stored here instead of being serialized.
     static KEPT: RefCell<Option<Vec<Box<dyn Any + Send>>>> = const { RefCell::new(None) };
 }
 
-/// Writes something that this thread reads again at once.
+/// Runs `work` with loopback mode enabled on this thread.
 fn around<R>(work: impl FnOnce() -> R) -> R {
     struct Before(Option<Vec<Box<dyn Any + Send>>>);
     impl Drop for Before {
@@ -40,7 +40,7 @@ fn around<R>(work: impl FnOnce() -> R) -> R {
     work()
 }
 
-/// Keeps a reference of a message that does not leave this thread; its place, if that is so.
+/// In loopback mode, stores a reference and returns its index.
 pub(crate) fn keep<R: Clone + Send + 'static>(reference: &R) -> Option<usize> {
     KEPT.with_borrow_mut(|kept| {
         let kept = kept.as_mut()?;
@@ -49,12 +49,12 @@ pub(crate) fn keep<R: Clone + Send + 'static>(reference: &R) -> Option<usize> {
     })
 }
 
-/// What is [kept](keep) at that place.
+/// Returns the value [stored](keep) at this index.
 pub(crate) fn kept<R: Clone + 'static>(place: usize) -> Option<R> {
     KEPT.with_borrow(|kept| kept.as_ref()?.get(place)?.downcast_ref().cloned())
 }
 
-/// Writes a value by itself and reads it again.
+/// Serializes and deserializes a value.
 pub(crate) fn value<T: Wire>(value: &T) -> Result<T, Arc<str>> {
     around(|| {
         let mut buffer = AlignedBuffer::new();
@@ -65,7 +65,7 @@ pub(crate) fn value<T: Wire>(value: &T) -> Result<T, Arc<str>> {
     })
 }
 
-/// Writes a message and reads it again. One that never leaves its process is not touched.
+/// Serializes and deserializes a message. Local-only messages are unchanged.
 pub(crate) fn travel<P: WireProtocol>(message: P) -> Travelled<P> {
     around(|| travel_around(message))
 }
@@ -97,7 +97,7 @@ fn travel_around<P: WireProtocol>(message: P) -> Travelled<P> {
     }
 }
 
-/// The wire that ends where it begins.
+/// The loopback transport.
 pub(crate) struct Way {
     form: Encoding,
     method: MethodId,
@@ -117,7 +117,7 @@ impl Way {
         }
     }
 
-    /// What was written, as a call that has come in.
+    /// Converts the serialized data to an inbound call.
     pub(crate) fn into_call(self) -> InboundCall {
         InboundCall {
             method: self.method,
@@ -154,7 +154,7 @@ fn fault(error: EncodeError) -> SendFault {
     }
 }
 
-/// The way of an answer.
+/// The loopback reply sink.
 struct Back(Box<dyn PendingReply>);
 
 impl ReplySink for Back {

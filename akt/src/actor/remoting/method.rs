@@ -1,4 +1,4 @@
-//! How generated code sends and takes the calls of one handler.
+//! Per-method serialization functions for generated code.
 
 use core::marker::PhantomData;
 
@@ -9,17 +9,17 @@ use crate::actor::remoting::transport::{InboundCall, Outbound};
 use crate::actor::reply::Reply;
 use crate::wire::Method;
 
-/// A method as other nodes call it, with arguments `A` and reply `Result<T, E>`.
+/// A remote method with arguments `A` and reply `Result<T, E>`.
 ///
-/// Its functions know the types alone and not the method, which they are told: so methods with the same types share them, of
-/// whatever actor they are, and a program has fewer functions to compile.
+/// Its functions take the method as an argument, so all methods with the same types share one
+/// instantiation, which reduces compile time.
 #[derive(Debug)]
 pub struct WireMethod<A, T, E> {
-    /// What is known of it.
+    /// The method's metadata.
     pub method: &'static Method,
-    /// Writes a call: the body, then the commitment with the asker who waits. What could not be written comes back.
+    /// Serializes a call and commits it with its pending reply. Returns both on failure.
     pub send: SendCall<A, T, E>,
-    /// Reads a call, and prepares the way of the answer.
+    /// Deserializes a call and creates its reply.
     pub open: OpenCall<A, T, E>,
     /// Describes it.
     pub info: fn(&'static Method) -> MethodInfo,
@@ -31,7 +31,7 @@ type SendCall<A, T, E> =
 type OpenCall<A, T, E> = fn(InboundCall, &'static Method) -> Result<(A, Reply<T, E>), RejectedCall>;
 
 impl<A, T: Send + 'static, E: Send + 'static> WireMethod<A, T, E> {
-    /// The method of an actor that is reached as `R` says.
+    /// Creates the method for remoting mode `R`.
     #[must_use]
     pub const fn new<R>(method: &'static Method) -> Self
     where
@@ -46,16 +46,16 @@ impl<A, T: Send + 'static, E: Send + 'static> WireMethod<A, T, E> {
     }
 }
 
-/// A handler that takes more arguments than travel together, as generated code names it once for the error at the first that is too
-/// many.
+/// Reports a remote handler with too many arguments, at the first excess one.
 #[derive(Debug)]
 pub struct ManyArguments<R: TakesAny>(PhantomData<fn() -> R>);
 
-/// An actor whose handlers take any number of arguments: one that stays in its process.
+/// Implemented for local actors, whose handlers have no argument limit.
 #[diagnostic::on_unimplemented(
-    message = "a handler that other nodes can call takes 12 arguments at most",
+    message = "a remote handler can take at most 12 arguments",
     label = "this is the 13th",
-    note = "put those that belong together into a struct with `#[message]`, or write `#[handler(local)]` if only this process calls it",
+    note = "group related arguments in a `#[message]` struct, or use `#[handler(local)]` if only \
+            this process calls it",
     note = "see:  akt::docs::errors#akt0048"
 )]
 pub trait TakesAny {}

@@ -1,5 +1,5 @@
-//! What an actor is called between nodes: by its declared name, and one with type parameters by these as well, since a
-//! `Shelf<u8>` does not understand what is said to a `Shelf<String>`.
+//! Wire names of actors. They include type arguments, because `Shelf<u8>` cannot decode messages
+//! for `Shelf<String>`.
 
 use std::any::{TypeId, type_name};
 use std::collections::BTreeMap;
@@ -9,18 +9,18 @@ use parking_lot::RwLock;
 use crate::actor::traits::ActorSpec;
 use crate::wire::stable_id;
 
-/// A name between nodes, with the number that stands for it there.
+/// A wire name and its numeric ID.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct WireName {
     pub(crate) text: &'static str,
     pub(crate) id: u64,
 }
 
-/// The names of types with parameters that were asked for. One for each type of the program, so they are kept for ever.
+/// Cached names of generic types. There is at most one per type, so they are never freed.
 static CONCRETE: RwLock<BTreeMap<TypeId, WireName>> = RwLock::new(BTreeMap::new());
 
 impl WireName {
-    /// That of an actor without type parameters.
+    /// Creates the name of a non-generic actor.
     #[must_use]
     pub const fn new(text: &'static str) -> Self {
         Self {
@@ -29,7 +29,7 @@ impl WireName {
         }
     }
 
-    /// That of an actor with type parameters: `bank.Shelf<Vec<u8>>`.
+    /// Returns the name of a generic actor, such as `bank.Shelf<Vec<u8>>`.
     #[must_use]
     pub fn of_concrete<A: ActorSpec>() -> Self {
         let ty = TypeId::of::<A>();
@@ -44,13 +44,13 @@ impl WireName {
     }
 }
 
-/// What stands between `<` and `>` at the end of a type, each path without its modules: these are no part of a name.
+/// Returns the type arguments of `ty` without module paths, which are not part of a wire name.
 pub(crate) fn type_arguments(ty: &str) -> String {
     let Some(inner) = ty.strip_suffix('>') else {
         return String::new();
     };
     let mut depth = 1_usize;
-    // The arrow of a function is no bracket.
+    // The `>` in `->` is not a bracket.
     let brackets = inner.rmatch_indices(['<', '>']);
     let mut brackets =
         brackets.filter(|(at, _)| !inner.get(..*at).is_some_and(|before| before.ends_with('-')));

@@ -8,16 +8,17 @@ use crate::actor::error::{AskFault, SendFault};
 use crate::base::time::Instant;
 use crate::wire::{AlignedBuffer, EncodeError, Encoding, Method, MethodId};
 
-/// Writes a message, or a part of one, in the form that its receiver reads.
+/// Serializes all or part of a message in the receiver's encoding.
 pub(crate) type Encode<'a> =
     &'a mut dyn FnMut(&mut AlignedBuffer, Encoding) -> Result<(), EncodeError>;
 
-/// What a call is written into: first the body, then the commitment.
+/// The destination of an outbound call. Write the body, then commit it.
 pub trait Outbound {
-    /// Writes the body of a call by `encode`, which is told the form. Nothing is sent before [`Outbound::commit`].
+    /// Writes the body by calling `encode` with the encoding. Nothing is sent before
+    /// [`Outbound::commit`].
     ///
     /// # Errors
-    /// Why the call cannot be sent; `commit` must not follow.
+    /// Fails if the call cannot be sent. `commit` must not be called then.
     fn body(
         &mut self,
         method: &Method,
@@ -25,28 +26,28 @@ pub trait Outbound {
         encode: Encode<'_>,
     ) -> Result<(), SendFault>;
 
-    /// Queues the call whose body was written. `pending` is told the outcome; `None` for a tell.
+    /// Queues the written call. `pending` receives the outcome, and is `None` for a tell.
     fn commit(&mut self, pending: Option<Box<dyn PendingReply>>);
 }
 
-/// An asker that waits for the answer of a frame.
+/// A caller waiting for a remote reply.
 pub trait PendingReply: Send + Sync {
-    /// Takes the bytes of the answer, or why there is none.
+    /// Completes the ask with the serialized reply or a fault.
     fn complete(self: Box<Self>, outcome: Result<&[u8], AskFault>);
 }
 
-/// Where the answer of an inbound call goes.
+/// The destination of the reply to an inbound call.
 pub trait ReplySink: Send + Sync {
-    /// Sends the answer that `encode` writes.
+    /// Sends the reply that `encode` writes.
     fn reply(
         self: Box<Self>,
         encode: &mut dyn FnMut(&mut AlignedBuffer) -> Result<(), EncodeError>,
     );
 
-    /// Sends why there is no answer.
+    /// Sends a fault instead of a reply.
     fn fault(self: Box<Self>, fault: AskFault);
 
-    /// Notes that the call was not handled, because whoever asked had stopped waiting when its turn came.
+    /// Reports that the call was skipped because its deadline had passed.
     fn late(self: Box<Self>) {
         self.fault(AskFault::Timeout);
     }
@@ -56,17 +57,17 @@ pub trait ReplySink: Send + Sync {
 pub struct InboundCall {
     /// The method.
     pub method: MethodId,
-    /// What the caller takes the method's types to be.
+    /// The caller's schema fingerprint for the method.
     pub fingerprint: u32,
     /// The arguments, aligned to 16.
     pub body: Bytes,
-    /// How they are written, and how the answer is to be.
+    /// The encoding of the arguments and the reply.
     pub form: Encoding,
-    /// How often the call was passed on between nodes.
+    /// The number of times the call was forwarded between nodes.
     pub hops: u8,
-    /// Where the answer goes; `None` for a tell.
+    /// The reply's destination, or `None` for a tell.
     pub sink: Option<Box<dyn ReplySink>>,
-    /// When whoever asked stops waiting, by the clock of this node; `None` for a tell.
+    /// The caller's deadline on this node's clock, or `None` for a tell.
     pub(crate) deadline: Option<Instant>,
 }
 

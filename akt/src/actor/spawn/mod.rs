@@ -1,22 +1,21 @@
-//! From a value to a running actor: options, the two phases of a name, the start hook.
+//! Spawning actors.
 //!
-//! A name is reserved first, the start hook runs, then the actor becomes visible under its name: a lookup never
-//! finds an actor that has not started, and a name that is starting is taken.
+//! A name is reserved before the start hook runs and published afterward. A starting actor
+//! therefore owns its name but cannot be looked up.
 //!
-//! What a spawn returns, as rustc is to see it: a [`Spawn`], by way of the actor's reference.
-//!
-//! Of a value that is no actor rustc would else say three things: that it is none, that there is no `Spawn` of it, and that this
-//! `Spawn` is no future. What has no reference has no such type either, so that the first error is all.
+//! Spawn methods name their [`Spawn`] return type through the actor's reference type. Spawning a
+//! non-actor then causes one error, without follow-up errors about `Spawn` and its future.
 //!
 //! # Soundness
 //!
-//! A cell is created with three counts. One stays with the actor; the others are handed on here, each once: to the reference that
-//! the spawn returns, and to whoever is above the actor. That one may stop the actor at once, and it may end on another thread
-//! while this one goes on: the reference keeps the cell until then. If nobody above takes it in, no other thread has seen it, and it is
-//! ended here.
+//! A cell is created with three reference counts. The actor keeps one, and this module transfers
+//! one to the returned reference and one to the parent or system. The parent may stop the actor
+//! immediately, so it can terminate on another thread during the spawn; the returned reference
+//! keeps the cell alive. If the parent or system rejects the actor, no other thread has seen it,
+//! and it is terminated here.
 //!
-//! The claim on a cell that was created open is the spawner's, who gives it to the first turn. One that was created idle has none:
-//! the first message or signal makes it.
+//! The spawner owns the claim on a cell that was created open, and passes it to the first turn. A
+//! cell created idle has no claim until its first message or signal.
 
 pub(super) mod naming;
 pub(crate) mod options;
@@ -54,11 +53,11 @@ use crate::base::panic::{catch, contain};
 use crate::dispatch::{Home, Runnable};
 use crate::supervision::{Directive, DirectiveOnce, Failure, Restart};
 
-/// Where new actors come from: a value, once.
+/// An actor source that holds a single value and cannot restart.
 #[derive(Debug)]
 pub struct Once<A>(pub(crate) A);
 
-/// Where new actors come from: a function that builds fresh state, for the first start and for each restart.
+/// An actor source that builds fresh state for the start and each restart.
 pub struct Factory<A>(pub(crate) Box<dyn Fn() -> A + Send + Sync>);
 
 impl<A> fmt::Debug for Factory<A> {
@@ -67,16 +66,16 @@ impl<A> fmt::Debug for Factory<A> {
     }
 }
 
-/// The first actor and how to build others, or what the factory panicked with.
+/// The initial state and optional factory, or the factory's panic payload.
 pub(crate) type First<A> =
     Result<(A, Option<Box<dyn Fn() -> A + Send + Sync>>), Box<dyn Any + Send>>;
 
 /// A source of actors: [`Once`] or [`Factory`].
 pub trait Source<A> {
-    /// What can be done about a failure of an actor that came from here.
+    /// The supervision directives available with this source.
     type Directive: Into<Directive>;
 
-    /// The first actor, and how to build others; or what the factory panicked with.
+    /// The initial state and optional factory, or the factory's panic payload.
     #[doc(hidden)]
     fn first(self) -> First<A>;
 }
@@ -97,7 +96,7 @@ impl<A> Source<A> for Factory<A> {
         match catch(&self.0) {
             Ok(actor) => Ok((actor, Some(self.0))),
             Err(payload) => {
-                // It is a value of users.
+                // Dropping a user value may panic.
                 contain(|| drop(self.0));
                 Err(payload)
             }
@@ -105,23 +104,23 @@ impl<A> Source<A> for Factory<A> {
     }
 }
 
-/// Where a new actor hangs in the tree.
+/// The parent of a new actor.
 enum Parent<'a> {
     Top(Arc<Home>),
     Actor(&'a mut Ctx),
 }
 
-/// A new actor, and whom its start hook is through for; none without a hook.
+/// A new actor and the receiver for its start hook's result, if it has a hook.
 type Begun<A> = (
     ActorRef<<A as Actor>::Protocol>,
     Option<Receiver<(), SpawnError>>,
 );
 
-/// Where an actor lives, and the actor above it.
+/// The `Home` and parent context of a new actor.
 type Surroundings<'a> = (Arc<Home>, Option<&'a Ctx>);
 
 impl<'a> Parent<'a> {
-    /// What a child gets from here.
+    /// The `Home` and parent context of a new actor.
     fn surroundings(self) -> Result<Surroundings<'a>, SpawnError> {
         match self {
             Self::Top(home) => Ok((home, None)),
@@ -133,7 +132,7 @@ impl<'a> Parent<'a> {
     }
 }
 
-/// Lets whoever is above a new actor keep it; false if the system is stopping.
+/// Registers a new actor with its parent or the system. Returns `false` if the system is stopping.
 fn take_in(
     services: &dyn Services,
     above: Option<&Ctx>,
@@ -155,7 +154,7 @@ fn take_in(
     true
 }
 
-/// An actor that is ready to be spawned. Await it: it is spawned, and its start hook has run.
+/// A builder for an actor. Awaiting it spawns the actor and waits for the start hook.
 #[must_use = "nothing is spawned until this is awaited, or started with `.start()`"]
 pub struct Spawn<'a, A: Actor, S> {
     source: S,
@@ -186,15 +185,15 @@ impl<'a, A: Actor, S: Source<A>> Spawn<'a, A, S> {
         Self::new(Parent::Actor(parent), source)
     }
 
-    /// Names the actor, uniquely among its siblings: it can be found by that name.
+    /// Sets the name used for lookups, which must be unique among siblings.
     ///
-    /// 1 to 256 bytes, without `/`, `$` and control characters.
+    /// A name has 1 to 256 bytes and no `/`, `$` or control characters.
     pub fn name(mut self, name: impl Into<String>) -> Self {
         self.given().name = Some(name.into());
         self
     }
 
-    /// Chooses the mailbox, instead of what the actor declares.
+    /// Overrides the actor's declared mailbox.
     pub fn mailbox(mut self, mailbox: MailboxKind) -> Self {
         self.mailbox = mailbox;
         self
@@ -208,62 +207,67 @@ impl<'a, A: Actor, S: Source<A>> Spawn<'a, A, S> {
         self.given.get_or_insert_default()
     }
 
-    /// How long a start hook may run, the first and those of restarts, and the hook for the moment after it; by default
-    /// [30 seconds](crate::base::limits::START_TIMEOUT). One that takes longer is dropped, and has failed.
+    /// Sets the timeout for the `start` and `started` hooks, including on restarts. Defaults to [30
+    /// seconds](crate::base::limits::START_TIMEOUT). A hook that times out is dropped and counts as
+    /// failed.
     pub fn start_timeout(mut self, limit: Duration) -> Self {
         self.options().start_timeout = Some(limit);
         self
     }
 
-    /// How long the stop hook may run; by default [5 seconds](crate::base::limits::STOP_TIMEOUT). One that takes longer
-    /// is dropped, which is logged, and the actor ends.
+    /// Sets the timeout for the stop hook. Defaults to [5
+    /// seconds](crate::base::limits::STOP_TIMEOUT). On timeout, the hook is dropped, the event is
+    /// logged and the actor terminates.
     pub fn stop_timeout(mut self, limit: Duration) -> Self {
         self.options().stop_timeout = Some(limit);
         self
     }
 
-    /// Gives the actor a value by its type, which `ctx.dependency::<T>()` gives out: a connection, a configuration. It is
-    /// the actor's own, and is kept over restarts; the last one of a type counts. When the end of the actor is told, it is
-    /// dropped. One that the actor [requires](crate::actor::ActorSpec::requires) has to be given.
+    /// Provides a dependency, such as a connection or configuration, for `ctx.dependency::<T>()`.
+    ///
+    /// It replaces any earlier value of the same type, survives restarts, and is dropped by the
+    /// time termination is reported. Every dependency that the actor
+    /// [requires](crate::actor::ActorSpec::requires) must be provided.
     pub fn with<T: Send + Sync + 'static>(self, value: T) -> Self {
         self.with_shared(Arc::new(value))
     }
 
-    /// [`with`](Self::with), for a value that others have as well.
+    /// Like [`with`](Self::with), for a shared value.
     pub fn with_shared<T: Send + Sync + 'static>(mut self, value: Arc<T>) -> Self {
         self.options().dependencies.insert(value);
         self
     }
 
-    /// Runs the actor on the dispatcher with that name, which the builder of the system has
-    /// [added](crate::system::ActorSystemBuilder::dispatcher). Its children run there as well unless they say otherwise.
+    /// Runs the actor on a named dispatcher [added](crate::system::ActorSystemBuilder::dispatcher)
+    /// to the system. Children inherit it by default.
     pub fn dispatcher(mut self, name: impl Into<Arc<str>>) -> Self {
         self.options().placed = Placed::On(name.into());
         self
     }
 
-    /// Runs the actor on a thread of its own, which ends with it: for one that computes for long, or calls what must
-    /// always be called by the same thread. Its children run where it would have run.
+    /// Runs the actor on a dedicated thread that exits with it. Use this for long computations or
+    /// APIs with thread affinity. Its children run on the dispatcher it would otherwise have used.
     pub fn pinned(mut self) -> Self {
         self.options().placed = Placed::Pinned;
         self
     }
 
-    /// How many messages the actor may keep back, by `ctx.stash(…)` or because of its state; instead of what it declares,
-    /// by default [1024](crate::base::limits::STASH).
+    /// Overrides the stash capacity, which covers `ctx.stash(…)` and messages waiting for another
+    /// state. Defaults to [1024](crate::base::limits::STASH).
     pub fn stash(mut self, messages: usize) -> Self {
         self.options().stash = Some(messages);
         self
     }
 
-    /// What to do about a failure of this actor; instead of this, the system-wide supervision decides. The budget of
-    /// restarts is [`restart`](Self::restart)'s.
+    /// Sets the decider for this actor's failures, overriding the system's supervision. Use
+    /// [`restart`](Self::restart) to set the restart budget.
     ///
-    /// The failure is typed by the actor's own error, so that the compiler checks that each kind of it is decided about.
-    /// An actor without a factory cannot be restarted: there the decider answers with
-    /// [`DirectiveOnce`](crate::supervision::DirectiveOnce), which has no `Restart`. A decider that panics stops the actor.
+    /// The failure carries the actor's error type, so it can be matched exhaustively. Without a
+    /// factory, the decider returns [`DirectiveOnce`](crate::supervision::DirectiveOnce), which has
+    /// no `Restart`. A panic in the decider stops the actor.
     ///
-    /// A failed start is not decided about, unless it is that of a restart: it is an error of the spawn.
+    /// A failed initial start is returned as a spawn error. Only a failed restart reaches the
+    /// decider.
     pub fn decide<D>(mut self, decide: D) -> Self
     where
         D: Fn(&Failure<A::Fault>) -> S::Directive + Send + Sync + 'static,
@@ -272,7 +276,7 @@ impl<'a, A: Actor, S: Source<A>> Spawn<'a, A, S> {
         self
     }
 
-    /// What the actor is for, as [`Ctx::identity`] will give it: the key of a grain.
+    /// Sets the value returned by [`Ctx::identity`], such as a grain's key.
     pub fn identity(mut self, identity: Arc<dyn Any + Send + Sync>) -> Self {
         self.given().identity = Some(identity);
         self
@@ -286,14 +290,19 @@ impl<'a, A: Actor, S: Source<A>> Spawn<'a, A, S> {
         self
     }
 
-    /// Spawns the actor without waiting for its start hook: messages wait until the hook is through. If the hook
-    /// fails they are answered with `Stopped`.
+    /// Spawns the actor without waiting for its start hook. Messages are queued until the hook
+    /// completes. If it fails, asks fail with `Stopped`.
     ///
     /// # Errors
-    /// When the name is taken or invalid, or another type has that of this one [between nodes](SpawnError::WireNameTaken);
-    /// when the factory panicked, or the parent or the system is stopping; when the actor
-    /// [requires](crate::actor::ActorSpec::requires) what it was not given; when there is no dispatcher of the name that it
-    /// was to run on, or the operating system refuses a thread for a [pinned](Self::pinned) one.
+    /// Fails if:
+    ///
+    /// - the name is taken or invalid;
+    /// - another type has the same [wire name](SpawnError::WireNameTaken);
+    /// - the factory panics;
+    /// - the parent or the system is stopping;
+    /// - a [required](crate::actor::ActorSpec::requires) dependency is missing;
+    /// - the dispatcher does not exist; or
+    /// - the thread for a [pinned](Self::pinned) actor cannot be started.
     pub fn start(self) -> Result<A::Ref, SpawnError> {
         let (actor_ref, _) = self.begin_with(false)?;
         Ok(A::Ref::from_actor_ref(actor_ref))
@@ -303,11 +312,12 @@ impl<'a, A: Actor, S: Source<A>> Spawn<'a, A, S> {
         self.begin_with(true)
     }
 
-    /// Spawns the actor. `waits`: the caller wants to be told of its start hook.
+    /// Spawns the actor. With `waits`, the caller receives the start hook's result.
     #[cfg_attr(not(debug_assertions), inline(always))]
     fn begin_with(mut self, waits: bool) -> Result<Begun<A>, SpawnError> {
         match (self.options.take(), self.given.take()) {
-            // Most actors are spawned as they are. Where the compiler knows that, little is left of what follows.
+            // Most spawns have no options. Constant arguments let the compiler remove most of the
+            // work.
             (None, None) => self.bear(None, None, waits),
             (options, given) => self.bear_dressed(options, given, waits),
         }
@@ -342,7 +352,7 @@ impl<'a, A: Actor, S: Source<A>> Spawn<'a, A, S> {
         if let Some(options) = &options {
             home = settle(&options.placed, home)?;
         }
-        // The factory is a user's code: it runs before a name is reserved, since it may panic.
+        // The factory is user code and may panic, so it runs before the name is reserved.
         let (actor, factory) = source.first().map_err(|payload| {
             let failure: Failure = Failure::from_panic(payload);
             SpawnError::Ended(failure.to_string())
@@ -384,16 +394,16 @@ impl<'a, A: Actor, S: Source<A>> Spawn<'a, A, S> {
         let head = cell::create(birth);
         // SAFETY: `create` gave us one count, which the reference takes over.
         let actor_ref = unsafe { ActorRef::from_head(head) };
-        // SAFETY: the reference keeps the cell.
+        // SAFETY: the reference keeps the cell alive.
         let base = unsafe { &head.as_ref().base };
         let services = base.services();
         if let Some(owner) = owner {
             base.set_owner(owner);
         }
-        // SAFETY: `create` gave us a count for whoever is above.
+        // SAFETY: `create` gave us a count for the parent or system.
         let kept = unsafe { AnyRef::from_base(head.cast()) };
         if !take_in(services, above, (base, is_told), kept) {
-            // SAFETY: the cell is new, and the reference to it is here.
+            // SAFETY: the cell is new, and we hold the reference to it.
             unsafe { cell::abort::<A>(head) };
             return Err(SpawnError::Stopping);
         }
@@ -411,7 +421,7 @@ impl<'a, A: Actor, S: Source<A>> Spawn<'a, A, S> {
         if begins {
             // SAFETY: the cell was created open, so this is its one claim.
             let claim = unsafe { Runnable::claim(head.cast()) };
-            // SAFETY: the reference keeps the cell.
+            // SAFETY: the reference keeps the cell alive.
             unsafe { claim.schedule_newborn() };
         }
         Ok((actor_ref, receiver))
@@ -419,8 +429,8 @@ impl<'a, A: Actor, S: Source<A>> Spawn<'a, A, S> {
 }
 
 impl<A: Actor> Spawn<'_, A, Factory<A>> {
-    /// How often the actor may be restarted, how soon, and what comes then; instead of the system-wide supervision, by
-    /// default 5 times within 10 seconds.
+    /// Sets the restart budget, the backoff and the action when the budget is exhausted. Overrides
+    /// the system's policy, which defaults to 5 restarts within 10 seconds.
     ///
     /// Only an actor with a factory (`spawn_with`) can be restarted:
     ///
@@ -435,8 +445,9 @@ impl<A: Actor> Spawn<'_, A, Factory<A>> {
         self
     }
 
-    /// How often a first start that fails is tried again with fresh state, and after which pauses; by default never.
-    /// The spawn waits for the last one. Each gets the whole [`start_timeout`](Self::start_timeout).
+    /// Retries a failed initial start up to `times` times, with fresh state and the given backoff.
+    /// There are no retries by default. The spawn waits for the final attempt, and each gets the
+    /// full [`start_timeout`](Self::start_timeout).
     ///
     /// ```
     /// # use akt::prelude::*;
@@ -456,13 +467,13 @@ impl<A: Actor> Spawn<'_, A, Factory<A>> {
     }
 }
 
-/// Where the children of an actor live unless they say otherwise: the thread of a pinned actor is its own.
+/// Returns the default `Home` for children, which do not share a pinned parent's thread.
 fn around(parent: &Ctx) -> &Arc<Home> {
     let home = parent.base().home();
     home.pinned.as_ref().map_or(home, |pinned| &pinned.around)
 }
 
-/// What the mailbox has beside its lane.
+/// Creates the mailbox's policy, if it needs one.
 #[inline]
 fn entrance<A: Actor>(services: &dyn Services, mailbox: MailboxKind) -> Option<Arc<MailboxPolicy>> {
     if <A::Remoting as Remoting>::REMOTE && services.always_serializes() {
@@ -472,7 +483,7 @@ fn entrance<A: Actor>(services: &dyn Services, mailbox: MailboxKind) -> Option<A
     }
 }
 
-/// Whether the actor was given what it requires.
+/// Checks that all required dependencies were provided.
 fn check_required<A: Actor>(options: Option<&Options<A>>) -> Result<(), SpawnError> {
     let required = A::requires();
     let missing = match options {
@@ -482,7 +493,7 @@ fn check_required<A: Actor>(options: Option<&Options<A>>) -> Result<(), SpawnErr
     missing.map_or(Ok(()), |missing| Err(SpawnError::Missing(missing.name())))
 }
 
-/// Where a new actor lives.
+/// Resolves the `Home` of a new actor.
 fn settle(placed: &Placed, around: Arc<Home>) -> Result<Arc<Home>, SpawnError> {
     match placed {
         Placed::Around => Ok(around),
@@ -495,7 +506,7 @@ fn settle(placed: &Placed, around: Arc<Home>) -> Result<Arc<Home>, SpawnError> {
     }
 }
 
-/// What an actor that comes back is spawned with.
+/// The spawn settings of a reactivatable actor.
 pub(super) struct Recipe<A: Actor> {
     pub(super) home: Arc<Home>,
     pub(super) factory: Box<dyn Fn() -> A + Send + Sync>,
@@ -505,7 +516,7 @@ pub(super) struct Recipe<A: Actor> {
 }
 
 impl<A: Actor> Spawn<'static, A, Factory<A>> {
-    /// What the spawn says.
+    /// Extracts the spawn settings.
     pub(super) fn into_recipe(self) -> Recipe<A> {
         Recipe {
             home: match self.parent {
@@ -521,7 +532,7 @@ impl<A: Actor> Spawn<'static, A, Factory<A>> {
 }
 
 impl<A: Actor, S: Source<A>> Spawn<'static, A, S> {
-    /// A spawn at the top under a path that is reserved already.
+    /// Creates a top-level spawn for an already reserved path.
     pub(super) fn activation(
         home: &Arc<Home>,
         source: S,
@@ -535,7 +546,7 @@ impl<A: Actor, S: Source<A>> Spawn<'static, A, S> {
     }
 }
 
-/// What is told of a start hook.
+/// The receiver for a start hook's result.
 pub(super) type Started = Option<Receiver<(), SpawnError>>;
 
 /// Waits for a start hook.
@@ -580,12 +591,14 @@ impl<A: Actor, S> fmt::Debug for Spawn<'_, A, S> {
     }
 }
 
-/// A spawned actor whose start hook may still run. A start that fails is told when the children that the hook has spawned
-/// have ended and the name is free, so that the actor can be spawned again. Those that do not end within the actor's
+/// A future that waits for a spawned actor's start hook.
+///
+/// A failed start is reported after the hook's children have terminated and the name is released,
+/// so the actor can be spawned again immediately. Children that exceed the actor's
 /// [`stop_timeout`](Spawn::stop_timeout) are killed.
 ///
 /// # Cancellation
-/// Dropping it does not stop the actor.
+/// Dropping the future does not stop the actor.
 #[must_use = "await it to learn whether the actor started"]
 pub struct Spawning<A: Actor> {
     result: Option<Result<A::Ref, SpawnError>>,
@@ -629,7 +642,7 @@ impl<A: Actor> fmt::Debug for Spawning<A> {
 }
 
 impl<A: Actor, S: Source<A>> Spawn<'_, A, S> {
-    /// What is measured of this actor beside its counters, instead of what its system says; by default nothing.
+    /// Overrides the system's metrics level for this actor. The default is counters only.
     pub fn metrics(mut self, metrics: MetricsLevel) -> Self {
         self.given().metrics = Some(metrics);
         self
@@ -639,7 +652,7 @@ impl<A: Actor, S: Source<A>> Spawn<'_, A, S> {
 /// The [`Spawn`] of an actor `A` that comes from `S`.
 pub type SpawnOf<'a, A, S> = <<A as Actor>::Ref as Spawned<'a, A, S>>::Spawn;
 
-/// Every type, as the reference of the actor `A`.
+/// Maps the reference type of actor `A` to its spawn builder. Implemented for all types.
 pub trait Spawned<'a, A, S> {
     /// [`Spawn`]
     type Spawn;

@@ -1,7 +1,8 @@
-//! The names that a new actor takes: its own, among its siblings, and that of its type between nodes.
+//! Reservation of actor names and wire names.
 //!
-//! Nodes know a type by its name alone. Two types of one name in one system would take each other's calls, so the second one does
-//! not start. Another system of the same process may have its own type of that name, as tests do.
+//! Nodes identify a type only by its wire name. Two types with the same name in one system would
+//! receive each other's calls, so the second fails to start. Separate systems in one process, as in
+//! tests, are independent.
 
 use std::any::{TypeId, type_name};
 
@@ -14,22 +15,23 @@ use crate::actor::remoting::codec::{Remoting, WireProtocol};
 use crate::actor::remoting::name::WireName;
 use crate::actor::traits::Actor;
 
-/// Two types of one system have the same name between nodes, which could not tell them apart.
+/// Two types in one system have the same wire name.
 ///
-/// The name of an actor, a grain or a protocol is `package.Type` unless its attribute says another one, so two types of one
-/// package can have the same name although they stand in different modules.
+/// The default wire name of an actor, grain or protocol is `package.Type`, so types in different
+/// modules of one package can conflict.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "`{holder}` and `{newcomer}` are both `{name}` between nodes; give one of them a name of its own: `name = \"{}\"` in its attribute",
+    "`{holder}` and `{newcomer}` have the same wire name `{name}`; rename one with `name = \
+     \"{}\"` in its attribute",
     suggested(newcomer)
 )]
 #[non_exhaustive]
 pub struct WireNameTaken {
-    /// The name between nodes.
+    /// The wire name.
     pub name: &'static str,
-    /// The type that had it first, as the compiler writes it.
+    /// The type that registered the name first.
     pub holder: &'static str,
-    /// The type that was refused.
+    /// The conflicting type, which was rejected.
     pub newcomer: &'static str,
 }
 
@@ -37,7 +39,7 @@ pub struct WireNameTaken {
 fn suggested(ty: &str) -> String {
     let path = ty.trim_start_matches("dyn ").split('<').next();
     let parts = path.unwrap_or_default().rsplit("::");
-    // What a function or a closure is called is no name.
+    // Skip compiler-generated segments such as `{{closure}}`.
     let mut parts: Vec<&str> = parts
         .filter(|part| !part.starts_with('{'))
         .take(2)
@@ -50,13 +52,13 @@ fn suggested(ty: &str) -> String {
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Declared {
     pub(crate) name: WireName,
-    /// The type of its messages, which a stand-in has as well.
+    /// The message type, which a test double shares.
     pub(crate) messages: TypeId,
-    /// As the compiler writes it.
+    /// The Rust type name.
     pub(crate) ty: &'static str,
 }
 
-/// All as which other nodes can call an actor: itself, and its protocols.
+/// Returns the actor's remote interfaces: its own and its protocols.
 fn declared<A: Actor>() -> impl Iterator<Item = Declared> {
     let own = <A::Remoting as Remoting>::REMOTE.then(|| Declared {
         name: A::Protocol::name(),
@@ -66,7 +68,7 @@ fn declared<A: Actor>() -> impl Iterator<Item = Declared> {
     own.into_iter().chain(facet::declared::<A::Protocol>())
 }
 
-/// Takes the names of an actor's type between nodes, for as long as the system is there.
+/// Registers the actor's wire names for the lifetime of the system.
 pub(crate) fn declare<A: Actor>(services: &dyn Services) -> Result<(), Box<WireNameTaken>> {
     declared::<A>().try_for_each(|newcomer| {
         services.declare(newcomer).map_err(|holder| {

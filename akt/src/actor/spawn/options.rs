@@ -1,4 +1,4 @@
-//! What a spawn may say beyond the actor's own declaration; made only for a spawn that says something.
+//! Spawn options, allocated only when a spawn overrides a default.
 
 use std::any::{Any, TypeId};
 use std::sync::Arc;
@@ -14,7 +14,7 @@ use crate::actor::traits::Actor;
 use crate::base::backoff::Backoff;
 use crate::supervision::{Directive, Failure, Restart};
 
-/// What to do about a failure of an `A`.
+/// The supervision decider for `A`.
 pub(crate) type Decide<A> =
     Box<dyn Fn(&Failure<<A as crate::actor::ActorSpec>::Fault>) -> Directive + Send + Sync>;
 
@@ -27,13 +27,13 @@ pub(crate) struct Options<A: Actor> {
     pub(crate) start_backoff: Backoff,
     pub(crate) start_timeout: Option<Duration>,
     pub(crate) stop_timeout: Option<Duration>,
-    /// How many messages may be kept back.
+    /// The stash capacity.
     pub(crate) stash: Option<usize>,
     pub(crate) placed: Placed,
     pub(crate) dependencies: Dependencies,
 }
 
-/// What is said at a spawn and needed for that moment only.
+/// Options that are needed only during the spawn.
 pub(crate) struct Given<A: Actor> {
     pub(crate) name: Option<String>,
     /// A path that is reserved already.
@@ -63,12 +63,12 @@ impl<A: Actor> Default for Given<A> {
     }
 }
 
-/// What one actor was given by its spawn, by type.
+/// An actor's dependencies, by type.
 #[derive(Default, Clone)]
 pub(crate) struct Dependencies(Vec<(TypeId, Arc<dyn Any + Send + Sync>)>);
 
 impl Dependencies {
-    /// Takes a value in; the last one of a type counts.
+    /// Inserts a value, replacing any of the same type.
     pub(crate) fn insert<T: Send + Sync + 'static>(&mut self, value: Arc<T>) {
         let id = TypeId::of::<T>();
         self.0.retain(|(known, _)| *known != id);

@@ -1,4 +1,4 @@
-//! Leaving memory, as programs ask for it: options of a spawn, and what an actor and others may say later.
+//! Spawn options and runtime controls for passivation.
 
 use crate::actor::cell::{Leave, SystemMessage};
 use crate::actor::context::{Ctx, NotLocal};
@@ -9,24 +9,25 @@ use crate::actor::spawn::{Source, Spawn};
 use crate::actor::traits::{Actor, Protocol};
 
 impl<A: Actor, S: Source<A>> Spawn<'_, A, S> {
-    /// When the actor leaves memory by itself, instead of what it declares; by default never.
+    /// Overrides the actor's passivation policy. By default, actors are never passivated.
     ///
-    /// It ends like one that is stopped: the stop hook runs, watchers and its parent are told, with the reason
-    /// [`Passivated`](crate::actor::StopReason::Passivated). Two lifecycle events tell of it,
-    /// [`Passivated`](crate::actor::Lifecycle::Passivated) when it begins and `Stopped` at the end.
+    /// Passivation is a normal stop: the stop hook runs, and watchers and the parent are notified
+    /// with the reason [`Passivated`](crate::actor::StopReason::Passivated). A
+    /// [`Passivated`](crate::actor::Lifecycle::Passivated) lifecycle event is published at the
+    /// beginning, and `Stopped` at the end.
     ///
-    /// # What counts
-    /// Messages, answers that the actor [piped](Ctx::pipe) or [requested](Ctx::request), and a reinstatement after a
-    /// suspension. Not: messages and callbacks of its own timers, the end of actors that it watches, system messages.
+    /// # Activity
+    /// Messages, [pipe](Ctx::pipe) and [request](Ctx::request) results, and reinstatement count as
+    /// activity. The actor's own timers, termination notifications and system messages do not.
     ///
-    /// # What holds it back
-    /// It never leaves while a message waits, in the mailbox or in its stash; while a handler, a pipe, a request or a
-    /// future that a handler left behind is not through; while it is suspended; and while it has children. When the last
-    /// of these is gone it leaves at once, if its time has come; after futures left behind within
-    /// [a second](crate::base::limits::PASSIVATION_POLL_INTERVAL).
+    /// # Delays
+    /// An actor is not passivated while it has queued or stashed messages, children, or a pending
+    /// handler, pipe, request or deferred reply, or while it is suspended. An overdue passivation
+    /// starts as soon as the last condition clears, or within [a
+    /// second](crate::base::limits::PASSIVATION_POLL_INTERVAL) after a deferred reply.
     ///
-    /// # What is lost
-    /// Nothing without a trace. What comes after the decision, while the actor ends, is a dead letter, and asks fail with
+    /// # Late messages
+    /// Messages that arrive after passivation begins become dead letters, and asks fail with
     /// `Stopped`.
     ///
     /// ```
@@ -52,8 +53,8 @@ impl<A: Actor, S: Source<A>> Spawn<'_, A, S> {
 }
 
 impl<A: Actor, S: Source<A>> Spawn<'_, A, S> {
-    /// Lets an eviction take this actor out of memory when there are too many, even if it does not leave by itself: see
-    /// `ActorSystemBuilder::eviction`. Without one this does nothing.
+    /// Allows the actor to be evicted even if it has no passivation policy. Has no effect unless
+    /// `ActorSystemBuilder::eviction` is configured.
     pub fn evictable(mut self) -> Self {
         self.given().evictable = true;
         self
@@ -61,14 +62,14 @@ impl<A: Actor, S: Source<A>> Spawn<'_, A, S> {
 }
 
 impl<A> Ctx<A> {
-    /// Keeps this actor in memory, whatever its [passivation](Spawn::passivate) says, until
-    /// [`resume_passivation`](Self::resume_passivation): while it waits for something that the runtime does not see. An
-    /// eviction does not take it either. Pausing twice is once.
+    /// Prevents [passivation](Spawn::passivate) and eviction until
+    /// [`resume_passivation`](Self::resume_passivation) is called. Use it while waiting for
+    /// something that the runtime does not track. Pauses do not nest.
     pub fn pause_passivation(&self) {
         self.tell_self(Leave::Pause);
     }
 
-    /// Takes back [`pause_passivation`](Self::pause_passivation). The idle time begins anew.
+    /// Cancels [`pause_passivation`](Self::pause_passivation) and resets the idle time.
     pub fn resume_passivation(&self) {
         self.tell_self(Leave::Resume);
     }
@@ -79,42 +80,43 @@ impl<A> Ctx<A> {
 }
 
 impl AnyRef {
-    /// Whether an eviction may take the actor.
+    /// Returns `true` if the actor can be evicted.
     pub(crate) fn is_evictable(&self) -> bool {
         self.base().evictable
     }
 
-    /// Lets the actor leave memory now, if it has nothing to do.
+    /// Passivates the actor now if it is idle.
     pub(crate) fn evict(&self) {
         self.send_system(SystemMessage::Leave(Leave::Now));
     }
 
-    /// Keeps the actor in memory: see [`Ctx::pause_passivation`]. It is done when the actor looks next, before it leaves.
+    /// Pauses passivation; see [`Ctx::pause_passivation`]. The actor applies the request
+    /// asynchronously, before its next passivation check.
     pub fn pause_passivation(&self) {
         self.send_system(SystemMessage::Leave(Leave::Pause));
     }
 
-    /// Lets the actor leave memory again: see [`Ctx::resume_passivation`].
+    /// Resumes passivation. See [`Ctx::resume_passivation`].
     pub fn resume_passivation(&self) {
         self.send_system(SystemMessage::Leave(Leave::Resume));
     }
 }
 
 impl<P: Protocol> ActorRef<P> {
-    /// Keeps the actor in memory: see [`Ctx::pause_passivation`]. Nobody waits for it: it is done when the actor looks
-    /// next, before it leaves.
+    /// Pauses passivation; see [`Ctx::pause_passivation`]. The actor applies the request
+    /// asynchronously, before its next passivation check.
     ///
     /// # Errors
-    /// [`NotLocal`] if the actor is not of this process.
+    /// Returns [`NotLocal`] if the actor is not local.
     pub fn pause_passivation(&self) -> Result<(), NotLocal> {
         self.local().ok_or(NotLocal)?.pause_passivation();
         Ok(())
     }
 
-    /// Lets the actor leave memory again: see [`Ctx::resume_passivation`].
+    /// Resumes passivation. See [`Ctx::resume_passivation`].
     ///
     /// # Errors
-    /// [`NotLocal`] if the actor is not of this process.
+    /// Returns [`NotLocal`] if the actor is not local.
     pub fn resume_passivation(&self) -> Result<(), NotLocal> {
         self.local().ok_or(NotLocal)?.resume_passivation();
         Ok(())

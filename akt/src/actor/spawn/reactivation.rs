@@ -1,24 +1,22 @@
-//! Reactivation: a named actor that left memory comes back when a message is for it.
+//! Reactivation of a passivated named actor when a message arrives.
 //!
 //! ```text
-//!            message                          leaves memory                    nothing waited
+//!            message                          passivation                      nothing waited
 //!  Dormant ───────────▶ Waking ──▶ Active ───────────────────▶ Ending ─────────────────────────▶ Dormant
 //!                          ▲          │                          │
 //!                          └──────────┼───── messages waited ────┤
 //!                                     └─ stopped, killed, failed ┴──▶ Gone
 //! ```
 //!
-//! The *activation_slot* is what stays: the name, the factory, and messages that wait. References point to it, and it hands what
-//! they send to the activation of the moment. One lock orders what must not race: a new activation is made only when the
-//! one before is gone with its state, and what that one accepted and did not handle is handed to the new one, ahead of what
-//! came since.
+//! The activation slot survives passivation and holds the name, the factory and waiting messages.
+//! References point to the slot, which forwards to the current activation. Its lock ensures that a
+//! new activation starts only after the previous one's state is dropped, and that it receives the
+//! unhandled messages ahead of newer ones.
 //!
-//! No code of users runs under the lock, and a mailbox is not touched under it either: what a full one drops is a user's
-//! value, and those who look at dead letters and lifecycle events are told in between. So an activation may end before the
-//! one who makes it has handed over what waits. While the state is `Waking` the maker decides alone what comes next, and an
-//! activation that ends leaves it a note.
-//!
-//! How an actor that comes back is spawned, and what its references point to. How it comes back stands in `reactivation.rs`.
+//! No user code runs under the lock. That rules out mailbox access, which can drop user values and
+//! notify observers of dead letters and lifecycle events. An activation can therefore terminate
+//! before its creator has transferred the backlog. In the `Waking` state, only the creator chooses
+//! the next state, and a terminating activation just records its outcome.
 
 use std::any::{Any, TypeId};
 use std::collections::VecDeque;
@@ -54,13 +52,13 @@ use crate::base::limits::REACTIVATION_WAITING;
 use crate::base::panic::{catch, contain, discard};
 use crate::dispatch::Home;
 
-/// What an activation is made of, and gives back when it ends.
+/// The parts that an activation takes and returns on termination.
 struct Parts<A: Actor> {
     factory: Box<dyn Fn() -> A + Send + Sync>,
     options: Option<Box<Options<A>>>,
 }
 
-/// What every activation is spawned with.
+/// The options of every activation.
 struct ActivationOptions {
     mailbox: MailboxKind,
     passivation: Passivation,
@@ -74,24 +72,24 @@ enum State<P> {
     /// A new activation is being built.
     Waking,
     Active(ActorRef<P>),
-    /// The activation ends, and has not said so yet.
+    /// The activation is terminating but has not notified the slot.
     Ending,
     Gone,
 }
 
 struct Inner<P> {
     state: State<P>,
-    /// What the ending activation had accepted and did not handle.
+    /// Messages that the terminating activation accepted but did not handle.
     given_back: VecDeque<P>,
-    /// What came while there was no activation to take it.
+    /// Messages that arrived while there was no activation.
     since: VecDeque<P>,
-    /// Whether somebody asked the actor to end, and how at the hardest.
+    /// The most forceful stop requested so far.
     stop: Option<StopKind>,
-    /// Whether what waits is being handed to a new activation.
+    /// Whether the backlog is being transferred to a new activation.
     handing: bool,
-    /// Whether that one has ended meanwhile, and if so, whether it left memory.
+    /// Set if that activation terminated meanwhile; `true` if it was passivated.
     over: Option<bool>,
-    /// Whether there will be no activation any more, and nothing is left to be told of.
+    /// Whether the slot is permanently closed and all notifications have been sent.
     settled: bool,
 }
 
@@ -108,7 +106,7 @@ impl<P> Inner<P> {
     }
 }
 
-/// See the head of this file.
+/// The state of a reactivatable actor that survives passivation.
 pub(crate) struct ActivationSlot<A: Actor> {
     path: ActorPath,
     uid: u64,
@@ -117,7 +115,7 @@ pub(crate) struct ActivationSlot<A: Actor> {
     manners: ActivationOptions,
     parts: Mutex<Option<Parts<A>>>,
     inner: Mutex<Inner<A::Protocol>>,
-    /// Rung when there may be room.
+    /// Notified when capacity may be available.
     room: Notify,
     current: Mutex<Option<AnyRef>>,
 }
@@ -146,7 +144,7 @@ impl<A: Actor> ActivationSlot<A> {
                 break inner;
             };
             if ended.as_ref() == Some(actor) {
-                // It has ended by itself, and is about to say so.
+                // The activation has terminated and is about to notify the slot.
                 inner.state = State::Ending;
                 break inner;
             }
@@ -176,8 +174,8 @@ impl<A: Actor> ActivationSlot<A> {
         if matches!(inner.state, State::Dormant) {
             inner.state = State::Waking;
             drop(inner);
-            // On a task: the factory may take its time, and whoever tells does not wait. Whoever waits for the start hook
-            // waits for the answers.
+            // Use a task, because the factory may be slow and a tell must not block. Callers
+            // observe the start through their replies.
             let waking = Waking(Some((Arc::clone(self), Arc::clone(home))));
             let task = async move { waking.run() };
             Tenant::of(home).spawn_task(Box::pin(task)).detach();
@@ -185,7 +183,7 @@ impl<A: Actor> ActivationSlot<A> {
         Ok(())
     }
 
-    /// Makes an activation, and hands it what waits. The state is [`State::Waking`], set by the caller.
+    /// Creates an activation and transfers the backlog. The caller must have set [`State::Waking`].
     fn wake(self: &Arc<Self>, home: &Arc<Home>) -> Result<Started, SpawnError> {
         let (started, mut again) = self.activate(home)?;
         while again {
@@ -194,7 +192,8 @@ impl<A: Actor> ActivationSlot<A> {
         Ok(started)
     }
 
-    /// As [`wake`](Self::wake); also whether the activation has ended meanwhile, and another is to be made.
+    /// Like [`wake`](Self::wake), but also returns whether the activation has already terminated
+    /// and needs a successor.
     fn activate(self: &Arc<Self>, home: &Arc<Home>) -> Result<(Started, bool), SpawnError> {
         let built = self.build();
         self.inner.lock().handing = true;
@@ -216,7 +215,7 @@ impl<A: Actor> ActivationSlot<A> {
             self.room.notify_waiters();
             return Ok((started, again));
         }
-        // What is not active then has begun to end, and will say so.
+        // In any other state, the activation is terminating and will notify the slot.
         let mut asked = None;
         if matches!(inner.state, State::Waking) {
             Tenant::of(home).lodge(&self.path, self.uid, actor.local());
@@ -231,7 +230,8 @@ impl<A: Actor> ActivationSlot<A> {
         Ok((started, false))
     }
 
-    /// InlineSlots a new activation what waits, as long as it takes it. Nobody else sends to it before.
+    /// Transfers the backlog for as long as the new activation accepts it. No other sender can
+    /// reach it yet.
     fn hand_over(&self, actor: &ActorRef<A::Protocol>) -> MutexGuard<'_, Inner<A::Protocol>> {
         loop {
             let mut inner = self.inner.lock();
@@ -243,7 +243,7 @@ impl<A: Actor> ActivationSlot<A> {
             };
             drop(inner);
             if let Err(message) = actor.hand_over(message) {
-                // It has ended: what it was handed comes back before this.
+                // It has terminated. The messages it returns go ahead of this one.
                 let mut inner = self.inner.lock();
                 inner.since.push_front(message);
                 if inner.over.is_none() {
@@ -292,7 +292,7 @@ impl<A: Actor> ActivationSlot<A> {
         spawn.mailbox(manners.mailbox)
     }
 
-    /// Lets the activation_slot be found under its name.
+    /// Publishes the slot under its name.
     fn announce(self: &Arc<Self>, home: &Arc<Home>) {
         let inner = self.inner.lock();
         let active = match &inner.state {
@@ -313,14 +313,14 @@ impl<A: Actor> ActivationSlot<A> {
         }
     }
 
-    /// What follows an activation that is gone; whether another one is to be made.
+    /// Handles an activation's termination and returns whether to create another.
     fn after(
         &self,
         mut inner: MutexGuard<'_, Inner<A::Protocol>>,
         home: &Arc<Home>,
         left: bool,
     ) -> bool {
-        // Under the lock, so that it does not come after the next one is noted.
+        // Done under the lock, so that it cannot overwrite the next activation's registration.
         Tenant::of(home).lodge(&self.path, self.uid, None);
         let mut waits = mem::take(&mut inner.given_back);
         waits.append(&mut inner.since);
@@ -340,7 +340,7 @@ impl<A: Actor> ActivationSlot<A> {
         again
     }
 
-    /// There will be no activation any more.
+    /// Closes the slot permanently.
     fn vanish(&self, home: &Arc<Home>) {
         let mut inner = self.inner.lock();
         inner.state = State::Gone;
@@ -356,7 +356,7 @@ impl<A: Actor> ActivationSlot<A> {
             services.dead_letter(letter);
             contain(|| unhandled(|| drop(message)));
         }
-        // Who has no name any more has told everything: see `leave`.
+        // A released name implies that all notifications were sent; see `leave`.
         services.release(&self.path, self.uid);
         self.inner.lock().settled = true;
         self.room.notify_waiters();
@@ -392,7 +392,7 @@ impl<A: Actor> AnyActivationSlot for ActivationSlot<A> {
         let mut inner = self.inner.lock();
         match inner.state {
             State::Dormant => inner.state = State::Gone,
-            // An activation that is there, or begins, ends with the system.
+            // A running or starting activation stops with the system.
             State::Waking | State::Active(_) | State::Ending | State::Gone => {
                 inner.ask_to_end(StopKind::Stop);
                 return inner.settled;
@@ -410,7 +410,7 @@ impl<A: Actor> AnyActivationSlot for ActivationSlot<A> {
             loop {
                 let rung = self.room.notified();
                 tokio::pin!(rung);
-                // Before the look, so that it does not ring in between unnoticed.
+                // Register before checking, to avoid a lost wakeup.
                 rung.as_mut().enable();
                 let is_settled = self.inner.lock().settled;
                 if is_settled {
@@ -435,7 +435,7 @@ fn end<P: Protocol>(actor: &ActorRef<P>, how: StopKind) {
     }
 }
 
-/// An activation that is to be made. If it is not, since the tokio runtime has ended, there will be none any more.
+/// A pending activation. If it is dropped because the tokio runtime shut down, the slot closes.
 struct Waking<A: Actor>(Option<(Arc<ActivationSlot<A>>, Arc<Home>)>);
 
 impl<A: Actor> Waking<A> {
@@ -454,11 +454,11 @@ impl<A: Actor> Drop for Waking<A> {
     }
 }
 
-/// Tells the activation_slot what its activation leaves, and that it is gone.
+/// Returns an activation's backlog to the slot and reports its termination.
 struct Successor<A: Actor> {
     activation_slot: Arc<ActivationSlot<A>>,
     home: Arc<Home>,
-    /// Whether it leaves memory, and may come back.
+    /// Whether the actor is being passivated and can be reactivated.
     leaves: bool,
 }
 
@@ -494,7 +494,7 @@ impl<A: Actor> Handoff<A::Protocol> for Successor<A> {
     }
 }
 
-/// What references to an actor that comes back point to.
+/// The target of references to a reactivatable actor.
 struct SlotTarget<A: Actor> {
     activation_slot: Arc<ActivationSlot<A>>,
     home: Arc<Home>,
@@ -515,7 +515,7 @@ impl<A: Actor> SlotTarget<A> {
         loop {
             let room = self.activation_slot.room.notified();
             tokio::pin!(room);
-            // Before the look, so that no room comes in between unnoticed.
+            // Register before checking, to avoid a lost wakeup.
             room.as_mut().enable();
             let active = match &self.activation_slot.inner.lock().state {
                 State::Active(actor) => Some(actor.clone()),
@@ -526,7 +526,7 @@ impl<A: Actor> SlotTarget<A> {
                 None => self.activation_slot.deliver(&self.home, message),
             };
             message = match sent {
-                // It has ended meanwhile: the next look finds the activation_slot as it is.
+                // The activation has terminated meanwhile, so retry through the slot.
                 Err(unsent) if active.is_some() && unsent.fault == SendFault::Stopped => {
                     match self.activation_slot.deliver(&self.home, unsent.message) {
                         Err(unsent) if unsent.fault.is_full() => unsent.message,
@@ -577,8 +577,8 @@ impl<A: Actor> RefTarget<A::Protocol> for SlotTarget<A> {
     }
 }
 
-/// A activation_slot that cannot be found by its name yet. It can when this is dropped: when the start hook is through, or nobody
-/// waits for that any more.
+/// A guard that publishes the slot's name on drop, when the start hook completes or the caller
+/// stops waiting.
 struct Newcomer<A: Actor>(Arc<ActivationSlot<A>>, Arc<Home>);
 
 impl<A: Actor> Drop for Newcomer<A> {
@@ -587,7 +587,8 @@ impl<A: Actor> Drop for Newcomer<A> {
     }
 }
 
-/// A spawn of an actor that comes back; made by [`Spawn::reactivate`]. Await it: it is spawned, and its start hook has run.
+/// A builder for a reactivatable actor, created by [`Spawn::reactivate`]. Awaiting it spawns the
+/// actor and waits for the start hook.
 #[must_use = "nothing is spawned until this is awaited"]
 pub struct Reactivated<A: Actor> {
     spawn: Spawn<'static, A, Factory<A>>,
@@ -595,25 +596,28 @@ pub struct Reactivated<A: Actor> {
 }
 
 impl<A: Actor> Spawn<'static, A, Factory<A>> {
-    /// Lets this actor, a named one at the top, come back by its factory after it has [left memory](Self::passivate) or was
-    /// evicted: the next message starts it anew under its name, with fresh state.
+    /// Makes the next message reactivate this named, top-level actor with fresh state after
+    /// [passivation](Self::passivate) or eviction.
     ///
-    /// The reference that the spawn gives is to the actor in all its activations, and so is what `ActorSystem::find` gives,
-    /// also while there is none. There is one activation at most. A message that was sent while an activation ended is
-    /// handled by the next one, in its order: none is lost, and none becomes a dead letter. At most
-    /// [`REACTIVATION_WAITING`] wait for it, unless [it is set](Reactivated::max_waiting) otherwise; more are refused as by a
-    /// full mailbox, or wait for room if they are [sent](crate::actor::Call::send).
+    /// The references returned by the spawn and by `ActorSystem::find` stay valid across and
+    /// between activations. At most one activation exists at a time. Messages sent during
+    /// passivation are handled in order by the next activation, and none is lost. Up to
+    /// [`REACTIVATION_WAITING`] messages can wait, unless [configured](Reactivated::max_waiting)
+    /// otherwise. Further messages are rejected as by a full mailbox, or wait for capacity if
+    /// passed to [`send`](crate::actor::Call::send).
     ///
-    /// An actor that is stopped or killed, or that fails for good, does not come back: then its name is free, and its
-    /// references say that it has stopped. So it is with all of them when the system shuts down.
+    /// The actor is not reactivated after a stop, a kill, a permanent failure or system shutdown.
+    /// Its name is then released, and its references report that it has stopped.
     ///
     /// # Limits
-    /// Such a reference is not to one incarnation: it cannot be watched, suspended or looked at, and `stopped` is not waited
-    /// for. Inside of the actor, `ctx.this()` is a reference to the activation alone. While there is no activation,
-    /// `ActorSystem::find_any` and other nodes do not find it.
+    /// The reference is not tied to an incarnation, so it cannot be watched, suspended or
+    /// inspected, and `stopped` returns immediately. `ctx.this()` refers only to the current
+    /// activation. Between activations, `ActorSystem::find_any` and other nodes cannot find the
+    /// actor.
     ///
     /// # Errors
-    /// Awaiting it fails as any spawn does, and with [`SpawnError::NameInvalid`] if it has no name.
+    /// Awaiting the result fails like any spawn, or with [`SpawnError::NameInvalid`] if the actor
+    /// has no name.
     ///
     /// ```
     /// # use akt::prelude::*;
@@ -638,7 +642,7 @@ impl<A: Actor> Spawn<'static, A, Factory<A>> {
     /// let cart = system.spawn_with(|| Cart(0)).name("cart-7").passivate(idle).reactivate().await?;
     /// assert_eq!(cart.add(2).await?, 2);
     /// # tokio::time::sleep(Duration::from_secs(61)).await;
-    /// // A minute later it has left memory; its state was in there only.
+    /// // After a minute, the actor is passivated and its in-memory state is lost.
     /// assert_eq!(cart.add(1).await?, 1);
     /// # system.shutdown().await;
     /// # Ok(()) }) }
@@ -652,8 +656,8 @@ impl<A: Actor> Spawn<'static, A, Factory<A>> {
 }
 
 impl<A: Actor> Reactivated<A> {
-    /// How many messages may wait for the next activation; by default [1024](crate::base::limits::REACTIVATION_WAITING), 1
-    /// at least.
+    /// Sets how many messages can wait for the next activation. The default is
+    /// [1024](crate::base::limits::REACTIVATION_WAITING) and the minimum is 1.
     pub fn max_waiting(mut self, messages: usize) -> Self {
         self.max_waiting = messages.max(1);
         self

@@ -1,4 +1,4 @@
-//! Streams that are made from other streams, or from values that are there: nobody sends, the reader pulls.
+//! Pull-based streams built from other streams or iterators.
 
 use std::pin::Pin;
 use std::task::{Context, Poll};
@@ -9,14 +9,14 @@ use futures_util::stream;
 use crate::actor::stream::{StreamError, Streaming, Values};
 use crate::base::panic::{Contained, catch, discard};
 
-/// Values that a reader on another node has not read, at most.
+/// The maximum number of values prefetched for a remote reader.
 const CREDIT: usize = 32;
 
 impl<T> Streaming<T> {
-    /// A stream of what another one yields, which is polled only when it is read. It ends with it, and is finished then.
+    /// Wraps a stream, which is polled on demand. The result finishes when `values` ends.
     ///
-    /// For a reader on another node it is polled ahead, by up to 32 values. Dropping the result drops `values`, wherever the reader
-    /// is. If `values` panics, the stream [breaks off](StreamError::Unfinished).
+    /// Up to 32 values are prefetched for a remote reader. Dropping the reader on any node drops
+    /// `values`. If `values` panics, the stream [fails](StreamError::Unfinished).
     ///
     /// ```
     /// # #[cfg(feature = "macros")] {
@@ -61,7 +61,7 @@ impl<T> Streaming<T> {
     }
 }
 
-/// The values are gathered first, and read in their order.
+/// Collects the values eagerly and yields them in order.
 impl<T: Send + 'static> FromIterator<T> for Streaming<T> {
     fn from_iter<I: IntoIterator<Item = T>>(values: I) -> Self {
         let values: Vec<T> = values.into_iter().collect();
@@ -71,7 +71,7 @@ impl<T: Send + 'static> FromIterator<T> for Streaming<T> {
 
 struct Pulled<S> {
     values: Contained<Pin<Box<S>>>,
-    /// Values that were taken and not given back.
+    /// The number of values taken whose credit has not been returned.
     unread: usize,
 }
 
@@ -80,7 +80,7 @@ impl<S: Stream + Send> Values<S::Item> for Pulled<S> {
         if self.unread >= CREDIT {
             return Poll::Pending;
         }
-        // The reader is not to blame for what happens here; it may be an actor, or the connection to another node.
+        // A panic here must not reach the reader, which may be an actor or a connection.
         let next = match catch(|| self.values.as_mut().poll_next(cx)) {
             Ok(next) => next,
             Err(payload) => {
@@ -109,7 +109,7 @@ mod tests {
 
     use crate::actor::stream::{StreamError, Streaming};
 
-    /// Panics when it is dropped, and is what it panics with before.
+    /// A panic payload that also panics on drop.
     struct Bomb;
 
     impl Drop for Bomb {

@@ -1,5 +1,7 @@
-//! Streams in messages: on the way, a stream is what its reader finds it by. What that is says the codec of the nodes; here is the
-//! way of one that stays in its process, whose values are then written and read like the messages around it.
+//! Loopback serialization of streams.
+//!
+//! A stream in a message is serialized as a handle, whose remote form the node's codec defines. In
+//! loopback mode the stream stays in the process, and each value is serialized and deserialized.
 
 use std::sync::Arc;
 use std::task::{Context, Poll, ready};
@@ -51,10 +53,10 @@ impl<T: Schema> Schema for Streaming<T> {
     }
 }
 
-/// A stream while its message is written and read again.
+/// Holds a stream during its message's round trip.
 type Kept<T> = Arc<Mutex<Option<Streaming<T>>>>;
 
-/// Keeps the stream of a message that does not leave this thread; its place, if that is so.
+/// In loopback mode, stores a stream and returns its index.
 pub(crate) fn keep<T: Schema>(stream: &Streaming<T>) -> Option<usize> {
     let kept = Kept::<T>::default();
     let place = loopback::keep(&kept)?;
@@ -62,13 +64,13 @@ pub(crate) fn keep<T: Schema>(stream: &Streaming<T>) -> Option<usize> {
     Some(place)
 }
 
-/// What is [kept](keep) at that place.
+/// Returns the value [stored](keep) at this index.
 pub(crate) fn kept<T: Schema>(place: usize) -> Option<Streaming<T>> {
     let stream = loopback::kept::<Kept<T>>(place)?.lock().take()?;
     Some(Streaming::elsewhere(Around(stream)))
 }
 
-/// A stream each value of which is written and read again.
+/// A stream that serializes and deserializes each value.
 struct Around<T>(Streaming<T>);
 
 impl<T: Schema> Values<T> for Around<T> {

@@ -1,7 +1,7 @@
-//! Answers that are many values: a stream with credit.
+//! Streaming replies with credit-based backpressure.
 //!
-//! So many values may be on their way, and the sender waits when its credit is used up: a value gives its credit back when it is
-//! read, wherever that is. A stream that ends says how: it was finished, or it broke off, and why.
+//! Each value uses one credit until it is read, on any node, and the sender waits when none is
+//! left. The reader can distinguish a finished stream from a failed one.
 
 pub(super) mod adapter;
 pub(crate) mod loopback;
@@ -17,16 +17,19 @@ use tokio::sync::{Semaphore, TryAcquireError, mpsc};
 
 use crate::base::limits::STREAM_CREDIT;
 
-/// A stream as the answer of a handler: the asker reads it while the actor goes on.
+/// A streaming reply, which the caller reads while the actor handles other messages.
 ///
-/// Values come in the order in which they were sent. Dropping the stream tells the sender, whose next send fails.
+/// Values arrive in order. Dropping the stream makes the sender's next send fail.
 ///
 /// # Between nodes
-/// A stream of values that can travel is the same for an asker on another node: in order, each value once, with the same credit.
-/// It lives as long as the connection, at most; with that it [breaks off](StreamError::Disconnected), and the sender is told as if
-/// it was dropped. So it is when an asker gives up and nobody begins to read within
-/// [`REMOTE_STREAM_CLAIM`](crate::base::limits::REMOTE_STREAM_CLAIM). A stream can be a part of any message, also one to an actor:
-/// whoever gets it reads it. When such a message is given back because it could not be written, its stream has broken off.
+/// A stream of serializable values works the same for a remote caller: each value arrives once, in
+/// order, with the same credit. If the connection is lost, the stream
+/// [fails](StreamError::Disconnected) and the sender sees it as dropped. The same happens if the
+/// caller gives up and reading does not begin within
+/// [`REMOTE_STREAM_CLAIM`](crate::base::limits::REMOTE_STREAM_CLAIM).
+///
+/// A stream can be part of any message, including one sent to an actor. If the message is returned
+/// because serialization failed, its stream has failed too.
 ///
 /// ```
 /// # #[cfg(feature = "macros")] {
@@ -48,7 +51,7 @@ use crate::base::limits::STREAM_CREDIT;
 ///     #[handler]
 ///     pub fn tick(&mut self) {
 ///         self.time += 1;
-///         // Who reads too slowly misses a tick; who has gone is forgotten.
+///         // A slow reader misses a tick, and a closed stream is removed.
 ///         self.watchers.retain(|watcher| {
 ///             let _ = watcher.try_send(self.time);
 ///             !watcher.is_closed()
@@ -72,7 +75,7 @@ use crate::base::limits::STREAM_CREDIT;
 /// # }
 /// ```
 pub struct Streaming<T> {
-    /// Locked by those who write it into a message, who do not own it.
+    /// A mutex, because serialization takes the source through a shared reference.
     source: Mutex<Source<T>>,
 }
 
@@ -80,22 +83,23 @@ pub struct Streaming<T> {
 enum Source<T> {
     Here(Here<T>),
     Elsewhere(Box<dyn Values<T>>),
-    /// Nothing comes any more; it may be that the reader is still to be told why.
+    /// The stream has ended, possibly with an error that the reader has not yet seen.
     Over(Option<StreamError>),
 }
 
-/// Values that come from somewhere else than a sender of this process.
+/// A source of values other than a local sender.
 pub(crate) trait Values<T>: Send {
-    /// The next value, whose credit stays used until [`give_back`](Self::give_back). Not called after the end.
+    /// Polls for the next value, which holds its credit until [`give_back`](Self::give_back). Not
+    /// called after the end.
     ///
-    /// While nothing of what came was given back, nobody may be woken for the next: poll again after that.
+    /// A wakeup is not guaranteed until credit is returned, so poll again after returning it.
     fn poll_take(&mut self, cx: &mut Context<'_>) -> Poll<Option<Result<T, StreamError>>>;
 
-    /// So many of the values were read.
+    /// Returns the credit for `count` values.
     fn give_back(&mut self, count: usize);
 }
 
-/// The reader's side of a channel. `None` is the end, as the sender says it.
+/// The receiving half of a channel. The sender marks the end with `None`.
 struct Here<T> {
     values: mpsc::UnboundedReceiver<Option<T>>,
     /// Bounds the values, since each takes one permit with it.
@@ -121,20 +125,25 @@ impl<T> Drop for Here<T> {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum StreamError {
-    /// Its sender went away: the actor stopped, was restarted or forgot it.
-    #[error("the stream broke off before it was finished; ask for it again")]
+    /// The sender was dropped, for example because its actor stopped or restarted.
+    #[error("the stream's sender was dropped before finishing; request the stream again")]
     Unfinished,
-    /// The node that it comes from, or the connection to it, was lost. Values may have been lost with it.
-    #[error("the stream was lost with its connection; ask for it again: {0}")]
+    /// The node that it comes from, or the connection to it, was lost. Values may have been lost
+    /// with it.
+    #[error("the stream's connection was lost; request the stream again: {0}")]
     Disconnected(Arc<str>),
-    /// A value did not make its way between two nodes: it is too large, or cannot be written there or read here.
-    #[error("a value of the stream cannot travel; look at its type on both nodes: {0}")]
+    /// A value cannot be sent between nodes: it is too large, or serialization or deserialization
+    /// failed.
+    #[error(
+        "a stream value cannot be sent between nodes; check its size and its type on both \
+             nodes: {0}"
+    )]
     Transfer(Arc<str>),
 }
 
-/// The reader of a stream has gone; holds the value that was not sent.
+/// The stream's reader was dropped. Holds the unsent value.
 #[derive(Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("the reader of the stream has gone; stop sending")]
+#[error("the stream's reader was dropped; stop sending")]
 pub struct StreamClosed<T>(pub T);
 
 impl<T> fmt::Debug for StreamClosed<T> {
@@ -143,15 +152,15 @@ impl<T> fmt::Debug for StreamClosed<T> {
     }
 }
 
-/// Why a value was not taken at once; holds the value.
+/// The reason a value could not be sent immediately. Holds the value.
 #[derive(Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum TrySendError<T> {
-    /// The reader has not read enough; `send` waits until it has.
-    #[error("the reader has not read enough; wait with `send`, or leave the value out")]
+    /// The stream has no credit. Use `send` to wait for it.
+    #[error("the stream has no credit; wait with `send` or skip the value")]
     NoCredit(T),
-    /// The reader has gone.
-    #[error("the reader of the stream has gone; stop sending")]
+    /// The reader was dropped.
+    #[error("the stream's reader was dropped; stop sending")]
     Closed(T),
 }
 
@@ -171,7 +180,8 @@ impl<T> Streaming<T> {
         }
     }
 
-    /// A stream and its sender. Up to `credit` values wait unread, 1 to [`STREAM_CREDIT`].
+    /// Creates a sender and a stream that buffers up to `credit` values, clamped between 1 and
+    /// [`STREAM_CREDIT`].
     #[must_use]
     pub fn channel(credit: usize) -> (StreamSender<T>, Self) {
         let credit = Arc::new(Semaphore::new(credit.clamp(1, STREAM_CREDIT)));
@@ -183,12 +193,12 @@ impl<T> Streaming<T> {
         (StreamSender { sender, credit }, stream)
     }
 
-    /// A stream of values from elsewhere.
+    /// Creates a stream from a custom source.
     pub(crate) fn elsewhere(values: impl Values<T> + 'static) -> Self {
         Self::of(Source::Elsewhere(Box::new(values)))
     }
 
-    /// One that has broken off.
+    /// Creates a stream that has already failed.
     #[cfg_attr(
         not(feature = "remote"),
         allow(dead_code, reason = "between nodes only")
@@ -197,13 +207,14 @@ impl<T> Streaming<T> {
         Self::of(Source::Over(Some(why)))
     }
 
-    /// The stream itself, for whoever writes it into a message. What stays has broken off.
+    /// Takes the stream for serialization and leaves a failed one behind.
     pub(crate) fn take(&self) -> Self {
         let gone = Source::Over(Some(StreamError::Unfinished));
         Self::of(mem::replace(&mut *self.source.lock(), gone))
     }
 
-    /// As [`poll_next`](Stream::poll_next), but the value keeps its credit until [`give_back`](Self::give_back).
+    /// As [`poll_next`](Stream::poll_next), but the value keeps its credit until
+    /// [`give_back`](Self::give_back).
     pub(crate) fn poll_take(
         &mut self,
         cx: &mut Context<'_>,
@@ -215,13 +226,13 @@ impl<T> Streaming<T> {
             Source::Over(why) => why.take().map(Err),
         };
         if !matches!(next, Some(Ok(_))) {
-            // With the source its sender is told.
+            // Dropping the source notifies the sender.
             *source = Source::Over(None);
         }
         Poll::Ready(next)
     }
 
-    /// So many of the values that were [taken](Self::poll_take) were read.
+    /// Returns the credit for `count` values that were [taken](Self::poll_take).
     pub(crate) fn give_back(&mut self, count: usize) {
         match self.source.get_mut() {
             Source::Here(values) => values.credit.add_permits(count),
@@ -230,18 +241,18 @@ impl<T> Streaming<T> {
         }
     }
 
-    /// The next value; an error if the stream broke off; `None` after its end.
+    /// Returns the next value, an error if the stream failed, or `None` after the end.
     ///
     /// # Cancellation
-    /// Dropping the future loses nothing.
+    /// This method is cancel safe.
     pub async fn next(&mut self) -> Option<Result<T, StreamError>> {
         std::future::poll_fn(|cx| Pin::new(&mut *self).poll_next(cx)).await
     }
 
-    /// All values until the end.
+    /// Collects all remaining values.
     ///
     /// # Errors
-    /// [`StreamError`] if it broke off; what was read is lost.
+    /// Returns [`StreamError`] if the stream fails. Values read so far are discarded.
     pub async fn collect(mut self) -> Result<Vec<T>, StreamError> {
         let mut all = Vec::new();
         while let Some(value) = self.next().await {
@@ -272,20 +283,21 @@ impl<T> fmt::Debug for Streaming<T> {
     }
 }
 
-/// The sender of a [`Streaming`]. Dropping it without [`finish`](Self::finish) breaks the stream off.
+/// The sending half of a [`Streaming`]. Dropping it without calling [`finish`](Self::finish) fails
+/// the stream.
 pub struct StreamSender<T> {
     sender: mpsc::UnboundedSender<Option<T>>,
     credit: Arc<Semaphore>,
 }
 
 impl<T> StreamSender<T> {
-    /// Sends a value; waits while there is no credit.
+    /// Sends a value, waiting for credit if necessary.
     ///
     /// # Errors
-    /// Gives the value back when the reader has gone, also while this waits.
+    /// Returns the value if the reader is dropped before or during the wait.
     ///
     /// # Cancellation
-    /// Dropping the future before it is ready sends nothing.
+    /// If the future is dropped before it completes, nothing is sent.
     pub async fn send(&self, value: T) -> Result<(), StreamClosed<T>> {
         match self.credit.acquire().await {
             Ok(credit) => {
@@ -297,10 +309,10 @@ impl<T> StreamSender<T> {
         }
     }
 
-    /// Sends a value if there is credit; never waits.
+    /// Sends a value without waiting.
     ///
     /// # Errors
-    /// Gives the value back when there is no credit, or the reader has gone.
+    /// Returns the value if there is no credit or the reader was dropped.
     pub fn try_send(&self, value: T) -> Result<(), TrySendError<T>> {
         match self.credit.try_acquire() {
             Ok(credit) => {
@@ -319,32 +331,32 @@ impl<T> StreamSender<T> {
     }
 
     fn push(&self, value: T) {
-        // A reader that goes in this moment goes before it has read the value.
+        // A concurrent drop of the reader is equivalent to a drop just after the send.
         let _ = self.sender.send(Some(value));
     }
 
-    /// Ends the stream well: the reader reads what was sent, and then its end.
+    /// Finishes the stream. The reader still receives all values already sent.
     pub fn finish(self) {
-        // A reader that has gone needs no end.
+        // The reader may already have been dropped.
         let _ = self.sender.send(None);
     }
 
-    /// How many values may be sent before the reader has to read.
+    /// Returns the number of values that can be sent without waiting.
     #[must_use]
     pub fn credit(&self) -> usize {
         self.credit.available_permits()
     }
 
-    /// Whether the reader has gone.
+    /// Returns `true` if the reader was dropped.
     #[must_use]
     pub fn is_closed(&self) -> bool {
         self.sender.is_closed()
     }
 
-    /// Waits until the reader has gone.
+    /// Waits until the reader is dropped.
     ///
     /// # Cancellation
-    /// Dropping the future only stops the waiting.
+    /// This method is cancel safe.
     pub async fn closed(&self) {
         self.sender.closed().await;
     }
