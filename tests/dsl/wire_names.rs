@@ -105,8 +105,8 @@ async fn the_second_actor_type_of_a_name_does_not_start() -> TestResult {
     let error = taken(here.system.spawn(billing::Worker).name("three").await);
     assert_eq!(
         error.to_string(),
-        "`dsl::wire_names::orders::Worker` and `dsl::wire_names::billing::Worker` are both `akt-tests.Worker` between nodes; \
-         give one of them a name of its own: `name = \"billing.Worker\"` in its attribute"
+        "`dsl::wire_names::orders::Worker` and `dsl::wire_names::billing::Worker` have the same wire name `akt-tests.Worker`; \
+         rename one with `name = \"billing.Worker\"` in its attribute"
     );
     // It took no name, and as the error says it starts.
     here.system.spawn(billing::Named).name("three").await?;

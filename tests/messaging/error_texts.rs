@@ -242,7 +242,7 @@ fn every_ask_error_converts_by_a_question_mark() {
     }
     let text = |error| fails(error).unwrap_err().to_string();
     assert_eq!(text(AskError::Handler("broke".to_owned())), "broke");
-    assert!(text(AskError::Timeout).contains("in time"));
+    assert!(text(AskError::Timeout).contains("timed out"));
 }
 
 #[test]

@@ -140,7 +140,7 @@ fn tells_stop_at_the_first_that_is_not_taken_and_give_back_the_rest() {
         assert_eq!((error.sent, error.unsent(), error.rest.len()), (2, 3, 2));
         assert_eq!(*error.fault(), SendFault::MailboxFull);
         let text = "3 messages in the batch were not sent, starting at index 2: \
-            the mailbox is full; wait for room with `send()`";
+            the mailbox is full; use `send()` to wait for capacity";
         assert_eq!(error.to_string(), text);
         settle().await;
         actor.deliver(error.first.into_message()).unwrap();

@@ -91,7 +91,7 @@ async fn a_taken_port_is_named() -> TestResult {
         matches!(&taken, RemoteError::Bind { addr, .. } if *addr == here.addr()),
         "{taken}"
     );
-    assert!(taken.to_string().contains("another process"));
+    assert!(taken.to_string().contains("port in use"));
     Ok(())
 }
 

@@ -141,7 +141,7 @@ fn what_cannot_travel_is_found_although_it_stays_in_the_process() {
     assert_eq!(taken, Ok(SIZE), "in the process anything goes");
     let (answer, taken) = serialising().run(send);
     for fault in [answer.map(|_| 0).unwrap_err(), taken.unwrap_err()] {
-        assert!(fault.to_string().contains("may travel"), "{fault}");
+        assert!(fault.to_string().contains("too large"), "{fault}");
     }
 }
 
