@@ -133,6 +133,7 @@ impl Flight {
         Ok(Self {
             scheduled: scheduled(time_hour, minute)?,
             carrier: Carrier::new(carrier)
+                .filter(|_| !is_missing(carrier))
                 .ok_or_else(|| bad("carrier", carrier, "2 uppercase letters or digits"))?,
             number: number(flight, 1..=9_999)
                 .ok_or_else(|| bad("flight", flight, "an integer from 1 to 9999"))?,
@@ -212,7 +213,9 @@ fn bad(column: &'static str, value: &[u8], expected: &'static str) -> RowError {
 }
 
 fn airport(column: &'static str, text: &[u8]) -> Result<Airport, RowError> {
-    Airport::new(text).ok_or_else(|| bad(column, text, "at most 3 uppercase letters or digits"))
+    Airport::new(text)
+        .filter(|_| !is_missing(text))
+        .ok_or_else(|| bad(column, text, "at most 3 uppercase letters or digits"))
 }
 
 fn is_missing(text: &[u8]) -> bool {
@@ -368,7 +371,7 @@ pub(crate) mod tests {
 
     #[test]
     fn every_malformed_field_is_named() {
-        let bad: [(&str, &[&str]); 9] = [
+        let bad: [(&str, &[&str]); 11] = [
             (
                 "dep_delay",
                 &["-", "--1", "+1", "1.5", "na", " 1", "100000", "99999999999"],
@@ -382,6 +385,8 @@ pub(crate) mod tests {
             ("origin", &["", "EWRR", "ewr", "É"]),
             ("dest", &["", "IAHH", "I H"]),
             ("distance", &["", "0", "-5", "NA", "100000", "1.000"]),
+            ("carrier", &["NA"]),
+            ("dest", &["NA"]),
             ("minute", &["", "60", "-1", "NA"]),
             (
                 "time_hour",

@@ -65,7 +65,7 @@ async fn tree(mut cell: Cell<u64>, mut branch: Branch, parent: Option<ActoRef<u6
     let total = if let Some(leaf) = branch.leaf() {
         leaf
     } else {
-        let me = cell.local_node();
+        let me = cell.me();
         for child in branch.children() {
             grow(cell.rt(), child, Some(me.clone()));
         }

@@ -402,9 +402,7 @@ impl<T, E> Ask<T, E> {
         // Only actors can wait for each other.
         if current::uid() != 0 {
             if let Some(slot) = target.activations() {
-                let extras = self.rare();
-                (extras.slot, extras.reentrant) = (Some(slot), reentrant);
-                return;
+                return self.sent_to_slot(slot, reentrant);
             }
             self.target = target.taker();
             if reentrant && self.target.is_some() {
@@ -510,6 +508,12 @@ impl<T, E> Ask<T, E> {
     fn forget(&mut self) {
         self.waiter = None;
         self.rare = None;
+    }
+
+    #[inline(never)]
+    fn sent_to_slot(&mut self, slot: Arc<dyn Activations>, reentrant: bool) {
+        let extras = self.rare();
+        (extras.slot, extras.reentrant) = (Some(slot), reentrant);
     }
 
     fn take_callee(&mut self) -> Option<Callee> {

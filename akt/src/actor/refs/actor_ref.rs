@@ -401,6 +401,7 @@ impl<P: Protocol> ActorRef<P> {
     }
 
     /// See [`RefTarget::activations`].
+    #[inline]
     pub(crate) fn activations(&self) -> Option<Arc<dyn Activations>> {
         match &self.target {
             Target::Local(_) => None,

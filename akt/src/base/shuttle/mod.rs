@@ -9,7 +9,7 @@
 //! would only lengthen runs. External code, including destructors, runs outside the locks.
 
 #[macro_use]
-mod local;
+pub(super) mod local;
 
 pub(crate) mod runtime;
 pub(crate) mod task;

@@ -11,6 +11,4 @@ pub(super) use agent::{Agent, AgentConfig};
 pub(super) use socket::{Carrier, Notice, Wire};
 
 #[cfg(test)]
-mod fuzz_tests;
-#[cfg(test)]
 mod tests;

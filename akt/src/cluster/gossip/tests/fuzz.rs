@@ -3,11 +3,11 @@
 use bytes::Bytes;
 use chitchat::{ChitchatId, Deserializable};
 
-use super::socket::TAG_GOSSIP;
-use super::tests::{
+use super::{
     Operations, SYN, SYN_ACK, addr, block, digest, id, message, nodes_of, packed, plain, talk,
 };
 use crate::base::rng::Rng;
+use crate::cluster::gossip::socket::TAG_GOSSIP;
 
 const SEED: u64 = 0x00a4_7f4a_3e00_0021;
 const FUZZED: usize = 60_000;

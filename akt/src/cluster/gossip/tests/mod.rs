@@ -1,5 +1,7 @@
 //! Tests that the guard admits valid gossip and rejects harmful messages.
 
+mod fuzz;
+
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
