@@ -16,7 +16,7 @@ use crate::cluster::error::TooFewMembers;
 use crate::cluster::event::{MemberEvent, MemberEvents};
 use crate::cluster::launch::Running;
 use crate::cluster::member::{Member, MemberStatus};
-use crate::cluster::membership::Membership;
+use crate::cluster::membership::{Membership, Snapshot};
 use crate::dispatch::task;
 use crate::remote::{NodeId, Remote, hash_of};
 use crate::system::{ActorSystem, Phase};
@@ -256,6 +256,10 @@ impl Cluster {
     /// Returns the shortest pause after which other members may declare this node down.
     pub(crate) fn max_pause(&self) -> Duration {
         self.shared.max_pause
+    }
+
+    pub(crate) fn snapshot(&self) -> arc_swap::Guard<Arc<Snapshot>> {
+        self.shared.membership.snapshot()
     }
 
     pub(crate) fn set_hosted_kinds(&self, kinds: Vec<(NodeId, Vec<u64>)>) {

@@ -163,6 +163,7 @@ impl Service {
 
     fn call(&self, from: NodeId, kind: u64, key: &[u8], call: InboundCall) {
         let coordinator = self.coordinator();
+        coordinator.sync();
         let host = self.any_host(kind);
         if let Some(host) = &host
             && from != coordinator.me

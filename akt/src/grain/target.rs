@@ -109,6 +109,7 @@ impl<G: Grain> GrainTarget<G> {
             let entry = if let Some(entry) = host.find(bytes) {
                 entry
             } else {
+                coordinator.sync();
                 let view = coordinator.view();
                 match view.layout.owner(kind, self.hash()) {
                     Some(owner) if view.is_joined && owner != coordinator.me => {

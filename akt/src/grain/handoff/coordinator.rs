@@ -66,6 +66,8 @@ pub(in crate::grain) struct Coordinator {
     pub(super) rounds: AtomicU64,
     pub(super) round_wanted: Notify,
     view: ArcSwap<View>,
+    /// The membership version that the view reflects.
+    members_version: AtomicU64,
 }
 
 impl Coordinator {
@@ -84,6 +86,7 @@ impl Coordinator {
             rounds: AtomicU64::new(0),
             round_wanted: Notify::new(),
             view: ArcSwap::default(),
+            members_version: AtomicU64::new(0),
         };
         coordinator.update(|_, _| ());
         coordinator
@@ -98,6 +101,14 @@ impl Coordinator {
     /// Returns a copy of the view that can be held across an await.
     pub(super) fn snapshot(&self) -> View {
         View::clone(&self.view())
+    }
+
+    /// Applies a membership change that the monitor has not seen yet, so that a call is never
+    /// routed by an older member list than its caller has observed.
+    pub(in crate::grain) fn sync(&self) {
+        if self.members_version.load(Ordering::Acquire) != self.cluster.snapshot().version {
+            self.update(|_, _| ());
+        }
     }
 
     /// Returns the generation for a new activation, or `None` if its calls must be held. `claimed`
@@ -128,8 +139,15 @@ impl Coordinator {
         let (old, now) = (self.snapshot(), self.fence.elapsed());
         let is_closed = state.is_closed;
         let roster = &mut state.roster;
-        let members = self.cluster.members();
-        roster.handle_members(now, members.iter().map(|member| member.node).collect());
+        let membership = self.cluster.snapshot();
+        roster.handle_members(
+            now,
+            membership
+                .members
+                .iter()
+                .map(|member| member.node)
+                .collect(),
+        );
         roster.is_discarded |= self.fence.generation() != old.generation;
         let mut returning = roster.contacts();
         returning.retain(|node| roster.was_down(*node));
@@ -173,6 +191,8 @@ impl Coordinator {
             self.publish(&mut state, view);
             self.round_wanted.notify_one();
         }
+        self.members_version
+            .store(membership.version, Ordering::Release);
         result
     }
 
@@ -219,6 +239,7 @@ impl Coordinator {
 
     /// Waits for agreement in a round that starts after this call, and returns the agreed view.
     pub(in crate::grain) async fn barrier(&self) -> View {
+        self.sync();
         let started = self.rounds.load(Ordering::Acquire);
         let mut changes = self.progress.subscribe();
         if !self.view().is_unordered {

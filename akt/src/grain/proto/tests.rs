@@ -147,5 +147,5 @@ fn wire_format_is_stable() {
     for response in [probed, Response::Done, Response::Retry] {
         all.extend_from_slice(&response.encode());
     }
-    assert_eq!(xxh3_64(&all), 0);
+    assert_eq!(xxh3_64(&all), 14_647_667_572_055_022_036);
 }
