@@ -376,7 +376,6 @@ impl<R> Association<R> {
     fn fail_all(&mut self, why: &Why) {
         self.fail_sent(why);
         let unsent = self.pending.take_if(|_| true);
-        let asks = unsent.iter().filter(|ask| ask.lane != CONTROL_LANE).count() as u64;
         for ask in unsent {
             self.events.push_back(Event::Fail(
                 ask.reply,
@@ -386,10 +385,10 @@ impl<R> Association<R> {
                 },
             ));
         }
-        let frames: u64 = self.lanes.iter_mut().map(Lane::clear).skip(1).sum();
+        let tells: u64 = self.lanes.iter_mut().map(Lane::clear).sum();
         (self.queued_bytes, self.queued_frames) = (0, 0);
-        if frames > asks {
-            self.events.push_back(Event::Lost(frames - asks));
+        if tells > 0 {
+            self.events.push_back(Event::Lost(tells));
         }
     }
 }

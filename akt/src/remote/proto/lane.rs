@@ -118,12 +118,11 @@ impl Lane {
         (!out.chunks.is_empty()).then_some(out)
     }
 
-    /// Discards all frames and returns their count.
+    /// Discards all frames and returns the number of tells among them.
     pub(crate) fn clear(&mut self) -> u64 {
         self.seal();
-        let lost = self.sealed.drain(..).map(|batch| batch.frames).sum();
-        self.taken += lost;
-        lost
+        self.taken = self.queued;
+        self.sealed.drain(..).map(|batch| batch.tells).sum()
     }
 
     fn seal(&mut self) {

@@ -156,10 +156,19 @@ fn old_runs_are_refused_and_new_runs_take_their_place() {
 fn dials_back_off_while_something_waits() {
     let now = origin();
     let mut association = Association::<u32>::new(node(1, 1), bounds());
-    association.ask(now, 1, 7, now + Duration::from_secs(60));
-    association
-        .send(1, Outgoing::Small(&call(1, b"x")))
-        .unwrap();
+    let correlation = association.ask(now, 1, 7, now + Duration::from_secs(60));
+    // Neither the ask nor the reply counts as a lost tell.
+    for kind in [Kind::Call, Kind::Reply] {
+        let bytes = frame(
+            Header {
+                correlation,
+                ..Header::new(kind)
+            },
+            &[],
+            b"x",
+        );
+        association.send(1, Outgoing::Small(&bytes)).unwrap();
+    }
     association
         .send(2, Outgoing::Small(&call(2, b"y")))
         .unwrap();
