@@ -109,7 +109,13 @@ impl LifecycleWait {
         target: &dyn Fn() -> Option<AnyRef>,
         cx: &mut Context<'_>,
     ) -> Poll<Result<T, AskError<E>>> {
-        let Some(caller) = current::actor() else {
+        // The threads of a loom model share thread-locals, so the current actor is unknown there.
+        let caller = if cfg!(akt_loom) {
+            None
+        } else {
+            current::actor()
+        };
+        let Some(caller) = caller else {
             self.0 = None;
             return Pin::new(receiver).poll(cx);
         };
