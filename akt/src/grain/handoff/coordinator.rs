@@ -292,6 +292,10 @@ impl Coordinator {
 }
 
 impl View {
+    pub(super) fn is_settled(&self) -> bool {
+        self.history.as_ref().is_some_and(Vec::is_empty)
+    }
+
     fn identity(&self) -> (u64, u32, bool, &[NodeId]) {
         (
             self.layout.digest,

@@ -21,6 +21,13 @@ pub(in crate::grain) async fn drain(service: &Service) {
     let coordinator = service.coordinator();
     let kinds = service.kinds();
     if !kinds.is_empty() && !coordinator.view().is_unordered {
+        // Overlapping handoffs can reorder messages, so let the previous one finish.
+        let settled = async {
+            while !coordinator.view().is_settled() {
+                time::sleep(RETRY).await;
+            }
+        };
+        let _ = time::within(limits::GRAIN_DRAIN, settled).await;
         coordinator.update(|roster, _| roster.status = Status::Draining(kinds.clone()));
         let timeout = coordinator.cluster.system().shutdown_timeout();
         for (limit, then) in [
