@@ -49,6 +49,10 @@ async fn assert_queue<M: Wire + Sync + PartialEq + Debug>(
     assert_eq!(loaded.unconfirmed, expected, "{name}");
     assert_eq!(loaded.next, next, "{name}");
 
+    let migrated = store.queue::<M>(name).load(0).await.unwrap();
+    assert_eq!(migrated.unconfirmed, expected, "{name}");
+    assert_eq!((migrated.log, migrated.next), (loaded.log, next), "{name}");
+
     let mut head = store.queue::<(u64, u64)>(format!("{name}.head"));
     let (_, head) = head.load(0).await.unwrap().unconfirmed.pop().unwrap();
     let (log, epoch) = *head;

@@ -18,17 +18,29 @@
 //!   its sender. If it is already stored, it is logged, skipped and left in the file.
 //! - A file can be open only once at a time. Opening it again fails with
 //!   [`QueueError::InUse`](crate::pattern::delivery::QueueError::InUse).
-//! - Messages are stored in their wire format, with the fingerprint of their type. A program with a
-//!   different version of the type gets
-//!   [`QueueError::Incompatible`](crate::pattern::delivery::QueueError::Incompatible) while
-//!   messages of the old version remain.
+//! - After an I/O error, such as a full disk, the next operation reopens and repairs the file. The
+//!   failed write took effect either completely or not at all, and is safe to retry. The file is
+//!   not locked while it cannot be reopened.
 //!
 //! An empty file is treated as a new store. If only the latest write is corrupt, the file may open
 //! in its state before that write. If the consumer has then confirmed more messages than the queue
 //! has recorded, delivery ends with
 //! [`DeliveryFault::QueueBehind`](crate::pattern::delivery::DeliveryFault::QueueBehind).
+//!
+//! # Schema evolution
+//!
+//! Messages are stored with their field names and follow the evolution rules of `#[message]`. If a
+//! changed type cannot read a stored message, loading logs the reason, leaves the queue unchanged
+//! and fails with [`QueueError::Incompatible`](crate::pattern::delivery::QueueError::Incompatible).
+//!
+//! Two kinds of message have no field names, and only the type that wrote them can read them:
+//!
+//! - Messages written by akt 0.1.0. Loading the queue with the unchanged type migrates them in one
+//!   transaction. After that, akt 0.1.0 can load the queue only when it is empty.
+//! - Messages that exceed the size limit or the decoding memory budget of the named encoding.
 
 mod queue;
+mod record;
 mod store;
 
 pub use queue::FileQueue;

@@ -5,7 +5,8 @@ use std::marker::PhantomData;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use ::redb::{Database, DatabaseError};
+use ::redb::{Database, DatabaseError, WriteTransaction};
+use parking_lot::Mutex;
 
 use crate::base::limits::{DELIVERY_QUEUE_ATTEMPTS, DELIVERY_QUEUE_BACKOFF};
 use crate::base::{panic, time};
@@ -56,7 +57,7 @@ use crate::wire::Wire;
 /// ```
 #[derive(Clone)]
 pub struct DeliveryStore {
-    database: Arc<Database>,
+    database: Arc<SharedDatabase>,
     path: Arc<PathBuf>,
 }
 
@@ -84,7 +85,8 @@ impl DeliveryStore {
         }
     }
 
-    /// Returns the queue with this name. Use each name with only one message type.
+    /// Returns the queue with this name. Use each name only with versions of one message type:
+    /// stored messages are matched by their fields, not by the name of their type.
     ///
     /// Handles with the same name refer to the same queue, and only the one loaded most recently
     /// may write.
@@ -112,13 +114,64 @@ impl fmt::Debug for DeliveryStore {
     }
 }
 
-fn open(path: &Path) -> Result<Database, QueueError> {
-    Database::create(path).map_err(|error| match error {
+/// A database that is reopened after an I/O error.
+pub(super) struct SharedDatabase {
+    /// `None` if the last attempt to reopen the file failed.
+    database: Mutex<Option<Database>>,
+    /// Absolute, since the working directory may change.
+    path: PathBuf,
+}
+
+impl SharedDatabase {
+    pub(super) fn new(database: Database, path: PathBuf) -> Self {
+        let database = Mutex::new(Some(database));
+        Self { database, path }
+    }
+
+    /// Runs `body` in a write transaction, and commits if it succeeds.
+    pub(super) fn transact<T>(
+        &self,
+        body: impl FnOnce(&WriteTransaction) -> Result<T, QueueError>,
+    ) -> Result<T, QueueError> {
+        // Held until the transaction ends, because a live transaction keeps the file open. redb
+        // allows only one writer anyway.
+        let mut database = self.database.lock();
+        let transaction = self.begin(&mut database)?;
+        let value = body(&transaction)?;
+        transaction.commit().map_err(failed)?;
+        Ok(value)
+    }
+
+    /// Begins a transaction. After an I/O error or a failed commit, redb refuses to begin one until
+    /// the file is reopened, which also repairs it.
+    fn begin(&self, database: &mut Option<Database>) -> Result<WriteTransaction, QueueError> {
+        match database.as_ref().map(Database::begin_write) {
+            Some(Ok(transaction)) => return Ok(transaction),
+            Some(Err(error)) => {
+                tracing::warn!(path = %self.path.display(), %error, "reopening delivery store");
+            }
+            None => {}
+        }
+        // Release the file lock first. Do not create the file: an empty store would hide its loss.
+        *database = None;
+        let reopened = Database::open(&self.path).map_err(open_failed)?;
+        database.insert(reopened).begin_write().map_err(failed)
+    }
+}
+
+fn open(path: &Path) -> Result<SharedDatabase, QueueError> {
+    let path = std::path::absolute(path).map_err(|error| failed(::redb::Error::Io(error)))?;
+    let database = Database::create(&path).map_err(open_failed)?;
+    Ok(SharedDatabase::new(database, path))
+}
+
+fn open_failed(error: DatabaseError) -> QueueError {
+    match error {
         DatabaseError::DatabaseAlreadyOpen => QueueError::InUse,
         DatabaseError::Storage(error) => failed(error),
         // Retrying cannot fix an aborted repair or an unsupported format version.
         other => QueueError::Damaged(Arc::from(other.to_string())),
-    })
+    }
 }
 
 /// Converts a redb error to a `QueueError`.

@@ -119,10 +119,11 @@ pub enum QueueError {
     /// The stored data is corrupt. Not retried.
     #[error("queue is corrupt; restore it from a backup: {0}")]
     Damaged(Arc<str>),
-    /// The stored messages have a different type or schema version. Not retried.
+    /// A stored message has a type or schema version that this program cannot read. Not retried.
     #[error(
         "queue schema mismatch (stored {theirs:016x}, expected {ours:016x}); \
-         drain the queue with the program that wrote it"
+         see the log for details, and make the message type compatible \
+         or drain the queue with the program that wrote it"
     )]
     Incompatible {
         /// Fingerprint of the expected type.

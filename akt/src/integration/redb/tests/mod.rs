@@ -1,17 +1,24 @@
 //! Tests for file-backed queues: the queue contract, crashes, corruption and fencing.
 
+#[cfg(feature = "macros")]
+mod evolution;
+mod migration;
+mod recovery;
+
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use ::redb::{Database, ReadableTable, TableDefinition};
+use ::redb::{Database, ReadableTable};
 use tokio::runtime::Builder;
 
 use super::DeliveryStore;
-use super::queue::sum;
+use super::queue::MESSAGES;
+use super::record::sum;
 use crate::base::id::next_uid;
 use crate::base::rng::Rng;
 use crate::pattern::delivery::{Batch, DurableQueue, QueueError, check_queue};
+use crate::wire::fingerprint;
 
 /// A temporary directory that is removed on drop.
 struct Folder(PathBuf);
@@ -63,6 +70,11 @@ async fn filled(path: &Path) -> DeliveryStore {
         .await
         .unwrap();
     store
+}
+
+/// Prepends the checksum for the queue `q`.
+fn checksummed(seq: u64, body: &[u8]) -> Vec<u8> {
+    [sum("q", seq, body).to_le_bytes().as_slice(), body].concat()
 }
 
 fn odd() -> Vec<(u64, Arc<String>)> {
@@ -158,8 +170,8 @@ fn a_message_that_cannot_be_read_is_left_out_and_stays() {
         let write = database.begin_write().unwrap();
         {
             let mut table = write.open_table(MESSAGES).unwrap();
-            let mut stored = sum("q", 3, &[0; 3]).to_le_bytes().to_vec();
-            stored.extend_from_slice(&[0; 3]);
+            let body = [fingerprint::<String>().to_le_bytes().as_slice(), &[1, 0xff]].concat();
+            let stored = checksummed(3, &body);
             table.insert(("q", 3), stored.as_slice()).unwrap();
         }
         write.commit().unwrap();
@@ -175,9 +187,6 @@ fn a_message_that_cannot_be_read_is_left_out_and_stays() {
         }
     });
 }
-
-const MESSAGES: TableDefinition<'_, (&str, u64), &[u8]> =
-    TableDefinition::new("akt.delivery.1.messages");
 
 /// Modifies a message while keeping redb's own checksums valid.
 #[test]
