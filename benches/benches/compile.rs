@@ -1,9 +1,11 @@
-//! How long the compiler takes for a crate of many actors, in akt and in frameworks that generate code as well.
+//! Compares the compile time of akt with that of other frameworks that generate code.
 //!
-//! `cargo bench -p akt-benches --no-default-features --bench compile` writes one crate for each framework, with 100 actors of ten
-//! handlers and a call of each, and builds them in turn: only that crate, from nothing, with what it depends on built before.
-//! The last column is what the compiler needs to expand macros, those of derives included, for each handler.
-//! `--actors 10` takes fewer, `--rounds 1` fewer rounds, and `--only akt` one framework.
+//! `cargo bench -p akt-benches --no-default-features --bench compile` generates a crate per
+//! framework, with 100 actors, ten handlers per actor and a call to each handler. It times a clean
+//! build of that crate with its dependencies already built. The last column is the macro expansion
+//! time per handler, including derives.
+//!
+//! Shorten a run with `--actors 10`, `--rounds 1` or `--only akt`.
 #![allow(
     clippy::print_stdout,
     clippy::disallowed_methods,
@@ -20,11 +22,10 @@ use akt_benches::{median, now};
 
 const HANDLERS: usize = 10;
 
-/// A way to write the same actors.
 struct Framework {
     name: &'static str,
     dependencies: fn() -> String,
-    /// One actor, in a module of its own.
+    /// Generates the source of one actor, which gets its own module.
     actor: fn() -> String,
 }
 
@@ -63,7 +64,7 @@ fn each(line: impl Fn(usize) -> String) -> String {
     (0..HANDLERS).map(line).collect()
 }
 
-/// Half of the handlers wait, where a framework lets them choose.
+/// Makes half of the handlers async, for frameworks that support both kinds.
 fn asyncness(handler: usize) -> &'static str {
     if handler.is_multiple_of(2) {
         "async "
@@ -171,7 +172,7 @@ fn tarpc_actor() -> String {
     )
 }
 
-/// Writes the crate, and builds what it depends on.
+/// Writes the crate and builds its dependencies.
 fn prepare(framework: &Framework, actors: usize, root: &Path) -> Result<PathBuf, Box<dyn Error>> {
     let folder = root.join(framework.name.replace(", ", "-"));
     fs::create_dir_all(folder.join("src"))?;
@@ -206,7 +207,7 @@ fn cargo(command: &str, folder: &Path, root: &Path) -> Result<(), Box<dyn Error>
     Err(String::from_utf8_lossy(&output.stderr).into())
 }
 
-/// Seconds for the crate alone.
+/// Returns the build time in seconds, excluding dependencies.
 fn time(command: &str, folder: &Path, root: &Path) -> Result<f64, Box<dyn Error>> {
     let source = folder.join("src/lib.rs");
     fs::write(&source, fs::read(&source)?)?;
@@ -215,7 +216,7 @@ fn time(command: &str, folder: &Path, root: &Path) -> Result<f64, Box<dyn Error>
     Ok(start.elapsed().as_secs_f64())
 }
 
-/// Seconds that one more check expands macros. Only the compiler knows, and tells it by an option that is not stable.
+/// Returns the macro expansion time in seconds, from an extra check with an unstable rustc option.
 fn expansion(folder: &Path, root: &Path) -> Result<f64, Box<dyn Error>> {
     let source = folder.join("src/lib.rs");
     fs::write(&source, fs::read(&source)?)?;

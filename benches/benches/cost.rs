@@ -1,12 +1,13 @@
-//! What an operation costs, whatever else the machine does: `cargo bench -p akt-benches --bench cost [-- --check]`.
+//! Counts instructions and allocations per operation:
+//! `cargo bench -p akt-benches --bench cost [-- --check]`.
 //!
-//! Times depend on the load of the machine and on where its cores lie; numbers of instructions and of allocations do
-//! not. Each workload runs on a runtime of one thread under valgrind, once with a number of operations and once with more
-//! of them; the difference, divided, is the cost of one. Start and end of the process fall out by that.
+//! Unlike timings, these counts do not depend on machine load or CPU topology. Each workload runs
+//! twice on a single-threaded runtime under valgrind, with different numbers of operations. Taking
+//! the difference cancels out process startup and shutdown.
 //!
-//! The costs that were last agreed on stand in `benches/cost.json`. `--check` fails when one of them has grown by more
-//! than [`MARGIN`]; `--write` writes those of now. Workloads are chosen by a part of their name, as in the other
-//! benches; without valgrind this says so and measures nothing.
+//! The baseline is in `benches/cost.json`. `--check` fails if a cost exceeds it by more than
+//! [`MARGIN`], and `--write` updates it. Other arguments select workloads by substring. Without
+//! valgrind, the benchmark prints a notice and measures nothing.
 
 #![allow(
     missing_docs,
@@ -29,14 +30,15 @@ use akt::prelude::*;
 use serde::{Deserialize, Serialize};
 use tokio::sync::oneshot;
 
-/// How much of the agreed cost may be added before `--check` fails.
+/// The relative increase over the baseline that `--check` allows.
 const MARGIN: f64 = 0.05;
-/// Instructions that are noise whatever the cost is: hash seeds and the order of pages differ from run to run.
+/// Absolute instruction tolerance. Hash seeds and page order vary between runs.
 const SLACK: f64 = 3.0;
 
-/// Allocations that are noise: what is done now and then, by the clock, which runs differently under valgrind each time.
+/// Absolute allocation tolerance. The amount of timer-driven work varies between runs.
 const RARE: f64 = 0.1;
-/// The same where nothing is to be allocated at all: less than a mailbox that takes its blocks from nowhere.
+/// Tolerance for allocation-free workloads, low enough to catch a mailbox that stops reusing
+/// blocks.
 const NEVER: f64 = 0.01;
 
 /// The cost of one operation.
@@ -69,7 +71,7 @@ impl Counter {
     }
 }
 
-/// Asks a counter again and again, from inside an actor.
+/// Asks a counter repeatedly from a handler.
 #[actor]
 struct Asker {
     counter: CounterRef,
@@ -142,7 +144,7 @@ async fn hop(system: ActorSystem, times: u64) {
     let (done, finished) = oneshot::channel();
     let one = system.spawn(Player { done: Some(done) }).await.unwrap();
     let other = system.spawn(Player { done: None }).await.unwrap();
-    // An even number of hops ends where it began.
+    // After an even number of hops, the ball is back at the first actor.
     one.ball(other.clone(), times).tell().unwrap();
     finished.await.unwrap();
 }
@@ -152,7 +154,7 @@ async fn spawn(system: ActorSystem, times: u64) {
     for _ in 0..times {
         kept.push(counter(&system).await);
     }
-    // Its end is not the cost of a spawn.
+    // Exit now to exclude teardown from the cost of a spawn.
     std::process::exit(0);
 }
 
@@ -173,7 +175,7 @@ async fn spawn_and_stop(system: ActorSystem, times: u64) {
     }
 }
 
-/// Nobody waits for the end of one of them, but for that of the last.
+/// Waits only for the last actor to stop.
 async fn spawn_then_stop(system: ActorSystem, times: u64) {
     let mut counters = Vec::with_capacity(usize::try_from(times).unwrap());
     for _ in 0..times {
@@ -199,7 +201,7 @@ async fn timer(system: ActorSystem, times: u64) {
 
 type Workload = fn(&str, u64) -> bool;
 
-/// Runs a workload as one of the runtime's tasks: what is polled by `block_on` has a look at the sockets each time.
+/// Runs a workload as a spawned task, because `block_on` would poll the I/O driver on each wakeup.
 #[allow(
     clippy::disallowed_methods,
     reason = "a foreign task is what is measured"
@@ -208,14 +210,14 @@ async fn on_a_task(work: impl Future<Output = ()> + Send + 'static) {
     tokio::spawn(work).await.unwrap();
 }
 
-/// Runs `work` on one thread, if it has the name.
+/// Defines the named workloads, which run on a single thread.
 macro_rules! workloads {
     ($($name:literal => $work:ident),* $(,)?) => {
         const NAMES: &[&str] = &[$($name),*];
         const RUN: Workload = |name, times| {
             let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
             runtime.block_on(async {
-                // Under valgrind time passes fifty times as fast as a program runs.
+                // Programs run about fifty times slower under valgrind.
                 let builder = ActorSystem::builder("cost").slice(Duration::from_secs(60)).watchdog(None);
                 let system = builder.start().unwrap();
                 match name {
@@ -242,8 +244,8 @@ workloads! {
     "timer set and cancelled" => timer,
 }
 
-/// The number after `label` in what a tool of valgrind says about a process that does `times` operations. None without
-/// valgrind.
+/// Runs `times` operations under a valgrind tool and returns the number after `label` in its
+/// output, or `None` if valgrind is missing.
 fn ask_valgrind(tool: &[&str], label: &str, workload: &str, times: u64) -> Option<f64> {
     let output = Command::new("valgrind")
         .args(tool)
@@ -258,7 +260,7 @@ fn ask_valgrind(tool: &[&str], label: &str, workload: &str, times: u64) -> Optio
     Some(number.unwrap_or_else(|| panic!("valgrind said: {log}")))
 }
 
-/// How often an operation is measured that seems to cost more than before.
+/// How many times an apparent regression is measured.
 const TRIES: usize = 4;
 
 /// Instructions and allocations of a process that does `times` operations.
@@ -285,7 +287,6 @@ fn agreed_file() -> std::path::PathBuf {
     std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("cost.json")
 }
 
-/// Whether the cost has grown by more than is allowed.
 fn has_grown(agreed: Cost, now: Cost) -> bool {
     let noise = if agreed.allocations < NEVER / 2.0 {
         NEVER
@@ -296,8 +297,8 @@ fn has_grown(agreed: Cost, now: Cost) -> bool {
         || now.allocations > agreed.allocations * (1.0 + MARGIN) + noise
 }
 
-/// [`cost`], again and again while it is more than `before`. Who asks an actor runs it if its answers are quick, by the clock, and
-/// other programs on this machine can make them look slow.
+/// Retries [`cost`] while it exceeds `before`. Inline execution depends on measured reply latency,
+/// which other processes can inflate.
 fn least_cost(workload: &str, before: Option<Cost>) -> Option<Cost> {
     let mut least = cost(workload)?;
     for _ in 1..TRIES {

@@ -114,7 +114,7 @@ async fn until(counter: &AtomicU64, count: u64) {
     }
 }
 
-/// Sends `count` messages as fast as they are taken; gives messages per second.
+/// Sends `count` messages as fast as they are accepted and returns messages per second.
 async fn tell(pair: &Pair, count: u64, size: usize) -> f64 {
     let before = pair.received.load(Ordering::Relaxed);
     let begin = now();
@@ -251,7 +251,7 @@ async fn raw() -> Result<()> {
     Ok(())
 }
 
-/// A bare QUIC stream of 64 KiB chunks, as frames of the size that a tell of 64 bytes has here.
+/// A bare QUIC stream of 64 KiB chunks, counted in frames the size of a 64-byte tell.
 async fn raw_stream() -> Result<()> {
     const FRAME: usize = 112;
     const CHUNK: usize = 64 * 1024;

@@ -1,4 +1,5 @@
-//! Shared parts of the benches: rows, medians, memory, files. What only suites need is in [`suite`].
+//! Benchmark utilities: result rows, statistics, memory usage and output files. The harness for
+//! `local` and `peers` is in [`suite`].
 
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
@@ -7,12 +8,12 @@ use serde::Serialize;
 
 pub mod suite;
 
-/// One measured workload, as it stands in `target/akt-bench/*.json`.
+/// The results of one workload, as stored in `target/akt-bench/*.json`.
 #[derive(Debug, Clone, Serialize)]
 pub struct Row {
-    /// Which workload.
+    /// The workload's name.
     pub workload: String,
-    /// Which framework ran it.
+    /// The framework's name.
     pub framework: String,
     /// Operations per second: the median of the runs.
     pub per_second: Option<f64>,
@@ -24,15 +25,15 @@ pub struct Row {
     pub p999_ns: Option<f64>,
     /// Resident memory per idle actor, in bytes.
     pub bytes_per_actor: Option<f64>,
-    /// Resident memory in bytes, of one of what the workload is about, or of all: its name says which.
+    /// Resident memory in bytes, per item or in total, as the workload's name indicates.
     pub bytes: Option<f64>,
-    /// Processors that were busy on average.
+    /// The average number of busy cores.
     pub cores: Option<f64>,
     /// The slowest run, in operations per second.
     pub min: Option<f64>,
     /// The fastest run, in operations per second.
     pub max: Option<f64>,
-    /// Whether others took so much of the machine that the figures say little.
+    /// Whether load from other processes made the results unreliable.
     pub disturbed: bool,
 }
 
@@ -67,7 +68,7 @@ impl Row {
     }
 }
 
-/// The clock of the benches.
+/// Returns the current instant.
 #[must_use]
 #[allow(
     clippy::disallowed_methods,
@@ -77,7 +78,7 @@ pub fn now() -> Instant {
     Instant::now()
 }
 
-/// The middle one of the values.
+/// Returns the median.
 #[must_use]
 pub fn median(values: &[f64]) -> f64 {
     percentile(values, 50)
@@ -89,7 +90,7 @@ pub fn percentile(values: &[f64], percent: usize) -> f64 {
     permille(values, percent * 10)
 }
 
-/// The same in steps of a thousandth, for the tails.
+/// Like [`percentile`], in thousandths.
 #[must_use]
 pub fn permille(values: &[f64], thousandths: usize) -> f64 {
     let sorted = sorted(values);
@@ -112,7 +113,7 @@ pub fn per_second(operations: u64, took: Duration) -> f64 {
     operations as f64 / took.as_secs_f64()
 }
 
-/// Resident memory of this process in bytes; 0 where the operating system does not tell.
+/// Returns this process's resident memory in bytes, or 0 if unavailable.
 #[must_use]
 pub fn resident_bytes() -> u64 {
     let Ok(status) = std::fs::read_to_string("/proc/self/status") else {
@@ -131,12 +132,13 @@ pub fn resident_bytes() -> u64 {
         .map_or(0, |kilobytes| kilobytes * 1024)
 }
 
-/// The folder for what benches leave behind: `target/akt-bench` of the workspace.
+/// Returns the output directory, `target/akt-bench` in the workspace.
 ///
 /// # Errors
-/// When it cannot be made.
+/// Fails if the directory cannot be created.
 pub fn folder() -> std::io::Result<PathBuf> {
-    // Cargo takes a relative directory from where it was called, most likely the root; a bench runs in its package.
+    // A relative target directory is relative to where cargo was invoked, usually the workspace
+    // root, but a benchmark runs in its package directory.
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let target = std::env::var_os("CARGO_TARGET_DIR").unwrap_or_else(|| "target".into());
     let folder = root.join(target).join("akt-bench");
@@ -144,10 +146,10 @@ pub fn folder() -> std::io::Result<PathBuf> {
     folder.canonicalize()
 }
 
-/// Writes the rows for machines, to `<name>.json` in [`folder`].
+/// Writes the rows to `<name>.json` in [`folder`].
 ///
 /// # Errors
-/// When the file cannot be written.
+/// Fails if the file cannot be written.
 pub fn write_json(name: &str, rows: &[Row]) -> std::io::Result<PathBuf> {
     let file = folder()?.join(format!("{name}.json"));
     std::fs::write(&file, serde_json::to_vec_pretty(rows)?)?;

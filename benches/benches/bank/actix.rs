@@ -1,4 +1,5 @@
-//! actix, with its macros. An actor goes on while it waits, so the money is taken before it is sent.
+//! The bank in actix, with its macros. An actor handles other messages while it awaits a reply, so
+//! a transfer debits the account first.
 
 use std::error::Error;
 

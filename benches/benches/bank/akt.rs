@@ -1,4 +1,4 @@
-//! akt.
+//! The bank in akt.
 
 use std::error::Error;
 

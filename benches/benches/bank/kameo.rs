@@ -1,4 +1,4 @@
-//! kameo, with its macros.
+//! The bank in kameo, with its macros.
 
 use std::error::Error;
 

@@ -1,7 +1,8 @@
-//! The same small bank in five frameworks, run and counted: how much a user writes, and how much of the framework that names.
+//! Runs the same small bank in five frameworks and compares lines of code and API concepts used.
 //!
-//! `cargo bench -p akt-benches --bench bank` prints the table in `RESULTS.md`. Lines are those that are neither blank nor
-//! comments, formatted by rustfmt; the programs are as the documentation of each framework has them.
+//! `cargo bench -p akt-benches --bench bank` prints the table in `RESULTS.md`. Lines are counted
+//! after rustfmt, without blank lines and comments. Each program follows its framework's
+//! documentation.
 #![allow(clippy::print_stdout, reason = "a bench reports")]
 #![allow(
     unreachable_pub,
@@ -22,10 +23,10 @@ mod tarpc;
 struct Bank {
     name: &'static str,
     source: &'static str,
-    /// What of the framework its user has to know.
+    /// The framework concepts that the program uses.
     concepts: &'static [&'static str],
-    /// Whether a caller gets the handler's own error; whether there are typed references that can be in messages; whether callers can
-    /// be in other processes, with the program as it is.
+    /// Whether the program has typed handler errors, typed references in messages, and support for
+    /// remote callers.
     has: [bool; 3],
 }
 

@@ -1,4 +1,4 @@
-//! ractor.
+//! The bank in ractor.
 
 use std::error::Error;
 

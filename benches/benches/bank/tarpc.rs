@@ -1,4 +1,4 @@
-//! tarpc, which has services and no actors: the accounts are rows behind a lock.
+//! The bank in tarpc. It has services instead of actors, so the accounts are behind a lock.
 
 use std::collections::HashMap;
 use std::error::Error;

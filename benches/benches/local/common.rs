@@ -1,4 +1,4 @@
-//! The workloads that `peers` has as well, under the names that akt's own results have always had.
+//! Workloads shared with the `peers` benchmark.
 
 use akt::prelude::*;
 use akt_benches::suite::akt::Akt;
@@ -8,7 +8,7 @@ use akt_benches::{now, per_second, resident_bytes};
 
 use crate::workload::{Bench, Results, Workload, one, workload};
 
-/// Idle actors, leaves of the tree.
+/// The number of idle actors and of Skynet leaves.
 const MILLION: u64 = 1_000_000;
 
 pub(crate) fn workloads() -> Vec<Workload> {
@@ -73,7 +73,7 @@ impl Idle {
     }
 }
 
-/// Rate at which named actors are spawned, and bytes of each.
+/// Measures the spawn rate and memory of named actors.
 fn spawn_named(bench: &Bench) -> Results {
     let system = bench.system().clone();
     let figures = bench.finish(async move {

@@ -1,4 +1,4 @@
-//! What others notice while as many actors are flooded as there are workers.
+//! Latency of unrelated work while one actor per worker is flooded.
 
 use std::time::{Duration, Instant};
 
@@ -37,7 +37,7 @@ impl Flooded {
     }
 }
 
-/// Pause between two looks at how long something takes: others see the flood, not each other.
+/// The pause between samples, which keeps them from affecting each other.
 const PAUSE: Duration = Duration::from_micros(100);
 
 fn flood(bench: &Bench) -> Vec<FloodedRef> {
@@ -52,7 +52,7 @@ fn flood(bench: &Bench) -> Vec<FloodedRef> {
     flooded
 }
 
-/// The flood has gone on all the time.
+/// Checks that the flood lasted for the whole measurement.
 fn went_on(bench: &Bench, flooded: Vec<FloodedRef>, took: Duration) {
     for one in flooded {
         let seen = bench.finish(async move { one.seen().await.unwrap() });
@@ -68,7 +68,8 @@ fn latencies(times: &[f64]) -> Figures {
     }
 }
 
-/// A thread outside asks an idle actor in sequence: one of the runtime might run that itself, beside the queues.
+/// Asks an idle actor from an external thread. A runtime thread could run the actor inline and
+/// bypass the run queues.
 fn idle_actor(bench: &Bench) -> Results {
     let (flooded, idle) = (flood(bench), bench.spawn(Flooded { seen: 7 }));
     let (start, time) = (now(), bench.time);
@@ -84,7 +85,7 @@ fn idle_actor(bench: &Bench) -> Results {
     one("flood: ask of an idle actor", latencies(&times))
 }
 
-/// A thread outside wakes a task that has nothing to do with actors.
+/// Wakes an unrelated tokio task from an external thread.
 fn foreign_task(bench: &Bench) -> Results {
     let flooded = flood(bench);
     let (sender, mut receiver) = unbounded_channel::<Instant>();

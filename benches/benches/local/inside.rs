@@ -1,4 +1,4 @@
-//! What actors do with their messages before they are through with them: put them aside, or wait for a timer.
+//! Throughput of stashing and of handlers that sleep.
 
 use std::time::Duration;
 
@@ -16,10 +16,10 @@ pub(crate) fn workloads() -> Vec<Workload> {
     ]
 }
 
-/// Messages that are put aside before all come back: as many as a stash holds unless it is set.
+/// Messages stashed per batch, which is the default stash capacity.
 const STASH: u64 = 1024;
 
-/// Puts numbers aside while it is closed.
+/// Stashes messages while it is closed.
 #[actor]
 struct Gate {
     open: bool,
@@ -51,7 +51,7 @@ impl Gate {
     }
 }
 
-/// Messages are put aside, come back and are handled.
+/// Stashes, unstashes and handles messages.
 fn stash(bench: &Bench) -> Results {
     let per_second = fill(bench.time, STASH, |messages| {
         let gate = bench.spawn(Gate {
@@ -90,7 +90,7 @@ impl Sleeper {
     }
 }
 
-/// Many actors whose handlers sleep for a millisecond, all at the same time: counts the naps.
+/// Counts one-millisecond sleeps in the handlers of many concurrent actors.
 fn naps(bench: &Bench) -> Results {
     const ACTORS: u64 = 10_000;
     let system = bench.system().clone();

@@ -1,11 +1,11 @@
-//! Latency under load: how long asks take that come at a fixed rate.
+//! Ask latency under open-loop load.
 //!
-//! Four tasks ask one actor, first as fast as they can, since all asks are due at the start: that is the saturation. Then asks are
-//! due at fixed times, at shares of that rate, and the latency of each counts from when it was due. So an ask that had to wait because the one before took
-//! long shows that, while a loop that asks as soon as it has its answer would hide it.
+//! Four tasks ask one actor, first as fast as possible to find the saturation rate, then at fixed
+//! fractions of that rate. Latency is measured from each ask's scheduled time to avoid coordinated
+//! omission.
 //!
-//! The same schedule without any asks shows how late the machine itself is: what else runs on it takes its processors away
-//! for milliseconds at a time.
+//! The same schedule without asks measures the machine's own jitter: other processes can preempt
+//! the benchmark for milliseconds.
 
 use std::future::poll_fn;
 use std::task::{Context, Poll};
@@ -49,7 +49,7 @@ impl Asked {
     }
 }
 
-/// Runs the same on four tasks; what each of them returns.
+/// Runs `work` on four tasks and collects the results.
 fn on_tasks<T, W>(bench: &Bench, work: impl Fn(u64) -> W) -> Vec<T>
 where
     T: Send + 'static,
@@ -87,18 +87,18 @@ fn run(bench: &Bench) -> Results {
     results
 }
 
-/// As many were answered as were asked.
+/// Checks that every ask was handled.
 fn check(bench: &Bench, asked: &AskedRef, asks: u64) {
     let asked = asked.clone();
     let answered = bench.finish(async move { asked.answered().await });
     assert_eq!(answered, Ok(asks));
 }
 
-/// Without anybody to ask, the asks are only due.
+/// If `asked` is `None`, follows the schedule without sending anything.
 fn at_rate(bench: &Bench, asked: Option<&AskedRef>, rate: f64) -> Figures {
     let schedule = OpenLoop::new(rate, TASKS);
     let each = schedule.each(bench.time * 4);
-    // All tasks are there when the first ask is due.
+    // Let all tasks start before the first ask is due.
     let start = now() + Duration::from_millis(5);
     let times = on_tasks(bench, |task| {
         let asked = asked.cloned();
@@ -127,7 +127,7 @@ async fn ask_when_due(
     let mut times = Vec::with_capacity(asks as usize);
     for number in 0..asks {
         let due = start + schedule.due(task, number);
-        // Timers have steps of a millisecond, which is far too coarse.
+        // The one-millisecond timer resolution is too coarse.
         while now() < due {
             let mut waited = false;
             poll_fn(|cx| give_way(&mut waited, cx)).await;
@@ -140,8 +140,8 @@ async fn ask_when_due(
     times
 }
 
-/// Lets the other tasks of the thread run once. `yield_now` of tokio looks for news of sockets and timers as well each time,
-/// and would take more of the processors than the asks.
+/// Yields once. tokio's `yield_now` also polls the I/O and timer drivers, which would cost more
+/// than the asks.
 fn give_way(waited: &mut bool, cx: &Context<'_>) -> Poll<()> {
     if std::mem::replace(waited, true) {
         return Poll::Ready(());

@@ -1,5 +1,7 @@
-//! One task tells one actor as fast as it can, through each kind of mailbox; four actors do, where senders have their turns.
-//! Counted is what was handled or, where a full mailbox drops messages, sent.
+//! Tell throughput for each kind of mailbox.
+//!
+//! The sender is one task, or four actors for the fair mailbox. The rate counts handled messages,
+//! or sent messages if the mailbox drops on overflow.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -45,7 +47,7 @@ pub(crate) fn workloads() -> Vec<Workload> {
     ]
 }
 
-/// Messages that wait in a bounded mailbox.
+/// The capacity of bounded mailboxes.
 const CAPACITY: usize = 1024;
 
 const fn bounded(overflow: Overflow) -> MailboxKind {
@@ -62,7 +64,7 @@ const fn priority(stable: bool) -> MailboxKind {
     }
 }
 
-/// Tells outside how much it has had: a question would need room in its mailbox.
+/// Publishes its count through an atomic, because an ask would need mailbox capacity.
 #[actor(mailbox = priority)]
 struct Taker {
     seen: u64,
@@ -83,7 +85,7 @@ impl Taker {
     }
 }
 
-/// Tells in its own name, so many messages at once.
+/// Sends batches of tells with itself as the sender.
 #[actor]
 struct Teller(TakerRef);
 
@@ -97,10 +99,10 @@ impl Teller {
     }
 }
 
-/// Each of the senders is an actor, by which the mailbox knows them.
+/// The senders are actors so that the mailbox can distinguish them.
 fn fair(bench: &Bench, name: &str) -> Results {
     const TELLERS: u64 = 4;
-    /// So many tells of each in a row.
+    /// Consecutive tells per sender.
     const ROW: u64 = 1000;
     let per_second = fill(bench.time, TELLERS * ROW, |messages| {
         let system = bench.system().clone();
@@ -185,7 +187,7 @@ async fn send(taker: &TakerRef, kind: MailboxKind, messages: u64) {
     }
 }
 
-/// Tells until it is taken, and gives way when it is not.
+/// Retries a tell until it is accepted, yielding between attempts.
 async fn offer<P>(mut tell: impl FnMut() -> Result<(), TellError<P>>) {
     while let Err(refused) = tell() {
         assert_eq!(refused.fault(), &SendFault::MailboxFull);

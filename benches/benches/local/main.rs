@@ -1,25 +1,26 @@
-//! akt inside one process: `cargo bench -p akt-benches --bench local [-- --quick] [part of a workload's name …]`.
+//! Single-process benchmarks: `cargo bench -p akt-benches --bench local [-- --quick] [FILTER…]`.
 //!
-//! Every run is a process of its own with two workers and the system's allocator, so memory is fresh. The runs of all
-//! workloads take turns, round by round; one that other programs disturbed is repeated. What stands in the table, and in
-//! `target/akt-bench/local.json`, is the median; `~` marks what stayed disturbed. Each workload checks that its work was done.
+//! Filters select workloads by substring. Each run is a fresh process with two workers and the
+//! system allocator, and verifies its result. Workloads are interleaved in rounds, and runs
+//! disturbed by other processes are repeated. The table and `target/akt-bench/local.json` report
+//! medians; `~` marks results that remained noisy.
 //!
-//! | file | workloads |
+//! | File | Workloads |
 //! |---|---|
-//! | `common.rs` | those that `peers` has as well: tells, asks, circles, spawn and stop |
-//! | `payloads.rs` | tells of 0 B to 64 KiB, and batches |
-//! | `mailboxes.rs` | tells through each kind of mailbox |
-//! | `inside.rs` | stash, and handlers that wait for timers |
-//! | `timers.rs` | schedules and timers of actors |
-//! | `routers.rs` | each strategy of routers |
-//! | `fairness.rs` | what others notice while one actor is flooded |
-//! | `scaling.rs` | what a second worker brings |
-//! | `savina.rs`, `savina_shared.rs` | the micro-benchmarks of Savina |
-//! | `latency.rs` | asks that are due at fixed times, at 10, 50 and 90 % of what is possible |
-//! | `memory.rs` | bytes of an actor, a message, a timer …; what a flood takes and leaves |
-//! | `scale.rs` | a million actors under load for a minute, or for 10 s with `--quick` |
+//! | `common.rs` | Shared with `peers`: tells, asks, rings, spawn and stop |
+//! | `payloads.rs` | Tells of 0 B to 64 KiB, and batches |
+//! | `mailboxes.rs` | Tells through each kind of mailbox |
+//! | `inside.rs` | Stashing and sleeping handlers |
+//! | `timers.rs` | Schedules and actor timers |
+//! | `routers.rs` | Each routing strategy |
+//! | `fairness.rs` | Latency of unrelated work during a flood |
+//! | `scaling.rs` | Speedup from a second worker |
+//! | `savina.rs`, `savina_shared.rs` | Savina microbenchmarks |
+//! | `latency.rs` | Open-loop asks at 10%, 50% and 90% of saturation |
+//! | `memory.rs` | Memory per actor, message and timer, and during and after a flood |
+//! | `scale.rs` | A million actors under load for a minute, or 10 s with `--quick` |
 //!
-//! The last three take long: with `--quick` they only run when they are named, as in `-- --quick latency`.
+//! The last three are slow, so `--quick` runs them only when named, as in `-- --quick latency`.
 
 #![allow(
     missing_docs,
@@ -80,11 +81,10 @@ fn workloads() -> Vec<Workload> {
     .concat()
 }
 
-/// How much is run.
 struct Plan {
     quick: bool,
     rounds: usize,
-    /// How long disturbed runs may still be repeated, all together.
+    /// The remaining time budget for repeating noisy runs.
     patience: Duration,
 }
 
@@ -97,7 +97,7 @@ impl Plan {
         }
     }
 
-    /// One run of a workload, repeated while others disturb it.
+    /// Runs a workload once, retrying if the run is noisy.
     fn run(&mut self, workload: &Workload) -> Result<Results, String> {
         let program = std::env::current_exe().map_err(|error| error.to_string())?;
         let mut once = || {
@@ -113,7 +113,7 @@ impl Plan {
         Ok(results)
     }
 
-    /// Runs all workloads round by round, and sums up what each of them found.
+    /// Runs all workloads in interleaved rounds and summarizes the results.
     fn rows(&mut self, workloads: &[Workload]) -> Vec<Row> {
         let mut found: Vec<Vec<(String, Vec<Figures>)>> = vec![Vec::new(); workloads.len()];
         for round in 0..self.rounds {
@@ -137,7 +137,6 @@ impl Plan {
     }
 }
 
-/// Puts a result to those of the same name.
 fn add(found: &mut Vec<(String, Vec<Figures>)>, (name, figures): (String, Figures)) {
     match found.iter_mut().find(|(known, _)| *known == name) {
         Some((_, runs)) => runs.push(figures),
@@ -155,7 +154,7 @@ fn main() {
         let wanted = all.iter().find(|workload| arguments == [workload.name]);
         let results = (wanted.expect("a workload").run)(&Bench::new(quick));
         println!("{}", serde_json::to_string(&results).unwrap());
-        // Actors that are left, and the runtime, are nobody's business any more.
+        // Skip actor and runtime teardown.
         std::process::exit(0);
     }
     let names: Vec<&str> = all.iter().map(|workload| workload.name).collect();

@@ -1,4 +1,4 @@
-//! What things cost in resident memory, and what a flood leaves behind.
+//! Resident memory per actor, message, timer and watch, and during and after a flood.
 
 use std::time::Duration;
 
@@ -11,7 +11,6 @@ use tokio::sync::oneshot;
 
 use crate::workload::{Bench, Results, Workload, one};
 
-/// A name and what runs under it.
 type Entry = (&'static str, fn(&Bench) -> Results);
 
 pub(crate) fn workloads() -> Vec<Workload> {
@@ -33,7 +32,6 @@ pub(crate) fn workloads() -> Vec<Workload> {
     all.map(workload).to_vec()
 }
 
-/// Has as much of its own as any actor: a number.
 #[actor]
 struct Thing {
     handled: u64,
@@ -78,19 +76,18 @@ impl Thing {
     }
 }
 
-/// How many of each there are.
 fn count(bench: &Bench) -> u64 {
     if bench.quick { 200_000 } else { 1_000_000 }
 }
 
-/// What each of so many things costs, if all of them make the memory grow from `before`.
+/// Reports the memory growth since `before`, divided by `things`.
 fn each(name: &str, before: u64, things: u64) -> Results {
     let bytes = resident_bytes().saturating_sub(before) as f64 / things as f64;
     one(name, Figures::bytes(bytes))
 }
 
 async fn things(system: &ActorSystem, count: u64, named: bool) -> Vec<ThingRef> {
-    // The room for the references is there before anything is counted.
+    // Allocate and touch the storage for the references before measuring.
     let mut things = vec![system.spawn(Thing { handled: 0 }).await.unwrap(); count as usize];
     for (number, place) in things.iter_mut().enumerate() {
         let spawn = system.spawn(Thing { handled: 0 });
@@ -106,7 +103,7 @@ async fn things(system: &ActorSystem, count: u64, named: bool) -> Vec<ThingRef> 
 
 fn actors(bench: &Bench, name: &str, named: bool) -> Results {
     let (system, count) = (bench.system().clone(), count(bench));
-    // What the system sets up once belongs to no actor.
+    // Exclude one-time initialization from the cost per actor.
     bench.spawn(Thing { handled: 0 });
     let before = resident_bytes();
     let things = bench.finish(async move { things(&system, count, named).await });
@@ -124,7 +121,7 @@ fn named(bench: &Bench) -> Results {
     actors(bench, "memory: idle actor, named", true)
 }
 
-/// Messages of 8 bytes wait while their actor does; when they are handled, as many come again.
+/// Queues 8-byte messages behind a waiting handler, drains them, and repeats.
 fn queued(bench: &Bench) -> Results {
     let (thing, count) = (bench.spawn(Thing { handled: 0 }), count(bench));
     let mut results = Vec::new();
@@ -140,7 +137,7 @@ fn queued(bench: &Bench) -> Results {
     results
 }
 
-/// Waits until an actor has handled all that came before, which is as much as there should be.
+/// Waits for the actor to drain its mailbox and checks its count.
 fn handled(bench: &Bench, thing: ThingRef, count: u64) {
     let handled = bench.finish(async move { thing.handled().await });
     assert_eq!(handled, Ok(count));
@@ -167,7 +164,7 @@ fn stashed(bench: &Bench) -> Results {
     results
 }
 
-/// Messages that the system is to send in an hour.
+/// Measures messages scheduled an hour ahead.
 fn timer(bench: &Bench) -> Results {
     let (thing, count) = (bench.spawn(Thing { handled: 0 }), count(bench));
     let scheduler = bench.system().scheduler();
@@ -184,13 +181,13 @@ fn timer(bench: &Bench) -> Results {
     results
 }
 
-/// Actors that are there already watch one other.
+/// Measures watches from existing actors on a single target.
 fn watcher(bench: &Bench) -> Results {
     let (system, count) = (bench.system().clone(), count(bench));
     let watched = bench.spawn(Thing { handled: 0 });
     bench.finish(async move {
         let things = things(&system, count, false).await;
-        // Each has run once, and what that takes is no cost of watching.
+        // Run each actor once to exclude the memory allocated by its first turn.
         for thing in &things {
             thing.handled().await.unwrap();
         }
@@ -210,8 +207,8 @@ fn watcher(bench: &Bench) -> Results {
     })
 }
 
-/// Two threads outside tell one actor as fast as they can: the highest resident memory meanwhile, and what is left of it
-/// when all is handled.
+/// Floods an actor from two external threads. Measures resident memory at its peak and after the
+/// mailbox has drained.
 fn flood(bench: &Bench) -> Results {
     let each = count(bench) * 10;
     let goal = DONE.now() + 1;
@@ -229,7 +226,7 @@ fn flood(bench: &Bench) -> Results {
     });
     let sum = bench.finish(async move { counter.sum().await });
     assert_eq!(sum, Ok(each * (each - 1)), "messages got lost");
-    // What gives memory back may take a moment.
+    // Memory may be released with a delay.
     let end = now() + Duration::from_millis(100);
     let mut left = resident_bytes();
     highest = highest.max(left);

@@ -1,4 +1,4 @@
-//! Tells by what they carry, and in batches.
+//! Tell throughput by payload size, and in batches.
 
 #![allow(
     clippy::result_large_err,
@@ -23,7 +23,7 @@ pub(crate) fn workloads() -> Vec<Workload> {
         workload("payload: 1 KiB", |b| {
             tell(b, "payload: 1 KiB", |n| [n; 128])
         }),
-        // Nobody puts so much on the stack.
+        // A realistic payload of this size is on the heap.
         workload("payload: 64 KiB", |b| {
             tell(b, "payload: 64 KiB", |n| vec![n; 8192])
         }),
@@ -33,7 +33,7 @@ pub(crate) fn workloads() -> Vec<Workload> {
     ]
 }
 
-/// What is carried; both ends are read, so that all of it had to be there.
+/// A payload. The receiver reads both ends so that it cannot be optimized away.
 trait Carried: Send + 'static {
     fn ends(&self) -> Option<(u64, u64)>;
 }
@@ -62,7 +62,6 @@ impl Carried for Vec<u64> {
     }
 }
 
-/// Takes messages of one size, and counts them.
 #[actor]
 struct Sink<T: Carried> {
     seen: u64,
@@ -91,7 +90,7 @@ fn sink<T: Carried>(bench: &Bench, seen: u64) -> SinkRef<T> {
     })
 }
 
-/// Messages in a row before the sender waits until they are handled: large ones would fill the memory otherwise.
+/// Messages sent before waiting for the receiver, which bounds memory use.
 const ROW: u64 = 1000;
 
 /// A task tells one actor messages of one size.
@@ -112,7 +111,6 @@ fn tell<T: Carried>(bench: &Bench, name: &str, carried: fn(u64) -> T) -> Results
     rate(name, per_second)
 }
 
-/// Takes both small and large messages.
 #[actor]
 struct Mixed {
     seen: u64,
@@ -136,7 +134,8 @@ impl Mixed {
     }
 }
 
-/// Small messages to an actor that could have got large ones: a place in its mailbox has room for the largest.
+/// Sends small messages to an actor that also accepts large ones. Mailbox slots are sized for the
+/// largest message.
 fn beside(bench: &Bench) -> Results {
     let per_second = fill(bench.time, ROW, |messages| {
         let mixed = bench.spawn(Mixed { seen: 0 });
@@ -155,7 +154,7 @@ fn beside(bench: &Bench) -> Results {
     rate("payload: 8 B beside 1 KiB", per_second)
 }
 
-/// Calls of one batch.
+/// Calls per batch.
 const BATCH: u64 = 1000;
 
 fn batch_tell(bench: &Bench) -> Results {

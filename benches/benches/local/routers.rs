@@ -1,4 +1,4 @@
-//! Asks and tells through routers of four routees, by each strategy.
+//! Ask and tell throughput for each routing strategy, with four routees.
 
 use std::time::Duration;
 
@@ -47,10 +47,10 @@ pub(crate) fn workloads() -> Vec<Workload> {
     ]
 }
 
-/// Far longer than any answer takes.
+/// A timeout that should never expire.
 const LIMIT: Duration = Duration::from_secs(10);
 const ROUTEES: usize = 4;
-/// Messages before the sender waits until they are handled.
+/// Messages sent before waiting for the routees.
 const ROW: u64 = 1000;
 
 #[actor]
@@ -81,7 +81,8 @@ async fn pool(
     builder.spawn_with(|| Worker { done: 0 }).await.unwrap()
 }
 
-/// A task tells a router; where keys decide, each message has another one. Counts what is sent, not the copies.
+/// Tells a router from one task, with a distinct key per message for hashing strategies. Counts
+/// messages sent, not copies delivered.
 fn tells(bench: &Bench, name: &str, routing: Routing) -> Results {
     let keyed = matches!(
         routing,
@@ -122,7 +123,7 @@ fn tells(bench: &Bench, name: &str, routing: Routing) -> Results {
     rate(name, per_second)
 }
 
-/// A task asks a router that gathers answers, in sequence.
+/// Sends sequential asks through a router that gathers replies.
 fn asks(bench: &Bench, name: &str, routing: Routing) -> Results {
     let system = bench.system().clone();
     let router = bench.finish(async move { pool(&system, routing).await });

@@ -1,6 +1,7 @@
-//! The micro-benchmarks of Savina, the suite that actor frameworks are often compared with, in their usual sizes but for
-//! the number of messages, which follows from the wanted time. Those with a state that many share are in
-//! `savina_shared.rs`.
+//! Microbenchmarks from the Savina actor suite.
+//!
+//! They use the standard sizes, except that message counts scale to the target duration. Those with
+//! a shared resource are in `savina_shared.rs`.
 
 use akt::prelude::*;
 use akt_benches::now;
@@ -22,7 +23,7 @@ pub(crate) fn workloads() -> Vec<Workload> {
     ]
 }
 
-/// Sends a ping for each pong, until it has had enough.
+/// Sends a ping for each pong, up to a limit.
 #[actor]
 struct Ping {
     pong: PongRef,
@@ -62,7 +63,7 @@ impl Pong {
     }
 }
 
-/// Counts the pings; there are as many pongs.
+/// Counts round trips.
 fn ping_pong(bench: &Bench) -> Results {
     let per_second = fill(bench.time, 1, |pings| {
         let pong = bench.spawn(Pong { pings: 0 });
@@ -84,7 +85,7 @@ fn ping_pong(bench: &Bench) -> Results {
     rate("savina: ping-pong", per_second)
 }
 
-/// One token in a circle of 100 actors: counts the hops.
+/// Counts the hops of one token around a ring of 100 actors.
 fn thread_ring(bench: &Bench) -> Results {
     let nodes: Vec<_> = (0..100).map(|_| bench.spawn(Node(None))).collect();
     for (one, next) in nodes.iter().zip(nodes.iter().cycle().skip(1)) {
@@ -120,7 +121,7 @@ impl Counting {
     }
 }
 
-/// Lets another one count, then asks for the result.
+/// Sends increments to a counter, then asks for the total.
 #[actor]
 struct Producing {
     counting: CountingRef,
@@ -151,13 +152,13 @@ fn counting(bench: &Bench) -> Results {
     rate("savina: counting actor", per_second)
 }
 
-/// The little that a message of the two fork-joins makes an actor compute.
+/// The work per message in both fork-join benchmarks.
 fn compute(angle: f64) -> f64 {
     let sine = std::hint::black_box(angle).sin();
     std::hint::black_box(sine * sine)
 }
 
-/// Computes for each message, and tells when it had as many as agreed.
+/// Computes for each message and reports when it reaches the expected count.
 #[actor]
 struct Forked {
     left: u64,
@@ -176,7 +177,7 @@ impl Forked {
     }
 }
 
-/// One sender gives messages to 60 actors in turn.
+/// Sends to 60 actors round-robin from one sender.
 fn fork_join_throughput(bench: &Bench) -> Results {
     const ACTORS: u64 = 60;
     let per_second = fill(bench.time, ACTORS, |messages| {
@@ -197,7 +198,7 @@ fn fork_join_throughput(bench: &Bench) -> Results {
     rate("savina: fork-join throughput", per_second)
 }
 
-/// Actors are started for one message each, and end with it.
+/// Spawns actors that each handle one message and stop.
 fn fork_join_create(bench: &Bench) -> Results {
     let per_second = fill(bench.time, 1, |actors| {
         let goal = DONE.now() + actors;
@@ -215,7 +216,7 @@ fn fork_join_create(bench: &Bench) -> Results {
     rate("savina: fork-join create", per_second)
 }
 
-/// Sends pings to others by lot, the next one after each pong.
+/// Pings a random peer after each pong.
 #[actor]
 struct Big {
     others: Vec<BigRef>,
@@ -254,7 +255,7 @@ impl Big {
     }
 }
 
-/// The next number of a sequence that looks like chance and is the same in every run.
+/// Returns the next value of a deterministic pseudorandom sequence.
 pub(crate) fn lot(last: u64) -> u64 {
     last.wrapping_mul(6_364_136_223_846_793_005)
         .wrapping_add(1_442_695_040_888_963_407)

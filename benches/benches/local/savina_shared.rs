@@ -1,4 +1,5 @@
-//! The micro-benchmarks of Savina in which many actors want something of one: a partner, a fork, a word.
+//! Savina microbenchmarks in which many actors contend for one: chameneos, dining philosophers and
+//! concurrent dictionary.
 
 use std::collections::HashMap;
 
@@ -18,7 +19,7 @@ pub(crate) fn workloads() -> Vec<Workload> {
     ]
 }
 
-/// A creature of one of three colours; whom it meets changes it.
+/// A creature with one of three colors, which changes when it meets another.
 #[actor]
 struct Chameneo {
     mall: MallRef,
@@ -36,7 +37,7 @@ impl Chameneo {
     #[handler]
     pub fn meet(&mut self, other: u8, ctx: &Ctx<Self>) {
         if other != self.colour {
-            // The third colour of 0, 1 and 2.
+            // Take the remaining color out of 0, 1 and 2.
             self.colour = 3 - self.colour - other;
         }
         self.met += 1;
@@ -49,7 +50,7 @@ impl Chameneo {
     }
 }
 
-/// Where two creatures meet at a time, until it closes.
+/// Pairs up creatures until the meeting limit is reached.
 #[actor]
 struct Mall {
     waiting: Option<(ChameneoRef, u8)>,
@@ -125,7 +126,7 @@ fn chameneos(bench: &Bench) -> Results {
     rate("savina: chameneos", per_second)
 }
 
-/// Eats as often as agreed; when it gets no forks it asks again.
+/// Eats a fixed number of meals, retrying when the forks are taken.
 #[actor]
 struct Philosopher {
     seat: usize,
@@ -162,7 +163,7 @@ impl Philosopher {
     }
 }
 
-/// Has the forks, and gives out two at once or none.
+/// Grants both forks or neither.
 #[actor]
 struct Table {
     taken: Vec<bool>,
@@ -231,7 +232,7 @@ fn philosophers(bench: &Bench) -> Results {
     rate("savina: dining philosophers", per_second)
 }
 
-/// The keys of the dictionary.
+/// The number of dictionary keys.
 const WORDS: u64 = 512 * 1024;
 
 #[actor]
@@ -261,7 +262,7 @@ impl Dictionary {
     }
 }
 
-/// Looks words up, and writes every tenth time.
+/// Sends 90% reads and 10% writes.
 #[actor]
 struct Writer {
     dictionary: DictionaryRef,

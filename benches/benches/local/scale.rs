@@ -23,10 +23,9 @@ pub(crate) fn workloads() -> Vec<Workload> {
 }
 
 const ACTORS: u64 = 1_000_000;
-/// Messages that are on their way at any time.
+/// The number of messages in flight.
 const TOKENS: u64 = 10_000;
 
-/// What all of them know.
 #[derive(Default)]
 struct Town {
     members: OnceLock<Vec<MemberRef>>,
@@ -34,7 +33,7 @@ struct Town {
     hops: AtomicU64,
 }
 
-/// Hands each token on to another one by lot, until it is over.
+/// Forwards each token to a random member until the run ends.
 #[actor]
 struct Member {
     town: Arc<Town>,

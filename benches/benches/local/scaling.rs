@@ -1,8 +1,8 @@
-//! What a second worker brings: independent pairs of actors, and short lives with and without names, on one worker and on two.
+//! Speedup from a second worker, for independent actor pairs and for short-lived actors.
 //!
-//! Pairs share nothing, so their hops should double. What is lost on the way is what the dispatcher shares between workers,
-//! and what the machine takes for itself: with as many workers as cores, nothing is left for other programs. Lives share the
-//! register of names, the list of the actors at the top, and the memory that one worker frees and the other one uses.
+//! Pairs share nothing, so their rate should double. Any shortfall comes from shared dispatcher
+//! state, or from other processes when every core has a worker. Short-lived actors share the name
+//! registry, the list of root actors, and memory that one worker frees and the other reuses.
 
 use akt::prelude::*;
 use akt_benches::now;
@@ -54,8 +54,7 @@ struct Mayfly;
 #[handlers]
 impl Mayfly {}
 
-/// Actors that two tasks spawn and stop, a hundred at a time, until all of these have ended; with names by which they are found
-/// before.
+/// Spawns and stops actors in batches of 100 from two tasks. Named actors are also looked up.
 fn lives(bench: &Bench, workers: usize, named: bool) -> Figures {
     const TASKS: u64 = 2;
     let akt = Akt::on(runtime_of(workers));

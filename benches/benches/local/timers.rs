@@ -1,4 +1,4 @@
-//! Schedules of the system and timers of actors.
+//! Throughput and memory of schedules and actor timers.
 
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ use akt_benches::{now, per_second, resident_bytes};
 
 use crate::workload::{Bench, Results, Workload, one, rate, workload};
 
-/// Later than any run lasts.
+/// Longer than any run.
 const LATER: Duration = Duration::from_secs(3600);
 
 pub(crate) fn workloads() -> Vec<Workload> {
@@ -23,7 +23,6 @@ pub(crate) fn workloads() -> Vec<Workload> {
     ]
 }
 
-/// Has timers of its own.
 #[actor]
 struct Keeper {
     rung: u64,
@@ -42,7 +41,7 @@ impl Keeper {
         }
     }
 
-    /// What an actor does that wants to know when it has had no message for a while.
+    /// Resets a timer, as an idle timeout would.
     #[handler]
     pub fn put_off(&mut self, ctx: &mut Ctx<Self>) {
         let me = ctx.this();
@@ -60,7 +59,7 @@ impl Keeper {
     }
 }
 
-/// A message is set for in an hour and cancelled, again and again.
+/// Repeatedly schedules a message an hour ahead and cancels it.
 fn set_and_cancel(bench: &Bench) -> Results {
     let keeper = bench.spawn(Keeper { rung: 0 });
     let per_second = fill(bench.time, 1, |timers| {
@@ -77,7 +76,7 @@ fn set_and_cancel(bench: &Bench) -> Results {
     rate("timer: set + cancel", per_second)
 }
 
-/// Every message to an actor sets the same timer anew.
+/// Resets the same timer on every message.
 fn churn(bench: &Bench) -> Results {
     let keeper = bench.spawn(Keeper { rung: 0 });
     let per_second = fill(bench.time, 1, |messages| {
@@ -94,8 +93,8 @@ fn churn(bench: &Bench) -> Results {
     rate("timer: churn", per_second)
 }
 
-/// Actors set ten timers of their own each, for in an hour: rate at which they are set, one ask for each ten of them
-/// included, and bytes of each.
+/// Sets ten timers per actor, an hour ahead. Measures bytes per timer and the rate, which includes
+/// one ask per ten timers.
 fn of_actors(bench: &Bench) -> Results {
     let actors: u64 = if bench.quick { 20_000 } else { 100_000 };
     let timers = actors * KEYS.len() as u64;
@@ -122,8 +121,8 @@ fn of_actors(bench: &Bench) -> Results {
     one("timer: Ctx::timer", figures)
 }
 
-/// Messages that wait for the same moment: rate at which they are set, and bytes of each; then the rate at which they are
-/// handled when it has come.
+/// Schedules many messages for the same instant. Measures the scheduling rate, bytes per message
+/// and the delivery rate.
 fn pending(bench: &Bench) -> Results {
     let (timers, far) = if bench.quick {
         (200_000, 1)
@@ -137,7 +136,7 @@ fn pending(bench: &Bench) -> Results {
     let (figures, due) = bench.finish(async move {
         let before = resident_bytes();
         let start = now();
-        // Far enough for all of them to be set before.
+        // Leave enough time to schedule all of them.
         let due = start + Duration::from_secs(far);
         for value in 0..timers {
             let delay = due.saturating_duration_since(now());

@@ -1,4 +1,4 @@
-//! What a workload is, and what it gets to run with.
+//! Workload definitions and the environment that they run in.
 
 use std::time::Duration;
 
@@ -8,22 +8,22 @@ use akt_benches::suite::figures::Figures;
 use akt_benches::suite::frame::Framework;
 use akt_benches::suite::workloads::finish;
 
-/// What a run found out, each with the name of its row.
+/// The measurements of a run, by row name.
 pub(crate) type Results = Vec<(String, Figures)>;
 
-/// Something to be measured in a process of its own.
+/// A benchmark that runs in its own process.
 #[derive(Clone, Copy)]
 pub(crate) struct Workload {
-    /// What it is chosen by, and the name of its row if it has only one.
+    /// The name that filters match. Also the row name if there is only one row.
     pub(crate) name: &'static str,
     pub(crate) run: fn(&Bench) -> Results,
-    /// After how many rounds its figures are good enough.
+    /// The maximum number of rounds.
     pub(crate) rounds_max: usize,
-    /// Whether it takes so long that a quick run has it only if it is named.
+    /// Whether `--quick` skips this workload unless it is named.
     pub(crate) long: bool,
 }
 
-/// A workload that takes its turn in every round.
+/// Creates a workload that runs in every round.
 pub(crate) const fn workload(name: &'static str, run: fn(&Bench) -> Results) -> Workload {
     Workload {
         name,
@@ -33,11 +33,11 @@ pub(crate) const fn workload(name: &'static str, run: fn(&Bench) -> Results) -> 
     }
 }
 
-/// A runtime with an actor system, and how much is to be done with it.
+/// The runtime, actor system and parameters of a run.
 pub(crate) struct Bench {
     pub(crate) akt: Akt,
     pub(crate) quick: bool,
-    /// How long a run is to measure.
+    /// The target duration of a run.
     pub(crate) time: Duration,
 }
 
@@ -54,12 +54,12 @@ impl Bench {
         &self.akt.system
     }
 
-    /// Starts a task on the threads of the actors.
+    /// Spawns a task on the actors' runtime.
     pub(crate) fn task(&self, work: impl Future<Output = ()> + Send + 'static) {
         self.akt.task(0, work);
     }
 
-    /// Runs a task there, to its end.
+    /// Runs a task to completion on the actors' runtime.
     pub(crate) fn finish<T: Send + 'static>(
         &self,
         work: impl Future<Output = T> + Send + 'static,
@@ -81,7 +81,7 @@ pub(crate) fn one(name: &str, figures: Figures) -> Results {
     vec![(name.to_owned(), figures)]
 }
 
-/// The same, when there is nothing but a rate.
+/// A single row that has only a rate.
 pub(crate) fn rate(name: &str, per_second: f64) -> Results {
     one(name, Figures::rate(per_second))
 }

@@ -1,5 +1,7 @@
-//! actix, with two arbiters. An actor stays on the thread of the arbiter that started it, and a message to another thread
-//! costs many times one that stays: each workload keeps together what talks.
+//! Adapter for actix, with two arbiters.
+//!
+//! Actors are pinned to their arbiter's thread, and cross-thread messages cost many times more, so
+//! each workload colocates the actors that communicate.
 
 use std::sync::Arc;
 
@@ -17,7 +19,7 @@ pub(crate) const HOW: &str =
 #[derive(Clone)]
 pub(crate) struct Actix(Arc<Vec<ArbiterHandle>>);
 
-/// Messages and what they are answered with.
+/// Declares messages and their reply types.
 macro_rules! messages {
     ($($message:ident($($of:ty)?) -> $answer:ty;)+) => {$(
         pub(crate) struct $message($($of)?);
@@ -101,7 +103,7 @@ impl Handler<Run> for Inside {
 struct Tree {
     branch: Branch,
     parent: Option<Addr<Self>>,
-    /// At the top, whose children share the arbiters.
+    /// Set only for the root, which distributes its children over the arbiters.
     arbiters: Option<Actix>,
 }
 
@@ -118,7 +120,7 @@ impl Actor for Tree {
 
     fn started(&mut self, ctx: &mut Self::Context) {
         if let Some(leaf) = self.branch.leaf() {
-            // Nobody keeps its address: it stops.
+            // The actor stops because no reference to it is kept.
             self.report(leaf);
             return;
         }
@@ -155,7 +157,7 @@ impl Framework for Actix {
     type Node = Addr<Node>;
 
     fn start() -> Self {
-        // Arbiters belong to a system. Its own thread, this one, has no actors.
+        // Arbiters require a system. Its thread, the current one, runs no actors.
         std::mem::forget(System::new());
         let arbiters = (0..WORKERS).map(|_| {
             let arbiter = Arbiter::new();
@@ -188,7 +190,7 @@ impl Framework for Actix {
     }
 
     fn stop(&self, actor: Self::Counter) {
-        // As its documentation has it: an actor stops when its last address is gone.
+        // Dropping the last reference is the documented way to stop an actor.
         drop(actor);
     }
 

@@ -1,5 +1,7 @@
-//! acto, on its own runtime. Its mailboxes have a bound and drop what is too much, so the bound is out of reach here; it is
-//! a number only, and reserves no memory.
+//! Adapter for acto, on its own runtime.
+//!
+//! Its mailboxes drop messages on overflow, so the capacity is set too high to reach. This reserves
+//! no memory.
 
 use acto::{AcTokio, AcTokioRuntime, ActoCell, ActoInput, ActoRef, ActoRuntime, MailboxSize};
 use akt_benches::suite::count::{Branch, STARTED, Tally};
@@ -92,7 +94,7 @@ impl Framework for Acto {
         let system = AcTokio::new("peers", WORKERS).expect("the runtime starts");
         let tasks = system.with_rt(Handle::clone).expect("the runtime runs");
         let runtime = system.with_mailbox_size(Semaphore::MAX_PERMITS);
-        // It would end with this.
+        // Dropping it would shut down the runtime.
         std::mem::forget(system);
         Self { runtime, tasks }
     }
@@ -120,7 +122,7 @@ impl Framework for Acto {
     }
 
     fn stop(&self, actor: Self::Counter) {
-        // The actor is told that nobody can send any more, and returns.
+        // The actor returns when its last sender is dropped.
         drop(actor);
     }
 

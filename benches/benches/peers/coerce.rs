@@ -1,4 +1,4 @@
-//! coerce, with actors that its scheduler does not track.
+//! Adapter for coerce, using untracked actors.
 
 use std::sync::Mutex;
 
@@ -28,7 +28,7 @@ async fn spawn<A: Actor>(system: &ActorSystem, actor: A) -> LocalActorRef<A> {
         .await
 }
 
-/// Messages and what they are answered with.
+/// Declares messages and their reply types.
 macro_rules! messages {
     ($($message:ident($($of:ty)?) -> $answer:ty;)+) => {$(
         pub(crate) struct $message($($of)?);
@@ -44,7 +44,7 @@ messages! {
     Sum() -> u64;
     Link(LocalActorRef<Node>) -> ();
     Token(u64) -> ();
-    // Messages have to be shareable, for which the work asks nobody.
+    // Messages must be `Sync`, and `Work` is not.
     Run(Mutex<Option<Work>>) -> ();
 }
 

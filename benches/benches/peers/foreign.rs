@@ -1,8 +1,8 @@
-//! Frameworks in other languages: programs in folders beside the benches, built once, then run as the others are.
+//! Builds and runs the benchmark programs for frameworks in other languages.
 //!
-//! `PROGRAM list` prints the workloads that the program has, one a line. `PROGRAM WORKLOAD MILLISECONDS ACTORS` runs one for
-//! about that time, and prints its figures as the last line: `{"per_second":…,"p50_ns":…,"p99_ns":…,"bytes_per_actor":…}`,
-//! without those that it did not measure.
+//! `PROGRAM list` prints the supported workloads, one per line.
+//! `PROGRAM WORKLOAD MILLISECONDS ACTORS` runs one for about that long. Its last output line is
+//! `{"per_second":…,"p50_ns":…,"p99_ns":…,"bytes_per_actor":…}`, with unmeasured fields omitted.
 
 use std::ffi::OsString;
 use std::path::Path;
@@ -10,20 +10,19 @@ use std::process::{Command, Stdio};
 
 use crate::runner::Entrant;
 
-/// A program in another language.
 pub(crate) struct Program {
     pub(crate) name: &'static str,
     /// Under `benches/peers`.
     folder: &'static str,
-    /// Commands that have to be there.
+    /// Required executables.
     tools: &'static [&'static str],
-    /// Run in that folder. `{out}` is `target/akt-bench`, `{here}` the folder.
+    /// The build command, run in `folder`. `{out}` is `target/akt-bench`; `{here}` is the folder.
     build: &'static [&'static str],
     run: &'static [&'static str],
-    /// A file of that folder, and the text before the framework's version in it.
+    /// A file in `folder`, and the text that precedes the framework's version in it.
     version: (&'static str, &'static str),
     how: &'static str,
-    /// Whether it takes seconds to get warm.
+    /// Whether warmup takes seconds.
     slow: bool,
 }
 
@@ -59,7 +58,7 @@ pub(crate) const PROGRAMS: [Program; 2] = [
     },
 ];
 
-/// The wanted programs that are there and can be built. Says why others are not.
+/// Builds the selected programs, and prints the reason for any that are skipped.
 pub(crate) fn entrants(names: &[&str]) -> Vec<Entrant> {
     let wanted = PROGRAMS
         .iter()
@@ -101,7 +100,7 @@ impl Program {
         let (file, before) = self.version;
         let text = std::fs::read_to_string(folder.join(file)).unwrap_or_default();
         let behind = text.split_once(before).map_or("", |(_, behind)| behind);
-        // In `go.mod` the module's own path goes on before the version.
+        // In `go.mod`, the rest of the module path precedes the version.
         let version = behind.split(['\n', '<']).next().unwrap_or_default();
         let version = version.split_whitespace().last().unwrap_or_default();
         Ok(Entrant {
@@ -116,7 +115,7 @@ impl Program {
     }
 }
 
-/// What a command prints, or the last line of what it complained about.
+/// Returns a command's output, or its last error line if it fails.
 fn output(command: &[OsString], arguments: &[&str], folder: &Path) -> Result<String, String> {
     let (program, first) = command.split_first().ok_or("there is no command")?;
     let output = Command::new(program)

@@ -1,4 +1,4 @@
-//! kameo, with mailboxes without a bound.
+//! Adapter for kameo, with unbounded mailboxes.
 
 use std::convert::Infallible;
 
@@ -117,7 +117,7 @@ impl Actor for Tree {
 
     async fn on_start(tree: Self, me: ActorRef<Self>) -> Result<Self, Infallible> {
         if let Some(leaf) = tree.branch.leaf() {
-            // Nobody keeps its reference: it stops.
+            // The actor stops because no reference to it is kept.
             tree.report(leaf);
             return Ok(tree);
         }
@@ -166,7 +166,7 @@ impl Framework for Kameo {
     }
 
     fn stop(&self, actor: Self::Counter) {
-        // As its documentation has it: an actor stops when its last reference is gone.
+        // Dropping the last reference is the documented way to stop an actor.
         drop(actor);
     }
 

@@ -1,4 +1,4 @@
-//! kompact, on its own threads, with its default settings otherwise.
+//! Adapter for kompact, on its own threads and otherwise with default settings.
 
 use std::fmt;
 use std::sync::Arc;
@@ -14,7 +14,7 @@ pub(crate) const HOW: &str = "strong references; actor.tell(..), actor.ask_with(
 #[derive(Clone)]
 pub(crate) struct Kompact(KompactSystem);
 
-/// A component and where its messages go.
+/// A component and its actor reference.
 pub(crate) struct Held<C: ComponentDefinition + 'static> {
     component: Arc<Component<C>>,
     to: ActorRefStrong<<C as ActorRaw>::Message>,

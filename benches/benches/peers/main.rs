@@ -1,32 +1,35 @@
-//! akt beside other frameworks: `cargo bench -p akt-benches --bench peers [-- --quick] [part of a name …]`, where the names
-//! are those of workloads and of frameworks.
+//! Compares akt with other frameworks:
+//! `cargo bench -p akt-benches --bench peers [-- --quick] [FILTER…]`.
 //!
-//! Every run is a process of its own: memory is fresh, and a peer that crashes, loses messages or hangs costs one figure.
-//! In each round every framework has its turn, in changing order; what stands in the table is the median. All have two
-//! threads for their actors and the system's allocator, and are used as their own documentation recommends it for speed.
+//! Filters select workloads and frameworks by substring. Each run is a fresh process, so a crash,
+//! lost message or hang affects only one result. Frameworks run in rotating order in each round,
+//! and the table reports medians. All use two worker threads and the system allocator, and follow
+//! the performance advice in their documentation.
 //!
-//! | workload | what is counted |
+//! | Workload | Counts |
 //! |---|---|
-//! | `tell-thread`, `tell-8-threads` | numbers that threads outside the framework send to one actor, which sums them up |
-//! | `tell-task`, `tell-8-tasks` | the same from tasks on the framework's threads |
-//! | `ping-pong-1`, `-8`, `-1000` | hops of a token between the two actors of each pair; all pairs play at the same time |
-//! | `ring-1`, `ring-100` | hops of 1 or 100 tokens in a circle of 1000 actors |
-//! | `many` | numbers to 100,000 actors, ten in a row to each; two tasks send to one half each |
-//! | `fan-out` | numbers that one task sends to 10,000 actors in turn |
-//! | `ask` | asks of a task to one actor in sequence; then the latency of each is taken |
-//! | `ask-actors` | the same, asked inside the handler of an actor |
-//! | `ask-64` | asks of 64 tasks to one actor, each in sequence |
-//! | `skynet` | leaves of a tree of 1,000,000 whose actors start ten children each and sum up what these send |
-//! | `spawn` | 1,000,000 idle actors that two tasks start, until all run; and the resident memory of each, references left out |
-//! | `stop` | the same actors stopped by two tasks, until the state of all is gone |
+//! | `tell-thread`, `tell-8-threads` | Tells from external threads to one actor that sums them |
+//! | `tell-task`, `tell-8-tasks` | The same, from tasks on the framework's threads |
+//! | `ping-pong-1`, `-8`, `-1000` | Token hops within concurrent pairs of actors |
+//! | `ring-1`, `ring-100` | Hops of 1 or 100 tokens around a ring of 1000 actors |
+//! | `many` | Tells to 100,000 actors in bursts of ten; two tasks take half of the actors each |
+//! | `fan-out` | Round-robin tells from one task to 10,000 actors |
+//! | `ask` | Sequential asks from a task to one actor; also measures latency |
+//! | `ask-actors` | The same, from a handler |
+//! | `ask-64` | Sequential asks from each of 64 tasks to one actor |
+//! | `skynet` | The 1,000,000 leaves of a tree whose actors spawn ten children and sum results |
+//! | `spawn` | 1,000,000 idle actors spawned by two tasks, until all have started |
+//! | `stop` | The same actors stopped by two tasks, until all state is dropped |
 //!
-//! Sums and counts are checked. The figures for machines are in `target/akt-bench/peers.json`. A full run needs 7 GB of
-//! memory, since some peers take 6 KB for each of a million actors. With `--quick` there are 100,000 idle actors and leaves,
-//! 20,000 actors for `many`, three rounds for five, and shorter runs; what is no framework has one round, and so has whoever
-//! needs long for a workload.
+//! `spawn` also measures resident memory per actor, excluding references. Sums and counts are
+//! verified, and results are written to `target/akt-bench/peers.json`.
 //!
-//! `runner.rs` has the rounds, `foreign.rs` programs in other languages, and a file for each framework how it does what
-//! `akt_benches::suite` wants of it; the workloads are there as well.
+//! A full run needs 7 GB of memory, because some frameworks use 6 KB per actor. `--quick` uses
+//! 100,000 idle actors and leaves, 20,000 actors for `many`, shorter runs, and three rounds instead
+//! of five. It runs baselines and slow cases only once.
+//!
+//! `runner.rs` schedules the rounds and `foreign.rs` builds programs in other languages. The other
+//! files adapt each framework to the workloads in `akt_benches::suite`.
 
 #![allow(
     missing_docs,
@@ -64,7 +67,7 @@ use akt_benches::write_json;
 
 use crate::runner::{Entrant, Plan};
 
-/// All workloads, as `main` has them above.
+/// The workloads described in the module documentation.
 const WORKLOADS: [&str; 17] = [
     "tell-thread",
     "tell-task",
@@ -85,10 +88,10 @@ const WORKLOADS: [&str; 17] = [
     "stop",
 ];
 
-/// A framework that is part of this program.
+/// A framework linked into this binary.
 struct Native {
     name: &'static str,
-    /// The package whose version the legend names.
+    /// The package whose version appears in the legend.
     package: &'static str,
     how: &'static str,
     floor: bool,
@@ -184,7 +187,7 @@ fn main() {
         let figures = run_one(run).expect("FRAMEWORK WORKLOAD MILLISECONDS ACTORS");
         let line = serde_json::to_string(&figures).expect("figures are plain");
         println!("{line}");
-        // Actors that are left, and runtimes, are nobody's business any more.
+        // Skip actor and runtime teardown.
         std::process::exit(0);
     }
     let quick = arguments.iter().any(|argument| argument == "--quick");
@@ -206,7 +209,7 @@ fn compare(mut plan: Plan, filters: &[String]) {
         );
         return;
     }
-    // A whole name is meant for itself: `acto` is a part of `ask-actors` as well.
+    // Exact names take precedence: `acto` is also a substring of `ask-actors`.
     let without = |others: &[&str]| -> Vec<String> {
         let rest = filters
             .iter()

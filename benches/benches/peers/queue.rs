@@ -1,4 +1,4 @@
-//! The lowest floor: a queue between two threads that do not sleep, for one sender and one receiver.
+//! Baseline: a single-producer, single-consumer queue between two spinning threads.
 
 use std::time::Duration;
 
@@ -11,13 +11,13 @@ use akt_benches::suite::figures::Figures;
 
 pub(crate) const HOW: &str = "no actors: a ring of 1024 numbers between two threads that spin";
 
-/// `tell-thread`; there is nothing here for other workloads.
+/// Supports only `tell-thread`.
 pub(crate) fn run(workload: &str, time: Duration) -> Option<Figures> {
     let tells = || fill(time, 1, tell);
     (workload == "tell-thread").then(|| Figures::rate(tells()))
 }
 
-/// Spins, and lets others have the processor only if the other side seems to have none.
+/// Spins, and yields only if the other thread appears to be descheduled.
 fn again(tries: &mut u32) {
     *tries += 1;
     if tries.is_multiple_of(1000) {

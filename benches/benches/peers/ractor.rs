@@ -1,4 +1,4 @@
-//! ractor, without its spans for each message.
+//! Adapter for ractor, without per-message tracing spans.
 
 use std::pin::Pin;
 
@@ -110,7 +110,7 @@ struct Tree;
 
 type Parent = Option<ActorRef<u64>>;
 
-/// In a box, since an actor of this kind starts others of it.
+/// The future is boxed because spawning is recursive.
 fn grow(branch: Branch, parent: Parent) -> Pin<Box<dyn Future<Output = ()> + Send>> {
     Box::pin(async {
         let started = Actor::spawn(None, Tree, (branch, parent)).await;

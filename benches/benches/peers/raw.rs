@@ -1,4 +1,4 @@
-//! The floors: one tokio task for each actor, around a channel, and nothing else that actors have.
+//! Baselines: each actor is a bare tokio task with a channel.
 
 use std::marker::PhantomData;
 
@@ -17,10 +17,10 @@ pub(crate) trait Channel: Send + Sync + 'static {
 
     fn channel<T: Send + 'static>() -> (Self::Sender<T>, Self::Receiver<T>);
 
-    /// Sends to an actor that runs.
+    /// Sends to a running actor.
     fn send<T: Send + 'static>(to: &Self::Sender<T>, message: T);
 
-    /// The next message, none if nobody can send any more.
+    /// Receives the next message, or `None` once all senders are dropped.
     fn next<T: Send + 'static>(
         from: &mut Self::Receiver<T>,
     ) -> impl Future<Output = Option<T>> + Send;

@@ -1,5 +1,4 @@
-//! Who runs when: a process for each run, rounds in which every framework has its turn, and runs that are repeated because
-//! others had too much of the machine.
+//! Runs the frameworks in interleaved rounds, one process per run, and repeats noisy runs.
 
 use std::ffi::OsString;
 use std::process::Command;
@@ -9,45 +8,43 @@ use akt_benches::suite::child::{calm, measured};
 use akt_benches::suite::figures::{Figures, summary};
 use akt_benches::{Row, now};
 
-/// A framework that takes part.
 #[derive(Debug)]
 pub(crate) struct Entrant {
     pub(crate) name: String,
     pub(crate) version: String,
-    /// How it is used.
+    /// A description of the framework's configuration.
     pub(crate) how: String,
-    /// Whether it is no framework, but what one could reach at best.
+    /// Whether this is a baseline rather than a framework.
     pub(crate) floor: bool,
     /// The program and its first arguments; workload, milliseconds and actors follow.
     pub(crate) command: Vec<OsString>,
     pub(crate) workloads: Vec<String>,
-    /// Whether each run takes seconds to get warm: with `--quick` there is only one.
+    /// Whether warmup takes seconds. If so, `--quick` runs only one round.
     pub(crate) slow: bool,
 }
 
-/// With `--quick`, what takes longer is run once.
+/// With `--quick`, runs that take longer than this are not repeated.
 const LONG: Duration = Duration::from_millis(300);
 
-/// How long all of it may take with `--quick`. A machine that is behind runs once what is left of a workload, so that it stays
-/// below three minutes.
+/// The time budget for `--quick`. When behind schedule, a workload's remaining cases run only once,
+/// to keep the total under three minutes.
 const QUICK: Duration = Duration::from_secs(150);
 
-/// How much is run.
 #[derive(Debug)]
 pub(crate) struct Plan {
     quick: bool,
     rounds: usize,
-    /// How long a run is to measure.
+    /// The target duration of a run.
     time: Duration,
-    /// Idle actors, and leaves of the tree.
+    /// The number of idle actors and of Skynet leaves.
     actors: u64,
     /// Actors that `many` sends to.
     many: u64,
-    /// After which a run is given up.
+    /// The timeout for one run.
     limit: Duration,
-    /// How long disturbed runs may still be repeated, all together.
+    /// The remaining time budget for repeating noisy runs.
     patience: Duration,
-    /// The shortest of the runs that were made for the last figure.
+    /// The duration of the shortest attempt at the latest measurement.
     shortest: Duration,
     /// Whether a run of akt has failed.
     pub(crate) failed: bool,
@@ -83,7 +80,7 @@ impl Plan {
         }
     }
 
-    /// The medians of all rounds, for each workload and framework that has it.
+    /// Returns the median over all rounds for each supported workload and framework.
     pub(crate) fn run(&mut self, workloads: &[&str], entrants: &[Entrant]) -> Vec<Row> {
         let mut rows = Vec::new();
         let (begin, all) = (now(), u32::try_from(workloads.len()).unwrap_or(u32::MAX));
@@ -98,7 +95,7 @@ impl Plan {
             let mut long = vec![false; taking.len()];
             for round in 0..self.rounds {
                 let behind = begin.elapsed() > due;
-                // Nobody always comes after the same neighbour's heat.
+                // Rotate the order to spread thermal effects across frameworks.
                 let mut turns: Vec<_> = taking.iter().zip(&mut runs).zip(&mut long).collect();
                 let first = round * turns.len() / self.rounds;
                 turns.rotate_left(first);
@@ -124,7 +121,7 @@ impl Plan {
         rows
     }
 
-    /// One run, repeated while others disturb it.
+    /// Runs a workload once, retrying if the run is noisy.
     fn calm(&mut self, entrant: &Entrant, workload: &str) -> Result<Figures, String> {
         let mut patience = self.patience;
         let mut shortest = Duration::MAX;

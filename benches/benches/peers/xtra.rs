@@ -1,4 +1,4 @@
-//! xtra, with mailboxes without a bound.
+//! Adapter for xtra, with unbounded mailboxes.
 
 use akt_benches::suite::count::{Branch, STARTED, Tally};
 use futures_util::FutureExt;
@@ -12,7 +12,7 @@ pub(crate) const HOW: &str = "unbounded mailbox; address.send(..).detach(), addr
 #[derive(Clone)]
 pub(crate) struct Xtra(&'static Runtime);
 
-/// Sends without waiting for an answer. A mailbox without a bound has room at once.
+/// Sends without waiting for a reply. An unbounded mailbox accepts the message immediately.
 #[inline]
 fn tell<A: Handler<M, Return = ()>, M: Send + 'static>(to: &Address<A>, message: M) {
     let sent = to.send(message).detach().now_or_never();
@@ -99,7 +99,7 @@ impl Handler<Work> for Inside {
 struct Tree {
     branch: Branch,
     parent: Option<Address<Self>>,
-    /// Its own address until it has children: an actor ends with its last address.
+    /// Keeps the actor alive until its children hold its address.
     me: Option<Address<Self>>,
 }
 
@@ -171,7 +171,7 @@ impl Framework for Xtra {
     }
 
     fn stop(&self, actor: Self::Counter) {
-        // As its documentation has it: an actor stops when its last address is gone.
+        // Dropping the last reference is the documented way to stop an actor.
         drop(actor);
     }
 

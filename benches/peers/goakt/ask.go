@@ -8,16 +8,16 @@ import (
 )
 
 const (
-	// answer is what the asked actor answers with.
+	// answer is the expected reply.
 	answer = 7
-	// timed is of how many asks the time is taken one by one.
+	// timed is the number of latency samples.
 	timed = 200_000
 )
 
-// asking is work that asks, from an actor or from outside of all.
+// asking sends asks, either from an actor or from outside the system.
 type asking func(from *actor.PID)
 
-// inside is an actor that does in its handler what it is told.
+// inside is an actor that runs functions in its handler.
 type inside struct{}
 
 func (inside) PreStart(*actor.Context) error { return nil }
@@ -42,14 +42,13 @@ func (b *bench) fromActor(work asking) {
 	b.send(b.spawn(inside{}), work)
 }
 
-// answerer starts an actor that is there to be asked.
 func (b *bench) answerer() *actor.PID {
 	asked := b.spawn(newCounter(1))
 	await(1, func() { b.send(asked, hit(answer)) })
 	return asked
 }
 
-// askInTurn asks so many times, each time after the last answer.
+// askInTurn sends sequential asks.
 func askInTurn(from, asked *actor.PID, asks int) {
 	for range asks {
 		if got := askSum(from, asked); got != answer {
@@ -58,7 +57,7 @@ func askInTurn(from, asked *actor.PID, asks int) {
 	}
 }
 
-// ask has one ask the other in sequence: the rate, then the time of single asks.
+// ask measures the throughput of sequential asks, then their latency.
 func (b *bench) ask(start func(asking)) figures {
 	asked := b.answerer()
 	rate := fill(b.time, 1, func(asks int) time.Duration {
@@ -84,7 +83,7 @@ func (b *bench) ask(start func(asking)) figures {
 	return figures{PerSecond: rate, P50: p50, P99: p99}
 }
 
-// askAtOnce has so many goroutines ask one actor, each in sequence.
+// askAtOnce sends sequential asks to one actor from each of several goroutines.
 func (b *bench) askAtOnce(askers int) figures {
 	asked := b.answerer()
 	return figures{PerSecond: fill(b.time, askers, func(asks int) time.Duration {

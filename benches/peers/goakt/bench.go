@@ -13,26 +13,26 @@ import (
 )
 
 const (
-	// workers is how many threads run Go code at a time, and therefore how many goroutines GoAkt has for its actors: as
-	// many as every framework gets.
+	// workers is GOMAXPROCS, which also sets GoAkt's worker count. Every framework gets the same.
 	workers = 2
-	// budget is how many messages an actor may handle in a row.
+	// budget is the maximum number of messages per turn.
 	budget = 64
-	// garbage is how many percent of what is in use may pile up before the collector runs.
+	// garbage is the garbage collection target percentage (GOGC).
 	garbage = 400
 )
 
-// background is the context of all messages. GoAkt would wrap one that can be cancelled anew for each of them.
+// background is the context of all messages. GoAkt would wrap a cancelable context for each
+// message.
 var background = context.Background()
 
 // bench is an actor system under measurement.
 type bench struct {
-	// time is how long a run should take.
+	// time is the target duration of a run.
 	time time.Duration
-	// actors is how many there are to be, where the workload leaves that open.
+	// actors is the actor count for workloads that do not fix it.
 	actors int
 	system actor.ActorSystem
-	// outside stands for all senders that are no actors.
+	// outside is the sender of messages that do not come from an actor.
 	outside *actor.PID
 	names   atomic.Int64
 }
@@ -50,9 +50,9 @@ func newBench(time time.Duration, actors int) *bench {
 	return &bench{time: time, actors: actors, system: system, outside: system.NoSender()}
 }
 
-// spawn starts an actor. It runs by then: GoAkt waits until it has answered a first message.
+// spawn starts an actor. GoAkt returns only after the actor has replied to a first message.
 func (b *bench) spawn(behaviour actor.Actor) *actor.PID {
-	// GoAkt has no actors without a name of their own.
+	// GoAkt requires a unique name for every actor.
 	name := strconv.FormatInt(b.names.Add(1), 36)
 	pid, err := b.system.Spawn(background, name, behaviour, actor.WithLongLived())
 	if err != nil {
@@ -61,20 +61,20 @@ func (b *bench) spawn(behaviour actor.Actor) *actor.PID {
 	return pid
 }
 
-// send sends from outside of all actors. It is the method of a sender and not the function [actor.Tell], which does more
-// for each message.
+// send tells an actor from outside the system. It avoids [actor.Tell], which costs more per message
+// than the method.
 func (b *bench) send(to *actor.PID, message any) {
 	if err := b.outside.Tell(background, to, message); err != nil {
 		log.Fatalf("a message is not sent: %v", err)
 	}
 }
 
-// task runs work on the threads that run the actors, which are those of all goroutines.
+// task runs work in a goroutine, which shares its threads with the actors.
 func task(work func()) {
 	go work()
 }
 
-// thread runs work on a thread that nobody else uses.
+// thread runs work on a dedicated OS thread.
 func thread(work func()) {
 	go func() {
 		// Never unlocked: the thread ends with the goroutine.

@@ -6,13 +6,13 @@ import (
 	"github.com/tochemey/goakt/v4/actor"
 )
 
-// link tells an actor of a circle which is the next one.
+// link sets an actor's successor in the ring.
 type link struct{ next *actor.PID }
 
-// token is passed on until it is worn out. Only who has it changes it: a new one for each hop would be an allocation.
+// token is forwarded until no hops remain. Its holder mutates it to avoid an allocation per hop.
 type token struct{ hops int }
 
-// node is an actor of a circle.
+// node is an actor in a ring.
 type node struct{ next *actor.PID }
 
 func (n *node) PreStart(*actor.Context) error { return nil }
@@ -36,7 +36,7 @@ func (n *node) Receive(ctx *actor.ReceiveContext) {
 
 func (n *node) PostStop(*actor.Context) error { return nil }
 
-// circles have actors pass tokens on; two actors play ping-pong. It counts the hops.
+// circles counts token hops around rings of actors. A ring of two is ping-pong.
 func (b *bench) circles(circles, size, tokens int) figures {
 	var starts []*actor.PID
 	for range circles {
@@ -52,7 +52,7 @@ func (b *bench) circles(circles, size, tokens int) figures {
 	})}
 }
 
-// circle returns the actors that get a token each, evenly apart.
+// circle builds a ring and returns an evenly spaced starting actor for each token.
 func (b *bench) circle(size, tokens int) (starts []*actor.PID) {
 	nodes := make([]*actor.PID, size)
 	for i := range nodes {

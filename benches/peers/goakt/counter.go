@@ -13,8 +13,7 @@ type hit uint64
 // sum asks a counter for the sum of its numbers.
 type sum struct{}
 
-// counter is an actor that adds numbers up. It reaches a goal whenever it got as many as agreed, and another one when it
-// ends.
+// counter is an actor that sums numbers. It reaches a goal after each full batch and when it stops.
 type counter struct {
 	every, left int
 	sum         uint64
@@ -47,7 +46,7 @@ func (c *counter) PostStop(*actor.Context) error {
 	return nil
 }
 
-// counters has one goroutine for each share start its part of so many counters. It returns how long that took.
+// counters spawns count counters from shares goroutines, and returns them with the elapsed time.
 func (b *bench) counters(count, shares, every int) ([][]*actor.PID, time.Duration) {
 	all := make([][]*actor.PID, shares)
 	took := await(shares, func() {
@@ -65,18 +64,18 @@ func (b *bench) counters(count, shares, every int) ([][]*actor.PID, time.Duratio
 	return all, took
 }
 
-// distinct is how many numbers are sent, again and again. Go has values below 256 ready in memory, so that no message is
-// allocated: GoAkt's own benchmarks have theirs ready as well.
+// distinct is the number of distinct values sent. Go boxes values below 256 without allocating.
+// GoAkt's own benchmarks also use preallocated messages.
 const distinct = 256
 
-// hits sends a counter so many numbers.
+// hits sends count numbers to a counter.
 func (b *bench) hits(to *actor.PID, count int) {
 	for i := range count {
 		b.send(to, hit(i%distinct))
 	}
 }
 
-// sumOfHits is what so many numbers come to.
+// sumOfHits returns the expected sum after count hits.
 func sumOfHits(count int) uint64 {
 	below := func(n int) int { return n * (n - 1) / 2 }
 	return uint64(count/distinct*below(distinct) + below(count%distinct))

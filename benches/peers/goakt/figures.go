@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// figures are what a workload found out, without what it did not measure.
+// figures holds the results of a workload. Unmeasured fields are omitted.
 type figures struct {
 	PerSecond     float64 `json:"per_second,omitempty"`
 	P50           float64 `json:"p50_ns,omitempty"`
@@ -25,16 +25,16 @@ func percentiles(times []time.Duration) (p50, p99 float64) {
 	return at(50), at(99)
 }
 
-// fill runs more and more operations until a run takes about the wanted time, and returns that run's operations per
-// second. Operations come in multiples of unit.
+// fill increases the operation count, in multiples of unit, until a run takes about the wanted
+// time. It returns that run's operations per second.
 //
-// What is enough follows from the quickest run so far: a small run that something else held up proves nothing, unless it
-// took many times as long as wanted. The first run never counts, since it is slower than what follows.
+// The count is estimated from the fastest run so far, so a small run that was delayed is ignored
+// unless it took many times the wanted time. The first run is a warmup.
 func fill(wanted time.Duration, unit int, run func(operations int) time.Duration) float64 {
 	units := max(1, 1000/unit)
 	enough := 0.0
 	for warm := false; ; warm = true {
-		// The garbage of earlier runs is not this one's.
+		// Exclude the garbage of earlier runs from the measurement.
 		runtime.GC()
 		took := max(1, run(units*unit))
 		enough = max(enough, float64(units)*wanted.Seconds()/took.Seconds())

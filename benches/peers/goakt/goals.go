@@ -6,19 +6,18 @@ import (
 	"time"
 )
 
-// limit is far more than any work takes, and less than the benches give a whole run: whoever waits longer waits for a
-// message that got lost.
+// limit detects lost messages. It is longer than any workload and shorter than the runner's
+// timeout.
 const limit = 100 * time.Second
 
 var (
-	// missing is how many goals actors and goroutines still have to reach, so that the workloads know that the work was
-	// really done.
+	// missing counts outstanding goals, which lets workloads verify that the work completed.
 	missing atomic.Int64
-	// all is told when none is missing: looking again and again would take time from the actors.
+	// all is signaled when no goals remain. Polling would take CPU time from the actors.
 	all = make(chan struct{}, 1)
 )
 
-// reached tells that one more goal is reached.
+// reached records one completed goal.
 func reached() {
 	switch left := missing.Add(-1); {
 	case left == 0:
@@ -28,7 +27,7 @@ func reached() {
 	}
 }
 
-// await does the work and waits until it has reached that many goals. It returns how long that took.
+// await runs work, waits for the given number of goals, and returns the elapsed time.
 func await(goals int, work func()) time.Duration {
 	missing.Store(int64(goals))
 	start := time.Now()

@@ -7,12 +7,12 @@ import (
 	"github.com/tochemey/goakt/v4/actor"
 )
 
-// most is how many actors start at most, whatever is asked for: a million take more time and memory than a run may have.
+// most caps the actor count. A million actors would exceed a run's time and memory limits.
 const most = 20_000
 
-// spawnIdle has goroutines start idle actors, and measures the memory of these.
+// spawnIdle spawns idle actors from several goroutines and measures their memory.
 func (b *bench) spawnIdle() figures {
-	// What GoAkt sets up once belongs to no actor.
+	// Exclude one-time initialization from the cost per actor.
 	first, _ := b.counters(1000, workers, 1)
 	before := memory()
 	count := min(b.actors, most)
@@ -24,7 +24,7 @@ func (b *bench) spawnIdle() figures {
 	return figures{PerSecond: perSecond(count, took), BytesPerActor: float64(bytes) / float64(count)}
 }
 
-// stopIdle has goroutines stop idle actors, half of them each, until all are gone.
+// stopIdle stops idle actors from two goroutines and waits until all have stopped.
 func (b *bench) stopIdle() figures {
 	count := min(b.actors, most)
 	shares, _ := b.counters(count, workers, 1)
@@ -43,7 +43,7 @@ func stop(actors []*actor.PID) {
 	}
 }
 
-// memory returns what objects and stacks take once the garbage is gone.
+// memory returns heap and stack usage after a garbage collection.
 func memory() int {
 	runtime.GC()
 	var now runtime.MemStats

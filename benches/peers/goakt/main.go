@@ -1,9 +1,9 @@
-// Command goakt-peer runs the workloads of akt's benches on GoAkt.
+// Command goakt-peer runs akt's benchmark workloads on GoAkt.
 //
 //	goakt-peer list
 //	goakt-peer WORKLOAD MILLISECONDS ACTORS
 //
-// The second form prints a JSON object with what it measured. README.md says how GoAkt is used, and why so.
+// The second form prints the results as a JSON object. README.md explains the configuration.
 package main
 
 import (
@@ -16,7 +16,7 @@ import (
 )
 
 func main() {
-	// Whatever goes wrong ends the process, from any goroutine: log.Fatal says why on stderr and exits with 1.
+	// Errors in any goroutine end the process through log.Fatal.
 	log.SetFlags(0)
 	arguments := os.Args[1:]
 	switch len(arguments) {

@@ -7,17 +7,17 @@ import (
 	"github.com/tochemey/goakt/v4/actor"
 )
 
-// branches is how many actors each inner one of the tree starts.
+// branches is the number of children per inner actor.
 const branches = 10
 
-// grow tells an actor of the tree to begin. GoAkt's own first message is too early: an actor that ends at once would do so
-// before GoAkt has it in its books, and stay there for ever.
+// grow starts a tree actor's work. GoAkt's own start message is too early: an actor that stopped
+// then would do so before it was registered, and would never be unregistered.
 type grow struct{}
 
 // number is the sum of the leaves below an actor of the tree.
 type number int
 
-// tree is the actor above some leaves, or a leaf itself: it sends the sum of their numbers up, and ends.
+// tree is an inner actor or a leaf. It sends the sum of its leaves to its parent and stops.
 type tree struct {
 	bench         *bench
 	first, leaves int
@@ -56,12 +56,12 @@ func (t *tree) end(ctx *actor.ReceiveContext, sum number) {
 	ctx.Shutdown()
 }
 
-// branching has a place for every goroutine that may start actors. With thousands at a time, each would wait for longer
-// than GoAkt allows until its new actor has run.
+// branching is a semaphore that limits concurrent spawns. Thousands at once would exceed GoAkt's
+// start timeout.
 var branching = make(chan struct{}, workers)
 
-// branch starts the actors below. It must not run in a handler: whoever starts an actor waits until one of GoAkt's workers
-// has run it, so that two handlers that do so would wait for each other.
+// branch spawns the children. It must not run in a handler: spawning blocks until a worker has run
+// the new actor, so two handlers that spawn would deadlock.
 func (t *tree) branch(self *actor.PID) {
 	branching <- struct{}{}
 	defer func() { <-branching }()
@@ -76,7 +76,7 @@ func (b *bench) grow(t *tree) {
 	b.send(b.spawn(t), grow{})
 }
 
-// skynet is a tree of actors that start ten others each; the numbers of the leaves are summed up on the way back.
+// skynet builds a tree with ten children per actor and sums the leaf values.
 func (b *bench) skynet() figures {
 	leaves := 1
 	for leaves*branches <= min(b.actors, most) {

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// tell has senders tell one actor numbers, each its share; the sum shows that all came through.
+// tell sends numbers to one actor from each sender, and checks the sum.
 func (b *bench) tell(senders int, start func(work func())) figures {
 	return figures{PerSecond: fill(b.time, senders, func(messages int) time.Duration {
 		to := b.spawn(newCounter(messages))
@@ -22,7 +22,7 @@ func (b *bench) tell(senders int, start func(work func())) figures {
 	})}
 }
 
-// spread has each sender send to its share of the actors, so many numbers in a row to each, again and again.
+// spread has each sender cycle through its share of the actors, sending row messages to each.
 func (b *bench) spread(actors, senders, row int) figures {
 	const every = 10
 	shares, _ := b.counters(actors, senders, every)

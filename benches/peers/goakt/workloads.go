@@ -1,6 +1,6 @@
 package main
 
-// workloads are what is measured, each under the name that it has in the benches.
+// workloads lists the workloads by their names in the Rust benchmarks.
 var workloads = []struct {
 	name string
 	run  func(*bench) figures

@@ -1,4 +1,4 @@
-//! akt, as its README shows it.
+//! Adapter for akt, using the API shown in the README.
 
 #![allow(
     missing_docs,
@@ -28,7 +28,7 @@ pub struct Counter(pub Tally);
 
 #[handlers]
 impl Counter {
-    /// Told from inside, as by all others: from now on the actor runs.
+    /// Reports the start from inside the actor, as the other adapters do.
     #[on(start)]
     fn started(&mut self) {
         STARTED.add();
@@ -111,7 +111,7 @@ impl Tree {
 }
 
 impl Akt {
-    /// A system on that runtime, with as many workers as it has threads.
+    /// Starts a system with one worker per runtime thread.
     pub fn on(runtime: &'static Runtime) -> Self {
         let system = runtime.block_on(async { ActorSystem::new("peers") });
         let system = system.expect("the system starts");

@@ -1,5 +1,5 @@
-//! Runs in processes of their own: memory is fresh, what crashes or hangs costs one figure, and a run that others
-//! disturbed is repeated.
+//! Runs each measurement in a child process, which provides fresh memory and isolates crashes and
+//! hangs.
 
 use std::io::Read;
 use std::process::{Child, Command, Stdio};
@@ -11,14 +11,15 @@ use serde::de::DeserializeOwned;
 use super::noise::{Busy, DISTURBED};
 use crate::now;
 
-/// How often a disturbed run is repeated at most.
+/// The maximum number of retries for a noisy run.
 const REPEATS: usize = 2;
 
-/// Runs once, and again while others disturb it, as long as `patience` lasts; the least disturbed run counts. `once` says
-/// what share of the machine others had. Returns whether they still had too much.
+/// Calls `once`, retrying noisy runs within the `patience` budget. `once` returns its result and
+/// the CPU share of other processes. Returns the least noisy result and whether it was still too
+/// noisy.
 ///
 /// # Errors
-/// When a run fails.
+/// Fails if the first run fails.
 pub fn calm<T>(
     patience: &mut Duration,
     mut once: impl FnMut() -> Result<(T, f64), String>,
@@ -29,7 +30,7 @@ pub fn calm<T>(
             break;
         }
         let start = now();
-        // The run before is as good as it was.
+        // If a retry fails, keep the earlier result.
         let Ok((run, others)) = once() else { break };
         *patience = patience.saturating_sub(start.elapsed());
         if others < least {
@@ -39,10 +40,11 @@ pub fn calm<T>(
     Ok((best, least > DISTURBED))
 }
 
-/// Runs a process to its end: what its last line says in JSON, and the share of the machine that others had meanwhile.
+/// Runs a process. Returns its last output line parsed as JSON, and the CPU share of other
+/// processes during the run.
 ///
 /// # Errors
-/// When it fails, says nothing, or takes longer than `limit`.
+/// Fails if the process fails, prints no result, or exceeds `limit`.
 pub fn measured<T: DeserializeOwned>(
     command: &mut Command,
     limit: Duration,
@@ -65,7 +67,7 @@ pub fn measured<T: DeserializeOwned>(
     let (printed, complaint) = (text(output.0), text(output.1));
     if !ended? {
         let mut lines = complaint.lines().filter(|line| !line.trim().is_empty());
-        // The second line of a panic has its reason.
+        // The panic message is on the second line.
         let reason: Vec<&str> = lines.by_ref().take(2).collect();
         return Err(format!("failed: {}", reason.join(" ")));
     }
@@ -74,7 +76,7 @@ pub fn measured<T: DeserializeOwned>(
     Ok((figures, others.unwrap_or(0.0)))
 }
 
-/// Waits for a process and says whether it did well. One that takes too long is ended.
+/// Waits for a process and returns whether it succeeded. Kills it after `limit`.
 fn wait(child: &mut Child, limit: Duration) -> Result<bool, String> {
     let start = now();
     loop {
@@ -96,7 +98,7 @@ fn wait(child: &mut Child, limit: Duration) -> Result<bool, String> {
     }
 }
 
-/// Reads what a process prints while it runs, so that it never waits for room.
+/// Drains a pipe on a thread so that the child never blocks on it.
 fn read(from: Option<impl Read + Send + 'static>) -> Result<JoinHandle<String>, String> {
     let read = move || {
         let mut bytes = Vec::new();
@@ -115,7 +117,7 @@ mod tests {
 
     use super::calm;
 
-    /// The result for runs that others disturbed by so much, and how many there were.
+    /// Returns the outcome and the number of attempts for the given noise levels.
     fn after(patience: Duration, shares: &[f64]) -> (usize, bool, usize) {
         let (mut patience, mut runs) = (patience, 0);
         let result = calm(&mut patience, || {

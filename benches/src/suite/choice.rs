@@ -1,6 +1,7 @@
-//! Which workloads and frameworks are wanted, by parts of their names.
+//! Selects workloads and frameworks by substring.
 
-/// The names that the filters mean: all if there is none for this kind of name. A full name means itself only.
+/// Returns the names that match a filter, or all names if none does. An exact name matches only
+/// itself.
 #[must_use]
 pub fn chosen<'a>(names: &[&'a str], filters: &[String]) -> Vec<&'a str> {
     let meant = |name: &str| {
@@ -17,7 +18,7 @@ pub fn chosen<'a>(names: &[&'a str], filters: &[String]) -> Vec<&'a str> {
     }
 }
 
-/// The filters that mean none of the names.
+/// Returns the filters that match no name.
 #[must_use]
 pub fn unknown<'a>(names: &[&str], filters: &'a [String]) -> Vec<&'a str> {
     let known = |filter: &&str| !names.iter().any(|name| name.contains(filter));

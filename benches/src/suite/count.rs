@@ -1,4 +1,4 @@
-//! How the workloads of `peers` know that the work was done: counters of the process, and what actors count with.
+//! Process-wide counters and actor state that let workloads verify that the work completed.
 
 use std::cell::Cell;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
@@ -7,20 +7,20 @@ use std::time::Duration;
 /// Children of each inner actor of the tree in `skynet`.
 pub const BRANCHES: u64 = 10;
 
-/// Counts events of all threads without making them wait for each other.
+/// An event counter, sharded to avoid contention.
 #[derive(Debug)]
 pub struct Count([Shard; 16]);
 
-/// A counter with cache lines of its own.
+/// A cache-padded counter.
 #[derive(Debug)]
 #[repr(align(128))]
 struct Shard(AtomicU64);
 
-/// Actors that run.
+/// Actors that have started.
 pub static STARTED: Count = Count::new();
-/// Goals that were reached: a tally is full, a token has arrived, a task is through.
+/// Completed goals: a full batch, a token's last hop, or a finished caller.
 pub static DONE: Count = Count::new();
-/// Tallies whose actors are gone.
+/// Actors that have stopped.
 pub static ENDED: Count = Count::new();
 
 impl Count {
@@ -28,7 +28,7 @@ impl Count {
         Self([const { Shard(AtomicU64::new(0)) }; 16])
     }
 
-    /// One more.
+    /// Records one event.
     #[inline]
     pub fn add(&self) {
         static THREADS: AtomicUsize = AtomicUsize::new(0);
@@ -48,17 +48,17 @@ impl Count {
         }
     }
 
-    /// How many there were.
+    /// Returns the current total.
     pub fn now(&self) -> u64 {
         let shards = self.0.iter();
         shards.map(|shard| shard.0.load(Ordering::Acquire)).sum()
     }
 
-    /// Waits until there were as many. A framework that loses messages never gets there: whoever started this process
-    /// has a time limit.
+    /// Waits until the total reaches `wanted`. If messages were lost, the parent process's timeout
+    /// ends the wait.
     ///
     /// # Panics
-    /// When there were more.
+    /// Panics if the total exceeds `wanted`.
     pub fn wait(&self, wanted: u64) {
         while self.now() < wanted {
             std::thread::sleep(Duration::from_micros(200));
@@ -67,7 +67,7 @@ impl Count {
     }
 }
 
-/// The state of a counting actor: adds numbers up, and tells [`DONE`] whenever it got as many as agreed.
+/// The state of a counting actor. Sums numbers and increments [`DONE`] after each full batch.
 #[derive(Debug)]
 pub struct Tally {
     sum: u64,
@@ -76,7 +76,7 @@ pub struct Tally {
 }
 
 impl Tally {
-    /// A tally that reports every so many numbers.
+    /// Creates a tally with a batch size of `numbers`.
     pub fn every(numbers: u64) -> Self {
         let every = u32::try_from(numbers).unwrap_or(u32::MAX);
         Self {
@@ -86,7 +86,7 @@ impl Tally {
         }
     }
 
-    /// One number.
+    /// Adds a number.
     #[inline]
     pub fn hit(&mut self, value: u64) {
         self.sum = self.sum.wrapping_add(value);
@@ -97,7 +97,7 @@ impl Tally {
         }
     }
 
-    /// All numbers so far.
+    /// Returns the sum so far.
     #[inline]
     pub fn sum(&self) -> u64 {
         self.sum
@@ -110,7 +110,7 @@ impl Drop for Tally {
     }
 }
 
-/// What an actor of the tree in `skynet` knows: which leaves are below it, and what came up from them.
+/// The state of a `skynet` actor: its range of leaves and their partial sum.
 #[derive(Debug)]
 pub struct Branch {
     first: u64,
@@ -119,11 +119,11 @@ pub struct Branch {
     missing: u64,
 }
 
-/// The sum that reached the top of the tree.
+/// The sum reported by the root.
 pub static TOTAL: AtomicU64 = AtomicU64::new(0);
 
 impl Branch {
-    /// The actor above these leaves, or the leaf itself if there is one only.
+    /// Creates the node for a range of leaves. A range of one is a leaf.
     pub fn new(first: u64, leaves: u64) -> Self {
         Self {
             first,
@@ -133,25 +133,25 @@ impl Branch {
         }
     }
 
-    /// The number of a leaf, none for an inner actor.
+    /// Returns the leaf's value, or `None` for an inner actor.
     pub fn leaf(&self) -> Option<u64> {
         (self.leaves == 1).then_some(self.first)
     }
 
-    /// What the children of an inner actor are.
+    /// Returns the children of an inner actor.
     pub fn children(&self) -> impl Iterator<Item = Self> + Send + use<> {
         let (first, each) = (self.first, self.leaves / BRANCHES);
         (0..BRANCHES).map(move |child| Self::new(first + child * each, each))
     }
 
-    /// Takes the sum of a child: the sum of all if it was the last one.
+    /// Adds a child's sum. Returns the total once all children have reported.
     pub fn add(&mut self, sum: u64) -> Option<u64> {
         self.sum += sum;
         self.missing -= 1;
         (self.missing == 0).then_some(self.sum)
     }
 
-    /// Hands a sum up, or, at the top, to the workload.
+    /// Sends a sum to the parent, or to the workload if this is the root.
     pub fn report<P>(parent: Option<&P>, sum: u64, tell: impl FnOnce(&P, u64)) {
         match parent {
             Some(parent) => tell(parent, sum),

@@ -1,10 +1,10 @@
-//! What runs measure, and the rows that sum them up.
+//! Per-run measurements and their aggregation into rows.
 
 use serde::{Deserialize, Serialize};
 
 use crate::{Row, median};
 
-/// What one run found out: JSON from the process that ran it.
+/// The measurements of one run, which the child process prints as JSON.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Figures {
@@ -23,19 +23,19 @@ pub struct Figures {
     /// Resident memory per idle actor, in bytes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub bytes_per_actor: Option<f64>,
-    /// Resident memory in bytes, of one of what the workload is about, or of all: its name says which.
+    /// Resident memory in bytes, per item or in total, as the workload's name indicates.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub bytes: Option<f64>,
-    /// Processors that were busy on average.
+    /// The average number of busy cores.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cores: Option<f64>,
-    /// Whether others took more than [`DISTURBED`](super::noise::DISTURBED): known to whoever started the run.
+    /// Whether noise exceeded [`DISTURBED`](super::noise::DISTURBED). Set by the parent process.
     #[serde(skip)]
     pub disturbed: bool,
 }
 
 impl Figures {
-    /// Of a workload that has nothing but a rate.
+    /// Creates a result that has only a rate.
     #[must_use]
     pub fn rate(per_second: f64) -> Self {
         Self {
@@ -44,7 +44,7 @@ impl Figures {
         }
     }
 
-    /// Of a workload that is about memory.
+    /// Creates a result that has only a memory size.
     #[must_use]
     pub fn bytes(bytes: f64) -> Self {
         Self {
@@ -54,7 +54,8 @@ impl Figures {
     }
 }
 
-/// The medians of the runs. Undisturbed ones stand for all if they are the majority; otherwise the row is marked.
+/// Returns the medians of the runs. Noisy runs are excluded if they are a minority; otherwise the
+/// row is marked as disturbed.
 #[must_use]
 pub fn summary(workload: &str, framework: &str, runs: &[Figures]) -> Row {
     let calm: Vec<Figures> = runs.iter().copied().filter(|run| !run.disturbed).collect();

@@ -1,14 +1,14 @@
-//! How many operations fill a wanted time.
+//! Calibrates operation counts to a target duration.
 
 use std::time::Duration;
 
 use crate::per_second;
 
-/// Runs more and more operations until a run fills about the wanted time, and returns its operations per second.
-/// Operations come in multiples of `unit`.
+/// Increases the operation count, in multiples of `unit`, until a run takes about the target
+/// duration. Returns that run's operations per second.
 ///
-/// What is enough follows from the fastest run so far: a small run that something else held up proves nothing, unless it
-/// took many times as long as wanted. The first run never counts, since it is slower than what follows.
+/// The count is estimated from the fastest run so far, so a small run that was delayed is ignored
+/// unless it took many times the target. The first run is a warmup.
 #[allow(
     clippy::cast_precision_loss,
     clippy::cast_possible_truncation,
@@ -31,8 +31,8 @@ pub fn fill(time: Duration, unit: u64, mut run: impl FnMut(u64) -> Duration) -> 
     }
 }
 
-/// Runs the same operations again and again until the wanted time is over, and returns how many there were per second. The first
-/// run does not count.
+/// Repeats a fixed-size run for `time` and returns operations per second. The first run is a
+/// warmup.
 pub fn repeat(time: Duration, operations: u64, mut run: impl FnMut(u64) -> Duration) -> f64 {
     run(operations);
     let (mut all, mut took) = (0, Duration::ZERO);

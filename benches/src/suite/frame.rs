@@ -1,7 +1,7 @@
-//! What every framework brings to the workloads, and how the workloads know that the work was done.
+//! The interface between frameworks and workloads.
 //!
-//! A framework's file holds its actors and how they are started, sent to, asked and stopped. What they count is the
-//! [`Tally`], the same everywhere, and they report to three counters of the process: `STARTED`, [`DONE`], `ENDED`.
+//! Each adapter defines its actors and how to spawn, tell, ask and stop them. All use [`Tally`] as
+//! their state and report to the process-wide counters `STARTED`, [`DONE`] and `ENDED`.
 
 use std::future::Future;
 use std::pin::Pin;
@@ -9,42 +9,42 @@ use std::pin::Pin;
 use crate::suite::count::{DONE, Tally};
 use tokio::runtime::{Builder, Runtime};
 
-/// Threads that run actors, for every framework.
+/// The number of worker threads for every framework.
 pub const WORKERS: usize = 2;
 
-/// Work for the inside of an actor.
+/// A future to run in a handler.
 pub type Work = Pin<Box<dyn Future<Output = ()> + Send>>;
 
-/// A framework under measurement, as its own documentation recommends it for speed.
+/// A framework adapter. It should follow the performance advice in the framework's documentation.
 pub trait Framework: Clone + Send + Sync + 'static {
     /// A reference to an actor that keeps a [`Tally`].
     type Counter: Clone + Send + Sync + 'static;
-    /// A reference to an actor of a circle, see [`relay`].
+    /// A reference to a ring actor. See [`relay`].
     type Node: Clone + Send + Sync + 'static;
 
     /// Starts the framework with [`WORKERS`] threads.
     fn start() -> Self;
 
-    /// Runs a task on the threads of the actors. Where actors stay on the thread that started them, `lane` says which;
-    /// others leave the place to their scheduler. Everything below is called from such tasks.
+    /// Spawns a task on the actors' threads. `lane` selects the thread in frameworks that pin
+    /// actors, and is otherwise ignored. The methods below are called from such tasks.
     fn task(&self, lane: usize, work: impl Future<Output = ()> + Send + 'static);
 
-    /// Starts a counting actor. `STARTED` is told once it runs.
+    /// Spawns a counting actor, which increments `STARTED` when it starts.
     fn counter(&self, tally: Tally) -> impl Future<Output = Self::Counter> + Send;
 
-    /// Sends a number without waiting for an answer; from outside threads as well.
+    /// Sends a number without waiting for a reply. Also called from external threads.
     fn hit(to: &Self::Counter, value: u64);
 
     /// Asks for the sum of the numbers.
     fn sum(of: &Self::Counter) -> impl Future<Output = u64> + Send;
 
-    /// Stops an actor without waiting for its end: its tally tells `ENDED`.
+    /// Stops an actor without waiting. Dropping its tally increments `ENDED`.
     fn stop(&self, actor: Self::Counter);
 
-    /// Starts an actor of a circle.
+    /// Spawns a ring actor.
     fn node(&self) -> impl Future<Output = Self::Node> + Send;
 
-    /// Tells an actor of a circle which is the next one.
+    /// Sets an actor's successor in the ring.
     fn link(from: &Self::Node, to: &Self::Node);
 
     /// Sends a token that is passed on `hops` times.
@@ -53,11 +53,11 @@ pub trait Framework: Clone + Send + Sync + 'static {
     /// Runs the work inside the handler of an actor, and does not wait for it.
     fn inside(&self, work: Work) -> impl Future<Output = ()> + Send;
 
-    /// Starts the top of the tree of `skynet`, which ends in `Branch::report` without a parent.
+    /// Spawns the `skynet` root, which finishes by calling `Branch::report` without a parent.
     fn tree(&self, leaves: u64) -> impl Future<Output = ()> + Send;
 }
 
-/// What an actor of a circle does with a token: the next one gets it, or it has arrived.
+/// Forwards a token to the next actor, or reports completion if no hops remain.
 #[inline]
 pub fn relay<F: Framework>(next: Option<&F::Node>, hops: u64) {
     match next {
@@ -66,16 +66,16 @@ pub fn relay<F: Framework>(next: Option<&F::Node>, hops: u64) {
     }
 }
 
-/// The tokio runtime that all frameworks on tokio get, with [`WORKERS`] threads.
+/// Returns the runtime for tokio-based frameworks, with [`WORKERS`] threads.
 #[must_use]
 pub fn tokio_runtime() -> &'static Runtime {
     runtime_of(WORKERS)
 }
 
-/// A tokio runtime with so many threads. It lives until the process ends.
+/// Creates a tokio runtime that lives until the process exits.
 ///
 /// # Panics
-/// When the system has no room for its threads.
+/// Panics if its threads cannot be spawned.
 #[must_use]
 pub fn runtime_of(threads: usize) -> &'static Runtime {
     let mut builder = Builder::new_multi_thread();

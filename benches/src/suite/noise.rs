@@ -1,14 +1,14 @@
-//! How much of the machine others took while something was measured.
+//! Measures noise: the CPU share that other processes used during a run.
 
 use std::time::Duration;
 
 /// Above this share a run counts as disturbed.
 pub const DISTURBED: f64 = 0.08;
 
-/// Ticks of `/proc` per second: fixed by the interface of Linux on all its common processors.
+/// Clock ticks per second in `/proc`, fixed by the Linux ABI on common architectures.
 const TICKS: f64 = 100.0;
 
-/// Busy times at one moment, in ticks: of the whole machine, and of the children of this process that have ended.
+/// A snapshot of CPU time in ticks, for the machine and for this process's exited children.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Busy {
     machine: u64,
@@ -16,7 +16,7 @@ pub struct Busy {
 }
 
 impl Busy {
-    /// The times now; none where there is no `/proc`.
+    /// Takes a snapshot, or returns `None` if `/proc` is unavailable.
     #[must_use]
     pub fn now() -> Option<Self> {
         let machine = std::fs::read_to_string("/proc/stat").ok()?;
@@ -27,7 +27,7 @@ impl Busy {
         })
     }
 
-    /// The share of the machine's `cores` that others took since then, in the time that has passed.
+    /// Returns the share of `cores` that other processes used between two snapshots.
     #[must_use]
     #[allow(
         clippy::cast_precision_loss,
@@ -41,7 +41,7 @@ impl Busy {
     }
 }
 
-/// All time of the machine that was not idle, the time that its host gave to others included.
+/// Returns the machine's non-idle time, including steal time.
 fn machine_ticks(stat: &str) -> Option<u64> {
     let line = stat.lines().find_map(|line| line.strip_prefix("cpu "))?;
     let mut ticks = line.split_whitespace().map(str::parse::<u64>);
@@ -52,7 +52,7 @@ fn machine_ticks(stat: &str) -> Option<u64> {
     Some(user + nice + system + hard + soft + stolen)
 }
 
-/// The time that processors have spent on this process; none where there is no `/proc`.
+/// Returns this process's CPU time, or `None` if `/proc` is unavailable.
 #[must_use]
 #[allow(
     clippy::cast_precision_loss,
@@ -73,7 +73,8 @@ fn children_ticks(stat: &str) -> Option<u64> {
     two_fields(stat, 13)
 }
 
-/// The sum of two fields, so many behind the name in brackets, which may hold anything.
+/// Sums two adjacent fields. The offset counts from the parenthesized command name, which may
+/// contain any character.
 fn two_fields(stat: &str, behind: usize) -> Option<u64> {
     let (_, fields) = stat.rsplit_once(')')?;
     let mut fields = fields.split_whitespace().skip(behind);

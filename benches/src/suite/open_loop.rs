@@ -1,8 +1,8 @@
-//! When operations are due that come at a fixed rate, whether or not the one before has ended.
+//! Open-loop scheduling: operations are due at a fixed rate, even if earlier ones are incomplete.
 
 use std::time::Duration;
 
-/// A rate, shared evenly by tasks that take turns.
+/// A fixed rate, distributed round-robin over tasks.
 #[derive(Debug, Clone, Copy)]
 pub struct OpenLoop {
     per_second: f64,
@@ -16,14 +16,14 @@ impl OpenLoop {
         tasks: 1,
     };
 
-    /// So many operations per second, of all tasks together.
+    /// Creates a schedule with a combined rate of `per_second`.
     #[must_use]
     pub fn new(per_second: f64, tasks: u64) -> Self {
         Self { per_second, tasks }
     }
 
-    /// When the operation of a task with this number is due, counted from the start. Each follows from the start alone, so
-    /// that roundings do not add up.
+    /// Returns when a task's operation is due. It is computed from the start, so rounding errors do
+    /// not accumulate.
     #[must_use]
     #[allow(clippy::cast_precision_loss, reason = "counts are far below 2^52")]
     pub fn due(&self, task: u64, number: u64) -> Duration {
@@ -31,7 +31,7 @@ impl OpenLoop {
         Duration::from_secs_f64(place as f64 / self.per_second)
     }
 
-    /// Operations of each task that are due in a time.
+    /// Returns the number of operations due per task in the given time.
     #[must_use]
     #[allow(
         clippy::cast_precision_loss,

@@ -1,10 +1,10 @@
-//! The table of the bench `local`: a line for each workload, and the columns that have something to say.
+//! Formats the results of `local`, with one row per workload and empty columns omitted.
 
 use std::fmt::Write as _;
 
 use crate::Row;
 
-/// A column: its title, and what stands in it.
+/// A column's title and cell formatter.
 type Column = (&'static str, fn(&Row) -> Option<String>);
 
 const COLUMNS: [Column; 8] = [
@@ -27,7 +27,7 @@ const COLUMNS: [Column; 8] = [
     ("cores", |row| row.cores.map(|cores| format!("{cores:.2}"))),
 ];
 
-/// The rows as a table; `~` marks what others disturbed.
+/// Formats the rows as a table. `~` marks noisy results.
 #[must_use]
 pub fn sheet(rows: &[Row]) -> String {
     let mut lines = vec![String::from("workload")];

@@ -1,4 +1,4 @@
-//! The tables of the bench `peers`, for people.
+//! Formats the results of `peers` as tables.
 
 use std::fmt::Write as _;
 
@@ -7,13 +7,13 @@ use crate::Row;
 /// One framework in the tables.
 #[derive(Debug, Clone)]
 pub struct Column {
-    /// Its name, as it stands in the rows.
+    /// The framework's name.
     pub name: String,
-    /// Whether it is no framework but what one could reach at best: it takes no part in the comparison.
+    /// Whether this is a baseline, which is excluded from the ranking.
     pub floor: bool,
 }
 
-/// How many times the best of the others `own` has in a workload.
+/// Returns the ratio of `own`'s rate to that of the fastest other framework.
 #[must_use]
 pub fn ratio(rows: &[Row], workload: &str, own: &str, columns: &[Column]) -> Option<f64> {
     let others = columns
@@ -34,8 +34,8 @@ fn rate(rows: &[Row], workload: &str, framework: &str) -> Option<f64> {
     find(rows, workload, framework)?.per_second
 }
 
-/// Millions per second, a row for each workload and a column for each framework. `*` marks the best framework, `~` what
-/// others disturbed; the last column is the ratio of `own` to the best of its peers.
+/// Formats rates in millions per second, by workload and framework. `*` marks the fastest framework
+/// and `~` noisy results. The last column is the ratio of `own` to its fastest peer.
 #[must_use]
 pub fn rates(rows: &[Row], workloads: &[&str], own: &str, columns: &[Column]) -> String {
     let mut out = head("M/s", columns);
@@ -61,7 +61,7 @@ pub fn rates(rows: &[Row], workloads: &[&str], own: &str, columns: &[Column]) ->
     out
 }
 
-/// The same for a page: the best framework is bold, and each rate has the slowest and the fastest of its runs behind it.
+/// Like [`rates`], in Markdown, with the fastest framework in bold and the range of each rate.
 #[must_use]
 pub fn page(rows: &[Row], workloads: &[&str], own: &str, columns: &[Column]) -> String {
     let mut out = String::from("| million per second |");
@@ -136,7 +136,7 @@ fn head(title: &str, columns: &[Column]) -> String {
     out
 }
 
-/// Three digits or more, so that slow ones can be told apart.
+/// Keeps at least three digits, so that low rates remain distinguishable.
 fn millions(per_second: f64) -> String {
     let millions = per_second / 1e6;
     let digits = match millions {

@@ -1,4 +1,5 @@
-//! The workloads, written once for all frameworks. Each is run until it fills the wanted time, and the last run counts.
+//! Workloads that are generic over the framework. Each scales up to the target duration and reports
+//! its last run.
 
 #![allow(
     clippy::cast_precision_loss,
@@ -20,22 +21,23 @@ use crate::{now, per_second, percentile, resident_bytes};
 
 use crate::suite::frame::{Framework, WORKERS};
 
-/// Messages that each of the many actors gets in a row.
+/// The burst size per actor in `many`.
 const IN_A_ROW: u64 = 10;
-/// Actors that one sender sends to in turn.
+/// The number of actors in `fan-out`.
 const FAN: u64 = 10_000;
-/// Actors of the large circle.
+/// The number of actors in the ring.
 const RING: u64 = 1000;
-/// Asks whose time is taken one by one.
+/// The maximum number of latency samples.
 const TIMED_MAX: u64 = 200_000;
 
-/// Starts the framework and runs a workload for about that time; none if there is no such workload.
+/// Starts the framework and runs a workload for about `time`. Returns `None` for an unknown
+/// workload.
 #[must_use]
 pub fn run<F: Framework>(workload: &str, time: Duration, actors: u64) -> Option<Figures> {
     run_on(&F::start(), workload, time, actors)
 }
 
-/// The same on a framework that is there.
+/// Like [`run`], on a framework that is already started.
 #[must_use]
 pub fn run_on<F: Framework>(f: &F, workload: &str, time: Duration, actors: u64) -> Option<Figures> {
     Some(match workload {
@@ -60,10 +62,10 @@ pub fn run_on<F: Framework>(f: &F, workload: &str, time: Duration, actors: u64) 
     })
 }
 
-/// Runs a task to its end, from outside.
+/// Spawns a task and blocks until it completes.
 ///
 /// # Panics
-/// When the task does.
+/// Panics if the task panics.
 pub fn finish<F: Framework, T: Send + 'static>(
     f: &F,
     lane: usize,
@@ -102,7 +104,7 @@ fn from_task<F: Framework>(f: &F, to: F::Counter, messages: u64) {
     });
 }
 
-/// So many messages a task sends before it lets others have its thread, as a task should: the actor may be one of them.
+/// Messages that a task sends before it yields. The receiver may need the same thread.
 const BEFORE_REST: usize = 1000;
 
 async fn give_way() {
@@ -117,7 +119,7 @@ async fn give_way() {
     .await;
 }
 
-/// Senders tell one actor numbers, each its share; the sum shows that all came through.
+/// Sends numbers to one actor from each sender, and checks the sum.
 fn tell<F: Framework>(f: &F, time: Duration, senders: u64, send: fn(&F, F::Counter, u64)) -> f64 {
     fill(time, senders, |messages| {
         let goal = DONE.now() + 1;
@@ -133,7 +135,7 @@ fn tell<F: Framework>(f: &F, time: Duration, senders: u64, send: fn(&F, F::Count
     })
 }
 
-/// Circles of actors pass tokens on; two actors play ping-pong. Counts the hops.
+/// Counts token hops around rings of actors. A ring of two is ping-pong.
 fn circles<F: Framework>(f: &F, time: Duration, circles: u64, size: u64, tokens: u64) -> f64 {
     let lanes: Vec<Arc<Vec<F::Node>>> = (0..WORKERS)
         .map(|lane| {
@@ -175,7 +177,7 @@ fn circles<F: Framework>(f: &F, time: Duration, circles: u64, size: u64, tokens:
     })
 }
 
-/// Each of `senders` tasks sends to its share of the actors, so many messages in a row to each, again and again.
+/// Each sender cycles through its share of the actors, sending a burst to each.
 fn spread<F: Framework>(f: &F, time: Duration, actors: u64, senders: usize, row: u64) -> f64 {
     const REPORT: u64 = 10;
     let share = actors / senders as u64;
@@ -213,16 +215,15 @@ fn spread<F: Framework>(f: &F, time: Duration, actors: u64, senders: usize, row:
         start.elapsed()
     };
     if row == REPORT {
-        // Whoever is faster would have longer mailboxes otherwise.
+        // Use a fixed size, or faster frameworks would get longer backlogs.
         return repeat(time, all * REPORT, run);
     }
     fill(time, all * REPORT, run)
 }
 
-/// What the asked actor answers with.
+/// The expected reply.
 const ANSWER: u64 = 7;
 
-/// An actor that is there to be asked.
 fn answerer<F: Framework>(f: &F) -> F::Counter {
     let goal = DONE.now() + 1;
     let asked = counter(f, 1);
@@ -239,7 +240,7 @@ async fn ask_times<F: Framework>(asked: &F::Counter, asks: u64) -> Duration {
     start.elapsed()
 }
 
-/// One asks the other in sequence, from a task or from within an actor: the rate, then the time of single asks.
+/// Measures the throughput of sequential asks from a task or a handler, then their latency.
 fn ask<F: Framework>(f: &F, time: Duration, inside: bool) -> Figures {
     let asked = answerer(f);
     let asks_in = |work: crate::suite::frame::Work| {
@@ -277,7 +278,7 @@ fn ask<F: Framework>(f: &F, time: Duration, inside: bool) -> Figures {
     }
 }
 
-/// So many tasks ask one actor, each in sequence.
+/// Sends sequential asks to one actor from each of several callers.
 fn ask_at_once<F: Framework>(f: &F, time: Duration, tasks: u64) -> f64 {
     let asked = answerer(f);
     fill(time, tasks, |asks| {
@@ -295,7 +296,7 @@ fn ask_at_once<F: Framework>(f: &F, time: Duration, tasks: u64) -> f64 {
     })
 }
 
-/// A tree of actors with ten children each; the numbers of the leaves are summed up on the way back. Counts the leaves.
+/// Builds a tree with ten children per actor and sums the leaf values. Counts leaves.
 fn skynet<F: Framework>(f: &F, actors: u64) -> f64 {
     let leaves = BRANCHES.pow(actors.ilog10());
     let run = |leaves: u64| {
@@ -334,9 +335,9 @@ fn spawn<F: Framework>(f: &F, actors: u64) -> Vec<Vec<F::Counter>> {
     shares.into_iter().map(|(_, counters)| counters).collect()
 }
 
-/// Two tasks start idle actors, half of them each, until all run; then they stop them until all are gone.
+/// Spawns idle actors from two workers, then stops them, waiting for each phase to complete.
 fn spawn_and_stop<F: Framework>(f: &F, actors: u64) -> (Figures, Figures) {
-    // What a framework sets up once belongs to no actor.
+    // Exclude one-time initialization from the cost per actor.
     let first = spawn(f, 1000);
     let memory = resident_bytes();
     let start = now();

@@ -11,7 +11,7 @@ import org.apache.pekko.actor.typed.javadsl.ActorContext;
 import org.apache.pekko.actor.typed.javadsl.AskPattern;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 
-/** The actors of all workloads, in Pekko's functional style: no chain of matchers between a message and its handler. */
+/** The actors of all workloads. Pekko's functional style avoids a chain of matchers per message. */
 final class Actors {
     private static final Duration ASK_TIMEOUT = Duration.ofSeconds(5);
 
@@ -20,12 +20,12 @@ final class Actors {
 
     private Actors() {}
 
-    /** Something to do inside an actor. */
+    /** A function to run in an actor. */
     interface Work {
         void run(ActorContext<Work> context);
     }
 
-    /** Does what it is told. */
+    /** Runs the work that it receives. */
     static Behavior<Work> worker() {
         return Behaviors.receive((context, work) -> {
             try {
@@ -43,7 +43,7 @@ final class Actors {
 
     record Sum(ActorRef<Long> replyTo) implements ToCounter {}
 
-    /** Adds numbers up, and reports whenever it got as many as agreed. */
+    /** Sums numbers and reports each full batch. */
     static final class Counter {
         private final long every;
         private long left;
@@ -88,7 +88,7 @@ final class Actors {
 
     record Token(long hops) implements ToNode {}
 
-    /** An actor of a circle: learns who is next, then passes tokens on until they are worn out. */
+    /** A ring actor. Receives its successor, then forwards tokens until no hops remain. */
     static Behavior<ToNode> node() {
         return Behaviors.receiveMessage(link -> relay(((Link) link).next));
     }
@@ -105,7 +105,7 @@ final class Actors {
         });
     }
 
-    /** The actor above some leaves, or a leaf itself: sends the sum of their numbers up, and ends. */
+    /** An inner actor or a leaf. Sends the sum of its leaves to its parent and stops. */
     static Behavior<Long> tree(long first, long leaves, LongConsumer up) {
         return Behaviors.setup(context -> {
             if (leaves == 1) {
@@ -132,8 +132,9 @@ final class Actors {
     }
 
     /**
-     * Asks a counter for its sum. The answer is taken on the dispatcher: otherwise, as with {@code ActorContext.ask} for
-     * Java, it goes to the JVM's common pool, which on two cores means a new thread for each answer.
+     * Asks a counter for its sum and handles the reply on the dispatcher. Otherwise, as with Java's
+     * {@code ActorContext.ask}, it would run on the JVM's common pool, which starts a thread per
+     * reply on two cores.
      */
     static void ask(ActorRef<ToCounter> asked, ActorSystem<?> system, LongConsumer then) {
         AskPattern.ask(asked, Sum::new, ASK_TIMEOUT, system.scheduler()).whenCompleteAsync((answer, failure) -> {
@@ -145,7 +146,7 @@ final class Actors {
         }, system.executionContext());
     }
 
-    /** An actor that asks a counter in sequence and gets the answers as messages. */
+    /** Asks a counter sequentially and receives the replies as messages. */
     static Behavior<Long> asker(ActorRef<ToCounter> asked, Asks asks) {
         return Behaviors.setup(context -> {
             ActorSystem<?> system = context.getSystem();
@@ -163,9 +164,9 @@ final class Actors {
         });
     }
 
-    /** Asks in sequence: how many are left, whether the answers are right, and how long the first ones took. */
+    /** Counts sequential asks, checks their replies and records latencies. */
     static final class Asks {
-        /** What the asked actor answers with. */
+        /** The expected reply. */
         static final long ANSWER = 7;
 
         private final long asks;
@@ -173,7 +174,7 @@ final class Actors {
         private long answers;
         private long started;
 
-        /** Takes the time of the first {@code timed} ones. */
+        /** Records the latency of the first {@code timed} asks. */
         Asks(long asks, int timed) {
             this.asks = asks;
             this.times = new long[timed];
@@ -183,14 +184,13 @@ final class Actors {
             return times;
         }
 
-        /** An ask begins. */
         void start() {
             if (answers < times.length) {
                 started = System.nanoTime();
             }
         }
 
-        /** It was answered: whether there is another one to come. */
+        /** Records a reply and returns whether more asks remain. */
         boolean another(long answer) {
             if (answers < times.length) {
                 times[(int) answers] = System.nanoTime() - started;

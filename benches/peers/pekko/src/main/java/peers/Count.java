@@ -5,16 +5,16 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.concurrent.locks.LockSupport;
 
-/** Events that actors report, so that the workloads know that the work was really done. */
+/** Event counters that let workloads verify that the work completed. */
 enum Count {
-    /** Actors that run. */
+    /** Actors that have started. */
     STARTED,
-    /** Goals that were reached: a counter is full, a token has arrived, an asker is through. */
+    /** Completed goals: a full batch, a token's last hop, or a finished caller. */
     DONE,
-    /** Actors that are gone. */
+    /** Actors that have stopped. */
     ENDED;
 
-    /** Far more than any run takes: whoever waits longer waits for a message that got lost. */
+    /** Detects lost messages. Much longer than any run. */
     private static final long LIMIT = TimeUnit.MINUTES.toNanos(5);
 
     private static final AtomicReference<Throwable> FAILURE = new AtomicReference<>();
@@ -25,12 +25,12 @@ enum Count {
         events.increment();
     }
 
-    /** Ends whoever waits: an actor can't throw to the main thread. */
+    /** Fails the waiting main thread, to which an actor cannot throw. */
     static void fail(Throwable failure) {
         FAILURE.compareAndSet(null, failure);
     }
 
-    /** Does the work and waits until it has brought that many events; returns the nanoseconds that it took. */
+    /** Runs the work, waits for the expected events, and returns the elapsed nanoseconds. */
     long time(long expected, Runnable work) {
         long goal = events.sum() + expected;
         long start = System.nanoTime();

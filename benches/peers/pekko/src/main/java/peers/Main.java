@@ -6,9 +6,9 @@ import java.util.StringJoiner;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongUnaryOperator;
 
-/** The protocol of the peers: what the command line means, how long things run, how figures are printed. */
+/** Command-line handling, run calibration and output for the Pekko benchmarks. */
 public final class Main {
-    /** The JVM compiles what runs often, so everything runs this long before it counts. */
+    /** The JIT warmup time before each measurement. */
     private static final long WARM_UP = TimeUnit.SECONDS.toNanos(2);
 
     private Main() {}
@@ -41,13 +41,13 @@ public final class Main {
         return number;
     }
 
-    /** What a workload found out; NaN where it measured nothing. */
+    /** The results of a workload. Unmeasured values are NaN. */
     record Figures(double perSecond, double p50, double p99, double bytesPerActor) {
         static Figures rate(double perSecond) {
             return new Figures(perSecond, Double.NaN, Double.NaN, Double.NaN);
         }
 
-        /** With the times of single operations, in nanoseconds. */
+        /** Adds percentiles of the given latencies, in nanoseconds. */
         Figures latencies(long[] times) {
             long[] sorted = times.clone();
             Arrays.sort(sorted);
@@ -78,9 +78,9 @@ public final class Main {
     }
 
     /**
-     * Lets a run fill the wanted time, and returns its operations per second. Small runs warm up and tell how much that
-     * takes; the last one counts. A run gets its number of operations, a multiple of {@code unit}, and returns the
-     * nanoseconds that they took.
+     * Returns the operations per second of a run of the target duration, after smaller runs for
+     * warmup and calibration. {@code run} takes an operation count, a multiple of {@code unit}, and
+     * returns the elapsed nanoseconds.
      */
     static double fill(long time, long unit, LongUnaryOperator run) {
         long start = System.nanoTime();
@@ -90,11 +90,11 @@ public final class Main {
             double wanted = (double) units * time / took;
             if (took >= time / 8 && System.nanoTime() - start >= WARM_UP) {
                 long operations = Math.max(1, (long) wanted) * unit;
-                // The garbage of the small runs is not the last one's.
+                // Exclude the garbage of earlier runs from the measurement.
                 System.gc();
                 return perSecond(operations, run.applyAsLong(operations));
             }
-            // A quarter of the time, but no leap: the first runs are slower than what follows.
+            // Aim for a quarter of the duration, but cap the growth: early runs are slower.
             units = Math.max(units, Math.min((long) (wanted / 4), units * 32));
         }
     }

@@ -26,15 +26,15 @@ import peers.Actors.Token;
 import peers.Actors.Work;
 import peers.Main.Figures;
 
-/** What is measured. */
+/** The benchmark workloads. */
 final class Workloads {
     interface Workload {
         Figures run(Workloads workloads);
     }
 
-    /** As many as the dispatcher has threads. */
+    /** Matches the dispatcher's thread count. */
     private static final int WORKERS = 2;
-    /** Asks whose time is taken one by one. */
+    /** The number of latency samples. */
     private static final int TIMED = 200_000;
 
     static final Map<String, Workload> ALL = new LinkedHashMap<>();
@@ -61,9 +61,9 @@ final class Workloads {
     private final long time;
     private final long actors;
     private final ActorSystem<Work> system = ActorSystem.create(Actors.worker(), "peers");
-    /** Actors that start, stop and send to others: the inside of the system. */
+    /** Actors that spawn, stop and send to others from inside the system. */
     private final List<ActorRef<Work>> workers;
-    /** The idle actors of each worker, which alone touches its place. */
+    /** Idle actors by worker. Each worker accesses only its own entry. */
     private final List<List<ActorRef<ToCounter>>> idle = new ArrayList<>(Collections.nCopies(WORKERS, List.of()));
 
     Workloads(long time, long actors) {
@@ -72,7 +72,7 @@ final class Workloads {
         workers = Stream.generate(() -> spawn(Actors.worker())).limit(WORKERS).toList();
     }
 
-    /** Does something inside an actor and waits for what comes out. */
+    /** Runs a function in an actor and waits for the result. */
     private static <T> T inside(ActorRef<Work> worker, Function<ActorContext<Work>, T> work) {
         CompletableFuture<T> result = new CompletableFuture<>();
         worker.tell(context -> {
@@ -89,7 +89,7 @@ final class Workloads {
         return inside(system, context -> context.spawnAnonymous(behavior));
     }
 
-    /** The part of one worker if all share evenly. */
+    /** Returns one worker's share of an even split. */
     private static long share(long all, int worker, int workers) {
         return (all + worker) / workers;
     }
@@ -100,7 +100,7 @@ final class Workloads {
         }
     }
 
-    /** Senders tell one actor numbers, each its share; the sum shows that all came through. */
+    /** Sends numbers to one actor from each sender, and checks the sum. */
     private Figures tell(long senders, Consumer<Runnable> start) {
         return Figures.rate(Main.fill(time, senders, messages -> {
             ActorRef<ToCounter> counter = spawn(Counter.every(messages));
@@ -122,7 +122,7 @@ final class Workloads {
         }));
     }
 
-    /** Circles of actors pass tokens on; two actors play ping-pong. Counts the hops. */
+    /** Counts token hops around rings of actors. A ring of two is ping-pong. */
     private Figures circles(int circles, int size, int tokens) {
         List<List<ActorRef<ToNode>>> starts = new ArrayList<>();
         for (int worker = 0; worker < WORKERS; worker++) {
@@ -144,7 +144,7 @@ final class Workloads {
         })));
     }
 
-    /** Returns the actors that get a token each, evenly apart. */
+    /** Builds a ring and returns an evenly spaced starting actor for each token. */
     private static List<ActorRef<ToNode>> circle(ActorContext<Work> context, int size, int tokens) {
         List<ActorRef<ToNode>> nodes = new ArrayList<>();
         for (int node = 0; node < size; node++) {
@@ -160,7 +160,7 @@ final class Workloads {
         return starts;
     }
 
-    /** Each sender sends to its share of the actors, so many messages in a row to each, again and again. */
+    /** Each sender cycles through its share of the actors, sending a burst to each. */
     private Figures spread(long all, int senders, long row) {
         long report = 10;
         List<List<ActorRef<ToCounter>>> shares = new ArrayList<>();
@@ -189,7 +189,7 @@ final class Workloads {
         return counters;
     }
 
-    /** Each answer sets off the next ask: no thread blocks. */
+    /** Each reply triggers the next ask, so no thread blocks. */
     private void askFromOutside(ActorRef<ToCounter> asked, Asks asks) {
         asks.start();
         Actors.ask(asked, system, answer -> {
@@ -203,14 +203,13 @@ final class Workloads {
         spawn(Actors.asker(asked, asks));
     }
 
-    /** An actor that is there to be asked. */
     private ActorRef<ToCounter> answerer() {
         ActorRef<ToCounter> asked = spawn(Counter.every(1));
         Count.DONE.time(1, () -> asked.tell(new Hit(Asks.ANSWER)));
         return asked;
     }
 
-    /** One asks the other in sequence: the rate, then the time of single asks. */
+    /** Measures the throughput of sequential asks, then their latency. */
     private Figures askInSequence(BiConsumer<ActorRef<ToCounter>, Asks> asker) {
         ActorRef<ToCounter> asked = answerer();
         double rate = Main.fill(time, 1, asks -> Count.DONE.time(1, () -> asker.accept(asked, new Asks(asks, 0))));
@@ -220,7 +219,7 @@ final class Workloads {
         return Figures.rate(rate).latencies(timed.times());
     }
 
-    /** So many ask one actor, each in sequence. */
+    /** Sends sequential asks to one actor from each of several callers. */
     private Figures askAtOnce(long askers) {
         ActorRef<ToCounter> asked = answerer();
         return Figures.rate(Main.fill(time, askers, asks -> Count.DONE.time(askers, () -> {
@@ -230,7 +229,7 @@ final class Workloads {
         })));
     }
 
-    /** A tree of actors with ten children each; the numbers of the leaves are summed up on the way back. */
+    /** Builds a tree with ten children per actor and sums the leaf values. Counts leaves. */
     private Figures skynet() {
         long leaves = 1;
         while (leaves * 10 <= actors) {
@@ -253,7 +252,7 @@ final class Workloads {
         return took;
     }
 
-    /** Two workers start idle actors, half of them each, until all run; then they stop them until all are gone. */
+    /** Spawns idle actors from two workers, then stops them, waiting for each phase to complete. */
     private Figures spawnAndStop(boolean spawn) {
         Main.warmUp(() -> {
             start(10_000);
@@ -285,7 +284,7 @@ final class Workloads {
         });
     }
 
-    /** Bytes in use once the garbage is gone. */
+    /** Returns heap usage in bytes after a garbage collection. */
     private static long heap() {
         System.gc();
         return ManagementFactory.getMemoryMXBean().getHeapMemoryUsage().getUsed();
