@@ -1,5 +1,4 @@
-//! What attributes say about actors and handlers, as the engine then treats it: states, urgency, and answers that come
-//! later.
+//! Runtime behavior of actor and handler attributes: states, priorities and deferred replies.
 
 use std::future::Future;
 
@@ -7,7 +6,6 @@ use akt::actor::DeadLetterReason;
 use akt::prelude::*;
 use akt_tests::support::{Latch, Log, on_every_runtime, soon, task};
 
-/// A door, and who comes through it.
 #[actor(states(Locked, Open))]
 struct Door {
     log: Log,
@@ -85,7 +83,6 @@ fn a_handler_is_there_in_its_states_only() {
     });
 }
 
-/// Some of its messages are more urgent than others.
 #[actor(mailbox = priority)]
 struct Ward {
     latch: Latch,
@@ -141,7 +138,7 @@ fn urgent_messages_come_first_and_equals_in_their_order() {
     });
 }
 
-/// Who asks for a number waits until it is called.
+/// Defers each reply until its number is called.
 #[actor]
 #[derive(Default)]
 struct Desk {
@@ -163,7 +160,7 @@ impl Desk {
         }
     }
 
-    /// Hands its asker on to another desk.
+    /// Forwards the reply handle to another desk.
     #[handler]
     pub async fn next_at(&mut self, other: DeskRef, reply: Reply<u64>) {
         other.next().reply_to(reply).tell().expect("it lives");

@@ -1,4 +1,4 @@
-//! What waits inside of an actor: its order, its room in the mailbox, and what ends it.
+//! Deferred messages: ordering, mailbox capacity and cancellation.
 
 use std::time::Duration;
 
@@ -11,7 +11,6 @@ use akt_tests::support::{
 
 const SECOND: Duration = Duration::from_secs(1);
 
-/// Requests, and notes what it handles.
 #[actor(reentrancy = all)]
 struct Asker {
     log: Log,
@@ -77,7 +76,7 @@ impl Asker {
     }
 }
 
-/// An actor that requests, the latch of the gate that it asks, and what it notes.
+/// Returns a requesting actor, the latch of the gate that it asks, and its log.
 async fn asker(system: &ActorSystem) -> (AskerRef, Latch, Log) {
     asker_with(system, MailboxKind::Unbounded).await
 }
@@ -166,7 +165,7 @@ fn a_timer_that_rang_before_a_restart_does_not_ring_the_one_after_it() {
     });
 }
 
-/// As many notes as a mailbox takes, when its actor has had time to look at them.
+/// Returns how many messages the mailbox accepts when the actor has time to dequeue them.
 async fn fill(actor: &AskerRef, most: usize) -> usize {
     let mut taken = 0;
     for note in 0..most {
@@ -254,7 +253,7 @@ fn a_mailbox_that_drops_the_oldest_keeps_its_bound_behind_an_exclusive_request()
         assert_eq!(system.dead_letter_count(), 17);
         latch.open(1);
         settle().await;
-        // Nothing was taken out only to wait elsewhere, where it could not be dropped.
+        // No message escaped the overflow policy by moving to an internal queue.
         assert_eq!(log.all(), ["Ok(10)", "17", "18", "19"]);
     });
 }
@@ -321,7 +320,7 @@ fn ticks_that_wait_for_an_exclusive_request_are_few_and_can_be_cancelled() {
     });
 }
 
-/// Stashes while it is closed.
+/// Stashes messages while it is closed.
 #[actor]
 #[derive(Default)]
 struct Stasher {
@@ -371,7 +370,7 @@ fn what_comes_back_from_the_stash_bit_by_bit_keeps_its_order() {
     });
 }
 
-/// Goes from one state to the next, and handles some messages in the last one only.
+/// Advances through its states, and handles some messages only in the last.
 #[actor(states(First, Second, Third))]
 #[derive(Default)]
 struct Stages {
@@ -416,7 +415,7 @@ fn what_was_postponed_twice_keeps_its_order() {
     });
 }
 
-/// Ticks, and ends that by what it is told.
+/// Runs a periodic timer until a message ends it.
 #[actor]
 struct Ticker {
     log: Log,

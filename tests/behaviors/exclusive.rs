@@ -1,10 +1,9 @@
-//! What a mailbox says of its order holds behind an exclusive request as well.
+//! Mailbox ordering is preserved during an exclusive request.
 
 use akt::actor::{DeadLetterReason, MailboxKind};
 use akt::prelude::*;
 use akt_tests::support::{GateRef, Latch, Log, gate, in_virtual_time, settle, soon};
 
-/// Makes exclusive requests, and notes the rest.
 #[actor(mailbox = priority, reentrancy = exclusive)]
 struct Ward {
     gate: GateRef,
@@ -31,20 +30,20 @@ impl Ward {
         self.log.add(text);
     }
 
-    /// Others wait until the latch is opened, which is no request.
+    /// Holds up the mailbox until the latch opens, without making a request.
     #[handler(priority = 2)]
     pub async fn pause(&mut self) {
         self.pause.wait().await;
     }
 
-    /// What the actor looks for while its request is in flight.
+    /// Reentrant, so it can run while the request is in flight.
     #[handler(reentrant, priority = 255)]
     pub fn panic(&mut self) {
         panic!("planned: panic");
     }
 }
 
-/// Sends in the name of an actor.
+/// Sends messages with an actor as the sender.
 #[actor]
 struct Sender;
 

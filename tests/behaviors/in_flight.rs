@@ -1,4 +1,4 @@
-//! The limit of what an actor has in flight: requests, pipes and later answers together.
+//! The in-flight limit, which requests, pipes and deferred replies share.
 
 use std::future::Future;
 
@@ -8,7 +8,6 @@ use akt_tests::support::{
     Latch, Log, in_virtual_time, on_every_runtime, settle, soon, task, until,
 };
 
-/// May have three in flight.
 #[actor(reentrancy = all, in_flight = 3)]
 struct Busy {
     latch: Latch,
@@ -37,7 +36,6 @@ impl Busy {
             .is_ok()
     }
 
-    /// Answers later.
     #[handler]
     pub fn later(&mut self, number: u32) -> impl Future<Output = u32> + Send + use<> {
         self.log.add(format!("began {number}"));

@@ -1,4 +1,4 @@
-//! What waits inside of an actor is not overtaken by what came later.
+//! Newer messages do not overtake deferred ones.
 
 use std::future::Future;
 use std::time::Duration;
@@ -11,7 +11,7 @@ use akt_tests::support::{
 
 const SECOND: Duration = Duration::from_secs(1);
 
-/// Handles some messages while others have to wait.
+/// Handles some messages while it defers others.
 #[actor(reentrancy = all, in_flight = 1)]
 struct Patient {
     latch: Latch,
@@ -30,7 +30,7 @@ impl Patient {
         ctx.watch(&sender).expect("it is local");
     }
 
-    /// Others wait until the latch is opened.
+    /// Defers other messages until the latch opens.
     #[handler]
     pub fn request(&mut self, gate: GateRef, ctx: &mut Ctx<Self>) {
         let asked = ctx.request(gate.enter(1)).exclusive();
@@ -38,7 +38,6 @@ impl Patient {
         sent.expect("room");
     }
 
-    /// Answers later.
     #[handler]
     pub fn later(&mut self, number: u32) -> impl Future<Output = ()> + Send + use<> {
         self.log.add(number.to_string());
@@ -58,7 +57,7 @@ impl Patient {
     }
 }
 
-/// Sends something and ends.
+/// Sends a message and stops.
 #[actor]
 struct Sender;
 
@@ -137,7 +136,7 @@ fn the_end_of_an_actor_does_not_overtake_what_it_sent_behind_too_much_in_flight(
     });
 }
 
-/// Enough for some to be sent while others end.
+/// Enough for sends to overlap with completions.
 const MESSAGES: u32 = 1_000;
 
 #[test]
@@ -198,7 +197,7 @@ fn a_callback_of_a_timer_waits_for_an_exclusive_request_as_messages_do() {
     });
 }
 
-/// Hears its timer in one state only.
+/// Handles its timer in only one state.
 #[actor(states(Open, Shut))]
 struct Door {
     log: Log,
@@ -246,7 +245,7 @@ fn a_timer_whose_message_was_refused_rings_again() {
     });
 }
 
-/// Goes on after its failures.
+/// Resumes after a failure.
 #[actor]
 struct Stubborn {
     log: Log,

@@ -1,4 +1,4 @@
-//! What waits inside of an actor: the stash, timers, pipes and requests.
+//! Pending work in an actor: the stash, timers, pipes and requests.
 
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ use akt_tests::support::{
 
 const SECOND: Duration = Duration::from_secs(1);
 
-/// Notes what it handles, and stashes while it is told to.
+/// Logs messages, or stashes them on demand.
 #[actor]
 #[derive(Default)]
 struct Notes {
@@ -261,7 +261,7 @@ fn a_cancelled_timer_is_not_heard_even_if_it_had_rung() {
         assert_eq!(log.count("tick"), 0, "its note was in the mailbox");
         assert_eq!(soon(notes.cancel()).await, Ok(false));
 
-        // One that is set anew rings once, at the new time.
+        // A replaced timer fires once, at the new time.
         soon(notes.tick_once(SECOND)).await.unwrap();
         soon(notes.tick_once(3 * SECOND)).await.unwrap();
         pass(2 * SECOND).await;

@@ -1,4 +1,4 @@
-//! Requests: asks that do not suspend their actor, and what becomes of other messages meanwhile.
+//! Requests (asks that do not suspend the actor) and their effect on other messages.
 
 use std::time::Duration;
 
@@ -8,7 +8,7 @@ use akt_tests::support::{
     Latch, Log, in_virtual_time, on_every_runtime, pass, settle, soon, until,
 };
 
-/// Answers when it is told to.
+/// Replies on demand.
 #[actor(mailbox = bounded(1))]
 struct Server {
     latch: Latch,
@@ -102,7 +102,7 @@ impl Open {
     }
 }
 
-/// Lets other messages wait.
+/// Defers other messages while it waits.
 #[actor(reentrancy = exclusive)]
 struct Closed {
     log: Log,
@@ -136,7 +136,7 @@ async fn open(system: &ActorSystem) -> (OpenRef, Latch, Log) {
         log: log_.clone(),
         server: server.clone(),
     };
-    // Two of them cannot have the name.
+    // Only one actor can have the name.
     let named = system.spawn_with(factory.clone()).name("open").await;
     let actor = match named {
         Ok(actor) => actor,
@@ -292,7 +292,7 @@ fn an_exclusive_request_ends_with_its_actor() {
     });
 }
 
-/// Requests exclusively of others, which ask others in turn.
+/// Makes exclusive requests that start a chain of asks.
 #[actor(reentrancy = exclusive)]
 struct Friend {
     log: Log,
@@ -300,7 +300,7 @@ struct Friend {
 
 #[handlers]
 impl Friend {
-    /// Requests of the first one that it asks the rest of them.
+    /// Sends a request to the first actor in `way`, which asks the rest.
     #[handler]
     pub fn request(&mut self, way: Vec<FriendRef>, ctx: &mut Ctx<Self>) {
         let (first, rest) = way.split_first().expect("somebody");
@@ -309,7 +309,7 @@ impl Friend {
         sent.expect("room");
     }
 
-    /// Asks the first one to ask the rest of them; says what came of it.
+    /// Asks along `way` and returns the outcome.
     #[handler]
     pub async fn ask(&mut self, way: Vec<FriendRef>) -> String {
         match way.split_first() {
@@ -321,7 +321,7 @@ impl Friend {
         }
     }
 
-    /// Requests of another one that it asks this one something urgent.
+    /// Makes a request that causes `other` to ask a reentrant handler of this actor.
     #[handler]
     pub fn request_urgently(&mut self, other: FriendRef, ctx: &mut Ctx<Self>) {
         let me = ctx.this();
@@ -440,7 +440,7 @@ fn a_circle_through_a_router_and_an_exclusive_request_is_found_without_any_time_
         settle().await;
         assert_eq!(log.all()[1..], [r#"Err(Deadlock("/user/a → /user/a"))"#]);
         assert_eq!(soon(all[0].ask(Vec::new())).await, Ok("here".into()));
-        // Somebody else may answer.
+        // This is not a deadlock, because another routee can reply.
         let both = router(&system, &all, true);
         all[0].request(vec![both]).tell().unwrap();
         settle().await;
@@ -470,7 +470,7 @@ fn an_answer_that_is_sent_holds_nobody_up() {
         for round in 1..=100 {
             let way = ways[round % 2].clone();
             soon(all[0].request(vec![way])).await.unwrap();
-            // The one that answers may ask before the answer is seen.
+            // The callee may ask back before its reply has been processed.
             let answer = soon(all[1].ask(vec![all[0].clone()])).await;
             assert_eq!(answer, Ok("here".into()));
             until("the answer is there", || log.all().len() == round).await;
@@ -479,7 +479,7 @@ fn an_answer_that_is_sent_holds_nobody_up() {
     });
 }
 
-/// Answers when it wants to.
+/// Replies on demand.
 #[actor]
 #[derive(Default)]
 struct Slow {
@@ -499,7 +499,6 @@ impl Slow {
     }
 }
 
-/// Requests of one that is slow.
 #[actor(reentrancy = all)]
 struct Hasty {
     slow: SlowRef,

@@ -1,4 +1,4 @@
-//! States of actors: the stack of states, and what becomes of messages when the stash is full.
+//! The state stack, and stash overflow.
 
 use akt::actor::DeadLetterReason;
 use akt::base::limits::BEHAVIOR_STACK;

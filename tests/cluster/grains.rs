@@ -1,4 +1,5 @@
-//! Grains over three nodes and real QUIC: placed, found, moved, never lost on a planned leave.
+//! Grain placement, lookup and handoff on three nodes over QUIC. A graceful leave loses no
+//! messages.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -11,7 +12,7 @@ use akt::prelude::*;
 use akt_tests::nodes::{Node, PATIENCE, three, until};
 use tokio::time::Instant;
 
-/// Counts, and says where it is.
+/// A counter that reports its node.
 #[grain(key = u64, name = "it.Counter")]
 #[derive(Default)]
 pub struct Counter {
@@ -100,7 +101,7 @@ fn state_is_kept_and_the_order_of_each_caller_too() {
     for node in &nodes {
         for key in 0..10 {
             let counter = node.system.grain::<Counter>(key);
-            // Tells of other nodes may still be on their way.
+            // Tells from other nodes may still be in flight.
             until("every message arrived", || {
                 node.run(async { counter.numbers().await }).unwrap().len() == 600
             });
@@ -250,7 +251,7 @@ fn all_nodes_may_shut_down_at_once_and_none_waits_for_the_others() {
     });
     for (node, end) in nodes.iter().zip(ends) {
         let report = node.run(end).unwrap();
-        // Less than a goodbye that nobody answers takes, and than grains that cannot move are waited for.
+        // Shorter than the timeouts for an unacknowledged leave and for grain handoff.
         assert!(report.took < Duration::from_secs(3), "{report:?}");
         assert_eq!((report.killed, report.stuck), (0, 0));
     }

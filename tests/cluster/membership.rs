@@ -1,4 +1,4 @@
-//! Nodes find each other, leave and die, over real QUIC.
+//! Joining, leaving and failure detection over QUIC.
 
 use std::time::Duration;
 
@@ -154,7 +154,7 @@ fn a_node_that_joins_after_it_should_have_left_leaves_again() {
 async fn a_node_whose_seeds_are_silent_says_so() {
     let system = ActorSystem::new("lonely").unwrap();
     let remote = remoting(&system).await;
-    // A port that nobody listens on: it was bound a moment ago.
+    // Bind and release a port to get one with no listener.
     let silent = std::net::UdpSocket::bind("127.0.0.1:0")
         .unwrap()
         .local_addr()

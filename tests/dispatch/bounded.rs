@@ -1,4 +1,4 @@
-//! Bounded mailboxes: refusing, waiting, order, and signals that need no room.
+//! Bounded mailboxes: rejection, backpressure, ordering, and signals that bypass the capacity.
 
 use std::time::Duration;
 
@@ -8,7 +8,6 @@ use akt_tests::support::{
     Latch, Log, in_virtual_time, on_every_runtime, settle, soon, task, until,
 };
 
-/// Its mailbox holds two.
 #[actor(mailbox = bounded(2))]
 struct Narrow {
     latch: Latch,
@@ -62,7 +61,7 @@ fn a_tell_to_a_full_mailbox_gives_the_message_back() {
         let actor = system.spawn(actor).await.unwrap();
         actor.wait().tell().unwrap();
         latch.reached().await;
-        // The message that is handled needs no room any more.
+        // The message being handled no longer uses capacity.
         actor.note(1).tell().unwrap();
         actor.note(2).tell().unwrap();
         let full = actor.note(3).tell().unwrap_err();
@@ -254,13 +253,13 @@ fn the_bound_is_exact_while_the_handler_waits() {
                 .await
                 .unwrap();
             for _ in 0..3 {
-                // Messages before it, so that permits of a batch are on their way back.
+                // Send earlier messages so that a batch of permits is waiting to be released.
                 for number in 0..5 {
                     soon(actor.note(number).send()).await.unwrap();
                 }
                 soon(actor.wait().send()).await.unwrap();
                 latch.reached().await;
-                // Room that a batch still holds comes back when the handler waits.
+                // Batched permits are released when the handler suspends.
                 for _ in 0..capacity {
                     while actor.note(0).tell().is_err() {
                         tokio::task::yield_now().await;

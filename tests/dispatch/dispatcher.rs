@@ -1,4 +1,4 @@
-//! Who runs when: fairness, other runtimes and threads, and the end of a runtime under living actors.
+//! Scheduling: fairness, other runtimes and threads, and runtime shutdown with live actors.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -92,7 +92,6 @@ pub fn plain() -> Plain {
     }
 }
 
-/// Does next to nothing.
 #[actor]
 #[derive(Default)]
 struct Quick {
@@ -136,7 +135,7 @@ fn flooded_actors_starve_neither_others_nor_foreign_tasks() {
             flood.again().tell().unwrap();
             floods.push(flood);
         }
-        // Pairs that wake each other live in the LIFO slots.
+        // Pairs that wake each other stay in the LIFO slots.
         for _ in 0..4 {
             let (ping, pong) = (
                 system.spawn(plain()).await.unwrap(),
@@ -227,7 +226,7 @@ fn a_computing_handler_holds_up_one_worker_only() {
     });
 }
 
-/// Takes a moment for each message, and notes how many take theirs at the same time.
+/// Handles messages slowly and records how many handlers run concurrently.
 #[actor]
 struct Slow {
     now: Arc<AtomicU64>,
@@ -265,8 +264,8 @@ fn a_worker_with_more_than_it_can_do_wakes_one_that_sleeps() {
         };
         let feeder = system.spawn(slow()).await.unwrap();
         let fed = system.spawn(slow()).await.unwrap();
-        // The workers fall asleep. From here on nobody outside schedules anything: the one that runs the two actors
-        // must ask for help.
+        // Let the workers park. Nothing is scheduled externally after this, so the worker that runs
+        // both actors must wake another.
         settle().await;
         most.store(0, Ordering::Release);
         feeder.feed(fed).tell().unwrap();
@@ -344,7 +343,7 @@ fn a_system_needs_a_runtime_and_a_name() {
     assert_eq!(answer, Ok(1));
 }
 
-/// Everything an actor can be doing when its runtime goes away.
+/// Actors in every state that is possible when the runtime is dropped.
 struct Castaways {
     system: ActorSystem,
     idle: PlainRef,
@@ -390,7 +389,7 @@ fn when_a_runtime_goes_its_actors_end_and_askers_elsewhere_are_answered() {
             let ask = actor.count().into_future();
             thread(move || outside(ask))
         };
-        // On the runtime with one thread nothing runs now, and these messages stay queued.
+        // The single-threaded runtime is not running, so these messages stay queued.
         let before: Vec<_> = [&island.suspended, &island.sleeping]
             .into_iter()
             .map(asker)
@@ -504,7 +503,7 @@ fn a_parent_may_have_very_many_children() {
 #[test]
 fn a_future_that_wakes_itself_gives_the_thread_back() {
     let (done, ended) = std::sync::mpsc::channel();
-    // In a thread of its own: on a thread that is never given back no deadline would fire.
+    // Use a separate thread, because a timeout cannot fire on a thread that never yields.
     let polling = move || {
         one_thread().block_on(async {
             let system = ActorSystem::new("selfish").unwrap();

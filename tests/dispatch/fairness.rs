@@ -1,5 +1,5 @@
-//! What one actor may take from others: nobody waits for the end of somebody else's handler, and a flood next door costs
-//! microseconds.
+//! Fairness: an actor does not wait for an unrelated handler, and a flooded actor delays others
+//! only by microseconds.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
@@ -10,7 +10,7 @@ use akt::prelude::*;
 use akt_tests::support::{one_thread, soon, task, threads};
 use tokio::time::Instant;
 
-/// Hands on a flag, or waits for one without giving way.
+/// Forwards a flag, or waits for one without yielding.
 #[actor]
 struct Member;
 
@@ -27,7 +27,7 @@ impl Member {
         let _ = other.raise(flag).tell();
     }
 
-    /// Does not return before the other one has had its turn.
+    /// Blocks until `other` has run.
     #[handler]
     pub fn tell_and_compute(&mut self, other: MemberRef, flag: Arc<AtomicBool>) {
         let _ = other.raise(Arc::clone(&flag)).tell();
@@ -36,7 +36,7 @@ impl Member {
         }
     }
 
-    /// Tells several others, and does not return before the first one has had its turn.
+    /// Tells several actors and blocks until the first has run.
     #[handler]
     pub fn tell_all_and_compute(&mut self, others: Vec<MemberRef>, flags: Vec<Arc<AtomicBool>>) {
         for (other, flag) in others.iter().zip(&flags) {
@@ -47,7 +47,7 @@ impl Member {
         }
     }
 
-    /// Keeps its thread until the flag is raised.
+    /// Blocks its thread until the flag is set.
     #[handler]
     pub fn wait_for(&mut self, flag: Arc<AtomicBool>) {
         while !flag.load(Ordering::Acquire) {
@@ -55,7 +55,7 @@ impl Member {
         }
     }
 
-    /// The same, but for not much longer than tests have patience. Whether it was raised.
+    /// Like `wait_for`, with a timeout. Returns whether the flag was set.
     #[handler]
     pub fn is_raised_soon(&mut self, flag: Arc<AtomicBool>) -> bool {
         let since = std::time::Instant::now();
@@ -84,7 +84,7 @@ impl Member {
     }
 }
 
-/// Before a worker knows that handlers are quick it expects them to be slow.
+/// A worker assumes that handlers are slow until it has measured them.
 #[test]
 fn who_was_answered_goes_on_before_the_next_message_where_handlers_may_be_slow() {
     let mailboxes = [
@@ -123,7 +123,7 @@ fn who_was_told_by_a_handler_that_computes_has_its_turn_elsewhere() {
         let other = system.spawn(Member).await.unwrap();
         for _ in 0..5 {
             let flag = Arc::new(AtomicBool::new(false));
-            // It would never return if the other one had to wait for its end.
+            // This would hang if `other` had to wait for the handler to return.
             soon(busy.tell_and_compute(other.clone(), flag).into_future())
                 .await
                 .unwrap();
@@ -140,7 +140,7 @@ fn who_was_told_by_a_handler_that_computes_has_its_turn_elsewhere() {
     });
 }
 
-/// Who was answered may keep its thread, where the worker was that answered.
+/// The woken caller may block the thread of the worker that replied.
 #[test]
 fn what_a_handler_left_does_not_wait_for_the_one_who_was_answered() {
     threads(2).block_on(async {
@@ -154,7 +154,7 @@ fn what_a_handler_left_does_not_wait_for_the_one_who_was_answered() {
                 let flag = Arc::new(AtomicBool::new(false));
                 let raised = Arc::clone(&flag);
                 member.tell_on(other.clone(), raised).await.unwrap();
-                // Without giving way.
+                // Spin without yielding.
                 let since = std::time::Instant::now();
                 while !flag.load(Ordering::Acquire) {
                     assert!(since.elapsed() < Duration::from_secs(30), "it waits");
@@ -167,7 +167,8 @@ fn what_a_handler_left_does_not_wait_for_the_one_who_was_answered() {
     });
 }
 
-/// One thread at a time looks for timers. It runs the task that was woken by one, and the actor which that tells.
+/// One thread at a time drives the timers. It also runs the woken task and the actor that the task
+/// tells.
 #[test]
 fn timers_fire_while_a_handler_computes_on_the_thread_that_looks_for_them() {
     const MOMENT: Duration = Duration::from_millis(20);
@@ -208,7 +209,7 @@ fn when_all_workers_are_kept_others_go_on() {
             kept.push(busy.wait_for(Arc::clone(&flag)).into_future());
         }
         let other = system.spawn(Member).await.unwrap();
-        // The first one waits until somebody stands in, and the others do not.
+        // Only the first ask waits for a backup worker to start.
         assert_eq!(soon(other.get().into_future()).await, Ok(7));
         let asks = async {
             for _ in 0..10_000 {
@@ -224,8 +225,8 @@ fn when_all_workers_are_kept_others_go_on() {
     });
 }
 
-/// Within which time three of four asks are answered. Others use this machine as well, and what takes a core away for
-/// milliseconds delays a few of the rest.
+/// Returns the 75th percentile of ask latency. Higher percentiles are sensitive to preemption by
+/// other processes.
 async fn usual(member: &MemberRef, asks: usize) -> Duration {
     let mut took = Vec::with_capacity(asks);
     for _ in 0..asks {
@@ -252,7 +253,7 @@ fn beside_a_flooded_actor_others_answer_within_a_millisecond() {
             flooded.iter().for_each(|one| one.again().tell().unwrap());
         }
         let quiet = system.spawn(Member).await.unwrap();
-        // This is no thread of the runtime, so that it runs no actor itself.
+        // This is not a runtime thread, so it never runs an actor inline.
         soon(async { while usual(&quiet, 2000).await >= limit {} }).await;
         flooded.iter().for_each(|one| one.kill());
         soon(system.shutdown()).await;

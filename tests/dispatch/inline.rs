@@ -1,4 +1,4 @@
-//! Who asks an idle actor whose answers come quickly runs it: what that changes, and what it must not.
+//! Inline execution, in which the caller of an ask runs an idle actor that replies quickly.
 
 use std::cell::Cell;
 use std::future::poll_fn;
@@ -14,11 +14,11 @@ use akt::prelude::*;
 use akt_tests::support::{outside, soon, task, threads};
 use tokio::sync::oneshot;
 
-/// Asks until an answer is quick, several times over.
+/// More than enough asks for the latency estimate to enable inline execution.
 const LEARNED: u32 = 1000;
 
 thread_local! {
-    /// Whether this thread looks for an answer.
+    /// Whether this thread is polling for a reply.
     static LOOKS: Cell<bool> = const { Cell::new(false) };
 }
 
@@ -31,13 +31,12 @@ struct Quick {
 
 #[handlers]
 impl Quick {
-    /// On which thread the handler runs.
     #[handler]
     pub fn place(&mut self) -> ThreadId {
         thread::current().id()
     }
 
-    /// Waits for others without giving way, if there are some.
+    /// Blocks on the barrier, if there is one.
     #[handler]
     pub fn meet(&mut self, others: Option<Arc<Barrier>>) {
         if let Some(others) = others {
@@ -63,7 +62,7 @@ impl Quick {
         flag.store(true, Ordering::Release);
     }
 
-    /// Asks another one until the flag is raised, which somebody else does in his own turn.
+    /// Asks `other` until the flag is set, which requires this handler to yield.
     #[handler]
     pub async fn ask_until(&mut self, other: QuickRef, flag: Arc<AtomicBool>) -> u64 {
         let mut asked = 0;
@@ -78,7 +77,7 @@ impl Quick {
         other.count().await.unwrap()
     }
 
-    /// As [`ask_until`](Self::ask_until), by way of somebody who asks as well.
+    /// Like [`ask_until`](Self::ask_until), through an intermediate actor.
     #[handler]
     pub async fn ask_until_by(&mut self, middle: QuickRef, other: QuickRef, flag: Arc<AtomicBool>) {
         while !flag.load(Ordering::Acquire) {
@@ -86,13 +85,13 @@ impl Quick {
         }
     }
 
-    /// Whether it runs while its thread looks for an answer.
+    /// Returns whether the handler is running inline.
     #[handler]
     pub fn is_inside(&mut self) -> bool {
         LOOKS.get()
     }
 
-    /// Counts how often that is so.
+    /// Counts inline executions.
     #[handler]
     pub fn note_inside(&mut self) {
         self.inside += u64::from(LOOKS.get());
@@ -108,7 +107,7 @@ impl Quick {
         tokio::runtime::Handle::current().id()
     }
 
-    /// Asks on a runtime of its own, inside of this handler.
+    /// Asks from a separate runtime created in this handler.
     #[handler]
     pub fn runtime_from_within(&mut self, other: QuickRef) -> tokio::runtime::Id {
         tokio::task::block_in_place(|| outside(other.runtime())).unwrap()
@@ -119,7 +118,7 @@ impl Quick {
         other.place().await.unwrap() == thread::current().id()
     }
 
-    /// Computes, and asks, and so on: the most steps between two turns of somebody else, who counts his own.
+    /// Alternates computing and asking. Returns the most steps taken while `turns` did not change.
     #[handler]
     pub async fn steps(&mut self, other: QuickRef, turns: Arc<AtomicU64>) -> u32 {
         let (mut seen, mut steps, mut most) = (0, 0, 0);
@@ -134,7 +133,7 @@ impl Quick {
         most
     }
 
-    /// Needs a quarter of the stack that a thread of tokio has, and asks the next one.
+    /// Uses a quarter of a tokio thread's stack, then asks the next actor.
     #[handler]
     pub async fn deep(&mut self, mut others: Vec<QuickRef>) -> u32 {
         black_box(&std::mem::MaybeUninit::<[u8; 500_000]>::uninit());
@@ -144,14 +143,14 @@ impl Quick {
         }
     }
 
-    /// Blocks until the other one has answered.
+    /// Blocks until `other` replies.
     #[handler]
     pub fn count_blocking(&mut self, other: QuickRef) -> u64 {
         tokio::task::block_in_place(|| outside(other.count())).unwrap()
     }
 }
 
-/// Whether the flag is raised within half a minute.
+/// Returns whether the flag is set within 30 seconds.
 fn spin_until(flag: &AtomicBool) -> bool {
     let deadline = Instant::now() + Duration::from_secs(30);
     while !flag.load(Ordering::Acquire) && Instant::now() < deadline {
@@ -170,7 +169,8 @@ fn an_asker_runs_an_idle_actor_that_answers_quickly() {
         let system = ActorSystem::new("helping").unwrap();
         let actor = spawn(&system).await;
         let asks = task(async move {
-            // Others use this machine as well: it is learned as soon as some answers in a row were quick.
+            // Retry, because inline execution needs several fast replies in a row and the machine
+            // may be busy.
             loop {
                 let here = thread::current().id();
                 if actor.place().await.unwrap() == here && actor.place().await.unwrap() == here {
@@ -223,7 +223,7 @@ fn an_asker_that_does_something_else_first_keeps_nobody_waiting() {
             for _ in 0..100 {
                 let (done, signalled) = oneshot::channel();
                 let ask = actor.signal(Some(done)).into_future();
-                // Nobody has looked for the answer, and the message is handled all the same.
+                // The message is handled even though the ask has not been polled.
                 signalled.await.unwrap();
                 let before = actor.count().into_future();
                 let after = actor.count().await.unwrap();
@@ -245,7 +245,7 @@ fn an_asker_that_does_something_else_first_keeps_nobody_waiting() {
 
 #[test]
 fn an_asker_without_end_lets_others_have_their_turn() {
-    // One thread: whoever does not give way is the only one who runs.
+    // With one thread, an actor that never yields would starve all others.
     threads(1).block_on(async {
         let system = ActorSystem::new("endless").unwrap();
         let (actor, asker, third) = (
@@ -286,7 +286,7 @@ fn an_asker_without_end_lets_others_have_their_turn() {
     });
 }
 
-/// Without a watchdog, which would see it in the end.
+/// The watchdog is disabled because it would mask the failure.
 #[test]
 fn a_task_that_floods_an_actor_without_giving_way_does_not_keep_it_from_running() {
     threads(2).block_on(async {
@@ -347,7 +347,7 @@ fn an_asker_runs_nothing_but_what_it_has_asked_for() {
     });
 }
 
-/// Tells somebody else of each message before it delivers it.
+/// Notifies another actor before it delivers each message.
 struct Audited {
     audit: QuickRef,
     inner: ActorRef<<Quick as Actor>::Protocol>,
@@ -412,14 +412,14 @@ fn who_computes_between_its_asks_gives_way_to_others() {
         let turns = Arc::new(AtomicU64::new(0));
         let seen = Arc::clone(&turns);
         let foreign = task(async move {
-            // As long as the asker has the other one of them.
+            // Run until the caller drops its clone.
             while Arc::strong_count(&seen) > 1 {
                 seen.fetch_add(1, Ordering::Relaxed);
                 tokio::task::yield_now().await;
             }
         });
         let steps = soon(asker.steps(other, turns).into_future()).await.unwrap();
-        // What was learned of quick askers before may hold for 32 more.
+        // The estimate from earlier fast callers may persist for 32 more asks.
         assert!(steps < 40, "{steps} steps in a row");
         soon(foreign).await;
         soon(system.shutdown()).await;
@@ -445,7 +445,7 @@ fn askers_that_run_each_other_leave_room_on_the_stack() {
     });
 }
 
-/// Puts much on the stack, and asks the next one.
+/// Uses a large stack frame, then asks the next actor.
 #[actor]
 struct Link(Option<LinkRef>);
 
@@ -461,7 +461,7 @@ impl Link {
     }
 }
 
-/// They would need more than there is if they ran each other.
+/// Nested inline execution would overflow the stack.
 #[test]
 fn on_threads_with_a_small_stack_askers_do_not_run_each_other() {
     let mut builder = tokio::runtime::Builder::new_multi_thread();
@@ -483,7 +483,7 @@ fn on_threads_with_a_small_stack_askers_do_not_run_each_other() {
     });
 }
 
-/// Without a watchdog, which would free the one who is asked.
+/// The watchdog is disabled because it would mask the failure.
 #[test]
 fn a_handler_that_blocks_on_an_ask_does_not_keep_the_other_one_behind_itself() {
     threads(2).block_on(async {

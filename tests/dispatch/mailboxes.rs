@@ -1,4 +1,4 @@
-//! Mailboxes that refuse, throw away, or give out in another order than that of arrival.
+//! Mailboxes that reject, drop or reorder messages.
 
 use std::time::Duration;
 
@@ -6,10 +6,9 @@ use akt::actor::{DeadLetterReason, MailboxKind, Overflow, SendFault};
 use akt::prelude::*;
 use akt_tests::support::{Latch, Log, in_virtual_time, on_every_runtime, pass, soon, task, until};
 
-/// Between two messages of a schedule.
+/// The interval between scheduled messages.
 const STEP: Duration = Duration::from_millis(10);
 
-/// Waits where it is told to, and notes the rest.
 #[actor]
 struct Notes {
     latch: Latch,
@@ -40,7 +39,7 @@ impl Notes {
     }
 }
 
-/// Sends in the name of an actor.
+/// Sends messages with an actor as the sender.
 #[actor]
 struct Sender;
 
@@ -52,7 +51,7 @@ impl Sender {
         sent.filter(Result::is_ok).count()
     }
 
-    /// Has each text sent later, the first one after `delay`.
+    /// Schedules each string, the first after `delay`.
     #[handler]
     pub fn plan(&self, to: NotesRef, texts: Vec<String>, mut delay: Duration, ctx: &Ctx) {
         for text in texts {
@@ -63,7 +62,7 @@ impl Sender {
     }
 }
 
-/// An actor with this mailbox that waits in a handler.
+/// Spawns an actor with this mailbox and suspends it in a handler.
 async fn waiting(system: &ActorSystem, mailbox: MailboxKind) -> (NotesRef, Latch, Log) {
     let (latch, log) = (Latch::default(), Log::default());
     let notes = Notes {
@@ -225,7 +224,7 @@ fn the_end_of_an_actor_does_not_overtake_what_it_sent() {
             until("it was told", || log.count("terminated") == 1).await;
             let mut all = log.all();
             if matches!(kind, MailboxKind::Priority { stable: false, .. }) {
-                // The messages may come in any order, but the end comes after them.
+                // The messages may be handled in any order, but all before the actor stops.
                 all[..5].sort_unstable();
             }
             assert_eq!(all, ["0", "1", "2", "3", "4", "terminated"], "{kind:?}");

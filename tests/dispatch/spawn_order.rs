@@ -1,4 +1,4 @@
-//! The youngest of the newborn is run first, and still nobody waits for long.
+//! Newly spawned actors start in LIFO order, without starvation.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use akt::prelude::*;
 use akt_tests::support::{threads, until};
 
-/// Has one child after the other, each when the one before has started.
+/// One of a chain of actors, each spawned once the previous one has started.
 #[actor]
 struct Link {
     over: Arc<AtomicBool>,
@@ -24,7 +24,7 @@ impl Link {
     }
 }
 
-/// Counts those who have started.
+/// Increments the counter when it starts.
 #[actor]
 struct Newborn(Arc<AtomicUsize>);
 
@@ -37,7 +37,7 @@ impl Newborn {
     }
 }
 
-/// Starts children without end.
+/// Spawns children continuously.
 #[actor]
 struct Parent {
     started: Arc<AtomicUsize>,
@@ -46,12 +46,12 @@ struct Parent {
 
 const LITTER: usize = 50;
 const ALL: usize = 400 * LITTER;
-/// Children that are born in one turn, of 32 messages.
+/// Children spawned in one turn of 32 messages.
 const TURN: usize = 32 * LITTER;
 
 #[handlers]
 impl Parent {
-    /// Starts one child, and a chain of others behind it.
+    /// Spawns one child, followed by a chain of others.
     #[handler]
     pub fn begin_chain(&mut self, ctx: &mut Ctx) {
         ctx.spawn(Newborn(self.started.clone())).start().unwrap();
@@ -59,7 +59,7 @@ impl Parent {
         ctx.spawn(Link { over }).start().unwrap();
     }
 
-    /// Starts some, and does so again; counts the most that waited for their start.
+    /// Spawns batches of children and tracks the peak number waiting to start.
     #[handler]
     pub fn bear(&mut self, born: usize, most: usize, ctx: &mut Ctx<Self>) {
         let waiting = born - self.started.load(Ordering::Acquire);

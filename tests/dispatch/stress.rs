@@ -1,7 +1,7 @@
-//! A storm: everything that can be done to actors, at random, from many sides at once.
+//! A stress test that applies random operations to actors concurrently.
 //!
-//! What must hold whatever happens: every ask is answered, every future that waits for an end is told, nobody is
-//! told twice, and when the system is down each state that was built has been dropped once and every name is free.
+//! Every ask and every termination future must complete, and no watcher may be notified twice.
+//! After shutdown, every actor state must have been dropped exactly once and every name released.
 
 use std::collections::BTreeMap;
 use std::pin::Pin;
@@ -14,12 +14,12 @@ use akt::prelude::*;
 use akt::supervision::Restart;
 use akt_tests::support::{Seeded, on_every_runtime, quiet_planned_panics, soon, task, until};
 
-/// What the storm leaves behind.
+/// Counters that are checked after the run.
 #[derive(Default)]
 struct Tally {
     alive: AtomicI64,
     built: AtomicU64,
-    /// How often each watcher heard of each end.
+    /// Notification counts by watcher and target.
     told: Mutex<BTreeMap<(u64, u64), u32>>,
     twice: AtomicU64,
 }
@@ -91,7 +91,7 @@ impl Straw {
 
     #[handler]
     pub async fn relay(&self, to: StrawRef) -> u64 {
-        // Two that ask each other wait for each other: one of them gives up.
+        // The timeout breaks cycles between actors that ask each other.
         let limit = Duration::from_millis(20);
         to.nod().timeout(limit).await.unwrap_or(7)
     }
@@ -132,7 +132,7 @@ impl Straw {
 
     #[handler]
     pub fn watch(&self, other: StrawRef, ctx: &mut Ctx) -> u64 {
-        // One watch of each for life, so that each end is told at most once.
+        // Watch each target only once, so that at most one notification is expected.
         let fresh = !self
             .tally
             .told
@@ -192,13 +192,13 @@ async fn sow(system: &ActorSystem, field: &Field, tally: &Arc<Tally>, dice: &mut
     }
 }
 
-/// One of those who make the storm.
+/// A driver of random operations.
 struct Gust {
     system: ActorSystem,
     field: Field,
     tally: Arc<Tally>,
     dice: Seeded,
-    /// Those who wait for an end.
+    /// Pending termination futures.
     waits: Vec<Pin<Box<dyn Future<Output = Terminated> + Send>>>,
 }
 
@@ -210,7 +210,7 @@ impl Gust {
                 None => sow(&self.system, &self.field, &self.tally, &mut self.dice).await,
             }
         }
-        // Whoever is left is ended, so that everyone who waits for an end is told.
+        // Terminate the remaining actors so that all termination futures complete.
         for place in self.field.iter() {
             let straw = place.lock().unwrap().take();
             if let Some(straw) = straw {
@@ -223,7 +223,7 @@ impl Gust {
         }
     }
 
-    /// Does one of many things to `straw`.
+    /// Applies a random operation to `straw`.
     async fn step(&mut self, straw: StrawRef) {
         match self.dice.below(24) {
             0 | 1 => sow(&self.system, &self.field, &self.tally, &mut self.dice).await,
@@ -239,7 +239,7 @@ impl Gust {
                 self.waits.push(Box::pin(wait));
             }
             7 => {
-                // Given up at once, or while it waits.
+                // Cancel one ask immediately and one while it is pending.
                 drop(straw.think(3).into_future());
                 let _ = straw.think(3).timeout(Duration::ZERO).await;
             }
@@ -255,7 +255,7 @@ impl Gust {
         }
     }
 
-    /// Asks `straw` for one of many things: there is always an answer, or an error that fits.
+    /// Sends a random ask, which must return a reply or an expected error.
     async fn ask(&mut self, straw: StrawRef) {
         let other = pick(&self.field, &mut self.dice).unwrap_or_else(|| straw.clone());
         let rounds = self.dice.below(4);
@@ -278,7 +278,7 @@ impl Gust {
     }
 }
 
-/// Kills by name what the field has lost sight of, until nobody is left.
+/// Kills untracked actors by name until none remain.
 async fn system_is_empty(system: &ActorSystem) {
     while system.top_level_actors() > 0 {
         for number in 0..20 {

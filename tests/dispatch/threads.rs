@@ -1,4 +1,4 @@
-//! Dispatchers with names, threads of their own, handlers that may block, and those that should not.
+//! Named dispatchers, dedicated threads, blocking handlers and detection of blocked workers.
 
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Condvar, Mutex};
@@ -206,7 +206,7 @@ fn a_blocking_handler_keeps_no_worker_and_the_order_of_its_actor() {
         }
         assert_eq!(log.count("passed"), 51);
     };
-    // One worker: a blocked one would be noticed.
+    // With a single worker, blocking it would fail the test.
     in_system(1, test, |builder| builder.workers(1));
 }
 
@@ -262,7 +262,7 @@ fn slow_handlers_of_one_actor_leave_others_their_turn() {
         for _ in 0..3000 {
             flooded.slow().tell().unwrap();
         }
-        // From a thread of its own, so that the asker does not wait for a worker.
+        // Ask from a separate thread, so that the caller does not need a worker.
         let latencies = thread(move || {
             let mut latencies = Vec::new();
             for _ in 0..50 {
@@ -275,7 +275,7 @@ fn slow_handlers_of_one_actor_leave_others_their_turn() {
         });
         let latencies = tokio::task::spawn_blocking(move || latencies.join().unwrap());
         let latencies = soon(latencies).await.unwrap();
-        // A turn of the usual 32 messages would keep the worker for more than 6 ms.
+        // A default turn of 32 messages would block the worker for more than 6 ms.
         let median = latencies[latencies.len() / 2];
         assert!(median < Duration::from_millis(6), "{median:?}");
         flooded.kill();
@@ -284,7 +284,6 @@ fn slow_handlers_of_one_actor_leave_others_their_turn() {
     in_system(1, test, |builder| builder.workers(1));
 }
 
-/// Computes for as long as it is told to.
 #[actor]
 struct Busy {
     handled: Arc<AtomicU32>,
@@ -302,7 +301,7 @@ impl Busy {
     }
 }
 
-/// How many handlers ran at most between two moments at which another task of the only thread had its turn.
+/// Returns the most handlers that ran without yielding to another task on the same thread.
 async fn most_in_a_row(busy: &[BusyRef], handled: &AtomicU32, each: u32, time: Duration) -> u32 {
     handled.store(0, Ordering::Relaxed);
     for actor in busy {
@@ -334,7 +333,7 @@ fn slow_handlers_leave_other_tasks_their_turn_from_the_first_slice_on() {
         let slow = Duration::from_millis(1);
         let most = most_in_a_row(&busy, &handled, 16, slow).await;
         assert!(most <= 2, "{most} ms without a turn, in the first slice");
-        // A worker that has become used to quick handlers learns within a few turns that they are not any more.
+        // A worker adapts within a few turns when fast handlers become slow.
         most_in_a_row(&busy, &handled, 2000, Duration::ZERO).await;
         let most = most_in_a_row(&busy, &handled, 16, slow).await;
         assert!(most <= 4 * 16, "{most} ms without a turn, after quick ones");
@@ -378,7 +377,7 @@ fn a_blocking_handler_that_never_got_its_thread_ends_with_the_runtime() {
         first.blocks(gate.clone()).tell().unwrap();
         until("the only thread is taken", || log.count("blocks") == 1).await;
         second.blocks(gate.clone()).tell().unwrap();
-        // Time to hand its turn over; whether it has done so, the end is the same.
+        // Allow time to hand off the turn. The result is the same either way.
         akt_tests::support::settle().await;
         (first, second)
     });

@@ -1,4 +1,4 @@
-//! Arguments that a handler borrows from its message, here and from another node, and what else can be said of them.
+//! Borrowed handler arguments and argument attributes, in local and remote calls.
 
 use std::borrow::Cow;
 use std::pin::Pin;
@@ -32,7 +32,7 @@ impl Reader {
         name.len() as u64
     }
 
-    /// The text is borrowed while the handler waits.
+    /// Borrows the strings across an await.
     #[handler]
     pub async fn compare(&mut self, one: &str, number: u32, other: &str) -> bool {
         tokio::task::yield_now().await;
@@ -44,7 +44,7 @@ impl Reader {
         bytes.iter().map(|byte| u64::from(*byte)).sum()
     }
 
-    /// Whether the three lie behind each other, as in one frame.
+    /// Returns whether the three arguments are adjacent in memory, as they are in a frame.
     #[handler]
     pub fn adjoin(&self, text: &str, bytes: &[u8], rows: &Archived<Rows>) -> bool {
         let (text, bytes) = (text.as_bytes().as_ptr_range(), bytes.as_ptr_range());
@@ -73,7 +73,7 @@ impl Reader {
         sums.map(|sum| sum.to_native()).sum()
     }
 
-    /// The future owns what it needs of what was lent.
+    /// The future copies what it needs from the borrowed argument.
     #[handler]
     pub fn later(&self, name: &str) -> impl Future<Output = String> + Send + 'static {
         let name = name.to_uppercase();
@@ -83,7 +83,7 @@ impl Reader {
         }
     }
 
-    /// In a box, its type can be written.
+    /// Boxing makes the future's type nameable.
     #[handler]
     pub fn boxed(&self, name: &str) -> Pin<Box<dyn Future<Output = String> + Send>> {
         Box::pin(self.later(name))
@@ -148,7 +148,7 @@ async fn handlers_borrow_from_messages_of_other_nodes() -> TestResult {
     reads(&reader).await
 }
 
-/// Copies would lie at even addresses, and the end of the text does not.
+/// The string has an odd length, so an aligned copy could not be adjacent to it.
 #[tokio::test]
 async fn what_handlers_borrow_was_not_copied_from_its_frame() -> TestResult {
     let (here, there) = (node().await?, node().await?);
@@ -174,7 +174,7 @@ async fn a_view_that_cannot_be_written_fails_its_ask() -> TestResult {
     Ok(())
 }
 
-/// What coerces to a `&str` or a `&[u8]` where a function takes one is taken here.
+/// Calls accept anything that coerces to `&str` or `&[u8]` in a function call.
 #[tokio::test]
 async fn callers_lend_whatever_holds_a_text_or_bytes() -> TestResult {
     let system = ActorSystem::new("test")?;

@@ -1,4 +1,4 @@
-//! The lock file of what travels: that it is written when it is asked for, and what is said when it does not agree.
+//! The wire contract lock file: writing it and reporting mismatches.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -22,7 +22,6 @@ impl Shop {
     pub fn order(&self, _order: Order) {}
 }
 
-/// Another one of the same name.
 mod other {
     use akt::prelude::*;
 
@@ -37,7 +36,7 @@ fn lock() -> SchemaLock {
     SchemaLock::new().actor::<Shop>().message::<Order>()
 }
 
-/// A file that nobody else uses, and that ends with the test.
+/// A unique temporary file, removed on drop.
 struct Scratch(PathBuf);
 
 impl Scratch {
@@ -53,10 +52,10 @@ impl Drop for Scratch {
     }
 }
 
-/// The variable that a process of its own checks the lock of.
+/// The environment variable that passes the lock file's path to a child process.
 const FILE: &str = "AKT_TESTS_LOCK_FILE";
 
-/// Also run by [`a_lock_is_written_when_it_is_asked_for`], in a process with other variables.
+/// [`a_lock_is_written_when_it_is_asked_for`] also runs this in a child process.
 #[test]
 fn a_lock_agrees_with_itself() -> TestResult {
     if let Some(file) = env::var_os(FILE) {

@@ -1,10 +1,10 @@
-//! `AKT_DUMP=Transfer cargo build`: what users see of the code that is generated for them.
+//! Printing generated code with `AKT_DUMP=Transfer cargo build`.
 
 use std::path::PathBuf;
 use std::process::Command;
 use std::{env, fs};
 
-/// The macros as a compiler loads them: the newest library beside this test.
+/// Returns the newest build of the proc-macro library next to this test binary.
 fn library() -> PathBuf {
     let test = env::current_exe().unwrap();
     let beside = fs::read_dir(test.parent().unwrap()).unwrap();
@@ -20,7 +20,8 @@ fn library() -> PathBuf {
     newest.unwrap_or_else(|| panic!("cargo builds the macros beside {}", test.display()))
 }
 
-/// Compiles a program. That there is no akt does not matter: the macros have run before.
+/// Returns a rustc command. akt need not be linked, because the macros run before that causes
+/// errors.
 fn compiler(program_name: &str) -> Command {
     let folder = PathBuf::from(env!("CARGO_TARGET_TMPDIR"));
     let source = folder.join(format!("{program_name}.rs"));
@@ -44,7 +45,7 @@ fn compiler(program_name: &str) -> Command {
     rustc
 }
 
-/// What the compiler says of the program.
+/// Returns the compiler's output.
 fn compiled(wanted: Option<&str>) -> String {
     let mut rustc = compiler(&format!("dump_{}", wanted.unwrap_or("nothing")));
     if let Some(wanted) = wanted {
@@ -77,7 +78,7 @@ fn nothing_is_printed_unasked() {
     assert!(!printed.contains("// #["), "{printed}");
 }
 
-/// Cargo builds anew what has asked for a variable that is another one now.
+/// Cargo rebuilds a crate when an environment variable that it read has changed.
 #[test]
 fn crates_of_users_are_built_anew_for_it_and_akt_is_not() {
     for (crate_name, asks) in [("bank", true), ("akt", false)] {

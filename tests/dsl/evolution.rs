@@ -1,5 +1,4 @@
-//! Two versions of one program in one cluster: what the older one does not know, what was renamed, and what has changed its
-//! meaning.
+//! Schema evolution between two versions of a program: additions, renames and versioned messages.
 
 use super::*;
 
@@ -11,7 +10,7 @@ pub(super) mod first {
     #[derive(Debug, Clone, PartialEq)]
     pub struct Order {
         pub item: String,
-        /// In whole units of money.
+        /// In whole currency units.
         pub price: u32,
         pub kind: Kind,
     }
@@ -54,11 +53,11 @@ pub(super) mod first {
     }
 }
 
-/// The next one.
+/// The second release.
 pub(super) mod second {
     use akt::prelude::*;
 
-    /// As it was; kept for as long as somebody may send it.
+    /// The previous version, kept while older nodes may send it.
     #[message(name = "shop.Order", part)]
     #[derive(Debug, Clone, PartialEq)]
     pub struct OrderV1 {
@@ -177,7 +176,7 @@ async fn the_next_version_serves_the_one_before() -> TestResult {
         ..old_order()
     };
     old.order(book).tell()?;
-    // The answer is one of the next version, whose meaning the older one does not know.
+    // The older node cannot decode a reply of the newer version.
     let refused = soon(old.last()).await.unwrap_err();
     assert!(
         refused

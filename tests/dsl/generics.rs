@@ -1,4 +1,4 @@
-//! Actors and grains with type parameters, between nodes: each concrete type is one of its own.
+//! Remote calls to generic actors and grains. Each instantiation is a distinct type on the wire.
 
 use std::path::PathBuf;
 
@@ -23,7 +23,6 @@ impl<T: Schema + Clone> Holder<T> {
         self.0.len() as u64
     }
 
-    /// The same for all of them.
     #[handler]
     pub fn count(&self) -> u64 {
         self.0.len() as u64
@@ -43,7 +42,7 @@ impl<T: Schema + Clone + Default> Shelf<T> {
     }
 }
 
-/// What an argument was before callers knew it may depend on the actor.
+/// An argument's default may depend on the actor type.
 #[actor(remote, name = "dsl.Scale")]
 struct Scale<T: Schema + Default + Into<u64>>(std::marker::PhantomData<T>);
 
@@ -113,7 +112,7 @@ async fn grains_of_several_types_live_side_by_side() -> TestResult {
     for (cluster, _) in &nodes {
         cluster.wait_for_members(2, DEADLINE).await?;
     }
-    // Each from both nodes, so that one of the two calls goes to the other node.
+    // Call from both nodes, so that one call is remote.
     for (count, node) in [(1, &here), (2, &there)] {
         for key in 0..20_u8 {
             let numbers = node.system.grain::<Shelf<u8>>(key.into());
@@ -169,7 +168,7 @@ fn a_lock_tells_the_types_of_one_message_apart() {
     );
 }
 
-/// Paths do not travel by themselves.
+/// Paths cannot be serialized without a codec.
 #[message(codec = json)]
 #[derive(Debug, PartialEq, Serialize, Deserialize)]
 struct Sheet<T: Serialize + DeserializeOwned> {

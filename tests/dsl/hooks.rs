@@ -1,4 +1,4 @@
-//! Hooks for what happens in the middle of an actor's life.
+//! Lifecycle hooks other than start and stop.
 
 use std::sync::{Arc, Mutex};
 

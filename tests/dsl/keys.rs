@@ -1,4 +1,4 @@
-//! Messages as keys of maps and members of sets, and what only stands in a type.
+//! Messages as map keys and set elements, and phantom type parameters.
 
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
@@ -14,7 +14,7 @@ use uuid::Uuid;
 use super::releases::written;
 use super::*;
 
-/// A key of everything that can be in one.
+/// A key with every supported kind of field.
 #[message(part)]
 #[derive(Debug, Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct Seat {
@@ -40,7 +40,7 @@ pub enum Class {
 #[message(part)]
 pub struct Above(Class, [u8; 2]);
 
-/// Compared by hand, without regard to case.
+/// Has a custom, case-insensitive comparison.
 #[message(part)]
 #[derive(Debug, Clone)]
 pub struct Name(String);
@@ -59,13 +59,13 @@ impl Hash for Name {
     }
 }
 
-/// The archived form is compared as its owner says.
+/// Specifies the derives of its archived form explicitly.
 #[message(part)]
 #[rkyv(derive(PartialEq, Eq, Hash))]
 #[derive(Debug, Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct Said(u8);
 
-/// Has no order, and travels as ever.
+/// Not `Ord`, but still serializable.
 #[message(part)]
 #[derive(Debug, Clone, PartialEq, PartialOrd)]
 pub struct Weight(f64);
@@ -88,7 +88,7 @@ pub struct Kept<K: Hash + Eq + Ord, V> {
     pairs: BTreeMap<(K, u8), Vec<HashSet<K>>>,
 }
 
-/// Hands its parameter on to the map of another message.
+/// Uses its parameter as a map key in a nested message.
 #[message(part)]
 #[derive(Debug, Clone, PartialEq)]
 pub struct Outer<K: HashKey + OrdKey> {
@@ -99,11 +99,11 @@ pub struct Outer<K: HashKey + OrdKey> {
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct Pair<A, B>(A, B);
 
-/// No message.
+/// Not a message.
 #[derive(Debug)]
 pub struct Account;
 
-/// A number that is not mistaken for the id of something else.
+/// A typed ID.
 #[message(part)]
 #[derive(Debug)]
 pub struct Id<T> {
@@ -176,7 +176,7 @@ fn maps_by_messages_travel() {
     });
 }
 
-/// Who holds an archived key finds what a map that is archived as well has under it.
+/// An archived key can be looked up in an archived map.
 #[tokio::test]
 async fn archived_keys_find_what_their_values_do() -> TestResult {
     #[message(part)]

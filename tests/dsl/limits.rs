@@ -1,4 +1,4 @@
-//! How long an ask waits that does not say it, where the caller has the protocol and no type of the actor.
+//! Default ask timeouts when the caller knows only the protocol.
 
 use std::future::pending;
 use std::time::Instant;
@@ -7,10 +7,10 @@ use akt_tests::nodes::three;
 
 use super::*;
 
-/// What its handlers say, in milliseconds.
+/// The timeout that the handlers declare.
 const LIMIT: Duration = Duration::from_millis(50);
 
-/// Far more, and far less than any other limit.
+/// Much longer than `LIMIT`, and much shorter than any other timeout.
 const LONG: Duration = Duration::from_secs(5);
 
 #[protocol(remote)]
@@ -70,7 +70,8 @@ async fn the_limit_of_a_handler_is_known_to_other_nodes_that_have_the_protocol()
     third.system.spawn(Sphinx).name("clerk").await?;
     let found = soon(here.remote.lookup::<dyn Oracle>(there.addr(), "sphinx")).await?;
     let clerk = soon(here.remote.lookup::<dyn Oracle>(third.addr(), "clerk")).await?;
-    // By way of a node that has no such actor itself, and in a message of the actor's own node.
+    // Also test a reference relayed by a node without this actor type, and one sent by the actor's
+    // node.
     let passed_on = soon(clerk.same(found.clone())).await?;
     let mine: OracleRef = third.system.spawn(Sphinx).await?.narrow();
     let lent = soon(third.remote.lookup::<dyn Oracle>(there.addr(), "sphinx")).await?;

@@ -1,5 +1,5 @@
-//! What can be written in an actor, a handler and a message, where it needs a runtime to be seen. What the macros make of it is in
-//! the golden files, and what they refuse in `ui-tests`.
+//! Runtime behavior of the actor, handler and message macros. The golden tests cover their
+//! expansion, and `ui-tests` their diagnostics.
 
 #![allow(
     unreachable_pub,
@@ -43,7 +43,7 @@ use akt::remote::RemoteBuilder;
 
 type TestResult = Result<(), Box<dyn std::error::Error>>;
 
-/// Longer than anything here takes: what takes longer is lost.
+/// The timeout that detects hangs. Much longer than any test, even on a loaded machine.
 const DEADLINE: Duration = Duration::from_secs(20);
 
 async fn soon<F: IntoFuture>(future: F) -> F::Output {
@@ -52,7 +52,7 @@ async fn soon<F: IntoFuture>(future: F) -> F::Output {
         .expect("a wake-up was lost")
 }
 
-/// A system that other nodes reach.
+/// A system with remoting enabled.
 struct Node {
     system: ActorSystem,
     remote: Remote,

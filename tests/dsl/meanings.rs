@@ -1,5 +1,5 @@
-//! Versions that look alike and are not: values that mean something else than before, arguments that have changed places, and parts
-//! with other names.
+//! Schema changes that keep the same layout: changed semantics, reordered arguments and renamed
+//! fields.
 
 use akt::actor::MethodInfo;
 use akt::wire::{DecodeError, Encoding, Wire};
@@ -13,7 +13,7 @@ mod first {
     #[message(name = "shop.Price", part)]
     #[derive(Debug, Clone, PartialEq)]
     pub struct Price {
-        /// In whole units of money.
+        /// In whole currency units.
         pub amount: u32,
     }
 
@@ -38,14 +38,13 @@ mod first {
             self.units
         }
 
-        /// Gives back what it has.
         #[handler]
         pub fn refund(&mut self) -> Price {
             let amount = std::mem::take(&mut self.units);
             Price { amount }
         }
 
-        /// Says what it has taken for what.
+        /// Reports which value each argument received.
         #[handler]
         pub fn transfer(&self, from: u64, to: u64) -> String {
             format!("from {from} to {to}")
@@ -81,7 +80,7 @@ mod second {
     #[message(name = "shop.Price", version = 2, part, from(PriceV1))]
     #[derive(Debug, Clone, PartialEq)]
     pub struct Price {
-        /// In cents. It looks as it did.
+        /// In cents. The layout is unchanged.
         pub amount: u32,
     }
 
@@ -93,7 +92,7 @@ mod second {
         }
     }
 
-    /// Nobody says what it was.
+    /// Declares no conversion from its previous version.
     #[message(name = "shop.Rebate", version = 2, part)]
     #[derive(Debug, Clone, PartialEq)]
     pub enum Rebate {
@@ -144,7 +143,7 @@ mod second {
     }
 }
 
-/// What a call was refused with, which surely was not handled.
+/// Returns the error of a call that was rejected before it was handled.
 fn refusal<T: std::fmt::Debug>(answer: Result<T, AskError>) -> String {
     let refused = answer.unwrap_err();
     assert!(refused.not_delivered(), "{refused}");
@@ -193,7 +192,7 @@ async fn an_earlier_meaning_becomes_the_present_one_or_is_refused() -> TestResul
     Ok(())
 }
 
-/// Whether an answer can be read shows when it is there.
+/// An incompatible reply is detected only when it arrives.
 #[tokio::test]
 async fn an_answer_of_a_later_meaning_is_refused_when_the_handler_has_run() -> TestResult {
     let (here, there) = (node().await?, node().await?);
@@ -209,7 +208,7 @@ async fn an_answer_of_a_later_meaning_is_refused_when_the_handler_has_run() -> T
     Ok(())
 }
 
-/// Two arguments of one type are told apart by nothing but their names.
+/// Only their names distinguish two arguments of the same type.
 #[tokio::test]
 async fn arguments_that_change_places_are_not_mistaken_for_each_other() -> TestResult {
     let (here, there, before) = (node().await?, node().await?, node().await?);
@@ -238,7 +237,7 @@ async fn arguments_that_change_places_are_not_mistaken_for_each_other() -> TestR
     Ok(())
 }
 
-/// That a handler does not use an argument changes nothing for others.
+/// Marking an argument as unused does not change its wire name.
 #[test]
 fn an_argument_that_is_not_used_has_its_name() {
     let types = |methods: Vec<MethodInfo>, name| {
@@ -251,12 +250,12 @@ fn an_argument_that_is_not_used_has_its_name() {
     assert_ne!(old("transfer"), new("transfer"));
 }
 
-/// The value as a node reads it that knows its type otherwise.
+/// Encodes a value as `T` and decodes it as `U`.
 fn read<T: Wire, U: Wire>(value: &T) -> Result<U, DecodeError> {
     U::decode_named(&written(value, Encoding::Named), None)
 }
 
-/// Both ways: the later version knows what it was called, and says so to the earlier one.
+/// This works in both directions, because the newer version also sends the old name.
 #[test]
 fn what_was_renamed_is_found_by_either_version() {
     #[message(part)]
@@ -288,7 +287,8 @@ fn what_was_renamed_is_found_by_either_version() {
     assert_eq!(read::<_, Before>(&After::Food(3)), Ok(Before::Food(3)));
 }
 
-/// How nodes that both read and write a value change what it means: for one release the new part stands beside the old one.
+/// To change a field's meaning when nodes both read and write it, keep the old and new fields
+/// together for one release.
 #[test]
 fn a_meaning_changes_without_a_refusal_in_two_releases() -> TestResult {
     #[message(part)]

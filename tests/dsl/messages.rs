@@ -1,4 +1,4 @@
-//! Every kind of value that a message can hold, to another node and back, by each codec.
+//! Remote round trips of every supported field type, with each codec.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::net::IpAddr;
@@ -61,7 +61,7 @@ pub struct Point {
     y: f32,
 }
 
-/// Holds itself by way of another one, beside what codecs write.
+/// Indirectly recursive, with fields that use other codecs.
 #[message(part)]
 #[derive(Debug, Clone, PartialEq)]
 pub struct Folder {
@@ -78,7 +78,7 @@ pub enum File {
     Tagged(BTreeMap<u16, Option<Folder>>),
 }
 
-/// With the names of a `Result`, which it is not.
+/// Has the same variant names as `Result`.
 #[message(part)]
 #[derive(Debug, Clone, PartialEq)]
 pub enum Said {
@@ -126,7 +126,7 @@ impl Echo {
     }
 }
 
-/// The same actor in a version whose types do not agree, so that all travels by names.
+/// A version of the actor with different types, which forces the named encoding.
 mod other {
     use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -243,7 +243,7 @@ async fn everything_travels_between_versions() -> TestResult {
     Ok(())
 }
 
-/// Arguments and answers are moments as they are, here and elsewhere.
+/// `SystemTime` works as an argument and a reply, locally and remotely.
 #[tokio::test]
 async fn moments_are_arguments_and_answers() -> TestResult {
     let (here, there) = (node().await?, node().await?);
@@ -297,7 +297,7 @@ proptest! {
     }
 }
 
-/// A moment is written as the time since 1970, which peers can make longer than any clock goes.
+/// A `SystemTime` is encoded as a duration since 1970, so a peer can send one that overflows.
 #[test]
 fn times_beyond_the_clock_are_refused() {
     #[message(part)]
@@ -312,7 +312,7 @@ fn times_beyond_the_clock_are_refused() {
         at: Duration,
     }
 
-    /// What a peer could send as a moment: by the names of parts it is told from a duration by its tag.
+    /// Encodes a `Duration` as a `SystemTime`. In the named encoding, only the tag differs.
     fn as_moment<T: Wire>(value: &T, form: Encoding) -> Vec<u8> {
         let mut bytes = written(value, form);
         if form == Encoding::Named {

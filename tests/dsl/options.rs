@@ -1,10 +1,10 @@
-//! What `#[handler(…)]` says, where it shows in calls.
+//! The effect of `#[handler(…)]` options on calls.
 
 use std::time::Duration;
 
 use super::*;
 
-/// No macro knows that it is a `Result`.
+/// An alias that the macro cannot recognize as a `Result`.
 type Booked<T> = Result<T, String>;
 
 #[actor(remote, max_future = 1024)]
@@ -20,7 +20,7 @@ impl Desk {
         self.slow.push(reply);
     }
 
-    /// Renamed since; older nodes call it by its first name, and one by another.
+    /// Renamed. Older nodes call it by either of two previous names.
     #[handler(name = "sum", alias("plus", "and"))]
     pub fn add(&self, a: u64, b: u64) -> u64 {
         a + b
@@ -31,7 +31,7 @@ impl Desk {
         7
     }
 
-    /// Not of a type that could travel.
+    /// The argument is not serializable.
     #[handler(local)]
     pub fn here(&self, threads: std::sync::Arc<str>) -> usize {
         threads.len()
@@ -50,7 +50,7 @@ impl Desk {
     }
 }
 
-/// The same desk as it is called by nodes that know it by the other names.
+/// The desk as declared by nodes that use the previous names.
 mod old {
     use akt::prelude::*;
 
@@ -99,7 +99,7 @@ async fn handlers_answer_to_their_earlier_names() -> TestResult {
     let old = soon(here.remote.lookup::<old::Desk>(there.addr(), "desk")).await?;
     assert_eq!(soon(old.plus(2, 5)).await?, 7, "added, by the other name");
     assert_eq!(soon(old.and(2, 5)).await?, 7);
-    // And the other way round: what is called `sum` here is called `plus` there.
+    // In the other direction, `sum` on this node resolves to `plus` on the old one.
     let before = node().await?;
     before.system.spawn(old::Desk).name("old").await?;
     let desk = soon(here.remote.lookup::<Desk>(before.addr(), "old")).await?;

@@ -1,4 +1,4 @@
-//! Protocols by which actors are called from elsewhere: whoever calls has the crate with the protocol, and no type of an actor.
+//! Remote calls through protocols, where the caller does not know the actor's type.
 
 use akt::actor::Passivation;
 use akt::remote::LookupError;
@@ -9,7 +9,7 @@ use akt_tests::nodes::three;
 
 use super::*;
 
-/// Not remote: other nodes can call it by its protocols, and no more.
+/// Not remote, so other nodes can call it only through its protocols.
 #[actor(name = "dsl.Till")]
 #[derive(Default)]
 struct Till {
@@ -18,7 +18,7 @@ struct Till {
 
 #[handlers(Ledger, Exchange)]
 impl Till {
-    /// Its argument has another name than in the protocol.
+    /// The argument name differs from the protocol's.
     #[handler]
     pub fn post(&mut self, sum: i64) -> Result<u64, BankError> {
         let balance = self.balance + sum;
@@ -60,7 +60,7 @@ impl Till {
     }
 }
 
-/// Remote, and no ledger.
+/// Remote, but does not implement `Ledger`.
 #[actor(remote, name = "dsl.Door")]
 struct Door;
 
@@ -79,7 +79,7 @@ async fn an_actor_of_another_node_is_called_by_its_protocols() -> TestResult {
     let (here, there) = (node().await?, node().await?);
     let local = till(&there, "till", 1).await?;
     let (remote, addr) = (here.remote.clone(), there.addr());
-    // On a task: the lookup can move between threads.
+    // Spawning checks that the lookup future is `Send`.
     let (ledger, exchange) = tokio::spawn(async move {
         let ledger = soon(remote.lookup::<dyn Ledger>(addr, "till")).await?;
         let exchange = soon(remote.lookup::<dyn Exchange>(addr, "till")).await?;
@@ -99,7 +99,7 @@ async fn an_actor_of_another_node_is_called_by_its_protocols() -> TestResult {
     Ok(())
 }
 
-/// Has a method that is one of the till as well.
+/// Shares a method with `Till`.
 #[actor(remote)]
 struct Spy;
 
@@ -111,7 +111,7 @@ impl Spy {
     }
 }
 
-/// Takes a reference for what it is not.
+/// Declares a reference with the wrong type.
 #[protocol(remote, name = "bank.Exchange")]
 trait Forged {
     fn same(&self, ledger: LedgerRef) -> SpyRef;
@@ -143,7 +143,7 @@ async fn lookups_by_a_protocol_say_what_is_wrong() -> TestResult {
         wanted: "dyn bank.Ledger".to_owned(),
     };
     assert_eq!(door, Err(expected));
-    // An actor that is not remote, by a protocol that it does not implement.
+    // Look up a non-remote actor through a protocol that it does not implement.
     let vault = soon(here.remote.lookup::<dyn Vault>(there.addr(), "till")).await;
     assert!(
         matches!(vault, Err(LookupError::NotRemote { .. })),
@@ -161,7 +161,7 @@ trait Vault {
 mod releases {
     use akt::prelude::*;
 
-    /// Has more, and a method of other types.
+    /// Adds to the protocol and changes the types of one method.
     #[protocol(remote, name = "bank.Ledger")]
     pub trait Newer {
         fn post(&self, amount: String) -> u64;
@@ -169,7 +169,7 @@ mod releases {
         fn close(&self);
     }
 
-    /// As it was before the `times`.
+    /// The version before `times` was added.
     #[protocol(remote, name = "dsl.Bell")]
     pub trait BellV1 {
         fn ring(&self, why: String) -> u32;
@@ -180,14 +180,14 @@ mod releases {
         fn ring(&self, #[default(3)] times: u32, why: &str) -> u32;
     }
 
-    /// As it was before it was renamed.
+    /// The version before the rename.
     #[protocol(remote, name = "dsl.Gong")]
     pub trait GongV1 {
         fn hit(&self) -> u32;
         fn rest(&self) -> u32;
     }
 
-    /// One knows its earlier name, the other one keeps it between nodes.
+    /// One method has an alias for its old name, and the other keeps it as its wire name.
     #[protocol(remote, name = "dsl.Gong")]
     pub trait Gong {
         #[handler(alias = "hit")]
@@ -196,7 +196,7 @@ mod releases {
         fn pause(&self) -> u32;
     }
 
-    /// Has nothing left of what it was.
+    /// Has nothing in common with the original.
     #[protocol(remote, name = "bank.Ledger")]
     pub trait Other {
         fn balance(&self) -> u64;
@@ -314,7 +314,7 @@ async fn references_by_a_protocol_travel_like_others() -> TestResult {
     let (here, there, third) = (node().await?, node().await?, node().await?);
     till(&there, "till", 0).await?;
     let clerk = soon(here.remote.lookup::<dyn Exchange>(there.addr(), "till")).await?;
-    // One of this node that nobody has looked up, and one of a third.
+    // Use a local actor that was never looked up, and one on a third node.
     let mine = here.system.spawn(Till { balance: 30 }).await?;
     till(&third, "theirs", 1).await?;
     let theirs = soon(here.remote.lookup::<dyn Ledger>(third.addr(), "theirs")).await?;
@@ -333,7 +333,7 @@ async fn references_by_a_protocol_travel_like_others() -> TestResult {
     Ok(())
 }
 
-/// A ledger that is found by its number.
+/// A ledger grain with a numeric key.
 #[grain(key = u64, name = "dsl.Page")]
 #[derive(Default)]
 struct Page(i64);
@@ -384,7 +384,7 @@ fn a_grain_that_came_as_a_protocol_is_called_wherever_it_is() {
     });
 }
 
-/// Implements what only its own process can call.
+/// Implements only a local protocol.
 #[actor]
 struct Hermit;
 
@@ -418,7 +418,7 @@ fn the_report_of_an_actor_has_the_ids_by_which_other_nodes_call_it() {
         assert!(lock.contains(&line), "{line} is not in\n{lock}");
         assert!(till.to_string().contains(&format!("id {id:08x}")), "{till}");
     }
-    // Nobody calls it by its own type from elsewhere.
+    // It cannot be called remotely through its own type.
     assert!(till.methods.iter().all(|method| method.id.0 == 0));
     let hermit = akt::report::<Hermit>();
     assert!(
@@ -436,7 +436,7 @@ async fn an_actor_is_found_by_its_protocols() -> TestResult {
     assert_eq!(ledger.post(1).await, Ok(2));
     assert!(system.find::<dyn Ledger>("door").is_none());
     assert!(system.find::<dyn Vault>("till").is_none());
-    // Also one that is not in memory.
+    // This also works for a passivated actor.
     let rests = system.spawn_with(|| Till { balance: 7 }).name("rests");
     let rests = rests
         .passivate(Passivation::Messages(1))
@@ -471,7 +471,7 @@ fn a_protocol_is_mocked_without_an_actor() {
         let found = kit.system().find::<dyn Ledger>("ledger").unwrap();
         assert_eq!(found.post(-3).await, Ok(3));
         assert_eq!(found, ledger);
-        // What is tested may want an exchange, which has no type here either.
+        // A protocol can be mocked without an actor type.
         let (exchange, mock) = kit.mock::<dyn Exchange>();
         mock.reply_with(|exchange| exchange.total(), |_| Ok(9));
         assert_eq!(exchange.total().await, Ok(9));
@@ -491,7 +491,7 @@ async fn a_mock_of_a_protocol_is_called_from_another_node() -> TestResult {
             let (_, mock) = kit.mock_named::<dyn Ledger>("ledger");
             sender.send(remote.local_addr()).unwrap();
             mock.expect(|ledger| ledger.total()).await.reply(8);
-            // Until the answer has left.
+            // Flush the reply.
             remote.shutdown().await;
         });
     });

@@ -1,4 +1,4 @@
-//! References as data: in arguments, in messages and in answers, between nodes.
+//! Sending actor references between nodes in arguments, messages and replies.
 
 use akt::testkit::TestKit;
 
@@ -26,7 +26,7 @@ impl Account {
         self.balance
     }
 
-    /// Calls whoever is in the message, wherever that is.
+    /// Calls the actors named in the message, on any node.
     #[handler]
     pub async fn transfer(&mut self, transfer: Transfer) -> Result<u64, String> {
         self.balance -= transfer.amount;
@@ -37,7 +37,6 @@ impl Account {
         deposited.map_err(|error| error.to_string())
     }
 
-    /// Gives the reference back.
     #[handler]
     pub fn same(
         &self,
@@ -63,7 +62,7 @@ impl Vault {
     pub fn open(&self, _by: AccountRef) {}
 }
 
-/// An account of the node, and the reference that another node has to it.
+/// Spawns an account and returns its local and remote references.
 async fn account(
     node: &Node,
     from: &Node,
@@ -79,7 +78,7 @@ async fn a_reference_leads_home_from_every_node() -> TestResult {
     let (here, there, third) = (node().await?, node().await?, node().await?);
     let (rich, to_rich) = account(&there, &here, "rich").await?;
     rich.deposit(100).await?;
-    // One of this node that nobody has looked up, and one of a third node.
+    // Use a local actor that was never looked up, and one on a third node.
     let mine = here.system.spawn(Account::default()).await?;
     let (poor, to_poor) = account(&third, &here, "poor").await?;
     let transfer = Transfer {
@@ -87,7 +86,7 @@ async fn a_reference_leads_home_from_every_node() -> TestResult {
         amount: 30,
         heirs: vec![to_poor.clone(), mine.clone(), to_rich.clone()],
     };
-    // Who transfers is busy, so it cannot be its own heir.
+    // The transferring actor is busy, so exclude it from the heirs.
     let heirs = transfer.heirs[..2].to_vec();
     let answer = to_rich.transfer(Transfer { heirs, ..transfer });
     assert_eq!(soon(answer).await?, 31);
@@ -105,7 +104,7 @@ async fn a_reference_that_comes_back_is_the_same() -> TestResult {
     let (back, same) = soon(distant.same(mine.clone(), Some(vault.clone()))).await?;
     assert_eq!((&back, same), (&mine, Some(vault)));
     assert!(back.is_local());
-    // To the actor on the other node it leads by the network from here, and directly from there.
+    // The reference is remote here, and becomes local on the actor's node.
     assert_eq!(soon(distant.local_node()).await?, distant);
     assert_eq!(soon(distant.same(distant.clone(), None)).await?.0, distant);
     assert_eq!(local.local_node().await?, local);

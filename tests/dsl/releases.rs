@@ -1,7 +1,9 @@
-//! What every release has written, in `releases/<version>.txt`: a line for each value, with its form and its bytes. The lines of a
-//! release never change; a change of them is one of the wire, which nodes in the field do not know.
+//! Wire compatibility with every release.
 //!
-//! `BLESS=1` adds the lines that the present version lacks.
+//! `releases/<version>.txt` has one line per value, with its encoding and bytes. Never edit a
+//! release's lines: deployed nodes depend on that format.
+//!
+//! `BLESS=1` adds missing lines for the current version.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::fmt::{Debug, Write};
@@ -15,7 +17,7 @@ use super::messages::{Everything, everything};
 
 const FORMS: [(&str, Encoding); 2] = [("archived", Encoding::Archived), ("named", Encoding::Named)];
 
-/// A value of which the bytes are known, and a check of what is read from them.
+/// A value with recorded bytes, and a check of the decoded result.
 struct Sample {
     name: &'static str,
     write: fn(Encoding) -> Vec<u8>,
@@ -50,7 +52,7 @@ const SAMPLES: [Sample; 4] = [
     },
 ];
 
-/// Maps with one entry each: the order of several is another in each run.
+/// Uses one entry per map, because iteration order varies between runs.
 fn single() -> Everything {
     everything(HashMap::from([("a".to_owned(), HashSet::from([7]))]))
 }
@@ -98,7 +100,7 @@ fn folder() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("dsl/releases")
 }
 
-/// The bytes of a release by name and form.
+/// Reads a release's bytes by name and encoding.
 fn release(file: &Path) -> BTreeMap<(String, String), Vec<u8>> {
     let text = fs::read_to_string(file).unwrap_or_default();
     let line = |line: &str| {

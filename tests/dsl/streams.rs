@@ -1,4 +1,4 @@
-//! Streams between nodes: as answers, in messages, and passed on.
+//! Streams between nodes: in replies, in messages, and forwarded.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -10,7 +10,7 @@ use futures_util::{StreamExt, stream};
 
 use super::*;
 
-/// A value that some nodes can write and none can read.
+/// A value that may fail to encode and always fails to decode.
 #[message(codec = Unreadable)]
 #[derive(Debug, PartialEq)]
 pub struct Riddle(bool);
@@ -40,7 +40,7 @@ pub struct Tick {
     name: String,
 }
 
-/// The numbers so far, and those to come.
+/// Past values and a stream of future ones.
 #[message]
 #[derive(Debug)]
 pub struct History {
@@ -82,7 +82,7 @@ impl Source {
         Ok(stream)
     }
 
-    /// How many can still be sent to each that watches; nothing of those that have gone.
+    /// Sends a tick and returns the remaining credit of each open stream.
     #[handler]
     pub fn tick(&mut self, time: u32) -> Vec<u32> {
         self.kept.retain(|watcher| !watcher.is_closed());
@@ -122,7 +122,7 @@ impl Source {
         stream
     }
 
-    /// So many values of that size, and one that is three times as large.
+    /// Streams `count` values of the given size and one three times as large.
     #[handler]
     pub fn large(&self, count: u32, bytes: u32) -> Streaming<Vec<u8>> {
         let (sender, stream) = Streaming::channel(count as usize + 1);
@@ -134,7 +134,7 @@ impl Source {
         stream
     }
 
-    /// Numbers that nobody sends: they are there when they are read.
+    /// Streams numbers that are produced on demand.
     #[handler]
     pub fn pulled(&self, end: u32) -> Streaming<u32> {
         let sent = self.sent.clone();
@@ -155,7 +155,7 @@ impl Source {
         Streaming::from_stream(two.inspect(|number| assert_eq!(*number, 0, "meant to be")))
     }
 
-    /// A stream of another actor, wherever that is.
+    /// Forwards a stream from an actor on any node.
     #[handler]
     pub async fn borrowed(&self, from: SourceRef, end: u32) -> Result<Streaming<u32>, String> {
         from.count(end, 5).await.map_err(|error| error.to_string())
@@ -168,7 +168,7 @@ impl Source {
     }
 }
 
-/// An actor of the node, how many numbers it has sent, and the reference that another node has to it.
+/// Spawns a source. Returns its local and remote references and its count of sent values.
 async fn source(
     node: &Node,
     from: &Node,
@@ -266,7 +266,7 @@ async fn a_sender_hears_that_its_reader_on_another_node_has_gone() -> TestResult
     let (here, there) = (node().await?, node().await?);
     let (local, _, distant) = source(&there, &here).await?;
     let mut ticks = soon(distant.watch()).await?;
-    // One that is never read, and one that nobody waits for.
+    // Test a stream that is never read, and one with no waiting caller.
     drop(soon(distant.watch()).await?);
     assert_eq!(soon(local.tick(7)).await?.len(), 2);
     let tick = soon(ticks.next()).await;
@@ -293,7 +293,7 @@ async fn a_stream_of_another_node_that_breaks_off_says_why() -> TestResult {
     assert_eq!(end, Some(Err(StreamError::Unfinished)));
     assert_eq!(soon(forgotten.next()).await, None);
 
-    // One that waits for a value when the node goes, and one that does not.
+    // Only one of the streams is waiting for a value when the node stops.
     let mut waiting = soon(distant.watch()).await?;
     let mut reading = soon(distant.count(100, 10)).await?;
     assert_eq!(soon(reading.next()).await, Some(Ok(0)));
@@ -371,13 +371,13 @@ async fn streams_travel_in_messages_and_are_passed_on() -> TestResult {
     let history = soon(distant.history()).await?;
     assert_eq!(history.so_far, [1, 2]);
     assert_eq!(soon(history.to_come.collect()).await, Ok(vec![0, 1, 2]));
-    // The numbers of the third node come by way of the second one, and those of this one go to it.
+    // The second node relays the third node's stream, and receives this node's.
     let passed = soon(distant.borrowed(other.clone(), 100)).await?;
     assert_eq!(soon(passed.collect()).await, Ok((0..100).collect()));
     let mine = here.system.spawn(Source::default()).await?;
     assert_eq!(soon(distant.sum(mine.count(10, 2).await?)).await?, 45);
     assert_eq!(soon(distant.sum(other.count(10, 2).await?)).await?, 45);
-    // One that comes back to its node, by way of another.
+    // This stream returns to its origin through another node.
     let back = soon(distant.borrowed(mine, 3)).await?;
     assert_eq!(soon(back.collect()).await, Ok(vec![0, 1, 2]));
     drop(near);

@@ -1,4 +1,4 @@
-//! Other nodes know a type by its name alone: of one system, no two have the same.
+//! Wire names identify types to other nodes, so they must be unique within a system.
 
 use akt::actor::WireNameTaken;
 use akt::cluster::Cluster;
@@ -40,7 +40,7 @@ mod orders {
 mod billing {
     use akt::prelude::*;
 
-    /// `akt-tests.Worker`, as the other one.
+    /// Also has the wire name `akt-tests.Worker`.
     #[actor(remote)]
     pub struct Worker;
 
@@ -52,7 +52,7 @@ mod billing {
         }
     }
 
-    /// The same struct under a name of its own.
+    /// The same struct with an explicit wire name.
     #[actor(remote, name = "billing.Worker")]
     pub struct Named;
 
@@ -108,12 +108,12 @@ async fn the_second_actor_type_of_a_name_does_not_start() -> TestResult {
         "`dsl::wire_names::orders::Worker` and `dsl::wire_names::billing::Worker` have the same wire name `akt-tests.Worker`; \
          rename one with `name = \"billing.Worker\"` in its attribute"
     );
-    // It took no name, and as the error says it starts.
+    // The failed spawn did not reserve the name, and the fix that the error suggests works.
     here.system.spawn(billing::Named).name("three").await?;
     let there = node().await?;
     let found = there.remote.lookup::<billing::Named>(here.addr(), "three");
     assert_eq!(soon(found).await?.whose().await?, "billing");
-    // Nobody finds an actor without a name, so that of its type does not matter.
+    // An unnamed actor cannot be looked up, so its wire name cannot conflict.
     here.system.spawn(billing::Worker).await?;
     // Another system has its own types.
     there.system.spawn(billing::Worker).name("three").await?;

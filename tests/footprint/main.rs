@@ -1,8 +1,8 @@
-//! How much memory an actor takes that does nothing: at most 256 bytes without a name and 400 with one, all of its system's
-//! books included.
+//! Checks that an idle actor uses at most 256 bytes, or 400 if named, including the system's
+//! bookkeeping.
 //!
-//! A process of its own with a single test, since the measure is what the operating system says of the whole process, and
-//! only memory that was never used before shows it.
+//! This is the only test in its binary, because it measures the resident memory of the process,
+//! which grows only when fresh pages are used.
 
 #![allow(
     unreachable_pub,
@@ -31,7 +31,7 @@ impl Idle {
     }
 }
 
-/// The same, with something to do before its first message.
+/// Like `Idle`, with a start hook.
 #[actor]
 struct Greeted(u64, u64);
 
@@ -59,10 +59,10 @@ fn resident() -> usize {
     pages * 4096
 }
 
-/// Bytes of each actor that `spawn` spawns, without the reference that is kept here.
+/// Returns the bytes per spawned actor, excluding its reference.
 async fn bytes_of_each<R>(spawn: impl AsyncFn(u64) -> Result<R, SpawnError>) -> usize {
     let mut kept = Vec::with_capacity(ACTORS);
-    // The references have their pages before it begins.
+    // Allocate and touch the storage for the references before measuring.
     kept.resize_with(ACTORS, || None);
     let before = resident();
     for (number, place) in kept.iter_mut().enumerate() {
@@ -70,7 +70,7 @@ async fn bytes_of_each<R>(spawn: impl AsyncFn(u64) -> Result<R, SpawnError>) -> 
         *place = Some(spawn(number).await.expect("it starts"));
     }
     let after = resident();
-    // They live on, so that what is measured next finds no room that was used before.
+    // Keep the actors alive so that the next measurement cannot reuse their memory.
     std::mem::forget(kept);
     (after - before) / ACTORS
 }

@@ -1,4 +1,4 @@
-//! Grains: activated by the first call, once; kept while used; gone when idle; moved when members change.
+//! Grain activation on first call, passivation when idle, and handoff on membership changes.
 
 #![allow(
     clippy::disallowed_methods,
@@ -16,7 +16,6 @@ use akt::prelude::*;
 use akt_tests::nodes::PATIENCE;
 use akt_tests::support::{one_thread, pass, soon, until, virtual_time};
 
-/// Remembers what it is told.
 #[grain(key = u64, name = "it.Notebook")]
 #[derive(Default)]
 struct Notebook {
@@ -36,13 +35,13 @@ impl Notebook {
         self.notes.clone()
     }
 
-    /// Which grain this is, where it lives, and which activation it is.
+    /// Returns the grain's key, node and activation.
     #[handler]
     pub fn place(&self, ctx: &Ctx<Self>) -> (u64, String, u64) {
         (*ctx.key(), ctx.system().name().to_owned(), ctx.uid())
     }
 
-    /// A note for another notebook, written by this one.
+    /// Sends a note to another notebook.
     #[handler]
     pub async fn dictate(
         &mut self,
@@ -65,7 +64,7 @@ pub struct AskText(pub String);
 static ADDED: AtomicU64 = AtomicU64::new(0);
 static ACTIVATIONS: AtomicU64 = AtomicU64::new(0);
 
-/// Is made to leave memory all the time.
+/// Is deactivated repeatedly.
 #[grain(key = u64, name = "it.Fleeting")]
 #[derive(Default)]
 struct Fleeting;
@@ -88,7 +87,7 @@ impl Fleeting {
     }
 }
 
-/// Leaves memory soon.
+/// Has a short idle timeout.
 #[grain(key = String, name = "it.Napper", idle = "80ms")]
 #[derive(Default)]
 struct Napper {
@@ -128,7 +127,7 @@ impl Unwilling {
     }
 }
 
-/// Is stopped by a message of its own in its start hook, which then waits.
+/// Stops itself through its reference in its start hook, which then yields.
 #[grain(key = u64, name = "it.Reluctant")]
 #[derive(Default)]
 struct Reluctant;
@@ -167,7 +166,7 @@ impl Hopeless {
     }
 }
 
-/// Never ends a message.
+/// Has a handler that never completes.
 #[grain(key = u64, name = "it.Stuck")]
 #[derive(Default)]
 struct Stuck;
@@ -187,7 +186,7 @@ impl Stuck {
 
 static BROKEN: AtomicBool = AtomicBool::new(true);
 
-/// Does not start as long as it is broken.
+/// Fails to start while it is marked as broken.
 #[grain(key = u64, name = "it.Stubborn")]
 #[derive(Default)]
 struct Stubborn;
@@ -396,7 +395,7 @@ async fn leaving_memory_loses_no_message() {
             tokio::spawn(async move {
                 let kept = system.grain::<Fleeting>(caller % 2);
                 let mut sent = 0;
-                // How often the grains leave meanwhile is up to the machine.
+                // The number of reactivations depends on timing.
                 while sent < 6000 || activations() <= 100 {
                     kept.add(1).tell().unwrap();
                     kept.add(1).await.unwrap();
@@ -465,7 +464,7 @@ async fn a_failed_start_fails_the_calls_and_the_next_one_tries_again() {
         assert_eq!(error, AskError::NotSent(why));
         assert!(error.not_delivered());
     }
-    // More than an activation is handed at once: none is left waiting.
+    // Send more than one batch to check that no ask is left pending.
     let asks: Vec<_> = (0..200).map(|_| stubborn.answer().into_future()).collect();
     for ask in asks {
         let error = tokio::time::timeout(PATIENCE, ask).await.unwrap();

@@ -1,4 +1,4 @@
-//! Grains with little room: who waits for it, and what is handed over when their activation ends.
+//! Backpressure on grains with bounded mailboxes, and backlog handoff between activations.
 
 use std::net::SocketAddr;
 use std::sync::Mutex;
@@ -18,18 +18,17 @@ use crate::activation::single_node;
 
 /// One for each key.
 static GATES: [Semaphore; 5] = [const { Semaphore::const_new(0) }; 5];
-/// Whether somebody has come to the gate.
+/// Whether a handler has reached the gate.
 static HELD: [AtomicBool; 5] = [const { AtomicBool::new(false) }; 5];
 static WRITTEN: [Mutex<Vec<u32>>; 5] = [const { Mutex::new(Vec::new()) }; 5];
 
-/// Has room for four messages.
 #[grain(key = u16, name = "it.Narrow", mailbox = bounded(4))]
 #[derive(Default)]
 struct Narrow;
 
 #[handlers]
 impl Narrow {
-    /// Takes a while, until the gate lets it pass.
+    /// Waits until the gate opens.
     #[handler]
     pub async fn pass(&mut self, ctx: &Ctx<Self>) {
         let gate = &GATES[usize::from(*ctx.key())];
@@ -52,7 +51,7 @@ async fn what_a_bounded_mailbox_took_is_handed_over_whole_and_in_order() {
     let narrow = system.grain::<Narrow>(1);
     narrow.pass().tell().unwrap();
     for number in 0..4 {
-        // The last one has room when the first message is being handled.
+        // The last message fits once the first is being handled.
         while narrow.write(number).tell().is_err() {
             tokio::task::yield_now().await;
         }
@@ -67,7 +66,7 @@ async fn what_a_bounded_mailbox_took_is_handed_over_whole_and_in_order() {
     assert_eq!(written, (0..=40).collect::<Vec<_>>());
     assert_eq!(system.dead_letter_count(), 0);
 
-    // The room is what it was.
+    // The capacity is unchanged.
     narrow.pass().tell().unwrap();
     let mut room = 0;
     while room < 4 {
@@ -163,7 +162,7 @@ async fn senders_wait_while_too_much_waits_for_the_next_activation() {
 
 static LINES: Mutex<Vec<u32>> = Mutex::new(Vec::new());
 
-/// Ends after each line.
+/// Stops after each line.
 #[grain(key = u16, name = "it.Quitter")]
 #[derive(Default)]
 struct Quitter {
@@ -188,7 +187,8 @@ async fn a_grain_that_ends_after_each_message_handles_all_of_them_in_order() {
     let (system, grains) = single_node(|grains| grains.register::<Quitter>());
     let quitter = system.grain::<Quitter>(1);
     for number in 0..LINES_TOLD {
-        // It may find the mailbox of an activation, or wait behind what waits for the next one.
+        // The message either enters a live mailbox or queues behind the backlog for the next
+        // activation.
         let told = quitter.line(number).send();
         tokio::time::timeout(PATIENCE, told).await.unwrap().unwrap();
     }
@@ -218,11 +218,11 @@ async fn a_kept_reference_does_not_overtake_what_waits_for_a_new_activation() {
             narrow.write(number).tell().unwrap();
         }
         GATES[4].add_permits(1);
-        // The new activation begins to handle what waits, in portions.
+        // The new activation processes the backlog in batches.
         for number in first + EACH..last {
             narrow.write(number).send().await.unwrap();
         }
-        // It waits for room as well, and is the last one of its round.
+        // The ask also waits for capacity, and is handled last in its round.
         let ask = narrow.write(last).into_future();
         assert_eq!(
             tokio::time::timeout(PATIENCE, ask).await.unwrap(),
@@ -239,7 +239,7 @@ async fn a_kept_reference_does_not_overtake_what_waits_for_a_new_activation() {
     assert_eq!(grains.drained(PATIENCE).await, 0);
 }
 
-/// Remembers all numbers, and where it lives.
+/// Records numbers and reports its node.
 #[grain(key = u64, name = "it.Roll")]
 #[derive(Default)]
 struct Roll {
@@ -288,7 +288,7 @@ async fn member(name: &str, seed: Option<SocketAddr>) -> (ActorSystem, Cluster) 
     (system, cluster)
 }
 
-/// Two members that know each other.
+/// Starts a two-node cluster.
 async fn two() -> [(ActorSystem, Cluster); 2] {
     let one = member("one", None).await;
     let two = member("two", Some(one.1.local_node().addr)).await;
@@ -350,7 +350,7 @@ async fn senders_wait_for_room_on_the_way_to_a_grain_of_another_node() {
 async fn a_full_grain_answers_asks_of_another_node_and_drops_its_tells() {
     let [(one, _), (two, _)] = two().await;
     one.grain::<Narrow>(0).pass().send().await.unwrap();
-    // Whoever is not the owner tells over the network, and only the owner's own tells are given back for good.
+    // Only tells on the owning node are returned to the caller. Remote tells become dead letters.
     let dead = || one.dead_letter_count() + two.dead_letter_count();
     let deadline = tokio::time::Instant::now() + PATIENCE;
     while !HELD[0].load(Ordering::Relaxed) {
@@ -360,13 +360,13 @@ async fn a_full_grain_answers_asks_of_another_node_and_drops_its_tells() {
     while dead() == 0 {
         assert!(tokio::time::Instant::now() < deadline, "no tell is dropped");
         for system in [&one, &two] {
-            // Refused, or taken: the dead letters show what became of it.
+            // Ignore the result, because the test checks the dead letters.
             let _ = system.grain::<Narrow>(0).write(0).tell();
         }
         tokio::task::yield_now().await;
     }
     let asked = |system: &ActorSystem| system.grain::<Narrow>(0).write(0).into_future();
-    // The owner's own ask waits for room.
+    // A local ask on the owning node waits for capacity.
     let first = async {
         tokio::select! {
             answer = asked(&one) => answer,

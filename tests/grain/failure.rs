@@ -1,4 +1,4 @@
-//! A grain that fails is supervised as an actor is.
+//! Supervision of failed grains.
 
 use akt::actor::SendFault;
 use akt::prelude::*;
@@ -28,7 +28,7 @@ impl Brittle {
     }
 }
 
-/// Panics before it is there.
+/// Panics during construction.
 #[grain(key = u64, name = "it.Stillborn")]
 struct Stillborn;
 

@@ -1,4 +1,4 @@
-//! What an activation of a grain is given, how long its start may take and itself stay, and calls by the clock.
+//! Grain options: dependencies, start timeouts, idle timeouts and scheduled calls.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use akt::grain::Grains;
 use akt::prelude::*;
 use akt_tests::support::{in_virtual_time, pass, settle, soon, virtual_time};
 
-/// Needs to know a currency, and stays for long.
+/// Depends on a currency and has a long idle timeout.
 #[grain(key = u64, name = "it.Biller", idle = "100h")]
 #[derive(Default)]
 struct Biller {
@@ -34,7 +34,7 @@ impl Biller {
     }
 }
 
-/// Never comes to the end of its start hook.
+/// Its start hook never completes.
 #[grain(key = u64, name = "it.Dawdler")]
 #[derive(Default)]
 struct Dawdler;
@@ -67,7 +67,7 @@ fn an_activation_finds_what_it_needs_in_its_system_and_stays_as_long_as_it_says(
         let biller = system.grain::<Biller>(1);
         assert_eq!(soon(biller.bill()).await.as_deref(), Ok("EUR 1"));
         settle().await;
-        // In steps, since it leaves when it was found unused several times.
+        // Advance in steps, because passivation requires several idle checks.
         for _ in 0..20 {
             pass(Duration::from_secs(4 * 3600)).await;
         }

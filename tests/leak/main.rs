@@ -1,7 +1,7 @@
-//! Spawning and stopping again and again takes no more memory than doing it once.
+//! Checks that repeatedly spawning and stopping actors does not grow memory.
 //!
-//! A process of its own, since the measure is what the operating system says of the whole process. The address
-//! sanitizer looks for leaks more closely, object by object; here the memory pools are as they are in use.
+//! This is a separate binary because it measures the resident memory of the process.
+//! AddressSanitizer finds leaks more precisely, but runs with the memory pools disabled.
 
 #![allow(
     unreachable_pub,
@@ -15,7 +15,7 @@ use std::time::Duration;
 use akt::actor::MailboxKind;
 use akt::prelude::*;
 
-/// An actor with everything that costs memory.
+/// An actor that uses every feature that allocates.
 #[actor]
 struct Tenant {
     belongings: Vec<u8>,
@@ -41,7 +41,6 @@ impl Tenant {
     #[handler]
     pub async fn child(&mut self, ctx: &mut Ctx) -> Result<(), SpawnError> {
         let child = ctx.spawn(Passer {}).name("child").await?;
-        // A passer is of this process.
         let _ = ctx.watch(&child);
         Ok(())
     }
@@ -52,7 +51,7 @@ impl Tenant {
     }
 }
 
-/// An actor with nothing.
+/// A minimal actor.
 #[actor]
 struct Passer {}
 
@@ -107,7 +106,7 @@ async fn tenants(system: &ActorSystem, count: usize) {
         tenant.child().await.expect("the name is free");
         tenant.fail().tell().expect("there is room");
         assert_eq!(tenant.count().await, Ok(100), "restarted");
-        // Nobody waits for these to the end.
+        // Abandon these before they complete.
         drop(tenant.count().into_future());
         let limit = Duration::from_secs(10);
         tenant.wait().tell().expect("there is room");
@@ -132,7 +131,7 @@ fn memory_does_not_grow_with_actors_that_have_ended() {
             passers(&system, passing).await;
             tenants(&system, living).await;
         };
-        // The pools, the registry and the allocator take what they need.
+        // Warm up the pools, the registry and the allocator.
         for _ in 0..3 {
             round().await;
         }
@@ -142,8 +141,8 @@ fn memory_does_not_grow_with_actors_that_have_ended() {
             round().await;
             grown.push(resident().saturating_sub(before));
         }
-        // How many actors are there at once is up to chance, and now and then more than ever before: that is memory which is
-        // used again. What leaks does so in every round: one small object an actor would be 3 MB in each.
+        // A new peak in live actors occasionally grows memory, but a leak grows it in every round.
+        // One small object per actor would add 3 MB per round.
         grown.sort_unstable();
         assert!(
             grown[3] < 1_000_000,

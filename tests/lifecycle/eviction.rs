@@ -1,4 +1,4 @@
-//! Idle actors are taken out of memory when there are too many of them.
+//! Eviction of idle actors when the actor count exceeds a limit.
 
 use std::time::Duration;
 
@@ -31,7 +31,7 @@ impl Page {
     }
 }
 
-/// Runs a test in virtual time, in a system with that eviction.
+/// Runs a test in virtual time with the given eviction policy.
 fn evicting<F: Future<Output = ()>>(eviction: Eviction, test: impl FnOnce(ActorSystem) -> F) {
     virtual_time().block_on(async {
         let system = ActorSystem::builder("test")
@@ -51,7 +51,7 @@ async fn pages(system: &ActorSystem, count: usize) -> Vec<PageRef> {
     pages
 }
 
-/// Which of the actors are gone.
+/// Returns the indices of the evicted actors.
 fn gone(pages: &[PageRef]) -> Vec<usize> {
     let all = pages.iter().enumerate();
     all.filter(|(_, page)| page.is_stopped())
@@ -59,7 +59,7 @@ fn gone(pages: &[PageRef]) -> Vec<usize> {
         .collect()
 }
 
-/// Time for a sweep, and for those that it takes to end.
+/// Waits for a sweep and for the evicted actors to stop.
 async fn sweep() {
     pass(SWEEP).await;
     settle().await;
@@ -178,7 +178,7 @@ fn many_actors_are_swept_again_and_again_and_others_run_meanwhile() {
         for page in pages.iter().step_by(2) {
             page.read().await.unwrap();
         }
-        // All are new to the first sweep: the older ones go.
+        // The first sweep has no usage history, so it evicts the oldest.
         tokio::time::advance(SWEEP).await;
         let mut turns = 0;
         while system.stats().passivated == 0 {
@@ -193,7 +193,7 @@ fn many_actors_are_swept_again_and_again_and_others_run_meanwhile() {
         assert!(taken.eq(0..ACTORS - LIMIT), "the older ones");
         pages.drain(..ACTORS - LIMIT);
         for round in 0..3 {
-            // What was used since the last sweep stays, and new ones too.
+            // Actors spawned or used since the last sweep are kept.
             for page in pages.iter().step_by(2) {
                 page.read().await.unwrap();
             }

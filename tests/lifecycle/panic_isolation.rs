@@ -1,5 +1,5 @@
-//! What goes wrong where no handler runs: in values that nobody waits for any more, and in the texts of errors. It costs
-//! nobody his worker, and loses nothing that was told in the same breath.
+//! Panics outside handlers, in destructors and error formatting, must not kill a worker or lose
+//! other system messages in the same batch.
 
 use std::fmt;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
@@ -11,7 +11,7 @@ use akt::supervision::DirectiveOnce;
 use akt::system::Subscribe;
 use akt_tests::support::{Latch, on_every_runtime, quiet_planned_panics, soon, threads, until};
 
-/// An answer that counts how often it is dropped, and panics then.
+/// A reply that counts its drops and panics on drop.
 #[derive(Debug)]
 pub struct Shell(Arc<AtomicU32>);
 
@@ -76,7 +76,7 @@ fn an_answer_that_nobody_waits_for_any_more_may_panic_when_it_is_dropped() {
             battery,
             latch: latch.clone(),
         };
-        // Without a factory: a failure would be its end.
+        // Without a factory, any failure would terminate the actor.
         let asker = system.spawn(asker).await.unwrap();
         let other = system
             .spawn(Battery {
@@ -94,7 +94,7 @@ fn an_answer_that_nobody_waits_for_any_more_may_panic_when_it_is_dropped() {
             Ok(7),
             "the asker has not failed"
         );
-        // Also while it waits in a handler.
+        // Repeat while the actor is suspended in a handler.
         assert_eq!(soon(asker.ask_and_cancel()).await, Ok(true));
         latch.reached().await;
         let waits = asker.wait().into_future();
@@ -124,7 +124,7 @@ impl Gate {
     }
 }
 
-/// A failure whose text panics once it is armed.
+/// An error that panics when formatted, once armed.
 #[derive(Debug)]
 struct Fickle(Arc<AtomicBool>);
 
@@ -144,7 +144,7 @@ struct Faulty {
 
 #[handlers]
 impl Faulty {
-    /// Lets the stopper have its turn after this one.
+    /// Schedules the stopper to run after this turn.
     #[handler]
     pub fn fail(&mut self, stopper: StopperRef, parent: ParentRef, ctx: &mut Ctx<Self>) {
         stopper.stop_it(parent).tell().expect("alive");
@@ -195,8 +195,8 @@ impl Parent {
 #[test]
 fn a_failure_whose_text_panics_loses_no_other_order() {
     quiet_planned_panics();
-    // One thread is kept by the parent. On the other one the child fails, and then the stopper stops the parent: so that
-    // the parent finds both orders at once.
+    // The parent blocks one thread. On the other, the child fails and the stopper then stops the
+    // parent, which therefore receives both system messages in one batch.
     threads(2).block_on(soon(async {
         let system = ActorSystem::new("test").unwrap();
         let events = system.events();
@@ -293,7 +293,8 @@ fn errors_that_panic_when_they_are_dropped_keep_no_actor_from_its_end() {
         let bombers = shelter.bombers().await.unwrap();
         shelter.leave().tell().unwrap();
         until("the parent blocks", || blocks.load(Ordering::Acquire)).await;
-        // What they failed with waits for the parent, which ends without a look at it: it is the last to have it.
+        // The parent stops without processing the queued failures, so it drops the last copy of
+        // each error.
         for bomber in bombers {
             bomber.fail().tell().unwrap();
             until("it has failed", || bomber.is_suspended()).await;

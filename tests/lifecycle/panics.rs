@@ -1,4 +1,4 @@
-//! Panics of users' code, wherever it runs: the actor may fail, and nothing else may.
+//! A panic anywhere in user code fails at most the actor that it belongs to.
 
 use std::future::{Future, IntoFuture, poll_fn};
 use std::pin::Pin;
@@ -20,7 +20,7 @@ enum Where {
     Drop,
 }
 
-/// Goes off where it is told to.
+/// Panics at a configurable point.
 #[actor]
 struct Grenade {
     at: Where,
@@ -138,7 +138,7 @@ fn grenade(at: Where) -> (Grenade, Latch, Log) {
     (actor, latch, log)
 }
 
-/// The workers are alive: enough actors answer that each worker has its share.
+/// Checks that the workers are alive by asking enough actors to reach all of them.
 async fn all_is_well(system: &ActorSystem) {
     let mut asks = Vec::new();
     for _ in 0..50 {
@@ -285,7 +285,7 @@ fn what_a_factory_holds_may_panic_when_dropped() {
             let kept = keep.then(|| actor.clone());
             soon(actor.stopped()).await;
             drop(actor);
-            // Where the last reference goes must not matter.
+            // It must not matter where the last reference is dropped.
             drop(kept);
             let identity: Arc<Bomb> = Arc::new(Bomb);
             let actor = system
@@ -385,7 +385,7 @@ fn wakers_may_be_used_after_the_end_and_be_the_last_to_go() {
         let kept = std::mem::take(&mut *wakers.lock().unwrap());
         assert_eq!(kept.len(), 2);
         for waker in &kept {
-            // Nobody waits for these any more: the actor looks, and finds nothing.
+            // These wakers are stale, so the wakeups are spurious.
             waker.wake_by_ref();
         }
         assert_eq!(soon(actor.answer()).await, Ok(7));
@@ -489,7 +489,7 @@ fn a_failure_while_children_hear_of_their_end_is_contained() {
     });
 }
 
-/// An error that notes when its last copy is dropped, and may panic then.
+/// An error that logs when its last copy is dropped, and optionally panics.
 #[derive(thiserror::Error)]
 #[error("planned: failure")]
 struct Remains {
@@ -511,7 +511,7 @@ impl Drop for Remains {
     }
 }
 
-/// Fails by such an error.
+/// Fails with a `Remains` error.
 #[actor]
 struct Mortal {
     log: Log,
@@ -546,7 +546,7 @@ fn an_error_that_panics_when_it_is_dropped_keeps_no_actor_in_memory() {
         soon(parent.fail(false)).await.unwrap();
         drop(soon(parent.stopped()).await);
         drop(parent);
-        // What an actor ended by goes with its cell, which a child keeps until it is freed itself.
+        // The error is dropped with the actor's cell, which a child keeps alive until it is freed.
         until("the parent is freed", || log.count("parent") == 1).await;
     });
 }

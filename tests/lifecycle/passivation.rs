@@ -1,4 +1,4 @@
-//! Actors that leave memory by themselves, and what holds them back.
+//! Passivation, and the conditions that prevent it.
 
 use std::time::Duration;
 
@@ -9,12 +9,11 @@ use akt_tests::support::{
     Latch, Log, OnDrop, in_virtual_time, on_every_runtime, pass, settle, soon, task,
 };
 
-/// How long the actors here may be idle; tests have a minute in all.
+/// The idle timeout. Must be well below the one-minute test timeout.
 const LIMIT: Duration = Duration::from_secs(1);
 const BIT: Duration = Duration::from_millis(100);
 const IDLE: Passivation = Passivation::Idle(LIMIT);
 
-/// Notes what it is told, and does what holds an actor in memory.
 #[actor(reentrancy = all)]
 #[derive(Default)]
 struct Guest {
@@ -94,7 +93,7 @@ impl Guest {
     }
 }
 
-/// Time goes on, after everything that can happen now.
+/// Runs all ready work, then advances virtual time.
 async fn later(duration: Duration) {
     settle().await;
     pass(duration).await;
@@ -157,7 +156,7 @@ fn each_message_begins_the_idle_time_anew() {
     });
 }
 
-/// Never comes to the end of its stop hook.
+/// Its stop hook never completes.
 #[actor(passivate = "1s")]
 struct Clinger;
 
@@ -335,7 +334,7 @@ fn an_actor_leaves_after_so_many_messages_when_none_waits() {
     });
 }
 
-/// Leaves by what its declaration says.
+/// Declares passivation in its attribute.
 #[actor(passivate = "1s")]
 struct Declared;
 
@@ -360,7 +359,7 @@ fn a_spawn_overrides_what_an_actor_declares() {
     });
 }
 
-/// Its stop hook waits, so that messages come while it ends.
+/// Waits in its stop hook, so that messages arrive while it is stopping.
 #[actor(passivate = "1s")]
 struct Slow {
     latch: Latch,

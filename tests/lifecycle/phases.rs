@@ -1,4 +1,4 @@
-//! Start, the moment after it, suspension, and the end: retries, limits and order.
+//! Retries, timeouts and ordering of the start, post-start, suspend and stop phases.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -11,7 +11,7 @@ use akt::system::Subscribe;
 use akt::testkit;
 use akt_tests::support::{Latch, Log, on_every_runtime, settle, soon, task, until};
 
-/// Starts only after so many failures, and waits where it is told to.
+/// Fails to start a given number of times, and waits at configurable points.
 #[actor]
 struct Slow {
     log: Log,
@@ -159,7 +159,7 @@ fn the_limit_of_a_start_holds_for_restarts_too() {
     testkit::run(async |kit| {
         let (log, built) = (Log::default(), AtomicU32::new(0));
         let factory = move || Slow {
-            // The second start waits for ever.
+            // The second start hangs.
             start: (built.fetch_add(1, Ordering::AcqRel) == 1).then(Latch::default),
             ..Slow::new(&log)
         };
@@ -168,7 +168,7 @@ fn the_limit_of_a_start_holds_for_restarts_too() {
         assert_eq!(slow.panic().await, Err(AskError::Panicked));
         slow.ping().await.unwrap();
         let took = kit.time().elapsed();
-        // With the pause before the second restart.
+        // This includes the backoff before the second restart.
         assert!(
             took >= limit && took < limit + Duration::from_millis(20),
             "{took:?}"
@@ -308,7 +308,7 @@ fn an_actor_can_be_restarted_though_nothing_failed() {
             let log = log.clone();
             move || Slow::new(&log)
         };
-        // Its budget of restarts is not touched.
+        // This does not use the restart budget.
         let never = akt::supervision::Restart::never();
         let slow = system
             .spawn_with(factory)

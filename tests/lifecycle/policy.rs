@@ -1,4 +1,5 @@
-//! What supervision decides: directives, deciders, siblings, pauses, escalation, suspension.
+//! Supervision policies: directives, deciders, sibling strategies, backoff, escalation and
+//! suspension.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -15,7 +16,6 @@ use akt_tests::support::{
     virtual_time,
 };
 
-/// What a worker fails with.
 #[derive(Debug, Clone, PartialEq, thiserror::Error)]
 enum Fault {
     #[error("planned: disk")]
@@ -82,12 +82,12 @@ fn worker(name: &'static str, log: &Log) -> impl Fn() -> Worker + Send + Sync + 
     }
 }
 
-/// Has children, and a strategy for them.
+/// Supervises its children with a given strategy.
 #[actor]
 struct Boss {
     log: Log,
     strategy: Strategy,
-    /// What its children decide about themselves.
+    /// The children's own directive.
     directive: Directive,
     children: Vec<WorkerRef>,
 }
@@ -193,7 +193,7 @@ fn an_actor_without_a_factory_can_be_resumed_but_not_restarted() {
     });
 }
 
-/// Spawns a child that decides nothing itself.
+/// Spawns a child that has no policy of its own.
 #[actor]
 struct Modest {
     log: Log,
@@ -235,7 +235,7 @@ fn the_system_decides_for_those_who_do_not() {
             assert_eq!(end.reason, StopReason::Failed, "no restart is allowed");
         }
 
-        // What the spawn says counts before that, for the decision and for the budget.
+        // Spawn options take precedence, for both the directive and the budget.
         let own = system
             .spawn_with(worker("own", &log))
             .restart(Restart::limit(1, Duration::from_secs(3600)))
@@ -269,7 +269,7 @@ fn a_decider_that_panics_stops_the_actor() {
     });
 }
 
-/// Who was restarted after the second of three children failed.
+/// Fails the second of three children and returns their restart counts.
 async fn restarted(system: &ActorSystem, strategy: Strategy) -> Vec<u32> {
     let log = Log::default();
     let boss = system
@@ -282,7 +282,7 @@ async fn restarted(system: &ActorSystem, strategy: Strategy) -> Vec<u32> {
     }
     soon(children[1].fail(Fault::Disk)).await.unwrap();
     let mut counts = Vec::new();
-    // The one that failed first: when it answers, its siblings have their orders.
+    // Ask the failed child first. Once it replies, its siblings have been told to restart.
     for child in [&children[1], &children[0], &children[2]] {
         counts.push(soon(child.restarts()).await.unwrap());
     }

@@ -1,4 +1,4 @@
-//! Named actors that come back after they have left memory.
+//! Reactivation of named actors after passivation.
 
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
@@ -16,11 +16,11 @@ const LIMIT: Duration = Duration::from_secs(1);
 const BIT: Duration = Duration::from_millis(100);
 const IDLE: Passivation = Passivation::Idle(LIMIT);
 
-/// What all activations of one cart share.
+/// State shared by all activations of a cart.
 #[derive(Clone, Default)]
 struct World {
     log: Log,
-    /// Opened before the stop hook is through, if it is to wait.
+    /// If set, the stop hook waits for this latch.
     latch: Option<Latch>,
     alive: Arc<AtomicUsize>,
     made: Arc<AtomicUsize>,
@@ -94,7 +94,7 @@ async fn cart(system: &ActorSystem, world: &World) -> CartRef {
     spawn.passivate(IDLE).reactivate().await.unwrap()
 }
 
-/// Time goes on, after everything that can happen now.
+/// Runs all ready work, then advances virtual time.
 async fn later(duration: Duration) {
     settle().await;
     pass(duration).await;
@@ -131,7 +131,6 @@ fn a_message_brings_an_actor_back_with_fresh_state_and_all_that_it_was_given() {
 }
 
 impl World {
-    /// A factory.
     fn into_cart(self) -> impl Fn() -> Cart + Send + Sync {
         move || self.cart()
     }
@@ -173,7 +172,7 @@ fn no_more_than_a_bound_waits_for_an_activation_and_a_send_waits_for_room() {
     }
 }
 
-/// Fills the place of an actor that is being built, whose bound is `set` or the default.
+/// Fills the queue of an actor under construction. Its capacity is `set` or the default.
 fn bound_holds(set: Option<usize>) {
     let bound = set.unwrap_or(akt::base::limits::REACTIVATION_WAITING);
     threads(2).block_on(async {
@@ -200,7 +199,7 @@ fn bound_holds(set: Option<usize>) {
         cart.add(1).await.unwrap();
         until("it has left", || system.stats().passivated == 1).await;
         until("it is gone", || system.find_any("cart").is_none()).await;
-        // The factory waits, and who tells does not.
+        // The factory blocks, but the sender does not.
         cart.add(1).tell().unwrap();
         until("it is being built", || building.load(Ordering::Acquire)).await;
         for _ in 1..bound {
@@ -323,7 +322,7 @@ fn a_drain_takes_no_earlier_stop_back() {
     });
 }
 
-/// Does not start.
+/// Fails to start.
 #[actor]
 struct Broken;
 
@@ -406,7 +405,7 @@ fn a_system_that_shuts_down_lets_go_of_actors_that_would_come_back() {
     });
 }
 
-/// Notes each sender's numbers, over all activations.
+/// Tracks each sender's sequence numbers across activations.
 #[actor]
 struct Counter {
     next: Arc<Vec<AtomicUsize>>,
@@ -451,7 +450,7 @@ fn threads_that_race_with_passivation_lose_nothing_and_keep_their_order() {
             }
         };
         let spawn = system.spawn_with(make).name("counter");
-        // It leaves whenever nothing waits.
+        // Passivate whenever the mailbox is empty.
         let at_once = Passivation::Messages(1);
         let counter = spawn.passivate(at_once).reactivate().await.unwrap();
         let senders: Vec<_> = (0..SENDERS)
@@ -463,8 +462,8 @@ fn threads_that_race_with_passivation_lose_nothing_and_keep_their_order() {
                         while counter.count(sender, number).tell().is_err() {
                             std::thread::yield_now();
                         }
-                        // Now and then the sender waits until the actor has nothing to do: the next message meets one that
-                        // leaves.
+                        // Periodically let the actor go idle, so that the next message races with
+                        // passivation.
                         let handled = || next[sender].load(Ordering::Acquire) > number;
                         while number % 5 == 0 && !handled() {
                             assert!(

@@ -1,4 +1,4 @@
-//! Code of users that uses an actor which comes back, from within what the actor itself sets off.
+//! Reentrant calls to a reactivating actor from user code that the actor itself triggers.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -43,14 +43,14 @@ async fn desk(system: &ActorSystem, latch: &Latch) -> DeskRef {
     desk.await.unwrap()
 }
 
-/// Time for an idle actor to leave memory.
+/// Waits for an idle actor to be passivated.
 async fn leave() {
     settle().await;
     pass(LIMIT * 2).await;
     settle().await;
 }
 
-/// Calls `react` for the first three events of a type, where they are published.
+/// Calls `react` synchronously for the first three events of a type.
 fn reacting<E: Clone + Send + Sync + 'static>(
     system: &ActorSystem,
     react: impl Fn() + Send + Sync + 'static,
@@ -108,7 +108,7 @@ fn whoever_sees_an_actor_come_back_may_tell_it() {
     });
 }
 
-/// Leaves as soon as it is there.
+/// Is passivated as soon as it starts.
 #[actor]
 struct Fleeting;
 

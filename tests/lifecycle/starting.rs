@@ -1,4 +1,4 @@
-//! Start hooks: what runs before the first message, and what happens when it does not go well.
+//! Start hooks: ordering before the first message, and failure handling.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use akt_tests::support::{
 
 const SECOND: Duration = Duration::from_secs(1);
 
-/// An actor whose start hook does what it is told.
+/// An actor with a configurable start hook.
 #[actor]
 struct Starter {
     how: How,
@@ -80,7 +80,7 @@ fn a_start_hook_runs_before_the_first_message() {
     });
 }
 
-/// Does in its start hook what a handler may do.
+/// Uses handler operations in its start hook.
 #[actor]
 struct Eager {
     friend: StarterRef,

@@ -1,4 +1,4 @@
-//! Handlers, order, and the ways to end.
+//! Message ordering and the ways to stop an actor.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -6,7 +6,6 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use akt::prelude::*;
 use akt_tests::support::{Latch, Log, OnDrop, on_every_runtime, settle, soon, task, thread, until};
 
-/// Notes what it is told; waits where it is told to.
 #[actor]
 struct Notes {
     log: Log,
@@ -76,7 +75,7 @@ fn an_actors_own_messages_wait_while_its_handler_awaits_and_others_run() {
     });
 }
 
-/// Checks the order of each sender.
+/// Checks per-sender ordering.
 #[actor]
 struct Orders {
     next: Vec<u64>,
@@ -198,7 +197,7 @@ fn drain_handles_what_is_queued_then_stops() {
     });
 }
 
-/// Sends itself a message for each that it handles, for ever.
+/// Sends itself a new message from every handler call.
 #[actor]
 struct Perpetual {
     handled: Arc<AtomicU64>,
@@ -209,7 +208,7 @@ impl Perpetual {
     #[handler]
     pub fn again(&mut self, ctx: &Ctx<Self>) {
         self.handled.fetch_add(1, Ordering::Relaxed);
-        // Refused when the actor has ended: then it is enough.
+        // The tell fails once the actor has stopped, which ends the loop.
         let _ = ctx.this().again().tell();
     }
 
@@ -251,7 +250,7 @@ fn a_message_that_was_told_before_the_drain_is_handled() {
         for _ in 0..200 {
             let (actor, log, _) = notes();
             let actor = system.spawn(actor).await.unwrap();
-            // Others send at the same time, so that a message may lie behind one that is only half there.
+            // With concurrent senders, a message may be queued behind an incomplete push.
             let noise: Vec<_> = (0..2)
                 .map(|_| {
                     let actor = actor.clone();
@@ -397,7 +396,7 @@ fn a_stop_hook_can_talk_to_others_but_not_spawn() {
     });
 }
 
-/// Computes without awaiting until it is let go.
+/// Spins without yielding until it is released.
 #[actor]
 struct Busy {
     go: Arc<AtomicBool>,

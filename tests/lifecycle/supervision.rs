@@ -1,4 +1,4 @@
-//! Failures: restart from a factory within a budget, or the end.
+//! Failed actors restart from their factory within a budget, or terminate.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -19,7 +19,7 @@ struct Worker {
     plan: Plan,
 }
 
-/// What outlives the restarts.
+/// State that survives restarts.
 #[derive(Clone, Default)]
 struct Plan {
     log: Log,
@@ -355,7 +355,7 @@ fn a_stop_that_comes_during_the_restart_is_heeded_without_a_hook() {
         let plan = Plan::default();
         let worker = system.spawn_with(plan.factory()).await.unwrap();
         let child = soon(worker.child("child".into())).await.unwrap().unwrap();
-        // The child holds the restart up.
+        // The child delays the restart.
         let hold = task(child.hold().into_future());
         settle().await;
         worker.burst().tell().unwrap();

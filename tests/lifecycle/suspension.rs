@@ -1,4 +1,4 @@
-//! What an actor goes on with after a suspension, and who is told when that never comes.
+//! Resuming suspended actors, and notifying callers when an actor never resumes.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -9,7 +9,7 @@ use akt::prelude::*;
 use akt::supervision::{Directive, DirectiveOnce, Exhausted, Failure, Restart, Strategy};
 use akt_tests::support::{Log, in_virtual_time, on_every_runtime, pass, settle, soon, task};
 
-/// Counts, and fails in each way as often as it is told to.
+/// A counter with configurable failures.
 #[actor]
 struct Kid {
     bad_greetings: Arc<AtomicU32>,
@@ -51,7 +51,6 @@ impl Kid {
     }
 }
 
-/// How a kid fails.
 #[derive(Clone, Default)]
 struct Faults {
     factories: Arc<AtomicU32>,
@@ -73,7 +72,7 @@ impl Faults {
     }
 }
 
-/// Lets its kids escalate all but their panics in handlers, and says that they are to go on.
+/// A parent whose children escalate every failure except handler panics.
 #[actor]
 struct Boss {
     faults: Faults,
@@ -91,7 +90,7 @@ impl Boss {
         kid.await.expect("a kid")
     }
 
-    /// One that is never restarted.
+    /// Spawns a child that is never restarted.
     #[handler]
     pub async fn brittle(&mut self, ctx: &mut Ctx<Self>) -> KidRef {
         let kid = ctx.spawn_with(self.faults.factory());
@@ -112,7 +111,7 @@ impl Boss {
     }
 }
 
-/// A boss with three kids that are restarted together.
+/// Spawns a parent with three children that restart together.
 async fn family(system: &ActorSystem) -> (BossRef, Vec<KidRef>) {
     let faults = Faults::default();
     let boss = system.spawn(Boss { faults }).await.unwrap();
@@ -120,7 +119,7 @@ async fn family(system: &ActorSystem) -> (BossRef, Vec<KidRef>) {
     (boss, kids)
 }
 
-/// A boss that goes on when a kid escalates, which lets the kid go on as well.
+/// Spawns a parent that resumes on escalation, which also resumes the child.
 async fn lenient(system: &ActorSystem, faults: &Faults) -> BossRef {
     let faults = faults.clone();
     let boss = system.spawn(Boss { faults });
@@ -131,7 +130,7 @@ async fn lenient(system: &ActorSystem, faults: &Faults) -> BossRef {
 fn a_sibling_that_pauses_before_its_restart_is_stopped_with_the_others() {
     in_virtual_time(|system| async move {
         let (boss, kids) = family(&system).await;
-        // The second restart is made after a pause.
+        // The first restart in the window is immediate. The second follows a backoff.
         assert_eq!(soon(kids[1].boom()).await, Err(AskError::Panicked));
         settle().await;
         assert_eq!(soon(kids[1].boom()).await, Err(AskError::Panicked));
@@ -211,7 +210,7 @@ fn a_reinstated_actor_keeps_its_state_though_an_earlier_one_had_failed() {
     });
 }
 
-/// Waits in its start hook for what its kid can never do.
+/// Waits in its start hook for a child that cannot make progress.
 #[actor]
 struct Starter {
     faults: Faults,
@@ -298,7 +297,7 @@ fn a_start_that_a_child_holds_up_is_told_of_all_the_same() {
 fn siblings_come_back_together_with_the_one_that_failed() {
     in_virtual_time(|system| async move {
         let (_, kids) = family(&system).await;
-        // The first restart in the window is made at once, the second one after a pause.
+        // The first restart in the window is immediate. The second follows a backoff.
         assert_eq!(soon(kids[1].boom()).await, Err(AskError::Panicked));
         for kid in &kids {
             assert_eq!(soon(kid.restarts()).await, Ok(1));

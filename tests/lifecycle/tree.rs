@@ -1,4 +1,4 @@
-//! Parents and children: who ends first, and who ends with whom.
+//! Termination order and propagation between parents and children.
 
 use std::sync::Arc;
 
@@ -7,7 +7,7 @@ use akt::testkit;
 use akt_tests::support::{Log, on_every_runtime, soon};
 use tokio::sync::Barrier;
 
-/// A node of a tree that notes its end.
+/// A tree node that logs its termination.
 #[actor]
 struct Branch {
     name: &'static str,
@@ -69,7 +69,8 @@ fn children_stop_before_their_parent_and_siblings_at_the_same_time() {
         let leaf = system.find_any("/user/root/middle/left").unwrap();
         assert_eq!(leaf.path().as_str(), "/user/root/middle/left");
         root.stop();
-        // The twins wait for each other in their stop hooks: one after the other would never end.
+        // The siblings wait for each other in their stop hooks, so stopping them sequentially would
+        // deadlock.
         soon(root.stopped()).await;
         assert!(log.position("left") < log.position("middle"));
         assert!(log.position("right") < log.position("middle"));
@@ -99,7 +100,7 @@ fn a_kill_hurries_children_that_are_stopping() {
     testkit::run(async |kit| {
         let log = Log::default();
         let mut root = tree(&log);
-        // Somebody who never comes.
+        // No second party ever reaches this barrier.
         root.children[1].together = Some(Arc::new(Barrier::new(2)));
         let root = kit.spawn(root).name("root").await.unwrap();
         root.stop();

@@ -1,9 +1,10 @@
-//! Watching: told exactly once, after the last message, or at once if it is too late.
+//! Death watch. A watcher is notified exactly once, after the target's last message, or immediately
+//! if the target has already stopped.
 
 use akt::prelude::*;
 use akt_tests::support::{Latch, Log, on_every_runtime, settle, soon, task, until};
 
-/// Watches others and notes what it hears.
+/// Logs termination notifications.
 #[actor]
 struct Watcher {
     log: Log,
@@ -62,7 +63,6 @@ impl Watcher {
     }
 }
 
-/// Is watched; speaks to a watcher.
 #[actor]
 struct Target {
     latch: Latch,
@@ -161,7 +161,7 @@ fn a_parent_is_told_of_the_children_that_it_watches_and_of_no_others() {
     });
 }
 
-/// Lives as long as the one whom it watches.
+/// Stops when the actor that it watches stops.
 #[actor]
 struct Shadow {
     of: TargetRef,
@@ -240,7 +240,7 @@ fn nothing_is_told_after_unwatch_even_if_it_was_on_its_way() {
         watcher.unwatch(first.clone()).await.unwrap();
         first.stop();
         soon(first.stopped()).await;
-        // On its way: the signal lies behind the unwatch in the watcher's mailbox.
+        // Here the notification is already queued behind the unwatch.
         let second = system.spawn(target()).name("second").await.unwrap();
         watcher.watch(second.clone()).await.unwrap();
         let wait = task(watcher.wait().into_future());

@@ -1,4 +1,4 @@
-//! Asks: answers, errors, timeouts, and asks that can have no answer.
+//! Asks: replies, errors, timeouts and missing replies.
 
 use std::time::Duration;
 
@@ -141,7 +141,7 @@ fn many_asks_in_flight_get_their_own_answers() {
         let asks: Vec<_> = (0..1000)
             .map(|number| (number, actor.double(number).into_future()))
             .collect();
-        // Awaited from the last to the first, so that most answers are there before they are looked at.
+        // Await in reverse order, so that most replies arrive before the first poll.
         for (number, ask) in asks.into_iter().rev() {
             assert_eq!(soon(ask).await, Ok(number * 2));
         }
@@ -189,7 +189,7 @@ fn a_call_with_a_timeout_sends_nothing_before_it_is_awaited() {
         let call = actor.double_late(1).timeout(limit);
         pass(limit * 2).await;
         assert_eq!(call.await, Ok(2), "the limit counts from the await");
-        // The limit counts from when it was sent, whenever it is looked at.
+        // The timeout starts when the ask is sent, not when it is polled.
         let asked = actor.double_late(2).timeout(limit).into_future();
         let held = actor.double_late(3).timeout(limit).into_future();
         assert_eq!(asked.await, Ok(4));
@@ -216,7 +216,7 @@ fn dropping_an_ask_lets_the_message_be_handled_and_drops_the_answer() {
         latch.open(1);
         assert_eq!(actor.double(1).await, Ok(2));
         assert_eq!(log.all(), ["answer dropped"]);
-        // Dropped before the actor has even looked at the message.
+        // Dropped before the actor dequeues the message.
         drop(actor.guarded().into_future());
         latch.open(1);
         assert_eq!(actor.double(1).await, Ok(2));
@@ -324,7 +324,6 @@ fn asks_come_from_other_runtimes_and_threads() {
     });
 }
 
-/// A hand-written place for the answer, as a wire has one.
 #[test]
 fn a_reply_port_is_told_why_there_is_no_answer() {
     struct Port(Log);
@@ -371,7 +370,7 @@ fn an_answer_that_panics_when_dropped_harms_nobody_else() {
     }
     on_every_runtime(|system| async move {
         let bombs = system.spawn_with(|| Bombs).await.unwrap();
-        // Nobody waits for the answer: it goes off where the handler's answer is dropped.
+        // A tell has no caller waiting, so the actor drops the reply, which panics.
         bombs.bomb().tell().unwrap();
         assert_eq!(soon(bombs.nothing()).await, Ok(()), "restarted");
         let other = system.spawn(answers().0).await.unwrap();

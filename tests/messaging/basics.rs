@@ -1,4 +1,4 @@
-//! Spawning, calling, stopping: what every program does.
+//! Basic spawning, calling and stopping.
 
 use akt::prelude::*;
 
@@ -7,7 +7,6 @@ enum BankError {
     Short { by: u64 },
 }
 
-/// A bank account.
 #[actor]
 struct Account {
     balance: u64,
@@ -15,7 +14,6 @@ struct Account {
 
 #[handlers]
 impl Account {
-    /// Adds money.
     #[handler]
     pub fn deposit(&mut self, amount: u64) -> u64 {
         self.balance += amount;

@@ -1,4 +1,4 @@
-//! What travels with messages, and actors that would wait for each other for ever.
+//! Message context propagation and deadlock detection.
 
 use std::time::{Duration, Instant};
 
@@ -6,7 +6,7 @@ use akt::actor::MessageContext;
 use akt::prelude::*;
 use akt_tests::support::{Latch, Log, in_virtual_time, on_every_runtime, pass, soon, task, until};
 
-/// Notes what came with each message that it handles.
+/// Logs the context of each message.
 #[actor(reentrancy = all)]
 struct Notes {
     log: Log,
@@ -103,7 +103,7 @@ fn acme() -> MessageContext {
         .within(Duration::from_secs(3600))
 }
 
-/// `acme` if all of [`acme`] is there, `-` if nothing is.
+/// Returns `acme` for the full [`acme`] context and `-` for an empty one.
 fn name(context: Option<&MessageContext>) -> String {
     let Some(context) = context else {
         return "-".to_owned();
@@ -292,7 +292,7 @@ fn baggage_is_bounded_in_entries_and_in_bytes() {
     assert_eq!(traced.with_trace("t".repeat(BYTES + 1)).trace(), None);
 }
 
-/// Asks whom it is told to.
+/// Asks along a given chain of actors.
 #[actor]
 struct Asker {
     latch: Latch,
@@ -376,7 +376,8 @@ fn a_deadlock_is_found_without_any_time_going_by() {
     in_virtual_time(|system| async move {
         let all = askers(&system, 3).await;
         let before = tokio::time::Instant::now();
-        // The clock goes on only when everybody waits: a detector with a timer would need it to.
+        // Virtual time advances only when all tasks are idle, which a timer-based detector would
+        // need.
         for _ in 0..20 {
             let way = vec![all[1].clone(), all[2].clone(), all[0].clone()];
             let error = soon(all[0].ask(way)).await.unwrap_err();
@@ -405,7 +406,7 @@ fn an_actor_that_asks_itself_is_told() {
 fn asks_that_wait_without_a_circle_go_on() {
     on_every_runtime(|system| async move {
         let all = askers(&system, 4).await;
-        // A diamond: two ways lead to the same actor.
+        // A diamond: two paths lead to the same actor.
         let busy = all[3].clone();
         let left = {
             let (from, way) = (all[0].clone(), vec![all[1].clone(), busy.clone()]);
@@ -436,7 +437,7 @@ fn who_has_answered_may_ask_the_asker_at_once() {
             let waits = task(two.wait().into_future());
             latch.reached().await;
             let there = task(one.ask(vec![two.clone()]).into_future());
-            // It asks by its handler, and waits in it.
+            // Wait until `one` is suspended in its ask.
             until("it has asked", || {
                 two.stats().is_ok_and(|of| of.mailbox == 1)
             })

@@ -1,4 +1,4 @@
-//! What becomes of the message of an ask that was told that it would wait in a circle.
+//! Handling of a message whose ask failed with a deadlock error.
 
 use akt::pattern::router::{Group, Router};
 use akt::prelude::*;
@@ -32,7 +32,7 @@ impl Friend {
         }
     }
 
-    /// As `around`, and other messages are taken meanwhile, and put aside.
+    /// Like `around`, but dequeues and defers other messages while it waits.
     #[handler]
     pub fn request_around(&mut self, reply: Reply<String>, ctx: &mut Ctx<Self>) {
         self.log.add("around");
@@ -56,7 +56,7 @@ impl Friend {
         }
     }
 
-    /// Requests the same of its friend, whenever it is asked.
+    /// Forwards each call to its friend as a request.
     #[handler]
     pub fn pass_on(&mut self, reply: Reply<String>, ctx: &mut Ctx<Self>) {
         self.log.add("passes on");
@@ -68,7 +68,6 @@ impl Friend {
         sent.expect("room");
     }
 
-    /// Is asked by its friend for something else meanwhile.
     #[handler]
     pub async fn wait(&mut self) {
         self.latch.wait().await;
@@ -79,7 +78,6 @@ impl Friend {
         self.log.add(text);
     }
 
-    /// What others ask for behind the messages that are here.
     #[handler]
     pub fn heard(&mut self) -> Vec<String> {
         self.log.all()
@@ -94,7 +92,7 @@ async fn friends(system: &ActorSystem) -> [FriendRef; 2] {
     [one, two]
 }
 
-/// What each of them has heard, after each had time to ask the other one some times more.
+/// Returns both logs, after allowing time for further asks.
 async fn heard(friends: &[FriendRef; 2]) -> [Vec<String>; 2] {
     let [one, two] = friends;
     for _ in 0..10 {
@@ -131,7 +129,7 @@ fn a_refused_message_that_was_put_aside_is_not_handled_either() {
     });
 }
 
-/// A router that chooses this one each time.
+/// Returns a router with `friend` as its only routee.
 fn router(system: &ActorSystem, friend: &FriendRef) -> FriendRef {
     let group = Router::<Friend, Group>::group(system).build();
     group.add(friend).unwrap();
@@ -190,7 +188,7 @@ fn what_waits_beside_a_refused_message_is_handled_also_if_nobody_waits_for_it() 
         })
         .await;
         one.note("told".into()).tell().unwrap();
-        // Sent, and given up at once.
+        // Send the ask and cancel it immediately.
         drop(one.note("dropped".into()).into_future());
         latch.open(1);
         soon(waits).await.unwrap();

@@ -1,4 +1,4 @@
-//! Calls that are sent later by themselves, of every kind of reference.
+//! Delayed calls through every kind of reference.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use akt::system::ScheduleError;
 use akt_tests::support::{Log, in_virtual_time, pass, settle, soon};
 
 const SECOND: Duration = Duration::from_secs(1);
-/// Less than a test can tell from nothing.
+/// A small margin around deadlines.
 const BIT: Duration = Duration::from_millis(10);
 
 #[protocol]
@@ -17,7 +17,6 @@ trait Noting {
     fn note(&self, text: String);
 }
 
-/// Notes what it is told, and for whom.
 #[actor]
 struct Clerk(Log);
 

@@ -1,4 +1,4 @@
-//! What actors are given and give: values by type, streams as answers, references that keep nothing.
+//! Dependency injection, streaming replies and weak references.
 
 use std::pin::pin;
 use std::sync::Arc;
@@ -63,7 +63,6 @@ fn an_actor_gets_what_it_requires_or_does_not_start() {
     });
 }
 
-/// Notes when it is told of something.
 struct Witness(Log);
 
 impl Wake for Witness {

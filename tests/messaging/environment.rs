@@ -1,4 +1,4 @@
-//! What stands around an actor: its context, its system, open messages, and callers without a tokio runtime.
+//! Actor contexts, system access, open messages, and callers without a tokio runtime.
 
 use std::future::{Future, IntoFuture};
 use std::pin::pin;
@@ -9,7 +9,6 @@ use akt::actor::SendFault;
 use akt::prelude::*;
 use akt_tests::support::{Latch, Log, on_every_runtime, soon, thread, until};
 
-/// What a courier brings.
 #[message]
 #[derive(Debug, PartialEq)]
 struct Parcel {

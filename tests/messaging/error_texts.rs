@@ -1,4 +1,4 @@
-//! What the errors say: each says in one line what happened and what to do.
+//! Each error message states the problem and the fix in one line.
 
 use std::error::Error;
 use std::fmt;
@@ -14,7 +14,7 @@ use akt::remote::{IdentityError, LookupError, RefusalReason, RemoteError};
 use akt::system::{ScheduleError, SystemError};
 use akt::wire::{DecodeError, EncodeError, KeyError};
 
-/// The first letter is small, the end is open, and after the fact stands what to do.
+/// Checks that the message starts in lowercase, has no final period, and suggests a fix.
 fn check(error: &dyn fmt::Display) {
     let text = error.to_string();
     let first = text.chars().next().unwrap_or('X');

@@ -1,4 +1,4 @@
-//! Messages that expire: not handled too late, and told of.
+//! Expired messages are reported instead of handled.
 
 use std::time::Duration;
 
@@ -28,7 +28,7 @@ impl Board {
         number
     }
 
-    /// What it tells does not expire with its own message.
+    /// The outgoing tell does not inherit this message's expiry.
     #[handler]
     pub fn hand_on(&mut self, to: BoardRef) {
         let context = MessageContext::current();
@@ -70,7 +70,7 @@ fn a_message_that_comes_too_late_is_a_dead_letter_and_its_asker_is_told() {
             task(async move { board.show(3).expires_in(SECOND).await })
         };
         settle().await;
-        // There is no room for this one before the others are handled.
+        // This message waits for capacity until the others are handled.
         let waits = {
             let board = board.clone();
             task(async move { board.show(4).expires_in(SECOND).await })

@@ -1,5 +1,4 @@
-//! References that are narrowed to a protocol: they call what the actor handles, can no more than that, and are one and
-//! the same actor.
+//! References narrowed to a protocol expose only its methods and keep the actor's identity.
 
 use std::collections::HashSet;
 use std::time::Duration;
@@ -14,7 +13,6 @@ use akt_tests::support::{
     Latch, Log, OnDrop, in_virtual_time, on_every_runtime, settle, soon, task,
 };
 
-/// What is there beside the ledger.
 #[protocol]
 pub trait Audit {
     fn lines(&self) -> Vec<String>;
@@ -72,7 +70,6 @@ impl Account {
     }
 }
 
-/// A ledger of another kind.
 #[actor]
 struct Sums(Vec<i64>);
 
@@ -124,7 +121,7 @@ fn a_narrowed_reference_calls_the_handlers_of_the_actor() {
         let audit: AuditRef = account.narrow();
         assert_eq!(audit.lines().await.unwrap(), ["one", "one", "two"]);
         assert_eq!(log.all().len(), 3);
-        // The actor's own reference and this one have one order.
+        // Ordering holds across the original and narrowed references.
         for round in 0..100 {
             ledger.post(1).tell().unwrap();
             assert_eq!(account.total().await, Ok(16 + round));
@@ -182,7 +179,7 @@ fn an_ask_by_a_narrowed_reference_times_out_and_can_be_given_up() {
         assert_eq!(audit.wait().timeout(limit).await, Err(AskError::Timeout));
         assert_eq!(start.elapsed(), limit);
         latch.open(1);
-        // The deadline of who asks counts as for every ask.
+        // The caller's deadline applies, as it does to any ask.
         let context = MessageContext::new().within(limit);
         let start = tokio::time::Instant::now();
         let late = context.scope(async { audit.wait().await }).await;
@@ -232,7 +229,7 @@ fn a_stopped_actor_is_stopped_for_narrowed_references_as_well() {
         assert_eq!(soon(ledger.post(1)).await, Err(AskError::Stopped));
         let told = ledger.note("late".to_owned(), 3).tell().unwrap_err();
         assert_eq!(told.fault(), &SendFault::Stopped);
-        // The message comes back as it was.
+        // The message is returned unchanged.
         let message = told.into_message();
         let lines = message
             .argument("line")
@@ -283,7 +280,7 @@ fn a_narrowed_reference_does_not_keep_the_actor() {
         holder.stop();
         drop(holder);
         soon(held.stopped()).await;
-        // Its state is gone, though the reference is there.
+        // The state is dropped even though a reference remains.
         assert_eq!(log.all(), ["dropped"]);
     });
 }
@@ -313,7 +310,7 @@ fn a_full_mailbox_gives_the_message_back_and_lets_an_ask_wait() {
         let full = ledger.note("c".to_owned(), 1).tell().unwrap_err();
         assert!(full.fault().is_full());
         assert_eq!(full.into_message().method(), "note");
-        // These two wait for room, in their order.
+        // These two wait for capacity in FIFO order.
         let asked = task(ledger.note("d".to_owned(), 1).into_future());
         settle().await;
         let sent = task({
@@ -330,7 +327,7 @@ fn a_full_mailbox_gives_the_message_back_and_lets_an_ask_wait() {
     });
 }
 
-/// Asks back by a narrowed reference, and watches by one.
+/// Asks and watches through a narrowed reference.
 #[actor]
 struct Clerk {
     ledger: LedgerRef,
@@ -386,7 +383,7 @@ fn actors_ask_and_watch_by_narrowed_references() {
         let desk: DeskRef = clerk.narrow();
         assert_eq!(desk.total_of().await, Ok(10));
         clerk.sit(desk.clone()).await.unwrap();
-        // It would wait for itself, which is seen through the narrowed reference.
+        // Deadlock detection works through the narrowed reference.
         assert_eq!(soon(desk.circle()).await, Ok(true));
         account.kill();
         soon(account.stopped()).await;
@@ -408,7 +405,7 @@ fn a_mock_of_an_actor_is_narrowed_like_the_actor() {
     });
 }
 
-/// A ledger that is found by its number.
+/// A ledger grain with a numeric key.
 #[grain(key = u64, name = "it.Ledger")]
 #[derive(Default)]
 struct Page(i64);
@@ -451,12 +448,12 @@ fn grains_and_routers_are_narrowed_like_actors() {
             ledger.post(1).await,
             ledger.post(1).await,
         ];
-        // Each of the two has its turn.
+        // The calls alternate between the two routees.
         assert_eq!(posted, [Ok(1), Ok(1), Ok(2)]);
     });
 }
 
-/// Says how two of its handlers are called.
+/// Sets call options on two of its methods.
 #[protocol]
 pub trait Hurried {
     fn peek(&self) -> u8;
@@ -470,7 +467,7 @@ struct Boss {
 
 #[handlers(Hurried)]
 impl Boss {
-    /// Its helper asks back before it answers.
+    /// The helper asks this actor before it replies.
     #[handler]
     pub fn delegate(&mut self, reply: Reply<String>, ctx: &mut Ctx<Self>) {
         let asked = ctx.request(self.helper.help(ctx.this().narrow()));

@@ -1,4 +1,4 @@
-//! Replies that leave the actor that was asked, and handlers that see whether somebody waits for them.
+//! Delegated replies, and detecting that a caller has stopped waiting.
 
 use std::future::Future;
 use std::time::Duration;
@@ -6,7 +6,7 @@ use std::time::Duration;
 use akt::prelude::*;
 use akt_tests::support::{Latch, Log, in_virtual_time, on_every_runtime, settle, soon, task};
 
-/// Gives its replies away in every way.
+/// Defers or delegates its replies in every supported way.
 #[actor]
 #[derive(Default)]
 struct Clerk {
@@ -16,26 +16,26 @@ struct Clerk {
 
 #[handlers]
 impl Clerk {
-    /// Answers when somebody calls.
+    /// Stores the reply handle until `call`.
     #[handler]
     pub fn keep(&mut self, reply: Reply<String>) {
         self.kept.push(reply);
     }
 
-    /// The same, and is not through at once.
+    /// Like `keep`, but does not return immediately.
     #[handler]
     pub async fn keep_slowly(&mut self, reply: Reply<String>) {
         self.kept.push(reply);
         tokio::task::yield_now().await;
     }
 
-    /// Leaves the answer to `other`.
+    /// Delegates the reply to `other`.
     #[handler]
     pub fn pass_on(&mut self, other: ClerkRef, reply: Reply<String>) {
         other.keep().reply_to(reply).tell().expect("alive");
     }
 
-    /// Leaves the answer to `other`, whole or in `parts`, and asks `friend` before it is through.
+    /// Delegates the reply to `other`, whole or in `parts`, then asks `friend`.
     #[handler]
     pub async fn pass_on_and_ask(
         &mut self,
@@ -53,7 +53,7 @@ impl Clerk {
         other.call(format!("{answer:?}")).tell().expect("alive");
     }
 
-    /// Answers behind its mailbox.
+    /// Replies from a future that does not hold up the mailbox.
     #[handler]
     pub fn later(&mut self) -> impl Future<Output = String> + Send + use<> {
         let latch = self.latch.clone();
@@ -63,14 +63,14 @@ impl Clerk {
         }
     }
 
-    /// Keeps the message back until it is called.
+    /// Stashes the message until `call`.
     #[handler]
     pub fn stashed(&mut self, reply: Reply<String>, ctx: &mut Ctx<Self>) {
         let me = ctx.this();
         ctx.stash(me.keep().reply_to(reply)).expect("room");
     }
 
-    /// Asks `friend` with the reply in its hands.
+    /// Asks `friend` while holding the reply handle.
     #[handler]
     pub async fn ask_first(&mut self, friend: FriendRef, reply: Reply<String>) {
         reply.ok(format!("{:?}", friend.hello().await));
@@ -94,13 +94,12 @@ impl Clerk {
     }
 }
 
-/// Waits for the answer of a clerk.
+/// Waits for a clerk's reply.
 #[actor(reentrancy = exclusive)]
 struct Friend {
     log: Log,
 }
 
-/// How a friend asks a clerk.
 #[derive(Clone, Copy, Debug)]
 enum How {
     Kept,
@@ -141,7 +140,7 @@ impl Friend {
         format!("{:?}", clerk.ask_first(ctx.this()).await)
     }
 
-    /// Does not wait, and handles nothing else meanwhile.
+    /// Makes an exclusive request.
     #[handler]
     pub fn request(&mut self, clerk: ClerkRef, ctx: &mut Ctx<Self>) {
         let sent = ctx.request(clerk.keep());
@@ -183,7 +182,7 @@ fn a_drain_waits_for_the_answers_that_are_still_made() {
         latch.open(1);
         assert_eq!(soon(asks).await, Ok("later".into()));
         soon(clerk.stopped()).await;
-        // And for those that it is to hear itself.
+        // Draining also waits for replies to the actor's own requests.
         soon(friend.request(other.clone())).await.unwrap();
         friend.drain();
         settle().await;
@@ -205,11 +204,12 @@ fn who_has_given_a_reply_away_may_ask_the_one_who_waits_for_it() {
                 How::PassedOn => while soon(other.kept()).await != Ok(1) {},
                 _ => while soon(clerk.kept()).await != Ok(1) {},
             }
-            // It waits until the friend has its answer, which somebody else can give.
+            // This waits until the friend gets its reply, which another actor can send.
             let asks = task(clerk.ask(friend.clone()).into_future());
             settle().await;
             if matches!(how, How::Kept | How::KeptSlowly) {
-                // The clerk alone has the reply: this is a real deadlock, which is not told.
+                // Only the clerk holds the reply handle, so this is a real deadlock that goes
+                // undetected.
                 friend.kill();
                 assert_eq!(soon(asks).await, Ok("Err(Stopped)".into()), "{how:?}");
                 continue;
@@ -270,7 +270,7 @@ fn who_keeps_the_reply_of_an_exclusive_request_may_ask_as_well() {
     });
 }
 
-/// Looks whether somebody waits.
+/// Checks whether its caller is still waiting.
 #[actor]
 struct Diligent {
     latch: Latch,
@@ -320,7 +320,7 @@ fn a_handler_sees_that_its_asker_has_gone() {
         latch.open(1);
         assert_eq!(soon(actor.at_once()).await, Ok(false), "another message");
         assert_eq!(log.all(), ["false", "false", "true"]);
-        // One that was given up before it began sees it at once.
+        // An ask canceled before its handler starts is abandoned from the beginning.
         let blocks = task(actor.work().into_future());
         latch.reached().await;
         drop(actor.work().into_future());
@@ -344,7 +344,7 @@ fn a_handler_that_nobody_asked_is_not_abandoned_and_one_whose_time_is_over_is() 
         assert_eq!(log.all(), ["false"; 3]);
         let limit = Duration::from_secs(1);
         let mut asked = std::pin::pin!(actor.work().timeout(limit).into_future());
-        // It is kept, and waits no more all the same.
+        // An ask that timed out is abandoned even if its future has not been dropped.
         assert_eq!(soon(asked.as_mut()).await, Err(AskError::Timeout));
         latch.open(2);
         soon(actor.at_once()).await.unwrap();

@@ -1,4 +1,4 @@
-//! Aggregates: the first so many replies, or what came in time.
+//! Aggregating replies up to a count or a deadline.
 
 use std::future::{Future, ready};
 use std::pin::Pin;
@@ -92,20 +92,20 @@ fn ends_as_soon_as_what_is_wanted_cannot_come_any_more() {
             (0, AggregateOutcome::Unreachable)
         );
         assert_eq!((all.failures.len(), all.missing.len()), (2, 2));
-        // Two are left of which two are wanted.
+        // Two calls fail, which leaves exactly the two required.
         let calls = [gone.late(1, MS), slow(), gone.late(1, MS), slow()];
         let all = aggregate(calls).first(2).await;
         assert_eq!(
             (all.replies.len(), all.ended),
             (2, AggregateOutcome::Enough)
         );
-        // What fails last leaves nothing to be without.
+        // The last call fails, so none is outstanding and the outcome is `All`.
         let all = aggregate([ready(Ok(1)), ready(Err("no"))]).first(2).await;
         assert_eq!((all.replies.len(), all.ended), (1, AggregateOutcome::All));
     });
 }
 
-/// More than are taken before the task gives way to others.
+/// Uses more calls than the aggregate processes before it yields.
 #[test]
 fn what_is_ready_at_the_deadline_is_not_missing() {
     in_virtual_time(|_| async move {
@@ -127,7 +127,7 @@ fn what_is_ready_at_the_deadline_is_not_missing() {
             (count, AggregateOutcome::Deadline)
         );
         assert_eq!(all.missing, [count]);
-        // What was not begun by then is.
+        // Calls that have not started by the deadline are missing.
         let calls = (0..count).map(|number| ready(Ok::<_, ()>(number)));
         let all = aggregate(calls).concurrency(1).within(Duration::ZERO).await;
         assert_eq!(all.ended, AggregateOutcome::Deadline);

@@ -11,7 +11,7 @@ use akt_tests::support::{Log, OnDrop, in_virtual_time, pass, settle, soon, task,
 
 use super::{MS, SECOND, gone, moody};
 
-/// Opens at the first failure, for ten seconds; its changes are in the log.
+/// Returns a breaker that opens for ten seconds on the first failure, and a log of its transitions.
 fn nervous() -> (Breaker, Log) {
     let log = Log::default();
     let changes = log.clone();
@@ -333,7 +333,7 @@ fn calls_from_many_threads_are_all_counted() {
     });
 }
 
-/// Pipes what it calls through a breaker.
+/// Pipes the results of calls made through a breaker.
 #[actor]
 struct Piper {
     breaker: Breaker,

@@ -1,4 +1,4 @@
-//! Actors made of a closure.
+//! Actors defined by a closure.
 
 use akt::actor::StopReason;
 use akt::function::{FnActor, actor_async_fn, actor_fn};

@@ -1,4 +1,4 @@
-//! Patterns over calls: breaker, retry, throttle, aggregate and batches, with actors and in virtual time.
+//! Call patterns in virtual time: circuit breaker, retry, throttle, aggregate and batch.
 
 use std::time::Duration;
 
@@ -22,7 +22,7 @@ pub struct Parcel {
     number: u64,
 }
 
-/// Answers, refuses, is late, or fails, as it is asked to. Its mailbox holds two.
+/// Replies, returns an error, delays or fails on demand. Its mailbox capacity is two.
 #[actor(mailbox = bounded(2))]
 struct Moody {
     log: Log,
@@ -65,7 +65,7 @@ async fn moody(system: &ActorSystem) -> (MoodyRef, Log) {
     (actor, log)
 }
 
-/// An actor that has ended.
+/// Returns a stopped actor.
 async fn gone(system: &ActorSystem) -> MoodyRef {
     let (actor, _) = moody(system).await;
     actor.kill();

@@ -271,7 +271,7 @@ fn what_is_transient_is_what_may_be_answered_later() {
     assert!(!faults.iter().any(SendFault::is_transient));
 }
 
-/// Tries in its handler what never succeeds.
+/// Retries an operation that always fails, from a handler.
 #[actor]
 struct Stubborn;
 
@@ -283,7 +283,7 @@ impl Stubborn {
     }
 }
 
-/// How long a retry with jitter takes that fails.
+/// Returns how long a jittered retry takes to give up.
 async fn tried_in_vain() -> Duration {
     let start = Instant::now();
     let tried = retry(RetryPolicy::new(), async || Err::<(), _>("no"));

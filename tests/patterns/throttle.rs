@@ -1,4 +1,4 @@
-//! The throttle: its rate, its line, and the calls behind it.
+//! Throttling: rates, the wait queue and throttled calls.
 
 use std::time::Duration;
 
@@ -50,7 +50,7 @@ fn who_waits_is_served_in_order_and_overtaken_by_nobody() {
             settle().await;
         }
         assert_eq!(throttle.waiting(), 5);
-        // A token is due, but not for those who come now.
+        // A token is available, but queued callers take precedence.
         tokio::time::advance(SECOND).await;
         assert!(throttle.try_acquire().is_err());
         for task in tasks {
@@ -117,7 +117,7 @@ fn a_stall_is_not_followed_by_a_burst() {
         tokio::time::advance(10 * SECOND).await;
         settle().await;
         let passed = log.count("passed");
-        // The one that was due, and those of two milliseconds.
+        // Expect the token that was due, plus two milliseconds' worth.
         assert!((2..=4).contains(&passed), "{passed}");
     });
 }

@@ -1,4 +1,4 @@
-//! Topics: names, patterns and groups, without anybody holding up anybody.
+//! Topics: names, patterns, groups and isolation of slow subscribers.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};

@@ -1,4 +1,4 @@
-//! Traps around the end of an actor: who is found, what is left, who is told.
+//! Termination pitfalls: name reuse, unhandled messages and notifications.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU32, AtomicU64, Ordering};
@@ -9,10 +9,9 @@ use akt::prelude::*;
 use akt::system::{Subscribe, Subscription};
 use akt_tests::support::{Seeded, in_virtual_time, on_every_runtime, soon, task, until};
 
-/// Rounds of a race: fewer under a sanitizer, which is slow and looks at each.
+/// Iterations per race. Sanitizers are slower and need fewer to detect one.
 const ROUNDS: u64 = if cfg!(akt_sanitize) { 30 } else { 200 };
 
-/// Knows which of many it is.
 #[actor]
 struct Numbered {
     number: u64,
@@ -49,8 +48,8 @@ impl Numbered {
     }
 }
 
-/// Ends the actor of a name and spawns another one there, again and again. Nobody else ends those of this name, so each
-/// one that a spawn returns must answer, and as itself.
+/// Repeatedly stops and respawns a named actor. No other task stops it, so each new actor must
+/// reply with its own number.
 async fn respawns(system: ActorSystem, name: String, alive: Arc<AtomicI64>) {
     for number in 0..ROUNDS {
         let actor = loop {
@@ -69,7 +68,7 @@ async fn respawns(system: ActorSystem, name: String, alive: Arc<AtomicI64>) {
             1 => actor.stop(),
             _ => {
                 actor.kill();
-                // Whoever has been told of the end may take the name at once.
+                // The name is free as soon as `stopped` completes.
                 actor.stopped().await;
                 let next = system.spawn(Numbered::new(number, &alive)).name(&name);
                 let next = next.await.expect("the name is free");
@@ -77,7 +76,7 @@ async fn respawns(system: ActorSystem, name: String, alive: Arc<AtomicI64>) {
                 next.kill();
             }
         }
-        // It may keep the name for a moment, but nobody is led to it any more.
+        // The name may stay reserved briefly, but lookups no longer return the actor.
         until("it has ended", || actor.is_stopped()).await;
         assert_ne!(system.find::<Numbered>(&name), Some(actor));
         if let Some(next) = system.find_any(&name).filter(AnyRef::is_stopped) {
@@ -107,7 +106,7 @@ fn respawn_after_kill_never_returns_a_dead_reference() {
     });
 }
 
-/// Counts what it handles, and keeps some of it back.
+/// Counts handled messages and stashes some.
 #[actor(stash = 4)]
 struct Sink {
     handled: Arc<AtomicU64>,
@@ -140,7 +139,7 @@ impl Sink {
     }
 }
 
-/// Tells until it is refused: how many messages were taken, and how many came back.
+/// Tells until rejected. Returns the numbers of accepted and rejected messages.
 async fn tells(sink: SinkRef, messages: u64) -> (u64, u64) {
     let (mut taken, mut refused) = (0, 0);
     for number in 0..messages {
@@ -214,7 +213,7 @@ fn messages_left_at_stop_reach_dead_letters() {
                 let (mut left, mut late) = (0, 0);
                 let handled = || handled.load(Ordering::Acquire);
                 until("each message is handled or a dead letter", || {
-                    // Told to all who look, so that a count that is too high is seen as well.
+                    // Use `>=` so that an overcount reaches the assertion below.
                     handled() + letters.waiting() as u64 >= taken + refused
                 })
                 .await;
@@ -226,7 +225,7 @@ fn messages_left_at_stop_reach_dead_letters() {
     });
 }
 
-/// What runs for an actor now, and whether two things ever did at once.
+/// Detects concurrent execution within one actor.
 #[derive(Clone, Default)]
 struct Alone {
     inside: Arc<AtomicU32>,
@@ -334,7 +333,6 @@ fn a_stop_hook_never_runs_beside_a_handler() {
     });
 }
 
-/// How a stop hook goes wrong.
 #[derive(Clone, Copy, Debug)]
 enum Goodbye {
     Fails,
@@ -368,7 +366,7 @@ impl Leaving {
     }
 }
 
-/// Watches, and counts how often it hears of whom.
+/// Counts termination notifications per target.
 #[actor]
 #[derive(Default)]
 struct Watcher {
@@ -438,7 +436,7 @@ fn watching_a_dead_actor_is_answered_at_once() {
         for round in 0..ROUNDS {
             let target = system.spawn(Numbered::new(round, &alive)).await.unwrap();
             expected.insert(target.uid(), 1);
-            // The end comes before, while and after it is watched.
+            // Race termination against the watch.
             let end = {
                 let target = target.clone();
                 task(async move {

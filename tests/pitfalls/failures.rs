@@ -1,4 +1,4 @@
-//! Traps around failures: who notices, and who is harmed.
+//! Failure pitfalls: reporting and isolation.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,7 +13,6 @@ use akt_tests::support::{Latch, Log, in_virtual_time, pass, soon};
 #[error("planned: worn out")]
 pub struct WornOut;
 
-/// How an actor fails.
 #[derive(Clone, Copy, Debug)]
 pub enum How {
     Panic,
@@ -24,7 +23,7 @@ pub enum How {
 
 pub const EACH_WAY: [How; 4] = [How::Panic, How::PanicLate, How::Own, How::Other];
 
-/// Fails as it is told, keeps messages back, and has children.
+/// Fails on demand, stashes messages and spawns children.
 #[actor(fails = WornOut)]
 #[derive(Default)]
 pub struct Worker {
@@ -81,7 +80,7 @@ impl Worker {
     }
 }
 
-/// The actor works, or has ended and says so to whoever asks.
+/// Checks that an ask either succeeds or reports that the actor has stopped.
 async fn works_or_has_ended(worker: &WorkerRef, case: &str) {
     match soon(worker.restarts()).await {
         Ok(_) => assert!(!worker.is_suspended(), "{case}"),
@@ -112,7 +111,7 @@ fn no_error_leaves_an_actor_suspended_without_notice() {
                     spawn = spawn.decide(move |_| directive);
                 }
                 let worker = spawn.await.unwrap();
-                // More often than it may be restarted by default.
+                // Exceed the default restart budget.
                 for _ in 0..7 {
                     let _ = soon(worker.fail(how)).await;
                     works_or_has_ended(&worker, &case).await;
@@ -124,7 +123,7 @@ fn no_error_leaves_an_actor_suspended_without_notice() {
                 works_or_has_ended(&child, &case).await;
                 works_or_has_ended(&parent, &case).await;
             }
-            // Whoever wants a suspension asks for it, and it is told.
+            // Suspension is opt-in, and is reported.
             let restart = Restart::never().then(Exhausted::Suspend);
             let spawn = system.spawn_with(Worker::default).restart(restart);
             let worker = spawn.await.unwrap();
@@ -139,7 +138,6 @@ fn no_error_leaves_an_actor_suspended_without_notice() {
     });
 }
 
-/// Where a panic comes from.
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Site {
     Factory,
@@ -158,7 +156,7 @@ enum Site {
     StateDrop,
 }
 
-/// Panics at one place.
+/// Panics at a configurable point.
 #[actor(reentrancy = all)]
 struct Mine {
     site: Site,
@@ -270,7 +268,7 @@ async fn in_time(condition: impl Fn() -> bool) {
     .await;
 }
 
-/// Makes an actor panic that has started, and ends it if that has not.
+/// Triggers a panic in a running actor, and stops the actor if it survives.
 async fn step_on(system: &ActorSystem, mine: &MineRef, site: Site, log: &Log) {
     let other = system.spawn(Worker::default()).await.unwrap();
     let _ = mine.poke(other).tell();
@@ -303,7 +301,7 @@ async fn step_on(system: &ActorSystem, mine: &MineRef, site: Site, log: &Log) {
     soon(mine.stopped()).await;
 }
 
-/// Makes an actor panic at one place, while another one looks on.
+/// Triggers a panic at `site` while another actor is running.
 async fn blow_up(system: &ActorSystem, site: Site) {
     let log = Log::default();
     let witness = system.spawn(Worker::default()).await.unwrap();

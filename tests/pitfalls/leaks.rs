@@ -1,5 +1,4 @@
-//! Traps of a system that runs for long: what must be gone when nobody needs it any more. Counted by the drops of what
-//! is kept, and by what the system lists.
+//! Leaks in long-running systems, detected by counting drops and inspecting the system.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
@@ -13,7 +12,7 @@ use akt_tests::support::{Latch, in_virtual_time, pass, settle, soon, until};
 const SECOND: Duration = Duration::from_secs(1);
 const MANY: usize = 500;
 
-/// How many tokens live.
+/// The number of live tokens.
 #[derive(Clone, Default)]
 struct Count(Arc<AtomicI64>);
 
@@ -28,7 +27,6 @@ impl Count {
     }
 }
 
-/// What a message holds.
 struct Token(Count);
 
 impl Drop for Token {
@@ -92,7 +90,7 @@ impl Holder {
     pub fn on_news(&mut self, _news: News) {}
 }
 
-/// Messages that were not handled are told of, and not kept.
+/// Dead letters are reported without retaining the message.
 async fn dead_letters(system: &ActorSystem, count: &Count) {
     let letters = system.dead_letters(8);
     let holder = Holder::default();
@@ -116,7 +114,7 @@ async fn dead_letters(system: &ActorSystem, count: &Count) {
     assert_eq!(system.events().subscribers::<DeadLetter>(), 0);
 }
 
-/// Senders that are gone leave nothing in a mailbox that takes turns among them.
+/// A fair mailbox retains nothing for stopped senders.
 async fn senders(system: &ActorSystem, count: &Count) {
     let holder = Holder::default();
     let latch = holder.latch.clone();
@@ -141,7 +139,7 @@ async fn senders(system: &ActorSystem, count: &Count) {
     holder.kill();
 }
 
-/// Schedules go when they have fired, when they are cancelled, and when their actor has ended.
+/// A schedule is freed when it fires, is canceled, or its actor stops.
 async fn schedules(system: &ActorSystem, count: &Count) {
     let scheduler = system.scheduler();
     let holder = system.spawn(Holder::default()).await.unwrap();
@@ -182,7 +180,7 @@ async fn schedules(system: &ActorSystem, count: &Count) {
     assert_eq!((scheduler.list().len(), count.living()), (0, 0), "ended");
 }
 
-/// What waits inside of an actor goes with it.
+/// Pending work is dropped with its actor.
 async fn inside(system: &ActorSystem, count: &Count) {
     for kill in [false, true] {
         let holder = system.spawn(Holder::default()).await.unwrap();
@@ -203,7 +201,7 @@ async fn inside(system: &ActorSystem, count: &Count) {
     }
 }
 
-/// Subscribers go with their subscription, and with their actor.
+/// A subscriber is removed when its subscription ends or its actor stops.
 async fn subscribers(system: &ActorSystem) {
     let events = system.events();
     let mut readers = Vec::new();
@@ -211,7 +209,7 @@ async fn subscribers(system: &ActorSystem) {
     for _ in 0..MANY {
         readers.push(events.subscribe(Subscribe::<News>::lagging(4)));
         let holder = system.spawn(Holder::default()).await.unwrap();
-        // Dropping the handle does not end it: the actor's end does.
+        // The subscription outlives its handle and ends when the actor stops.
         drop(events.subscribe_actor::<News>(holder.recipient()));
         actors.push(holder);
     }

@@ -1,15 +1,14 @@
-//! What goes wrong in actor frameworks and must not go wrong here: one test for each trap, named for the behaviour that
-//! akt has instead.
+//! Common pitfalls of actor frameworks. Each test is named for akt's expected behavior.
 //!
-//! | file | traps of |
+//! | File | Covers |
 //! |---|---|
-//! | `ends.rs` | stopping, killing, names, watching |
-//! | `failures.rs` | failures and panics |
-//! | `options.rs` | what a restart keeps, and what a child gets |
-//! | `messages.rs` | replies, behaviours, the stash, routers, full mailboxes |
-//! | `leaks.rs` | what a system that runs for long must not keep |
+//! | `ends.rs` | Stopping, killing, names and death watch |
+//! | `failures.rs` | Failures and panics |
+//! | `options.rs` | Options across restarts and on children |
+//! | `messages.rs` | Replies, states, the stash, routers and full mailboxes |
+//! | `leaks.rs` | Leaks in long-running systems |
 //!
-//! Where a trap is a race, the test runs it many times on several threads.
+//! Tests for races run many iterations on several threads.
 
 mod ends;
 mod failures;

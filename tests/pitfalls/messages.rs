@@ -1,4 +1,4 @@
-//! Traps on the way of a message: replies, behaviours, the stash, routers, and mailboxes that are full.
+//! Messaging pitfalls: replies, states, the stash, routers and full mailboxes.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -13,7 +13,7 @@ use akt_tests::support::{Latch, Seeded, on_every_runtime, soon, task};
 
 const ROUNDS: u64 = if cfg!(akt_sanitize) { 50 } else { 500 };
 
-/// Answers in every way there is: with what it was asked.
+/// Echoes its argument through every reply mechanism.
 #[actor]
 #[derive(Default)]
 struct Echo {
@@ -21,7 +21,7 @@ struct Echo {
 }
 
 impl Echo {
-    /// The newest first, so that answers overtake each other.
+    /// Replies in reverse order.
     fn answer_all(&mut self) {
         while let Some((token, reply)) = self.kept.pop() {
             reply.ok(token);
@@ -67,7 +67,7 @@ impl Echo {
     }
 }
 
-/// Asks, gives some up, and checks that each answer is its own.
+/// Sends asks, cancels some, and checks that each reply matches its ask.
 async fn asks(echo: EchoRef, other: EchoRef, mut dice: Seeded, asker: u64) {
     for round in 0..ROUNDS {
         let token = asker * 1_000_000 + round;
@@ -79,7 +79,7 @@ async fn asks(echo: EchoRef, other: EchoRef, mut dice: Seeded, asker: u64) {
             _ => other.beside(token).into_future(),
         };
         match dice.below(6) {
-            // Given up while the answer is on its way: it must reach nobody else.
+            // The reply to a canceled ask must not reach another caller.
             0 => drop(ask),
             1 => {
                 let tight = echo.late(token).timeout(Duration::ZERO).await;
@@ -108,7 +108,7 @@ fn no_reply_is_lost_or_given_to_another_asker() {
         for asker in askers {
             soon(asker).await;
         }
-        // Nor is one lost when the actor ends with questions before, in and behind its handler.
+        // Queued, running and deferred asks all complete when the actor stops.
         let mut open: Vec<_> = (0..20)
             .map(|token| echo.kept(token).into_future())
             .collect();
@@ -125,7 +125,6 @@ fn no_reply_is_lost_or_given_to_another_asker() {
     });
 }
 
-/// Goes deeper and back.
 #[actor(states(Base, Upper, Top))]
 #[derive(Default)]
 struct Diver {}
@@ -171,7 +170,7 @@ fn unbecome_goes_back_and_never_below_the_base() {
                 assert_eq!(soon(diver.state()).await, Ok(DiverState::Base));
                 assert_eq!(soon(diver.at_base()).await, Ok(()), "it still works");
             }
-            // As deep as it goes, with one state that differs at each end.
+            // Fill the state stack, with a distinct state at each end.
             for depth in 0..BEHAVIOR_STACK {
                 assert_eq!(soon(diver.push(depth == 0)).await, Ok(true), "{depth}");
             }
@@ -191,7 +190,7 @@ fn unbecome_goes_back_and_never_below_the_base() {
             }
             assert_eq!(soon(diver.unbecome()).await, Ok(true), "to the base");
         }
-        // A plain change forgets what was stacked: there is nothing to go back to.
+        // Replacing the state clears the stack.
         soon(diver.push(true)).await.unwrap();
         soon(diver.replace()).await.unwrap();
         assert_eq!(soon(diver.unbecome()).await, Ok(false));
@@ -199,7 +198,7 @@ fn unbecome_goes_back_and_never_below_the_base() {
     });
 }
 
-/// Takes messages while it is open, and keeps them while it is closed.
+/// Stashes messages while it is closed.
 #[actor(stash = 100_000)]
 #[derive(Default)]
 struct Gate {
@@ -242,7 +241,7 @@ impl Gate {
 fn unstashed_messages_come_ahead_of_newer_ones() {
     on_every_runtime(|system| async move {
         let gate = system.spawn(Gate::default()).await.unwrap();
-        // Kept for sure; whether the others meet a gate that is closed is up to chance.
+        // These are always stashed. For later messages, it depends on timing.
         gate.close().tell().unwrap();
         for number in 1..=10 {
             gate.take(3, number).tell().unwrap();
@@ -260,7 +259,7 @@ fn unstashed_messages_come_ahead_of_newer_ones() {
                 })
             })
             .collect();
-        // Opened and closed all the while, so that what was kept meets what is newer.
+        // Keep toggling the gate so that unstashed messages race with new ones.
         let mut unstashed = 0;
         for _ in 0..ROUNDS / 8 {
             unstashed += soon(gate.open()).await.unwrap();
@@ -280,7 +279,7 @@ fn unstashed_messages_come_ahead_of_newer_ones() {
     });
 }
 
-/// One of several behind a router, that counts what it gets.
+/// Counts the messages routed to it.
 #[actor]
 struct Routee {
     number: u64,
@@ -311,7 +310,7 @@ fn round_robin_is_round_robin() {
         };
         let pool = Router::<Routee>::pool(&system).size(4).round_robin();
         let pool = pool.spawn_with(factory).await.unwrap();
-        // One sender meets them in turn, and always in the same one.
+        // A single sender sees a stable round-robin order.
         let mut first = Vec::new();
         for _ in 0..4 {
             first.push(soon(pool.take()).await.unwrap());
@@ -324,7 +323,7 @@ fn round_robin_is_round_robin() {
         let mut sorted = first;
         sorted.sort_unstable();
         assert_eq!(sorted, [0, 1, 2, 3], "each is one of them");
-        // Many senders at once give each the same share, to the last message.
+        // Concurrent senders still give every routee exactly the same share.
         let senders: Vec<_> = (0..6)
             .map(|_| {
                 let pool = pool.reference();
@@ -344,7 +343,7 @@ fn round_robin_is_round_robin() {
     });
 }
 
-/// Waits in its handler, behind a mailbox with room for one.
+/// Waits in its handler, with a mailbox capacity of one.
 #[actor(mailbox = bounded(1))]
 struct Narrow {
     latch: Latch,
@@ -429,7 +428,7 @@ fn a_full_mailbox_or_an_ask_in_a_handler_blocks_no_worker() {
         for sent in waiting {
             assert_eq!(soon(sent).await, Ok(true));
         }
-        // Two that ask each other are told so, and both go on.
+        // Actors that ask each other get a deadlock error, and both continue.
         let one = system.spawn(Feeder {}).await.unwrap();
         let other = system.spawn(Feeder {}).await.unwrap();
         let error = soon(one.ask_each_other(other.clone(), one.clone())).await;

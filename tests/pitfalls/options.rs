@@ -1,4 +1,4 @@
-//! Traps around options: what a restart keeps, and what a child gets.
+//! Spawn options must survive restarts and apply to children.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -19,11 +19,11 @@ use crate::failures::{EACH_WAY, How, Worker, WorkerRef};
 const SECOND: Duration = Duration::from_secs(1);
 const HOUR: Duration = Duration::from_secs(3600);
 
-/// Fills a mailbox with room for four behind a handler that waits; the fifth must be refused.
+/// Fills a mailbox of capacity four behind a waiting handler. The fifth message must be rejected.
 async fn fill(worker: &WorkerRef, latch: &Latch, first: Option<How>) {
     worker.wait().tell().unwrap();
     latch.reached().await;
-    // Room comes back in batches, at the latest when the handler waits: so these wait for it.
+    // Wait for capacity, which is released in batches, at the latest when the handler suspends.
     let mut left = 4;
     if let Some(how) = first {
         soon(worker.fail(how).send()).await.unwrap();
@@ -76,7 +76,7 @@ fn a_restart_keeps_mailbox_options_and_dependencies() {
             for kept in [true, true, false] {
                 assert_eq!(soon(worker.keep()).await, Ok(kept), "room for two");
             }
-            // The second restart is the last one that it may have.
+            // The second restart exhausts the budget.
             let _ = soon(worker.fail(how)).await;
             assert_eq!(soon(worker.restarts()).await, Ok(2));
             let _ = soon(worker.fail(how)).await;
@@ -85,7 +85,7 @@ fn a_restart_keeps_mailbox_options_and_dependencies() {
     });
 }
 
-/// Starts and stops as slowly as it is told.
+/// Has configurable start and stop delays.
 #[actor]
 struct Slow {
     start: bool,
@@ -114,7 +114,7 @@ impl Slow {
     }
 }
 
-/// Spawns children with every option that there is.
+/// Spawns children with every option.
 #[actor]
 #[derive(Default)]
 struct Parent {

@@ -1,4 +1,4 @@
-//! What works: lookups, asks, tells, their order and their size.
+//! Remote lookups, asks and tells, including ordering and message sizes.
 
 use std::sync::Arc;
 
@@ -196,7 +196,7 @@ async fn nothing_is_left_of_a_connection_that_is_not_used() -> TestResult {
         for ping in pings {
             soon(ping).await??;
         }
-        // Its socket would keep the node for three seconds.
+        // Waiting for the socket to drain would delay shutdown by three seconds.
         let began = Instant::now();
         let [a, b] = nodes.each_ref().map(|node| node.remote.shutdown());
         soon(async { tokio::join!(a, b) }).await;
@@ -230,7 +230,7 @@ async fn nodes_that_dial_each_other_share_one_connection() -> TestResult {
     Ok(())
 }
 
-/// Waits until it is told to go on; what comes meanwhile waits in its mailbox.
+/// Waits in a handler until released, so that later messages queue up.
 #[actor(remote)]
 struct Slow {
     gate: Arc<Semaphore>,
@@ -269,7 +269,7 @@ async fn an_ask_whose_time_has_passed_is_not_handled() -> TestResult {
     let local = there.system.spawn(slow).name("slow").await?;
     let slow = soon(async {
         loop {
-            // To connect may take longer than an ask may here.
+            // Connecting may take longer than this test's ask timeout.
             if let Ok(found) = here.remote.lookup::<Slow>(there.addr(), "slow").await {
                 return found;
             }
@@ -288,7 +288,7 @@ async fn an_ask_whose_time_has_passed_is_not_handled() -> TestResult {
         }
     })
     .await;
-    // This one waits as long as the other; after it the other's time has passed there as well.
+    // Once this ask times out, the earlier one has also expired on the remote node.
     let last = soon(slow.handled().into_future()).await;
     assert_eq!(last, Err(AskError::Timeout));
 

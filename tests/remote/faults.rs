@@ -1,4 +1,4 @@
-//! What goes wrong: strangers, dead nodes, cut cables, full queues, wrong configurations.
+//! Remoting faults: untrusted peers, dead nodes, partitions, full queues and invalid configuration.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -164,7 +164,7 @@ async fn a_thread_without_a_runtime_may_send_to_a_node_that_is_to_be_dialled() -
         }
     })
     .await;
-    // Nobody answers, which is found out later.
+    // The peer is unreachable, but that is detected only later.
     let send = move || drop(account.note(1).tell());
     let sent = thread(move || (0..100).for_each(|_| send()));
     assert!(sent.join().is_ok(), "it panicked");
@@ -182,7 +182,7 @@ async fn asks_that_were_given_up_hold_their_places_until_the_ask_timeout_and_no_
     there.account().await?;
     let account = soon(here.remote.lookup::<Account>(there.addr(), "account")).await?;
     let begin = Instant::now();
-    // No answer ever comes, so each round through all places needs the asks of the last one to end.
+    // No reply arrives, so slots are freed only when the previous round of asks times out.
     for taken in 0..3 * places {
         let mut asked = account.hang().into_future();
         soon(asked.sent()).await;
@@ -238,7 +238,7 @@ async fn queues_to_a_silent_peer_are_bounded() -> TestResult {
     let there = node().await?;
     there.account().await?;
     let account = soon(here.remote.lookup::<Account>(there.addr(), "account")).await?;
-    // The last moment of the peer: nothing more is acknowledged, and the node has not noticed yet.
+    // The peer stops acknowledging, but this node has not yet noticed.
     let addr = there.addr();
     soon(there.system.shutdown()).await;
     let _silent = std::net::UdpSocket::bind(addr)?;
@@ -265,7 +265,7 @@ async fn queues_to_a_silent_peer_are_bounded() -> TestResult {
 async fn a_dial_that_nobody_answers_does_not_hold_up_the_end() -> TestResult {
     let silent = std::net::UdpSocket::bind("127.0.0.1:0")?;
     let (addr, short) = (silent.local_addr()?, Duration::from_millis(50));
-    // One was given up, and one still waits.
+    // One dial has timed out, and one is still pending.
     let here = start(builder("a phrase for tests")?.dial_timeout(short)).await?;
     assert!(here.remote.ping(addr).await.is_err());
     let there = node().await?;
@@ -311,7 +311,7 @@ async fn what_is_queued_is_flushed_before_the_end() -> TestResult {
     Ok(())
 }
 
-/// A cable between two nodes that can be cut: what arrives at it goes to `to`, and the answers back.
+/// A UDP proxy to `to` that can simulate a partition.
 struct Cable {
     addr: SocketAddr,
     cut: tokio::sync::watch::Sender<bool>,

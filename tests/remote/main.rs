@@ -14,7 +14,7 @@ mod versions;
 
 type TestResult = Result<(), Box<dyn std::error::Error>>;
 
-/// Longer than anything here takes; a test that waits longer has failed.
+/// The timeout that detects hangs. Much longer than any test, even on a loaded machine.
 const DEADLINE: Duration = Duration::from_secs(20);
 
 #[message]
@@ -136,7 +136,7 @@ impl Node {
     }
 }
 
-/// An address where nobody listens.
+/// Returns an address with no listener.
 fn nobody() -> Result<SocketAddr, std::io::Error> {
     std::net::UdpSocket::bind("127.0.0.1:0")?.local_addr()
 }

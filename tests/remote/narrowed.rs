@@ -1,4 +1,4 @@
-//! References to actors of another node, narrowed where they are used.
+//! Narrowing references to remote actors.
 
 use akt_tests::ledger::{BankError, Ledger, LedgerRef};
 
@@ -40,7 +40,7 @@ async fn a_reference_to_another_node_can_be_narrowed() -> TestResult {
     let short = soon(ledger.post(-20).into_future()).await;
     assert_eq!(short, Err(AskError::Handler(BankError::Short(7))));
     assert!(!ledger.is_local() && !ledger.is_stopped());
-    // On its own node it is another reference, as it is when it is not narrowed.
+    // Local and remote references differ, as they do without narrowing.
     assert_ne!(ledger, till.narrow());
     till.stop();
     till.stopped().await;

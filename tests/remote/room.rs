@@ -1,4 +1,4 @@
-//! Waiting for room in the queue to another node.
+//! Backpressure from the outbound queue to a peer.
 
 use akt::actor::SendFault;
 use akt::prelude::*;
@@ -8,7 +8,7 @@ use super::*;
 
 type AccountProtocol = <Account as Actor>::Protocol;
 
-/// Frames that may wait for a peer in these tests.
+/// The outbound queue capacity, in frames.
 const FRAMES: usize = 32;
 
 async fn narrow() -> Result<Node, Box<dyn std::error::Error>> {
@@ -20,7 +20,7 @@ async fn narrow() -> Result<Node, Box<dyn std::error::Error>> {
     .await
 }
 
-/// A node with a narrow queue that is full, because the peer is silent; and how many messages are in it.
+/// Returns a node whose queue to an unresponsive peer is full, and the number of queued messages.
 async fn stuck() -> Result<(Node, AccountRef, std::net::UdpSocket, u64), Box<dyn std::error::Error>>
 {
     let (here, there) = (narrow().await?, node().await?);
@@ -171,7 +171,6 @@ async fn those_who_wait_fail_when_this_node_is_shut_down() -> TestResult {
     Ok(())
 }
 
-/// Has room for one message.
 #[actor(remote, name = "bank.Booth", mailbox = bounded(1))]
 struct Booth;
 

@@ -1,4 +1,4 @@
-//! Nodes that run different versions of an actor: what still works, what is refused, and what is said about it.
+//! Calls between different versions of an actor: compatibility, rejection and mismatch reports.
 
 use akt::actor::DeadLetterReason;
 use akt::prelude::*;
@@ -6,7 +6,8 @@ use akt::remote::LookupError;
 
 use super::*;
 
-/// An older build of [`Account`]: `note` is the same, `deposit` has another type, and `audit` is gone since.
+/// An older [`Account`]: `note` is unchanged, `deposit` has a different type, and `audit` was later
+/// removed.
 #[actor(remote, name = "bank.Account")]
 struct OldAccount {
     noted: u64,
@@ -42,7 +43,7 @@ impl FirstAccount {
     }
 }
 
-/// A build of [`Account`] that knows less, and agrees on all of that.
+/// A build of [`Account`] with a compatible subset of its handlers.
 #[actor(remote, name = "bank.Account")]
 struct SmallAccount {
     last: u64,
@@ -61,7 +62,7 @@ impl SmallAccount {
     }
 }
 
-/// Waits until a node knows of that many differing protocols of its peers.
+/// Waits until the node has detected `count` protocol mismatches.
 async fn differing(node: &Node, count: u64) {
     soon(async {
         while node.remote.stats().protocols_differing < count {
@@ -183,7 +184,7 @@ async fn what_is_served_later_is_told_to_open_connections() -> TestResult {
         .await?;
     differing(&here, 1).await;
     differing(&there, 1).await;
-    // Another actor of the same protocol is no news.
+    // A second actor with the same protocol is not announced again.
     let before = here.remote.stats().messages_sent;
     here.system
         .spawn(OldAccount { noted: 0 })
@@ -235,7 +236,7 @@ async fn what_was_looked_up_before_is_compared_too() -> TestResult {
 }
 
 mod early {
-    //! A kind of grain as an older build has it.
+    //! An older version of the grain.
 
     use akt::prelude::*;
 
@@ -269,7 +270,7 @@ fn kinds_of_grains_are_told_when_they_are_registered() {
     use akt_tests::nodes::{Node, until};
 
     let one = Node::start("one", &[], |grains| grains.register::<Ledger>());
-    // It is connected before it registers: `Grains` needs a cluster.
+    // The node connects before it registers the grain, because `Grains` needs a cluster.
     let two = Node::start("two", &[one.addr()], |grains| {
         grains.register::<early::Ledger>()
     });

@@ -1,4 +1,4 @@
-//! Asks through routers that could never be answered.
+//! Deadlock detection through routers.
 
 use std::time::Duration;
 
@@ -6,7 +6,7 @@ use akt::pattern::router::{Group, GroupBuilder, Router};
 use akt::prelude::*;
 use akt_tests::support::{in_virtual_time, on_every_runtime, soon};
 
-/// Asks the first one on the way to go on.
+/// Asks along a given chain of actors.
 #[actor]
 struct Caller;
 
@@ -94,7 +94,7 @@ fn no_circle_is_seen_where_another_routee_may_answer() {
                 assert_eq!(soon(a.call(way)).await, Ok(()));
             }
         }
-        // Its turn comes to the one who does not ask, and then to the one who does.
+        // Round-robin selects the other actor first, then the caller.
         let in_turn = group(of(&system), &[&b, &a]);
         assert_eq!(soon(a.call(vec![in_turn.reference()])).await, Ok(()));
         circle(soon(a.call(vec![in_turn.reference()])).await);

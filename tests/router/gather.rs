@@ -20,7 +20,7 @@ fn shop(answers: &[Answer]) -> Shop {
     }
 }
 
-/// What is asked of a scatter-gather router over these, and how long it takes in milliseconds.
+/// Asks a scatter-gather router. Returns the result and the elapsed milliseconds.
 async fn scattered(
     system: &ActorSystem,
     answers: &[Answer],
@@ -151,7 +151,7 @@ fn who_has_no_room_misses_a_broadcast_and_that_is_told() {
         assert_eq!(letter.reason, DeadLetterReason::MailboxFull);
         assert_eq!(letter.path, full.path());
         assert_eq!(workers.stats().missed, 1);
-        // Now nobody has room, and it comes back.
+        // Every mailbox is now full, so the message is returned.
         let back = workers.work(1).tell().unwrap_err();
         assert_eq!(back.fault(), &SendFault::MailboxFull);
         let waiting = task({

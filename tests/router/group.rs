@@ -1,4 +1,4 @@
-//! Groups: actors that others own.
+//! Group routers, which do not own their routees.
 
 use akt::actor::{NotRouted, SendFault};
 use akt::pattern::router::{Router, RouterError};
@@ -67,7 +67,7 @@ fn the_dead_are_passed_over_before_they_have_left() {
         for clerk in &clerks {
             group.add(clerk).unwrap();
         }
-        // Nothing has been awaited since, so the watch of a dead one has not run.
+        // Without an await, the router has not yet processed the termination.
         assert_eq!(group.stats().routees.len(), 3);
         for number in 0..9 {
             group.work(number).tell().unwrap();
@@ -132,7 +132,7 @@ fn what_cannot_leave_the_process_goes_to_a_routee_that_is_here() {
         let here = system.spawn(shop.worker()).await.unwrap();
         let copies = Router::<Worker, _>::group(&system).broadcast().build();
         copies.add(&here).unwrap();
-        // Stands for an actor of another node: it can never take this message.
+        // Simulates a remote routee that can never accept this message.
         let group = Router::<Worker, _>::group(&system).build();
         group.add(&copies.reference()).unwrap();
         group.add(&here).unwrap();

@@ -1,4 +1,4 @@
-//! What a router that gathers answers holds while it does, and for how long.
+//! The limit and lifetime of pending asks in routers that gather replies.
 
 use std::future::{Future, poll_fn};
 use std::pin::Pin;
@@ -19,10 +19,10 @@ use super::{Shop, Worker, hold_all};
 const MS: Duration = Duration::from_millis(1);
 const HOUR: Duration = Duration::from_secs(3600);
 
-/// Asks that the routers of these tests may hold.
+/// The maximum number of pending asks per router.
 const HELD: usize = 100;
 
-/// Both strategies that give an ask a time.
+/// Returns builders for scatter-gather and tail-chopping pools.
 fn gathering(system: &ActorSystem, size: usize, within: Duration) -> [PoolBuilder<Worker>; 2] {
     let pool = || Router::<Worker>::pool(system).size(size).max_pending(HELD);
     [

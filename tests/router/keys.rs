@@ -1,4 +1,4 @@
-//! Strategies that hash: whose a key is, and how little moves.
+//! Hashing strategies: key assignment and stability across resizes.
 
 use std::collections::BTreeMap;
 
@@ -34,7 +34,7 @@ fn a_key_stays_and_few_move_when_the_pool_changes() {
             moved.iter().all(|key| after[key] == 4),
             "they move to the new one"
         );
-        // A fifth is its share.
+        // About a fifth of the keys should move.
         assert!((60..=180).contains(&moved.len()), "{}", moved.len());
         workers.resize(4).await.unwrap();
         assert_eq!(owners(&workers).await, before, "and back");

@@ -1,4 +1,4 @@
-//! Routers: each strategy by exact counts, pools and groups that change while they are used, answers from several.
+//! Routing strategies, changes to pools and groups under load, and gathered replies.
 
 mod circles;
 mod gather;
@@ -18,7 +18,7 @@ use akt::prelude::*;
 use akt::system::{Subscribe, Subscription};
 use akt_tests::support::{Latch, Log, soon, until};
 
-/// What a worker answers to a question, and after how long.
+/// A worker's reply and its delay.
 #[derive(Clone, Copy)]
 pub enum Answer {
     Ok(u64),
@@ -26,11 +26,11 @@ pub enum Answer {
     Never,
 }
 
-/// Something that cannot be copied.
+/// A payload that is not `Clone`.
 #[derive(Debug)]
 pub struct Parcel(pub u64);
 
-/// What all workers of one test share.
+/// State shared by the workers of one test.
 #[derive(Clone, Default)]
 pub struct Shop {
     pub log: Log,
@@ -57,7 +57,7 @@ impl Shop {
         self.done.load(Ordering::Acquire)
     }
 
-    /// Waits until so many messages were handled.
+    /// Waits until `count` messages have been handled.
     pub async fn has_done(&self, count: usize) {
         until("all are handled", || self.done() >= count).await;
         assert_eq!(self.done(), count);
@@ -66,14 +66,14 @@ impl Shop {
 
 #[actor]
 pub struct Worker {
-    /// How many were born before it; a restart is a birth.
+    /// The worker's index in construction order. A restart gets a new index.
     me: usize,
     shop: Shop,
 }
 
 #[handlers]
 impl Worker {
-    /// Who handled it.
+    /// Returns this worker's index.
     #[handler]
     pub fn work(&mut self, number: u64) -> usize {
         self.shop.log.add(format!("{}:{number}", self.me));
@@ -128,7 +128,7 @@ pub fn pool(system: &ActorSystem, size: usize) -> PoolBuilder<Worker> {
     Router::<Worker>::pool(system).name("workers").size(size)
 }
 
-/// Holds all routees until the latch of the shop is opened as often.
+/// Keeps every routee busy until the shop's latch is opened once for each.
 pub async fn hold_all<K>(router: &Router<Worker, K>, shop: &Shop) {
     for routee in router.routees() {
         routee.hold().tell().unwrap();

@@ -98,7 +98,7 @@ fn least_mailbox_takes_nobody_for_busy_who_was_only_woken() {
             let mut watch = std::pin::pin!(free.stopped());
             let is_pending = poll_fn(|cx| Poll::Ready(watch.as_mut().poll(cx).is_pending())).await;
             assert!(is_pending);
-            // It is queued, to look at who watches it, for as long as nothing is awaited here.
+            // Until the next await, the routee is scheduled only to register the watcher.
             workers.work(round).tell().unwrap();
             shop.has_done(usize::try_from(round).unwrap()).await;
         }
@@ -177,7 +177,7 @@ fn a_message_for_nobody_comes_back_and_says_why() {
     });
 }
 
-/// Sends a message that came back.
+/// Resends a rejected message.
 trait TellAgain<P> {
     fn tell_again(&self, message: P);
 }
@@ -228,7 +228,7 @@ fn a_message_that_waits_at_a_routee_which_ends_goes_to_another() {
         hold_all(&group, &shop).await;
         group.work(0).tell().unwrap();
         group.work(1).tell().unwrap();
-        // One waits at each.
+        // One sender waits at each routee.
         let waiting: Vec<_> = [2, 3]
             .map(|number| {
                 let group = group.reference();

@@ -1,4 +1,4 @@
-//! Pools: their tree, their size, and what becomes of routees that fail or end.
+//! Pool routers: hierarchy, resizing, and routees that fail or stop.
 
 use std::time::Duration;
 
@@ -94,7 +94,7 @@ fn a_routee_that_ends_is_replaced_and_the_router_loses_nothing() {
         let dead = workers.routees()[1].clone();
         dead.kill();
         soon(dead.stopped()).await;
-        // The router may or may not know it already.
+        // The router may not have been notified yet.
         for number in 0..30 {
             let me = soon(workers.work(number)).await.unwrap();
             assert_ne!(me, 1);
@@ -214,7 +214,7 @@ fn a_pool_that_is_drained_finishes_what_it_has() {
         for number in 0..30 {
             workers.work(number).tell().unwrap();
         }
-        // By the reference as well as by the handle.
+        // Draining works through the reference as well as the handle.
         workers.reference().drain();
         let closed = || workers.stats().routees.is_empty();
         until("it takes nothing more", closed).await;
@@ -269,7 +269,7 @@ fn a_drain_waits_for_those_that_left_before_it() {
         }
         workers.resize(1).await.unwrap();
         workers.drain();
-        // The first is the one that stayed: it is done before the others have begun.
+        // The remaining routee is released first, and finishes before the removed ones start.
         shop.latch.open(1);
         shop.has_done(10).await;
         settle().await;

@@ -1,4 +1,5 @@
-//! Routers that change while many send: every message is handled, is a dead letter, or comes back.
+//! Router changes under concurrent load. Every message is handled, becomes a dead letter, or is
+//! returned.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -9,7 +10,7 @@ use akt_tests::support::{Seeded, soon, task, threads, until};
 
 use super::{Shop, Worker, pool};
 
-/// Sends from several tasks while `change` runs; gives back how many messages were taken.
+/// Sends from several tasks while `change` runs. Returns the number of accepted messages.
 async fn while_sending(
     reference: <Worker as Actor>::Ref,
     change: impl Future<Output = ()>,
@@ -112,7 +113,7 @@ fn a_group_that_changes_under_load_loses_nothing() {
         let change = async {
             for _ in 0..200 {
                 let which = usize::try_from(random.below(4)).unwrap();
-                // The last one always stays, so that there is somebody.
+                // The last routee is never removed, so the group is never empty.
                 if !group.remove(&clerks[which]) {
                     assert!(group.add(&clerks[which]).unwrap());
                 }

@@ -1,4 +1,4 @@
-//! The actors of the soak: members, to whom everything happens, and witnesses, who watch them.
+//! The soak test's actors. Members receive random operations, and witnesses watch them.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -9,19 +9,19 @@ use akt::prelude::*;
 
 use crate::ledger::{Errand, Ledger};
 
-/// Whom one witness watches at most, so that it takes no more memory as time goes on.
+/// The maximum number of watches per witness, which bounds its memory.
 const WATCHED: usize = 4096;
 
-/// Does everything that an actor can do.
+/// Exercises every actor feature.
 #[actor(mailbox = priority, stash = 16, reentrancy = all, states(Fair, Foul))]
 pub(crate) struct Member {
     ledger: Arc<Ledger>,
-    /// Keeps messages back.
+    /// Whether messages are being stashed.
     closed: bool,
-    /// How many timers it has set, and the number of the one that is set of each kind.
+    /// The number of timers set so far. `armed` holds the active timer ID of each kind.
     set: u64,
     armed: [Option<u64>; 3],
-    /// Waits for an exclusive request.
+    /// Whether an exclusive request is in flight.
     alone: bool,
 }
 
@@ -38,20 +38,20 @@ impl Member {
         }
     }
 
-    /// A message that is counted, and has to wait for exclusive requests.
+    /// Counts a message that must not run during an exclusive request.
     fn handled(&self) {
         self.ledger.handled.add(1);
         self.ledger.intruders.add(self.alone.into());
     }
 
-    /// A timer of this kind is set, in place of the one before.
+    /// Records a timer that replaces the previous one of its kind.
     fn arm(&mut self, kind: usize) -> u64 {
         self.set += 1;
         self.armed[kind] = Some(self.set);
         self.set
     }
 
-    /// The timer with this number rang; `last`: it does not ring again.
+    /// Records that a timer fired. `last` means that it must not fire again.
     fn rang(&mut self, kind: usize, number: u64, last: bool) {
         if self.armed[kind] != Some(number) {
             self.ledger.stale.add(1);
@@ -76,7 +76,7 @@ impl Member {
         match self.ledger.built.get() % 61 {
             0 => Err(StartError::new("planned: no start")),
             1 => panic!("planned: start"),
-            // Most start as they are built.
+            // Only a minority yield during startup.
             2..=9 => {
                 tokio::task::yield_now().await;
                 Ok(())
@@ -94,7 +94,7 @@ impl Member {
         }
     }
 
-    /// Messages whose name begins with `take` are counted: each is handled or becomes a dead letter.
+    /// Calls to `take*` handlers are counted: each must be handled or become a dead letter.
     #[handler]
     pub(crate) fn take(&mut self, number: u64, ctx: &mut Ctx<Self>) {
         let me = ctx.this();
@@ -135,13 +135,13 @@ impl Member {
         token
     }
 
-    /// Changes its state, in one way or another.
+    /// Performs the state transition selected by `how`.
     #[handler]
     pub(crate) fn turn(&mut self, how: u64, ctx: &mut Ctx<Self>) {
         let (was, waits) = (ctx.state(), ctx.stashed());
         match how {
             0 => ctx.become_(MemberState::Foul),
-            // Too many on top of each other are refused.
+            // This fails if the state stack is full.
             1 => drop(ctx.become_stacked(MemberState::Foul)),
             2 => drop(ctx.unbecome()),
             _ => ctx.become_(MemberState::Fair),
@@ -162,7 +162,7 @@ impl Member {
         ctx.unstash_all()
     }
 
-    /// Answers what it is asked, in one way or another.
+    /// Echoes the token.
     #[handler]
     pub(crate) fn nod(&self, token: u64) -> u64 {
         token
@@ -190,14 +190,14 @@ impl Member {
         }
     }
 
-    /// Two that ask each other are told so; one that waits for who is suspended gives up.
+    /// Asks `to`. A cycle fails with a deadlock error, and an ask to a suspended actor times out.
     #[handler]
     pub(crate) async fn relay(&self, token: u64, to: MemberRef) -> u64 {
         let limit = Duration::from_millis(20);
         to.nod(token).timeout(limit).await.unwrap_or(token)
     }
 
-    /// Asks without waiting, and answers when it is answered.
+    /// Makes a request and replies when it completes.
     #[handler]
     pub(crate) fn hand_on(
         &self,
@@ -217,7 +217,7 @@ impl Member {
         });
     }
 
-    /// The same, and other messages wait until then.
+    /// Like `hand_on`, with an exclusive request.
     #[handler]
     pub(crate) fn hand_on_alone(
         &mut self,
@@ -310,7 +310,7 @@ impl Member {
         self.rang(0, number, true);
     }
 
-    /// Has something done beside it, which it hears of unless it ends before.
+    /// Starts a pipe, whose callback runs unless the actor stops first.
     #[handler]
     pub(crate) fn pipe(&mut self, delay: Duration, ctx: &mut Ctx<Self>) {
         let errand = Errand::begin(&self.ledger, |ledger| &ledger.pipes);
@@ -325,7 +325,7 @@ impl Member {
     }
 }
 
-/// Watches members, and knows of whom it must still hear.
+/// Watches members and tracks the outstanding notifications.
 #[actor]
 pub(crate) struct Witness {
     ledger: Arc<Ledger>,
@@ -373,7 +373,7 @@ impl Witness {
         }
     }
 
-    /// Of how many it must still hear.
+    /// Returns the number of outstanding notifications.
     #[handler]
     pub(crate) fn waits_for(&self) -> usize {
         self.watching.len()

@@ -1,4 +1,4 @@
-//! Guests: actors that leave memory and come back, and the inn where each has its room.
+//! Actors that the soak test passivates and reactivates.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
@@ -12,17 +12,17 @@ use akt::supervision::Restart;
 use crate::ledger::Ledger;
 use crate::weather::{Dice, soon};
 
-/// What stays of a guest while it is out of memory.
+/// The state of a guest that survives passivation.
 pub(crate) struct Room {
     ledger: Arc<Ledger>,
-    /// How many activations it had, and how many there are.
+    /// Total activations. `here` counts the live ones.
     visits: AtomicU64,
     here: AtomicU64,
-    /// The last message of each driver.
+    /// The last sequence number from each driver.
     last: Vec<AtomicU64>,
 }
 
-/// Comes back as often as it is called.
+/// An actor that is reactivated on demand.
 #[actor]
 pub(crate) struct Guest {
     room: Arc<Room>,
@@ -74,7 +74,7 @@ impl Guest {
         }
     }
 
-    /// The messages of each driver come in its order, whatever activation they come to.
+    /// Checks per-driver ordering across activations.
     #[handler]
     pub(crate) fn take_in_order(&mut self, driver: usize, number: u64) {
         self.room.ledger.handled.add(1);
@@ -98,7 +98,7 @@ impl Guest {
     }
 }
 
-/// Where the guests are: each room has one, which may have ended for good.
+/// One slot per guest. A slot's guest may have terminated permanently.
 pub(crate) struct Inn {
     rooms: Vec<Mutex<Option<GuestRef>>>,
     drivers: usize,
@@ -120,7 +120,7 @@ impl Inn {
         self.rooms[room].lock().unwrap().clone()
     }
 
-    /// A new guest for a room, unless the one before is still about to end.
+    /// Spawns a guest for a slot, unless the previous one is still stopping.
     pub(crate) async fn invite(
         &self,
         system: &ActorSystem,
@@ -146,12 +146,12 @@ impl Inn {
             .passivate(leaves);
         if let Ok(guest) = soon("a guest", spawn.reactivate()).await {
             let old = self.rooms[place].lock().unwrap().replace(guest);
-            // Two drivers may have invited one each, if the first one has ended already.
+            // Two drivers may both have spawned a guest, if the first has already stopped.
             old.inspect(|old| old.kill());
         }
     }
 
-    /// Ends all of them.
+    /// Terminates all guests.
     pub(crate) fn close(&self) {
         for room in &self.rooms {
             let guest = room.lock().unwrap().take();

@@ -1,4 +1,4 @@
-//! What is counted while it goes on, and what must add up in the end.
+//! The soak test's counters and final invariants.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
@@ -7,7 +7,7 @@ use akt::actor::{DeadLetter, DeadLetterReason};
 use akt::prelude::*;
 use akt::system::{Subscribe, Subscription};
 
-/// A number that only grows.
+/// A monotonic counter.
 #[derive(Default)]
 pub(crate) struct Count(AtomicU64);
 
@@ -21,7 +21,7 @@ impl Count {
     }
 }
 
-/// Callbacks of one kind: each is heard once, or dropped with the state that waits for it.
+/// Counts callbacks of one kind. Each must run once or be dropped with its actor's state.
 #[derive(Default)]
 pub(crate) struct Errands {
     begun: Count,
@@ -29,7 +29,7 @@ pub(crate) struct Errands {
     dropped: Count,
 }
 
-/// One such callback; moved into it.
+/// A guard that is moved into a callback to track it.
 pub(crate) struct Errand {
     ledger: Arc<Ledger>,
     of: fn(&Ledger) -> &Errands,
@@ -61,67 +61,67 @@ impl Drop for Errand {
 
 #[derive(Default)]
 pub(crate) struct Ledger {
-    /// States of members that live.
+    /// Live member states.
     pub(crate) alive: AtomicI64,
     pub(crate) built: Count,
     pub(crate) failures: Count,
     pub(crate) rang: Count,
-    /// Timers that rang although they were cancelled, replaced, or set by a state that is gone.
+    /// Timers that fired after they were canceled or replaced, or their actor state was dropped.
     pub(crate) stale: Count,
 
     pub(crate) asked: Count,
     pub(crate) answered: Count,
     pub(crate) failed: Count,
-    /// Dropped by whoever asked.
+    /// Asks that the caller canceled.
     pub(crate) given_up: Count,
-    /// Asked in a state in which the actor does not answer.
+    /// Asks rejected because of the actor's state.
     pub(crate) rejected: Count,
 
     pub(crate) pipes: Errands,
     pub(crate) requests: Errands,
-    /// Requests for which other messages wait.
+    /// Exclusive requests.
     pub(crate) exclusive: Errands,
-    /// Messages that may not wait for those, and did not.
+    /// Reentrant messages handled during an exclusive request.
     pub(crate) overtakers: Count,
-    /// Messages that had to wait for them, and did not.
+    /// Other messages handled during an exclusive request, which is a bug.
     pub(crate) intruders: Count,
 
-    /// Messages that a mailbox took.
+    /// Messages that a mailbox accepted.
     pub(crate) accepted: Count,
     pub(crate) handled: Count,
     /// Messages that were accepted and became dead letters.
     pub(crate) dead: Count,
-    /// Those of them that came in the wrong state.
+    /// Dead letters caused by the actor's state.
     pub(crate) wrong_state: Count,
-    /// Messages that waited for another state when it came.
+    /// Messages deferred until a state change.
     pub(crate) postponed: Count,
 
-    /// Activations of guests, and those that were not the first of theirs.
+    /// Guest activations. `returns` counts only reactivations.
     pub(crate) visits: Count,
     pub(crate) returns: Count,
     /// Two activations of one guest at once.
     pub(crate) doubles: Count,
-    /// Messages to guests that came before an earlier one of their sender.
+    /// Messages to guests that violated per-sender ordering.
     pub(crate) disordered: Count,
 
-    /// Messages that the router took, and routees that were killed.
+    /// Messages that the router accepted. `dismissed` counts killed routees.
     pub(crate) routed: Count,
     pub(crate) dismissed: Count,
 
     pub(crate) watches: Count,
     pub(crate) unwatched: Count,
     pub(crate) told: Count,
-    /// Ends that nobody had asked for, or for the second time.
+    /// Unexpected or duplicate termination notifications.
     pub(crate) unasked: Count,
 }
 
 impl Ledger {
-    /// Counts the dead letters among the messages that are counted, as long as the subscription lives. Counted as they
-    /// are published, so that none is missed.
+    /// Counts dead letters of tracked messages until the subscription is dropped. It runs
+    /// synchronously so that none is missed.
     pub(crate) fn reads(self: &Arc<Self>, system: &ActorSystem) -> Subscription<DeadLetter> {
         let ledger = Arc::clone(self);
         let count = move |letter: &DeadLetter| {
-            // What comes too late was not accepted.
+            // A message sent to a stopped actor was never accepted.
             if letter.method.starts_with("take") && letter.reason != DeadLetterReason::Stopped {
                 ledger.dead.add(1);
                 if letter.reason == DeadLetterReason::WrongState {
@@ -139,7 +139,7 @@ impl Ledger {
         self.accepted.get() == self.handled.get() + self.dead.get()
     }
 
-    /// Everything that must be so when all have ended.
+    /// Checks the invariants after all actors have stopped.
     pub(crate) fn check(&self) {
         assert_eq!(
             self.asked.get(),
@@ -175,7 +175,7 @@ impl Ledger {
         }
     }
 
-    /// What has not happened yet.
+    /// Returns a kind of event that has not occurred yet, if any.
     pub(crate) fn lacks(&self) -> Option<&'static str> {
         let errands = self.errands().map(|(what, errands)| (what, &errands.heard));
         let others = [

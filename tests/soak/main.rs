@@ -1,25 +1,29 @@
-//! The soak: everything that can happen to actors, at random and for long, with a count of everything that must not
-//! get lost.
+//! A randomized soak test of the local runtime.
 //!
-//! Up to 100,000 members are spawned, told, asked, flooded, suspended, restarted, stopped and killed, with stashes, states,
-//! timers, pipes and requests, while witnesses watch them; beside them guests leave memory and come back, and a router's pool
-//! grows, shrinks and loses its routees. Once in virtual time, in an order that is drawn from a seed, and once on several
-//! threads. In the end every ask has ended, every watch was told once, every accepted message was handled or is a dead
-//! letter, no timer rang that was cancelled or belonged to a state that is gone, no message came through that had to wait,
-//! guests kept the order of each sender, no state is left, and memory did not grow. Each kind of event must have happened.
+//! Up to 100,000 actors are spawned, told, asked, flooded, watched, suspended, restarted, stopped
+//! and killed while they use stashes, states, timers, pipes and requests. Other actors are
+//! passivated and reactivated, and a router pool is resized and loses routees. The test runs once
+//! in virtual time with seeded scheduling, and once on several threads. It checks that:
 //!
-//! | variable | says | default |
+//! - Every ask completes, and every watch is notified once.
+//! - Every accepted message is handled or becomes a dead letter.
+//! - No canceled or stale timer fires, and no deferred message is handled early.
+//! - Per-sender ordering holds across reactivations.
+//! - Every actor state is dropped, and memory does not grow.
+//! - Every kind of event occurred.
+//!
+//! | Variable | Meaning | Default |
 //! |---|---|---|
-//! | `AKT_SOAK_SECONDS` | how long each of the two takes | 2 |
-//! | `AKT_SOAK_STEPS` | how many steps each driver makes, instead of a time | none |
-//! | `AKT_SOAK_ACTORS` | how many members live at once | 100,000 optimised, else 5,000 |
-//! | `AKT_SEED` | the seed | random, printed |
+//! | `AKT_SOAK_SECONDS` | Duration of each run | 2 |
+//! | `AKT_SOAK_STEPS` | Steps per driver, instead of a duration | None |
+//! | `AKT_SOAK_ACTORS` | Number of live actors | 100,000 if optimized, otherwise 5,000 |
+//! | `AKT_SEED` | Random seed | Random, printed |
 //!
-//! In virtual time the same seed does the same again, step by step: a failure on the way comes back with its seed, one at
-//! the end with the number of steps besides, which is printed.
+//! Runs in virtual time are deterministic. The seed reproduces a failure during the run; a failure
+//! in the final checks also needs the printed step count.
 //!
-//! A process of its own, since the measures of memory are those of the whole process: what is allocated, which shows a leak of
-//! a few bytes for each actor, and what the operating system says, which holds the gaps of the allocator as well.
+//! This is a separate binary because it measures the memory of the whole process. Allocated bytes
+//! reveal leaks of a few bytes per actor, and resident memory also reveals fragmentation.
 
 #![allow(
     clippy::disallowed_methods,
@@ -55,22 +59,22 @@ use crate::guests::Inn;
 use crate::ledger::Ledger;
 use crate::weather::{Dice, End, Field, Gust, soon};
 
-/// Drivers and witnesses.
+/// The number of drivers.
 const GUSTS: usize = 4;
 const WITNESSES: usize = 16;
-/// Guests, and routees at first.
+/// The number of guests. `CREW` is the initial pool size.
 const GUESTS: usize = 64;
 const CREW: usize = 4;
-/// How long the end of it may take.
+/// The timeout for teardown.
 const PATIENCE: Duration = Duration::from_secs(60);
-/// How often memory is measured.
+/// The number of memory samples.
 const SAMPLES: u32 = 60;
 
-/// Counts what is allocated.
+/// Tracks allocated bytes.
 #[global_allocator]
 static ALLOCATOR: Cap<System> = Cap::new(System, usize::MAX);
 
-/// One soak at a time: memory is that of the whole process.
+/// Serializes the tests, because memory is measured for the whole process.
 static ALONE: Mutex<()> = Mutex::new(());
 
 fn number_from(variable: &str) -> Option<u64> {
@@ -79,7 +83,7 @@ fn number_from(variable: &str) -> Option<u64> {
     Some(number.unwrap_or_else(|_| panic!("{variable} must be a number, not `{text}`")))
 }
 
-/// A seed from the environment, or a new one; printed.
+/// Reads the seed from the environment or generates one, and prints it.
 fn seed() -> u64 {
     use std::hash::{BuildHasher, Hasher, RandomState};
     let random = || RandomState::new().build_hasher().finish();
@@ -88,7 +92,7 @@ fn seed() -> u64 {
     seed
 }
 
-/// Keeps planned panics out of the output.
+/// Suppresses the output of intentional panics.
 fn quiet_planned_panics() {
     static ONCE: Once = Once::new();
     ONCE.call_once(|| {
@@ -106,7 +110,7 @@ fn quiet_planned_panics() {
 #[derive(Clone, Copy)]
 pub(crate) struct Memory {
     allocated: u64,
-    /// What the operating system says; 0 where it says nothing.
+    /// Resident memory, or 0 if unavailable.
     resident: u64,
 }
 
@@ -131,8 +135,8 @@ fn median(samples: &[u64]) -> u64 {
     sorted.get(sorted.len() / 2).copied().unwrap_or_default()
 }
 
-/// Memory in the last third is that in the middle one: what is allocated but for who happens to live, and what is resident but
-/// for what an allocator moves by.
+/// Checks that memory did not grow from the middle third of the run to the last, allowing for
+/// variation in live actors and allocator overhead.
 fn check_memory(samples: &[Memory]) {
     assert!(samples.len() > 2, "too few samples to say anything");
     let third = samples.len() / 3;
@@ -148,14 +152,14 @@ fn check_memory(samples: &[Memory]) {
         );
     };
     check("allocated", 3, 4_000_000, |memory| memory.allocated);
-    // A sanitizer keeps what was freed for a while.
+    // Sanitizers quarantine freed memory.
     if !cfg!(akt_sanitize) {
         check("resident", 10, 16_000_000, |memory| memory.resident);
     }
 }
 
-/// Waits until it is so. Virtual time goes on meanwhile, and is what counts where it is used: how busy the machine is, is no
-/// matter then.
+/// Waits for a condition. In virtual time the timeout is also virtual, so machine load cannot
+/// trigger it.
 async fn until(what: &str, virtual_time: bool, so: impl AsyncFn() -> bool) {
     let begin = tokio::time::Instant::now();
     while !so().await {
@@ -167,7 +171,7 @@ async fn until(what: &str, virtual_time: bool, so: impl AsyncFn() -> bool) {
     }
 }
 
-/// Ends everybody, and waits until it is quiet.
+/// Terminates all actors and waits until the system is idle.
 async fn calm(gust: Gust) {
     let (virtual_time, witnesses) = (gust.virtual_time, &gust.witnesses);
     for place in gust.field.iter() {
@@ -184,19 +188,18 @@ async fn calm(gust: Gust) {
     }
 }
 
-/// One soak.
 #[derive(Clone, Copy)]
 struct Plan {
     seed: u64,
-    /// In an order that is drawn from the seed.
+    /// Whether to use virtual time and seeded scheduling.
     virtual_time: bool,
     places: u64,
-    /// How many steps each driver makes; none: the time counts.
+    /// Steps per driver, or `None` to run for a duration.
     steps: Option<u64>,
 }
 
 impl Plan {
-    /// What the environment says.
+    /// Reads the plan from the environment.
     fn given(virtual_time: bool) -> Self {
         let optimised = !cfg!(debug_assertions) && !cfg!(akt_sanitize);
         let usual = if optimised { 100_000 } else { 5_000 };
@@ -209,25 +212,25 @@ impl Plan {
     }
 }
 
-/// Members behind a router, who are replaced as often as they end.
+/// Spawns a pool of members that always replaces stopped routees.
 async fn crew(system: &ActorSystem, ledger: &Arc<Ledger>) -> Router<Member, Pool> {
     loop {
         let ledger = Arc::clone(ledger);
         let pool = Router::pool(system)
             .size(CREW)
             .replacements(u32::MAX, Backoff::none());
-        // Some members do not start.
+        // Some members fail to start on purpose.
         if let Ok(crew) = pool.spawn_with(move || Member::new(&ledger)).await {
             return crew;
         }
     }
 }
 
-/// Lets all drivers do their work: how many steps they made, and the measures of the memory.
+/// Runs all drivers. Returns the step count and the memory samples.
 async fn blow(drivers: impl Iterator<Item = Gust>, end: End) -> (u64, Vec<Memory>) {
     let mut gusts = JoinSet::new();
     for gust in drivers {
-        // One of them looks at the memory now and then.
+        // Only the first driver samples memory.
         let samples = if gust.number == 0 { SAMPLES } else { 0 };
         gusts.spawn(gust.blow(end, samples));
     }
@@ -240,7 +243,7 @@ async fn blow(drivers: impl Iterator<Item = Gust>, end: End) -> (u64, Vec<Memory
     (steps, samples)
 }
 
-/// What came of it, for comparing.
+/// Runs the soak test and returns a summary for comparing runs.
 async fn soak(plan: Plan) -> String {
     let Plan {
         virtual_time,
@@ -335,7 +338,7 @@ fn the_same_seed_does_the_same_again() {
         seed,
         virtual_time: true,
         places: 200,
-        // One thread shows the thread sanitizer nothing, and is slow under it.
+        // ThreadSanitizer is slow and finds nothing on a single thread.
         steps: Some(if cfg!(akt_sanitize) { 500 } else { 5_000 }),
     };
     let seed = seed();

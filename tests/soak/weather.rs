@@ -1,4 +1,5 @@
-//! Those who do everything to the members, at random: each has a seed of its own, and waits for nothing for ever.
+//! Drivers that apply random operations to the actors. Each has its own seed, and every wait has a
+//! timeout.
 
 use std::future::Future;
 use std::sync::{Arc, Mutex};
@@ -16,12 +17,12 @@ use crate::guests::Inn;
 use crate::ledger::Ledger;
 use crate::{Memory, PATIENCE};
 
-/// What takes longer is lost. In virtual time it passes when there is nothing else to do.
+/// The timeout that detects hangs. In virtual time, it expires once the runtime is idle.
 const DEADLINE: Duration = Duration::from_secs(600);
-/// Asks that wait at once, of one driver.
+/// The maximum number of pending asks per driver.
 const ASKS: usize = 64;
 
-/// The future's output, or a failed test.
+/// Awaits the future, and panics on timeout.
 pub(crate) async fn soon<F: IntoFuture>(what: &str, future: F) -> F::Output {
     match tokio::time::timeout(DEADLINE, future).await {
         Ok(output) => output,
@@ -54,7 +55,7 @@ impl Dice {
     }
 }
 
-/// Where the members are: each place has one, which may have ended.
+/// One slot per member. A slot's member may have stopped.
 pub(crate) type Field = Arc<Vec<Mutex<Option<MemberRef>>>>;
 
 /// When a driver stops.
@@ -64,7 +65,7 @@ pub(crate) enum End {
     Steps(u64),
 }
 
-/// One driver.
+/// A driver of random operations.
 pub(crate) struct Gust {
     pub(crate) number: usize,
     /// How many messages it has sent to guests.
@@ -76,14 +77,14 @@ pub(crate) struct Gust {
     pub(crate) witnesses: Vec<WitnessRef>,
     pub(crate) ledger: Arc<Ledger>,
     pub(crate) dice: Dice,
-    /// Whether the clock stands unless it is pushed.
+    /// Whether the clock must be advanced explicitly.
     pub(crate) virtual_time: bool,
     pub(crate) asks: JoinSet<()>,
     pub(crate) suspended: Vec<MemberRef>,
 }
 
 impl Gust {
-    /// Blows until `end`; how many steps it made, and so many measures of the memory meanwhile.
+    /// Runs until `end`. Returns the step count and the memory samples.
     pub(crate) async fn blow(mut self, end: End, samples: u32) -> (u64, Vec<Memory>) {
         let begin = Instant::now();
         let mut measures = Vec::new();
@@ -95,7 +96,7 @@ impl Gust {
             }
             let taken = u32::try_from(measures.len()).unwrap_or(u32::MAX);
             match end {
-                // What seldom happens may take more steps, and more time where all is slow.
+                // Rare events may need extra steps, or extra time on a slow machine.
                 End::Steps(limit)
                     if steps >= limit && (self.ledger.lacks().is_none() || steps >= 20 * limit) =>
                 {
@@ -130,7 +131,7 @@ impl Gust {
         self.field[place].lock().unwrap().clone()
     }
 
-    /// A member that most likely lives.
+    /// Picks a member that is probably alive.
     fn pick(&mut self) -> Option<MemberRef> {
         let place = self.place();
         self.at(place)
@@ -143,7 +144,7 @@ impl Gust {
         }
     }
 
-    /// Builds a new member for a place, whose old one is ended.
+    /// Spawns a member into a slot and terminates the previous one.
     pub(crate) async fn sow(&mut self, place: usize) {
         let ledger = Arc::clone(&self.ledger);
         let restart = Restart::limit(3, Duration::from_secs(60)).backoff(Backoff::none());
@@ -171,7 +172,7 @@ impl Gust {
             4 => spawn.mailbox(MailboxKind::Fair { capacity: None }),
             _ => spawn.mailbox(MailboxKind::Unbounded),
         };
-        // A name may still be taken by the one that ends, and some do not start.
+        // The previous member may still hold the name, and some members fail to start.
         if self.dice.below(8) == 0 {
             if let Ok(member) = soon("a start", spawn).await {
                 self.put(place, member);
@@ -204,7 +205,7 @@ impl Gust {
         }
     }
 
-    /// Calls a guest, which may have left memory; some are ended for good.
+    /// Calls a guest, which may be passivated, or occasionally terminates it.
     async fn visit(&mut self) {
         let room = self.dice.below(self.inn.rooms() as u64);
         let room = usize::try_from(room).unwrap_or_default();
@@ -240,7 +241,7 @@ impl Gust {
             .await;
     }
 
-    /// Gives the router's pool work, or changes it.
+    /// Sends work to the pool or changes its routees.
     async fn employ(&mut self) {
         let reference = self.crew.reference();
         match self.dice.below(32) {
@@ -248,7 +249,7 @@ impl Gust {
                 let size = 1 + self.dice.below(8);
                 let size = usize::try_from(size).unwrap_or_default();
                 match soon("a resize", self.crew.resize(size)).await {
-                    // Some members do not start.
+                    // Some members fail to start on purpose.
                     Ok(()) | Err(RouterError::Spawn(_)) => {}
                     Err(other) => panic!("a resize ended with {other:?}"),
                 }
@@ -286,7 +287,7 @@ impl Gust {
         }
     }
 
-    /// Lets virtual time pass; real time does by itself.
+    /// Advances the clock if time is virtual.
     async fn pause(&mut self) {
         let time = self.dice.millis(5);
         if self.virtual_time {
@@ -316,7 +317,7 @@ impl Gust {
             5 => self.count_tell(&member.take_when_fair().tell()),
             6 => self.turn(member),
             7 | 8 => {
-                // Given up when there is no room for long: then nothing is sent.
+                // If waiting for capacity times out, nothing is sent.
                 let limit = Duration::from_millis(1);
                 let sent = tokio::time::timeout(limit, member.take(0).send());
                 let pushed = async {
@@ -332,9 +333,9 @@ impl Gust {
         }
     }
 
-    /// Has messages come in the wrong state; some of them wait until it is the right one.
+    /// Sends messages in the wrong state. Some are deferred until the state changes.
     fn turn(&mut self, member: &MemberRef) {
-        // Whether it has room for that is up to chance.
+        // The mailbox may be full.
         let _ = member.turn(self.dice.below(2)).tell();
         for _ in 0..self.dice.below(20) {
             self.count_tell(&member.take_when_fair().tell());
@@ -355,7 +356,7 @@ impl Gust {
 
     fn set(&mut self, member: &MemberRef) {
         let delay = self.dice.millis(50);
-        // Whether a member still lives or has room is up to chance.
+        // The member may have stopped, or its mailbox may be full.
         let _ = match self.dice.below(12) {
             0..=3 => member.set_timer(self.dice.below(4), delay).tell(),
             4 | 5 => member.pipe(delay).tell(),
@@ -379,13 +380,13 @@ impl Gust {
             10..=13 => member.hand_on(token, other).into_future(),
             14..=16 => {
                 let ask = member.hand_on_alone(token, other).into_future();
-                // One waits for the end of that, and one does not.
+                // The first message waits for the exclusive request, and the second is reentrant.
                 self.count_tell(&member.take(0).tell());
                 self.count_tell(&member.take_in_between().tell());
                 ask
             }
             17 | 18 => {
-                // Whether it has room for that is up to chance.
+                // The mailbox may be full.
                 let _ = member.turn(self.dice.below(2)).tell();
                 member.nod_if_fair(token).into_future()
             }
@@ -407,7 +408,7 @@ impl Gust {
         self.wait_for(ask, token).await;
     }
 
-    /// Lets a task wait for the answer, so that one that is late does not hold up the others.
+    /// Awaits the reply in a separate task, so that a slow reply does not delay others.
     async fn wait_for<F>(&mut self, ask: F, token: u64)
     where
         F: Future<Output = Result<u64, AskError>> + Send + 'static,
@@ -460,7 +461,8 @@ impl Gust {
         });
     }
 
-    /// Waits for all answers. Those that this driver has suspended go on before, since some of them are asked.
+    /// Resumes the actors that this driver suspended, which may have pending asks, then awaits all
+    /// replies.
     async fn settle_asks(&mut self) {
         self.reinstate();
         while let Some(done) = self.asks.join_next().await {

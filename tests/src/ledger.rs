@@ -1,44 +1,44 @@
-//! Protocols in a crate without their actors: those are in the tests.
+//! Protocols declared in a different crate from the test actors that implement them.
 
 use akt::prelude::*;
 
-/// What is wrong with a booking.
+/// A failed posting.
 #[message]
 #[derive(Debug, Clone, PartialEq, thiserror::Error)]
 pub enum BankError {
-    /// There is less than that; this is what is missing.
+    /// Insufficient funds, with the missing amount.
     #[error("short by {0}")]
     Short(u64),
 }
 
-/// Where money is booked.
+/// An account ledger.
 #[protocol(remote, name = "bank.Ledger")]
 pub trait Ledger {
-    /// Adds what is not negative, takes the rest, and returns the balance.
+    /// Adds a signed amount and returns the balance.
     ///
     /// # Errors
-    /// When there is less than what is taken.
+    /// Fails if funds are insufficient.
     fn post(&self, amount: i64) -> Result<u64, BankError>;
 
     /// The balance.
     fn total(&self) -> u64;
 
-    /// Writes a line that nobody waits for.
+    /// Records a note.
     fn note(&self, line: String, times: u8);
 }
 
-/// Who moves money between ledgers, wherever they are.
+/// Transfers money between ledgers on any node.
 #[protocol(remote, name = "bank.Exchange")]
 pub trait Exchange {
-    /// Takes from one ledger what it posts to the other, and returns the balance there.
+    /// Transfers `amount` and returns the balance of `to`.
     ///
     /// # Errors
-    /// When there is less than that.
+    /// Fails if funds are insufficient.
     fn settle(&self, from: LedgerRef, to: LedgerRef, amount: i64) -> Result<u64, BankError>;
 
-    /// Gives the reference back.
+    /// Returns its argument.
     fn same(&self, ledger: LedgerRef) -> LedgerRef;
 
-    /// What was moved so far; a ledger has a method of the same name.
+    /// Returns the total transferred. Shares its name with a method of `Ledger`.
     fn total(&self) -> u64;
 }

@@ -1,4 +1,4 @@
-//! Shared parts of the tests.
+//! Shared test utilities.
 
 pub mod harness;
 #[cfg(feature = "full")]
@@ -15,7 +15,7 @@ use std::future::poll_fn;
 use std::pin::Pin;
 use std::task::Poll;
 
-/// Looks at a future once; whether it waits for something.
+/// Polls a future once and returns whether it is pending.
 pub async fn is_pending<F: Future + Unpin>(future: &mut F) -> bool {
     poll_fn(|cx| Poll::Ready(Pin::new(&mut *future).poll(cx).is_pending())).await
 }

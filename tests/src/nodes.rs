@@ -1,4 +1,5 @@
-//! Whole nodes in one process: each with a tokio runtime of its own, so that it can be killed as a process is.
+//! In-process cluster nodes. Each has its own tokio runtime, so that it can be killed like a
+//! process.
 
 use std::future::Future;
 use std::net::SocketAddr;
@@ -11,28 +12,28 @@ use akt::system::ActorSystem;
 use tokio::runtime::{Builder, Runtime};
 use tokio::time::Instant;
 
-/// How long a test waits for what should take milliseconds.
+/// The timeout for operations that should take milliseconds.
 pub const PATIENCE: Duration = Duration::from_secs(20);
 
-/// A member of a cluster, with its share of the grains.
+/// A cluster member that hosts grains.
 #[derive(Debug)]
 pub struct Node {
-    /// Its system.
+    /// The actor system.
     pub system: ActorSystem,
-    /// Its remoting.
+    /// The remoting handle.
     pub remote: Remote,
-    /// Its membership.
+    /// The membership handle.
     pub cluster: Cluster,
-    /// Its grains.
+    /// The grain handle.
     pub grains: Grains,
     runtime: Runtime,
 }
 
 impl Node {
-    /// Starts a node that joins through `seeds` and runs the kinds that `register` names.
+    /// Starts a node that joins through `seeds` and hosts the grains that `register` adds.
     ///
     /// # Panics
-    /// When anything fails.
+    /// Panics if the node fails to start.
     pub fn start(
         name: &str,
         seeds: &[SocketAddr],
@@ -47,10 +48,10 @@ impl Node {
         )
     }
 
-    /// As [`Node::start`], with the silences after which a member is suspected and taken for dead.
+    /// Like [`Node::start`], with the timeouts for suspecting a member and declaring it down.
     ///
     /// # Panics
-    /// When anything fails.
+    /// Panics if the node fails to start.
     pub fn start_with(
         name: &str,
         seeds: &[SocketAddr],
@@ -97,7 +98,7 @@ impl Node {
         }
     }
 
-    /// Where the node listens.
+    /// Returns the listening address.
     pub fn addr(&self) -> SocketAddr {
         self.remote.node().addr
     }
@@ -107,7 +108,7 @@ impl Node {
         self.runtime.block_on(future)
     }
 
-    /// Runs a future on this node while the caller does something else.
+    /// Spawns a task on this node.
     pub fn spawn<F>(&self, future: F) -> tokio::task::JoinHandle<F::Output>
     where
         F: Future + Send + 'static,
@@ -119,19 +120,19 @@ impl Node {
     /// Waits until the node sees `members` members.
     ///
     /// # Panics
-    /// When it does not in time.
+    /// Panics on timeout.
     pub fn sees(&self, members: usize) {
         self.run(self.cluster.wait_for_members(members, PATIENCE))
             .expect("the members are there in time");
     }
 
-    /// Ends the node as `kill -9` ends a process: no goodbye, no last word.
+    /// Stops the node without notifying its peers, like `kill -9`.
     pub fn kill(self) {
         self.runtime.shutdown_background();
     }
 }
 
-/// Three nodes that know each other; the second joins through the first, the third through the second.
+/// Starts a three-node cluster. Each node joins through the previous one.
 pub fn three(register: fn(GrainsBuilder) -> GrainsBuilder) -> [Node; 3] {
     let first = Node::start("one", &[], register);
     let second = Node::start("two", &[first.addr()], register);
@@ -143,10 +144,10 @@ pub fn three(register: fn(GrainsBuilder) -> GrainsBuilder) -> [Node; 3] {
     nodes
 }
 
-/// Waits until `holds`, asking every few milliseconds.
+/// Polls `holds` every few milliseconds until it returns `true`.
 ///
 /// # Panics
-/// When it does not hold in time.
+/// Panics on timeout.
 pub fn until(what: &str, mut holds: impl FnMut() -> bool) {
     let deadline = Instant::now() + PATIENCE;
     while !holds() {

@@ -1,4 +1,4 @@
-//! What the tests of the local runtime share: deadlines, runtimes, latches, gates, logs, and quiet planned panics.
+//! Utilities for local tests: timeouts, runtimes, latches, gates, logs and intentional panics.
 
 use std::future::{Future, IntoFuture};
 use std::sync::{Arc, Mutex, Once};
@@ -8,10 +8,10 @@ use akt::prelude::*;
 use tokio::runtime::{Builder, Runtime};
 use tokio::sync::Semaphore;
 
-/// Far longer than anything here takes, also on a loaded machine: what takes longer is lost.
+/// The timeout that detects hangs. Much longer than any test, even on a loaded machine.
 const DEADLINE: Duration = Duration::from_secs(60);
 
-/// The future's output; a wake-up that is lost fails the test instead of hanging it.
+/// Awaits a future with a timeout, so that a lost wakeup fails the test instead of hanging it.
 pub fn soon<F: IntoFuture>(future: F) -> impl Future<Output = F::Output> {
     let future = future.into_future();
     async {
@@ -28,8 +28,8 @@ pub fn one_thread() -> Runtime {
     runtime.expect("a runtime")
 }
 
-/// A runtime with one thread whose clock goes on by itself when nothing else is left to do. Not for tests with
-/// threads of their own: it does not wait for those.
+/// A single-threaded runtime whose clock advances when it is idle. It does not wait for other
+/// threads, so tests that spawn threads must not use it.
 pub fn virtual_time() -> Runtime {
     Builder::new_current_thread()
         .enable_all()
@@ -47,12 +47,12 @@ pub fn threads(threads: usize) -> Runtime {
         .expect("a runtime")
 }
 
-/// Runs a future on a runtime of this thread's own, as a program without akt would.
+/// Runs a future on a separate runtime on the current thread.
 pub fn outside<F: IntoFuture>(future: F) -> F::Output {
     one_thread().block_on(soon(future))
 }
 
-/// Runs a test on each kind of runtime, in a system of its own.
+/// Runs a test on each kind of runtime, with a new system each time.
 pub fn on_every_runtime<F: Future<Output = ()>>(test: impl Fn(ActorSystem) -> F) {
     quiet_planned_panics();
     for runtime in [one_thread(), threads(1), threads(3)] {
@@ -95,7 +95,7 @@ pub fn thread<T: Send + 'static>(
     std::thread::spawn(body)
 }
 
-/// Waits until `condition` holds, without virtual time going on.
+/// Waits until `condition` holds, without advancing virtual time.
 #[allow(clippy::disallowed_methods, reason = "a deadline in real time")]
 pub async fn until(what: &str, condition: impl Fn() -> bool) {
     let start = std::time::Instant::now();
@@ -105,20 +105,20 @@ pub async fn until(what: &str, condition: impl Fn() -> bool) {
     }
 }
 
-/// Lets everything run that can run without virtual time going on.
+/// Runs all ready work without advancing virtual time.
 pub async fn settle() {
     for _ in 0..200 {
         tokio::task::yield_now().await;
     }
 }
 
-/// Virtual time goes on by `duration`.
+/// Advances virtual time by `duration`.
 pub async fn pass(duration: Duration) {
     tokio::time::advance(duration).await;
     settle().await;
 }
 
-/// Something that handlers wait for and the test opens.
+/// A latch that handlers wait on and the test opens.
 #[derive(Clone, Default)]
 pub struct Latch(Arc<Inner>);
 
@@ -137,8 +137,8 @@ impl Default for Inner {
 }
 
 impl Latch {
-    /// Waits for one opening. The waiter is suspended once before it counts as waiting, so that what is asked of it
-    /// then comes while it is suspended.
+    /// Waits for one permit. Yields once before signaling `reached`, so the handler has already
+    /// suspended when the test continues.
     pub async fn wait(&self) {
         tokio::task::yield_now().await;
         self.0.waiting.add_permits(1);
@@ -151,14 +151,14 @@ impl Latch {
         self.0.passes.add_permits(count);
     }
 
-    /// Returns when somebody has come to wait: once for each.
+    /// Waits for a waiter to arrive. Completes once per waiter.
     pub async fn reached(&self) {
         let one = soon(self.0.waiting.acquire()).await.expect("never closed");
         one.forget();
     }
 }
 
-/// Answers when its latch is opened.
+/// Replies when its latch opens.
 #[actor]
 pub struct Gate {
     latch: Latch,
@@ -173,13 +173,13 @@ impl Gate {
     }
 }
 
-/// An actor that answers when `latch` is opened.
+/// Spawns an actor that replies when `latch` opens.
 pub async fn gate(system: &ActorSystem, latch: &Latch) -> GateRef {
     let latch = latch.clone();
     system.spawn(Gate { latch }).await.expect("a gate")
 }
 
-/// What happened, in order.
+/// An ordered log of events.
 #[derive(Clone, Default)]
 pub struct Log(Arc<Mutex<Vec<String>>>);
 
@@ -222,7 +222,7 @@ impl Drop for Bomb {
     }
 }
 
-/// The payload of a panic that panics when it is dropped, with a payload that does so too.
+/// A panic payload that panics on drop with another such payload.
 pub struct Chain(pub u32);
 
 impl Drop for Chain {
@@ -233,7 +233,7 @@ impl Drop for Chain {
     }
 }
 
-/// Keeps planned panics out of the output.
+/// Suppresses the output of intentional panics.
 pub fn quiet_planned_panics() {
     static ONCE: Once = Once::new();
     ONCE.call_once(|| {
@@ -252,12 +252,12 @@ pub fn quiet_planned_panics() {
     });
 }
 
-/// A small seeded generator, for schedules that are printed and can be run again.
+/// A seeded random number generator for reproducible tests.
 pub struct Seeded(u64);
 
 impl Seeded {
-    /// A seed from the environment variable `AKT_SEED`, or a new one; printed, which the test harness shows when
-    /// the test fails.
+    /// Uses `AKT_SEED` or a new seed, and prints it so that it appears in the output of a failed
+    /// test.
     pub fn new() -> Self {
         use std::hash::{BuildHasher, Hasher, RandomState};
         let seed = std::env::var("AKT_SEED")

@@ -1,4 +1,4 @@
-//! Messages that reach no handler: their reasons, and bounded subscriptions.
+//! Dead letters: reasons and bounded subscriptions.
 
 use std::cell::RefCell;
 use std::time::Duration;
@@ -136,7 +136,7 @@ fn a_dead_letter_names_the_actor_that_sent_it_or_set_its_schedule() {
             Some("/user/clerk"),
             "who set the schedule"
         );
-        // What an actor had taken does not carry its sender.
+        // A message that was already enqueued does not record its sender.
         let (leaver, latch) = silent(&system).await;
         leaver.wait().tell().unwrap();
         latch.reached().await;
@@ -227,7 +227,7 @@ thread_local! {
     static FAREWELL: RefCell<Option<Farewell>> = const { RefCell::new(None) };
 }
 
-/// It drops its variables one after the other, those of akt among them.
+/// An exiting thread drops its thread-locals one at a time, including akt's.
 #[test]
 fn a_thread_that_ends_may_tell_actors() {
     threads(2).block_on(async {
@@ -249,7 +249,7 @@ fn a_thread_that_ends_may_tell_actors() {
         all.push(alive.clone());
         let letters = system.dead_letter_count();
         let ends = thread(move || {
-            // Made before the variables of akt, so dropped after them.
+            // Initialized before akt's thread-locals, so it is dropped after them.
             FAREWELL.set(Some(Farewell(all.clone())));
             drop(Farewell(all));
         });

@@ -1,4 +1,4 @@
-//! The event stream: by type, bounded, in order, and never silent about a loss.
+//! The event stream: typed, bounded and ordered subscriptions that report missed events.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -366,7 +366,7 @@ fn dead_letters_are_events_and_a_dead_undertaker_makes_no_more_of_them() {
             .subscribe(Subscribe::<DeadLetter>::lossless(8));
         undertaker.kill();
         soon(undertaker.stopped()).await;
-        // Subscribed when it is dead already.
+        // Subscribe an actor that has already stopped.
         system
             .events()
             .subscribe_actor(undertaker.recipient::<DeadLetter>());

@@ -1,4 +1,4 @@
-//! Values of the whole system: there before the first actor, found by type.
+//! System extensions: values that are registered before any actor starts and looked up by type.
 
 use std::sync::Arc;
 
@@ -111,7 +111,6 @@ fn an_extension_goes_with_its_system() {
     });
 }
 
-/// Takes from each of its senders in turn.
 #[actor]
 struct Desk {
     log: Log,
@@ -131,7 +130,7 @@ impl Desk {
     }
 }
 
-/// Leaves a note when it is dropped.
+/// Sends a note when it is dropped.
 struct Farewell(DeskRef);
 
 impl Drop for Farewell {
@@ -165,7 +164,7 @@ fn what_goes_with_the_last_actor_of_a_system_is_dropped_outside_of_it() {
             .unwrap();
         desk.wait().tell().unwrap();
         latch.reached().await;
-        // From outside of actors: these are one sender.
+        // Messages from outside any actor count as one sender.
         desk.note("one".into()).tell().unwrap();
         desk.note("two".into()).tell().unwrap();
         let system = ActorSystem::new("short").unwrap();
@@ -175,7 +174,7 @@ fn what_goes_with_the_last_actor_of_a_system_is_dropped_outside_of_it() {
         let hermit = system.spawn(Hermit).await.unwrap();
         hermit.nothing().await.unwrap();
         hermit.stop();
-        // Nobody but the actor itself keeps it now, and it keeps its system.
+        // Now only the actor keeps itself and its system alive.
         drop((hermit, system));
         until("the system is gone", || weak.strong_count() == 0).await;
         settle().await;

@@ -1,4 +1,4 @@
-//! What can be seen of actors and systems from outside.
+//! Introspection of actors and systems.
 
 use std::fmt::Debug;
 use std::sync::{Arc, Mutex};
@@ -317,7 +317,7 @@ fn a_snapshot_can_be_taken_while_actors_come_and_go() {
     });
 }
 
-/// Notes the spans of messages, and what is entered.
+/// Records message spans and when they are entered.
 #[derive(Clone, Default)]
 struct Spans(Arc<Mutex<Noted>>);
 

@@ -38,7 +38,7 @@ impl Other {
     pub fn nothing(&self) {}
 }
 
-/// As [`Plain`], with a start hook: the other way into life.
+/// Like [`Plain`], with a start hook, which takes a different spawn path.
 #[actor]
 struct Hooked;
 
@@ -123,7 +123,7 @@ fn a_find_of_another_type_finds_nothing() {
     });
 }
 
-/// Looks for itself while it is dropped.
+/// Looks up its own name when it is dropped.
 #[actor]
 struct Narcissus {
     system: ActorSystem,
@@ -203,7 +203,7 @@ fn a_uid_never_comes_back() {
                 task(async move {
                     let mut uids = Vec::new();
                     for _ in 0..rounds {
-                        // It ends before the next one, which may get its memory.
+                        // Each actor stops before the next is spawned, so its memory may be reused.
                         let actor = system.spawn(Plain).await.unwrap();
                         let uid = ActorRef::uid(&actor);
                         assert_eq!(actor.uid().await, Ok(uid), "it knows it itself");
@@ -256,7 +256,7 @@ fn of_two_spawns_of_one_name_exactly_one_wins() {
     });
 }
 
-/// Finds, spawns and stops one name from many sides: whoever is found answers or has ended, and nobody hangs.
+/// Concurrently looks up, spawns and stops one name. Every actor found must reply or have stopped.
 #[test]
 fn a_name_that_comes_and_goes_is_never_stuck() {
     on_every_runtime(|system| async move {

@@ -1,4 +1,4 @@
-//! What stays of a system whose tokio runtime goes, whether or not it was shut down before: nothing.
+//! Dropping the tokio runtime frees the system, with or without a prior shutdown.
 
 use std::sync::{Arc, Weak};
 
@@ -10,7 +10,7 @@ use akt_tests::nodes::{Node, until};
 use akt_tests::support::{one_thread, soon, threads};
 use tokio::runtime::Runtime;
 
-/// Kept by a system, and dropped with it.
+/// Owned by a system and dropped with it.
 struct Kept;
 
 fn kept_by(system: &ActorSystem) -> Weak<Kept> {
@@ -103,7 +103,6 @@ fn a_shutdown_that_is_cut_off_keeps_nothing() {
     assert_freed(&kept);
 }
 
-/// A node with an actor.
 fn node(runtime: &Runtime) -> (ActorSystem, Remote) {
     runtime.block_on(soon(async {
         let system = ActorSystem::new("node").unwrap();

@@ -1,4 +1,4 @@
-//! Schedules: once, in intervals and by the time of day, in virtual time.
+//! One-shot, interval and cron schedules in virtual time.
 
 use std::sync::{Arc, Weak};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -13,7 +13,7 @@ use akt_tests::support::{
 };
 use tokio::time::Instant;
 
-/// Writes down when what comes.
+/// Logs each message with its arrival time.
 #[actor]
 struct Clerk {
     begin: Instant,
@@ -28,7 +28,7 @@ impl Clerk {
         self.log.add(format!("{text} {after}"));
     }
 
-    /// Virtual time goes on to here, through everything that is due before.
+    /// Sleeps, so that virtual time advances through every earlier timer.
     #[handler]
     pub async fn pause(&self, time: Duration) {
         tokio::time::sleep(time).await;
@@ -70,7 +70,7 @@ impl Office {
         }
     }
 
-    /// Lets virtual time go on, step by step.
+    /// Advances virtual time in steps.
     async fn run(&self, time: Duration) {
         self.pacer.pause(time).await.unwrap();
     }
@@ -82,7 +82,7 @@ impl Office {
     }
 }
 
-/// Runs a test in virtual time without the deadline of a minute that other tests have.
+/// Runs a test in virtual time without the usual one-minute timeout.
 fn over_days<F: Future<Output = ()>>(start: SystemTime, test: impl FnOnce(ActorSystem) -> F) {
     quiet_planned_panics();
     virtual_time().block_on(async {
@@ -126,7 +126,7 @@ fn an_interval_keeps_its_rate_when_it_is_late() {
         let office = Office::open(kit.system().clone()).await;
         office.every(secs(10), "tick");
         office.run(secs(11)).await;
-        // To 27 seconds, as when nothing had a thread for so long.
+        // Jump to 27 seconds to simulate a stalled runtime.
         kit.time().jump(secs(16)).await;
         office.run(secs(5)).await;
         assert_eq!(office.log.all(), ["tick 10000", "tick 27000", "tick 30000"]);
@@ -164,7 +164,7 @@ fn a_schedule_pauses_resumes_and_is_found_by_its_name() {
     over_days(UNIX_EPOCH, |system| async move {
         let office = Office::open(system.clone()).await;
         let scheduler = system.scheduler();
-        // The handle is dropped, the schedule goes on.
+        // Dropping the handle does not cancel the schedule.
         drop(office.every(secs(10), "tick"));
         office.run(secs(10)).await;
         let tick = scheduler.find("tick").unwrap();
@@ -228,7 +228,7 @@ fn a_name_belongs_to_one_schedule_until_it_ends() {
         );
         office.clerk.stop();
         soon(office.clerk.stopped()).await;
-        // The owner's actor is gone, and so is the owner, at the next look.
+        // The schedule that holds the name ends at the next check, because its actor has stopped.
         let third = start("it").unwrap();
         assert!(second.is_ended() && !third.is_ended());
         assert_eq!(scheduler.list(), []);
@@ -417,7 +417,7 @@ fn a_runtime_that_goes_takes_the_schedules_of_its_system_with_it() {
         office.every(secs(3600), "tick");
         let call = office.clerk.note("once".to_owned());
         system.scheduler().once(secs(3600), call).await.unwrap();
-        // An actor that has ended and is called by a schedule only.
+        // Stop an actor that only a schedule calls.
         office.clerk.stop();
         soon(office.clerk.stopped()).await;
     });
@@ -445,11 +445,11 @@ fn utc(days: u64, hour: u64, minute: u64) -> SystemTime {
     UNIX_EPOCH + secs(days * 86_400 + hour * 3600 + minute * 60)
 }
 
-/// 2026-03-28 and 2026-10-24, the days before the clocks of Europe change, in days since the epoch.
+/// 2026-03-28 and 2026-10-24, the days before Europe's DST transitions, in days since the epoch.
 const SPRING: u64 = 20_540;
 const AUTUMN: u64 = 20_750;
 
-/// Runs three nights of a schedule at half past two in Berlin; hours and minutes in UTC at which it came.
+/// Runs a schedule for 02:30 Berlin time over three nights and checks when it fires in UTC.
 fn three_nights(day: u64, expected: [(u64, u64, u64); 3]) {
     let start = utc(day, 0, 0);
     over_days(start, |system| async move {

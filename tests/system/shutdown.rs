@@ -1,4 +1,4 @@
-//! The end of a system: once, in phases, in time.
+//! System shutdown: idempotence, phases and timeouts.
 
 use std::time::Duration;
 

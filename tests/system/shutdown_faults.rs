@@ -1,4 +1,4 @@
-//! A shutdown that meets code of users which panics where nothing may panic: it goes on, and says that it was not clean.
+//! Shutdown continues past panics in user code and reports that it was not clean.
 
 use std::fmt;
 use std::time::Duration;
@@ -31,7 +31,7 @@ impl Guest {
     }
 }
 
-/// An error that cannot say what it is.
+/// An error that panics when formatted.
 #[derive(Debug)]
 struct Speechless;
 
@@ -67,7 +67,7 @@ fn outcomes(report: &ShutdownReport, phase: &Phase) -> Vec<HookOutcome> {
     hooks.map(|hook| hook.outcome.clone()).collect()
 }
 
-/// Shuts a system down whose shutdown has one flaw: its actor stops and its last hook runs in spite of that.
+/// Injects a fault and shuts down. Checks that the actor still stops and the last hook runs.
 async fn with_flaw(system: &ActorSystem, flaw: impl FnOnce(&ActorSystem)) -> ShutdownReport {
     let log = Log::default();
     let guest = system.spawn(Guest).await.unwrap();
@@ -103,7 +103,7 @@ fn an_error_whose_text_or_drop_panics_is_the_failure_of_its_hook() {
     });
 }
 
-/// A hook that holds what panics when it is dropped.
+/// Returns a hook that captures a value that panics on drop.
 fn armed(name: &'static str) -> ShutdownHook {
     let bomb = Bomb;
     ShutdownHook::new(name, move || {
@@ -131,7 +131,7 @@ fn a_hook_whose_drop_panics_stops_nothing_whether_it_was_run_or_not() {
     });
 }
 
-/// Panics when an error is logged about a hook, as a subscriber of a program may.
+/// A tracing subscriber that panics when a hook error is logged.
 struct Touchy;
 
 impl Subscriber for Touchy {

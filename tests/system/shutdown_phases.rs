@@ -1,4 +1,4 @@
-//! The phases of a shutdown: their order, their deadlines, what a failing hook does, and what the report says.
+//! Shutdown phases: ordering, deadlines, failing hooks and the report.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -42,7 +42,7 @@ impl Guest {
     }
 }
 
-/// Runs a test in a system of its own, under virtual time, with a shutdown timeout of 10 seconds.
+/// Runs a test in virtual time with a shutdown timeout of 10 seconds.
 fn with<F: Future<Output = ()>>(
     options: impl FnOnce(ActorSystemBuilder) -> ActorSystemBuilder,
     test: impl FnOnce(ActorSystem) -> F,
@@ -68,7 +68,7 @@ async fn takes_a_second() {
     let _ = tokio::time::timeout(SECOND, std::future::pending::<()>()).await;
 }
 
-/// Adds a hook that notes its name.
+/// Adds a hook that logs its name.
 fn note(system: &ActorSystem, phase: Phase, name: &'static str, log: &Log) {
     let log = log.clone();
     let hook = move || async move { log.add(name) };

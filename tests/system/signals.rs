@@ -1,4 +1,4 @@
-//! Signals that ask a process to end: tried on processes of their own.
+//! Termination signals, tested on child processes.
 #![cfg(unix)]
 
 use std::io::{BufRead, BufReader, Read};
@@ -8,7 +8,7 @@ use akt::prelude::*;
 use akt::system::Phase;
 use akt_tests::support::{one_thread, soon};
 
-/// Says to this program what it is to do as the child.
+/// The environment variable that selects the child's behavior.
 const ROLE: &str = "AKT_TEST_SIGNALS";
 
 #[actor]
@@ -22,7 +22,7 @@ impl Stubborn {
     }
 }
 
-/// A process that runs only the test `name` of this program, as the child.
+/// A child process that runs a single test from this binary.
 struct Process {
     child: Child,
     output: BufReader<ChildStdout>,
@@ -48,7 +48,7 @@ impl Process {
         assert!(sent.success());
     }
 
-    /// Reads up to a line that holds `text`.
+    /// Reads output until a line contains `text`.
     fn says(&mut self, text: &str) {
         let mut line = String::new();
         while !line.contains(text) {
@@ -58,7 +58,7 @@ impl Process {
         }
     }
 
-    /// Reads all that it still says, and waits for its end.
+    /// Reads the remaining output and waits for the process to exit.
     fn end(mut self) -> String {
         let mut rest = String::new();
         self.output.read_to_string(&mut rest).unwrap();
@@ -69,7 +69,7 @@ impl Process {
 
 impl Drop for Process {
     fn drop(&mut self) {
-        // It has ended, unless the test fails.
+        // The child has already exited unless the test failed.
         let _ = self.child.kill();
         let _ = self.child.wait();
     }
@@ -79,7 +79,7 @@ fn is_child() -> bool {
     std::env::var_os(ROLE).is_some()
 }
 
-/// A process with a hook and an actor, that ends when its system has shut down.
+/// Runs a system with a hook and an actor until it shuts down.
 fn child(stubborn: bool) {
     one_thread().block_on(async {
         let system = ActorSystem::builder("child")

@@ -1,4 +1,4 @@
-//! Dead letters, events and lines of the log: what expectations find, and with what text they fail.
+//! Expectations on dead letters, events and log lines, and their failure messages.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! The test kit: each thing that it promises, and that each expectation fails with a text that helps.
+//! The test kit's behavior and failure messages.
 
 mod events;
 mod order;
@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use akt::testkit::{TestKit, TestKitBuilder};
 
-/// The text with which a test fails.
+/// Runs a failing test and returns its panic message.
 fn failure_with(builder: &TestKitBuilder, test: impl AsyncFnOnce(TestKit)) -> String {
     let outcome = catch_unwind(AssertUnwindSafe(|| builder.run(test)));
     let payload = outcome.expect_err("the test was to fail");
@@ -21,12 +21,12 @@ fn failure_with(builder: &TestKitBuilder, test: impl AsyncFnOnce(TestKit)) -> St
     }
 }
 
-/// As [`failure_with`], with the default options.
+/// Like [`failure_with`], with the default options.
 fn failure(test: impl AsyncFnOnce(TestKit)) -> String {
     failure_with(&TestKit::builder(), test)
 }
 
-/// Fails unless `text` holds each of `parts`, in this order.
+/// Asserts that `text` contains each of `parts`, in order.
 fn assert_says(text: &str, parts: &[&str]) {
     let mut rest = text;
     for part in parts {
@@ -37,8 +37,7 @@ fn assert_says(text: &str, parts: &[&str]) {
     }
 }
 
-/// Ready when so much virtual time has passed.
+/// Waits for `duration` of virtual time.
 async fn later(duration: Duration) {
-    // Its time is over when nothing happens.
     let _ = tokio::time::timeout(duration, std::future::pending::<()>()).await;
 }

@@ -1,4 +1,4 @@
-//! The order in which actors run: drawn from a seed, or given by hand.
+//! Seeded scheduling and manual stepping.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -12,7 +12,7 @@ use akt_tests::support::Log;
 
 use super::{assert_says, failure, failure_with};
 
-/// One of several that all write into one log, and pass things on to each other.
+/// Writes to a shared log and forwards messages to other players.
 #[actor]
 struct Player {
     name: u32,
@@ -49,7 +49,7 @@ fn player(name: u32, log: &Log) -> Player {
     Player { name, log }
 }
 
-/// What happens in a program in which everyone wants to be first.
+/// Returns the log of a program whose actors race with each other.
 fn contended(seed: u64) -> Vec<String> {
     let log = Log::default();
     TestKit::builder().seed(seed).run(async |kit| {
@@ -99,7 +99,7 @@ fn messages_of_one_sender_stay_in_their_order() {
 
 #[test]
 fn turns_are_of_any_length_and_starve_nobody() {
-    // With the budget of production, the first 32 of each would come in one piece.
+    // With the production budget, each actor's first 32 messages would run in one turn.
     let lengths = std::sync::Mutex::new(BTreeSet::new());
     testkit::explore(0..30, async |kit| {
         let log = Log::default();
@@ -121,7 +121,7 @@ fn turns_are_of_any_length_and_starve_nobody() {
     assert!(lengths.iter().any(|length| *length < 32), "{lengths:?}");
 }
 
-/// Reads, and writes later what it has read: two of them lose an update in some orders only.
+/// The subject of a read-modify-write race that loses an update only in some schedules.
 #[actor]
 struct Till(u32);
 
@@ -181,7 +181,7 @@ fn exploring_finds_a_race_and_its_seed_shows_it_again() {
     );
 }
 
-/// Says when it stops, and who it is.
+/// Logs its ID when it stops.
 #[actor]
 struct Ender(u32, Log);
 
@@ -198,7 +198,7 @@ impl Ender {
     }
 }
 
-/// The order in which actors stop at a shutdown, and which of them keys belong to.
+/// Returns the order in which actors stop at shutdown, and the owner of each key.
 fn ended_and_owned(seed: u64) -> (Vec<String>, Vec<u32>) {
     let log = Log::default();
     let owners = TestKit::builder().seed(seed).run(async |kit| {
@@ -224,7 +224,7 @@ fn what_was_spawned_before_in_the_process_does_not_change_the_order_of_a_seed() 
     assert_eq!(first.0.len(), 6);
     assert!(first.1.iter().collect::<BTreeSet<_>>().len() > 1);
     for more in 1..4 {
-        // Moves the numbers that actors get.
+        // Shift the IDs that later actors get.
         TestKit::builder().run(async |kit| {
             for number in 0..more {
                 kit.spawn(player(number, &Log::default())).await.unwrap();

@@ -1,4 +1,4 @@
-//! Probes and mocks: what each expectation takes, and with what text it fails.
+//! Expectations on probes and mocks, and their failure messages.
 
 use std::time::Duration;
 
@@ -14,7 +14,7 @@ enum AccountError {
     Short,
 }
 
-/// What is mocked.
+/// The mocked actor.
 #[actor(states(Open, Closed))]
 struct Account {
     teller: Recipient<u32>,
@@ -37,7 +37,7 @@ impl Account {
     pub fn reopen(&self) {}
 }
 
-/// What is tested: asks an account, and tells a teller.
+/// The actor under test. Asks an account and tells a teller.
 #[actor]
 struct Branch {
     account: AccountRef,
@@ -383,7 +383,7 @@ fn what_a_probe_ignores_may_be_decided_by_looking_at_the_probe() {
         let other = kit.probe::<u32>();
         let (inside, seen) = (probe.clone(), other.recipient());
         probe.ignore(move |number| {
-            // Both go to the inbox that the number is to go to.
+            // Both calls access the inbox that is receiving this message.
             let before = format!("{inside:?}");
             if *number == 7 {
                 inside.ignore(|number| *number == 8);

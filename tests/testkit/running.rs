@@ -1,4 +1,4 @@
-//! How a test runs: its clock, its end, and what it says when it is stuck.
+//! The test runner: virtual time, teardown and reports of stuck tests.
 
 use std::process::Command;
 use std::sync::Arc;
@@ -13,7 +13,6 @@ use super::{assert_says, failure, failure_with, later};
 
 const SECOND: Duration = Duration::from_secs(1);
 
-/// Waits, as it is told, and notes when it has.
 #[actor]
 struct Waiter {
     log: Log,
@@ -98,7 +97,7 @@ fn settling_runs_all_that_can_run_and_lets_no_time_pass() {
         assert_eq!(kit.time().elapsed(), Duration::ZERO);
         assert_eq!(log.all(), [""; 0]);
         yielding.await;
-        // What is due now can run now.
+        // A timer that is already due counts as ready work.
         let due = later(Duration::ZERO);
         let noted = log.clone();
         let waiting = task(async move {

@@ -1,4 +1,4 @@
-//! Messages that travel although they stay in the process.
+//! Forced serialization of local messages.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -13,7 +13,7 @@ enum OrderError {
     Sold { left: u32 },
 }
 
-/// What cannot travel.
+/// Not serializable.
 #[derive(Debug)]
 struct Note;
 
@@ -63,14 +63,14 @@ impl Desk {
         context.get("user").map(str::to_owned)
     }
 
-    /// Its argument cannot travel, and need not.
+    /// A private handler's argument need not be serializable.
     #[handler]
     fn private(&self, counter: Arc<AtomicU32>) {
         counter.fetch_add(100, Ordering::Relaxed);
     }
 }
 
-/// An actor that is not remote, whose argument cannot travel.
+/// A local actor with an argument that is not serializable.
 #[actor]
 struct Local;
 

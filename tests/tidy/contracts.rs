@@ -1,11 +1,12 @@
-//! A program that keeps a lock file of what travels between its nodes has all of it in there.
+//! Checks that contract lock files cover every type that is sent between nodes.
 
 use crate::workspace::{File, Violation, Workspace};
 
 const LOCK: &str = "contracts.txt";
 
-/// Every message, grain, remote actor and remote protocol beside a lock file has a line in it. That of one program,
-/// `examples/grains.contracts.txt`, is for what its files begin with: `examples/grains.rs`.
+/// Checks that each message, grain, remote actor and remote protocol next to a lock file is listed
+/// in it. A lock file applies by prefix: `examples/grains.contracts.txt` covers
+/// `examples/grains.rs`.
 fn locks_are_complete(workspace: &Workspace) -> Vec<Violation> {
     let mut found = Vec::new();
     for lock in &workspace.files {
@@ -16,7 +17,7 @@ fn locks_are_complete(workspace: &Workspace) -> Vec<Violation> {
             .text
             .lines()
             .filter(|line| !line.starts_with([' ', '#']));
-        // A generic actor has a line for each of its types: `actor bank.Shelf<u64>`.
+        // A generic actor has one line per instantiation: `actor bank.Shelf<u64>`.
         let known: Vec<&str> = heads
             .filter_map(|line| line.split(' ').nth(1)?.split('<').next())
             .collect();
@@ -40,7 +41,7 @@ fn locks_are_complete(workspace: &Workspace) -> Vec<Violation> {
     found
 }
 
-/// Every example that other nodes call has a lock file: so a change of what it looks like between nodes is seen.
+/// Checks that every remote example has a lock file, so that wire changes are detected.
 fn examples_have_locks(workspace: &Workspace) -> Vec<Violation> {
     let locks: Vec<&str> = workspace
         .files
@@ -70,7 +71,7 @@ fn examples_have_locks(workspace: &Workspace) -> Vec<Violation> {
     found
 }
 
-/// The types of a file that travel by themselves, by their `name` or as they are written.
+/// Returns the file's top-level wire types, by their `name` option or identifier.
 fn travelling(file: &File) -> Vec<(usize, &str)> {
     let code = file.code();
     let mut found = Vec::new();

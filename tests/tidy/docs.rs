@@ -1,9 +1,8 @@
-//! The documents: they exist, their links lead somewhere, and the program of the README
-//! is the example.
+//! Checks that required documents exist, links resolve, and the README matches the `hello` example.
 
 use crate::workspace::{File, Violation, Workspace};
 
-/// What a repository of ours always has.
+/// The required documents.
 const PAPERS: [&str; 9] = [
     "README.md",
     "ARCHITECTURE.md",
@@ -16,13 +15,13 @@ const PAPERS: [&str; 9] = [
     ".ci/run",
 ];
 
-/// What a fresh machine with Rust runs, nothing else typed.
+/// Commands that must work on a fresh machine with only Rust installed.
 const COMMANDS: [&str; 2] = [
     "cargo run --release -p akt-examples --bin flights",
     "cargo test --all-features",
 ];
 
-/// Every document is there and says something.
+/// Checks that every required document exists and is not empty.
 fn papers_exist(workspace: &Workspace) -> Vec<Violation> {
     let missing = PAPERS.iter().filter(|path| {
         workspace
@@ -34,7 +33,7 @@ fn papers_exist(workspace: &Workspace) -> Vec<Violation> {
         .collect()
 }
 
-/// The README has the two commands, each on a line of its own.
+/// Checks that the README has each command on its own line.
 fn commands_are_given(workspace: &Workspace) -> Vec<Violation> {
     let readme = workspace.get("README.md").map_or("", |file| &file.text);
     let missing = COMMANDS
@@ -50,7 +49,7 @@ fn commands_are_given(workspace: &Workspace) -> Vec<Violation> {
         .collect()
 }
 
-/// The program of the README is `hello` of the examples, after its header and its lint levels.
+/// Checks that the README contains the `hello` example, without its header and lint attributes.
 fn the_program_is_the_example(workspace: &Workspace) -> Vec<Violation> {
     let hello = ["examples/hello.rs", "examples/hello/main.rs"]
         .into_iter()
@@ -84,7 +83,7 @@ fn the_program_is_the_example(workspace: &Workspace) -> Vec<Violation> {
         .collect()
 }
 
-/// A relative link of a document leads to a file or a folder of the repository.
+/// Checks that relative links point to files or directories in the repository.
 fn links_lead_somewhere(workspace: &Workspace) -> Vec<Violation> {
     let mut found = Vec::new();
     for file in documents(workspace) {
@@ -113,7 +112,7 @@ fn documents(workspace: &Workspace) -> impl Iterator<Item = &File> {
     files.filter(|file| file.path.ends_with(".md"))
 }
 
-/// The targets of `[text](target)`, outside code, with the place of the `](`.
+/// Returns each `[text](target)` target outside code, with the offset of its `](`.
 fn links(file: &File) -> Vec<(usize, &str)> {
     let mut found = Vec::new();
     let mut fenced = false;
@@ -131,7 +130,7 @@ fn links(file: &File) -> Vec<(usize, &str)> {
     found
 }
 
-/// A link from the root of the repository.
+/// Resolves a link to a path relative to the repository root.
 fn resolve(from: &str, target: &str) -> String {
     let mut parts: Vec<&str> = from.split('/').collect();
     parts.pop();

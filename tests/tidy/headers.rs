@@ -2,7 +2,6 @@
 
 use crate::workspace::{Violation, Workspace};
 
-/// Every file says in its first line what lives in it.
 fn files_have_headers(workspace: &Workspace) -> Vec<Violation> {
     let headless = workspace.rust().filter(|file| {
         let header = file

@@ -1,4 +1,4 @@
-//! Imports of the runtime crate go down the table that stands at the head of `akt/src/lib.rs`.
+//! Checks that imports follow the layer table in `akt/src/lib.rs`.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -11,7 +11,7 @@ const ROOT: &str = "akt/src/lib.rs";
 /// The layer of each top-level module.
 type Layers = BTreeMap<String, u32>;
 
-/// Imports go down, and every module has a layer. Tests may reach up, for what drives the thing that they test.
+/// Checks that every module has a layer and imports only from lower ones. Tests are exempt.
 fn imports_go_down(workspace: &Workspace) -> Vec<Violation> {
     let Some(root) = workspace.get(ROOT) else {
         return vec![Violation::of(
@@ -55,7 +55,8 @@ fn imports_go_down(workspace: &Workspace) -> Vec<Violation> {
     found
 }
 
-/// A path of `super`s stays inside its top-level module: a way out of it would not be seen by the rule above.
+/// Checks that `super` paths stay in their top-level module, since they would bypass the layer
+/// check.
 fn supers_stay_inside(workspace: &Workspace) -> Vec<Violation> {
     let mut found = Vec::new();
     for file in workspace.runtime().filter(|file| file.path != ROOT) {
@@ -70,7 +71,7 @@ fn supers_stay_inside(workspace: &Workspace) -> Vec<Violation> {
     found
 }
 
-/// The rows ``//! | 3 | `actor`, `system` | … |``.
+/// Parses rows such as ``//! | 3 | `actor`, `system` | … |``.
 fn layers(root: &str) -> Layers {
     let mut layers = Layers::new();
     for row in root.lines().filter_map(|line| line.strip_prefix("//! |")) {
@@ -85,7 +86,7 @@ fn layers(root: &str) -> Layers {
     layers
 }
 
-/// `mod name` in the root.
+/// Returns the modules declared in the crate root.
 fn modules(root: &File) -> impl Iterator<Item = (usize, &str)> {
     let code = root.code();
     words(code)
@@ -112,9 +113,9 @@ fn crate_paths(file: &File) -> Vec<(usize, &str)> {
     let mut found = Vec::new();
     for (at, word) in words(code) {
         let before = before(code, at);
-        // `#[akt::main]`: attributes stand at the root for users, and are no items.
+        // Attributes such as `#[akt::main]` are exported at the root and belong to no layer.
         let attribute = before.ends_with("#[");
-        // `name::akt` is somebody else's; `::akt` is ours.
+        // `::akt` is this crate, but `name::akt` is not.
         let foreign = before
             .strip_suffix("::")
             .is_some_and(|rest| rest.ends_with(|c: char| c.is_alphanumeric() || c == '_'));
@@ -163,7 +164,7 @@ fn supers(code: &str) -> Vec<(usize, usize)> {
     found
 }
 
-/// Where the bodies of `mod name { … }` stand.
+/// Returns the byte ranges of `mod name { … }` bodies.
 pub(crate) fn inline_modules(code: &str) -> Vec<Range<usize>> {
     let mut found = Vec::new();
     for (at, word) in words(code).filter(|(_, word)| *word == "mod") {

@@ -1,19 +1,18 @@
-//! Nothing unfinished, nothing switched off, nothing that waits for time to pass.
+//! Checks for unfinished work, ignored tests and tests that sleep.
 
 use crate::source::{after, before, words};
 use crate::workspace::{File, Violation, Workspace};
 
-/// Marks of unfinished work, put together here so that this file does not hold them.
+/// Markers of unfinished work, concatenated so that this file does not match them.
 const MARKS: [&str; 2] = [concat!("TO", "DO"), concat!("FIX", "ME")];
 
-/// Macros that stand for code that is not there, or that was left from a search for a fault.
+/// Placeholder and debugging macros.
 const MACROS: [&str; 3] = ["todo", "unimplemented", "dbg"];
 
-/// No text holds a mark of unfinished work, no code a macro that stands for it.
 fn nothing_is_unfinished(workspace: &Workspace) -> Vec<Violation> {
     let mut found = Vec::new();
     for file in &workspace.files {
-        // Data and locks are written by programs.
+        // Skip generated data and lock files.
         if !is_written_by_hand(file) {
             continue;
         }
@@ -34,7 +33,6 @@ fn nothing_is_unfinished(workspace: &Workspace) -> Vec<Violation> {
     found
 }
 
-/// No test is switched off.
 fn no_test_is_ignored(workspace: &Workspace) -> Vec<Violation> {
     let mut found = Vec::new();
     for file in workspace.rust() {
@@ -55,7 +53,7 @@ fn no_test_is_ignored(workspace: &Workspace) -> Vec<Violation> {
     found
 }
 
-/// Tests wait for a condition with a deadline, or for virtual time, never for the clock on the wall.
+/// Tests must wait for a condition with a timeout, or sleep in virtual time.
 fn tests_do_not_sleep(workspace: &Workspace) -> Vec<Violation> {
     let mut found = Vec::new();
     for file in workspace.rust() {
@@ -71,11 +69,10 @@ fn tests_do_not_sleep(workspace: &Workspace) -> Vec<Violation> {
     found
 }
 
-/// Whether the sleep at `at` takes no time, because the test around it runs in virtual time, or is the subject of the
-/// test, because a handler is slow on purpose.
+/// Returns whether the sleep at `at` is in virtual time or in an intentionally slow handler.
 fn may_sleep(code: &str, at: usize) -> bool {
     let before = before(code, at);
-    // It would stop the thread that the runtime needs.
+    // `thread::sleep` would block a runtime thread.
     if before.ends_with("thread::") {
         return false;
     }

@@ -1,19 +1,19 @@
-//! The rules of the repository, as tests: floors, file form, fences around `unsafe` and I/O, and the documents.
+//! Repository lints, run as tests.
 //!
-//! A rule is a function from the [`Workspace`] to the places that break it. Each has two kinds of tests: the
-//! repository keeps it, and a small planted tree that breaks it is found out, so that no rule is empty.
+//! A rule is a function from the [`Workspace`] to its violations. Each rule is tested against the
+//! repository, which must pass, and against a small fixture, which must fail.
 //!
-//! | file | rules |
+//! | File | Checks |
 //! |---|---|
-//! | `layers.rs` | imports go down the table in `akt/src/lib.rs` |
-//! | `headers.rs` | `//!` headers |
-//! | `restrictions.rs` | where `unsafe` may stand; no I/O in `proto` |
-//! | `modules.rs` | no file outside the module tree |
-//! | `leftovers.rs` | unfinished work, ignored tests, sleeping tests |
-//! | `paths.rs` | paths of one machine, registries |
-//! | `codes.rs` | every `AKT` number is shown by a program that does not compile, and explained |
-//! | `contracts.rs` | a lock file of what travels between nodes is complete |
-//! | `docs.rs` | the documents exist, with what they link to; their program is the example |
+//! | `layers.rs` | Imports follow the layer table in `akt/src/lib.rs` |
+//! | `headers.rs` | Every file has a `//!` header |
+//! | `restrictions.rs` | `unsafe` only in listed files; no I/O in `proto` |
+//! | `modules.rs` | No file is outside the module tree |
+//! | `leftovers.rs` | No unfinished work, ignored tests or sleeping tests |
+//! | `paths.rs` | No machine-specific paths or registries |
+//! | `codes.rs` | Every `AKT` code has a compile-fail test and an explanation |
+//! | `contracts.rs` | Contract lock files are complete |
+//! | `docs.rs` | Documents exist, links resolve, and the README matches its example |
 //!
 //! [`Workspace`]: workspace::Workspace
 

@@ -1,4 +1,4 @@
-//! No Rust file lies outside the module tree: such a file is never compiled, and looks as if it were.
+//! Checks for Rust files outside the module tree, which are silently never compiled.
 
 use std::collections::BTreeSet;
 
@@ -30,7 +30,7 @@ fn files_are_declared(workspace: &Workspace) -> Vec<Violation> {
         .collect()
 }
 
-/// Whether cargo starts a target at this file.
+/// Returns whether this file is the root of a cargo target.
 fn is_root(workspace: &Workspace, path: &str) -> bool {
     let packages = workspace.files.iter().filter_map(|file| {
         let folder = file.path.strip_suffix("Cargo.toml")?;
@@ -54,7 +54,7 @@ fn is_root(workspace: &Workspace, path: &str) -> bool {
     found_by_cargo || manifest.text.lines().any(|line| line.trim() == named)
 }
 
-/// The paths at which the modules that `file` declares can lie.
+/// Returns the possible paths of the modules that `file` declares.
 fn declared(file: &File, root: bool) -> Vec<String> {
     let code = file.code();
     let (folder, name) = file.path.rsplit_once('/').unwrap_or(("", &file.path));

@@ -1,8 +1,8 @@
-//! Nothing that is true on one machine only: its folders, its registries.
+//! Checks for machine-specific paths and registry settings.
 
 use crate::workspace::{File, Violation, Workspace};
 
-/// Beginnings of paths that exist on one machine, put together here so that this file does not hold them.
+/// Machine-specific path prefixes, concatenated so that this file does not match them.
 const FOLDERS: [&str; 7] = [
     concat!("/wo", "rk/"),
     concat!("/tmp/", "wt"),
@@ -13,7 +13,7 @@ const FOLDERS: [&str; 7] = [
     concat!("C:", "\\"),
 ];
 
-/// Settings that point cargo or rustup at a server of somebody's choice.
+/// Settings that redirect cargo or rustup to another server.
 const SERVERS: [&str; 6] = [
     concat!("spar", "se+"),
     concat!("replace", "-with"),
@@ -23,10 +23,9 @@ const SERVERS: [&str; 6] = [
     concat!("RUSTUP_UPDATE", "_ROOT"),
 ];
 
-/// Where all locked packages come from.
+/// The required source of locked packages.
 const REGISTRY: &str = "source = \"registry+https://github.com/rust-lang/crates.io-index\"";
 
-/// No text names a folder of one machine.
 fn no_text_names_a_machine(workspace: &Workspace) -> Vec<Violation> {
     let mut found = Vec::new();
     for file in &workspace.files {
@@ -44,7 +43,7 @@ fn no_text_names_a_machine(workspace: &Workspace) -> Vec<Violation> {
     found
 }
 
-/// Packages come from the public registry, by nobody's settings but cargo's own.
+/// Checks that packages come from the default registry, with no overrides.
 fn packages_come_from_the_registry(workspace: &Workspace) -> Vec<Violation> {
     let mut found = Vec::new();
     for file in &workspace.files {
@@ -74,7 +73,7 @@ fn packages_come_from_the_registry(workspace: &Workspace) -> Vec<Violation> {
     found
 }
 
-/// Whether an absolute path begins at `at`; a folder of that name inside another one is no matter.
+/// Returns whether `at` starts an absolute path rather than an inner path component.
 fn begins_a_path(file: &File, at: usize) -> bool {
     let before = file
         .text

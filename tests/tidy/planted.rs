@@ -1,4 +1,4 @@
-//! A small tree of files on disk, removed at the end, in which a rule must find what is wrong.
+//! Temporary file trees with known violations, for testing the rules.
 
 use std::fs;
 use std::path::PathBuf;
@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use crate::workspace::{Rule, Workspace};
 
-/// Tells the trees of tests that run at the same time apart.
+/// Gives each concurrent test a unique directory.
 static NEXT: AtomicUsize = AtomicUsize::new(0);
 
 /// A tree with violations.
@@ -30,13 +30,14 @@ pub(crate) fn planted<const N: usize>(files: [(&str, &str); N]) -> Planted {
 }
 
 impl Planted {
-    /// What `rule` finds.
+    /// Returns the violations that `rule` reports.
     pub(crate) fn found(&self, rule: Rule) -> Vec<String> {
         let workspace = Workspace::read(&self.root);
         rule(&workspace).iter().map(ToString::to_string).collect()
     }
 
-    /// Asserts that `rule` finds exactly these places, each given by the beginning of its line and a part of it.
+    /// Asserts that `rule` reports exactly these violations, each given as a prefix and a
+    /// substring.
     #[track_caller]
     pub(crate) fn breaks<const N: usize>(&self, rule: Rule, expected: [(&str, &str); N]) {
         let found = self.found(rule);
@@ -51,7 +52,7 @@ impl Planted {
 
 impl Drop for Planted {
     fn drop(&mut self) {
-        // What cannot be removed lies in the target folder and disturbs nobody.
+        // Leftover files in the target directory are harmless.
         let _ = fs::remove_dir_all(&self.root);
     }
 }

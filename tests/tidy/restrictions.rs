@@ -1,10 +1,10 @@
-//! What may stand in a few files only: `unsafe` and, in `proto` folders, nothing that waits.
+//! Restricts `unsafe` to an allowlist and keeps `proto` modules free of I/O.
 
 use crate::source::{before, words};
 use crate::workspace::{File, Violation, Workspace};
 
-/// Files that may hold `unsafe`, and what for. A name ending in `/` stands for all files of that folder.
-/// Tests beside a listed file may hold it too.
+/// Files that may contain `unsafe`, with the reason. A trailing `/` covers a whole directory. Tests
+/// next to a listed file are also allowed.
 const UNSAFE: [(&str, &str); 19] = [
     (
         "akt/src/queue/block.rs",
@@ -84,7 +84,7 @@ const UNSAFE: [(&str, &str); 19] = [
     ),
 ];
 
-/// Words that have no place in a state machine without I/O, with what to do instead.
+/// Identifiers that are banned in sans-I/O state machines, with their alternatives.
 const IMPURE: [(&str, &str); 11] = [
     ("async", "make it a method that the driver calls"),
     ("await", "make it a method that the driver calls"),
@@ -99,7 +99,7 @@ const IMPURE: [(&str, &str); 11] = [
     ("now", "pass the time in"),
 ];
 
-/// `unsafe` stands in listed files only, and each of them argues why it is sound.
+/// Checks that `unsafe` appears only in listed files that have a soundness argument.
 fn unsafe_is_fenced(workspace: &Workspace) -> Vec<Violation> {
     let mut found = Vec::new();
     for file in workspace.rust() {
@@ -121,7 +121,7 @@ fn unsafe_is_fenced(workspace: &Workspace) -> Vec<Violation> {
     found
 }
 
-/// No entry of [`UNSAFE`] outlives what it was for.
+/// Checks that [`UNSAFE`] has no stale entries.
 fn fence_is_up_to_date(workspace: &Workspace) -> Vec<Violation> {
     let holds_unsafe = |file: &File| {
         let code = file.code();
@@ -140,7 +140,7 @@ fn fence_is_up_to_date(workspace: &Workspace) -> Vec<Violation> {
     found
 }
 
-/// A `proto` folder holds state machines: no waiting, no clock, no randomness but what is passed in.
+/// Checks that `proto` modules never wait, and take time and randomness only as inputs.
 fn protocols_are_pure(workspace: &Workspace) -> Vec<Violation> {
     let mut found = Vec::new();
     for file in workspace.runtime() {
@@ -174,7 +174,7 @@ fn is_unsafe(code: &str, at: usize, word: &str) -> bool {
         && ["allow(", "expect("]
             .iter()
             .any(|level| before(code, at).ends_with(level));
-    // `Token![unsafe]` names the keyword of somebody else's code.
+    // `Token![unsafe]` only parses the keyword.
     allows || (word == "unsafe" && !before(code, at).ends_with("Token!["))
 }
 
@@ -186,7 +186,7 @@ fn covers(listed: &str, path: &str) -> bool {
     }
 }
 
-/// Whether a file of tests lies in the folder of a listed file.
+/// Returns whether a test file is in the directory of a listed file.
 fn beside_listed(path: &str) -> bool {
     let folder = |path: &str| {
         let split = path.split_once("/tests/").or_else(|| path.rsplit_once('/'));
@@ -197,7 +197,8 @@ fn beside_listed(path: &str) -> bool {
         .any(|(listed, _)| folder(listed) == folder(path) || covers(listed, path))
 }
 
-/// Whether the head of the file has the argument. That of its folder does not count: it cannot know what is special here.
+/// Returns whether the file's own header has a `# Soundness` section. The parent module's does not
+/// count, because the argument must be specific to the file.
 fn argues(file: &File) -> bool {
     let mut head = file.text.lines().take_while(|line| line.starts_with("//!"));
     head.any(|line| line == "//! # Soundness")

@@ -1,6 +1,6 @@
-//! As much of Rust's grammar as the rules need: comments and literals, words, lines.
+//! A minimal Rust lexer for the rules: comments, literals, words and lines.
 
-/// The code with comments and the insides of literals replaced by spaces. Offsets and lines stay.
+/// Replaces comments and the contents of literals with spaces, preserving offsets and lines.
 pub(crate) fn blank(text: &str) -> String {
     let mut scanner = Scanner {
         rest: text,
@@ -18,7 +18,7 @@ struct Scanner<'a> {
 }
 
 impl Scanner<'_> {
-    /// Takes one comment, literal, word or character.
+    /// Consumes one comment, literal, word or character.
     fn step(&mut self) {
         if self.rest.starts_with("//") {
             let end = self.rest.find('\n').unwrap_or(self.rest.len());
@@ -123,7 +123,7 @@ fn word_length(text: &str) -> usize {
     text.find(|c| !is_word(c)).unwrap_or(text.len())
 }
 
-/// The identifier at the start of `text`, after spaces; empty when something else stands there.
+/// Returns the leading identifier after any whitespace, or an empty string.
 pub(crate) fn head(text: &str) -> &str {
     let text = text.trim_start();
     text.split_at(word_length(text)).0
@@ -141,12 +141,12 @@ pub(crate) fn words(code: &str) -> impl Iterator<Item = (usize, &str)> {
     })
 }
 
-/// What stands in `code` after the word at `at`.
+/// Returns the code after the word at `at`.
 pub(crate) fn after<'a>(code: &'a str, at: usize, word: &str) -> &'a str {
     code.get(at + word.len()..).unwrap_or_default().trim_start()
 }
 
-/// What stands in `code` before `at`.
+/// Returns the code before `at`.
 pub(crate) fn before(code: &str, at: usize) -> &str {
     code.get(..at).unwrap_or_default().trim_end()
 }
@@ -167,7 +167,7 @@ pub(crate) fn inside(text: &str) -> &str {
     text.get(1..).unwrap_or_default()
 }
 
-/// The line of an offset, from 1.
+/// Returns the one-based line number of an offset.
 pub(crate) fn line_of(text: &str, offset: usize) -> usize {
     1 + text.bytes().take(offset).filter(|b| *b == b'\n').count()
 }

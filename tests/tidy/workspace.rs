@@ -1,4 +1,4 @@
-//! The text files of a repository, read once, and what a rule says about them.
+//! Loads the repository's text files and represents rule violations.
 
 use std::fmt;
 use std::fs;
@@ -7,50 +7,47 @@ use std::sync::{LazyLock, OnceLock};
 
 use crate::source::{blank, line_of};
 
-/// Folders whose `.rs` files are input of a test and no code of ours: users' programs, right and wrong.
+/// Directories whose `.rs` files are test inputs rather than project code.
 const CASES: [&str; 3] = [
     "akt-codegen/tests/golden/",
     "ui-tests/fail/",
     "ui-tests/tests/",
 ];
 
-/// One text file.
 #[derive(Debug)]
 pub(crate) struct File {
-    /// From the root, with `/`.
+    /// Relative to the root, with `/` separators.
     pub(crate) path: String,
     pub(crate) text: String,
     code: OnceLock<String>,
 }
 
-/// A repository.
 #[derive(Debug)]
 pub(crate) struct Workspace {
     pub(crate) files: Vec<File>,
 }
 
-/// A place that breaks a rule, and what to do about it.
+/// A rule violation and its suggested fix.
 #[derive(Debug)]
 pub(crate) struct Violation {
     path: String,
-    /// 0 when the matter is the whole file.
+    /// 0 if the violation applies to the whole file.
     line: usize,
     text: String,
 }
 
 /// The repository that this test belongs to, read once for all rules.
 pub(crate) static HERE: LazyLock<Workspace> = LazyLock::new(|| {
-    // Read when the test runs, so that the same binary serves a checkout that was moved.
+    // Read at run time, so that the binary still works after the checkout is moved.
     let package = std::env::var_os("CARGO_MANIFEST_DIR").expect("cargo runs the tests");
     let root = Path::new(&package).parent();
     Workspace::read(root.expect("tests/ has a parent"))
 });
 
-/// All rules have this shape.
 pub(crate) type Rule = fn(&Workspace) -> Vec<Violation>;
 
 impl Workspace {
-    /// Every text file under `root`, except what builds and version control keep there.
+    /// Reads every text file under `root`, except build output and version control data.
     pub(crate) fn read(root: &Path) -> Self {
         let mut files = Vec::new();
         let mut folders = vec![root.to_path_buf()];
@@ -82,7 +79,7 @@ impl Workspace {
         self.get(path).is_some()
     }
 
-    /// Our own Rust files.
+    /// Returns the Rust files, excluding test inputs.
     pub(crate) fn rust(&self) -> impl Iterator<Item = &File> {
         self.files
             .iter()
@@ -96,7 +93,7 @@ impl Workspace {
 }
 
 impl File {
-    /// `None` for what is no text.
+    /// Returns `None` for a binary file.
     fn read(root: &Path, path: &Path) -> Option<Self> {
         let text = String::from_utf8(fs::read(path).ok()?).ok()?;
         if text.contains('\0') {
@@ -116,12 +113,12 @@ impl File {
         self.code.get_or_init(|| blank(&self.text))
     }
 
-    /// Input of a test, not code of ours.
+    /// Returns whether this file is a test input.
     pub(crate) fn is_case(&self) -> bool {
         CASES.iter().any(|folder| self.path.starts_with(folder))
     }
 
-    /// Where the code that only runs in tests begins; tests stand last in a file.
+    /// Returns the offset where test-only code starts. Tests are assumed to come last.
     pub(crate) fn tests_from(&self) -> usize {
         let name = self.path.rsplit('/').next().unwrap_or_default();
         let of_tests = name == "tests.rs" || name.ends_with("_tests.rs") || name == "sim.rs";
@@ -172,7 +169,7 @@ impl fmt::Display for Violation {
     }
 }
 
-/// Asserts that this repository keeps `rule`.
+/// Asserts that this repository satisfies `rule`.
 pub(crate) fn holds(rule: Rule) {
     let workspace = &*HERE;
     assert!(

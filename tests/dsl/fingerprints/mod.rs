@@ -1,7 +1,7 @@
-//! What each kind of type looks like between nodes, in `contracts.txt`: a fingerprint that changes there parts nodes of this version
-//! from all earlier ones, which then exchange values by names.
+//! Pins the wire fingerprint of each kind of type in `contracts.txt`. If one changes, nodes fall
+//! back to the named encoding with all earlier versions.
 //!
-//! `AKT_LOCK=write` writes the file.
+//! `AKT_LOCK=write` updates the file.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet, VecDeque};
 use std::marker::PhantomData;
@@ -90,7 +90,7 @@ struct Generic<T, M> {
     of: PhantomData<M>,
 }
 
-/// A name for each of its concrete types.
+/// Each instantiation has its own wire name.
 #[actor(remote, name = "pinned.Shelf")]
 struct Shelf<T: akt::wire::Schema>(Option<T>);
 
