@@ -1,4 +1,4 @@
-//! `#[handlers]` without `#[actor]`: said of the struct, and not of its handlers.
+//! `#[handlers]` without `#[actor]` is reported for the struct, not for each handler.
 use akt::prelude::*;
 
 pub struct Account;

@@ -1,3 +1,3 @@
-//! What the macro needs of the item is not there yet.
+//! `#[akt::main]` on a function without a body.
 #[akt::main]
 async fn main();

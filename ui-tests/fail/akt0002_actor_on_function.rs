@@ -1,4 +1,4 @@
-//! `#[actor]` describes a type.
+//! `#[actor]` requires a struct or an enum.
 use akt::prelude::*;
 
 #[actor]

@@ -1,4 +1,4 @@
-//! A slip in the name of an option; the reference exists all the same.
+//! A misspelled option. The reference type is still generated.
 use akt::prelude::*;
 
 #[actor(mailbx = bounded(8))]

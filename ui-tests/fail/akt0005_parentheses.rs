@@ -1,4 +1,4 @@
-//! A list is marked where it stands, and not the attribute around it.
+//! An invalid list is reported at the list, not at the whole attribute.
 use akt::prelude::*;
 
 #[actor(name("door"), states(On, Off(u8)))]

@@ -1,4 +1,4 @@
-//! Words, states and numbers are no texts.
+//! Keywords, states and integers must not be quoted.
 use akt::prelude::*;
 
 #[actor(states(Locked, Open), mailbox = priority)]

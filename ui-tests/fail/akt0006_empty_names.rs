@@ -1,4 +1,4 @@
-//! A name that says nothing.
+//! Names cannot be empty.
 use akt::prelude::*;
 
 #[actor(remote, name = "")]

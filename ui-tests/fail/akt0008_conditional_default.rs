@@ -1,4 +1,4 @@
-//! `#[message]` reads its attributes before rustc knows which conditions hold.
+//! `#[message]` reads its helper attributes before rustc evaluates `cfg_attr`.
 use akt::prelude::*;
 
 #[message]

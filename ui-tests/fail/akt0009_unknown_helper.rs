@@ -1,4 +1,4 @@
-//! Helper attributes of other frameworks, and slips.
+//! Misspelled helper attributes, and those of other frameworks.
 use akt::prelude::*;
 
 #[actor]

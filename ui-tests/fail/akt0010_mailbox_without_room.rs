@@ -1,4 +1,4 @@
-//! A mailbox holds at least one message.
+//! Mailbox capacity must be at least 1.
 use akt::prelude::*;
 
 #[actor(mailbox = bounded(0))]

@@ -1,4 +1,4 @@
-//! An actor owns its state.
+//! An actor cannot have lifetime parameters.
 use akt::prelude::*;
 
 #[actor]

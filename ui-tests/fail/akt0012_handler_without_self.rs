@@ -1,4 +1,4 @@
-//! A handler works on the actor. Its callers see no error of their own.
+//! A handler must take `self`. Its call sites report no further errors.
 use akt::prelude::*;
 
 #[actor]

@@ -1,4 +1,4 @@
-//! The actor outlives the message.
+//! A handler cannot take `self` by value.
 use akt::prelude::*;
 
 #[actor]

@@ -1,4 +1,4 @@
-//! Functions that Rust has and an actor cannot run.
+//! Unsupported receivers and function qualifiers.
 use akt::prelude::*;
 
 #[actor]

@@ -1,4 +1,4 @@
-//! A context whose type has another name is marked.
+//! An aliased context type must be marked as the context.
 use akt::prelude::*;
 
 #[actor]

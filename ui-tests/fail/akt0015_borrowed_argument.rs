@@ -1,4 +1,4 @@
-//! A handler borrows texts, bytes and archived values, and nothing else.
+//! A handler can borrow only `&str`, `&[u8]` and `&Archived<T>`.
 use akt::prelude::*;
 
 #[actor]

@@ -1,4 +1,4 @@
-//! The message holds its arguments, so their types have names.
+//! Handler arguments cannot use `impl Trait`.
 use akt::prelude::*;
 
 #[actor]

@@ -1,4 +1,4 @@
-//! The protocol has one variant for each handler.
+//! A handler cannot be generic.
 use akt::prelude::*;
 
 #[actor]

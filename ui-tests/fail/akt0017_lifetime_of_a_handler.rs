@@ -1,4 +1,4 @@
-//! What a handler borrows of its message needs no name for how long.
+//! A handler cannot have lifetime parameters.
 use akt::prelude::*;
 
 #[actor]

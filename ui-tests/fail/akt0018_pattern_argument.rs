@@ -1,4 +1,4 @@
-//! Arguments have names.
+//! Handler arguments must be identifiers.
 use akt::prelude::*;
 
 #[actor]

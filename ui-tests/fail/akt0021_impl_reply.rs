@@ -1,4 +1,4 @@
-//! A reply has a type with a name.
+//! A reply type cannot use `impl Trait`.
 use akt::prelude::*;
 
 #[actor]

@@ -1,4 +1,4 @@
-//! A reference is cloned with `clone`.
+//! A handler cannot shadow a standard method of the reference.
 use akt::prelude::*;
 
 #[actor]

@@ -1,4 +1,4 @@
-//! Rust says it of the methods as well.
+//! Duplicate handlers, which rustc also reports as duplicate methods.
 use akt::prelude::*;
 
 #[actor]

@@ -1,4 +1,4 @@
-//! Names that differ in underscores only.
+//! Handler names that differ only in underscores generate the same variant.
 use akt::prelude::*;
 
 #[actor]

@@ -1,4 +1,4 @@
-//! Handlers are the actor's own methods.
+//! `#[handlers]` cannot be applied to a trait impl.
 use akt::prelude::*;
 
 trait Greet {

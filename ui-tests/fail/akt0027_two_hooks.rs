@@ -1,4 +1,4 @@
-//! One hook for each moment.
+//! Duplicate hooks for one event.
 use akt::prelude::*;
 
 #[actor]

@@ -1,4 +1,4 @@
-//! A method that is called for two reasons, and a message that calls two methods.
+//! A method that is both a handler and a hook, and a message with two handlers.
 use akt::prelude::*;
 
 #[message]

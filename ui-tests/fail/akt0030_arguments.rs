@@ -1,4 +1,4 @@
-//! Contexts, conditions and names that an argument cannot have.
+//! Invalid contexts, `cfg` attributes and names in handler arguments.
 use akt::prelude::*;
 
 #[actor]

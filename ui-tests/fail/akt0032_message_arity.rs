@@ -1,4 +1,4 @@
-//! An open message comes alone.
+//! `#[handler(message)]` takes exactly one message.
 use akt::prelude::*;
 
 #[actor]

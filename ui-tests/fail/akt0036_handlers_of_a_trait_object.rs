@@ -1,4 +1,4 @@
-//! Rust allows methods on it, but it is no actor.
+//! `#[handlers]` cannot be applied to a trait object.
 use akt::prelude::*;
 
 pub trait Account {}

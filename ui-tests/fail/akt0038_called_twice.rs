@@ -1,4 +1,4 @@
-//! What a renamed handler was called is taken.
+//! Handlers with conflicting wire names or IDs.
 use akt::prelude::*;
 
 #[actor(remote)]

@@ -1,4 +1,4 @@
-//! No other node calls a private handler.
+//! An alias has no effect on a private handler.
 use akt::prelude::*;
 
 #[actor(remote)]

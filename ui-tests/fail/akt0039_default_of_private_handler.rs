@@ -1,4 +1,4 @@
-//! Who calls a private handler is compiled with it, and leaves no argument out.
+//! `#[default]` has no effect on a private handler.
 use akt::prelude::*;
 
 #[actor]

@@ -1,4 +1,4 @@
-//! A grain is found by its key.
+//! A grain requires a key.
 use akt::prelude::*;
 
 #[grain(idle = "5 minutes")]

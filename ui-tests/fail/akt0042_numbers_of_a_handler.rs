@@ -1,4 +1,4 @@
-//! More than there is, and two answers to one question.
+//! A priority that is out of range, and `name` combined with `id`.
 use akt::prelude::*;
 
 #[actor(remote, mailbox = priority)]

@@ -1,4 +1,4 @@
-//! Only what is sent can be hidden.
+//! Only message arguments can be redacted.
 use akt::prelude::*;
 
 #[actor]

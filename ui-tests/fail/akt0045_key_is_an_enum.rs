@@ -1,4 +1,4 @@
-//! A key is a struct.
+//! A grain key must be a struct.
 use akt::prelude::*;
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, GrainKey)]

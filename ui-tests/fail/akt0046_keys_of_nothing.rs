@@ -1,4 +1,4 @@
-//! A key tells one grain from another, for as long as the cluster runs.
+//! A grain key must have a field and no lifetime parameters.
 use akt::prelude::*;
 
 #[derive(GrainKey)]

@@ -1,4 +1,4 @@
-//! Twelve arguments travel together. Who stays at home takes any number.
+//! Remote handlers take at most 12 arguments. Local handlers have no limit.
 #![allow(unused_variables)]
 use akt::prelude::*;
 

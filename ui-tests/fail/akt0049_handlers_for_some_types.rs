@@ -1,4 +1,4 @@
-//! The reference `ShelfRef<T>` has the same methods for every `T`.
+//! The handlers of a generic actor cannot be specialized.
 use akt::prelude::*;
 
 #[actor]

@@ -1,4 +1,4 @@
-//! `usize` differs between machines. The message still travels for everyone else.
+//! A message cannot contain `usize` or `isize`. Its uses report no further errors.
 use akt::prelude::*;
 
 #[message]

@@ -1,4 +1,4 @@
-//! A message owns its parts.
+//! A message must own its fields.
 use akt::prelude::*;
 
 #[message]

@@ -1,4 +1,4 @@
-//! Types that mean nothing elsewhere, or nothing at all.
+//! Types that a message cannot be or contain.
 use akt::prelude::*;
 
 #[message]

@@ -1,4 +1,4 @@
-//! A trait object stays where it is.
+//! A message cannot contain a trait object.
 use akt::prelude::*;
 
 #[message]

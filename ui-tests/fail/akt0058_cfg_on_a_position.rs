@@ -1,4 +1,4 @@
-//! The second field would be the first one on some nodes.
+//! Tuple fields cannot use `cfg`, because their positions would differ between nodes.
 use akt::prelude::*;
 
 #[message]

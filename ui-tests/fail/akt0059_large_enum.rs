@@ -1,4 +1,4 @@
-//! A byte says which variant it is.
+//! A message enum can have at most 256 variants.
 use akt::prelude::*;
 
 #[message]

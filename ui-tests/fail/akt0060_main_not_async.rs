@@ -1,3 +1,3 @@
-//! `#[akt::main]` runs an async function.
+//! `#[akt::main]` requires an async function.
 #[akt::main]
 fn main() {}

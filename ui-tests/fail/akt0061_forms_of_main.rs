@@ -1,4 +1,4 @@
-//! The entry point is called by the system, which has nothing to give it.
+//! Unsupported signatures for `#[akt::main]`.
 #[akt::main]
 async fn with_arguments(args: Vec<String>) {
     let _ = args;

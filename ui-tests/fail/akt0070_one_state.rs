@@ -1,4 +1,4 @@
-//! A choice of one, and an option of a handler that is misspelled.
+//! A single state, and an invalid value for `otherwise`.
 use akt::prelude::*;
 
 #[actor(states(Locked))]

@@ -1,4 +1,4 @@
-//! States that are not told apart, or do not look like states; and a handler that is there in all of them.
+//! Duplicate and lowercase state names, and a redundant `otherwise`.
 use akt::prelude::*;
 
 #[actor(states(Locked, Open, Locked))]

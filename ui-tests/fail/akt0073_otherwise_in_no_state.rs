@@ -1,4 +1,4 @@
-//! Where a handler is there in every state, nothing is left for `otherwise`.
+//! `otherwise` has no effect on a handler that runs in every state.
 use akt::prelude::*;
 
 #[actor(states(Locked, Open))]

@@ -1,4 +1,4 @@
-//! Blocks its thread or waits without one, and not both.
+//! An async handler cannot be `blocking`.
 use akt::prelude::*;
 
 #[actor]

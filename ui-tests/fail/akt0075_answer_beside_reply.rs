@@ -1,4 +1,4 @@
-//! Two answers, two ways back, and none.
+//! A `Reply` with a return value, with a second `Reply`, and in a hook.
 use akt::prelude::*;
 
 #[actor]

@@ -1,4 +1,4 @@
-//! A future that could hold on to the actor.
+//! A returned future must not borrow the actor.
 use std::future::Future;
 
 use akt::prelude::*;

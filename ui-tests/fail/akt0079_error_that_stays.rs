@@ -1,4 +1,4 @@
-//! The error that `main` returns is not one that an actor can send.
+//! `dyn Error` is not `Send`, so it cannot be in a reply.
 use std::error::Error;
 
 use akt::prelude::*;

@@ -1,4 +1,4 @@
-//! A protocol is a list of methods.
+//! A protocol can contain only methods, without generics or supertraits.
 use akt::prelude::*;
 
 #[protocol]

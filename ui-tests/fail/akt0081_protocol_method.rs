@@ -1,4 +1,4 @@
-//! How a message is handled is up to the actor.
+//! A protocol method cannot be async, take a context or have a body.
 use akt::prelude::*;
 
 #[protocol]

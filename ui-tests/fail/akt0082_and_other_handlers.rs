@@ -1,4 +1,4 @@
-//! What is wrong with the handlers that are there is said beside those that are missing.
+//! Missing and mismatched protocol handlers are reported together.
 use akt::prelude::*;
 
 #[protocol]

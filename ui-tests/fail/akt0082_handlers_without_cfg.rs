@@ -1,4 +1,4 @@
-//! What `cfg` takes away handles nothing, and what it leaves must agree with the protocol.
+//! Handlers are checked against the protocol after `cfg` is evaluated.
 use akt::prelude::*;
 
 #[protocol]

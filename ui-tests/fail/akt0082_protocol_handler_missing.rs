@@ -1,4 +1,4 @@
-//! Every method of a protocol has its handler.
+//! Every protocol method requires a handler.
 use akt::prelude::*;
 
 mod bank {
@@ -22,7 +22,7 @@ impl Account {
         0
     }
 
-    /// Not marked.
+    /// Lacks `#[handler]`.
     pub fn audit(&self, _from: u32, _to: u32) {}
 }
 

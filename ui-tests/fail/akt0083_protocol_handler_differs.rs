@@ -1,4 +1,4 @@
-//! A handler takes what its protocol declares.
+//! A handler's arguments must match the protocol.
 use akt::prelude::*;
 
 #[protocol]

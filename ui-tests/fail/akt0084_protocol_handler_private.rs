@@ -1,4 +1,4 @@
-//! What a protocol declares can be called by others.
+//! A protocol handler cannot be private, or `local` if the protocol is remote.
 use akt::prelude::*;
 
 #[protocol]

@@ -1,4 +1,4 @@
-//! A handler without a future has nothing to box.
+//! Only async handlers can be `boxed`.
 use akt::prelude::*;
 
 #[actor]

@@ -1,4 +1,4 @@
-//! A first version comes from nothing.
+//! Version 1 of a message cannot use `from`.
 use akt::prelude::*;
 
 #[message(part, name = "bank.Transfer")]

@@ -1,4 +1,4 @@
-//! What was renamed keeps its earlier name for nodes that know no other.
+//! The previous name of a renamed field cannot be reused.
 use akt::prelude::*;
 
 #[message]

@@ -1,4 +1,4 @@
-//! What nodes of version 2 write would be read by none of these.
+//! `from` cannot skip a version.
 use akt::prelude::*;
 
 #[message(part, name = "bank.Transfer")]

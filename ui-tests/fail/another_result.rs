@@ -1,4 +1,4 @@
-//! What is called `Result` is taken for the one of the standard library.
+//! A return type named `Result` must be the standard `Result`.
 use akt::prelude::*;
 
 pub enum Result<T, E> {

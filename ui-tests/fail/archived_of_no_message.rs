@@ -1,4 +1,4 @@
-//! Only what can travel can be read where it lies.
+//! `Archived<T>` requires a serializable `T`.
 use akt::prelude::*;
 
 pub struct Rows;

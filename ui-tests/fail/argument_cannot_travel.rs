@@ -1,4 +1,4 @@
-//! A remote actor's public handlers take and return what can travel; private ones take anything.
+//! A remote actor's arguments must be serializable, except in private handlers.
 use akt::prelude::*;
 
 pub struct Local;

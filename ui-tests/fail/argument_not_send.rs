@@ -1,4 +1,4 @@
-//! A message moves between threads.
+//! Handler arguments must be `Send`.
 use std::rc::Rc;
 
 use akt::prelude::*;

@@ -1,4 +1,4 @@
-//! The bounds of the handlers are those of the actor.
+//! Bounds on the handlers must also be declared on the actor.
 use akt::prelude::*;
 
 #[actor]

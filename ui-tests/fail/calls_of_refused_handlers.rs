@@ -1,4 +1,4 @@
-//! Who calls a handler that is refused has no errors of his own, whatever he does with the answer.
+//! Calls to an invalid handler report no further errors, however the reply is used.
 use akt::prelude::*;
 
 #[actor]

@@ -1,4 +1,4 @@
-//! The typed context is that of the actor.
+//! A typed context must name the handler's own actor.
 use akt::prelude::*;
 
 #[actor]

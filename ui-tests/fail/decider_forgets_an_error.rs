@@ -1,4 +1,4 @@
-//! A decider that leaves out one of the errors of its actor.
+//! A decider must cover every error variant.
 use std::fmt;
 
 use akt::prelude::*;

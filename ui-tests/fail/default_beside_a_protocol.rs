@@ -1,4 +1,4 @@
-//! Who calls by a protocol knows nothing of what the actor says about its arguments.
+//! A handler's argument defaults do not apply to calls through a protocol.
 use akt::prelude::*;
 
 #[protocol(remote)]

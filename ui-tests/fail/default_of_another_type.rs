@@ -1,4 +1,4 @@
-//! What stands in for an argument is one.
+//! A default must have its argument's type.
 use akt::prelude::*;
 
 #[message]

@@ -1,4 +1,4 @@
-//! The version before says nothing about how it becomes this one.
+//! A versioned message must implement `From` for its previous version.
 use akt::prelude::*;
 
 #[message(part, name = "bank.Transfer")]

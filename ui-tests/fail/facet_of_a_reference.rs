@@ -1,4 +1,4 @@
-//! An actor is found by its own name or by a protocol, not by the name of its reference.
+//! A lookup takes an actor or protocol type, not a reference type.
 use akt::prelude::*;
 
 #[protocol]

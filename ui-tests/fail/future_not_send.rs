@@ -1,4 +1,4 @@
-//! An actor moves between threads while it waits.
+//! The future of an async handler must be `Send`.
 use std::rc::Rc;
 
 use akt::prelude::*;

@@ -1,4 +1,4 @@
-//! A future that is larger than its actor allows.
+//! A handler's future exceeds `max_future`.
 use akt::prelude::*;
 
 #[actor(max_future = 512)]

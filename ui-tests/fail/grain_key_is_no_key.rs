@@ -1,4 +1,4 @@
-//! The key of a grain has canonical bytes.
+//! A grain key must have a canonical encoding.
 use akt::prelude::*;
 
 #[grain(key = Vec<u8>)]

@@ -1,4 +1,4 @@
-//! The runtime makes a grain with `Default`.
+//! A grain that does not implement `Default`.
 use akt::prelude::*;
 
 #[grain(key = u64)]

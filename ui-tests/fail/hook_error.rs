@@ -1,4 +1,4 @@
-//! What a hook fails with can become a `StartError`.
+//! A hook's error must convert to `StartError`.
 use akt::prelude::*;
 
 pub struct Broken;

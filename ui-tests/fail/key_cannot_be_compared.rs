@@ -1,4 +1,4 @@
-//! Maps find their values by keys that are compared: rustc says which one is not.
+//! Map keys and set elements must be hashable or ordered. The error names the type.
 use std::collections::{BTreeMap, HashMap};
 
 use akt::prelude::*;

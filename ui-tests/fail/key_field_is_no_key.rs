@@ -1,4 +1,4 @@
-//! Every field of a key is a key.
+//! Every field of a grain key must itself be a valid key.
 use akt::prelude::*;
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, GrainKey)]

@@ -1,4 +1,4 @@
-//! Whoever calls a grain has its key.
+//! A public grain cannot have a private key type.
 use akt::prelude::*;
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, GrainKey)]

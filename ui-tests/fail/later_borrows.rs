@@ -1,4 +1,4 @@
-//! A future that says that it borrows nothing, and does.
+//! A returned future borrows the actor, contrary to its signature.
 use std::future::Future;
 
 use akt::prelude::*;

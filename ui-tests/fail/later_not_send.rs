@@ -1,4 +1,4 @@
-//! A future that cannot move to another thread.
+//! A returned future must be `Send`.
 use std::future::Future;
 use std::rc::Rc;
 

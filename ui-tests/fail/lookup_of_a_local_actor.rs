@@ -1,4 +1,4 @@
-//! What is looked up on another node is something that other nodes can call.
+//! Only remote actors and protocols can be looked up on another node.
 use akt::prelude::*;
 use std::net::SocketAddr;
 

@@ -1,4 +1,4 @@
-//! The capacity of a mailbox may be a constant, which rustc knows.
+//! A mailbox capacity given as a constant is checked at compile time.
 use akt::prelude::*;
 
 mod limits {

@@ -1,4 +1,4 @@
-//! Every field of a message can travel. What comes first says so; the rest is rkyv's.
+//! Every field of a message must be serializable.
 use akt::prelude::*;
 
 pub struct Currency;

@@ -1,4 +1,4 @@
-//! Messages are methods of the reference, and no values that it is given.
+//! Messages are sent by calling methods on the reference, not by passing values to `tell`.
 use akt::prelude::*;
 
 struct Deposit(u64);
@@ -16,7 +16,7 @@ impl Account {
     }
 }
 
-/// Elsewhere, messages are values that are given to the reference.
+/// The calling style of other frameworks.
 fn save(account: &AccountRef) {
     let _ = account.tell(Deposit(1));
 }

@@ -1,4 +1,4 @@
-//! The macros know a type by how it is written, and not by what it stands for.
+//! The macros do not resolve type aliases.
 use akt::prelude::*;
 
 #[actor]

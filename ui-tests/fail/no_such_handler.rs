@@ -1,4 +1,4 @@
-//! A reference has the methods of the handlers, and no other.
+//! A call to a handler that does not exist.
 use akt::prelude::*;
 
 #[actor]

@@ -1,5 +1,5 @@
-//! What a handler says to nobody: of an actor that stays in its process, of one that makes no requests, and of one that
-//! handles messages as they come.
+//! Handler options that have no effect, because the actor is not remote, is not reentrant, or has
+//! no priority mailbox.
 use akt::prelude::*;
 
 #[actor]

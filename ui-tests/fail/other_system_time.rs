@@ -1,4 +1,4 @@
-//! A type that is called `SystemTime`, is not the standard library's, and cannot travel.
+//! A user-defined `SystemTime` that is not serializable.
 use akt::prelude::*;
 
 pub struct SystemTime(pub u64);

@@ -1,4 +1,4 @@
-//! What a remote actor's public handler answers has to travel, and is called as it is written.
+//! A remote reply must be serializable. The error names the type as written.
 use akt::prelude::*;
 
 pub struct Local;

@@ -1,4 +1,4 @@
-//! A private handler is the module's own.
+//! A private handler cannot be called from outside its module.
 mod bank {
     use akt::prelude::*;
 

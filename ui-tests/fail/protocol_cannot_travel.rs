@@ -1,4 +1,4 @@
-//! What other nodes can ask for takes and answers what can travel.
+//! The arguments and replies of a remote protocol must be serializable.
 use akt::prelude::*;
 
 pub struct Local;

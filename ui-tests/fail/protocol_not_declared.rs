@@ -1,4 +1,4 @@
-//! Only what is declared as a protocol can be named as one.
+//! `#[handlers(…)]` accepts only traits declared with `#[protocol]`.
 use akt::prelude::*;
 
 pub trait Plain {

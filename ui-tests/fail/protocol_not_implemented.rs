@@ -1,4 +1,4 @@
-//! A reference is narrowed to what its actor implements, and can no more than that.
+//! Narrowing requires an implemented protocol, and exposes only its methods.
 use akt::prelude::*;
 
 #[protocol]

@@ -1,4 +1,4 @@
-//! What a protocol declares is sent to an actor.
+//! The types in a protocol must be `Send`.
 use std::rc::Rc;
 
 use akt::prelude::*;

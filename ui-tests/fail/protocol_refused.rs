@@ -1,4 +1,4 @@
-//! A mistake in a protocol is one mistake: who implements and who calls the protocol has none.
+//! An invalid protocol causes no further errors in its implementations or callers.
 use akt::prelude::*;
 
 #[protocol(remot)]

@@ -1,4 +1,4 @@
-//! A handler takes and answers the types that its protocol declares.
+//! A handler's argument and reply types must match the protocol.
 use akt::prelude::*;
 
 #[derive(Debug)]

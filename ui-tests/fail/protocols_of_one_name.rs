@@ -1,4 +1,4 @@
-//! Between nodes, a method of a protocol is known by the name of the protocol and its own.
+//! The protocols of an actor must have distinct wire names.
 use akt::prelude::*;
 
 #[protocol(remote, name = "bank.Ledger")]

@@ -1,4 +1,4 @@
-//! Which message is meant is not known before it is known that the actor has a handler for one.
+//! A recipient's message type cannot be inferred without a matching handler.
 use akt::prelude::*;
 
 #[message]

@@ -1,4 +1,4 @@
-//! A reference travels if other nodes can call the actor.
+//! Only references to remote actors are serializable.
 use akt::prelude::*;
 
 #[actor]

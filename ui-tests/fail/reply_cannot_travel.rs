@@ -1,4 +1,4 @@
-//! A remote actor's public handlers take and return what can travel.
+//! The replies of a remote actor's public handlers must be serializable.
 use akt::prelude::*;
 
 #[actor(remote)]

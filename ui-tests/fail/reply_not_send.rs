@@ -1,4 +1,4 @@
-//! An answer moves between threads, as the call did.
+//! Replies must be `Send`.
 use std::rc::Rc;
 
 use akt::prelude::*;

@@ -1,4 +1,4 @@
-//! An actor says what becomes of other messages before it makes requests.
+//! An actor must be reentrant to make requests.
 use akt::prelude::*;
 
 #[actor]

@@ -1,4 +1,4 @@
-//! A state that cannot leave its thread cannot be shared between threads either; that is not said as well.
+//! State that is not `Send` causes no additional error about `Sync`.
 use std::rc::Rc;
 
 use akt::prelude::*;

@@ -1,4 +1,4 @@
-//! What is no actor cannot be spawned, and more is not to be said of it.
+//! Spawning a type that is not an actor reports a single error.
 use akt::prelude::*;
 
 #[derive(Default)]

@@ -1,4 +1,4 @@
-//! The state of an actor moves between threads. That it cannot is said once, however many handlers wait.
+//! State that is not `Send` is reported once, not for each async handler.
 use std::cell::RefCell;
 use std::rc::Rc;
 

@@ -1,4 +1,4 @@
-//! An async handler that only reads needs a state that threads can share, or the actor for itself.
+//! An async handler can take `&self` only if the actor is `Sync`.
 use std::cell::Cell;
 
 use akt::prelude::*;

@@ -1,4 +1,4 @@
-//! A handler of a state, and an actor that declares none.
+//! A handler uses `in`, but its actor declares no states.
 use akt::prelude::*;
 
 #[actor]

@@ -1,4 +1,4 @@
-//! Other nodes read a stream value by value.
+//! The items of a remote stream must be serializable.
 use akt::prelude::*;
 
 #[actor(remote)]

@@ -1,4 +1,4 @@
-//! `ctx.this()` needs a context that names its actor, as all do that belongs to the actor alone.
+//! `ctx.this()` and other actor-specific methods require a typed context.
 use akt::prelude::*;
 
 #[actor(states(Open, Closed))]

@@ -1,4 +1,4 @@
-//! All handlers of an actor stand in one block, because they are one protocol.
+//! An actor can have only one `#[handlers]` block.
 use akt::prelude::*;
 
 #[actor]

@@ -1,4 +1,4 @@
-//! A signature that is being typed: rustc says what it lacks, and nobody else has anything to say.
+//! An incomplete signature reports only rustc's syntax errors.
 use akt::prelude::*;
 
 #[actor]

@@ -1,4 +1,4 @@
-//! What a handler borrows is lent by its callers.
+//! Arguments of the wrong type for a handler that borrows.
 use akt::prelude::*;
 
 #[actor]

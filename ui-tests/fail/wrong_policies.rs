@@ -1,4 +1,4 @@
-//! Options of actors that do not fit, and a type that cannot be shared.
+//! Invalid actor options, and a type that cannot be shared between threads.
 use akt::prelude::*;
 
 #[actor(mailbox = bounded(8, drop_odest), passivate = "soon")]

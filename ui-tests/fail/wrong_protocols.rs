@@ -1,4 +1,4 @@
-//! A protocol is named once, by its name.
+//! Duplicate, generic and malformed protocols in `#[handlers(…)]`.
 use akt::prelude::*;
 
 #[protocol]

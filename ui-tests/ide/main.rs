@@ -1,8 +1,8 @@
-//! What an editor knows of code that uses the macros: `.ci/ide`.
+//! Checks rust-analyzer's support for code that uses the macros. Run it with `.ci/ide`.
 //!
-//! It asks rust-analyzer about `account.rs.txt`, which is being written: a call leads to its handler and shows what stands there, and
-//! the methods of references, of values and of borrowed messages are offered although the lines, or a signature, are not finished.
-//! The spans on which this rests are in golden files as well.
+//! Go-to-definition, hover and completion must work in `account.rs.txt`, which has incomplete lines
+//! and signatures. Completion is checked on references, values and borrowed messages. The golden
+//! tests also check the underlying spans.
 #![allow(clippy::print_stdout, reason = "it reports what it has found")]
 #![allow(
     clippy::indexing_slicing,
@@ -21,7 +21,7 @@ const SOURCE: &str = include_str!("account.rs.txt");
 
 type Outcome<T> = Result<T, Box<dyn Error>>;
 
-/// A crate of its own with the source, which depends on akt.
+/// Creates a crate that contains the source and depends on akt.
 fn project() -> Outcome<PathBuf> {
     let here = Path::new(env!("CARGO_MANIFEST_DIR"));
     let folder = env::temp_dir().join(format!("akt-ide-{}", std::process::id()));
@@ -36,7 +36,7 @@ fn project() -> Outcome<PathBuf> {
     Ok(folder)
 }
 
-/// rust-analyzer, as an editor talks to it.
+/// An LSP connection to rust-analyzer.
 struct Server {
     process: Child,
     input: ChildStdin,
@@ -47,7 +47,7 @@ struct Server {
 
 impl Drop for Server {
     fn drop(&mut self) {
-        // It may have ended already.
+        // The process may have exited already.
         let _ = self.process.kill();
         let _ = self.process.wait();
     }
@@ -79,7 +79,7 @@ impl Server {
         Ok(self.input.flush()?)
     }
 
-    /// The next message that is no question of the server's own; those are answered with nothing.
+    /// Returns the next response or notification. Server requests get an empty reply.
     fn receive(&mut self) -> Outcome<Value> {
         loop {
             let mut length = 0;
@@ -125,7 +125,7 @@ impl Server {
     }
 }
 
-/// Line and column behind `text`, which stands in the source once.
+/// Returns the position after `text`, which must occur exactly once.
 fn behind(text: &str) -> Outcome<Value> {
     let at = SOURCE.find(text).ok_or("no such text")? + text.len();
     let before = SOURCE.get(..at).unwrap_or_default();

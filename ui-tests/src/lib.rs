@@ -1,6 +1,6 @@
-//! What users see who write against the macros: see `tests` and `fail`.
+//! Compile tests for the macros. The cases are in `tests` and `fail`.
 //!
-//! Crates of an earlier edition have names that are words of the language in the macros' own:
+//! An edition 2021 crate can use identifiers that are keywords in the macros' edition:
 //!
 //! ```edition2021
 //! use akt::prelude::*;
@@ -30,7 +30,7 @@
 //!         self.gen
 //!     }
 //!
-//!     /// `Future` is a name of that edition's only by `akt::prelude`.
+//!     /// In this edition, `Future` comes from `akt::prelude`.
 //!     #[handler]
 //!     pub fn rest(&self) -> impl Future<Output = u64> + Send + 'static {
 //!         std::future::ready(self.gen)

@@ -1,14 +1,14 @@
-//! The options of actors and grains, as the runtime reads them.
+//! Actor and grain options, as the runtime sees them.
 #![deny(warnings, missing_docs)]
 use std::time::Duration;
 
 use akt::actor::{ActorSpec, Overflow, Passivation, Reentrancy, Reentrant};
 use akt::prelude::*;
 
-/// What an actor needs.
+/// A dependency.
 pub struct Database;
 
-/// A cache of something.
+/// A generic dependency.
 pub struct Cache<T>(T);
 
 /// With all options.
@@ -32,7 +32,7 @@ impl<T: Sync> Store<T> {
     }
 }
 
-/// Constants say how much is held.
+/// A capacity can be a constant.
 const ROOM: usize = 8;
 
 #[actor(mailbox = bounded(2 * ROOM, reject))]
@@ -41,7 +41,7 @@ struct Bounded;
 #[handlers]
 impl Bounded {}
 
-/// By a parameter.
+/// A capacity can be a const parameter.
 #[actor(mailbox = fair(SIZE))]
 struct Sized<const SIZE: usize>;
 
@@ -60,7 +60,7 @@ struct Plain;
 #[handlers]
 impl Plain {}
 
-/// A grain has most of them, too.
+/// Grains support most of the same options.
 #[grain(key = u64, mailbox = fair(8), stash = 7, reentrancy = all)]
 #[derive(Default)]
 struct Job;

@@ -1,6 +1,6 @@
-//! Handlers that answer through the reply that they take, or by a future while the actor goes on.
+//! Deferred replies, through a `Reply` argument or a returned future.
 #![deny(warnings)]
-// Written out, as users may.
+// Users may write out `impl Future`.
 #![allow(clippy::manual_async_fn)]
 use std::collections::HashMap;
 use std::future::Future;
@@ -12,7 +12,7 @@ use akt::prelude::*;
 #[message]
 pub struct Note(pub u64);
 
-/// Who asks waits for his number.
+/// Defers each reply until its number is called.
 #[actor(remote)]
 pub struct Desk {
     waiting: Vec<Reply<u64>>,
@@ -60,7 +60,7 @@ impl Desk {
     #[handler]
     pub fn forget(&mut self, _reply: Reply<()>) {}
 
-    /// A part of a message is no way back: the list is what is asked for.
+    /// A `Reply` nested in another type is an ordinary argument.
     #[handler]
     fn replies(&mut self, list: Vec<Reply<u8>>) -> usize {
         list.len()
@@ -84,7 +84,7 @@ impl<T: Clone + Into<u64> + Send + Sync + 'static> Ledger<T> {
         self.begun += 1;
         let (kept, this) = (self.kept.clone(), ctx.this());
         async move {
-            // The actor goes on while this waits for it.
+            // The actor keeps handling messages, so this ask does not deadlock.
             let begun = this.begun().await.unwrap_or(0);
             kept.into() + more + u64::from(begun)
         }

@@ -1,4 +1,5 @@
-//! Documentation, `deprecated` and lints reach the reference; other attributes stay on the user's method.
+//! Docs, `deprecated` and lint attributes are copied to the reference. Other attributes stay on the
+//! handler.
 #![deny(warnings, missing_docs)]
 #![allow(clippy::deprecated_semver)]
 use akt::prelude::*;

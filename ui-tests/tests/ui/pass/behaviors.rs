@@ -1,11 +1,11 @@
-//! States of actors and grains, and what handlers say about their messages.
+//! States of actors and grains, and handler options.
 #![deny(warnings, missing_docs, clippy::pedantic)]
 #![allow(
     unexpected_cfgs,
     clippy::trivially_copy_pass_by_ref,
     clippy::needless_pass_by_ref_mut
 )]
-// What the cases are about: handlers that could do without `async`, conditions that always hold, constants.
+// The cases deliberately use needless `async`, always-true conditions and constants.
 #![allow(
     clippy::unused_async,
     clippy::non_minimal_cfg,
@@ -65,7 +65,7 @@ impl Door {
 mod rooms {
     use akt::prelude::*;
 
-    /// A grain may have states, too, and parameters.
+    /// A generic grain with states.
     #[grain(key = u64, states(Idle, r#Busy))]
     #[derive(Default)]
     pub(crate) struct Job<T: Default>(pub(crate) T);
@@ -79,7 +79,7 @@ impl<T: Default> rooms::Job<T> {
     }
 }
 
-/// Whose handlers say something only where `cfg` has it.
+/// Its handler options depend on `cfg`.
 #[actor]
 struct Quiet;
 

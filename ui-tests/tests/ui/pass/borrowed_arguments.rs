@@ -1,4 +1,4 @@
-//! What handlers borrow of their messages, and what callers give for it.
+//! Borrowed handler arguments and the types that callers can pass for them.
 #![deny(warnings)]
 use akt::prelude::*;
 
@@ -39,7 +39,7 @@ impl Reader {
         text.to_owned()
     }
 
-    /// What stands in for a borrowed argument need not be borrowed itself.
+    /// The default of a borrowed argument can be an owned value.
     #[handler]
     pub fn later(
         &self,

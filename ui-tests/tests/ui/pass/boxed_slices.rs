@@ -1,4 +1,4 @@
-//! Texts and lists without room to grow travel as those that have it, in both forms.
+//! Boxed strings and slices are serialized like `String` and `Vec`, in both encodings.
 #![deny(warnings)]
 use akt::prelude::*;
 use akt::wire::{AlignedBuffer, Wire};
@@ -18,7 +18,7 @@ pub enum Line {
     Marks(Option<Box<[u32]>>),
 }
 
-/// As other versions have it: what a part is called counts, and not how it is kept.
+/// A compatible version with the same field names and growable containers.
 #[message(name = "Page")]
 #[derive(Debug, PartialEq)]
 pub struct Growing {

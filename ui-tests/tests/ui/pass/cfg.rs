@@ -1,4 +1,4 @@
-//! What `cfg` removes, it removes everywhere.
+//! Items removed by `cfg` are also removed from generated code.
 #![allow(unexpected_cfgs, clippy::non_minimal_cfg)]
 use akt::prelude::*;
 
@@ -93,7 +93,7 @@ pub trait Gauge {
 #[actor]
 pub struct Dial(u8);
 
-/// The handlers that there are agree with the protocol, and nobody asks about the others.
+/// Only enabled handlers are checked against the protocol.
 #[handlers(Gauge)]
 impl Dial {
     #[cfg(any())]

@@ -1,4 +1,4 @@
-//! Messages that something else than rkyv writes; these may have parts of any type.
+//! Messages with codecs other than rkyv, whose fields need not be messages.
 #![deny(warnings)]
 use akt::prelude::*;
 use akt::wire::{CodecError, MessageCodec};
@@ -41,7 +41,7 @@ impl MessageCodec<Word> for own::Plain {
     }
 }
 
-/// A message of rkyv's may hold them.
+/// An rkyv message can contain messages with other codecs.
 #[message]
 pub struct Letter {
     pub notes: Vec<Note>,
@@ -49,14 +49,14 @@ pub struct Letter {
     pub word: Option<Word>,
 }
 
-/// What stands in it need not travel by itself.
+/// `T` need not be a message.
 #[message(codec = json)]
 #[derive(Serialize, Deserialize)]
 pub struct Page<T> {
     pub items: Vec<T>,
 }
 
-/// Serde's own bounds may be written out, which its derive alone does not understand.
+/// Explicit serde bounds work, although serde's derive alone rejects them.
 #[message(codec = cbor)]
 #[derive(Serialize, Deserialize)]
 pub enum Change<T: Serialize + DeserializeOwned, K>
@@ -67,7 +67,7 @@ where
     Moved { from: K, to: Option<K> },
 }
 
-/// One of rkyv's says of its parameters what the codec needs to know.
+/// An rkyv message declares the bounds that the nested codec needs.
 #[message]
 pub struct Pages<T: Serialize + DeserializeOwned> {
     pub pages: Vec<Page<T>>,

@@ -1,12 +1,12 @@
-//! What leading macros stumble over, each found by running it. The misleading error for a message that an actor with one
-//! handler does not take is in `fail/unhandled_message.rs`.
+//! Cases that fail with other actor macros. `fail/unhandled_message.rs` covers the diagnostic for
+//! sending the wrong message to an actor with one handler.
 #![deny(warnings)]
 use std::collections::HashMap;
 use std::time::Duration;
 
 use akt::prelude::*;
 
-/// A parameter of the actor inside of an argument's type.
+/// The actor's type parameter is nested in an argument type.
 #[actor]
 pub struct Stack<T>(Vec<T>);
 
@@ -23,7 +23,7 @@ impl<T> Stack<T> {
     }
 }
 
-/// Two actors of one module whose handlers are named alike, with a type that could be the message of either.
+/// Two actors in one module share a handler name, and a user type has the matching name.
 #[actor]
 pub struct First;
 
@@ -39,7 +39,7 @@ impl First {
         1
     }
 
-    /// A handler that `cfg` removes takes its method along.
+    /// Removing a handler with `cfg` also removes the reference's method.
     #[handler]
     #[cfg(any())]
     pub fn removed(&self) -> Missing {}
@@ -58,7 +58,7 @@ impl Second {
         Get
     }
 
-    /// Replies of types of other crates, with no trait of ours.
+    /// Foreign reply types need no akt trait.
     #[handler]
     pub fn since(&self) -> Duration {
         Duration::ZERO
@@ -69,7 +69,7 @@ impl Second {
         std::thread::current().id()
     }
 
-    /// A text by reference.
+    /// A borrowed string.
     #[handler]
     pub fn greet(&self, name: &str) -> String {
         format!("hello {name}")

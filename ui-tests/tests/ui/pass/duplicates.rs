@@ -1,4 +1,4 @@
-//! A message is copied when all of its arguments can be, without a word of the user about it.
+//! A message is automatically cloneable if all of its arguments are.
 #![deny(warnings)]
 use akt::actor::{Accepts, AskError, MessageContext, ReplyPort};
 use akt::prelude::*;

@@ -1,4 +1,4 @@
-//! A message remembers what it was.
+//! Schema evolution attributes.
 #![deny(warnings)]
 use akt::prelude::*;
 

@@ -1,4 +1,4 @@
-//! What can be in a message.
+//! Supported message field types.
 #![deny(warnings)]
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet, VecDeque};
 use std::net::{IpAddr, SocketAddr};

@@ -1,4 +1,4 @@
-//! What a crate forbids cannot be allowed in it, and generated code does not try.
+//! Generated code does not `allow` lints that the user's crate may `forbid`.
 #![forbid(
     unsafe_code,
     deprecated,
@@ -10,7 +10,7 @@
 
 use akt::prelude::*;
 
-/// Who comes.
+/// A struct message.
 #[message]
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 struct Guest {
@@ -18,7 +18,7 @@ struct Guest {
     from: Origin,
 }
 
-/// Where somebody comes from.
+/// An enum message.
 #[message]
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 enum Origin {
@@ -26,21 +26,21 @@ enum Origin {
     Town(String),
 }
 
-/// Which door.
+/// A grain key.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, GrainKey)]
 struct Number {
     house: u32,
     door: u8,
 }
 
-/// Who can be let in.
+/// A protocol.
 #[protocol(remote)]
 trait Entrance {
     fn enter(&self, guest: Guest) -> u64;
     fn leave(&self, name: &str);
 }
 
-/// A door.
+/// An actor.
 #[actor(remote, states(Locked, Open))]
 #[derive(Debug, Default)]
 struct Door {
@@ -78,7 +78,7 @@ impl Door {
     }
 }
 
-/// One of many doors.
+/// A grain.
 #[grain(key = Number)]
 #[derive(Debug, Default)]
 struct Gate {

@@ -1,4 +1,4 @@
-//! An actor may live in the body of a function, where paths of modules do not reach.
+//! An actor can be declared in a function body, where no module path can name it.
 use akt::prelude::*;
 
 #[test]

@@ -56,7 +56,7 @@ impl<S: Store + Send> Shelf<S> {
     }
 }
 
-/// A remote actor may be generic over what can travel.
+/// A remote actor can be generic over serializable types.
 #[actor(remote)]
 pub struct Holder<T: Schema + Clone>(Option<T>);
 
@@ -72,7 +72,7 @@ impl<T: Schema + Clone> Holder<T> {
         self.0.clone()
     }
 
-    /// Reads a generic message where it lies, also while it waits.
+    /// Borrows an archived generic message across an await.
     #[handler]
     pub async fn count(&mut self, batch: &Archived<Batch<T>>, other: Marked<u8>) -> u64 {
         drop(other);
@@ -98,7 +98,7 @@ pub struct Marked<T> {
     pub of: PhantomData<T>,
 }
 
-/// The id of something that need not be shared between threads itself.
+/// A typed ID whose `T` need not be `Sync`.
 #[message]
 pub struct Id<T> {
     pub number: u64,

@@ -1,4 +1,4 @@
-//! Keys of grains: one field, several, and keys in keys.
+//! Grain keys with one field, several fields and nested keys.
 #![deny(warnings)]
 use akt::prelude::*;
 

@@ -35,7 +35,7 @@ impl Account {
         self.balance
     }
 
-    /// The key has its type although nothing here names it.
+    /// The key's type is inferred.
     #[handler]
     pub fn number(&self, ctx: &Ctx<Self>) -> u64 {
         ctx.key().0

@@ -1,4 +1,4 @@
-//! What can be said of a handler, together.
+//! Combinations of handler options.
 #![deny(warnings)]
 use akt::prelude::*;
 

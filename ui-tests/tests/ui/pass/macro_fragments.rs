@@ -1,4 +1,4 @@
-//! Attributes and bodies that the user's own macro was given: they come to ours in invisible groups.
+//! Attributes and bodies passed through a user's macro, which wraps them in invisible groups.
 #![deny(warnings)]
 use akt::prelude::*;
 

@@ -1,4 +1,4 @@
-//! A context around a message changes nothing of what the message is.
+//! Attaching a context does not change a message's properties.
 #![deny(warnings)]
 use akt::actor::{Accepts, MessageContext};
 use akt::prelude::*;

@@ -1,4 +1,4 @@
-//! All shapes of messages, also those that hold themselves.
+//! Messages of every shape, including recursive ones.
 #![deny(warnings)]
 use akt::prelude::*;
 use akt::wire::{AlignedBuffer, Wire};
@@ -44,7 +44,7 @@ pub struct Nested<T> {
     pub inner: Option<Box<Nested<T>>>,
 }
 
-/// Two that hold each other, also by way of what others write.
+/// Mutually recursive messages, with fields that use other codecs.
 #[message]
 pub struct Folder {
     pub files: Vec<File>,
@@ -67,7 +67,7 @@ pub enum File {
 #[derive(serde::Serialize, serde::Deserialize)]
 pub struct Note(pub usize);
 
-/// Both have parameters, and one of them does not ask about the other.
+/// Mutually recursive generic messages. `omit_bounds` breaks the cycle.
 #[message]
 #[derive(Debug, PartialEq)]
 pub struct Node<T> {
@@ -83,7 +83,7 @@ pub struct Edge<T> {
     pub to: Vec<Node<T>>,
 }
 
-/// What rkyv makes for a message takes no name from the user.
+/// The types that rkyv generates do not conflict with the user's names.
 #[message]
 pub struct Dns {
     pub host: String,
@@ -102,7 +102,7 @@ impl DnsResolver {
     }
 }
 
-/// A name of the user's own, for methods of what a handler borrows.
+/// The user can name the archived type in order to add methods to it.
 #[message]
 #[rkyv(archived = ArchivedRows)]
 pub struct Rows(pub Vec<u32>);
@@ -119,7 +119,7 @@ pub fn sum(rows: &View<Rows>) -> u32 {
 
 const GONE: isize = 410;
 
-/// What a variant is as a number is the program's own matter: between nodes it has its place.
+/// Explicit discriminants are allowed. The wire format uses the variant's position.
 #[message]
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Status {

@@ -1,4 +1,4 @@
-//! The handlers may stand in another module than the actor.
+//! Handlers can be in a different module from their actor.
 #![deny(warnings)]
 
 pub mod bank {

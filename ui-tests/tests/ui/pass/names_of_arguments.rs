@@ -1,4 +1,4 @@
-//! Arguments may be called as what the generated code calls its own.
+//! Argument names do not conflict with identifiers in generated code.
 #![deny(warnings)]
 
 #[akt::actor(remote)]
@@ -24,7 +24,7 @@ impl Odd {
         value.len() as u8 + error + parts + target + args
     }
 
-    /// References and streams travel as something else.
+    /// References and streams are converted for serialization.
     #[handler]
     pub fn third(
         &mut self,
@@ -60,7 +60,7 @@ enum Named {
         shape: u8,
         writer: u8,
     },
-    /// What rkyv's derives call their own.
+    /// Identifiers that rkyv's derives use.
     Three { serializer: u8, deserializer: u8 },
 }
 

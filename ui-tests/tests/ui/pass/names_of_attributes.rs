@@ -1,4 +1,4 @@
-//! The helper attributes come with the prelude, and leave `handler` and `on` to the user as names of anything else.
+//! The prelude exports the helper attributes, but `handler` and `on` remain usable as other names.
 use akt::prelude::*;
 
 mod on {

@@ -1,6 +1,7 @@
-//! A handler may be called like anything that references, messages and generated code have, and so may its arguments.
+//! Handlers and arguments can reuse the names of methods on references, messages and generated
+//! types.
 #![deny(warnings)]
-// Any name, whatever others expect behind it.
+// The names deliberately ignore naming conventions.
 #![allow(clippy::wrong_self_convention)]
 
 macro_rules! actors {

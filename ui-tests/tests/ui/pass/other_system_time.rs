@@ -1,6 +1,6 @@
 //! Any type may be called `SystemTime`.
 #![deny(warnings)]
-// The clock of a user.
+// A user-defined clock.
 #![allow(clippy::disallowed_methods)]
 use akt::prelude::*;
 use akt::wire::{AlignedBuffer, Wire};
@@ -52,7 +52,7 @@ impl Game {
 pub mod here {
     use akt::prelude::*;
 
-    /// It stays in the process.
+    /// Not serializable.
     #[derive(Debug)]
     pub struct SystemTime(pub fn() -> u64);
 

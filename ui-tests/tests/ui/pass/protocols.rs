@@ -1,4 +1,4 @@
-//! Protocols: who can declare them where, and what implements them.
+//! Declaring and implementing protocols.
 #![deny(warnings)]
 #![allow(clippy::non_minimal_cfg)]
 
@@ -10,7 +10,7 @@ pub mod bank {
     use super::BankError;
     use akt::prelude::*;
 
-    /// Where money is booked.
+    /// An account ledger.
     #[protocol(name = "bank.Ledger")]
     pub trait Ledger {
         /// Adds money.
@@ -26,7 +26,7 @@ pub mod bank {
         ) -> Option<&'static str>;
     }
 
-    /// Other nodes can ask for it.
+    /// A remote protocol.
     #[protocol(remote)]
     pub trait Clock {
         fn hours(
@@ -40,7 +40,7 @@ pub mod bank {
         fn r#type(&self, zone: String) -> Result<u8, String>;
     }
 
-    /// Without a method, a protocol only names what an actor is.
+    /// A marker protocol with no methods.
     #[protocol]
     pub trait Marked {}
 
@@ -103,7 +103,7 @@ pub mod bank {
 use bank::Ledger as Book;
 use bank::inside::{Audited, AuditedRef};
 
-/// Answers as the protocol says, each in its own way.
+/// Implements the protocol with different kinds of handlers.
 #[actor(states(Open, Closed))]
 pub struct Account {
     balance: u64,
@@ -111,7 +111,7 @@ pub struct Account {
 
 #[handlers(Book, bank::Marked, Audited)]
 impl Account {
-    /// With a context, and other names.
+    /// Takes a context and renames the arguments.
     #[handler(in = Open, otherwise = reject)]
     pub async fn post(
         &mut self,
@@ -159,7 +159,7 @@ impl Account {
     pub fn more(&self) {}
 }
 
-/// With parameters.
+/// A generic actor.
 #[actor]
 pub struct Store<T: Clone, const N: usize>(Vec<T>);
 
@@ -239,7 +239,7 @@ impl Both {
     }
 }
 
-/// A protocol may be called after the actor, and types as one would call their messages.
+/// Names derived from the actor's name do not conflict with generated types.
 pub mod called_alike {
     use akt::prelude::*;
 

@@ -1,4 +1,4 @@
-//! References are data; of actors in the same file, of itself, and of those with generics.
+//! References as data, including self-references and references to generic actors.
 #![deny(warnings)]
 use akt::prelude::*;
 use akt::wire::Schema;
@@ -49,7 +49,7 @@ impl<T: Schema + Clone> Shelf<T> {
     }
 }
 
-/// A local actor takes any reference, and no more is asked of it.
+/// A local actor accepts any reference, without extra bounds.
 #[actor]
 pub struct Local;
 

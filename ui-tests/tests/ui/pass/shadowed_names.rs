@@ -1,4 +1,4 @@
-//! A user may call types as the standard library does.
+//! User types can shadow standard library names.
 #![allow(dead_code, non_camel_case_types)]
 
 pub struct Option;
@@ -22,7 +22,7 @@ mod core {}
 mod std {}
 mod rkyv {}
 
-/// A result with one side is an alias for the macro, and it stays the user's.
+/// The macro treats a one-parameter `Result` as an alias and keeps the user's type.
 pub type Result<T> = ::std::result::Result<T, u8>;
 
 #[::akt::message]

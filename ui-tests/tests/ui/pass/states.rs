@@ -1,4 +1,4 @@
-//! State of any shape: fields of the actor's own type, with parameters, with conditions, of types with lints.
+//! Actor state with recursive, generic and conditional fields, and types that trigger lints.
 #![deny(warnings)]
 use std::marker::PhantomData;
 use std::sync::Arc;

@@ -11,46 +11,46 @@
 
 use akt::prelude::*;
 
-/// Why an account said no.
+/// A rejected operation.
 #[message]
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum BankError {
-    /// There is less than that.
+    /// Insufficient funds.
     Short(u64),
-    /// The account is no more.
+    /// The account is closed.
     Closed,
 }
 
-/// Where somebody pays.
+/// A payment location.
 #[message]
 #[derive(Debug, Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Place {
     /// At a counter.
     Counter {
-        /// In this town.
+        /// The town.
         town: String,
-        /// At this one.
+        /// The counter number.
         number: u16,
     },
-    /// By this machine.
+    /// At a machine.
     Machine(u64),
-    /// Nobody knows.
+    /// An unknown location.
     Unknown,
 }
 
-/// How much was paid where.
+/// Payment totals by location.
 #[message]
 #[derive(Debug, Clone, Default)]
 pub struct Places<K: std::hash::Hash + Eq> {
-    /// Each place.
+    /// The total for each location.
     pub places: std::collections::HashMap<Place, u64>,
-    /// Those of somebody else.
+    /// Other locations.
     pub others: std::collections::HashSet<K>,
-    /// Of these accounts.
+    /// The account type.
     pub accounts: std::marker::PhantomData<Account>,
 }
 
-/// Moves money, as it was once.
+/// The previous version of `Transfer`.
 #[message(part, name = "bank.Transfer")]
 #[derive(Debug, Clone)]
 pub struct TransferV1 {
@@ -61,10 +61,10 @@ pub struct TransferV1 {
 #[message(name = "bank.Transfer", version = 2, from(TransferV1))]
 #[derive(Debug, Clone)]
 pub struct Transfer {
-    /// How much.
+    /// The amount.
     #[rename_from = "sum"]
     pub amount: u64,
-    /// By whom.
+    /// The sender.
     #[default("web")]
     pub by: String,
 }
@@ -86,7 +86,7 @@ pub struct Account {
     owner: String,
 }
 
-/// Where money is booked.
+/// An account ledger.
 #[protocol]
 pub trait Ledger {
     /// Adds money.
@@ -175,7 +175,7 @@ impl Account {
         self.balance += transfer.amount;
     }
 
-    /// Answers the same to everyone.
+    /// Returns a constant.
     #[handler]
     pub fn version(&self) -> u32 {
         1
@@ -199,7 +199,7 @@ pub fn use_it(account: &AccountRef) -> bool {
     *account == other
 }
 
-/// Uses what it is narrowed to.
+/// Narrows the reference.
 #[must_use]
 pub fn narrow_it(account: &AccountRef) -> LedgerRef {
     account.narrow()
