@@ -75,10 +75,17 @@ fn finish_actor(
     mut diagnostics: Diagnostics,
     item: TokenStream,
 ) -> TokenStream {
-    let Some(model) = model else {
+    let Some(mut model) = model else {
         return verbatim(diagnostics, item);
     };
     validate::actor::actor(&model, &mut diagnostics);
+    let item = match &mut model.durable {
+        Some(durable) => {
+            validate::message::stored_state(&mut durable.state, &mut diagnostics);
+            parse::durable::without_helpers(&item)
+        }
+        None => item,
+    };
     let errors = diagnostics.finish();
     let expanded = expand::actor::actor(&model);
     quote!(#item #errors #expanded)

@@ -46,6 +46,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
 //! | call actors in other processes (feature `remote`) | `remote::Remote` |
 //! | start a cluster node in one step (feature `cluster`) | `Node` |
 //! | manage cluster membership and call grains (feature `cluster`) | `cluster::Cluster`, `grain::Grains` |
+//! | keep state across crashes (feature `sqlite` or `postgres`) | `persistence` |
 //! | schedule delayed or periodic messages | [`Scheduler`](system::Scheduler); `cron::Cron` (feature `cron`) |
 //! | test actors, with virtual time, probes and mocks (feature `testkit`) | `testkit` |
 //! | look up defaults and limits | [`base::limits`] |
@@ -60,10 +61,11 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
 //! | `remote` | QUIC remoting between processes |
 //! | `cluster` | gossip membership, grains and `Node`; includes `remote` |
 //! | `cron` | cron schedules in any time zone |
-//! | `persistence` | durable file-backed queues for reliable delivery |
+//! | `persistence` | durable actors and grains; file-backed queues for reliable delivery |
+//! | `sqlite`, `postgres` | the stores of durable actors; each includes `persistence` |
 //! | `json`, `cbor`, `uuid` | JSON and CBOR serialization; `Uuid` in messages |
 //! | `testkit` | the test kit; for `[dev-dependencies]` |
-//! | `full` | all of them |
+//! | `full` | all except `sqlite`, since a program can link only one SQLite |
 //!
 //! # Layers
 //!
@@ -77,8 +79,8 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
 //! | 2 | `dispatch`, `supervision` | scheduling; failure policy |
 //! | 3 | `actor` | the contract (Actor, Ctx, refs, ask) and the engine (`actor::cell`) |
 //! | 4 | `system` | tree, names, dead letters, event stream, extensions, shutdown |
-//! | 5 | `pattern`, `schema`, `stream`, `persistence`, `cron` | built on layers ≤ 4, no network |
-//! | 6 | `remote` | sans-I/O association protocol; QUIC driver |
+//! | 5 | `pattern`, `schema`, `stream`, `cron` | built on layers ≤ 4, no network |
+//! | 6 | `persistence`, `remote` | durable state and its stores; the sans-I/O association protocol and its QUIC driver |
 //! | 7 | `cluster` | membership, failure suspicion, placement |
 //! | 8 | `grain`, `pubsub`, `crdt` | services over the cluster |
 //! | 9 | `telemetry` | spans and metrics exporters |
@@ -123,6 +125,8 @@ pub mod cron;
 pub mod pattern;
 pub mod schema;
 
+#[cfg(feature = "persistence")]
+pub mod persistence;
 #[cfg(feature = "remote")]
 pub mod remote;
 

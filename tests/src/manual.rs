@@ -37,3 +37,9 @@ mod testing {}
 
 #[doc = include_str!("../../docs/observability.md")]
 mod observability {}
+
+#[doc = include_str!("../../docs/persistence.md")]
+mod persistence {}
+
+#[doc = include_str!("../../docs/tutorial.md")]
+mod tutorial {}

@@ -256,6 +256,15 @@ codes! {
     VERSION_LEFT_OUT "AKT0093" "`from` skips a version"
         "Old values are upgraded one version at a time, so a gap would break callers on the \
          skipped version. Name the immediately preceding version in `from`."
+    DURABLE_SHAPE "AKT0100" "state cannot be stored"
+        "A durable actor must be a struct, and its stored fields must be valid in a message. Mark \
+         other fields `#[transient]`."
+    EVENT_HANDLER_MUTATES "AKT0101" "event-sourced handler takes `&mut self`"
+        "Recovery replays events, so a change that a handler makes directly would be lost. Take \
+         `&self`, call `ctx.emit`, and change the state in the `#[on(event)]` hook."
+    EVENTS_INCOMPLETE "AKT0102" "incomplete persistence declaration"
+        "Snapshot options and `ctx.emit` need both `durable(events = …)` on the struct and an \
+         `#[on(event)]` hook. Reminders, durable sends and `ctx.delete_state` need `durable`."
 }
 
 #[cfg(test)]

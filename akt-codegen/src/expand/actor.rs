@@ -16,7 +16,11 @@ pub(crate) fn actor(model: &Actor) -> TokenStream {
     let (reference, spec) = (reference::reference(model), spec(model));
     let (grain_spec, behavior) = (grain_spec(model), behavior::behavior(model));
     let (reentrant, capacity_check) = (reentrant(model), capacity_check(model));
-    quote! { #reference #behavior #spec #capacity_check #reentrant #grain_spec }
+    let durable = super::durable::impls(model);
+    quote! {
+           #reference #behavior #spec #capacity_check #reentrant         #grain_spec
+           #durable
+    }
 }
 
 fn spec(model: &Actor) -> TokenStream {
@@ -51,6 +55,7 @@ fn spec(model: &Actor) -> TokenStream {
         quote!(const MAX_FUTURE: ::core::primitive::usize = #max_future;)
     });
     let (passivation, requires) = (passivation(model), requires(model));
+    let durability = super::durable::spec_item(model);
     let unrecommended = generics::unrecommended(&model.forwarded);
     quote! {
         #conditions
@@ -67,6 +72,7 @@ fn spec(model: &Actor) -> TokenStream {
             #max_future
             #passivation
             #requires
+            #durability
         }
     }
 }

@@ -8,6 +8,7 @@ pub(crate) mod behavior;
 pub(crate) mod codec;
 pub(crate) mod contract;
 pub(crate) mod contract_stub;
+mod durable;
 pub(crate) mod error_type;
 pub(crate) mod generics;
 pub(crate) mod grain_key;

@@ -27,6 +27,16 @@ pub(crate) struct Actor {
     pub(crate) fault: Option<Type>,
     pub(crate) states: Option<States>,
     pub(crate) kind: Kind,
+    pub(crate) durable: Option<Box<Durable>>,
+}
+
+/// The `durable` option.
+pub(crate) struct Durable {
+    pub(crate) events: Option<Type>,
+    /// The fields of `DurableOptions` that were set.
+    pub(crate) numbers: Vec<(&'static str, u64)>,
+    /// The struct without its transient fields. It is stored as this message would be.
+    pub(crate) state: super::message::Message,
 }
 
 /// `states(Locked, Open)`

@@ -142,10 +142,12 @@ pub(crate) enum HookEvent {
     Passivate,
     StateChange,
     Terminated,
+    /// Applies an event to the state of an event-sourced actor.
+    Event,
 }
 
 impl HookEvent {
-    pub(crate) const ALL: [Self; 7] = [
+    pub(crate) const ALL: [Self; 8] = [
         Self::Start,
         Self::Started,
         Self::Stop,
@@ -153,6 +155,7 @@ impl HookEvent {
         Self::Passivate,
         Self::StateChange,
         Self::Terminated,
+        Self::Event,
     ];
 
     pub(crate) fn name(self) -> &'static str {
@@ -164,6 +167,7 @@ impl HookEvent {
             Self::Passivate => "passivate",
             Self::StateChange => "state_change",
             Self::Terminated => "terminated",
+            Self::Event => "event",
         }
     }
 }
@@ -184,6 +188,12 @@ impl Method {
 
     pub(crate) fn is_async(&self) -> bool {
         self.signature.asyncness.is_some()
+    }
+
+    /// Returns `true` if the method takes `&mut self`.
+    pub(crate) fn is_mutable(&self) -> bool {
+        let receiver = quote::ToTokens::to_token_stream(&self.signature.receiver());
+        crate::syntax::mentions(&receiver, &|ident| ident == "mut")
     }
 
     /// Returns the message arguments, which exclude the context and the `Reply`.

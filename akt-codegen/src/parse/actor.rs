@@ -17,6 +17,7 @@ const ACTOR: Spec = Spec {
     known: &[
         "remote",
         "name",
+        "durable",
         "mailbox",
         "stash",
         "states",
@@ -43,6 +44,7 @@ const GRAIN: Spec = Spec {
         "name",
         "idle",
         "factory",
+        "durable",
         "mailbox",
         "stash",
         "states",
@@ -140,7 +142,11 @@ fn with_head(
     );
     let head = Head::read(item, attribute, diagnostics)?;
     let state = name::states(&head.ident);
+    let durable = options
+        .take("durable")
+        .and_then(|entry| super::durable::durable(&entry, &akt, item, diagnostics));
     Some(Actor {
+        durable: durable.map(Box::new),
         akt,
         forwarded: ForwardedAttrs::from(&head.attributes).allow_deprecated(item),
         vis: head.vis,

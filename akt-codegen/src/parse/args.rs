@@ -228,6 +228,14 @@ impl Entry {
         }
     }
 
+    /// Returns the tokens in the option's parentheses, if it has any.
+    pub(crate) fn arguments(&self) -> TokenStream {
+        match &self.value {
+            Value::List(list) => list.stream(),
+            Value::Flag | Value::Assigned(_) => TokenStream::new(),
+        }
+    }
+
     /// Parses the value as a comma-separated list of `T`.
     pub(crate) fn listed_as<T: Parse>(&self) -> Option<Vec<T>> {
         let Value::List(list) = &self.value else {

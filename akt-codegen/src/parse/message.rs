@@ -37,6 +37,15 @@ pub(crate) fn message(
 ) -> Option<Message> {
     let mut options = Options::parse(args, &MESSAGE, diagnostics);
     let akt = options.akt(diagnostics);
+    with_options(options, akt, item, diagnostics)
+}
+
+pub(super) fn with_options(
+    mut options: Options,
+    akt: TokenStream,
+    item: &TokenStream,
+    diagnostics: &mut Diagnostics,
+) -> Option<Message> {
     let name = options.string("name", "name = \"bank.Transfer\"", diagnostics);
     let version = options.number("version", 1..=u32::MAX.into(), "version = 2", diagnostics);
     let from = from(&mut options, diagnostics);
@@ -193,7 +202,7 @@ fn stripped_fields(token: TokenTree) -> TokenTree {
     }
 }
 
-fn regrouped(group: &Group, tokens: TokenStream) -> TokenTree {
+pub(super) fn regrouped(group: &Group, tokens: TokenStream) -> TokenTree {
     let mut again = Group::new(group.delimiter(), tokens);
     again.set_span(group.span());
     TokenTree::Group(again)

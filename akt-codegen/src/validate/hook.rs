@@ -35,6 +35,7 @@ fn has_expected_arguments(hook: &Hook, model: &Handlers, diagnostics: &mut Diagn
     let sent: Vec<_> = hook.method.sent().collect();
     let states = states(model);
     let argument = match hook.event {
+        HookEvent::Event => return applies_events(hook, model, diagnostics),
         HookEvent::Terminated => Some((
             "a `Terminated`",
             "terminated: Terminated".to_owned(),
@@ -86,7 +87,7 @@ fn has_valid_return_type(hook: &Hook, model: &Handlers, diagnostics: &mut Diagno
     let ReturnType::Type(_, ty) = &hook.method.signature.output else {
         return;
     };
-    let may_fail = hook.event != HookEvent::Terminated;
+    let may_fail = !matches!(hook.event, HookEvent::Terminated | HookEvent::Event);
     let fits = match reply(&hook.method.signature.output, &model.self_ty) {
         Reply::Nothing => true,
         Reply::Sides { .. } | Reply::Alias(_) => may_fail,
@@ -99,6 +100,11 @@ fn has_valid_return_type(hook: &Hook, model: &Handlers, diagnostics: &mut Diagno
         (
             "invalid return type for a hook",
             "return nothing, or `Result<(), StartError>`",
+        )
+    } else if hook.event == HookEvent::Event {
+        (
+            "`#[on(event)]` cannot return a value",
+            "return nothing; validate in the handler, before it emits the event",
         )
     } else {
         (
@@ -128,5 +134,34 @@ fn one_per_event(model: &Handlers, diagnostics: &mut Diagnostics) {
                 format!("keep one, and call `{}` from it", hook.method.ident()),
             );
         }
+    }
+}
+
+/// Checks that `hook` can be replayed, and that no handler changes the state without an event.
+fn applies_events(hook: &Hook, model: &Handlers, diagnostics: &mut Diagnostics) {
+    let (method, name) = (&hook.method, hook.method.ident());
+    let takes_event =
+        method.parameters.len() == 1 && method.sent().any(|sent| sent.borrow.is_none());
+    if method.is_async() || !method.is_mutable() || !takes_event {
+        diagnostics.report(
+            &Code::HOOK_SIGNATURE,
+            name,
+            "`#[on(event)]` must be synchronous and take only `&mut self` and the event",
+            format!("write `fn {name}(&mut self, event: MyEvent)`"),
+        );
+    }
+    for handler in model
+        .handlers
+        .iter()
+        .filter(|handler| handler.method.is_mutable())
+    {
+        let before = diagnostics.count();
+        diagnostics.report(
+            &Code::EVENT_HANDLER_MUTATES,
+            &handler.method.signature.receiver(),
+            "a handler of an event-sourced actor cannot take `&mut self`",
+            format!("take `&self`, call `ctx.emit(event)`, and change the state in `{name}`"),
+        );
+        diagnostics.only_if(before, &handler.method.forwarded.conditions);
     }
 }

@@ -37,6 +37,32 @@ pub(crate) fn message(model: &Message, diagnostics: &mut Diagnostics) -> bool {
     readable && diagnostics.count() == before
 }
 
+/// Checks the stored fields of a durable actor. Removes the invalid ones, so that rustc does not
+/// report them again.
+pub(crate) fn stored_state(model: &mut Message, diagnostics: &mut Diagnostics) {
+    comes_from_an_earlier_version(model, diagnostics);
+    attributes_are_read(model, diagnostics);
+    names_are_known(model, diagnostics);
+    positions_are_fixed(model, diagnostics);
+    let Shape::Struct(fields) = &mut model.shape else {
+        return;
+    };
+    fields.retain(|field| {
+        let help = match parts(&field.ty).first() {
+            None => return true,
+            Some(Part::MachineInteger(_)) => "use `u64` or `i64`, or mark the field `#[transient]`",
+            Some(_) => "use an owned, serializable type, or mark the field `#[transient]`",
+        };
+        diagnostics.report(
+            &Code::DURABLE_SHAPE,
+            &field.ty,
+            format!("field `{}` cannot be stored", field.name),
+            help,
+        );
+        false
+    });
+}
+
 /// Returns `false` if a field contains a raw pointer or a trait object without `Send`.
 pub(crate) fn moves(model: &Message) -> bool {
     let stays = |part: Part<'_>| match part {

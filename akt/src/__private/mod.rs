@@ -13,32 +13,37 @@ pub use rkyv;
 
 pub use crate::actor::{
     Accepts, Actor, ActorRef, ActorSpec, Answering, BehaviorState, Call, CloneProbe, Codec,
-    ContextOf, Contract, ContractRef, Crosses, Ctx, DeclaredRef, Facet, ForOtherNodes, Handles,
-    HasHandlers, HasStates, Hides, HookResult, HookSlot, IfAllTravel, Implemented, Implements,
-    InboundCall, MailboxKind, MakesRequests, Manner, ManyArguments, Message, MessageContext,
-    MethodInfo, Moment, NarrowRef, NoStates, NotClone, NotMoved, NotShared, NotShown, Otherwise,
-    Outbound, Overflow, Passivation, Protocol, Reach, Reentrancy, Reentrant, RejectedCall,
-    RemoteNo, RemoteYes, Remoting, Reply, Requirement, ResultParts, Sends, ShareProbe, ShowProbe,
-    Side, Signal, Slot, SplitProbe, StartError, Step, Terminated, TravelsBetweenNodes, TypedRef,
-    Unsent, WireMethod, WireName, WireProtocol, WithStates, assert_future_fits,
-    assert_orders_by_urgency, capacity, declared_argument, declared_reply, declared_view,
-    decode_implemented, dispatch_carried, dispatch_inbound, duplicate_carried, future_bytes,
-    is_hidden, local_only, send_call, show, unwrap_carried, unwritten,
+    ContextOf, Contract, ContractRef, Crosses, Ctx, DeclaredRef, DeferProbe, DeferredSend,
+    Durability, Facet, ForOtherNodes, Handles, HasHandlers, HasStates, Hides, HookResult, HookSlot,
+    IfAllTravel, Implemented, Implements, InboundCall, MailboxKind, MakesRequests, Manner,
+    ManyArguments, Message, MessageContext, MethodInfo, Moment, NarrowRef, NoStates, NotClone,
+    NotGated, NotMoved, NotShared, NotShown, Otherwise, Outbound, Overflow, Passivation, Protocol,
+    Reach, Reentrancy, Reentrant, RejectedCall, RemoteNo, RemoteYes, Remoting, Reply, Requirement,
+    ResultParts, Sends, ShareProbe, ShowProbe, Side, Signal, Slot, SplitProbe, StartError, Step,
+    StoredState, Terminated, Ticket, TravelsBetweenNodes, TypedRef, Unsent, WireMethod, WireName,
+    WireProtocol, WithStates, assert_future_fits, assert_orders_by_urgency, capacity,
+    declared_argument, declared_reply, declared_view, decode_implemented, dispatch_carried,
+    dispatch_inbound, duplicate_carried, future_bytes, is_hidden, local_only, send_call, show,
+    unwrap_carried, unwritten,
 };
 pub use crate::base::limits;
 #[cfg(feature = "cluster")]
 pub use crate::grain::{Grain, GrainReference, GrainSpec};
+#[cfg(feature = "persistence")]
+pub use crate::persistence::{
+    Apply, Durable, DurableOptions, EventSourced, durability, replay_event,
+};
 #[cfg(feature = "remote")]
 pub use crate::remote::{NarrowReference, Reference};
 pub use crate::system::block_on;
 pub use crate::wire::{
     ArchivedCoded, ArchivedEq, ArchivedHash, ArchivedOrd, Arguments, BorrowedDefault, Cbor, Coded,
-    CodedResolver, Directly, FieldWriter, GrainKey, HashKey, Json, KeyError, KeyReader, KeyWriter,
-    Lends, Lent, MessageCodec, Method, MethodId, NamedError, NamedReader, NamedWriter, NotRead,
-    NotTime, NotTravelling, Offered, Offers, OrdKey, Schema, SchemaWriter, StandIn, TimeProbe,
-    TravelProbe, Travels, VariantWriter, Wire, assert_protocol_apart, assert_unique_methods,
-    describe_coded, part_by, part_of, put_coded, resolve_coded, serialize_coded, stable_id,
-    take_coded, text,
+    CodedResolver, DecodeError, Directly, FieldWriter, GrainKey, HashKey, Json, KeyError,
+    KeyReader, KeyWriter, Lends, Lent, MessageCodec, Method, MethodId, NamedError, NamedReader,
+    NamedWriter, NotRead, NotTime, NotTravelling, Offered, Offers, OrdKey, Schema, SchemaWriter,
+    StandIn, TimeProbe, TravelProbe, Travels, VariantWriter, Wire, assert_protocol_apart,
+    assert_unique_methods, describe_coded, part_by, part_of, put_coded, resolve_coded,
+    serialize_coded, stable_id, take_coded, text,
 };
 #[cfg(not(feature = "cluster"))]
 pub use no_grain::{Grain, GrainReference, GrainSpec};
@@ -70,3 +75,41 @@ pub trait Returning {
 impl<T> Returning for fn() -> T {
     type Answer = T;
 }
+
+/// Expands to its input, or to an error that names the missing feature.
+#[cfg(feature = "persistence")]
+#[doc(hidden)]
+#[macro_export]
+macro_rules! __with_persistence {
+    ($($item:tt)*) => { $($item)* };
+}
+
+#[cfg(not(feature = "persistence"))]
+#[doc(hidden)]
+#[macro_export]
+macro_rules! __with_persistence {
+    ($($item:tt)*) => {
+        ::core::compile_error!(
+            "`durable` requires akt's `sqlite`, `postgres` or `persistence` feature"
+        );
+    };
+}
+
+#[cfg(feature = "persistence")]
+#[doc(hidden)]
+#[macro_export]
+macro_rules! __durability_item {
+    () => {
+        const DURABILITY: ::core::option::Option<$crate::__private::Durability<Self>> =
+            $crate::__private::durability::<Self>();
+    };
+}
+
+#[cfg(not(feature = "persistence"))]
+#[doc(hidden)]
+#[macro_export]
+macro_rules! __durability_item {
+    () => {};
+}
+
+pub use {__durability_item as durability_item, __with_persistence as with_persistence};

@@ -10,6 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::actor::call::message_context::uncarry;
+use crate::actor::durable::StoreError;
 use crate::actor::spawn::naming::WireNameTaken;
 use crate::actor::traits::Protocol;
 use crate::wire::{EncodeError, KeyError};
@@ -75,6 +76,9 @@ pub enum SendFault {
     /// A router could not route the message.
     #[error(transparent)]
     NotRouted(#[from] NotRouted),
+    /// A durable actor could not load its state or store the message.
+    #[error(transparent)]
+    Store(StoreError),
 }
 
 /// The reason a router rejected a message.
@@ -115,6 +119,7 @@ impl SendFault {
             | Self::GrainNotStarted(_)
             | Self::NotRouted(NotRouted::NoRoutees)
             | Self::Backpressure => true,
+            Self::Store(error) => error.is_transient(),
             Self::LocalOnly
             | Self::NotRemote
             | Self::TooLarge { .. }
@@ -268,6 +273,8 @@ pub enum AskError<E = Infallible> {
     /// The message is withdrawn and not handled. The exception is when two asks close the cycle
     /// simultaneously and both fail; the message may then have been handled.
     Deadlock(Arc<str>),
+    /// A durable actor could not load or save its state. See [`StoreError::may_have_written`].
+    Store(StoreError),
 }
 
 /// An ask failure other than the handler's own error.
@@ -312,6 +319,7 @@ impl<E> AskError<E> {
             | Self::Lost(_)
             | Self::Rejected(_) => true,
             Self::NotSent(fault) => fault.is_transient(),
+            Self::Store(error) => error.is_transient(),
             Self::Handler(_)
             | Self::Incompatible { .. }
             | Self::Decode(_)
@@ -357,6 +365,7 @@ impl<E> AskError<E> {
             Self::Refused(why) => AskFault::Refused(why),
             Self::Rejected(state) => AskFault::Rejected(state),
             Self::Deadlock(cycle) => AskFault::Deadlock(cycle),
+            Self::Store(error) => AskFault::Store(error),
         })
     }
 
@@ -399,6 +408,7 @@ impl<E> AskError<E> {
             ),
             Self::Decode(why) => write!(f, "the message or its reply could not be decoded: {why}"),
             Self::NotSent(fault) => write!(f, "{fault}"),
+Self::Store(error) => write!(f, "{error}"),
             Self::Refused(why) => write!(f, "the other node refused the call: {why}"),
             Self::Rejected(state) => write!(
                 f,
@@ -440,6 +450,7 @@ impl AskFault {
             Self::Refused(why) => AskError::Refused(why),
             Self::Rejected(state) => AskError::Rejected(state),
             Self::Deadlock(cycle) => AskError::Deadlock(cycle),
+            Self::Store(error) => AskError::Store(error),
         }
     }
 }
@@ -450,6 +461,7 @@ impl<E> From<SendFault> for AskError<E> {
             SendFault::Stopped => Self::Stopped,
             SendFault::MailboxFull => Self::MailboxFull,
             SendFault::Unreachable(why) => Self::Unreachable(why),
+            SendFault::Store(error) => Self::Store(error),
             other => Self::NotSent(other),
         }
     }

@@ -19,6 +19,7 @@ pub(crate) mod call;
 pub(crate) mod cell;
 mod context;
 pub(crate) mod dead_letter;
+pub(crate) mod durable;
 mod error;
 mod event;
 mod macro_support;
@@ -46,6 +47,8 @@ pub use context::pipe::{Pipe, PipeError, Request, TooManyRequests, WaitId};
 pub use context::timer::TimerSetup;
 pub use context::{AnyActor, Ctx, NotLocal};
 pub use dead_letter::{DeadLetter, DeadLetterReason};
+pub use durable::output::DeferredSend;
+pub use durable::{StoreError, StoreErrorKind};
 pub use error::{
     AskError, AskFault, NotRouted, SendFault, SpawnError, StartError, TellError, Unsent,
 };
@@ -87,6 +90,9 @@ pub use traits::{Actor, ActorSpec, Handles, HookError, HookEvent, HookResult, Pr
 pub use self::{
     cell::{HookSlot, Slot, Step},
     context::untyped::NamesActor,
+    durable::output::{DeferProbe, NotGated},
+    durable::ticket::Ticket,
+    durable::{Durability, StoredState},
     macro_support::clone_probe::{CloneProbe, NotClone, SplitProbe, duplicate_carried},
     macro_support::debug_probe::{Hides, NotShown, ShowProbe, is_hidden, show, shown},
     macro_support::envelope::{dispatch_carried, unwrap_carried},

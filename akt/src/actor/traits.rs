@@ -6,6 +6,9 @@ use std::fmt;
 use crate::actor::call::message_context::MessageContext;
 use crate::actor::cell::{HookSlot, Slot, Step};
 use crate::actor::context::Ctx;
+use crate::actor::durable::Durability;
+use crate::actor::durable::output::DeferredSend;
+use crate::actor::durable::ticket::Ticket;
 use crate::actor::error::StartError;
 use crate::actor::mailbox::kind::MailboxKind;
 use crate::actor::message::Signal;
@@ -44,6 +47,9 @@ pub trait ActorSpec: Sized + 'static {
 
     /// The maximum size of a handler's future, in bytes.
     const MAX_FUTURE: usize = usize::MAX;
+    /// Set by the `durable` option.
+    #[doc(hidden)]
+    const DURABILITY: Option<Durability<Self>> = None;
 
     /// Returns the dependencies declared by `#[actor(requires(…))]`.
     #[must_use]
@@ -139,6 +145,28 @@ pub trait Protocol: Sized + 'static {
     /// Returns `true` if the ask failed with [`Deadlock`](crate::actor::AskError::Deadlock), so the
     /// message must be skipped.
     fn is_refused(&self) -> bool {
+        false
+    }
+
+    /// Prepares the message to be sent later, when the state of its durable sender is committed.
+    /// Implement it as `Ok(DeferredSend::new(target, self))`.
+    ///
+    /// # Errors
+    /// The default returns the message, so tells from durable actors fail.
+    fn defer(self, target: &ActorRef<Self>) -> Result<DeferredSend, Self> {
+        let _ = target;
+        Err(self)
+    }
+
+    /// Makes the message's reply wait for a durable step.
+    #[doc(hidden)]
+    fn gate_reply(&mut self, ticket: &Ticket) {
+        let _ = ticket;
+    }
+
+    /// Returns `true` if the message's handler takes `&self`.
+    #[doc(hidden)]
+    fn is_read_only(&self) -> bool {
         false
     }
 

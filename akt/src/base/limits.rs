@@ -565,6 +565,64 @@ pub const TEST_LISTED: usize = 32;
 /// counted.
 pub const TEST_KEPT: usize = 65_536;
 
+/// Maximum serialized size of a durable actor's state.
+pub const DURABLE_STATE_BYTES: usize = 4 << 20;
+
+/// Maximum serialized size of an event, a durable send or a reminder.
+pub const DURABLE_RECORD_BYTES: usize = 256 << 10;
+
+/// Maximum size of the events, durable sends and reminders of one handler. An actor also stops
+/// taking messages while this much waits for the store.
+pub const DURABLE_PENDING_BYTES: usize = 4 << 20;
+
+/// The number of held replies and messages at which a durable actor stops taking messages.
+pub const DURABLE_PENDING_OUTPUTS: usize = 1024;
+
+/// How long a durable actor's message waits for mailbox capacity before it is dropped.
+pub const DURABLE_SEND_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// Maximum length of an idempotency key or a reminder's name.
+pub const DURABLE_NAME_BYTES: usize = 256;
+
+/// Default number of events between snapshots.
+pub const SNAPSHOT_EVERY: u64 = 100;
+
+/// Default number of idempotency keys that an entity remembers.
+pub const IDEMPOTENCY_WINDOW: u64 = 1024;
+
+/// Maximum size of a reply that is stored with its idempotency key.
+pub const IDEMPOTENCY_REPLY_BYTES: usize = 16 << 10;
+
+/// Timeout of one store operation, and of the wait before it.
+pub const STORE_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The interval at which a named durable actor tries to reload its state during an outage.
+pub const STORE_RETRY: Duration = Duration::from_millis(250);
+
+/// Maximum number of entities in one transaction.
+pub const STORE_BATCH: usize = 1024;
+
+/// The size at which a transaction takes no more entities.
+pub const STORE_BATCH_BYTES: usize = 8 << 20;
+
+/// Maximum number of events or due records in one read.
+pub const STORE_PAGE: usize = 256;
+
+/// Maximum number of entities that a system loads at the same time.
+pub const STORE_RECOVERIES: usize = 256;
+
+/// How long an entity waits for its turn to be loaded.
+pub const STORE_RECOVERY_WAIT: Duration = Duration::from_secs(30);
+
+/// How often a node checks the store for reminders and durable sends that other nodes wrote.
+pub const REMINDER_POLL_INTERVAL: Duration = Duration::from_secs(1);
+
+/// How long until a reminder or durable send that was not handled is delivered again.
+pub const REMINDER_RETRY: Duration = Duration::from_secs(5);
+
+/// How long a reminder or durable send is postponed after its handler failed.
+pub const REMINDER_FAILURE_DELAY: Duration = Duration::from_secs(30);
+
 // Names from version 0.1.0.
 #[doc(hidden)]
 pub const CIRCLE_ACTORS: usize = DEADLOCK_SEARCH_MAX;

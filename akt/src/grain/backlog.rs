@@ -7,6 +7,7 @@ use std::sync::{Arc, Weak};
 
 use bytes::Bytes;
 
+use crate::actor::StoreError;
 use crate::actor::cell::services::{Handoff, Owner};
 use crate::actor::reply::unhandled;
 use crate::actor::{AskFault, InboundCall, ReplySink, SendFault, StopReason};
@@ -50,6 +51,11 @@ impl<G: Grain> Handoff<G::Protocol> for SlotHandoff<G> {
     fn not_started(&mut self, why: &str) {
         self.has_started = false;
         self.fault = SendFault::GrainNotStarted(why.into());
+    }
+
+    fn not_loaded(&mut self, error: &StoreError) {
+        self.has_started = false;
+        self.fault = SendFault::Store(error.clone());
     }
 
     fn idle(&mut self) {

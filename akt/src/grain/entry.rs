@@ -91,6 +91,15 @@ impl<G: Grain> Owner for Entry<G> {
         self.generation.load(Ordering::Relaxed) != self.fence.generation()
     }
 
+    fn mark_stale(&self) {
+        self.generation.fetch_sub(1, Ordering::Relaxed);
+    }
+
+    #[cfg(feature = "persistence")]
+    fn stored_key(&self) -> Vec<u8> {
+        self.key_bytes()
+    }
+
     fn reference(self: Arc<Self>, activation: AnyRef) -> Option<Box<dyn Any>> {
         let target = GrainTarget::of_activation(self.host.upgrade()?, self, activation);
         Some(Box::new(ActorRef::<G::Protocol>::from_target(Arc::new(

@@ -107,6 +107,8 @@ pub struct GrainsBuilder {
 struct Kind {
     id: u64,
     name: &'static str,
+    #[cfg(feature = "persistence")]
+    is_durable: bool,
     host: NewHost,
     announce: fn(&Remote),
     declare: fn(&ActorSystem) -> Result<(), Box<WireNameTaken>>,
@@ -134,11 +136,25 @@ impl GrainsBuilder {
         self.kinds.push(Kind {
             id: kind_of::<G>().id,
             name: kind_of::<G>().text,
+            #[cfg(feature = "persistence")]
+            is_durable: G::DURABILITY.is_some(),
             host: Box::new(|router| Arc::new(Host::new(router, Some(kind)))),
             announce: Remote::serve::<G::Protocol>,
             declare: ActorSystem::declare::<G>,
         });
         self
+    }
+
+    /// Opens the store if a kind is durable, and checks that its other hosts use the same one.
+    #[cfg(feature = "persistence")]
+    pub(crate) async fn check_store(&self) -> Result<(), crate::actor::StoreError> {
+        let kinds: Vec<_> = self
+            .kinds
+            .iter()
+            .filter(|kind| kind.is_durable)
+            .map(|kind| kind.name)
+            .collect();
+        super::durable::check_before_start(&self.cluster, &kinds).await
     }
 
     /// Starts the service and announces its kinds. Calls can be made at once.

@@ -40,6 +40,9 @@ const MIN_SWEEP_INTERVAL: Duration = Duration::from_millis(10);
 pub(super) trait AnyHost: Any + Send + Sync {
     fn name(&self) -> &'static str;
 
+    #[cfg(feature = "persistence")]
+    fn is_durable(&self) -> bool;
+
     /// Returns the number of activations.
     fn active(&self) -> usize;
 
@@ -321,6 +324,11 @@ impl<G: Grain> Drop for Host<G> {
 }
 
 impl<G: Grain> AnyHost for Host<G> {
+    #[cfg(feature = "persistence")]
+    fn is_durable(&self) -> bool {
+        G::DURABILITY.is_some()
+    }
+
     fn name(&self) -> &'static str {
         kind_of::<G>().text
     }

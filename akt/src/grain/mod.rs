@@ -23,6 +23,8 @@
 
 mod activation;
 mod backlog;
+#[cfg(feature = "persistence")]
+mod durable;
 mod entry;
 mod handle;
 mod handoff;
@@ -36,6 +38,8 @@ mod slot;
 mod spec;
 mod target;
 
+#[cfg(feature = "persistence")]
+pub use durable::ReminderSetup;
 pub use handle::{GrainExt, Grains, GrainsBuilder, GrainsError};
 pub use kind::GrainKind;
 pub use reference::GrainReference;

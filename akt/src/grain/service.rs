@@ -79,6 +79,8 @@ impl Service {
             router,
             called: DashMap::new(),
         });
+        #[cfg(feature = "persistence")]
+        let durable = super::durable::start(&service);
         let registered = Arc::new(Registered(ArcSwapOption::new(Some(Arc::clone(&service)))));
         system.insert_extension(Arc::clone(&registered));
 
@@ -86,6 +88,8 @@ impl Service {
         let runtime = system.runtime();
         let sweeps = service.hosts.values().map(|host| sweep(Arc::clone(host)));
         let mut tasks: Vec<_> = sweeps.map(|sweep| task::spawn_on(runtime, sweep)).collect();
+        #[cfg(feature = "persistence")]
+        tasks.extend(durable);
         if let Some(remote) = cluster.remote() {
             let weak = || Arc::downgrade(&service);
             remote.set_grain_handler(Arc::new(Inbound {
@@ -161,7 +165,7 @@ impl Service {
         )
     }
 
-    fn call(&self, from: NodeId, kind: u64, key: &[u8], call: InboundCall) {
+    pub(super) fn call(&self, from: NodeId, kind: u64, key: &[u8], call: InboundCall) {
         let coordinator = self.coordinator();
         coordinator.sync();
         let host = self.any_host(kind);
@@ -204,7 +208,7 @@ impl InboundGrain for Inbound {
     fn call(&self, from: NodeId, kind: u64, key: &[u8], call: InboundCall) {
         match self.service.upgrade() {
             Some(service) => service.call(from, kind, key, call),
-            None => refuse_stranger(&self.system, kind, key, SendFault::NoGrains, call),
+            None => refuse_stranger(&self.system, kind, key, SendFault::Stopped, call),
         }
     }
 

@@ -228,6 +228,10 @@ impl<G: Grain> RefTarget<G::Protocol> for GrainTarget<G> {
         })
     }
 
+    fn durable_kind(&self) -> Option<&'static str> {
+        G::DURABILITY.map(|_| kind_of::<G>().text)
+    }
+
     fn home(&self) -> Option<Arc<dyn Any + Send + Sync>> {
         Some(self.system.home())
     }

@@ -99,6 +99,15 @@ impl NodeBuilder {
         self
     }
 
+    /// Sets the store of durable grains, by URL or value. Overridden by `AKT_STORE`.
+    ///
+    /// The default is the SQLite file `akt-data/<name>.db`, which only the nodes of one host can share.
+    #[cfg(feature = "persistence")]
+    pub fn store(mut self, store: impl Into<crate::persistence::StoreSource>) -> Self {
+        self.system = self.system.store(store);
+        self
+    }
+
     /// Hosts grains of this kind, and creates them with `Default`.
     pub fn grain<G: GrainSpec>(self) -> Self {
         self.grain_kind(GrainKind::<G>::default())
@@ -165,6 +174,10 @@ impl NodeBuilder {
     pub async fn start(mut self) -> Result<Node, NodeError> {
         if self.reads_env {
             self.settings = self.settings.with_env()?;
+            #[cfg(feature = "persistence")]
+            if let Some(url) = super::settings::var("AKT_STORE")? {
+                self = self.store(url);
+            }
         }
         if let Some(timeout) = self.settings.shutdown_timeout {
             self.system = self.system.shutdown_timeout(timeout);
@@ -178,9 +191,10 @@ impl NodeBuilder {
                 drop(system.shutdown_on_signals().map_err(NodeError::Signals)?);
             }
             let kinds = self.kinds.into_iter();
-            let grains = kinds
-                .fold(Grains::builder(&cluster), |grains, add| add(grains))
-                .start()?;
+            let grains = kinds.fold(Grains::builder(&cluster), |grains, add| add(grains));
+            #[cfg(feature = "persistence")]
+            grains.check_store().await?;
+            let grains = grains.start()?;
             let within = limits::GRAIN_HANDOFF_TIMEOUT;
             time::within(within, grains.ready())
                 .await

@@ -31,6 +31,9 @@ pub enum NodeError {
     /// The grain service did not start.
     #[error(transparent)]
     Grains(#[from] GrainsError),
+    /// The store could not be opened, or another host of a durable kind uses a different one.
+    #[error(transparent)]
+    Store(#[from] crate::actor::StoreError),
     /// The signal handlers could not be installed.
     #[error("failed to install signal handlers")]
     Signals(#[source] io::Error),

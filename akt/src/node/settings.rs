@@ -140,7 +140,7 @@ impl Settings {
 }
 
 /// An empty variable counts as unset.
-fn var(name: &'static str) -> Result<Option<String>, NodeError> {
+pub(super) fn var(name: &'static str) -> Result<Option<String>, NodeError> {
     match env::var(name) {
         Ok(value) => Ok(Some(value.trim().to_owned()).filter(|value| !value.is_empty())),
         Err(VarError::NotPresent) => Ok(None),

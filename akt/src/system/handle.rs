@@ -225,16 +225,6 @@ impl fmt::Debug for ActorSystem {
     }
 }
 
-impl ActorSystem {
-    /// Returns the system of the actor currently running on this thread.
-    #[cfg(feature = "remote")]
-    pub(crate) fn of_turn() -> Option<Self> {
-        let actor = crate::actor::cell::current::actor()?;
-        let core = actor.services().downcast_ref::<Core>()?;
-        core.me.upgrade().map(Self::from_core)
-    }
-}
-
 /// Gives an actor's context access to its system. Included in the prelude.
 pub trait SystemExt {
     /// Returns the system that this actor belongs to.

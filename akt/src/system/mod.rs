@@ -7,6 +7,8 @@
 mod bounds;
 mod builder;
 mod core;
+#[cfg(any(feature = "remote", feature = "persistence"))]
+mod current;
 mod dead_letters;
 mod dispatchers;
 mod events;

@@ -226,6 +226,8 @@ impl TestKitBuilder {
             .workers(self.workers)
             .watchdog(None)
             .seed(seed);
+        #[cfg(feature = "persistence")]
+        let builder = builder.store(crate::persistence::MemoryStore::new());
         let builder = if self.manual_stepping {
             builder.workers(1).manual_stepping()
         } else {

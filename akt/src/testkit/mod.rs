@@ -76,6 +76,8 @@ mod logs;
 mod mock;
 mod probe;
 mod probe_actor;
+#[cfg(feature = "persistence")]
+mod scenario;
 mod stepping;
 mod watchdog;
 
@@ -86,6 +88,8 @@ pub use events::DeadLetterExpectation;
 pub use kit::{TestKit, VirtualTime};
 pub use mock::{Arguments, Expected, Mock, MockCall};
 pub use probe::Probe;
+#[cfg(feature = "persistence")]
+pub use scenario::{Scenario, ScenarioOutcome};
 
 /// Runs a test in its own actor system with virtual time and returns its output. A test that
 /// returns a `Result` can use `?`.

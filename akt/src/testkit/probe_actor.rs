@@ -5,6 +5,7 @@ use std::convert::Infallible;
 use std::fmt;
 use std::sync::Arc;
 
+use crate::actor::DeferredSend;
 use crate::actor::{
     Accepts, Actor, ActorRef, ActorSpec, Ctx, InboundCall, MailboxKind, NoStates, Outbound,
     Protocol, RejectedCall, RemoteNo, Reply, Signal, Slot, Step, TypedRef, Unsent, WireProtocol,
@@ -35,6 +36,10 @@ impl<M: Send + 'static> ProbeProtocol<M> {
 }
 
 impl<M: Send + 'static> Protocol for ProbeProtocol<M> {
+    fn defer(self, target: &ActorRef<Self>) -> Result<DeferredSend, Self> {
+        Ok(DeferredSend::new(target, self))
+    }
+
     fn method(&self) -> &'static str {
         match self {
             Self::Message { .. } => "message",

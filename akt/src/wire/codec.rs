@@ -433,7 +433,7 @@ impl AlignedBuffer {
     }
 
     /// Ends an encoding that began at `start`.
-    fn finish(&mut self, start: usize) -> Result<(), EncodeError> {
+    pub(crate) fn finish(&mut self, start: usize) -> Result<(), EncodeError> {
         if self.overflow == 0 {
             return Ok(());
         }

@@ -75,6 +75,7 @@ impl Harness {
         let (listen, advertise) = self.network.addresses(node);
         let mut child = Command::new(env::current_exe().unwrap())
             .args(["--exact", thread::current().name().unwrap(), "--nocapture"])
+            .arg("--include-ignored")
             .env(FOLDER, &self.folder)
             .env("AKT_LISTEN", listen.to_string())
             .env("AKT_ADVERTISE", advertise.to_string())

@@ -13,7 +13,7 @@ use crate::model::handlers::{
     BorrowKind, Handler, Hook, HookEvent, Method, Reply, ReplyMode, Role,
 };
 use crate::span::{at, call_over};
-use crate::syntax::{mentions, peeled};
+use crate::syntax::peeled;
 
 pub(crate) fn actor(block: &Block<'_>) -> TokenStream {
     let Block {
@@ -202,7 +202,7 @@ fn run_as(
 /// that is not `Send` is reported once, not at every async handler.
 fn shared(akt: &TokenStream, method: &Method) -> Option<TokenStream> {
     let receiver = method.signature.receiver()?.to_token_stream();
-    if mentions(&receiver, &|ident| ident == "mut") {
+    if method.is_mutable() {
         return Some(quote! {
             let __slot = {
                 use #akt::NotMoved as _;
@@ -313,7 +313,8 @@ fn lifecycle_method(block: &Block<'_>, hook: &Hook) -> Option<TokenStream> {
         HookEvent::Restart
         | HookEvent::Passivate
         | HookEvent::StateChange
-        | HookEvent::Terminated => {
+        | HookEvent::Terminated
+        | HookEvent::Event => {
             return None;
         }
     };
@@ -362,7 +363,11 @@ fn events(block: &Block<'_>) -> TokenStream {
                 let before = hook.method.sent().map(|parameter| &parameter.ident);
                 (quote!(HAS_STATE_CHANGE), quote!(StateChange(#(#before)*)))
             }
-            HookEvent::Start | HookEvent::Started | HookEvent::Stop | HookEvent::Terminated => {
+            HookEvent::Start
+            | HookEvent::Started
+            | HookEvent::Stop
+            | HookEvent::Terminated
+            | HookEvent::Event => {
                 return None;
             }
         };
@@ -391,4 +396,40 @@ fn events(block: &Block<'_>) -> TokenStream {
             }
         }
     }
+}
+
+/// Implements `Apply` with the `#[on(event)]` hook. If the block has errors, the hook is not called.
+pub(crate) fn apply(block: &Block<'_>, is_valid: bool) -> TokenStream {
+    let Block {
+        akt,
+        self_ty,
+        clause,
+        ..
+    } = block;
+    let hooks = block
+        .model
+        .hooks
+        .iter()
+        .filter(|hook| hook.event == HookEvent::Event);
+    let implement = |hook: &Hook| {
+        let (head, conditions) = (block.head(), &hook.method.forwarded.conditions);
+        let (event, body) = match hook.method.sent().next().filter(|_| is_valid) {
+            Some(event) => {
+                let name = hook.method.ident();
+                (event.sent_ty.clone(), quote!(Self::#name(self, __event)))
+            }
+            None => (quote!(<#self_ty as #akt::EventSourced>::Event), quote!()),
+        };
+        quote! {
+            #akt::with_persistence! {
+                #conditions #head #akt::Apply<#event> for #self_ty #clause {
+                    fn apply_event(&mut self, __event: #event) { #body }
+                }
+            }
+        }
+    };
+    hooks
+        .take(if is_valid { usize::MAX } else { 1 })
+        .map(implement)
+        .collect()
 }

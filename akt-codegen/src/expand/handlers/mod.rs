@@ -33,6 +33,7 @@ pub(crate) fn block(model: &Handlers) -> TokenStream {
             protocol::implementation(&block, &model.handlers),
             calls::calls(&block),
             dispatch::actor(&block),
+            dispatch::apply(&block, true),
             futures::limits(&block),
             options::priority_checks(&block),
             options::otherwise_checks(&block),

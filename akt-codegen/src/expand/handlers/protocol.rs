@@ -78,7 +78,7 @@ pub(crate) fn implementation(block: &Block<'_>, handlers: &[Handler]) -> TokenSt
         duplicate(block, handlers),
     );
     let (argument, shown) = (argument(block, handlers), shown(block, handlers));
-    let refused = refused(block, handlers);
+    let (refused, gating) = (refused(block, handlers), gating(block, handlers));
     let names = handlers.iter().map(|handler| {
         let (conditions, variant) = (&handler.method.forwarded.conditions, &handler.variant);
         let name = &handler.name;
@@ -119,6 +119,7 @@ pub(crate) fn implementation(block: &Block<'_>, handlers: &[Handler]) -> TokenSt
             #envelope
             #duplicate
             #refused
+            #gating
             #argument
             #shown
         }
@@ -294,6 +295,41 @@ fn argument(block: &Block<'_>, handlers: &[Handler]) -> TokenStream {
                 }
                 _ => ::core::option::Option::None,
             }
+        }
+    }
+}
+
+/// Generates the methods with which durable actors hold messages and replies. They are `#[inline]`
+/// so that no code is emitted where they are unused.
+fn gating(block: &Block<'_>, handlers: &[Handler]) -> TokenStream {
+    let (akt, protocol) = (block.akt, block.protocol);
+    let arm = |handler: &Handler, value: TokenStream| {
+        let (conditions, variant) = (&handler.method.forwarded.conditions, &handler.variant);
+        quote!(#conditions #protocol::#variant { __reply, .. } => #value,)
+    };
+    let gated = handlers
+        .iter()
+        .map(|handler| arm(handler, quote!(#akt::SplitProbe(__reply).gate(__ticket))));
+    let readers = handlers
+        .iter()
+        .filter(|handler| !handler.method.is_mutable())
+        .map(|handler| arm(handler, quote!(true)));
+    quote! {
+        #[inline]
+        fn defer(self, __target: &#akt::ActorRef<Self>) -> ::core::result::Result<#akt::DeferredSend, Self> {
+            use #akt::NotGated as _;
+            #akt::DeferProbe::<Self>(::core::marker::PhantomData).defer(__target, self)
+        }
+
+        #[inline]
+        fn gate_reply(&mut self, __ticket: &#akt::Ticket) {
+            use #akt::NotGated as _;
+            match self { #(#gated)* _ => {} }
+        }
+
+        #[inline]
+        fn is_read_only(&self) -> ::core::primitive::bool {
+            match self { #(#readers)* _ => false }
         }
     }
 }

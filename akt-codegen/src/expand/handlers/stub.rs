@@ -47,6 +47,7 @@ pub(crate) fn stub(model: &Handlers, valid: &[bool], errors: &TokenStream) -> To
             error_type.declaration(errors),
             protocol::declaration(&block, &[]),
             impls(&block),
+            super::dispatch::apply(&block, false),
             calls::implementation(&block, methods),
             accepted,
             implement::stubs(&block),

@@ -202,25 +202,79 @@ pub(crate) fn default_value(akt: &TokenStream, value: &Expr) -> TokenStream {
 
 /// `to: __parts.part("to", None)?`
 fn taken(model: &Message, fields: &[Field]) -> TokenStream {
-    let akt = &model.akt;
     let taken = fields.iter().map(|field| {
-        let (conditions, member, name) = (&field.conditions, &field.member, field.names());
-        let default = match &field.default {
-            None => quote!(::core::option::Option::None),
-            Some(FieldDefault::OfType) => {
-                // Report a missing `Default` impl at the field's type.
-                let default = quote!(#akt::std::default::Default::default);
-                let default = at(field.ty.span(), default);
-                quote!(::core::option::Option::Some(#default))
-            }
-            Some(FieldDefault::Value(value)) => {
-                // Annotate the type, so that a mismatch is reported at the value.
-                let (value, ty) = (default_value(akt, value), &field.ty);
-                quote!(::core::option::Option::Some(|| -> #ty { #value }))
-            }
-        };
-        let part = part(model, field);
-        quote!(#conditions #member: __parts.part(#name, #default, #part)?)
+        let (conditions, member, value) = (&field.conditions, &field.member, take(model, field));
+        quote!(#conditions #member: #value)
     });
     quote!(#(#taken),*)
+}
+
+fn take(model: &Message, field: &Field) -> TokenStream {
+    let (akt, name) = (&model.akt, field.names());
+    let default = match &field.default {
+        None => quote!(::core::option::Option::None),
+        Some(FieldDefault::OfType) => {
+            // Report a missing `Default` impl at the field's type.
+            let default = quote!(#akt::std::default::Default::default);
+            let default = at(field.ty.span(), default);
+            quote!(::core::option::Option::Some(#default))
+        }
+        Some(FieldDefault::Value(value)) => {
+            // Annotate the type, so that a mismatch is reported at the value.
+            let (value, ty) = (default_value(akt, value), &field.ty);
+            quote!(::core::option::Option::Some(|| -> #ty { #value }))
+        }
+    };
+    let part = part(model, field);
+    quote!(__parts.part(#name, #default, #part)?)
+}
+
+/// Generates `save` and `load` for a durable actor, of which `model` has only the stored fields.
+pub(crate) fn stored_fields(model: &Message) -> TokenStream {
+    let (akt, version) = (&model.akt, Literal::u32_unsuffixed(model.version()));
+    let each = |statement: &dyn Fn(&Field, &TokenStream) -> TokenStream| -> TokenStream {
+        let block = |field: &Field| {
+            let (conditions, statement) = (&field.conditions, statement(field, &field.member));
+            quote!(#conditions { #statement; })
+        };
+        model.fields().into_iter().map(block).collect()
+    };
+    let put = each(&|field, member| {
+        let (name, part) = (field.names(), part(model, field));
+        quote!(__parts.part(#name, &self.#member, #part))
+    });
+    let assign = each(&|field, member| {
+        let value = take(model, field);
+        quote!(self.#member = #value)
+    });
+    let upcast = model.from.as_ref().map(|(_, before)| {
+        let now = at(before.span(), quote!(::core::convert::From::from(__before)));
+        let swap =
+            each(&|_, member| quote!(::core::mem::swap(&mut self.#member, &mut __now.#member)));
+        let follows = follows(model, before);
+        quote! {
+            #follows
+            if __input.version()? < #version {
+                let __before = <#before as #akt::Schema>::take(__input)?;
+                let mut __now: Self = #now;
+                #swap
+                return ::core::result::Result::Ok(());
+            }
+        }
+    });
+    quote! {
+        fn save(&self, __out: &mut #akt::NamedWriter<'_>) {
+            __out.structure(#version, |__parts| { #put });
+        }
+
+        fn load(
+            &mut self,
+            __input: &mut #akt::NamedReader<'_>,
+        ) -> ::core::result::Result<(), #akt::NamedError> {
+            #upcast
+            let mut __parts = __input.structure(#version)?;
+            #assign
+            ::core::result::Result::Ok(())
+        }
+    }
 }

@@ -14,10 +14,13 @@ use std::time::Duration;
 
 use crate::actor::call::deadline::Deadline;
 use crate::actor::call::latency::{Expect, Measured, Method};
+use crate::actor::call::message_context::is_gated;
 use crate::actor::call::message_context::{MessageContext, is_set};
 use crate::actor::cell::current::{self, Poller};
 use crate::actor::cell::deadlock::Callee;
 use crate::actor::cell::deadlock::waiter::Waiter;
+use crate::actor::durable::output::DeferredSend;
+use crate::actor::durable::ticket::{Gated, Ticket, ungated};
 use crate::actor::error::{AskError, AskFault, TellError, Unsent};
 use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::refs::any::AnyRef;
@@ -201,7 +204,16 @@ impl<'a, P: Protocol + Send, T: Send + 'static, E: Send + 'static> Call<'a, P, T
                 ask.ends_after(Duration::from_millis(manner.timeout_ms.into()));
             }
         }
-        if let Err(unsent) = self.target.deliver(self.message) {
+        if cfg!(feature = "persistence") && inside && is_gated() {
+            let sending = Sending::gated(self.target, self.message);
+            if matches!(sending, Sending::Gated(_)) {
+                ask.inherit_deadline();
+                let extras = ask.rare();
+                (extras.sending, extras.reentrant) = (sending, reentrant);
+                return ask;
+            }
+            ask.rare().sending = sending;
+        } else if let Err(unsent) = self.target.deliver(self.message) {
             ask.rare().sending = Sending::failed(self.target, unsent);
         }
         if inside {
@@ -247,8 +259,22 @@ enum Sending {
     /// The message was sent.
     Done,
     /// Waiting for capacity in a mailbox or send queue.
-    Waiting(Pin<Box<dyn Future<Output = Result<(), AskFault>> + Send>>),
+    Waiting(Delivery),
+    /// Waits for the earlier steps of a durable caller to commit. The callee is not known yet.
+    Gated(Delivery),
     Failed(AskFault),
+}
+
+type Delivery = Pin<Box<dyn Future<Output = Result<Option<Callee>, AskFault>> + Send>>;
+
+fn deliver_after(step: Option<Ticket>, send: DeferredSend) -> Delivery {
+    let barrier = step.map(Ticket::barrier);
+    Box::pin(async move {
+        if let Some(barrier) = barrier {
+            barrier.await?;
+        }
+        ungated(send.0).await.map_err(|(fault, _)| fault.into())
+    })
 }
 
 impl Sending {
@@ -259,13 +285,23 @@ impl Sending {
         if !fault.is_full() {
             return Self::Failed(fault.into());
         }
-        let target = target.clone();
-        Self::Waiting(Box::pin(async move {
-            target
-                .deliver_waiting(message)
-                .await
-                .map_err(|unsent| AskFault::from(unsent.fault))
-        }))
+        Self::Waiting(deliver_after(None, DeferredSend::new(target, message)))
+    }
+
+    /// Sends an ask from a durable step.
+    #[cold]
+    fn gated<P: Protocol + Send>(target: &ActorRef<P>, message: P) -> Self {
+        if let Some(previous) = Ticket::previous() {
+            return Self::Gated(deliver_after(
+                Some(previous),
+                DeferredSend::new(target, message),
+            ));
+        }
+        let _ungated = Gated::enter(None);
+        match target.deliver(message) {
+            Ok(()) => Self::Done,
+            Err(unsent) => Self::failed(target, unsent),
+        }
     }
 }
 
@@ -394,11 +430,16 @@ impl<T, E> Ask<T, E> {
         }
     }
 
-    /// The ask was made in a handler, or in the scope of a context.
-    fn made_inside<P: Protocol>(&mut self, target: &ActorRef<P>, reentrant: bool) {
+    #[inline]
+    fn inherit_deadline(&mut self) {
         if let Some(deadline) = MessageContext::current().and_then(|context| context.deadline()) {
             self.ends_after(deadline.saturating_duration_since(time::now()));
         }
+    }
+
+    /// The ask was made in a handler, or in the scope of a context.
+    fn made_inside<P: Protocol>(&mut self, target: &ActorRef<P>, reentrant: bool) {
+        self.inherit_deadline();
         // Only actors can wait for each other.
         if current::uid() != 0 {
             if let Some(slot) = target.activations() {
@@ -524,17 +565,25 @@ impl<T, E> Ask<T, E> {
     }
 
     fn poll_sending(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), AskFault>> {
-        let Some(AskExtras { sending, .. }) = self.rare.as_deref_mut() else {
+        let Some(AskExtras { sending, slot, .. }) = self.rare.as_deref_mut() else {
             return Poll::Ready(Ok(()));
         };
-        if let Sending::Waiting(waiting) = sending {
+        let was_gated = matches!(sending, Sending::Gated(_));
+        if let Sending::Waiting(waiting) | Sending::Gated(waiting) = sending {
             *sending = match ready!(waiting.as_mut().poll(cx)) {
-                Ok(()) => Sending::Done,
+                Ok(callee) => {
+                    match callee.filter(|_| was_gated && current::uid() != 0) {
+                        Some(Callee::Actor(actor)) => self.target = Some(actor),
+                        Some(Callee::Slot(callee)) => *slot = Some(callee),
+                        None => {}
+                    }
+                    Sending::Done
+                }
                 Err(fault) => Sending::Failed(fault),
             };
         }
         Poll::Ready(match sending {
-            Sending::Done | Sending::Waiting(_) => Ok(()),
+            Sending::Done | Sending::Waiting(_) | Sending::Gated(_) => Ok(()),
             Sending::Failed(fault) => Err(fault.clone()),
         })
     }

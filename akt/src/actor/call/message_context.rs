@@ -53,9 +53,14 @@ struct Inner {
     baggage: BTreeMap<Arc<str>, Arc<str>>,
 }
 
+/// `CONTEXT` is set.
+const HAS_CONTEXT: u8 = 1;
+/// A durable step is running.
+const IS_GATED: u8 = 2;
+
 thread_local! {
-    /// Whether `CONTEXT` is set. Checked on every send.
-    static IS_SET: Cell<bool> = const { Cell::new(false) };
+    /// [`HAS_CONTEXT`] and [`IS_GATED`] share a byte, which every send checks.
+    static FLAGS: Cell<u8> = const { Cell::new(0) };
     static CONTEXT: RefCell<Option<MessageContext>> = const { RefCell::new(None) };
 }
 
@@ -69,7 +74,7 @@ impl MessageContext {
     /// Returns the context of the current message or the enclosing scope.
     #[must_use]
     pub fn current() -> Option<Self> {
-        if !IS_SET.get() {
+        if !is_set() {
             return None;
         }
         let current = CONTEXT.try_with(|current| current.borrow().clone());
@@ -222,7 +227,7 @@ impl Scope {
         let is_set = context.is_some();
         // The thread-local may already be destroyed during thread exit.
         let before = CONTEXT.try_with(|current| current.replace(context));
-        IS_SET.set(is_set && before.is_ok());
+        set_flag(HAS_CONTEXT, is_set && before.is_ok());
         Self {
             before: before.ok().flatten(),
         }
@@ -231,21 +236,34 @@ impl Scope {
 
 impl Drop for Scope {
     fn drop(&mut self) {
-        IS_SET.set(self.before.is_some());
+        set_flag(HAS_CONTEXT, self.before.is_some());
         let _ = CONTEXT.try_with(|current| current.replace(self.before.take()));
     }
 }
 
-/// Whether there is a context on this thread.
+/// Returns `true` if this thread has a context or runs a durable step.
 #[inline]
 pub(crate) fn is_set() -> bool {
-    IS_SET.get()
+    FLAGS.get() != 0
+}
+
+#[inline]
+pub(crate) fn is_gated() -> bool {
+    cfg!(feature = "persistence") && FLAGS.get() & IS_GATED != 0
+}
+
+pub(crate) fn set_gated(is_gated: bool) {
+    set_flag(IS_GATED, is_gated);
+}
+
+fn set_flag(flag: u8, value: bool) {
+    FLAGS.set(FLAGS.get() & !flag | if value { flag } else { 0 });
 }
 
 /// Attaches the current context, if any, to the message.
 #[inline]
 pub(crate) fn carry<P: Protocol>(message: P) -> P {
-    if IS_SET.get() { put(message) } else { message }
+    if is_set() { put(message) } else { message }
 }
 
 #[cold]

@@ -24,6 +24,7 @@ use crate::actor::cell::log;
 use crate::actor::cell::pending::deferred::{Deferred, Origin};
 use crate::actor::context::Ctx;
 use crate::actor::dead_letter::{DeadLetter, DeadLetterReason};
+use crate::actor::durable::{Access, ENVELOPE, is_durable};
 use crate::actor::error::AskFault;
 use crate::actor::message::Signal;
 use crate::actor::remoting::codec::decode_inbound;
@@ -98,7 +99,12 @@ impl<A: Actor> Turn<A> {
         };
         if A::Protocol::MANNERS {
             // A remote call must be decoded before its handler options are known.
+            let mut options = None;
             message = match message.into_inbound() {
+                Ok(call) if const { is_durable::<A>() } && call.method == ENVELOPE => {
+                    options = Some(self.envelope_options(&call));
+                    A::Protocol::from_inbound(call)
+                }
                 Ok(call) => {
                     // SAFETY: no future is parked; the borrow ends before the decoded message is
                     // handled.
@@ -111,7 +117,10 @@ impl<A: Actor> Turn<A> {
                 }
                 Err(message) => message,
             };
-            let manner = message.manner();
+            let manner = match options {
+                Some(options) => options,
+                None => message.manner(),
+            };
             if !self.admits(manner, origin.place) || self.is_late(manner, origin.place) {
                 if let Some(context) = self.rare().context.take() {
                     message = message.carry(Box::new(context));
@@ -162,6 +171,22 @@ impl<A: Actor> Turn<A> {
 
     /// Passes a message to its handler.
     fn dispatch(&mut self, message: A::Protocol) {
+        if const { is_durable::<A>() } {
+            let Some(message) = self.admit(message) else {
+                let base = self.base();
+                return base.processed.store(base.processed() + 1, Relaxed);
+            };
+            let _gated = self.enter_step();
+            self.run_handler(message);
+            if self.pending().is_none() {
+                drop(self.end_step(Ok(())));
+            }
+        } else {
+            self.run_handler(message);
+        }
+    }
+
+    fn run_handler(&mut self, message: A::Protocol) {
         self.engine().activity = Activity::Message;
         let observed = self.engine().observed;
         let entered = observed.then(|| self.observe(&message));
@@ -210,6 +235,19 @@ impl<A: Actor> Turn<A> {
 
     /// Runs a callback in the actor.
     pub(super) fn call(&mut self, run: impl FnOnce(&mut A, &mut Ctx<A>)) {
+        if const { is_durable::<A>() } {
+            self.begin_step(Access::Write);
+            let _gated = self.enter_step();
+            self.with_state(run);
+            drop(self.end_step(Ok(())));
+        } else {
+            self.with_state(run);
+        }
+    }
+
+    /// Borrows the state and the context. No future may be parked.
+    pub(super) fn with_state(&mut self, run: impl FnOnce(&mut A, &mut Ctx<A>)) {
+        assert!(self.pending().is_none(), "invariant: no future is parked");
         // SAFETY: as in `dispatch`.
         let Body {
             state, ctx, engine, ..

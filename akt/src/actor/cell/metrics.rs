@@ -27,6 +27,7 @@ use super::{Base, Head};
 use crate::actor::cell::deadlock::refused::drop_refused;
 use crate::actor::cell::log;
 use crate::actor::cell::turn::{Attend, Exit, Turn};
+use crate::actor::durable::is_durable;
 use crate::actor::macro_support::debug_probe::Shown;
 use crate::actor::metrics::{ActorStats, MetricsLevel};
 use crate::actor::options::BehaviorState;
@@ -196,7 +197,7 @@ impl<A: Actor> Turn<A> {
             return Attend::Again;
         }
         // Special messages are observed when they are unwrapped.
-        let method = (!peeked.is_special()).then(|| peeked.method());
+        let method = (!peeked.is_special() && !is_durable::<A>()).then(|| peeked.method());
         let before = self.base().processed();
         let entered = method.and_then(|_| self.observe(peeked));
         // SAFETY: this turn has not used the queue since the pop, and other threads can only push.

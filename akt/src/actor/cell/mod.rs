@@ -28,6 +28,7 @@
 pub(crate) mod current;
 pub(crate) mod deadlock;
 mod deliver;
+mod durable;
 mod enqueue;
 mod future;
 mod lifecycle;
@@ -249,6 +250,8 @@ enum Cause {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Activity {
     Message,
+    /// Loading the state of a durable actor.
+    Recovery,
     StartHook,
     StartedHook,
     StopHook,

@@ -50,6 +50,7 @@ pub(super) struct OwnedExtras<A: Actor> {
     pub(super) idle: Option<Box<Idle>>,
     /// Per-message instrumentation.
     pub(super) observer: Option<Box<Observer>>,
+    pub(super) session: Option<Box<super::durable::Session>>,
 }
 
 /// A scheduled wakeup.
@@ -80,6 +81,7 @@ impl<A: Actor> Default for OwnedExtras<A> {
             work: None,
             idle: None,
             observer: None,
+            session: None,
         }
     }
 }
@@ -108,6 +110,7 @@ impl<A: Actor> OwnedExtras<A> {
             work,
             idle,
             observer,
+            session,
         } = self;
         factory.is_none()
             && options.is_none()
@@ -124,6 +127,7 @@ impl<A: Actor> OwnedExtras<A> {
             && work.is_none()
             && idle.is_none()
             && observer.is_none()
+            && session.is_none()
     }
 
     /// Returns an ID that this actor has never used.

@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use crate::actor::cell::{Observation, SystemMessage};
 use crate::actor::dead_letter::DeadLetter;
+use crate::actor::durable::StoreError;
 use crate::actor::event::Lifecycle;
 use crate::actor::message::{Signal, StopReason};
 use crate::actor::path::ActorPath;
@@ -49,6 +50,13 @@ pub(crate) trait Owner: Activations {
     /// Returns `true` if the activation must be killed before it runs any more user code.
     fn is_stale(&self) -> bool;
 
+    /// Makes the current activation [stale](Self::is_stale).
+    fn mark_stale(&self);
+
+    /// Returns the encoded key of the grain.
+    #[cfg(feature = "persistence")]
+    fn stored_key(&self) -> Vec<u8>;
+
     /// Returns an `ActorRef` that survives passivation.
     fn reference(self: Arc<Self>, activation: AnyRef) -> Option<Box<dyn Any>>;
 
@@ -82,6 +90,11 @@ pub(crate) trait Handoff<P>: Send {
 
     /// Called first if the actor failed to start or stopped itself in its start hook.
     fn not_started(&mut self, why: &str);
+
+    /// Called first if a durable actor stops because it has no valid state.
+    fn not_loaded(&mut self, error: &StoreError) {
+        self.not_started(&error.to_string());
+    }
 
     /// The actor has a start hook, and ends before it has taken a message.
     fn idle(&mut self);

@@ -29,6 +29,8 @@ use super::{Activity, Base, Body, Cause, Cell, Head, Phase};
 use crate::actor::cell::current::Entered;
 use crate::actor::cell::log;
 use crate::actor::cell::pending::deferred::{Deferred, Origin};
+use crate::actor::durable::is_durable;
+use crate::actor::error::AskFault;
 use crate::actor::mailbox::locked::LockedMailbox;
 use crate::actor::traits::{Actor, Protocol};
 use crate::base::panic::{catch, contain};
@@ -223,13 +225,17 @@ impl<A: Actor> Turn<A> {
     /// Advances a phase in which no messages are handled.
     #[inline(never)]
     fn pass_phase(&mut self) -> Option<Exit> {
-        match self.engine().phase {
+        let phase = self.engine().phase;
+        match phase {
             Phase::Running => {}
             Phase::New => self.begin(),
             Phase::Started => self.greet(),
             Phase::Renewing => self.give_up(),
             Phase::Leaving => self.take_leave(),
             Phase::Restarting | Phase::Stopping => return self.wait_for_children(),
+            Phase::Ended if const { is_durable::<A>() } && self.awaits_flush() => {
+                return self.wait();
+            }
             Phase::Ended => return Some(Exit::End),
         }
         None
@@ -242,6 +248,13 @@ impl<A: Actor> Turn<A> {
             // The process may have been paused during the previous message.
             if self.budget != self.whole {
                 self.check_fence();
+            }
+            if const { is_durable::<A>() } && self.engine().phase == Phase::Running {
+                match self.check_gate() {
+                    Attend::Message => {}
+                    Attend::Again | Attend::Phase => return None,
+                    Attend::Exit(exit) => return Some(exit),
+                }
             }
             // SAFETY: no future is parked here, and no handler runs: nothing else borrows the
             // context.
@@ -435,7 +448,7 @@ impl<A: Actor> Turn<A> {
     #[inline]
     pub(super) unsafe fn handle(&mut self, message: Popped<A::Protocol>) {
         // SAFETY: the queue is not used again until the message is taken.
-        if unsafe { message.peek() }.is_special() {
+        if unsafe { message.peek() }.is_special() || const { is_durable::<A>() } {
             let room = self.room_of_lane();
             // SAFETY: as above.
             self.special(unsafe { message.take() }, room);
@@ -505,6 +518,10 @@ impl<A: Actor> Turn<A> {
         let waker = waker(self.base_ptr());
         let _scope = self.scope();
         let _entered = self.observe_poll();
+        let _gated;
+        if const { is_durable::<A>() } {
+            _gated = self.enter_step();
+        }
         let Some(parked) = self.pending() else {
             return Poll::Ready(Ok(()));
         };
@@ -517,14 +534,18 @@ impl<A: Actor> Turn<A> {
 
     /// Handles completion of the pending future, which ends its borrows of the state and context.
     #[inline(never)]
-    fn finished(&mut self, outcome: Outcome) {
+    fn finished(&mut self, mut outcome: Outcome) {
+        if const { is_durable::<A>() } {
+            outcome = self.end_step(outcome);
+        }
         if self.engine().activity != Activity::Message {
             self.forget_due();
         }
         self.drop_context();
         match self.engine().activity {
             Activity::Message => self.observed(),
-            Activity::StartHook => self.started(outcome),
+            Activity::Recovery if const { is_durable::<A>() } => self.recovered(outcome),
+            Activity::Recovery | Activity::StartHook => self.started(outcome),
             Activity::StartedHook => self.greeted(outcome),
             Activity::StopHook => self.stopped(&outcome),
             Activity::RestartHook => self.given_up(&outcome),
@@ -547,6 +568,9 @@ impl<A: Actor> Turn<A> {
 
     /// Handles a panic in a handler or hook.
     pub(super) fn panicked(&mut self, payload: Box<dyn Any + Send>) {
+        if const { is_durable::<A>() } {
+            self.roll_back(Some(AskFault::Panicked));
+        }
         self.drop_context();
         // A second panic in the future's destructor counts as the same failure.
         self.drop_pending();

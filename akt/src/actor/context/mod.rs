@@ -30,6 +30,7 @@ use crate::actor::call::message_context::MessageContext;
 use crate::actor::cell::pending::in_flight::Later;
 use crate::actor::cell::{Base, current};
 use crate::actor::dead_letter::{DeadLetter, DeadLetterReason};
+use crate::actor::durable::ticket::after_commit;
 use crate::actor::error::SpawnError;
 use crate::actor::message::Signal;
 use crate::actor::path::ActorPath;
@@ -330,8 +331,8 @@ impl<A> Ctx<A> {
         };
         let services = self.base().services();
         let task = match MessageContext::current() {
-            Some(context) => services.spawn_task(Box::pin(context.scope(task))),
-            None => services.spawn_task(Box::pin(task)),
+            Some(context) => services.spawn_task(after_commit(Box::pin(context.scope(task)))),
+            None => services.spawn_task(after_commit(Box::pin(task))),
         };
         let tasks = &mut self.rare().tasks;
         if tasks.len() == tasks.capacity() {
@@ -438,6 +439,12 @@ impl<A> Ctx<A> {
 
     pub(crate) fn take_failure(&mut self) -> Option<Box<dyn Error + Send + Sync>> {
         self.rare.as_mut()?.failure.take()
+    }
+
+    pub(crate) fn has_failure(&self) -> bool {
+        self.rare
+            .as_ref()
+            .is_some_and(|rare| rare.failure.is_some())
     }
 
     /// Returns `false` for the termination of an actor that is no longer watched.

@@ -16,6 +16,7 @@ use crate::actor::cell::deadlock::request::Open;
 use crate::actor::cell::services::Alarm;
 use crate::actor::cell::{SystemMessage, Wait};
 use crate::actor::context::Ctx;
+use crate::actor::durable::ticket::after_commit;
 use crate::actor::error::{AskError, AskFault};
 use crate::actor::options::{Reentrancy, Reentrant};
 use crate::actor::refs::any::AnyRef;
@@ -159,8 +160,8 @@ impl<A: Actor> Ctx<A> {
     fn start_task(&mut self, id: u64, task: impl Future<Output = ()> + Send + 'static) {
         let services = self.base().services();
         let task: TaskHandle = match MessageContext::current() {
-            Some(context) => services.spawn_task(Box::pin(context.scope(task))),
-            None => services.spawn_task(Box::pin(task)),
+            Some(context) => services.spawn_task(after_commit(Box::pin(context.scope(task)))),
+            None => services.spawn_task(after_commit(Box::pin(task))),
         };
         if let Some(wait) = self.work().waits.get_mut(id) {
             wait.task = Some(task);

@@ -401,6 +401,10 @@ where
         self.actor.taker()
     }
 
+    fn durable_kind(&self) -> Option<&'static str> {
+        self.actor.durable_kind()
+    }
+
     fn activations(&self) -> Option<Arc<dyn Activations>> {
         self.actor.activations()
     }

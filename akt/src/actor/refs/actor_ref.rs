@@ -20,6 +20,8 @@ use crate::actor::cell::deadlock::waiter::LifecycleWait;
 use crate::actor::cell::{Head, SystemMessage, Watcher, WeakPlace};
 use crate::actor::context::NotLocal;
 use crate::actor::dead_letter::{DeadLetter, DeadLetterReason};
+use crate::actor::durable::output;
+use crate::actor::durable::ticket::Ticket;
 use crate::actor::error::{SendFault, TellError, Unsent};
 use crate::actor::mailbox::kind::Overflow;
 use crate::actor::message::{Accepts, StopReason, Terminated};
@@ -89,13 +91,22 @@ impl<P: Protocol> ActorRef<P> {
                 // SAFETY: our count keeps the cell alive, and its protocol is P.
                 unsafe { Head::offer(cell.0.cast(), message) }.map_err(Unsent::plain)
             }
-            Target::Local(cell) => Self::deliver_with_context(cell, message),
-            Target::Port(port) => port.deliver(message),
+            Target::Port(port) if !message_context::is_gated() => port.deliver(message),
+            _ => self.deliver_with_context(message),
         }
     }
 
     #[inline(never)]
-    fn deliver_with_context(cell: &Counted, message: P) -> Result<(), Unsent<P>> {
+    fn deliver_with_context(&self, message: P) -> Result<(), Unsent<P>> {
+        if cfg!(feature = "persistence")
+            && let Some(ticket) = Ticket::current()
+        {
+            return output::hold(ticket, self, message);
+        }
+        let cell = match &self.target {
+            Target::Local(cell) => cell,
+            Target::Port(port) => return port.deliver(message),
+        };
         // SAFETY: the count keeps the cell alive, and its protocol is P.
         unsafe { Head::offer(cell.0.cast(), carry(message)) }.map_err(Unsent::plain)
     }
@@ -112,6 +123,9 @@ impl<P: Protocol> ActorRef<P> {
     where
         P: Send,
     {
+        if Ticket::current().is_some() {
+            return self.deliver_with_context(message);
+        }
         let cell = match &self.target {
             Target::Local(cell) => cell,
             Target::Port(port) => {
@@ -279,7 +293,7 @@ impl<P: Protocol> ActorRef<P> {
         self.end(StopKind::Kill);
     }
 
-    pub(in crate::actor) fn end(&self, how: StopKind) {
+    pub(crate) fn end(&self, how: StopKind) {
         match &self.target {
             // An actor that has ended needs no stop.
             Target::Local(cell) => drop(cell.system(SystemMessage::Stop(how))),
@@ -360,16 +374,20 @@ impl<P: Protocol> ActorRef<P> {
     /// Returns the message and the options of its handler, translating a protocol message to find
     /// them.
     pub(in crate::actor) fn manner_of(&self, message: P) -> (P, HandlerOptions) {
-        let manners = match &self.target {
-            Target::Port(port) if P::DECLARED => port.manners(),
-            Target::Port(_) | Target::Local(_) => OptionsSource::Own,
-        };
-        let manner = match manners {
+        let manner = match self.options_source() {
             OptionsSource::Own => message.manner(),
             OptionsSource::Of(manner_of) => return manner_of(message),
             OptionsSource::Within(timeouts) => timeouts.manner(message.method()),
         };
         (message, manner)
+    }
+
+    #[inline]
+    pub(crate) fn options_source(&self) -> OptionsSource<'_, P> {
+        match &self.target {
+            Target::Port(port) if P::DECLARED => port.manners(),
+            Target::Port(_) | Target::Local(_) => OptionsSource::Own,
+        }
     }
 
     /// Returns the timeouts to send with the reference. See [`RefTarget::timeouts`].
@@ -389,6 +407,14 @@ impl<P: Protocol> ActorRef<P> {
         match &self.target {
             Target::Local(_) => None,
             Target::Port(port) => port.address(),
+        }
+    }
+
+    /// Returns the name of the target's kind if it is a durable grain.
+    pub(crate) fn durable_kind(&self) -> Option<&'static str> {
+        match &self.target {
+            Target::Local(_) => None,
+            Target::Port(port) => port.durable_kind(),
         }
     }
 

@@ -99,6 +99,12 @@ pub trait RefTarget<P>: Send + Sync + 'static {
         None
     }
 
+    /// Returns the name of the target's kind if it is a durable grain.
+    #[doc(hidden)]
+    fn durable_kind(&self) -> Option<&'static str> {
+        None
+    }
+
     /// Returns the runtime state of the reference's system, if any, for delayed sends.
     #[doc(hidden)]
     fn home(&self) -> Option<Arc<dyn Any + Send + Sync>> {

@@ -15,10 +15,12 @@ use bytes::Bytes;
 
 use crate::actor::cell::{Slot, Step};
 use crate::actor::context::Ctx;
+use crate::actor::durable::ENVELOPE;
 use crate::actor::error::{AskError, AskFault, SendFault, Unsent};
 use crate::actor::protocol::facet::{Implemented, method_name};
 use crate::actor::remoting::name::WireName;
 use crate::actor::remoting::transport::{InboundCall, Outbound, PendingReply, ReplySink};
+use crate::actor::reply::unhandled_reason;
 use crate::actor::reply::{Reply, ReplyPort};
 use crate::actor::traits::{Actor, Protocol};
 use crate::base::time;
@@ -498,10 +500,14 @@ impl InboundCall {
     /// Rejects a call to an unknown method.
     #[must_use]
     pub fn unknown_method(mut self) -> RejectedCall {
-        let why = format!(
-            "the actor has no method `{:?}`: run the same version on both nodes",
-            self.method
-        );
+        let why = if self.method == ENVELOPE {
+            "an idempotency key requires a durable actor".to_owned()
+        } else {
+            format!(
+                "the actor has no method `{:?}`: run the same version on both nodes",
+                self.method
+            )
+        };
         RejectedCall {
             sink: self.sink.take(),
             fault: AskFault::Refused(why.into()),
@@ -547,7 +553,9 @@ impl Drop for InboundCall {
     fn drop(&mut self) {
         // A call that was never opened was never handled.
         if let Some(sink) = self.sink.take() {
-            sink.fault(AskFault::Stopped);
+            // An envelope is deferred and rejected like a decoded message.
+            let reason = unhandled_reason().filter(|_| self.method == ENVELOPE);
+            sink.fault(reason.unwrap_or(AskFault::Stopped));
         }
     }
 }

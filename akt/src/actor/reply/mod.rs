@@ -603,4 +603,4 @@ impl<T, E> Drop for Receiver<T, E> {
 
 pub(crate) use holder::{Handover, Holder};
 pub(crate) use split::{Uncopied, Whole, observer};
-pub(crate) use unhandled::{refused, unhandled, unhandled_since};
+pub(crate) use unhandled::{refused, unhandled, unhandled_reason, unhandled_since};

@@ -20,8 +20,7 @@ pub(super) fn dropped<E>() -> AskError<E> {
         AskError::Panicked
     } else {
         // An exiting thread may already have destroyed the thread-local, which loses the reason.
-        let why = UNHANDLED.try_with(|why| why.borrow().clone());
-        why.ok().flatten().unwrap_or(AskFault::NoReply).widen()
+        unhandled_reason().unwrap_or(AskFault::NoReply).widen()
     }
 }
 
@@ -49,4 +48,9 @@ pub(crate) fn unhandled_since<R>(why: AskFault, drop_messages: impl FnOnce() -> 
     let before = UNHANDLED.try_with(|before| before.replace(Some(why)));
     let _reset = Reset(before.ok().flatten());
     drop_messages()
+}
+
+/// Returns the reason that this thread is dropping messages, if one was given.
+pub(crate) fn unhandled_reason() -> Option<AskFault> {
+    UNHANDLED.try_with(|why| why.borrow().clone()).ok()?
 }

@@ -34,6 +34,7 @@ use crate::actor::cell::deadlock::waiter::LifecycleWait;
 use crate::actor::cell::services::{Services, Tally, Tenant};
 use crate::actor::cell::{self, Base, CellInit, Idle};
 use crate::actor::context::Ctx;
+use crate::actor::durable::has_startup;
 use crate::actor::error::{AskError, SpawnError};
 use crate::actor::event::Lifecycle;
 use crate::actor::mailbox::kind::MailboxKind;
@@ -373,7 +374,7 @@ impl<'a, A: Actor, S: Source<A>> Spawn<'a, A, S> {
             (identity, handoff) = (given.identity, given.handoff);
         }
         observation.metrics = metrics.unwrap_or(observation.metrics);
-        let (spawner, receiver) = (A::HAS_START && waits).then(Reply::pair).unzip();
+        let (spawner, receiver) = (has_startup::<A>() && waits).then(Reply::pair).unzip();
         let birth = CellInit {
             actor,
             factory,
@@ -410,7 +411,7 @@ impl<'a, A: Actor, S: Source<A>> Spawn<'a, A, S> {
         if let Some(slot) = slot {
             *slot.current().lock() = actor_ref.local();
         }
-        if !A::HAS_START {
+        if !has_startup::<A>() {
             if let Some(path) = base.named() {
                 services.publish(path, AnyRef::borrow(head.cast()));
             }

@@ -15,6 +15,7 @@ use futures_core::Stream;
 use parking_lot::Mutex;
 use tokio::sync::{Semaphore, TryAcquireError, mpsc};
 
+use crate::actor::durable::ticket::{Barrier, Ticket};
 use crate::base::limits::STREAM_CREDIT;
 
 /// A streaming reply, which the caller reads while the actor handles other messages.
@@ -101,17 +102,31 @@ pub(crate) trait Values<T>: Send {
 
 /// The receiving half of a channel. The sender marks the end with `None`.
 struct Here<T> {
-    values: mpsc::UnboundedReceiver<Option<T>>,
+    values: mpsc::UnboundedReceiver<Item<T>>,
+    /// The next value, while it waits for its barrier.
+    held: Option<Box<(Option<T>, Barrier)>>,
     /// Bounds the values, since each takes one permit with it.
     credit: Arc<Semaphore>,
 }
 
+/// A value or the end of the stream, and the durable step that it must wait for.
+type Item<T> = (Option<T>, Option<Barrier>);
+
 impl<T> Here<T> {
     fn poll_take(&mut self, cx: &mut Context<'_>) -> Poll<Option<Result<T, StreamError>>> {
-        self.values.poll_recv(cx).map(|value| match value {
-            Some(value) => value.map(Ok),
-            None => Some(Err(StreamError::Unfinished)),
-        })
+        let unfinished = Poll::Ready(Some(Err(StreamError::Unfinished)));
+        let held = match &mut self.held {
+            Some(held) => held,
+            None => match ready!(self.values.poll_recv(cx)) {
+                Some((value, None)) => return Poll::Ready(value.map(Ok)),
+                Some((value, Some(barrier))) => self.held.insert(Box::new((value, barrier))),
+                None => return unfinished,
+            },
+        };
+        match (ready!(held.1.as_mut().poll(cx)), self.held.take()) {
+            (Ok(()), Some(held)) => Poll::Ready(held.0.map(Ok)),
+            _ => unfinished,
+        }
     }
 }
 
@@ -188,6 +203,7 @@ impl<T> Streaming<T> {
         let (sender, values) = mpsc::unbounded_channel();
         let stream = Self::of(Source::Here(Here {
             values,
+            held: None,
             credit: Arc::clone(&credit),
         }));
         (StreamSender { sender, credit }, stream)
@@ -286,7 +302,7 @@ impl<T> fmt::Debug for Streaming<T> {
 /// The sending half of a [`Streaming`]. Dropping it without calling [`finish`](Self::finish) fails
 /// the stream.
 pub struct StreamSender<T> {
-    sender: mpsc::UnboundedSender<Option<T>>,
+    sender: mpsc::UnboundedSender<Item<T>>,
     credit: Arc<Semaphore>,
 }
 
@@ -302,7 +318,7 @@ impl<T> StreamSender<T> {
         match self.credit.acquire().await {
             Ok(credit) => {
                 credit.forget();
-                self.push(value);
+                self.push(value, Ticket::previous());
                 Ok(())
             }
             Err(_) => Err(StreamClosed(value)),
@@ -317,7 +333,7 @@ impl<T> StreamSender<T> {
         match self.credit.try_acquire() {
             Ok(credit) => {
                 credit.forget();
-                self.push(value);
+                self.push(value, Ticket::current());
                 Ok(())
             }
             Err(TryAcquireError::NoPermits) => Err(TrySendError::NoCredit(value)),
@@ -330,15 +346,17 @@ impl<T> StreamSender<T> {
         self.try_send(value)
     }
 
-    fn push(&self, value: T) {
+    fn push(&self, value: T, step: Option<Ticket>) {
         // A concurrent drop of the reader is equivalent to a drop just after the send.
-        let _ = self.sender.send(Some(value));
+        let _ = self.sender.send((Some(value), step.map(Ticket::barrier)));
     }
 
     /// Finishes the stream. The reader still receives all values already sent.
     pub fn finish(self) {
         // The reader may already have been dropped.
-        let _ = self.sender.send(None);
+        let _ = self
+            .sender
+            .send((None, Ticket::current().map(Ticket::barrier)));
     }
 
     /// Returns the number of values that can be sent without waiting.

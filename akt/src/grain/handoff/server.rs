@@ -42,6 +42,10 @@ pub(in crate::grain) fn serve(service: Arc<Service>, from: NodeId, call: Inbound
             respond(call, &done_if(agrees));
         }
         // Handled without a task, to keep its order with the sender's calls.
+        #[cfg(feature = "persistence")]
+        Request::Store => respond(call, &crate::grain::durable::describe_store(&service)),
+        #[cfg(not(feature = "persistence"))]
+        Request::Store => respond(call, &Response::Done),
         Request::Stop { kind, key, how } => {
             if let Some(entry) = service.entry(kind, &key) {
                 entry.stop(StopKind::from_code(how));

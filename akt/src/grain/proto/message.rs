@@ -56,6 +56,8 @@ pub(in crate::grain) enum Request {
     },
     /// Deactivates a grain. `how` is the code of a `StopKind`.
     Stop { kind: u64, key: Vec<u8>, how: u32 },
+    /// Asks which store the node uses. `Done` means that it hosts no durable kind.
+    Store,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Archive, Serialize, Deserialize)]
@@ -71,6 +73,12 @@ pub(in crate::grain) enum Response {
     Done,
     /// The two views differ, or the grain is still active.
     Retry,
+    /// The durable kinds that the node hosts, and the ID of their store.
+    Store {
+        is_serving: bool,
+        kinds: Vec<u64>,
+        id: u64,
+    },
 }
 
 macro_rules! codec {

@@ -13,6 +13,7 @@ use futures_util::future::join_all;
 use futures_util::stream::FuturesUnordered;
 use tokio::sync::{mpsc, oneshot, watch};
 
+use crate::actor::durable::ticket::Gated;
 use crate::actor::{
     Actor, ActorRef, Ctx, Factory, Spawn, SpawnError, Spawning, StopKind, StopReason, TypedRef,
 };
@@ -188,7 +189,11 @@ impl<A: Actor> PoolTask<A> {
                 Err(payload) => discard(payload),
             }
         });
-        let delivered = self.supervisor.deliver(Work::Do(job)).is_ok();
+        let delivered = {
+            // A durable handler may await the job, so it cannot wait for that handler to commit.
+            let _ungated = Gated::enter(None);
+            self.supervisor.deliver(Work::Do(job)).is_ok()
+        };
         async move {
             if !delivered {
                 return Err(SpawnError::Stopping);

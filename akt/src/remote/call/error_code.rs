@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use crate::actor::{AskFault, SendFault};
+use crate::actor::{StoreError, StoreErrorKind};
 use crate::remote::proto::frame::{Frame, Header, Kind, frame};
 
 const TIMEOUT: u32 = 1;
@@ -26,6 +27,18 @@ const GRAIN_MOVING: u32 = 18;
 const GRAIN_NOT_STARTED: u32 = 19;
 const REJECTED: u32 = 20;
 const DEADLOCK: u32 = 21;
+/// The header's `method` is an index into [`STORE_KINDS`].
+const STORE: u32 = 22;
+
+/// An unlisted kind is reported as the first, which promises the least.
+const STORE_KINDS: [StoreErrorKind; 6] = [
+    StoreErrorKind::OutcomeUnknown,
+    StoreErrorKind::Unavailable,
+    StoreErrorKind::Superseded,
+    StoreErrorKind::Corrupt,
+    StoreErrorKind::Rejected,
+    StoreErrorKind::Config,
+];
 
 /// Encodes an error as a frame addressed by `header`.
 pub(crate) fn fault_frame(header: Header, fault: &AskFault) -> Vec<u8> {
@@ -54,6 +67,13 @@ pub(crate) fn fault_frame(header: Header, fault: &AskFault) -> Vec<u8> {
             // Swap the fingerprints to match the receiver's perspective.
             (header.method, header.fingerprint) = (*theirs, *ours);
             with_text(&mut text, method, INCOMPATIBLE)
+        }
+        AskFault::Store(error) => {
+            let found = (0..)
+                .zip(STORE_KINDS)
+                .find(|(_, kind)| *kind == error.kind());
+            header.method = found.map_or(0, |(index, _)| index);
+            with_text(&mut text, error.detail(), STORE)
         }
         AskFault::NotSent(SendFault::NoSuchActor) => NO_SUCH_ACTOR,
         AskFault::NotSent(SendFault::LocalOnly) => LOCAL_ONLY,
@@ -116,6 +136,10 @@ pub(crate) fn fault_of(frame: &Frame) -> AskFault {
         GRAIN_NOT_STARTED => AskFault::NotSent(SendFault::GrainNotStarted(text())),
         REJECTED => AskFault::Rejected(text()),
         DEADLOCK => AskFault::Deadlock(text()),
+        STORE => {
+            let kind = STORE_KINDS.get(method as usize).unwrap_or(&STORE_KINDS[0]);
+            AskFault::Store(StoreError::new(*kind, text()))
+        }
         TOO_LARGE => AskFault::NotSent(SendFault::TooLarge {
             bytes: method as usize,
             limit: fingerprint as usize,

@@ -190,7 +190,9 @@ impl Inbound {
     fn grain_call(&self, frame: Frame) {
         let header = frame.header;
         let Some(grains) = self.core.grain_handler() else {
-            return self.undelivered(self.inbound_call(frame), SendFault::NoGrains);
+            // The caller took this node for a host, as it does just after a restart at the same
+            // address. A retry finds the new owner.
+            return self.undelivered(self.inbound_call(frame), SendFault::GrainMoving);
         };
         let key = frame.clone();
         grains.call(

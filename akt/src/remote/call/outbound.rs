@@ -229,7 +229,17 @@ pub(crate) fn send<P: WireProtocol>(
     method_map: &MethodMap,
     message: P,
 ) -> Result<(), Unsent<P>> {
-    message.encode(&mut OutboundCall::new(peer, target, method_map))
+    match message.into_inbound() {
+        // A call with an idempotency key is already serialized.
+        Ok(call) => match forward(peer, target, *call) {
+            Ok(()) => Ok(()),
+            Err((fault, call)) => Err(Unsent {
+                fault,
+                message: P::from_inbound(Box::new(call)),
+            }),
+        },
+        Err(message) => message.encode(&mut OutboundCall::new(peer, target, method_map)),
+    }
 }
 
 /// Forwards a call unchanged with its remaining timeout, and relays the reply.

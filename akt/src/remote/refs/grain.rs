@@ -59,9 +59,15 @@ impl<P: WireProtocol> RefTarget<P> for UntypedGrain<P> {
             let fault = SendFault::NoGrains;
             return Err(Unsent { fault, message });
         };
-        let mut way = Way::new(Encoding::Named);
-        within(&self.node, || message.encode(&mut way))?;
-        grains.call(core.id, self.kind, &self.key, way.into_call());
+        let call = match message.into_inbound() {
+            Ok(call) => *call,
+            Err(message) => {
+                let mut way = Way::new(Encoding::Named);
+                within(&self.node, || message.encode(&mut way))?;
+                way.into_call()
+            }
+        };
+        grains.call(core.id, self.kind, &self.key, call);
         Ok(())
     }
 

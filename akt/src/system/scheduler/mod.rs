@@ -23,6 +23,7 @@ use std::time::Duration;
 
 use crate::actor::cell::current::{self, Sender};
 use crate::actor::dead_letter::DeadLetterReason;
+use crate::actor::durable::ticket::{Gated, Ticket};
 use crate::actor::{ActorRef, Call, DeadLetter, MessageContext, Protocol, SendFault, TypedRef};
 use crate::system::core::Core;
 use crate::system::scheduler::builder::What;
@@ -122,13 +123,11 @@ impl Scheduler {
     {
         let (target, message) = call.into_parts();
         let callee = callee(target);
-        let (target, sender) = (target.clone(), current::sender());
+        let (target, sender) = (target.clone(), Origin::current());
         let mut parts = Some((message, MessageContext::current()));
         let job = move || match parts.take() {
-            Some((message, None)) => send(&target, message, sender.as_ref()),
-            Some((message, Some(context))) => {
-                context.enter(|| send(&target, message, sender.as_ref()))
-            }
+            Some((message, None)) => send(&target, message, &sender),
+            Some((message, Some(context))) => context.enter(|| send(&target, message, &sender)),
             None => Fired::Missed(None),
         };
         let what = What {
@@ -176,10 +175,10 @@ impl Scheduler {
         E: 'static,
     {
         let callee = callee(actor.as_actor_ref());
-        let (actor, sender) = (actor.clone(), current::sender());
+        let (actor, sender) = (actor.clone(), Origin::current());
         let job = move || {
             let (target, message) = make(&actor).into_parts();
-            send(target, message, sender.as_ref())
+            send(target, message, &sender)
         };
         let what = What {
             callee,
@@ -226,9 +225,25 @@ fn callee<P: Protocol>(target: &ActorRef<P>) -> Callee {
     }
 }
 
+/// The actor and the durable step that created a schedule.
+struct Origin {
+    actor: Option<Sender>,
+    step: Option<Ticket>,
+}
+
+impl Origin {
+    fn current() -> Self {
+        Self {
+            actor: current::sender(),
+            step: Ticket::current(),
+        }
+    }
+}
+
 /// Sends on behalf of the actor that created the schedule, if any.
-fn send<P: Protocol>(target: &ActorRef<P>, message: P, sender: Option<&Sender>) -> Fired {
-    let _acting = sender.cloned().map(Sender::act);
+fn send<P: Protocol>(target: &ActorRef<P>, message: P, sender: &Origin) -> Fired {
+    let _acting = sender.actor.clone().map(Sender::act);
+    let _gated = Gated::enter(sender.step.clone().and_then(Ticket::unless_released));
     let Err(error) = target.deliver_or_note(message) else {
         return Fired::Sent;
     };

@@ -13,7 +13,7 @@ use crate::system::scheduler::timing::Moment;
 
 /// The schedules of one system.
 pub(in crate::system) struct Schedules {
-    wall: WallClock,
+    pub(in crate::system) wall: WallClock,
     /// The maximum number of schedules.
     most: usize,
     next: AtomicU64,

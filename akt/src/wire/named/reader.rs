@@ -112,6 +112,23 @@ impl<'a> NamedReader<'a> {
         }
     }
 
+    /// Reads the whole of a stored value. It fit in memory when it was written, so the budget that
+    /// protects against peers does not apply.
+    #[cfg(feature = "persistence")]
+    pub(crate) fn read_stored(
+        bytes: &[u8],
+        read: impl FnOnce(&mut NamedReader<'_>) -> Result<(), NamedError>,
+    ) -> Result<(), NamedError> {
+        let room = Cell::new(usize::MAX);
+        let mut reader = NamedReader::new(bytes, None, &room);
+        read(&mut reader)?;
+        reader
+            .rest
+            .is_empty()
+            .then_some(())
+            .ok_or_else(NamedError::broken)
+    }
+
     /// Reads the whole of `bytes` as one value.
     pub(crate) fn read<T: Schema>(
         bytes: &[u8],

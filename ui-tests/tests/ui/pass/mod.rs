@@ -16,6 +16,7 @@ pub mod contexts_and_hooks;
 pub mod crate_path;
 pub mod defects_of_kameo;
 pub mod duplicates;
+pub mod durable;
 pub mod evolution;
 pub mod field_types;
 pub mod forbidden_lints;

@@ -26,6 +26,7 @@ use crate::actor::cell::{
     OwnedExtras, Phase, Present, Start, State, SystemMessage, VTableOf,
 };
 use crate::actor::context::Ctx;
+use crate::actor::durable::has_startup;
 use crate::actor::error::SpawnError;
 use crate::actor::macro_support::future_size::assert_futures_fit;
 use crate::actor::mailbox::policy::MailboxPolicy;
@@ -76,7 +77,7 @@ impl<A: Actor> CellInit<A> {
     /// Returns `true` if the actor needs an initial turn, either for startup work or to order its
     /// spawn announcement before its termination. It cannot terminate until that turn is scheduled.
     pub(crate) fn begins(&self) -> bool {
-        A::HAS_START
+        has_startup::<A>()
             || A::HAS_STARTED
             || self.is_told
             || self.idle.as_ref().is_some_and(|idle| idle.has_clock())
@@ -168,7 +169,7 @@ pub(crate) fn create<A: Actor>(birth: CellInit<A>) -> NonNull<Head<A::Protocol>>
 fn engine<A: Actor>(bound: Option<&MailboxPolicy>, observed: bool, present: Present) -> Engine {
     let side = bound.is_some_and(|bound| bound.side::<A::Protocol>().is_some());
     Engine {
-        phase: if A::HAS_START {
+        phase: if has_startup::<A>() {
             Phase::New
         } else {
             Phase::after_start::<A>()
@@ -177,7 +178,7 @@ fn engine<A: Actor>(bound: Option<&MailboxPolicy>, observed: bool, present: Pres
         stop: None,
         cause: None,
         present,
-        start: if A::HAS_START {
+        start: if has_startup::<A>() {
             Start::First
         } else {
             Start::Through

@@ -25,6 +25,8 @@ use crate::actor::cell::services::RootFailurePolicy;
 use crate::actor::cell::shared_extras::Order;
 use crate::actor::cell::turn::{Exit, Turn};
 use crate::actor::cell::{Body, Cause, Phase, Start, SystemMessage};
+use crate::actor::durable::has_startup;
+use crate::actor::durable::is_durable;
 use crate::actor::error::{SpawnError, StartError};
 use crate::actor::event::Lifecycle;
 use crate::actor::spawn::options::Options;
@@ -207,7 +209,7 @@ impl<A: Actor> Turn<A> {
     }
 
     /// Stops the actor because it failed.
-    fn fail_for_good(&mut self, failure: &FailureOf<A>) {
+    pub(in crate::actor::cell) fn fail_for_good(&mut self, failure: &FailureOf<A>) {
         self.drop_pending();
         self.base().set_ended_by(failure.erased());
         let engine = self.engine();
@@ -375,11 +377,17 @@ impl<A: Actor> Turn<A> {
             return Some(Exit::Again);
         }
         self.budget -= 1;
+        // A durable actor without a factory reloads its stored fields in place.
+        let mut kept = None;
+        if const { is_durable::<A>() } && !self.has_factory() {
+            kept = self.take_state();
+        }
         self.drop_state();
         let built = catch(|| {
             self.rare_if_any()
                 .and_then(|rare| rare.factory.as_ref())
                 .map(|factory| factory())
+                .or(kept)
         });
         match built {
             Ok(Some(fresh)) => {
@@ -387,11 +395,11 @@ impl<A: Actor> Turn<A> {
                 if self.engine().start != Start::First {
                     self.base().count_restart();
                 }
-                if !A::HAS_START {
+                if !has_startup::<A>() {
                     self.engine().start = Start::Through;
                     self.tell_restart();
                 }
-                self.enter(if A::HAS_START {
+                self.enter(if has_startup::<A>() {
                     Phase::New
                 } else {
                     Phase::after_start::<A>()

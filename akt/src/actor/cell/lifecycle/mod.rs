@@ -42,6 +42,7 @@ use crate::actor::cell::services::Alarm;
 use crate::actor::cell::services::OwnerParts;
 use crate::actor::cell::turn::{Attend, Exit, Turn};
 use crate::actor::cell::waker::waker;
+use crate::actor::durable::{Access, is_durable};
 use crate::actor::error::StartError;
 use crate::actor::event::Lifecycle;
 use crate::actor::refs::any::AnyRef;
@@ -73,7 +74,11 @@ impl<A: Actor> Turn<A> {
             self.enter(Phase::Stopping);
             return;
         }
-        if let Some(outcome) = self.hook(Activity::StartHook) {
+        if const { is_durable::<A>() } {
+            if let Some(outcome) = self.run_hook(Activity::Recovery) {
+                self.recovered(outcome);
+            }
+        } else if let Some(outcome) = self.hook(Activity::StartHook) {
             self.started(outcome);
         }
     }
@@ -91,6 +96,17 @@ impl<A: Actor> Turn<A> {
 
     /// Runs a hook and returns its outcome if it completes immediately.
     pub(super) fn hook(&mut self, activity: Activity) -> Option<Outcome> {
+        if const { is_durable::<A>() } && (A::HAS_START || activity != Activity::StartHook) {
+            self.begin_step(Access::Hook);
+            let _gated = self.enter_step();
+            return self
+                .run_hook(activity)
+                .map(|outcome| self.end_step(outcome));
+        }
+        self.run_hook(activity)
+    }
+
+    fn run_hook(&mut self, activity: Activity) -> Option<Outcome> {
         self.engine().activity = activity;
         let waker = waker(self.base_ptr());
         let mut result = None;
@@ -117,14 +133,20 @@ impl<A: Actor> Turn<A> {
             Activity::StateHook(before) => {
                 actor.moment(HookEvent::StateChange(state_at(before)), ctx, slot)
             }
-            Activity::StartHook | Activity::Message => actor.start(ctx, slot),
+            Activity::Recovery if const { is_durable::<A>() } => {
+                super::durable::recover(actor, ctx, slot)
+            }
+            Activity::Recovery | Activity::StartHook | Activity::Message => actor.start(ctx, slot),
         };
         drop(step);
         if self.pending().is_none() {
             return Some(result.unwrap_or(Ok(())));
         }
-        let limit = self.hook_limit();
-        self.wake_at(time::later(time::now(), limit));
+        // Each store operation of a recovery has its own timeout.
+        if activity != Activity::Recovery {
+            let limit = self.hook_limit();
+            self.wake_at(time::later(time::now(), limit));
+        }
         None
     }
 
@@ -148,7 +170,11 @@ impl<A: Actor> Turn<A> {
 
     /// Cancels the pending hook if it has timed out.
     pub(super) fn hook_is_over(&mut self) -> Option<Outcome> {
-        if self.engine().activity == Activity::Message || !self.is_due() {
+        if matches!(
+            self.engine().activity,
+            Activity::Message | Activity::Recovery
+        ) || !self.is_due()
+        {
             return None;
         }
         let limit = self.hook_limit();
@@ -306,6 +332,9 @@ impl<A: Actor> Turn<A> {
 
     /// Drops the pending future, whatever it was doing.
     pub(super) fn drop_pending(&mut self) {
+        if const { is_durable::<A>() } {
+            self.roll_back(None);
+        }
         let parked = self.pending().take();
         // User destructors may panic.
         contain(|| drop(parked));
@@ -492,6 +521,9 @@ impl<A: Actor> Turn<A> {
     /// Runs the stop hook after the children terminate, unless the actor was killed, failed or
     /// never started.
     fn finish(&mut self) {
+        if const { is_durable::<A>() } && self.is_state_lost() {
+            self.engine().is_down();
+        }
         self.check_fence();
         let engine = self.engine();
         let hook =

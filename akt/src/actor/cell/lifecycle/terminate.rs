@@ -28,6 +28,7 @@ use crate::actor::cell::services::{Handoff, SpawnParts, Tally};
 use crate::actor::cell::turn::Turn;
 use crate::actor::cell::{Base, Cause, SystemMessage};
 use crate::actor::dead_letter::{DeadLetter, DeadLetterReason};
+use crate::actor::durable::has_startup;
 use crate::actor::error::SpawnError;
 use crate::actor::event::Lifecycle;
 use crate::actor::message::StopReason;
@@ -53,7 +54,7 @@ impl<A: Actor> Turn<A> {
             None => StopReason::Stopped,
         };
         let mut handoff = self.rare_if_any().and_then(|rare| rare.handoff.take());
-        let idle = A::HAS_START && self.base().processed() == 0;
+        let idle = has_startup::<A>() && self.base().processed() == 0;
         let mut inherits = false;
         if let Some(handoff) = &mut handoff {
             contain(|| {

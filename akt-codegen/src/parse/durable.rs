@@ -1,0 +1,122 @@
+//! Parses the `durable` option and the stored fields of its struct.
+
+use proc_macro2::{TokenStream, TokenTree};
+use syn::{Data, DeriveInput, Meta};
+
+use super::args::{Entry, Options, Spec, bad_value};
+use super::attributes::strip_named;
+use super::message;
+use crate::diagnostic::{Code, Diagnostics};
+use crate::model::actor::Durable;
+use crate::model::message::{Shape, Writer};
+
+const DURABLE: Spec = Spec {
+    attribute: "`durable(…)`",
+    known: &[
+        "events",
+        "snapshot_every",
+        "keep_events",
+        "idempotency_window",
+        "version",
+        "from",
+    ],
+    foreign: &[],
+};
+
+/// The numeric options, with their minimum and whether they need `events`.
+const NUMBERS: [(&str, u64, bool); 3] = [
+    ("snapshot_every", 1, true),
+    ("keep_events", 0, true),
+    ("idempotency_window", 1, false),
+];
+
+pub(crate) fn durable(
+    entry: &Entry,
+    akt: &TokenStream,
+    item: &TokenStream,
+    diagnostics: &mut Diagnostics,
+) -> Option<Durable> {
+    if entry.assigned().is_some() {
+        bad_value(
+            entry,
+            "takes its options in parentheses",
+            "durable` or `durable(events = MyEvent)",
+            diagnostics,
+        );
+    }
+    let mut options = Options::parse(entry.arguments(), &DURABLE, diagnostics);
+    let has_events = options.key("events").is_some();
+    let events = options.ty("events", "events = MyEvent", diagnostics);
+    let mut numbers = Vec::new();
+    for (name, minimum, needs_events) in NUMBERS {
+        if let Some(key) = options.key(name).filter(|_| needs_events && !has_events) {
+            let help = format!("add `events = MyEvent`, or remove `{name}`");
+            diagnostics.report(
+                &Code::EVENTS_INCOMPLETE,
+                &key,
+                format!("`{name}` requires `events`"),
+                help,
+            );
+        }
+        let value = options.number(
+            name,
+            minimum..=u64::MAX,
+            &format!("{name} = 100"),
+            diagnostics,
+        );
+        numbers.extend(value.map(|value| (name, value)));
+    }
+    let Data::Struct(data) = syn::parse2::<DeriveInput>(item.clone()).ok()?.data else {
+        let help = "put the `#[message]` enum in a field of a struct";
+        diagnostics.report(
+            &Code::DURABLE_SHAPE,
+            &entry.key,
+            "only a struct can be durable",
+            help,
+        );
+        return None;
+    };
+    let mut state = message::with_options(options, akt.clone(), item, diagnostics)?;
+    if let Shape::Struct(fields) = &mut state.shape {
+        let mut declared = data.fields.iter();
+        fields.retain(|_| {
+            !declared
+                .next()
+                .is_some_and(|field| is_transient(field, diagnostics))
+        });
+        fields
+            .iter_mut()
+            .for_each(|field| field.writer = Writer::Type);
+    }
+    Some(Durable {
+        events,
+        numbers,
+        state,
+    })
+}
+
+fn is_transient(field: &syn::Field, diagnostics: &mut Diagnostics) -> bool {
+    field.attrs.iter().any(|attribute| {
+        let is_ours = attribute.path().is_ident("transient")
+            || message::under_a_condition(attribute, &["transient"]).is_some();
+        if is_ours && !matches!(attribute.meta, Meta::Path(_)) {
+            let text = "`#[transient]` takes no arguments and cannot be conditional";
+            diagnostics.report(&Code::BAD_VALUE, attribute, text, "write `#[transient]`");
+        }
+        is_ours
+    })
+}
+
+/// Removes the field attributes that the `durable` option reads.
+pub(crate) fn without_helpers(item: &TokenStream) -> TokenStream {
+    let strip = |token| match token {
+        TokenTree::Group(group) => {
+            message::regrouped(&group, strip_named(group.stream(), &["transient"]))
+        }
+        other => other,
+    };
+    message::without_helpers(item)
+        .into_iter()
+        .map(strip)
+        .collect()
+}

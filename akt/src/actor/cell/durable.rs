@@ -1,0 +1,285 @@
+//! Runs a durable actor's handlers as steps, and reloads its state when a step is lost.
+//!
+//! Callers check `is_durable` in a `const` block, so none of this is compiled for other actors.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::future::Outcome;
+use super::turn::{Attend, Turn};
+use super::{Activity, HookSlot, Phase, Start, Step, log};
+use crate::actor::context::Ctx;
+use crate::actor::durable::ticket::{Gated, Ticket};
+use crate::actor::durable::{Access, ENVELOPE, Gate, Status, StoreError, StoreErrorKind};
+use crate::actor::error::AskFault;
+use crate::actor::options::HandlerOptions;
+use crate::actor::refs::any::AnyRef;
+use crate::actor::refs::target::StopKind;
+use crate::actor::remoting::codec::{WireProtocol, decode_inbound};
+use crate::actor::remoting::transport::InboundCall;
+use crate::actor::reply::refused;
+use crate::actor::traits::{Actor, Protocol};
+use crate::actor::{DeadLetter, DeadLetterReason};
+use crate::base::limits::STORE_RETRY;
+use crate::base::time;
+use crate::supervision::Failure;
+
+/// The engine's side of a durable activation.
+pub(super) struct Session {
+    gate: Arc<dyn Gate>,
+    /// The step that is running.
+    open: Option<(u64, Access)>,
+    /// Why a named actor's state could not be reloaded. It rejects messages until the next attempt.
+    outage: Option<StoreError>,
+}
+
+impl<A: Actor> Ctx<A> {
+    #[cfg(feature = "persistence")]
+    pub(crate) fn gate(&mut self) -> Option<Arc<dyn Gate>> {
+        Some(Arc::clone(&self.rare_of_cell().1.session.as_ref()?.gate))
+    }
+}
+
+/// Starts loading the state, as a hook that precedes the start hook.
+pub(super) fn recover<'a, A: Actor>(
+    actor: &'a mut A,
+    ctx: &mut Ctx<A>,
+    slot: HookSlot<'a>,
+) -> Step<'a> {
+    let Some(durability) = A::DURABILITY else {
+        return slot.done(Ok(()));
+    };
+    let me = AnyRef::borrow(ctx.base_ptr());
+    let session = &mut ctx.rare_of_cell().1.session;
+    let gate = match (durability.open)(me, session.take().map(|previous| previous.gate)) {
+        Ok(gate) => gate,
+        Err(error) => return slot.done(Err(error.into())),
+    };
+    let recovery = Arc::clone(&gate).recover((durability.state)(actor));
+    *session = Some(Box::new(Session {
+        gate,
+        open: None,
+        outage: None,
+    }));
+    slot.run_on_any_thread(async move { Ok(recovery.await?) })
+}
+
+impl<A: Actor> Turn<A> {
+    fn session(&mut self) -> Option<&mut Session> {
+        self.rare_if_any()?.session.as_deref_mut()
+    }
+
+    fn gate(&mut self) -> Option<Arc<dyn Gate>> {
+        Some(Arc::clone(&self.session()?.gate))
+    }
+
+    fn ticket(&mut self) -> Option<Ticket> {
+        let (step, _) = self.session()?.open?;
+        Some(Ticket {
+            gate: self.gate()?,
+            step,
+        })
+    }
+
+    /// Holds this thread's messages for the running step until the guard is dropped.
+    pub(super) fn enter_step(&mut self) -> Gated {
+        Gated::enter(self.ticket())
+    }
+
+    pub(super) fn begin_step(&mut self, access: Access) {
+        let (Some(session), Some(durability)) = (self.session(), A::DURABILITY) else {
+            return;
+        };
+        session.open = Some((session.gate.step(), access));
+        if access == Access::Hook {
+            let gate = Arc::clone(&session.gate);
+            self.with_state(|actor, _| gate.before_hook((durability.state)(actor)));
+        }
+    }
+
+    /// Begins the step for a message. Returns the decoded message, unless no handler must run.
+    pub(super) fn admit(&mut self, message: A::Protocol) -> Option<A::Protocol> {
+        if let Some(error) = self.session()?.outage.clone() {
+            self.reject(message, error);
+            return None;
+        }
+        let gate = self.gate()?;
+        self.begin_step(Access::Read);
+        let ticket = self.ticket()?;
+        let (mut decoded, mut is_gated) = (None, false);
+        match message.into_inbound() {
+            Ok(call) => self.with_state(|_, ctx| {
+                is_gated = call.method == ENVELOPE;
+                let mut decode = |call| {
+                    decoded = decode_inbound(call, ctx);
+                    decoded.is_some()
+                };
+                if is_gated {
+                    gate.admit(*call, &mut decode);
+                } else {
+                    decode(*call);
+                }
+            }),
+            Err(message) => decoded = Some(message),
+        }
+        let Some(mut message) = decoded else {
+            drop(self.end_step(Ok(())));
+            return None;
+        };
+        if !is_gated {
+            message.gate_reply(&ticket);
+        }
+        if message.signal().is_some() {
+            self.begin_step(Access::Hook);
+        } else if !message.is_read_only() {
+            self.begin_step(Access::Write);
+        }
+        Some(message)
+    }
+
+    fn reject(&self, message: A::Protocol, error: StoreError) {
+        let (base, method) = (self.base(), message.method());
+        let fault = AskFault::Store(error);
+        let was_asked = match message.into_inbound() {
+            Ok(call) => {
+                let was_asked = call.sink.is_some();
+                call.refuse(fault);
+                was_asked
+            }
+            Err(message) => refused(fault, || drop(message)),
+        };
+        if !was_asked {
+            let reason = DeadLetterReason::Undeliverable;
+            base.services()
+                .dead_letter(DeadLetter::new(base.path(), base.uid, method, reason));
+        }
+    }
+
+    /// Returns the handler options of the call in an envelope. The envelope stays closed while it
+    /// is deferred, so that duplicates are detected when the handler is about to run.
+    pub(super) fn envelope_options(&mut self, envelope: &InboundCall) -> HandlerOptions {
+        let call = self.gate().and_then(|gate| gate.peek(envelope));
+        let message = call.and_then(|call| A::Protocol::decode(call).ok());
+        message.map_or(HandlerOptions::PLAIN, |message| message.manner())
+    }
+
+    /// Commits the running step, unless it failed. No future may be parked.
+    pub(super) fn end_step(&mut self, outcome: Outcome) -> Outcome {
+        let open = self.session().and_then(|session| session.open);
+        let (Some((_, access)), Some(gate), Some(durability)) = (open, self.gate(), A::DURABILITY)
+        else {
+            return outcome;
+        };
+        if outcome.is_err() || self.has_failure() {
+            self.roll_back(Some(AskFault::NoReply));
+            return outcome;
+        }
+        let mut committed = Ok(());
+        self.with_state(|actor, _| committed = gate.commit((durability.state)(actor), access));
+        if let Err(error) = &committed {
+            log::error(&self.base().path(), Some(error), "durable change rejected");
+            self.roll_back(Some(AskFault::Store(error.clone())));
+        } else if let Some(session) = self.session() {
+            session.open = None;
+        }
+        Ok(committed?)
+    }
+
+    /// Rolls back the running step, if there is one.
+    pub(super) fn roll_back(&mut self, failure: Option<AskFault>) {
+        if let Some(session) = self.session()
+            && session.open.take().is_some()
+        {
+            Arc::clone(&session.gate).roll_back(failure);
+        }
+    }
+
+    fn has_failure(&mut self) -> bool {
+        let mut has_failure = false;
+        self.with_state(|_, ctx| has_failure = ctx.has_failure());
+        has_failure
+    }
+
+    /// Continues startup after the state was loaded, or failed to load.
+    pub(super) fn recovered(&mut self, outcome: Outcome) {
+        let Err(error) = outcome else {
+            if let Some(outcome) = self.hook(Activity::StartHook) {
+                self.started(outcome);
+            }
+            return;
+        };
+        let is_grain = self.base().owner().is_some();
+        let is_first = self.engine().start == Start::First;
+        let Some(cause) = error.inner().downcast_ref::<StoreError>().cloned() else {
+            return self.started(Err(error));
+        };
+        if is_first && !is_grain {
+            return self.started(Err(error));
+        }
+        if is_grain || !cause.is_transient() {
+            return self.stop_for(cause);
+        }
+        if let Some(session) = self.session() {
+            session.outage = Some(cause);
+        }
+        self.enter(Phase::Running);
+        self.wake_at(time::later(time::now(), STORE_RETRY));
+    }
+
+    fn stop_for(&mut self, error: StoreError) {
+        // The journal logs outages, which affect every entity alike.
+        if error.kind() != StoreErrorKind::Unavailable {
+            log::error(&self.base().path(), Some(&error), "durable actor stopped");
+        }
+        self.attach();
+        if let Some(handoff) = &mut self.rare().handoff {
+            handoff.not_loaded(&error);
+        }
+        self.fail_for_good(&Failure::Start(Arc::new(error)));
+    }
+
+    /// Checks that the state is valid and the store is keeping up, before the next message.
+    pub(super) fn check_gate(&mut self) -> Attend {
+        // Supervision decides first.
+        if self.engine().held || self.has_failure() {
+            return Attend::Message;
+        }
+        let Some(session) = self.session() else {
+            return Attend::Message;
+        };
+        if session.outage.is_some() {
+            if !self.is_due() {
+                return Attend::Message;
+            }
+            self.enter(Phase::New);
+            return Attend::Phase;
+        }
+        match session.gate.status() {
+            Status::Ready => return Attend::Message,
+            Status::Full => return self.wait().map_or(Attend::Phase, Attend::Exit),
+            Status::RolledBack => self.restart_after(Duration::ZERO),
+            Status::Failed(error) => match self.base().owner() {
+                // The directory passes the mailbox to the next activation, on whichever node.
+                Some(owner) => {
+                    owner.mark_stale();
+                    self.stop_asked(StopKind::Kill);
+                }
+                None if error.kind() == StoreErrorKind::Superseded => self.stop_for(error),
+                None => self.restart_after(STORE_RETRY),
+            },
+        }
+        Attend::Phase
+    }
+
+    /// Returns `true` if the state contains changes that will never be committed.
+    pub(super) fn is_state_lost(&mut self) -> bool {
+        self.gate()
+            .is_some_and(|gate| matches!(gate.status(), Status::RolledBack | Status::Failed(_)))
+    }
+
+    /// Returns `true` if termination must wait for writes or held outputs.
+    pub(super) fn awaits_flush(&mut self) -> bool {
+        self.engine().stop != Some(StopKind::Kill)
+            && self.gate().is_some_and(|gate| !gate.is_flushed())
+    }
+}

@@ -1,0 +1,134 @@
+//! The interface between the engine and the persistence layer.
+//!
+//! A durable actor runs in *steps*: one handler, hook or callback each, numbered from 1. A step
+//! either commits or rolls back as a whole. Its replies and messages are held by the activation's
+//! [`Gate`] until the store has confirmed that step and all earlier ones.
+
+#![cfg_attr(not(feature = "persistence"), allow(dead_code))]
+
+mod error;
+pub(crate) mod output;
+pub(crate) mod ticket;
+
+use std::any::Any;
+use std::sync::Arc;
+
+use futures_util::future::BoxFuture;
+
+pub use self::error::{StoreError, StoreErrorKind};
+use self::output::Output;
+use crate::actor::error::AskFault;
+use crate::actor::refs::any::AnyRef;
+use crate::actor::remoting::transport::InboundCall;
+use crate::actor::traits::Actor;
+use crate::wire::{DecodeError, MethodId, NamedError, NamedReader, NamedWriter};
+
+/// The method of calls that the gate unwraps, such as those with an idempotency key.
+pub(crate) const ENVELOPE: MethodId = MethodId::of("akt.durable.envelope");
+
+/// Access to the stored fields of an actor. Implemented by the `durable` option.
+pub trait StoredState: Send {
+    /// Writes the stored fields.
+    fn save(&self, out: &mut NamedWriter<'_>);
+
+    /// Replaces the stored fields.
+    ///
+    /// # Errors
+    /// Fails if the input does not match the fields.
+    fn load(&mut self, input: &mut NamedReader<'_>) -> Result<(), NamedError>;
+
+    /// Decodes an event and applies it.
+    ///
+    /// # Errors
+    /// Fails if the event cannot be decoded, or if the actor is not event sourced.
+    fn replay(&mut self, _event: &[u8]) -> Result<(), DecodeError> {
+        Err(DecodeError::Version {
+            type_name: std::any::type_name::<Self>(),
+            reason: "it has stored events but does not declare `events`".into(),
+        })
+    }
+}
+
+/// Creates the gate of an activation. After a restart, it also receives the previous gate.
+type Open = fn(AnyRef, Option<Arc<dyn Gate>>) -> Result<Arc<dyn Gate>, StoreError>;
+
+/// Connects a durable actor type to the persistence layer.
+#[derive(Debug)]
+pub struct Durability<A> {
+    pub(crate) state: fn(&mut A) -> &mut dyn StoredState,
+    pub(crate) open: Open,
+}
+
+pub(crate) const fn is_durable<A: Actor>() -> bool {
+    A::DURABILITY.is_some()
+}
+
+/// Returns `true` if the actor has work to do before it can be looked up.
+pub(crate) const fn has_startup<A: Actor>() -> bool {
+    A::HAS_START || is_durable::<A>()
+}
+
+/// How a step may use the state.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Access {
+    Read,
+    /// The state is written even if it is unchanged, because only a write detects that the
+    /// activation was superseded.
+    Write,
+    /// The state is written if it changed.
+    Hook,
+}
+
+/// Whether an activation can run another step.
+#[derive(Debug)]
+pub(crate) enum Status {
+    Ready,
+    /// Too much is waiting for the store. The actor is woken when that changes.
+    Full,
+    /// The state contains changes of a step that was rolled back.
+    RolledBack,
+    Failed(StoreError),
+}
+
+/// The persistence layer's side of one activation.
+pub(crate) trait Gate: Any + Send + Sync {
+    /// Supersedes earlier activations and loads the state.
+    fn recover(
+        self: Arc<Self>,
+        state: &mut dyn StoredState,
+    ) -> BoxFuture<'_, Result<(), StoreError>>;
+
+    fn status(&self) -> Status;
+
+    /// Returns `true` if no write or output is pending. Otherwise the actor is woken later.
+    fn is_flushed(&self) -> bool;
+
+    /// Returns the number of the step that is running or is about to run.
+    fn step(&self) -> u64;
+
+    /// Records the state before a step with [`Access::Hook`].
+    fn before_hook(&self, state: &dyn StoredState);
+
+    /// Returns a copy of the call inside an envelope, without its caller.
+    fn peek(&self, envelope: &InboundCall) -> Option<InboundCall>;
+
+    /// Opens an envelope. If its call must be handled, passes it to `decode`, which returns whether
+    /// the handler will run.
+    fn admit(self: Arc<Self>, envelope: InboundCall, decode: &mut dyn FnMut(InboundCall) -> bool);
+
+    /// Ends the step and queues its changes. After an error, the step must be rolled back.
+    fn commit(
+        self: Arc<Self>,
+        state: &mut dyn StoredState,
+        access: Access,
+    ) -> Result<(), StoreError>;
+
+    /// Discards this and all later steps. `failure` is `None` if the step was interrupted.
+    fn roll_back(self: Arc<Self>, failure: Option<AskFault>);
+
+    /// Holds `output` until the outcome of `step` is known.
+    fn hold(self: Arc<Self>, step: u64, output: Output);
+
+    /// Returns `true` if `step` is committed and its outputs have been released.
+    fn is_released(&self, step: u64) -> bool;
+}

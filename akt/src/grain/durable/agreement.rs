@@ -1,0 +1,161 @@
+//! Keeps nodes with different stores from hosting the same durable kind.
+//!
+//! A node asks each peer for its store's ID once. On a mismatch, the node that has not served yet
+//! stops hosting. If both or neither have, the one that started later does.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use futures_util::future::join_all;
+
+use super::DurableService;
+use crate::actor::{StoreError, StoreErrorKind};
+use crate::base::limits::{REMINDER_POLL_INTERVAL, STORE_RETRY};
+use crate::base::time;
+use crate::cluster::Cluster;
+use crate::grain::handoff;
+use crate::grain::proto::{Request, Response};
+use crate::grain::service::Service;
+use crate::persistence::journal::Journal;
+use crate::remote::{ControlError, NodeId};
+use crate::wire::stable_id;
+
+/// Answers [`Request::Store`].
+pub(in crate::grain) fn describe_store(service: &Service) -> Response {
+    let Some(durable) = service
+        .coordinator()
+        .cluster
+        .system()
+        .extension::<DurableService>()
+    else {
+        return Response::Done;
+    };
+    match (&*durable.verdict.borrow(), durable.store_id.get()) {
+        // A node that has not opened its store makes the comparison itself once it has.
+        (Some(Err(_)), _) | (_, None) => Response::Done,
+        (verdict, Some(id)) => Response::Store {
+            is_serving: verdict.is_some(),
+            kinds: durable.kinds.iter().map(|kind| stable_id(kind)).collect(),
+            id: *id,
+        },
+    }
+}
+
+struct Check<'a> {
+    cluster: &'a Cluster,
+    kinds: &'a [&'static str],
+    id: u64,
+    is_serving: bool,
+}
+
+impl Check<'_> {
+    /// Returns `true` if `peer` does not conflict with this node, and `false` if it must be asked
+    /// again. Fails if this node must stop hosting.
+    async fn ask(&self, peer: NodeId) -> Result<bool, StoreError> {
+        let Some(remote) = self.cluster.remote() else {
+            return Ok(true);
+        };
+        let reply = remote.grain_control(peer, None, &Request::Store.encode());
+        let response = match time::within(REMINDER_POLL_INTERVAL, reply).await {
+            Some(Ok(reply)) => Response::decode(&reply),
+            None | Some(Err(ControlError::Failed)) => return Ok(false),
+            Some(Err(_)) => None,
+        };
+        let Some(Response::Store {
+            is_serving,
+            kinds,
+            id,
+        }) = response
+        else {
+            return Ok(true);
+        };
+        let shared = self
+            .kinds
+            .iter()
+            .find(|kind| kinds.contains(&stable_id(kind)));
+        let Some(kind) = shared.filter(|_| id != self.id) else {
+            return Ok(true);
+        };
+        let me = self.cluster.local_node();
+        if (!self.is_serving, me.incarnation, me) < (!is_serving, peer.incarnation, peer) {
+            return Ok(false);
+        }
+        let detail = format!(
+            "{} hosts `{kind}` on a different store ({id:016x}, here {:016x}); give all nodes the \
+             same store, and use PostgreSQL if they run on several hosts",
+            peer.addr, self.id,
+        );
+        Err(StoreError::new(StoreErrorKind::Config, detail))
+    }
+}
+
+fn peers(cluster: &Cluster) -> BTreeSet<NodeId> {
+    cluster
+        .members()
+        .iter()
+        .map(|member| member.node)
+        .filter(|node| *node != cluster.local_node())
+        .collect()
+}
+
+/// Opens the store and fails on a mismatch, before any grain moves to this node.
+pub(in crate::grain) async fn check_before_start(
+    cluster: &Cluster,
+    kinds: &[&'static str],
+) -> Result<(), StoreError> {
+    if kinds.is_empty() {
+        return Ok(());
+    }
+    let id = Journal::of(cluster.system()).connect().await?.store.id();
+    let check = Check {
+        cluster,
+        kinds,
+        id,
+        is_serving: false,
+    };
+    let answers = join_all(peers(cluster).into_iter().map(|peer| check.ask(peer))).await;
+    answers.into_iter().try_for_each(|answer| answer.map(drop))
+}
+
+pub(super) async fn monitor(service: Arc<Service>, durable: Arc<DurableService>) {
+    let cluster = &service.coordinator().cluster;
+    let journal = Journal::of(cluster.system());
+    let id = loop {
+        match journal.connect().await {
+            Ok(connection) => break *durable.store_id.get_or_init(|| connection.store.id()),
+            Err(_) => time::sleep(STORE_RETRY).await,
+        }
+    };
+    let mut check = Check {
+        cluster,
+        kinds: &durable.kinds,
+        id,
+        is_serving: false,
+    };
+    let (mut agreed, mut changes) = (BTreeSet::new(), cluster.changes());
+    loop {
+        let peers = peers(cluster);
+        agreed.retain(|peer| peers.contains(peer));
+        let unknown = &peers - &agreed;
+        let answers = join_all(unknown.iter().map(|peer| check.ask(*peer))).await;
+        for (peer, answer) in unknown.into_iter().zip(answers) {
+            match answer {
+                Ok(agrees) => agreed.extend(agrees.then_some(peer)),
+                Err(error) => {
+                    tracing::error!(%error, "this node stops hosting grains");
+                    durable.verdict.send_replace(Some(Err(error)));
+                    return handoff::drain(&service).await;
+                }
+            }
+        }
+        if agreed != peers {
+            time::sleep(STORE_RETRY).await;
+            continue;
+        }
+        check.is_serving = true;
+        durable.verdict.send_replace(Some(Ok(())));
+        if changes.changed().await.is_err() {
+            return;
+        }
+    }
+}

@@ -1,0 +1,164 @@
+//! Durable sends and reminders: calls that are committed with the caller's state.
+
+use std::fmt;
+use std::time::{Duration, SystemTime};
+
+use bytes::Bytes;
+
+use crate::actor::refs::address::Address;
+use crate::actor::remoting::loopback::Way;
+use crate::actor::{Actor, Call, Ctx, SendFault, StoreError, WireProtocol};
+use crate::grain::Grain;
+use crate::persistence::Durable;
+use crate::persistence::format::{REMINDER_PREFIX, StoredCall, check_name, rejected};
+use crate::persistence::journal::{millis, unix_millis};
+use crate::persistence::store::EntityId;
+use crate::wire::Encoding;
+
+impl<A: Actor> Ctx<A> {
+    /// Sends a call to a durable grain, exactly once if this handler's changes are committed and
+    /// never otherwise.
+    ///
+    /// The call is stored in the same transaction as the state, and is delivered even if this node
+    /// crashes. Calls to one grain are handled in order, and their replies are discarded.
+    ///
+    /// If the target is not a durable grain or the call cannot be serialized, nothing is committed
+    /// and this handler's caller gets an error.
+    pub fn send_durable<P: WireProtocol, T, E>(&mut self, call: Call<'_, P, T, E>)
+    where
+        A: Durable,
+    {
+        let (target, message) = call.into_parts();
+        let stored = match (target.durable_kind(), target.address()) {
+            (Some(kind), Some(Address::Grain { key, .. })) => serialize(message)
+                .and_then(StoredCall::encode)
+                .map(|data| (EntityId::new(kind, key), data)),
+            _ => Err(rejected(format!(
+                "`send_durable` requires a durable grain with a valid key, not {}",
+                target.path()
+            ))),
+        };
+        self.entity().send(stored);
+    }
+
+    /// Sets a durable timer that calls one of this grain's `pub` handlers, activating the grain if
+    /// necessary. It replaces any reminder with the same name.
+    ///
+    /// The reminder is committed with this handler's changes. If it cannot be stored, nothing is
+    /// committed and this handler's caller gets an error.
+    pub fn reminder<'a>(&'a mut self, name: &'a str) -> ReminderSetup<'a, A>
+    where
+        A: Durable + Grain,
+    {
+        ReminderSetup { ctx: self, name }
+    }
+
+    /// Cancels a reminder, if it exists. It does not fire after this handler, even if it is due.
+    pub fn cancel_reminder(&mut self, name: &str)
+    where
+        A: Durable + Grain,
+    {
+        self.entity().cancel_reminder(record_name(name));
+    }
+}
+
+/// Sets the schedule of a reminder. See [`Ctx::reminder`].
+///
+/// A reminder that is due during an outage fires afterwards. A repeating one then fires once for
+/// all the ticks that it missed.
+#[must_use = "a reminder is not set until it has a schedule"]
+pub struct ReminderSetup<'a, G: Actor> {
+    ctx: &'a mut Ctx<G>,
+    name: &'a str,
+}
+
+impl<G: Actor> ReminderSetup<'_, G> {
+    /// Fires once, after `delay`.
+    pub fn once<T, E>(
+        self,
+        delay: Duration,
+        call: impl FnOnce(&G::Ref) -> Call<'_, G::Protocol, T, E>,
+    ) {
+        self.set(call, |_, now| Ok(now + millis(delay)));
+    }
+
+    /// Fires once, at `time`.
+    pub fn at<T, E>(
+        self,
+        time: SystemTime,
+        call: impl FnOnce(&G::Ref) -> Call<'_, G::Protocol, T, E>,
+    ) {
+        self.set(call, |_, _| Ok(unix_millis(time)));
+    }
+
+    /// Fires every `interval`, starting one interval from now.
+    pub fn every<T, E>(
+        self,
+        interval: Duration,
+        call: impl FnOnce(&G::Ref) -> Call<'_, G::Protocol, T, E>,
+    ) {
+        self.set(call, |stored, now| {
+            Ok(now + *stored.interval_millis.insert(millis(interval).max(1)))
+        });
+    }
+
+    /// Fires at each time that matches `cron`.
+    #[cfg(feature = "cron")]
+    pub fn cron<T, E>(
+        self,
+        cron: &crate::cron::Cron,
+        call: impl FnOnce(&G::Ref) -> Call<'_, G::Protocol, T, E>,
+    ) {
+        self.set(call, |stored, now| {
+            stored.cron = Some((cron.expression().to_owned(), cron.zone().to_owned()));
+            let next = cron.next(SystemTime::UNIX_EPOCH + Duration::from_millis(now));
+            next.map(unix_millis)
+                .ok_or_else(|| rejected("the cron expression never matches"))
+        });
+    }
+
+    fn set<T, E>(
+        self,
+        call: impl FnOnce(&G::Ref) -> Call<'_, G::Protocol, T, E>,
+        schedule: impl FnOnce(&mut StoredCall, u64) -> Result<u64, StoreError>,
+    ) {
+        let entity = self.ctx.entity();
+        let (_, message) = call(&self.ctx.this()).into_parts();
+        let stored = serialize(message).and_then(|mut stored| {
+            check_name("a reminder's name", self.name.as_bytes())?;
+            Ok((schedule(&mut stored, entity.now())?, stored.encode()?))
+        });
+        entity.set_reminder(record_name(self.name), stored);
+    }
+}
+
+impl<G: Actor> fmt::Debug for ReminderSetup<'_, G> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("ReminderSetup")
+            .field("name", &self.name)
+            .finish_non_exhaustive()
+    }
+}
+
+fn record_name(name: &str) -> Bytes {
+    [&[REMINDER_PREFIX], name.as_bytes()].concat().into()
+}
+
+fn serialize(message: impl WireProtocol) -> Result<StoredCall, StoreError> {
+    let (method, mut way) = (message.method(), Way::new(Encoding::Named));
+    message
+        .encode(&mut way)
+        .map_err(|unsent| match unsent.fault {
+            SendFault::LocalOnly => rejected(format!(
+                "the handler `{method}` must be `pub` and not `local`"
+            )),
+            fault => rejected(fault),
+        })?;
+    let call = way.into_call();
+    Ok(StoredCall {
+        method: call.method,
+        body: call.body.clone(),
+        interval_millis: None,
+        cron: None,
+    })
+}

@@ -1,0 +1,96 @@
+//! Connects durable grains to the cluster: wakes them for due records, and checks that their
+//! hosts share a store.
+
+mod agreement;
+mod calls;
+mod scanner;
+
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock, Weak};
+
+use futures_util::future::BoxFuture;
+use tokio::sync::{Notify, watch};
+
+pub(super) use self::agreement::{check_before_start, describe_store};
+pub use self::calls::ReminderSetup;
+use super::service::Service;
+use crate::actor::{ReplySink, StoreError};
+use crate::dispatch::task::{self, JoinHandle};
+use crate::persistence::format::Envelope;
+use crate::persistence::journal::{DurableGrains, Journal, unavailable, unix_millis};
+use crate::persistence::store::EntityId;
+use crate::wire::stable_id;
+
+struct DurableService {
+    service: Weak<Service>,
+    /// The durable kinds that this node hosts.
+    kinds: Vec<&'static str>,
+    store_id: OnceLock<u64>,
+    /// Whether this node may host them. `None` until the other hosts have been asked.
+    verdict: watch::Sender<Option<Result<(), StoreError>>>,
+    /// When the scanner must run next.
+    next_scan: AtomicU64,
+    rescheduled: Notify,
+}
+
+/// Starts the background tasks, if the node hosts a durable kind.
+pub(super) fn start(service: &Arc<Service>) -> Vec<JoinHandle<()>> {
+    let system = service.coordinator().cluster.system();
+    let hosts = service.hosts.values().filter(|host| host.is_durable());
+    let durable = Arc::new(DurableService {
+        service: Arc::downgrade(service),
+        kinds: hosts.map(|host| host.name()).collect(),
+        store_id: OnceLock::new(),
+        verdict: watch::Sender::default(),
+        next_scan: AtomicU64::new(0),
+        rescheduled: Notify::new(),
+    });
+    Journal::of(system)
+        .grains
+        .get_or_init(|| Arc::clone(&durable) as _);
+    if durable.kinds.is_empty() {
+        return Vec::new();
+    }
+    system.insert_extension(Arc::clone(&durable));
+    vec![
+        task::spawn_on(
+            system.runtime(),
+            agreement::monitor(Arc::clone(service), Arc::clone(&durable)),
+        ),
+        task::spawn_on(system.runtime(), scanner::run(Arc::clone(service), durable)),
+    ]
+}
+
+impl DurableGrains for DurableService {
+    fn verified(&self) -> BoxFuture<'_, Result<(), StoreError>> {
+        Box::pin(async {
+            let mut verdicts = self.verdict.subscribe();
+            let verdict = verdicts
+                .wait_for(Option::is_some)
+                .await
+                .map_err(unavailable)?;
+            verdict.clone().transpose().map(drop)
+        })
+    }
+
+    fn scheduled(&self, entity: &EntityId, due: u64) {
+        let Some(service) = self.service.upgrade() else {
+            return;
+        };
+        if due <= now(&service) {
+            wake(&service, &entity.kind, &entity.key, None);
+        } else if self.next_scan.fetch_min(due, Ordering::AcqRel) > due {
+            self.rescheduled.notify_one();
+        }
+    }
+}
+
+fn now(service: &Service) -> u64 {
+    unix_millis(service.coordinator().cluster.system().wall_time())
+}
+
+/// Activates a grain on whichever node owns it, and tells it to read its due records.
+fn wake(service: &Service, kind: &str, key: &[u8], sink: Option<Box<dyn ReplySink>>) {
+    let call = Envelope::Wake { now: now(service) }.into_call(sink);
+    service.call(service.coordinator().me, stable_id(kind), key, call);
+}

@@ -1,0 +1,76 @@
+//! Finds due reminders and overdue durable sends, and wakes their grains.
+//!
+//! Every host of a kind scans it. A claim only keeps the other hosts from repeating the wakeup for
+//! a while, so no record depends on one node staying alive.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use tokio::sync::mpsc;
+
+use super::{DurableService, now, wake};
+use crate::actor::StoreError;
+use crate::base::limits::{REMINDER_POLL_INTERVAL, REMINDER_RETRY, STORE_PAGE};
+use crate::base::time;
+use crate::grain::service::Service;
+use crate::persistence::format::OnDone;
+use crate::persistence::journal::{DurableGrains, Journal, bounded, millis};
+
+/// Bounds the query rate, for example while another node has the due records locked.
+const MIN_INTERVAL: Duration = Duration::from_millis(5);
+
+pub(super) async fn run(service: Arc<Service>, durable: Arc<DurableService>) {
+    let journal = Journal::of(service.coordinator().cluster.system());
+    while durable.verified().await.is_ok() {
+        durable.next_scan.store(u64::MAX, Ordering::Release);
+        for kind in &durable.kinds {
+            match scan(&service, &journal, kind).await {
+                Ok(next) => drop(durable.next_scan.fetch_min(next, Ordering::AcqRel)),
+                Err(error) => tracing::debug!(%error, "failed to scan for due reminders"),
+            }
+        }
+        let due = async {
+            loop {
+                let left = durable
+                    .next_scan
+                    .load(Ordering::Acquire)
+                    .saturating_sub(now(&service));
+                let left = Duration::from_millis(left).clamp(MIN_INTERVAL, REMINDER_POLL_INTERVAL);
+                if time::within(left, durable.rescheduled.notified())
+                    .await
+                    .is_none()
+                {
+                    break;
+                }
+            }
+        };
+        time::within(REMINDER_POLL_INTERVAL, due).await;
+    }
+}
+
+/// Wakes one page of grains, and returns when the kind must be scanned again.
+async fn scan(service: &Service, journal: &Journal, kind: &str) -> Result<u64, StoreError> {
+    let (store, now) = (&journal.connect().await?.store, now(service));
+    let mut claimed =
+        bounded(store.claim(kind, now, now + millis(REMINDER_RETRY), STORE_PAGE)).await?;
+    let has_backlog = claimed.keys.len() >= STORE_PAGE;
+    claimed.keys.sort_unstable();
+    claimed.keys.dedup();
+    let (waking, mut woken) = mpsc::channel::<()>(1);
+    for key in claimed.keys {
+        let waking = waking.clone();
+        wake(
+            service,
+            kind,
+            &key,
+            Some(Box::new(OnDone(move || drop(waking)))),
+        );
+    }
+    drop(waking);
+    if has_backlog {
+        // Works off a backlog at the rate at which grains can be activated.
+        time::within(REMINDER_POLL_INTERVAL, woken.recv()).await;
+    }
+    Ok(claimed.next.unwrap_or(u64::MAX))
+}

@@ -1,0 +1,50 @@
+//! The changes of one or more steps, merged into one write.
+
+use std::collections::BTreeMap;
+
+use bytes::Bytes;
+
+use crate::persistence::store::{Record, Snapshot};
+
+/// Counted per event or record, so that the size limit also bounds their number.
+const OVERHEAD: usize = 64;
+
+#[derive(Default)]
+pub(super) struct Changes {
+    pub(super) snapshot: Option<Snapshot>,
+    pub(super) events: Vec<Bytes>,
+    pub(super) delete_events_to: u64,
+    /// By name, which is unique among the records that one entity writes. `None` deletes.
+    pub(super) records: BTreeMap<Bytes, Option<Record>>,
+    /// The size of the events and records. Snapshots replace each other, so they are not counted.
+    pub(super) bytes: usize,
+}
+
+impl Changes {
+    pub(super) fn is_empty(&self) -> bool {
+        self.snapshot.is_none() && self.bytes == 0
+    }
+
+    pub(super) fn push_event(&mut self, event: Bytes) {
+        self.bytes += event.len() + OVERHEAD;
+        self.events.push(event);
+    }
+
+    pub(super) fn put(&mut self, record: Record) {
+        self.bytes += record.name.len() + record.data.len() + OVERHEAD;
+        self.records.insert(record.name.clone(), Some(record));
+    }
+
+    pub(super) fn delete(&mut self, name: Bytes) {
+        self.bytes += name.len() + OVERHEAD;
+        self.records.insert(name, None);
+    }
+
+    pub(super) fn append(&mut self, later: Self) {
+        self.snapshot = later.snapshot.or(self.snapshot.take());
+        self.events.extend(later.events);
+        self.delete_events_to = self.delete_events_to.max(later.delete_events_to);
+        self.records.extend(later.records);
+        self.bytes += later.bytes;
+    }
+}

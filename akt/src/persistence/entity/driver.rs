@@ -1,0 +1,220 @@
+//! Writes an entity's changes, releases its outputs and reads its due records, one at a time.
+//!
+//! The driver exists only while there is work, so an idle entity has no task.
+
+use std::future::poll_fn;
+use std::panic::AssertUnwindSafe;
+use std::sync::Arc;
+
+use futures_util::FutureExt;
+use parking_lot::MutexGuard;
+
+use super::{Entity, State};
+use crate::actor::call::message_context::Scope;
+use crate::actor::durable::output::{Output, Verdict};
+use crate::actor::durable::ticket::Gated;
+use crate::actor::reply::refused;
+use crate::actor::{AskFault, StoreError, StoreErrorKind};
+use crate::base::limits::DURABLE_SEND_TIMEOUT;
+use crate::base::panic::contain;
+use crate::base::time;
+use crate::dispatch::task;
+use crate::persistence::store::{Write, WriteOutcome};
+
+enum Job {
+    Release(Output, Verdict),
+    Write {
+        write: Box<Write>,
+        bytes: usize,
+        last_step: u64,
+    },
+    ReadDue(u64),
+}
+
+impl Entity {
+    /// Starts the driver on a task, unless it is running.
+    pub(super) fn drive(self: &Arc<Self>, state: MutexGuard<'_, State>) {
+        if let Some(driver) = self.driver(state) {
+            task::spawn_on(self.system.runtime(), driver);
+        }
+    }
+
+    /// Starts the driver on this thread. A step that wrote nothing then needs no task.
+    pub(super) fn drive_here(self: &Arc<Self>, state: MutexGuard<'_, State>) {
+        let Some(mut driver) = self.driver(state) else {
+            return;
+        };
+        let _outside_the_step = (Gated::enter(None), Scope::enter(None));
+        if (&mut driver).now_or_never().is_none() {
+            task::spawn_on(self.system.runtime(), driver);
+        }
+    }
+
+    fn driver(
+        self: &Arc<Self>,
+        mut state: MutexGuard<'_, State>,
+    ) -> Option<impl Future<Output = ()> + Unpin + use<>> {
+        if std::mem::replace(&mut state.is_driving, true) {
+            return None;
+        }
+        let (system, mut run) = (self.system.clone(), Arc::clone(self).run().boxed());
+        // Replies may contain references, which are resolved in the current system.
+        Some(poll_fn(move |cx| system.enter(|| run.poll_unpin(cx))))
+    }
+
+    async fn run(self: Arc<Self>) {
+        // Reads and writes alternate, so that neither starves.
+        let mut has_written = false;
+        while let Some(job) = self.next_job(has_written) {
+            match job {
+                Job::Release(output, verdict) => self.release(output, verdict).await,
+                Job::Write {
+                    write,
+                    bytes,
+                    last_step,
+                } => {
+                    let result = self.write(*write, bytes).await;
+                    self.written(result, last_step);
+                    has_written = true;
+                }
+                Job::ReadDue(now) => {
+                    Box::pin(self.read_due(now)).await;
+                    has_written = false;
+                }
+            }
+        }
+        self.driver_done.notify_waiters();
+    }
+
+    fn next_job(&self, has_written: bool) -> Option<Job> {
+        let mut state = self.state.lock();
+        let is_clean = state.pending.is_empty();
+        if is_clean && state.failure.is_none() {
+            state.committed = state.ended;
+        }
+        let verdict = state
+            .outputs
+            .front()
+            .and_then(|(step, _)| state.verdict(*step));
+        state.is_releasing = verdict.is_some();
+        if let Some(verdict) = verdict
+            && let Some((_, output)) = state.outputs.pop_front()
+        {
+            return Some(Job::Release(output, verdict));
+        }
+        let job = if state.failure.is_some() {
+            None
+        } else if (is_clean || has_written)
+            && let Some(now) = state.inbox.take_wake()
+        {
+            Some(Job::ReadDue(now))
+        } else {
+            (!is_clean).then(|| self.take_write(&mut state))
+        };
+        state.is_driving = job.is_some();
+        if std::mem::take(&mut state.is_awaited) {
+            drop(state);
+            self.actor.wake();
+        }
+        job
+    }
+
+    fn take_write(&self, state: &mut State) -> Job {
+        let changes = std::mem::take(&mut state.pending);
+        let snapshot = changes
+            .snapshot
+            .as_ref()
+            .and_then(|snapshot| snapshot.state.as_ref());
+        let bytes = changes.bytes + snapshot.map_or(0, |state| state.len());
+        let mut write = Box::new(Write {
+            snapshot: changes.snapshot,
+            events: changes.events,
+            last_event: state.last_event,
+            delete_events_to: changes.delete_events_to,
+            time: self.now(),
+            ..Write::new(self.id.clone(), state.epoch, state.sequence)
+        });
+        for (name, record) in changes.records {
+            match record {
+                Some(record) => write.put.push(record),
+                None => write.delete.push(name),
+            }
+        }
+        Job::Write {
+            write,
+            bytes,
+            last_step: state.ended,
+        }
+    }
+
+    pub(super) async fn write(&self, write: Write, bytes: usize) -> Result<(), StoreError> {
+        let due = write
+            .put
+            .iter()
+            .filter_map(|record| Some((record.entity.clone(), record.due?)));
+        let mut due: Vec<_> = due.collect();
+        let writes = &self.journal.connect().await?.writes;
+        if writes.submit(self.id.clone(), write, bytes).await? == WriteOutcome::Conflict {
+            return Err(StoreError::new(
+                StoreErrorKind::Superseded,
+                "the store has a later epoch",
+            ));
+        }
+        if let Some(grains) = self.journal.grains.get() {
+            due.sort_unstable();
+            due.dedup();
+            due.iter()
+                .for_each(|(entity, due)| grains.scheduled(entity, *due));
+        }
+        Ok(())
+    }
+
+    fn written(&self, result: Result<(), StoreError>, last_step: u64) {
+        if let Err(error) = result {
+            let error = self.named(&error);
+            if error.kind() == StoreErrorKind::Superseded {
+                tracing::warn!(%error, "dropping a superseded activation");
+            }
+            self.state.lock().failure = Some((error, last_step));
+            return self.actor.wake();
+        }
+        let mut state = self.state.lock();
+        state.sequence += 1;
+        state.committed = last_step;
+        state.inbox.written();
+    }
+
+    async fn release(&self, output: Output, verdict: Verdict) {
+        let (fault, send) = match (output, verdict) {
+            (Output::Run(run), verdict) => {
+                contain(|| run(verdict));
+                return;
+            }
+            (Output::Send(send), Err(fault)) => (fault, send),
+            (Output::Send(mut send), Ok(())) => {
+                match time::within(
+                    DURABLE_SEND_TIMEOUT,
+                    AssertUnwindSafe(&mut send).catch_unwind(),
+                )
+                .await
+                {
+                    Some(Ok(Err(letter))) => return self.system.note_dead_letter(letter),
+                    Some(_) => return,
+                    None => {
+                        tracing::warn!(sender = %self.path(), "dropping a message: the mailbox stayed full");
+                        (AskFault::MailboxFull, send)
+                    }
+                }
+            }
+        };
+        refused(fault, || drop(send));
+    }
+
+    /// Waits until the driver has nothing left to do.
+    pub(super) async fn flushed(&self) {
+        let done = self.driver_done.notified();
+        if self.state.lock().is_driving {
+            done.await;
+        }
+    }
+}

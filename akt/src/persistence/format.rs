@@ -1,0 +1,199 @@
+//! The bytes that akt puts in a store, and the envelopes that it sends to durable actors.
+//!
+//! Each stored value is a version byte followed by the named encoding, which evolves as messages
+//! do.
+
+use bytes::Bytes;
+
+use super::{StoreError, StoreErrorKind};
+use crate::actor::durable::ENVELOPE;
+use crate::actor::{InboundCall, ReplySink, StoredState};
+use crate::base::limits::{DURABLE_NAME_BYTES, DURABLE_RECORD_BYTES, DURABLE_STATE_BYTES};
+use crate::wire::{AlignedBuffer, EncodeError, Encoding, MethodId, NamedReader, NamedWriter, Wire};
+
+const VERSION: u8 = 1;
+
+/// The first byte of a record's name. Due records are handled in the order of their names.
+pub(super) const KEY_PREFIX: u8 = b'k';
+pub(crate) const REMINDER_PREFIX: u8 = b'r';
+pub(super) const SEND_PREFIX: u8 = b's';
+
+pub(crate) fn rejected(detail: impl std::fmt::Display) -> StoreError {
+    StoreError::new(StoreErrorKind::Rejected, detail)
+}
+
+pub(crate) fn check_name(what: &str, name: &[u8]) -> Result<(), StoreError> {
+    if (1..=DURABLE_NAME_BYTES).contains(&name.len()) {
+        return Ok(());
+    }
+    Err(rejected(format!(
+        "{what} must have 1 to {DURABLE_NAME_BYTES} bytes, not {}",
+        name.len()
+    )))
+}
+
+fn write(
+    what: &str,
+    limit: usize,
+    write: &dyn Fn(&mut AlignedBuffer) -> Result<(), EncodeError>,
+) -> Result<Bytes, StoreError> {
+    let mut buffer = AlignedBuffer::with_limit(limit);
+    match write(&mut buffer) {
+        Ok(()) => Ok([&[VERSION], buffer.as_slice()].concat().into()),
+        Err(EncodeError::TooLarge { bytes, .. }) => Err(rejected(format!(
+            "{what} too large ({bytes} bytes, limit {limit})"
+        ))),
+        Err(error) => Err(rejected(error)),
+    }
+}
+
+pub(crate) fn encode(value: &impl Wire) -> Result<Bytes, StoreError> {
+    write("event or message", DURABLE_RECORD_BYTES, &|out| {
+        value.encode_named(None, out)
+    })
+}
+
+pub(super) fn encode_state(state: &dyn StoredState) -> Result<Bytes, StoreError> {
+    write("state", DURABLE_STATE_BYTES, &|out| {
+        let mut writer = NamedWriter::new(out, None);
+        state.save(&mut writer);
+        writer.finish()?;
+        out.finish(0)
+    })
+}
+
+fn payload(stored: &[u8]) -> Result<&[u8], String> {
+    match stored.split_first() {
+        Some((&VERSION, payload)) => Ok(payload),
+        Some((version, _)) => Err(format!("unknown format version {version}")),
+        None => Err("the value is empty".to_owned()),
+    }
+}
+
+pub(crate) fn decode<T: Wire>(stored: &[u8]) -> Result<T, String> {
+    T::decode_named(payload(stored)?, None).map_err(|error| error.to_string())
+}
+
+pub(super) fn load_state(state: &mut dyn StoredState, stored: &[u8]) -> Result<(), String> {
+    NamedReader::read_stored(payload(stored)?, |input| state.load(input))
+        .map_err(|error| error.to_string())
+}
+
+pub(crate) fn apply_event(state: &mut dyn StoredState, stored: &[u8]) -> Result<(), String> {
+    state
+        .replay(payload(stored)?)
+        .map_err(|error| error.to_string())
+}
+
+/// A reminder or a durable send.
+pub(crate) struct StoredCall {
+    pub(crate) method: MethodId,
+    pub(crate) body: Bytes,
+    pub(crate) interval_millis: Option<u64>,
+    /// An expression and a time zone.
+    pub(crate) cron: Option<(String, String)>,
+}
+
+impl StoredCall {
+    pub(crate) fn encode(self) -> Result<Bytes, StoreError> {
+        encode(&(self.method.0, self.body, self.interval_millis, self.cron))
+    }
+
+    pub(super) fn decode(stored: &[u8]) -> Result<Self, String> {
+        let (method, body, interval_millis, cron) = decode(stored)?;
+        Ok(Self {
+            method: MethodId(method),
+            body,
+            interval_millis,
+            cron,
+        })
+    }
+}
+
+/// The body of a call to [`ENVELOPE`]: a tag byte, then big-endian fields.
+pub(crate) enum Envelope {
+    /// A call with an idempotency key.
+    Keyed {
+        method: MethodId,
+        key: Bytes,
+        body: Bytes,
+    },
+    /// Tells the entity to read the records that are due at `now`.
+    Wake { now: u64 },
+    /// Keeps a due record's place in the mailbox of the activation that read it.
+    Due { epoch: u64, token: u64 },
+}
+
+impl Envelope {
+    pub(crate) fn into_call(self, sink: Option<Box<dyn ReplySink>>) -> InboundCall {
+        let body = match self {
+            Self::Keyed { method, key, body } => {
+                let length = u16::try_from(key.len()).unwrap_or(u16::MAX);
+                [
+                    &[0][..],
+                    &method.0.to_be_bytes(),
+                    &length.to_be_bytes(),
+                    &key,
+                    &body,
+                ]
+                .concat()
+            }
+            Self::Wake { now } => [&[1][..], &now.to_be_bytes()].concat(),
+            Self::Due { epoch, token } => {
+                [&[2][..], &epoch.to_be_bytes(), &token.to_be_bytes()].concat()
+            }
+        };
+        named_call(ENVELOPE, body.into(), sink)
+    }
+
+    pub(super) fn decode(call: &InboundCall) -> Option<Self> {
+        use bytes::Buf;
+        let mut body = call.body.clone();
+        Some(match body.try_get_u8().ok()? {
+            0 => {
+                let method = MethodId(body.try_get_u32().ok()?);
+                let length = usize::from(body.try_get_u16().ok()?);
+                let key = (length <= body.len().min(DURABLE_NAME_BYTES))
+                    .then(|| body.split_to(length))?;
+                Self::Keyed { method, key, body }
+            }
+            1 => Self::Wake {
+                now: body.try_get_u64().ok()?,
+            },
+            2 => Self::Due {
+                epoch: body.try_get_u64().ok()?,
+                token: body.try_get_u64().ok()?,
+            },
+            _ => return None,
+        })
+    }
+}
+
+pub(super) fn named_call(
+    method: MethodId,
+    body: Bytes,
+    sink: Option<Box<dyn ReplySink>>,
+) -> InboundCall {
+    InboundCall {
+        method,
+        fingerprint: 0,
+        body,
+        form: Encoding::Named,
+        hops: 0,
+        sink,
+        deadline: None,
+    }
+}
+
+/// Calls a closure when a call is answered or dropped.
+pub(crate) struct OnDone<F>(pub(crate) F);
+
+impl<F: FnOnce() + Send + Sync> ReplySink for OnDone<F> {
+    fn reply(self: Box<Self>, _: &mut dyn FnMut(&mut AlignedBuffer) -> Result<(), EncodeError>) {
+        self.0();
+    }
+
+    fn fault(self: Box<Self>, _: crate::actor::AskFault) {
+        self.0();
+    }
+}

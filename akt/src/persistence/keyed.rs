@@ -1,0 +1,154 @@
+//! The caller's side of idempotency keys.
+
+use std::fmt;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+
+use super::format::{Envelope, check_name};
+use crate::actor::cell::services::Tenant;
+use crate::actor::refs::target::{Activations, OptionsSource};
+use crate::actor::remoting::loopback::Way;
+use crate::actor::{
+    ActorPath, ActorRef, AnyRef, Ask, AskError, Call, RefTarget, Remoting, Reply, SendFault,
+    StopKind, TellError, TimedAsk, Unsent, Waiting, WireProtocol,
+};
+use crate::system::ActorSystem;
+use crate::wire::Encoding;
+
+impl<P: WireProtocol + Send, T, E> Call<'_, P, T, E> {
+    /// Makes the call safe to retry: a durable actor runs the handler once per key, and answers
+    /// repeats with the stored reply.
+    ///
+    /// Keys have 1 to 256 bytes and are scoped to the entity and the handler. Arguments are not
+    /// compared. An entity remembers its last 1,024 keys unless it sets `idempotency_window`. The
+    /// call is serialized, so the target must be a grain or a `remote` actor.
+    pub fn idempotency_key(self, key: impl AsRef<[u8]>) -> KeyedCall<P, T, E> {
+        let (actor, message, reply) = self.into_all();
+        let (actor, key) = (actor.clone(), Bytes::copy_from_slice(key.as_ref()));
+        let target = ActorRef::from_target(Arc::new(Keyed { actor, key }));
+        KeyedCall {
+            target,
+            message,
+            reply,
+        }
+    }
+}
+
+/// A call with an idempotency key. Await it for the reply.
+#[must_use = "a call does nothing until it is awaited or sent with `tell`"]
+pub struct KeyedCall<P, T, E = std::convert::Infallible> {
+    target: ActorRef<P>,
+    message: P,
+    reply: fn(&mut P) -> Option<&mut Reply<T, E>>,
+}
+
+impl<P: WireProtocol + Send, T: Send + 'static, E: Send + 'static> KeyedCall<P, T, E> {
+    /// Sends the message without waiting for a reply.
+    ///
+    /// # Errors
+    /// See [`Call::tell`].
+    pub fn tell(self) -> Result<(), TellError<P>> {
+        self.target.deliver_or_note(self.message)
+    }
+
+    /// Sends the call and waits at most `limit` for the reply.
+    pub fn timeout(self, limit: Duration) -> TimedAsk<T, E> {
+        Call::new(&self.target, self.message, self.reply)
+            .timeout(limit)
+            .into_future()
+    }
+}
+
+impl<P: WireProtocol + Send, T: Send + 'static, E: Send + 'static> IntoFuture
+    for KeyedCall<P, T, E>
+{
+    type Output = Result<T, AskError<E>>;
+    type IntoFuture = Ask<T, E>;
+
+    fn into_future(self) -> Ask<T, E> {
+        Call::new(&self.target, self.message, self.reply).into_future()
+    }
+}
+
+impl<P: WireProtocol, T, E> fmt::Debug for KeyedCall<P, T, E> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("KeyedCall")
+            .field("target", &self.target)
+            .field("method", &self.message.method())
+            .finish()
+    }
+}
+
+/// Puts a message in an envelope and passes it on.
+struct Keyed<P> {
+    actor: ActorRef<P>,
+    key: Bytes,
+}
+
+impl<P: WireProtocol> Keyed<P> {
+    fn wrap(&self, message: P) -> Result<P, Unsent<P>> {
+        let message = match message.into_inbound() {
+            // A full mailbox returned the envelope.
+            Ok(envelope) => return Ok(P::from_inbound(envelope)),
+            Err(message) => message,
+        };
+        let fault = match check_name("an idempotency key", &self.key) {
+            Err(error) => Some(SendFault::Store(error)),
+            Ok(()) => (!<P::Remoting as Remoting>::REMOTE).then_some(SendFault::NotRemote),
+        };
+        if let Some(fault) = fault {
+            return Err(Unsent { fault, message });
+        }
+        let mut way = Way::new(Encoding::Named);
+        let home = self.actor.home();
+        match home.and_then(|home| ActorSystem::of_services(Tenant::of(&home).as_any())) {
+            Some(system) => system.enter(|| message.encode(&mut way))?,
+            None => message.encode(&mut way)?,
+        }
+        let mut call = way.into_call();
+        let envelope = Envelope::Keyed {
+            method: call.method,
+            key: self.key.clone(),
+            body: call.body.clone(),
+        };
+        Ok(P::from_inbound(Box::new(
+            envelope.into_call(call.sink.take()),
+        )))
+    }
+}
+
+impl<P: WireProtocol + Send> RefTarget<P> for Keyed<P> {
+    fn deliver(&self, message: P) -> Result<(), Unsent<P>> {
+        self.actor.deliver(self.wrap(message)?)
+    }
+
+    fn deliver_waiting(&self, message: P) -> Waiting<'_, P> {
+        Box::pin(async move { self.actor.deliver_waiting(self.wrap(message)?).await })
+    }
+
+    fn path(&self) -> ActorPath {
+        self.actor.path()
+    }
+
+    fn identity(&self) -> u64 {
+        self.actor.uid()
+    }
+
+    fn stop(&self, how: StopKind) {
+        self.actor.end(how);
+    }
+
+    fn taker(&self) -> Option<AnyRef> {
+        self.actor.taker()
+    }
+
+    fn activations(&self) -> Option<Arc<dyn Activations>> {
+        self.actor.activations()
+    }
+
+    fn manners(&self) -> OptionsSource<'_, P> {
+        self.actor.options_source()
+    }
+}

@@ -1,0 +1,41 @@
+//! Layer 6: durable state and event sourcing for grains and named actors.
+//!
+//! Add `durable` to `#[grain]` or `#[actor]`, and akt loads the state on activation and saves it
+//! after each `&mut self` handler. Replies and messages are held until the [`Store`] has committed
+//! the change. The manual's persistence chapter describes the guarantees.
+//!
+//! | Task | See |
+//! |---|---|
+//! | choose a store | [`StoreSource`] |
+//! | emit events; delete state | [`Ctx::emit`](crate::actor::Ctx::emit), [`Ctx::delete_state`](crate::actor::Ctx::delete_state) |
+//! | retry a call safely | [`Call::idempotency_key`](crate::actor::Call::idempotency_key) |
+//! | send durably; set reminders (feature `cluster`) | `Ctx::send_durable`, `Ctx::reminder` |
+//! | inject faults in tests | [`MemoryStore`] |
+//! | write a store | [`store`] |
+
+// Reminders and durable sends are delivered by the grain service.
+#![cfg_attr(not(feature = "cluster"), allow(dead_code))]
+
+mod batch;
+pub(crate) mod entity;
+pub(crate) mod format;
+pub(crate) mod journal;
+mod keyed;
+mod source;
+pub mod store;
+mod traits;
+
+pub use keyed::KeyedCall;
+pub use source::StoreSource;
+#[doc(inline)]
+pub use store::Store;
+pub use store::memory::{Fault, MemoryStore};
+#[cfg(feature = "postgres")]
+pub use store::postgres::PostgresStore;
+#[cfg(feature = "sqlite")]
+pub use store::sqlite::SqliteStore;
+pub use traits::{Apply, Durable, EventSourced};
+#[doc(hidden)]
+pub use traits::{DurableOptions, durability, replay_event};
+
+pub use crate::actor::{StoreError, StoreErrorKind};

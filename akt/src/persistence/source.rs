@@ -1,0 +1,109 @@
+//! Selects the store of a system.
+
+use std::fmt;
+use std::sync::Arc;
+
+use super::{MemoryStore, Store, StoreError, StoreErrorKind};
+use crate::system::ActorSystemBuilder;
+
+/// A [`Store`], or the URL of one.
+///
+/// | URL | Store | Feature |
+/// |---|---|---|
+/// | `sqlite:data/shop.db` | an SQLite file, created if missing | `sqlite` |
+/// | `postgres://user:password@host/database` | PostgreSQL | `postgres` |
+/// | `memory:` | a new [`MemoryStore`] | |
+#[derive(Clone)]
+pub struct StoreSource(Source);
+
+#[derive(Clone)]
+enum Source {
+    Url(String),
+    Open(Arc<dyn Store>),
+}
+
+impl StoreSource {
+    /// Returns the store of a system that configures none.
+    pub(super) fn default_for(system: &str) -> Self {
+        let escape = |byte: u8| match byte {
+            b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'-' | b'_' => char::from(byte).to_string(),
+            _ => format!("%{byte:02X}"),
+        };
+        format!(
+            "sqlite:akt-data/{}.db",
+            system.bytes().map(escape).collect::<String>()
+        )
+        .into()
+    }
+
+    /// Connects to the store, and creates or migrates its schema.
+    ///
+    /// # Errors
+    /// Fails if the URL is invalid or the store cannot be opened.
+    pub async fn open(&self) -> Result<Arc<dyn Store>, StoreError> {
+        let url = match &self.0 {
+            Source::Open(store) => return Ok(Arc::clone(store)),
+            Source::Url(url) => url.trim(),
+        };
+        // Errors do not quote the URL, which may contain a password.
+        let problem = match url.split_once(':') {
+            Some(("memory", "")) => return Ok(Arc::new(MemoryStore::new())),
+            #[cfg(feature = "sqlite")]
+            Some(("sqlite", path)) => {
+                let path = path.strip_prefix("//").unwrap_or(path);
+                return Ok(Arc::new(super::SqliteStore::open(path).await?));
+            }
+            #[cfg(not(feature = "sqlite"))]
+            Some(("sqlite", _)) => "the embedded store requires akt's `sqlite` feature",
+            #[cfg(feature = "postgres")]
+            Some(("postgres" | "postgresql", _)) => {
+                return Ok(Arc::new(
+                    Box::pin(super::PostgresStore::connect(url)).await?,
+                ));
+            }
+            #[cfg(not(feature = "postgres"))]
+            Some(("postgres" | "postgresql", _)) => "PostgreSQL requires akt's `postgres` feature",
+            _ => "the store URL must be `sqlite:PATH`, `postgres://…` or `memory:`",
+        };
+        Err(StoreError::new(StoreErrorKind::Config, problem))
+    }
+}
+
+impl<S: Store> From<S> for StoreSource {
+    fn from(store: S) -> Self {
+        Self(Source::Open(Arc::new(store)))
+    }
+}
+
+impl From<Arc<dyn Store>> for StoreSource {
+    fn from(store: Arc<dyn Store>) -> Self {
+        Self(Source::Open(store))
+    }
+}
+
+impl From<String> for StoreSource {
+    fn from(url: String) -> Self {
+        Self(Source::Url(url))
+    }
+}
+
+impl From<&str> for StoreSource {
+    fn from(url: &str) -> Self {
+        url.to_owned().into()
+    }
+}
+
+impl fmt::Debug for StoreSource {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("StoreSource").finish_non_exhaustive()
+    }
+}
+
+impl ActorSystemBuilder {
+    /// Sets the store of durable actors and grains, which is opened on first use.
+    ///
+    /// The default is the SQLite file `akt-data/<system name>.db` in the working directory.
+    pub fn store(self, store: impl Into<StoreSource>) -> Self {
+        self.extension::<StoreSource>(store.into())
+    }
+}

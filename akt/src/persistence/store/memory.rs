@@ -1,0 +1,312 @@
+//! An in-memory store with fault injection.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+use std::ops::Bound::{Excluded, Unbounded};
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use parking_lot::Mutex;
+use tokio::sync::watch;
+
+use super::{
+    Activation, Claimed, EntityId, Event, Record, Store, StoreFuture, Write, WriteOutcome,
+};
+use crate::actor::{StoreError, StoreErrorKind};
+use crate::base::rng::Rng;
+use crate::base::time;
+use crate::persistence::journal::unavailable;
+
+/// A store for tests, which keeps its data in memory. Clones share their data and faults.
+#[derive(Clone)]
+pub struct MemoryStore {
+    id: u64,
+    data: Arc<Mutex<Data>>,
+    fault: watch::Sender<Option<Fault>>,
+}
+
+/// A failure that a [`MemoryStore`] simulates.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Fault {
+    /// Every operation fails.
+    Down,
+    /// Commits fail and write nothing.
+    Full,
+    /// Commits are applied, but report an unknown outcome.
+    LostAck,
+    /// Commits wait until the fault is changed.
+    Stalled,
+    /// Every operation takes this long.
+    Slow(Duration),
+}
+
+#[derive(Default)]
+struct Data {
+    entities: BTreeMap<EntityId, Stored>,
+    /// The last position and the events of each slice.
+    slices: BTreeMap<u16, (u64, BTreeMap<u64, Event>)>,
+    /// Kind, wake time, entity key and record name.
+    wakes: BTreeSet<(Arc<str>, u64, Bytes, Bytes)>,
+    commits: u64,
+    keeps_all_events: bool,
+}
+
+#[derive(Default)]
+struct Stored {
+    row: Activation,
+    events: BTreeMap<u64, Event>,
+    /// Each record with its wake time.
+    records: BTreeMap<Bytes, (Record, Option<u64>)>,
+}
+
+impl MemoryStore {
+    /// Creates an empty store.
+    #[must_use]
+    pub fn new() -> Self {
+        Self {
+            id: Rng::from_os().next_u64(),
+            data: Arc::default(),
+            fault: watch::Sender::default(),
+        }
+    }
+
+    /// Creates a store that never deletes events, so that a test sees all of them.
+    #[cfg(feature = "testkit")]
+    pub(crate) fn without_retention() -> Self {
+        let store = Self::new();
+        store.data.lock().keeps_all_events = true;
+        store
+    }
+
+    /// Simulates `fault` until the next call to this method or to [`heal`](Self::heal).
+    pub fn inject(&self, fault: Fault) {
+        self.fault.send_replace(Some(fault));
+    }
+
+    /// Ends the current fault.
+    pub fn heal(&self) {
+        self.fault.send_replace(None);
+    }
+
+    /// Returns the number of write transactions so far, not counting activations.
+    #[must_use]
+    pub fn commits(&self) -> u64 {
+        self.data.lock().commits
+    }
+
+    fn run<'a, T>(
+        &'a self,
+        operation: impl FnOnce(&mut Data) -> T + Send + 'a,
+    ) -> StoreFuture<'a, T> {
+        Box::pin(async move {
+            let fault = *self.fault.borrow();
+            match fault {
+                Some(Fault::Down) => return Err(unavailable("injected outage")),
+                Some(Fault::Slow(delay)) => time::sleep(delay).await,
+                _ => {}
+            }
+            Ok(operation(&mut self.data.lock()))
+        })
+    }
+}
+
+impl Data {
+    fn entity(&mut self, id: &EntityId) -> &mut Stored {
+        self.entities.entry(id.clone()).or_default()
+    }
+
+    fn remove(&mut self, id: &EntityId, name: &Bytes) -> Option<Record> {
+        let (record, wake) = self.entity(id).records.remove(name)?;
+        if let Some(wake) = wake {
+            self.wakes
+                .remove(&(Arc::clone(&id.kind), wake, id.key.clone(), name.clone()));
+        }
+        Some(record)
+    }
+
+    fn put(&mut self, record: Record, wake: Option<u64>) {
+        let (id, name) = (record.entity.clone(), record.name.clone());
+        self.remove(&id, &name);
+        self.entity(&id)
+            .records
+            .insert(name.clone(), (record, wake));
+        self.wakes
+            .extend(wake.map(|wake| (id.kind, wake, id.key, name)));
+    }
+
+    fn apply(&mut self, write: &Write) -> WriteOutcome {
+        let stored = self.entities.get_mut(&write.entity);
+        let Some(Stored { row, events, .. }) = stored.filter(|stored| {
+            (stored.row.epoch, stored.row.sequence) == (write.epoch, write.sequence)
+        }) else {
+            return WriteOutcome::Conflict;
+        };
+        (row.sequence, row.last_event) = (row.sequence + 1, write.last_event);
+        if let Some(snapshot) = &write.snapshot {
+            row.snapshot = snapshot.clone();
+        }
+        let (position, slice) = self.slices.entry(write.entity.slice()).or_default();
+        for (number, data) in write.numbered_events() {
+            *position += 1;
+            let event = Event {
+                entity: write.entity.clone(),
+                number,
+                position: *position,
+                time: write.time,
+                data: data.clone(),
+            };
+            slice.insert(*position, event.clone());
+            events.insert(number, event);
+        }
+        for (_, event) in
+            events.extract_if(..=write.delete_events_to, |_, _| !self.keeps_all_events)
+        {
+            slice.remove(&event.position);
+        }
+        for name in &write.delete {
+            self.remove(&write.entity, name);
+        }
+        for record in &write.put {
+            self.put(record.clone(), write.wake_time(record));
+        }
+        WriteOutcome::Committed
+    }
+}
+
+fn page(events: &BTreeMap<u64, Event>, after: u64, limit: usize) -> Vec<Event> {
+    events
+        .range((Excluded(after), Unbounded))
+        .take(limit)
+        .map(|(_, event)| event.clone())
+        .collect()
+}
+
+impl Store for MemoryStore {
+    fn id(&self) -> u64 {
+        self.id
+    }
+
+    fn activate(&self, entities: Vec<EntityId>) -> StoreFuture<'_, Vec<Activation>> {
+        self.run(move |data| {
+            let activate = |id| {
+                let stored = data.entity(id);
+                stored.row.epoch += 1;
+                let records = stored.records.values().map(|(record, _)| record);
+                let records = records
+                    .filter(|record| record.due.is_none())
+                    .cloned()
+                    .collect();
+                Activation {
+                    records,
+                    ..stored.row.clone()
+                }
+            };
+            entities.iter().map(activate).collect()
+        })
+    }
+
+    fn commit(&self, writes: Vec<Write>) -> StoreFuture<'_, Vec<WriteOutcome>> {
+        Box::pin(async move {
+            let mut faults = self.fault.subscribe();
+            let fault = *faults
+                .wait_for(|fault| *fault != Some(Fault::Stalled))
+                .await
+                .map_err(unavailable)?;
+            if fault == Some(Fault::Full) {
+                return Err(unavailable("injected full disk"));
+            }
+            let apply = |data: &mut Data| {
+                data.commits += 1;
+                writes.iter().map(|write| data.apply(write)).collect()
+            };
+            let outcomes = self.run(apply).await?;
+            if fault == Some(Fault::LostAck) {
+                return Err(StoreError::new(
+                    StoreErrorKind::OutcomeUnknown,
+                    "injected lost acknowledgment",
+                ));
+            }
+            Ok(outcomes)
+        })
+    }
+
+    fn events<'a>(
+        &'a self,
+        entity: &'a EntityId,
+        after: u64,
+        limit: usize,
+    ) -> StoreFuture<'a, Vec<Event>> {
+        self.run(move |data| page(&data.entity(entity).events, after, limit))
+    }
+
+    fn slice_events(&self, slice: u16, after: u64, limit: usize) -> StoreFuture<'_, Vec<Event>> {
+        self.run(move |data| page(&data.slices.entry(slice).or_default().1, after, limit))
+    }
+
+    fn due<'a>(
+        &'a self,
+        entity: &'a EntityId,
+        now: u64,
+        limit: usize,
+    ) -> StoreFuture<'a, Vec<Record>> {
+        self.run(move |data| {
+            let records = data
+                .entity(entity)
+                .records
+                .values()
+                .map(|(record, _)| record);
+            records
+                .filter(|record| record.due.is_some_and(|due| due <= now))
+                .take(limit)
+                .cloned()
+                .collect()
+        })
+    }
+
+    fn claim<'a>(
+        &'a self,
+        kind: &'a str,
+        now: u64,
+        until: u64,
+        limit: usize,
+    ) -> StoreFuture<'a, Claimed> {
+        self.run(move |data| {
+            let at = |time| (Arc::<str>::from(kind), time, Bytes::new(), Bytes::new());
+            let due: Vec<_> = data
+                .wakes
+                .range(at(0)..at(now.saturating_add(1)))
+                .take(limit)
+                .cloned()
+                .collect();
+            let mut keys = Vec::new();
+            for (kind, _, key, name) in due {
+                keys.push(key.clone());
+                if let Some(record) = data.remove(&EntityId { kind, key }, &name) {
+                    data.put(record, Some(until));
+                }
+            }
+            let next = data
+                .wakes
+                .range(at(0)..at(u64::MAX))
+                .next()
+                .map(|wake| wake.1);
+            Claimed { keys, next }
+        })
+    }
+}
+
+impl Default for MemoryStore {
+    fn default() -> Self {
+        Self::new()
+    }
+}
+
+impl fmt::Debug for MemoryStore {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("MemoryStore")
+            .field("fault", &*self.fault.borrow())
+            .finish_non_exhaustive()
+    }
+}

@@ -1,0 +1,266 @@
+//! The [`Store`] trait and its data types.
+//!
+//! A store keeps three things per entity: a row with its epoch, sequence and snapshot; its events;
+//! and named records, which hold idempotency keys, reminders and durable sends. All values are
+//! opaque bytes. Times are milliseconds since the Unix epoch, and all numbers fit an `i64`.
+//!
+//! Check an implementation with [`conformance::check`].
+
+pub mod conformance;
+pub(super) mod memory;
+#[cfg(feature = "postgres")]
+pub(super) mod postgres;
+#[cfg(feature = "sqlite")]
+pub(super) mod sqlite;
+
+use std::pin::Pin;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use xxhash_rust::xxh3::xxh3_64_with_seed;
+
+use super::StoreError;
+use super::journal::millis;
+use crate::base::limits::REMINDER_RETRY;
+use crate::wire::stable_id;
+
+/// The number of slices into which events are partitioned. It is part of the stored format.
+pub const SLICES: u16 = 64;
+
+/// The future of a store operation. It is dropped if it exceeds
+/// [`STORE_TIMEOUT`](crate::base::limits::STORE_TIMEOUT).
+pub type StoreFuture<'a, T> = Pin<Box<dyn Future<Output = Result<T, StoreError>> + Send + 'a>>;
+
+/// A database for durable actors and grains.
+///
+/// Operations must be linearizable per entity, across all processes that share the store.
+pub trait Store: Send + Sync + 'static {
+    /// Returns a random number that was chosen when the database was created. Nodes compare it to
+    /// check that they share a store.
+    fn id(&self) -> u64;
+
+    /// Returns how many calls to [`commit`](Self::commit) a system should run at once.
+    fn concurrent_commits(&self) -> usize {
+        1
+    }
+
+    /// Durably increments the epoch of each entity, creating it if necessary, and then reads it.
+    /// The entities are distinct, and the results are in the same order.
+    fn activate(&self, entities: Vec<EntityId>) -> StoreFuture<'_, Vec<Activation>>;
+
+    /// Durably applies each write whose epoch and sequence match its entity's. Each write is
+    /// atomic. The entities are distinct, and the outcomes are in the same order.
+    ///
+    /// An error must be [`OutcomeUnknown`](super::StoreErrorKind::OutcomeUnknown) unless it is
+    /// certain that none of the writes was or will be applied.
+    fn commit(&self, writes: Vec<Write>) -> StoreFuture<'_, Vec<WriteOutcome>>;
+
+    /// Returns the first `limit` events of `entity` whose number exceeds `after`, in order.
+    fn events<'a>(
+        &'a self,
+        entity: &'a EntityId,
+        after: u64,
+        limit: usize,
+    ) -> StoreFuture<'a, Vec<Event>>;
+
+    /// Returns the first `limit` events of `slice` whose position exceeds `after`, in order.
+    fn slice_events(&self, slice: u16, after: u64, limit: usize) -> StoreFuture<'_, Vec<Event>>;
+
+    /// Returns the first `limit` records of `entity` that are due by `now`, in the order of their
+    /// names. Their wake times do not matter.
+    fn due<'a>(
+        &'a self,
+        entity: &'a EntityId,
+        now: u64,
+        limit: usize,
+    ) -> StoreFuture<'a, Vec<Record>>;
+
+    /// Finds the `limit` records of `kind` with the earliest [wake times](Write::wake_time) up to
+    /// `now`, and sets those times to `until`. This should use an index.
+    fn claim<'a>(
+        &'a self,
+        kind: &'a str,
+        now: u64,
+        until: u64,
+        limit: usize,
+    ) -> StoreFuture<'a, Claimed>;
+}
+
+/// The identity of a durable grain or actor.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct EntityId {
+    /// The `name` of its type.
+    pub kind: Arc<str>,
+    /// A grain's encoded key, or an actor's path. At most 1,024 arbitrary bytes.
+    pub key: Bytes,
+}
+
+impl EntityId {
+    /// Creates an ID.
+    pub fn new(kind: impl Into<Arc<str>>, key: impl Into<Bytes>) -> Self {
+        Self {
+            kind: kind.into(),
+            key: key.into(),
+        }
+    }
+
+    /// Returns the slice of the entity's events.
+    #[must_use]
+    pub fn slice(&self) -> u16 {
+        let [low, ..] = xxh3_64_with_seed(&self.key, stable_id(&self.kind)).to_le_bytes();
+        u16::from(low) % SLICES
+    }
+}
+
+/// An entity's state as of one event.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Snapshot {
+    /// `None` if the state was never written or was deleted.
+    pub state: Option<Bytes>,
+    /// The number of the last event that the state includes, or 0.
+    pub event: u64,
+}
+
+/// An entity, as read after its epoch was raised.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Activation {
+    /// The new epoch. The first is 1.
+    pub epoch: u64,
+    /// The number of writes so far.
+    pub sequence: u64,
+    /// The latest snapshot.
+    pub snapshot: Snapshot,
+    /// The number of the latest event, even if it was deleted, or 0.
+    pub last_event: u64,
+    /// The records that have no due time, in any order.
+    pub records: Vec<Record>,
+}
+
+/// An atomic change by one entity.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Write {
+    /// The writer.
+    pub entity: EntityId,
+    /// The epoch that the entity must have.
+    pub epoch: u64,
+    /// The sequence that the entity must have. The write increments it.
+    pub sequence: u64,
+    /// Replaces the snapshot.
+    pub snapshot: Option<Snapshot>,
+    /// The events to append. See [`numbered_events`](Self::numbered_events).
+    pub events: Vec<Bytes>,
+    /// The number of the latest event after this write.
+    pub last_event: u64,
+    /// Deletes the events up to this number, including any that this write appends.
+    pub delete_events_to: u64,
+    /// The records to insert or replace. They may belong to other entities, even to unknown ones.
+    pub put: Vec<Record>,
+    /// The names of the writer's records to delete. None of them is in `put`.
+    pub delete: Vec<Bytes>,
+    /// The writer's clock.
+    pub time: u64,
+}
+
+impl Write {
+    /// Creates an empty write for an entity without events.
+    #[must_use]
+    pub fn new(entity: EntityId, epoch: u64, sequence: u64) -> Self {
+        Self {
+            entity,
+            epoch,
+            sequence,
+            snapshot: None,
+            events: Vec::new(),
+            last_event: 0,
+            delete_events_to: 0,
+            put: Vec::new(),
+            delete: Vec::new(),
+            time: 0,
+        }
+    }
+
+    /// Returns the events with their numbers.
+    pub fn numbered_events(&self) -> impl Iterator<Item = (u64, &Bytes)> {
+        (self.last_event.saturating_sub(self.events.len() as u64) + 1..).zip(&self.events)
+    }
+
+    /// Returns the time from which [`Store::claim`] finds one of this write's records.
+    ///
+    /// The writer delivers a record that is already due, so other nodes leave it some time.
+    #[must_use]
+    pub fn wake_time(&self, record: &Record) -> Option<u64> {
+        record.due.map(|due| {
+            if due > self.time {
+                due
+            } else {
+                self.time + millis(REMINDER_RETRY)
+            }
+        })
+    }
+}
+
+/// The outcome of one [`Write`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum WriteOutcome {
+    /// The write is durable.
+    Committed,
+    /// The epoch or the sequence did not match, and nothing was changed.
+    Conflict,
+}
+
+/// A named value that belongs to an entity.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Record {
+    /// The owner.
+    pub entity: EntityId,
+    /// Unique within the entity. At most 1,049 arbitrary bytes.
+    pub name: Bytes,
+    /// The value.
+    pub data: Bytes,
+    /// When the entity must handle the record, if it is a reminder or a durable send.
+    pub due: Option<u64>,
+}
+
+/// A stored event.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Event {
+    /// The entity that emitted it.
+    pub entity: EntityId,
+    /// Its number within the entity, from 1.
+    pub number: u64,
+    /// Its number within the [slice](EntityId::slice), from 1. Positions are assigned in commit
+    /// order and without gaps, so an event never appears behind one that a reader has seen.
+    pub position: u64,
+    /// The [`Write::time`].
+    pub time: u64,
+    /// The serialized event.
+    pub data: Bytes,
+}
+
+/// The result of [`Store::claim`].
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Claimed {
+    /// The entity key of each claimed record, in any order.
+    pub keys: Vec<Bytes>,
+    /// The earliest wake time of the kind after the claim.
+    pub next: Option<u64>,
+}
+
+/// Returns the scripts that a schema of `version` still needs.
+#[cfg(any(feature = "sqlite", feature = "postgres"))]
+fn migrations_after(
+    all: &'static [&'static str],
+    version: i64,
+) -> Result<&'static [&'static str], StoreError> {
+    usize::try_from(version).ok().and_then(|version| all.get(version..)).ok_or_else(|| {
+        let detail = format!("the store has schema version {version}, but this build supports up to {}; upgrade akt", all.len());
+        StoreError::new(super::StoreErrorKind::Config, detail)
+    })
+}
+
+/// Converts a number to an SQL integer, saturating.
+#[cfg(any(feature = "sqlite", feature = "postgres"))]
+fn int(number: impl TryInto<i64>) -> i64 {
+    number.try_into().unwrap_or(i64::MAX)
+}

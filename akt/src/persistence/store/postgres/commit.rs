@@ -1,0 +1,182 @@
+//! Builds the one statement that commits a batch of writes.
+//!
+//! Values are bound as one array per column. The text depends only on which kinds of change the
+//! batch contains, so a connection prepares a handful of variants.
+
+use tokio_postgres::types::ToSql;
+
+use super::pool::Pool;
+use crate::actor::StoreError;
+use crate::persistence::store::{Write, WriteOutcome, int};
+
+/// `IS TRUE` makes the planner use a hashed subplan instead of a join.
+const IS_ACCEPTED: &str = "(w.i IN (SELECT i FROM accepted)) IS TRUE";
+
+#[derive(Default)]
+struct Statement<'a> {
+    text: String,
+    parameters: Vec<Box<dyn ToSql + Send + Sync + 'a>>,
+}
+
+/// Binds `rows` and evaluates to the SQL of a table `w` with the given columns.
+macro_rules! table {
+    ($statement:ident, for $row:pat in $rows:expr => $($name:ident: $ty:ident = $value:expr),+) => {{
+        $(let mut $name = Vec::new();)+
+        for $row in $rows {
+            $($name.push($value);)+
+        }
+        let arrays = [$($statement.bind($name, stringify!($ty))),+];
+        format!("unnest({}) w ({})", arrays.join(", "), stringify!($($name),+))
+    }};
+}
+
+pub(super) async fn commit(pool: &Pool, writes: &[Write]) -> Result<Vec<WriteOutcome>, StoreError> {
+    let mut statement = Statement::default();
+    statement.update_entities(writes);
+    if writes.iter().any(|write| !write.events.is_empty()) {
+        statement.append_events(writes);
+    }
+    if writes.iter().any(|write| write.delete_events_to > 0) {
+        statement.delete_events(writes);
+    }
+    if writes
+        .iter()
+        .any(|write| !write.put.is_empty() || !write.delete.is_empty())
+    {
+        statement.write_records(writes);
+    }
+    statement.text += " SELECT ARRAY (SELECT i FROM accepted)";
+    let parameters: Vec<_> = statement
+        .parameters
+        .iter()
+        .map(|value| &**value as _)
+        .collect();
+    let rows = pool.query(&statement.text, &parameters).await?;
+    let mut accepted: Vec<i32> = rows.first().map(|row| row.get(0)).unwrap_or_default();
+    accepted.sort_unstable();
+    let outcome = |(index, _)| match accepted.binary_search(&index) {
+        Ok(_) => WriteOutcome::Committed,
+        Err(_) => WriteOutcome::Conflict,
+    };
+    Ok(indexed(writes).map(outcome).collect())
+}
+
+fn indexed(writes: &[Write]) -> impl Iterator<Item = (i32, &Write)> {
+    (0..).zip(writes)
+}
+
+/// Returns each item of each write, with the write and its index.
+fn each<'a, I: IntoIterator>(
+    writes: &'a [Write],
+    items: fn(&'a Write) -> I,
+) -> impl Iterator<Item = (i32, &'a Write, I::Item)> {
+    indexed(writes).flat_map(move |(index, write)| {
+        items(write)
+            .into_iter()
+            .map(move |item| (index, write, item))
+    })
+}
+
+impl<'a> Statement<'a> {
+    fn bind(&mut self, values: impl ToSql + Send + Sync + 'a, ty: &str) -> String {
+        self.parameters.push(Box::new(values));
+        format!("${}::{ty}[]", self.parameters.len())
+    }
+
+    fn update_entities(&mut self, writes: &'a [Write]) {
+        let rows = table!(self, for (index, write) in indexed(writes) =>
+            i: int = index,
+            kind: text = &*write.entity.kind,
+            key: bytea = &*write.entity.key,
+            epoch: bigint = int(write.epoch),
+            sequence: bigint = int(write.sequence),
+            last_event: bigint = int(write.last_event),
+            state_event: bigint = write.snapshot.as_ref().map(|snapshot| int(snapshot.event)),
+            state: bytea = write.snapshot.as_ref().and_then(|snapshot| snapshot.state.as_deref())
+        );
+        self.text += &format!(
+            "WITH accepted AS (
+                UPDATE akt_entities e SET sequence = e.sequence + 1, last_event = w.last_event,
+                    state_event = coalesce(w.state_event, e.state_event),
+                    state = CASE WHEN w.state_event IS NULL THEN e.state ELSE w.state END
+                FROM {rows}
+                WHERE (e.kind, e.key, e.epoch, e.sequence) = (w.kind, w.key, w.epoch, w.sequence)
+                RETURNING w.i
+            )"
+        );
+    }
+
+    /// A slice's row stays locked until the commit, so positions are in commit order.
+    fn append_events(&mut self, writes: &'a [Write]) {
+        let rows = table!(self, for (index, write, event) in each(writes, Write::numbered_events) =>
+            i: int = index,
+            kind: text = &*write.entity.kind,
+            key: bytea = &*write.entity.key,
+            number: bigint = int(event.0),
+            slice: bigint = int(write.entity.slice()),
+            millis: bigint = int(write.time),
+            data: bytea = (event.0 > write.delete_events_to).then_some(&**event.1)
+        );
+        self.text += &format!(
+            ", events AS (
+                SELECT *, row_number() OVER (PARTITION BY slice ORDER BY i DESC, number DESC) AS rank
+                FROM {rows} WHERE {IS_ACCEPTED}
+            ), slices AS (
+                INSERT INTO akt_slices AS s
+                SELECT slice, count(*) FROM events GROUP BY slice ORDER BY slice
+                ON CONFLICT (slice) DO UPDATE SET position = s.position + excluded.position
+                RETURNING slice, position
+            ), appended AS (
+                INSERT INTO akt_events
+                SELECT kind, key, number, slice, (ARRAY (SELECT position FROM slices))
+                    [array_position(ARRAY (SELECT slice FROM slices), slice)] + 1 - rank, millis, data
+                FROM events WHERE data IS NOT NULL
+            )"
+        );
+    }
+
+    fn delete_events(&mut self, writes: &'a [Write]) {
+        let deleting = indexed(writes).filter(|(_, write)| write.delete_events_to > 0);
+        let rows = table!(self, for (index, write) in deleting =>
+            i: int = index,
+            kind: text = &*write.entity.kind,
+            key: bytea = &*write.entity.key,
+            number: bigint = int(write.delete_events_to)
+        );
+        self.text += &format!(
+            ", trimmed AS (
+                DELETE FROM akt_events e USING {rows}
+                WHERE {IS_ACCEPTED} AND (e.kind, e.key) = (w.kind, w.key) AND e.number <= w.number
+            )"
+        );
+    }
+
+    fn write_records(&mut self, writes: &'a [Write]) {
+        let deleted = table!(self, for (index, write, record) in each(writes, |write| &write.delete) =>
+            i: int = index,
+            kind: text = &*write.entity.kind,
+            key: bytea = &*write.entity.key,
+            name: bytea = &**record
+        );
+        let put = table!(self, for (index, write, record) in each(writes, |write| &write.put) =>
+            i: int = index,
+            kind: text = &*record.entity.kind,
+            key: bytea = &*record.entity.key,
+            name: bytea = &*record.name,
+            due: bigint = record.due.map(int),
+            wake: bigint = write.wake_time(record).map(int),
+            data: bytea = &*record.data
+        );
+        self.text += &format!(
+            ", deleted AS (
+                DELETE FROM akt_records r USING {deleted}
+                WHERE {IS_ACCEPTED} AND (r.kind, r.key, r.name) = (w.kind, w.key, w.name)
+            ), put AS (
+                INSERT INTO akt_records
+                SELECT kind, key, name, due, wake, data FROM {put} WHERE {IS_ACCEPTED}
+                ON CONFLICT (kind, key, name)
+                DO UPDATE SET due = excluded.due, wake = excluded.wake, data = excluded.data
+            )"
+        );
+    }
+}

@@ -1,0 +1,281 @@
+//! The PostgreSQL store.
+//!
+//! Every change is a single statement. It takes one round trip, and a paused client holds no locks.
+
+mod commit;
+mod pool;
+mod tls;
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use bytes::Bytes;
+use tokio_postgres::Row;
+
+use self::pool::Pool;
+use super::{
+    Activation, Claimed, EntityId, Event, Record, Snapshot, Store, StoreFuture, Write,
+    WriteOutcome, int, migrations_after,
+};
+use crate::actor::StoreError;
+use crate::persistence::journal::unavailable;
+
+/// Script `n` upgrades the schema from version `n`, and updates `akt_meta.version`.
+const MIGRATIONS: &[&str] = &[include_str!("v1.sql")];
+
+/// Commits have their own connections, so that mass recovery does not delay them.
+const WRITERS: usize = 2;
+const READERS: usize = 4;
+
+/// A store in a PostgreSQL database, version 13 or later, with up to six connections.
+///
+/// Its tables start with `akt_` and are created in the first schema of the search path.
+#[derive(Clone)]
+pub struct PostgresStore {
+    id: u64,
+    writers: Pool,
+    readers: Pool,
+}
+
+impl PostgresStore {
+    /// Connects to a `postgres://` URL, and creates or migrates the schema.
+    ///
+    /// As in libpq, `sslmode` defaults to `prefer`, and neither that nor `require` checks the
+    /// server's certificate unless `sslrootcert` is set. `verify-ca` and `verify-full` both check
+    /// the certificate and the host name, against `sslrootcert` or else the system's roots.
+    ///
+    /// # Errors
+    /// Fails if the URL is invalid, the server cannot be reached, or the schema is newer.
+    pub async fn connect(url: &str) -> Result<Self, StoreError> {
+        let (config, tls) = tls::parse(url)?;
+        let writers = Pool::new(config.clone(), tls.clone(), WRITERS)?;
+        let id = migrate(&writers).await.map_err(StoreError::unwritten)?;
+        Ok(Self {
+            id,
+            writers,
+            readers: Pool::new(config, tls, READERS)?,
+        })
+    }
+}
+
+/// Brings the schema up to date and returns the store's ID.
+async fn migrate(pool: &Pool) -> Result<u64, StoreError> {
+    let mut current = meta(pool).await?;
+    while let Some(script) = migrations_after(MIGRATIONS, current.0)?.first() {
+        // The script is one transaction. If another node ran it first, it fails and changes nothing.
+        let result = pool
+            .script(&format!(
+                "SELECT pg_advisory_xact_lock(hashtext('akt_meta')); {script}"
+            ))
+            .await;
+        if std::mem::replace(&mut current, meta(pool).await?) == current {
+            return result.and(Err(unavailable(
+                "the migration did not change the schema version",
+            )));
+        }
+    }
+    Ok(current.1)
+}
+
+/// Returns the schema version and the store's ID, or zeros for a new database.
+async fn meta(pool: &Pool) -> Result<(i64, u64), StoreError> {
+    let mut rows = pool
+        .query("SELECT WHERE to_regclass('akt_meta') IS NOT NULL", &[])
+        .await?;
+    if !rows.is_empty() {
+        rows = pool.query("SELECT version, id FROM akt_meta", &[]).await?;
+    }
+    Ok(rows
+        .first()
+        .map_or((0, 0), |row| (row.get(0), number(row, 1))))
+}
+
+fn number(row: &Row, column: usize) -> u64 {
+    row.get::<_, i64>(column).cast_unsigned()
+}
+
+fn bytes(row: &Row, column: usize) -> Bytes {
+    Bytes::copy_from_slice(row.get(column))
+}
+
+fn entity(row: &Row) -> EntityId {
+    EntityId::new(row.get::<_, &str>(0), bytes(row, 1))
+}
+
+fn activation(row: &Row) -> Activation {
+    let state = row.get::<_, Option<Vec<u8>>>(6).map(Bytes::from);
+    Activation {
+        epoch: number(row, 2),
+        sequence: number(row, 3),
+        last_event: number(row, 4),
+        snapshot: Snapshot {
+            state,
+            event: number(row, 5),
+        },
+        records: Vec::new(),
+    }
+}
+
+fn record(row: &Row) -> Record {
+    Record {
+        entity: entity(row),
+        name: bytes(row, 2),
+        data: bytes(row, 3),
+        due: row.get::<_, Option<i64>>(4).map(i64::cast_unsigned),
+    }
+}
+
+fn event(row: &Row) -> Event {
+    Event {
+        entity: entity(row),
+        number: number(row, 2),
+        position: number(row, 3),
+        time: number(row, 4),
+        data: bytes(row, 5),
+    }
+}
+
+impl Store for PostgresStore {
+    fn id(&self) -> u64 {
+        self.id
+    }
+
+    fn concurrent_commits(&self) -> usize {
+        WRITERS
+    }
+
+    fn activate(&self, entities: Vec<EntityId>) -> StoreFuture<'_, Vec<Activation>> {
+        // This returns little, because the server cannot commit while a paused client leaves a
+        // large result unread.
+        const RAISE: &str = "
+            WITH raised AS (
+                INSERT INTO akt_entities AS e (kind, key) SELECT * FROM unnest($1::text[], $2::bytea[])
+                ON CONFLICT (kind, key) DO UPDATE SET epoch = e.epoch + 1 RETURNING kind, key, epoch
+            ) SELECT array_agg(epoch ORDER BY kind, key) FROM raised";
+        const READ: &str = "
+            SELECT kind, key, w.epoch, sequence, last_event, state_event, state
+            FROM unnest($1::text[], $2::bytea[], $3::bigint[]) w (kind, key, epoch)
+            JOIN akt_entities USING (kind, key)";
+        const RECORDS: &str = "
+            SELECT kind, key, name, data, due FROM unnest($1::text[], $2::bytea[]) w (kind, key)
+            JOIN akt_records USING (kind, key) WHERE due IS NULL";
+        Box::pin(async move {
+            let mut sorted: Vec<_> = entities.iter().map(|id| (&*id.kind, &*id.key)).collect();
+            sorted.sort_unstable();
+            let (kinds, keys): (Vec<_>, Vec<_>) = sorted.into_iter().unzip();
+            let raised = self.readers.query(RAISE, &[&kinds, &keys]).await?;
+            let epochs: Option<Vec<i64>> = raised.first().and_then(|row| row.get(0));
+            let rows = self.readers.query(READ, &[&kinds, &keys, &epochs]).await?;
+            let mut found: BTreeMap<_, _> = rows
+                .iter()
+                .map(|row| (entity(row), activation(row)))
+                .collect();
+            for record in self
+                .readers
+                .query(RECORDS, &[&kinds, &keys])
+                .await?
+                .iter()
+                .map(record)
+            {
+                found
+                    .entry(record.entity.clone())
+                    .and_modify(|found| found.records.push(record));
+            }
+            let missing = || unavailable("an entity was deleted during its activation");
+            entities
+                .iter()
+                .map(|id| found.remove(id).ok_or_else(missing))
+                .collect()
+        })
+    }
+
+    fn commit(&self, writes: Vec<Write>) -> StoreFuture<'_, Vec<WriteOutcome>> {
+        Box::pin(async move { commit::commit(&self.writers, &writes).await })
+    }
+
+    fn events<'a>(
+        &'a self,
+        entity: &'a EntityId,
+        after: u64,
+        limit: usize,
+    ) -> StoreFuture<'a, Vec<Event>> {
+        const SELECT: &str = "
+            SELECT kind, key, number, position, time, data FROM akt_events
+            WHERE kind = $1 AND key = $2 AND number > $3 ORDER BY number LIMIT $4";
+        Box::pin(async move {
+            let (kind, key) = (&*entity.kind, &*entity.key);
+            let rows = self
+                .readers
+                .query(SELECT, &[&kind, &key, &int(after), &int(limit)])
+                .await?;
+            Ok(rows.iter().map(event).collect())
+        })
+    }
+
+    fn slice_events(&self, slice: u16, after: u64, limit: usize) -> StoreFuture<'_, Vec<Event>> {
+        const SELECT: &str = "
+            SELECT kind, key, number, position, time, data FROM akt_events
+            WHERE slice = $1 AND position > $2 ORDER BY position LIMIT $3";
+        Box::pin(async move {
+            let rows = self
+                .readers
+                .query(SELECT, &[&int(slice), &int(after), &int(limit)])
+                .await?;
+            Ok(rows.iter().map(event).collect())
+        })
+    }
+
+    fn due<'a>(
+        &'a self,
+        entity: &'a EntityId,
+        now: u64,
+        limit: usize,
+    ) -> StoreFuture<'a, Vec<Record>> {
+        const SELECT: &str = "
+            SELECT kind, key, name, data, due FROM akt_records
+            WHERE kind = $1 AND key = $2 AND due <= $3 ORDER BY name LIMIT $4";
+        Box::pin(async move {
+            let (kind, key) = (&*entity.kind, &*entity.key);
+            let rows = self
+                .readers
+                .query(SELECT, &[&kind, &key, &int(now), &int(limit)])
+                .await?;
+            Ok(rows.iter().map(record).collect())
+        })
+    }
+
+    fn claim<'a>(
+        &'a self,
+        kind: &'a str,
+        now: u64,
+        until: u64,
+        limit: usize,
+    ) -> StoreFuture<'a, Claimed> {
+        const CLAIM: &str = "
+            UPDATE akt_records SET wake = $3 WHERE ctid = ANY (ARRAY (
+                SELECT ctid FROM akt_records WHERE kind = $1 AND wake <= $2
+                ORDER BY wake LIMIT $4 FOR UPDATE SKIP LOCKED
+            )) RETURNING key";
+        const NEXT: &str = "
+            SELECT wake FROM akt_records WHERE kind = $1 AND wake IS NOT NULL ORDER BY wake LIMIT 1";
+        Box::pin(async move {
+            let claimed = self
+                .readers
+                .query(CLAIM, &[&kind, &int(now), &int(until), &int(limit)])
+                .await?;
+            let next = self.readers.query(NEXT, &[&kind]).await?;
+            Ok(Claimed {
+                keys: claimed.iter().map(|row| bytes(row, 0)).collect(),
+                next: next.first().map(|row| number(row, 0)),
+            })
+        })
+    }
+}
+
+impl fmt::Debug for PostgresStore {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("PostgresStore")
+            .field("id", &self.id)
+            .finish_non_exhaustive()
+    }
+}

@@ -1,0 +1,210 @@
+//! The embedded store: connections, transactions and migration.
+
+mod queries;
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use rusqlite::{Connection, ErrorCode, TransactionBehavior};
+use tokio::sync::Mutex;
+
+use super::{
+    Activation, Claimed, EntityId, Event, Record, Store, StoreFuture, Write, WriteOutcome,
+    migrations_after,
+};
+use crate::actor::{StoreError, StoreErrorKind};
+use crate::dispatch::task;
+use crate::persistence::journal::unavailable;
+
+/// Script `n` upgrades the schema from version `n`, and updates `akt_meta.version`.
+const MIGRATIONS: &[&str] = &[include_str!("v1.sql")];
+
+/// How many times to wait a millisecond for another process's lock.
+const LOCK_ATTEMPTS: i32 = 5000;
+
+/// A store in an SQLite file, in WAL mode with a sync on every commit.
+///
+/// The processes of one host can share the file, but it must not be on a network file system.
+/// SQLite has one writer at a time, so a process that is paused inside a write blocks the others.
+/// Their calls fail with [`StoreErrorKind::Unavailable`] until it resumes or exits.
+#[derive(Debug, Clone)]
+pub struct SqliteStore {
+    id: u64,
+    writer: Arc<Mutex<Connection>>,
+    reader: Arc<Mutex<Connection>>,
+}
+
+impl SqliteStore {
+    /// Opens the file, creating it and its directory if necessary, and migrates its schema.
+    ///
+    /// # Errors
+    /// Fails if the file cannot be opened, is not a database, or has a newer schema.
+    pub async fn open(path: impl Into<PathBuf>) -> Result<Self, StoreError> {
+        let path = path.into();
+        let open = move || {
+            Self::open_blocking(&path).map_err(|error| {
+                StoreError::new(error.kind(), format!("{path:?}: {}", error.detail()))
+            })
+        };
+        task::spawn_blocking(open).await.map_err(unavailable)?
+    }
+
+    fn open_blocking(path: &Path) -> Result<Self, StoreError> {
+        let invalid = |error| StoreError::new(StoreErrorKind::Config, error);
+        // An absolute path is never one of SQLite's special names, such as `:memory:`.
+        let path = std::path::absolute(path).map_err(invalid)?;
+        path.parent()
+            .map_or(Ok(()), std::fs::create_dir_all)
+            .map_err(invalid)?;
+        let mut writer = connect(&path).map_err(failed)?;
+        let transaction = writer
+            .transaction_with_behavior(TransactionBehavior::Immediate)
+            .map_err(failed)?;
+        let (version, _) = queries::meta(&transaction).map_err(failed)?;
+        for script in migrations_after(MIGRATIONS, version)? {
+            transaction.execute_batch(script).map_err(failed)?;
+        }
+        let (_, id) = queries::meta(&transaction).map_err(failed)?;
+        transaction.commit().map_err(failed)?;
+        Ok(Self {
+            id: id.cast_unsigned(),
+            writer: Arc::new(Mutex::new(writer)),
+            reader: Arc::new(Mutex::new(connect(&path).map_err(failed)?)),
+        })
+    }
+
+    fn read<T: Send + 'static>(
+        &self,
+        query: impl FnOnce(&Connection) -> rusqlite::Result<T> + Send + 'static,
+    ) -> StoreFuture<'_, T> {
+        blocking(&self.reader, |connection| query(connection).map_err(failed))
+    }
+
+    fn write<T: Send + 'static>(
+        &self,
+        change: impl FnOnce(&Connection) -> rusqlite::Result<T> + Send + 'static,
+    ) -> StoreFuture<'_, T> {
+        blocking(&self.writer, |connection| {
+            let transaction = connection
+                .transaction_with_behavior(TransactionBehavior::Immediate)
+                .map_err(failed)?;
+            let result = change(&transaction).map_err(failed)?;
+            // The commit record may be on disk although a later write or the sync failed.
+            transaction
+                .commit()
+                .map_err(|error| StoreError::new(StoreErrorKind::OutcomeUnknown, error))?;
+            Ok(result)
+        })
+    }
+}
+
+fn blocking<T: Send + 'static>(
+    connection: &Arc<Mutex<Connection>>,
+    work: impl FnOnce(&mut Connection) -> Result<T, StoreError> + Send + 'static,
+) -> StoreFuture<'_, T> {
+    Box::pin(async move {
+        let mut connection = Arc::clone(connection).lock_owned().await;
+        let done = task::spawn_blocking(move || work(&mut connection)).await;
+        done.map_err(|error| StoreError::new(StoreErrorKind::OutcomeUnknown, error))?
+    })
+}
+
+fn connect(path: &Path) -> rusqlite::Result<Connection> {
+    let mut connection = Connection::open(path)?;
+    connection.busy_timeout(Duration::ZERO)?;
+    // Switching to WAL can report a busy database without calling the busy handler.
+    for attempt in 0.. {
+        let configured = connection.execute_batch(
+            "PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA fullfsync = ON;
+             PRAGMA cache_size = -32768; PRAGMA wal_autocheckpoint = 8192",
+        );
+        match configured {
+            Ok(()) => break,
+            Err(error)
+                if error.sqlite_error_code() == Some(ErrorCode::DatabaseBusy) && wait(attempt) => {}
+            Err(error) => return Err(error),
+        }
+    }
+    connection.busy_handler(Some(wait))?;
+    Ok(connection)
+}
+
+/// SQLite's own backoff grows to 100 ms, which lets a busy process starve the others.
+fn wait(attempt: i32) -> bool {
+    std::thread::sleep(Duration::from_millis(1));
+    attempt < LOCK_ATTEMPTS
+}
+
+fn failed(error: rusqlite::Error) -> StoreError {
+    let kind = match error.sqlite_error_code() {
+        Some(ErrorCode::NotADatabase | ErrorCode::CannotOpen) => StoreErrorKind::Config,
+        _ => StoreErrorKind::Unavailable,
+    };
+    StoreError::new(kind, error)
+}
+
+impl Store for SqliteStore {
+    fn id(&self) -> u64 {
+        self.id
+    }
+
+    fn activate(&self, entities: Vec<EntityId>) -> StoreFuture<'_, Vec<Activation>> {
+        self.write(move |db| {
+            entities
+                .iter()
+                .map(|entity| queries::activate(db, entity))
+                .collect()
+        })
+    }
+
+    fn commit(&self, writes: Vec<Write>) -> StoreFuture<'_, Vec<WriteOutcome>> {
+        self.write(move |db| queries::commit(db, &writes))
+    }
+
+    fn events<'a>(
+        &'a self,
+        entity: &'a EntityId,
+        after: u64,
+        limit: usize,
+    ) -> StoreFuture<'a, Vec<Event>> {
+        let entity = entity.clone();
+        self.read(move |db| queries::events(db, &entity, after, limit))
+    }
+
+    fn slice_events(&self, slice: u16, after: u64, limit: usize) -> StoreFuture<'_, Vec<Event>> {
+        self.read(move |db| queries::slice_events(db, slice, after, limit))
+    }
+
+    fn due<'a>(
+        &'a self,
+        entity: &'a EntityId,
+        now: u64,
+        limit: usize,
+    ) -> StoreFuture<'a, Vec<Record>> {
+        let entity = entity.clone();
+        self.read(move |db| queries::due(db, &entity, now, limit))
+    }
+
+    fn claim<'a>(
+        &'a self,
+        kind: &'a str,
+        now: u64,
+        until: u64,
+        limit: usize,
+    ) -> StoreFuture<'a, Claimed> {
+        let (kind, again) = (kind.to_owned(), kind.to_owned());
+        Box::pin(async move {
+            // Polling must not take the write lock.
+            let next = self.read(move |db| queries::next_wake(db, &kind)).await?;
+            if next.is_none_or(|next| next > now) {
+                return Ok(Claimed {
+                    keys: Vec::new(),
+                    next,
+                });
+            }
+            self.write(move |db| queries::claim(db, &again, now, until, limit))
+                .await
+        })
+    }
+}

@@ -1,0 +1,119 @@
+//! The traits that the `durable` option implements, and the context methods that they enable.
+
+use std::any::Any;
+use std::sync::Arc;
+
+use super::entity::Entity;
+use super::format;
+use crate::actor::{Actor, ActorSpec, Ctx, Durability, StoredState};
+use crate::base::limits;
+use crate::wire::{DecodeError, Wire};
+
+/// An actor or grain that is declared `durable`.
+#[diagnostic::on_unimplemented(
+    message = "`{Self}` is not durable",
+    label = "requires a durable actor or grain",
+    note = "add `durable` to `#[grain(…)]` or `#[actor(…)]`",
+    note = "see:  akt::docs::errors#akt0102"
+)]
+pub trait Durable: ActorSpec + StoredState {
+    #[doc(hidden)]
+    const OPTIONS: DurableOptions;
+}
+
+/// An actor or grain that is declared `durable(events = …)`.
+#[diagnostic::on_unimplemented(
+    message = "`{Self}` is not event sourced",
+    label = "requires an event type",
+    note = "add `durable(events = MyEvent)` to `#[grain(…)]` or `#[actor(…)]`",
+    note = "see:  akt::docs::errors#akt0102"
+)]
+pub trait EventSourced {
+    /// The type of the events.
+    type Event: Wire;
+}
+
+/// Folds events of type `E` into the state. Implemented by `#[on(event)]`.
+#[diagnostic::on_unimplemented(
+    message = "`{Self}` does not apply events of type `{E}`",
+    label = "needs an `#[on(event)]` hook",
+    note = "add `#[on(event)] fn apply(&mut self, event: {E})` to the `#[handlers]` block",
+    note = "see:  akt::docs::errors#akt0102"
+)]
+pub trait Apply<E>: EventSourced {
+    /// Applies one event.
+    fn apply_event(&mut self, event: E);
+}
+
+/// The arguments of the `durable` option.
+#[derive(Debug, Clone, Copy)]
+#[allow(missing_docs, reason = "documented with the macro")]
+pub struct DurableOptions {
+    pub has_events: bool,
+    pub snapshot_every: u64,
+    pub keep_events: u64,
+    pub idempotency_window: u64,
+}
+
+impl DurableOptions {
+    /// The options of plain `durable`.
+    pub const DEFAULT: Self = Self {
+        has_events: false,
+        snapshot_every: limits::SNAPSHOT_EVERY,
+        keep_events: u64::MAX,
+        idempotency_window: limits::IDEMPOTENCY_WINDOW,
+    };
+}
+
+/// Returns the value of `ActorSpec::DURABILITY`.
+#[must_use]
+pub const fn durability<A: Durable>() -> Option<Durability<A>> {
+    Some(Durability {
+        state: |actor| actor,
+        open: |actor, previous| Ok(Arc::new(Entity::new(actor, A::OPTIONS, previous)?)),
+    })
+}
+
+/// Implements `StoredState::replay`.
+///
+/// # Errors
+/// Fails if the event cannot be decoded.
+pub fn replay_event<A: EventSourced + Apply<<A as EventSourced>::Event>>(
+    actor: &mut A,
+    event: &[u8],
+) -> Result<(), DecodeError> {
+    A::Event::decode_named(event, None).map(|event| actor.apply_event(event))
+}
+
+impl<A: Actor> Ctx<A> {
+    /// Records an event. The events of a handler are applied in order after it returns, and are
+    /// committed together.
+    ///
+    /// If an event cannot be stored, nothing is committed and the caller gets
+    /// [`StoreErrorKind::Rejected`](super::StoreErrorKind::Rejected).
+    pub fn emit<E: Wire>(&mut self, event: E)
+    where
+        A: EventSourced<Event = E>,
+    {
+        self.entity().emit(format::encode(&event));
+    }
+
+    /// Deletes the stored state and events when the handler returns, and resets the stored fields
+    /// to their initial values.
+    ///
+    /// Reminders, durable sends and idempotency keys are not affected.
+    pub fn delete_state(&mut self)
+    where
+        A: Durable,
+    {
+        self.entity().delete_state();
+    }
+
+    pub(crate) fn entity(&mut self) -> Arc<Entity> {
+        let gate = self.gate().map(|gate| gate as Arc<dyn Any + Send + Sync>);
+        match gate.map(Arc::downcast) {
+            Some(Ok(entity)) => entity,
+            _ => unreachable!("invariant: a durable actor is recovered before its code runs"),
+        }
+    }
+}

@@ -1,0 +1,160 @@
+//! Given/when/then tests of event-sourced actors and grains.
+
+use std::any::Any;
+use std::fmt::{self, Debug};
+use std::sync::Arc;
+
+use crate::actor::{Actor, AskError, Call, WireProtocol};
+use crate::persistence::store::{EntityId, Write};
+use crate::persistence::{Durable, EventSourced, MemoryStore, Store, format};
+use crate::system::ActorSystem;
+
+/// Tests one call to an event-sourced actor or grain, given its earlier events.
+///
+/// The actor runs in its own system on a [`MemoryStore`], so its events are serialized and
+/// replayed as in production. The manual's persistence chapter has an example.
+#[must_use = "a scenario does nothing until `when` is awaited"]
+pub struct Scenario<A: EventSourced> {
+    factory: Box<dyn Fn() -> A + Send>,
+    key: Arc<dyn Any + Send + Sync>,
+    given: Vec<A::Event>,
+}
+
+/// The result of a [`Scenario`].
+#[non_exhaustive]
+pub struct ScenarioOutcome<A: EventSourced, T, E> {
+    /// The reply to the call.
+    pub reply: Result<T, AskError<E>>,
+    /// The events that the call committed.
+    pub events: Vec<A::Event>,
+    /// The state after the given and the new events.
+    pub state: A,
+}
+
+impl<A: Actor + Durable + EventSourced> Scenario<A> {
+    /// Creates a scenario whose initial state comes from `factory`.
+    pub fn new(factory: impl Fn() -> A + Send + 'static) -> Self {
+        Self {
+            factory: Box::new(factory),
+            key: Arc::new(()),
+            given: Vec::new(),
+        }
+    }
+
+    /// Sets the value of `ctx.key()`.
+    pub fn key(mut self, key: impl Any + Send + Sync) -> Self {
+        self.key = Arc::new(key);
+        self
+    }
+
+    /// Adds events that are already stored.
+    pub fn given(mut self, events: impl IntoIterator<Item = A::Event>) -> Self {
+        self.given.extend(events);
+        self
+    }
+
+    /// Recovers the actor, makes the call and stops the actor.
+    ///
+    /// # Panics
+    /// Panics if the given events cannot be stored or replayed, or if the actor does not start.
+    pub async fn when<T: Send + 'static, E: Send + 'static>(
+        self,
+        call: impl FnOnce(&A::Ref) -> Call<'_, A::Protocol, T, E>,
+    ) -> ScenarioOutcome<A, T, E> {
+        let store = MemoryStore::without_retention();
+        let id = EntityId::new(A::Protocol::name().text, "/user/scenario");
+        let given: Result<_, _> = self
+            .given
+            .into_iter()
+            .map(|event| format::encode(&event))
+            .collect();
+        let mut write = Write::new(id.clone(), 1, 0);
+        write.events = given.expect("failed to serialize a given event");
+        let given = write.events.len() as u64;
+        write.last_event = given;
+        let activated = store.activate(vec![id.clone()]).await;
+        activated
+            .and(store.commit(vec![write]).await)
+            .expect("failed to store the given events");
+
+        let system = ActorSystem::builder("scenario")
+            .store(store.clone())
+            .start()
+            .expect("failed to start a system");
+        let spawning = system
+            .spawn((self.factory)())
+            .name("scenario")
+            .identity(self.key)
+            .into_future();
+        let actor = spawning.await.expect("failed to start the actor");
+        let reply = call(&actor).await;
+        let stored = store
+            .events(&id, 0, usize::MAX)
+            .await
+            .expect("failed to read the events");
+        system.shutdown().await;
+
+        let (mut state, mut events) = ((self.factory)(), Vec::new());
+        system.enter(|| {
+            for event in stored {
+                format::apply_event(&mut state, &event.data).expect("failed to apply an event");
+                if event.number > given {
+                    events.push(format::decode(&event.data).expect("failed to decode an event"));
+                }
+            }
+        });
+        ScenarioOutcome {
+            reply,
+            events,
+            state,
+        }
+    }
+}
+
+#[allow(clippy::missing_panics_doc, reason = "assertions")]
+impl<A: EventSourced, T, E> ScenarioOutcome<A, T, E> {
+    /// Asserts that the call committed exactly these events.
+    #[track_caller]
+    pub fn then_events(self, events: impl IntoIterator<Item = A::Event>) -> Self
+    where
+        A::Event: PartialEq + Debug,
+    {
+        assert_eq!(self.events, Vec::from_iter(events), "unexpected events");
+        self
+    }
+
+    /// Asserts the handler's return value. Use `Ok` for a handler that cannot fail.
+    #[track_caller]
+    pub fn then_reply(self, reply: Result<T, E>) -> Self
+    where
+        T: PartialEq + Debug,
+        E: PartialEq + Debug,
+    {
+        assert_eq!(
+            self.reply,
+            reply.map_err(AskError::Handler),
+            "unexpected reply"
+        );
+        self
+    }
+
+    /// Passes the resulting state to `check`.
+    pub fn then_state(self, check: impl FnOnce(&A)) -> Self {
+        check(&self.state);
+        self
+    }
+}
+
+impl<A: EventSourced> Debug for Scenario<A> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Scenario").finish_non_exhaustive()
+    }
+}
+
+impl<A: EventSourced, T: Debug, E: Debug> Debug for ScenarioOutcome<A, T, E> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("ScenarioOutcome")
+            .field("reply", &self.reply)
+            .finish_non_exhaustive()
+    }
+}

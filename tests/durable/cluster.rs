@@ -1,0 +1,101 @@
+//! Durable grains on several nodes of one process, over QUIC.
+
+use akt::node::NodeError;
+
+use crate::fixtures::*;
+
+fn identity() -> Identity {
+    Identity::development("durable tests").unwrap()
+}
+
+async fn join(store: &MemoryStore, seed: Option<&Node>) -> Result<Node, NodeError> {
+    let seeds = seed.map(|seed| seed.cluster().local_node().addr);
+    builder(store.clone())
+        .listen("127.0.0.1:0")
+        .seeds(seeds)
+        .identity(identity())
+        .grain::<List>()
+        .start()
+        .await
+}
+
+fn lists(node: &Node) -> Vec<ListRef> {
+    (0..40).map(|key| list(node, &key.to_string())).collect()
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn keys_sends_and_errors_cross_nodes() {
+    let store = MemoryStore::new();
+    let first = join(&store, None).await.unwrap();
+    for list in lists(&first) {
+        assert_eq!(list.push(1).idempotency_key("k").await, Ok(1));
+    }
+    let second = join(&store, Some(&first)).await.unwrap();
+    for list in lists(&first) {
+        assert_eq!(list.push(1).idempotency_key("k").await, Ok(1));
+        store.inject(Fault::Full);
+        assert_eq!(kind(list.push(2).await), Unavailable);
+        store.heal();
+    }
+    for list in lists(&second) {
+        list.forward(second.grain::<List>("sum".into()), 1)
+            .await
+            .unwrap();
+    }
+    assert!(first.grains().count() > 0 && second.grains().count() > 0);
+    assert_eq!(filled(&list(&first, "sum"), 40).await.len(), 40);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn node_with_another_store_does_not_start() {
+    let first = join(&MemoryStore::new(), None).await.unwrap();
+    let error = join(&MemoryStore::new(), Some(&first)).await.unwrap_err();
+    assert!(
+        error
+            .to_string()
+            .contains("hosts `List` on a different store"),
+        "{error}"
+    );
+    for list in lists(&first) {
+        assert_eq!(list.push(1).await, Ok(1));
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn grain_service_with_another_store_stops_hosting() {
+    let (first, wrong) = (
+        join(&MemoryStore::new(), None).await.unwrap(),
+        MemoryStore::new(),
+    );
+    for list in lists(&first) {
+        list.push(1).await.unwrap();
+    }
+    let system = ActorSystem::builder("durable")
+        .store(wrong.clone())
+        .start()
+        .unwrap();
+    let remote = Remote::builder()
+        .bind("127.0.0.1:0")
+        .cluster_id("durable")
+        .identity(identity())
+        .start(&system)
+        .await
+        .unwrap();
+    let cluster = Cluster::builder()
+        .seeds([first.cluster().local_node().addr])
+        .start(&remote)
+        .await
+        .unwrap();
+    Grains::builder(&cluster)
+        .register::<List>()
+        .start()
+        .unwrap()
+        .ready()
+        .await;
+    for list in lists(&first) {
+        let result = list.push(2).await;
+        assert!(result == Ok(2) || kind(result) == Config);
+        assert_eq!(filled(&list, 1).await[0], 1);
+    }
+    assert_eq!(wrong.commits(), 0);
+}

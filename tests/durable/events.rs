@@ -1,0 +1,87 @@
+//! Event sourcing.
+
+use akt::testkit::Scenario;
+
+use crate::fixtures::Change::{Deposited, Withdrawn};
+use crate::fixtures::*;
+
+async fn account(store: &MemoryStore) -> AccountRef {
+    node_at(store.clone(), 0).await.grain::<Account>("a".into())
+}
+
+async fn numbers(store: &MemoryStore) -> Vec<u64> {
+    let events = store
+        .events(&entity("Account", "a"), 0, 1000)
+        .await
+        .unwrap();
+    events.iter().map(|event| event.number).collect()
+}
+
+#[tokio::test(start_paused = true)]
+async fn recovery_replays_only_the_events_after_the_snapshot() {
+    let store = MemoryStore::new();
+    let first = account(&store).await;
+    for _ in 0..32 {
+        first.emit(vec![Deposited(2)]).await.unwrap();
+    }
+    assert_eq!(first.withdraw(4).await, Ok(60));
+    assert_eq!(account(&store).await.read().await, Ok((60, 3)));
+    assert_eq!(numbers(&store).await, Vec::from_iter(26..=33));
+}
+
+#[tokio::test(start_paused = true)]
+async fn panic_in_apply_commits_none_of_the_events() {
+    let store = MemoryStore::new();
+    let account = account(&store).await;
+    assert_eq!(
+        account.emit(vec![Deposited(1), Withdrawn(2)]).await,
+        Err(AskError::Panicked)
+    );
+    assert!(account.withdraw(1).await.is_err());
+    assert_eq!((account.read().await, store.commits()), (Ok((0, 0)), 0));
+}
+
+#[tokio::test(start_paused = true)]
+async fn deletion_removes_the_events_and_keeps_their_numbering() {
+    let store = MemoryStore::new();
+    let first = account(&store).await;
+    (0..2).for_each(|_| first.emit(vec![Deposited(5)]).tell().unwrap());
+    first.close().tell().unwrap();
+    first.emit(vec![Deposited(1)]).await.unwrap();
+    assert_eq!(numbers(&store).await, [3]);
+    assert_eq!(account(&store).await.read().await, Ok((1, 1)));
+}
+
+#[tokio::test(start_paused = true)]
+async fn undecodable_or_missing_event_is_named() {
+    for events in [vec!["\x01garbage".into()], vec![]] {
+        let (store, id) = (MemoryStore::new(), entity("Account", "a"));
+        store.activate(vec![id.clone()]).await.unwrap();
+        let mut write = akt::persistence::store::Write::new(id, 1, 0);
+        (write.events, write.last_event) = (events, 1);
+        store.commit(vec![write]).await.unwrap();
+        let result = account(&store).await.read().await;
+        assert!(format!("{result:?}").contains("event 1"), "{result:?}");
+        assert_eq!(kind(result), Corrupt);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn scenario_reports_events_reply_and_state() {
+    let given = || {
+        Scenario::new(Account::default)
+            .key("a".to_owned())
+            .given((0..600).map(|_| Deposited(1)))
+    };
+    given()
+        .when(|account| account.withdraw(3))
+        .await
+        .then_events([Withdrawn(3)])
+        .then_reply(Ok(597))
+        .then_state(|account| assert_eq!(account.balance, 597));
+    given()
+        .when(|account| account.withdraw(601))
+        .await
+        .then_events([])
+        .then_reply(Err("a is short".into()));
+}

@@ -1,0 +1,90 @@
+//! Store failures, fencing and damaged records.
+
+use akt::persistence::store::{Snapshot, Write};
+
+use crate::fixtures::*;
+
+#[tokio::test(start_paused = true)]
+async fn errors_say_whether_the_write_may_have_happened() {
+    for (fault, expected, length) in [
+        (Fault::Down, Unavailable, 1),
+        (Fault::Full, Unavailable, 1),
+        (Fault::LostAck, OutcomeUnknown, 2),
+        (Fault::Stalled, OutcomeUnknown, 1),
+    ] {
+        let (store, _node, a) = start().await;
+        store.inject(Fault::Stalled);
+        let (sent, behind) = (a.push(1).into_future(), a.push(2).into_future());
+        pass(1).await;
+        store.inject(fault);
+        assert_eq!(
+            (kind(sent.await), kind(behind.await)),
+            (expected, Unavailable),
+            "{fault:?}"
+        );
+        store.heal();
+        assert_eq!(a.push(3).await, Ok(length), "{fault:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn activation_fails_during_an_outage_and_recovers() {
+    let (store, node, _) = start().await;
+    for fault in [Fault::Down, Fault::Slow(secs(60))] {
+        store.inject(fault);
+        for _ in 0..20 {
+            assert_eq!(kind(list(&node, "b").items().await), Unavailable);
+        }
+    }
+    store.heal();
+    assert_eq!(list(&node, "b").push(1).await, Ok(1));
+}
+
+#[tokio::test(start_paused = true)]
+async fn superseded_activation_gets_no_write_acknowledged() {
+    let (store, _node, old) = start().await;
+    let new = list(&node_at(store, 0).await, "a");
+    assert_eq!(new.push(1).await, Ok(1));
+    // This leaves the stale state unchanged, but would change the current one.
+    assert_eq!(
+        kind(run(&old, |list, _| list.items.clear()).await),
+        Superseded
+    );
+    assert_eq!(old.items().await.unwrap(), [1]);
+    assert_eq!(kind(new.push(2).await), Superseded);
+}
+
+#[tokio::test(start_paused = true)]
+async fn undecodable_state_fails_only_its_entity_and_is_kept() {
+    for bytes in [&b""[..], b"\x01garbage", b"\x02newer"] {
+        let ((store, node, a), id) = (start().await, entity("List", "bad"));
+        store.activate(vec![id.clone()]).await.unwrap();
+        let (mut write, state) = (Write::new(id.clone(), 1, 0), Some(bytes.into()));
+        write.snapshot = Some(Snapshot { state, event: 0 });
+        store.commit(vec![write.clone()]).await.unwrap();
+        let result = list(&node, "bad").push(1).await;
+        assert!(
+            format!("{result:?}").contains("/grain/List/bad"),
+            "{result:?}"
+        );
+        assert_eq!(kind(result), Corrupt);
+        assert_eq!(a.push(1).await, Ok(1));
+        node.shutdown().await;
+        assert_eq!(
+            Some(store.activate(vec![id]).await.unwrap().remove(0).snapshot),
+            write.snapshot
+        );
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn concurrent_recoveries_are_capped() {
+    let (store, node, _) = start().await;
+    store.inject(Fault::Slow(secs(1)));
+    let began = tokio::time::Instant::now();
+    let keys = 0..4 * akt::base::limits::STORE_RECOVERIES;
+    let replies =
+        join_all(keys.map(|key| list(&node, &key.to_string()).items().into_future())).await;
+    assert!(replies.iter().all(Result::is_ok));
+    assert!(began.elapsed() >= secs(4));
+}

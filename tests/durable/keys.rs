@@ -1,0 +1,114 @@
+//! Idempotency keys.
+
+use crate::fixtures::*;
+
+#[tokio::test(start_paused = true)]
+async fn retry_after_an_unknown_outcome_takes_effect_once() {
+    for fault in [Fault::LostAck, Fault::Stalled] {
+        let (store, _node, a) = start().await;
+        store.inject(fault);
+        assert_eq!(kind(a.push(1).idempotency_key("k").await), OutcomeUnknown);
+        store.heal();
+        assert_eq!(a.push(1).idempotency_key("k").timeout(secs(1)).await, Ok(1));
+        assert_eq!(a.items().await.unwrap(), [1]);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn duplicate_waits_for_the_commit_of_the_original() {
+    let (store, _node, a) = start().await;
+    store.inject(Fault::Full);
+    a.push(1).idempotency_key("k").tell().unwrap();
+    assert_eq!(kind(a.push(1).idempotency_key("k").await), Unavailable);
+}
+
+#[tokio::test(start_paused = true)]
+async fn window_keeps_the_latest_keys_across_activations() {
+    let (store, _node, a) = start().await;
+    for key in ["d", "c", "b", "a"] {
+        a.push(1).idempotency_key(key).await.unwrap();
+    }
+    let a = list(&node_at(store.clone(), 0).await, "a");
+    for (key, length) in [("c", 2), ("d", 5), ("a", 4), ("b", 3), ("c", 6)] {
+        assert_eq!(a.push(1).idempotency_key(key).await, Ok(length), "{key}");
+    }
+    assert_eq!(
+        store.activate(vec![entity("List", "a")]).await.unwrap()[0]
+            .records
+            .len(),
+        3
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn errors_references_and_late_replies_are_stored() {
+    let (store, _node, a) = start().await;
+    let kept = a.push_and_wait(1).idempotency_key("k").into_future();
+    assert_eq!(
+        a.push_and_wait(1).idempotency_key("k").await,
+        Err(AskError::NoReply)
+    );
+    run(&a, |list, _| list.waiting.take().unwrap().ok(7))
+        .await
+        .unwrap();
+    assert_eq!(kept.await, Ok(7));
+    for a in [a, list(&node_at(store, 0).await, "a")] {
+        assert_eq!(a.push_and_wait(1).idempotency_key("k").await, Ok(7));
+        assert_eq!(
+            a.push_and_err(2).idempotency_key("k").await,
+            Err(AskError::Handler("no".into()))
+        );
+        assert_eq!(
+            a.this()
+                .idempotency_key("k")
+                .await
+                .unwrap()
+                .items()
+                .await
+                .unwrap(),
+            [1, 2]
+        );
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn stashed_duplicates_run_once() {
+    let (_, _node, a) = start().await;
+    run(&a, |_, ctx| ctx.become_(ListState::Closed))
+        .await
+        .unwrap();
+    let calls = [(); 2].map(|()| a.push(1).idempotency_key("k").into_future());
+    assert_eq!(a.items().await.unwrap(), [0_u64; 0]);
+    run(&a, |_, ctx| ctx.become_(ListState::Open))
+        .await
+        .unwrap();
+    assert_eq!(join_all(calls).await, [Ok(1), Ok(1)]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn panic_does_not_use_up_the_key() {
+    let (_, _node, a) = start().await;
+    assert_eq!(
+        a.push(13).idempotency_key("k").await,
+        Err(AskError::Panicked)
+    );
+    assert_eq!(a.push(1).idempotency_key("k").await, Ok(1));
+}
+
+#[tokio::test(start_paused = true)]
+async fn invalid_keys_and_targets_are_rejected() {
+    let ((_, node, a), log) = (start().await, Log::default());
+    for length in [0, 257] {
+        assert_eq!(
+            kind(a.push(1).idempotency_key(vec![0; length]).await),
+            Rejected
+        );
+    }
+    let plain = node.system().spawn(Recorder(log.clone())).await.unwrap();
+    let error = plain
+        .note("x".into())
+        .idempotency_key("k")
+        .await
+        .unwrap_err();
+    assert!(error.to_string().contains("requires a durable actor") && log.all().is_empty());
+}

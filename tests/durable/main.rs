@@ -1,0 +1,15 @@
+//! Durable actors and grains. The ignored tests need PostgreSQL, and `.ci/services` runs them.
+
+mod cluster;
+mod events;
+mod evolution;
+mod faults;
+mod fixtures;
+mod gate;
+mod keys;
+mod postgres;
+#[cfg(unix)]
+mod processes;
+mod records;
+mod state;
+mod stores;

@@ -1,0 +1,134 @@
+//! The PostgreSQL store, against the server that `.ci/services` starts.
+
+use std::env;
+
+use akt::persistence::PostgresStore;
+use tokio_postgres::{Client, NoTls};
+
+use crate::fixtures::*;
+use crate::stores::{check_conformance, check_sample, open_error, write_sample};
+
+async fn connect(url: &str) -> Client {
+    let (client, connection) = tokio_postgres::connect(url, NoTls).await.unwrap();
+    tokio::spawn(connection);
+    client
+}
+
+/// Creates an empty database and returns its URL.
+pub async fn database(name: &str) -> String {
+    let url = env::var("AKT_TEST_POSTGRES").unwrap();
+    let client = connect(&url).await;
+    client
+        .batch_execute(&format!(
+            "DROP DATABASE IF EXISTS akt_test_{name} WITH (FORCE)"
+        ))
+        .await
+        .unwrap();
+    client
+        .batch_execute(&format!("CREATE DATABASE akt_test_{name}"))
+        .await
+        .unwrap();
+    format!("{}/akt_test_{name}", url.rsplit_once('/').unwrap().0)
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn conforms() {
+    check_conformance(&database("conformance").await).await;
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn reads_what_it_wrote() {
+    let url = database("sample").await;
+    write_sample(&url).await;
+    if let Ok(golden) = env::var("AKT_GOLDEN_POSTGRES") {
+        let dump = std::process::Command::new("pg_dump")
+            .args(["--inserts", "--no-owner", "-f", &golden, &url])
+            .status();
+        assert!(dump.unwrap().success());
+    }
+    check_sample(&url).await;
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn reads_format_1_and_rejects_a_newer_one() {
+    let url = database("golden").await;
+    let (client, dump) = (
+        connect(&url).await,
+        std::fs::read_to_string("compat/store-1.sql").unwrap(),
+    );
+    client.batch_execute(&dump).await.unwrap();
+    check_sample(&url).await;
+    client
+        .batch_execute("UPDATE public.akt_meta SET version = 99")
+        .await
+        .unwrap();
+    assert!(
+        open_error(&url)
+            .await
+            .to_string()
+            .contains("schema version 99")
+    );
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn tls_and_credentials_are_checked() {
+    let (url, root) = (
+        database("tls").await,
+        env::var("AKT_TEST_POSTGRES_CA").unwrap(),
+    );
+    let verified = format!("{url}?sslmode=verify-full&sslrootcert={root}");
+    for url in [
+        &verified,
+        &format!("{url}?sslmode=require"),
+        &format!("{url}?sslmode=disable"),
+    ] {
+        PostgresStore::connect(url).await.unwrap();
+    }
+    for (url, reason) in [
+        (format!("{url}?sslmode=verify-full"), "certificate"),
+        (
+            verified.replace("127.0.0.1", "localhost") + "&hostaddr=127.0.0.1",
+            "certificate",
+        ),
+        (format!("{url}?sslrootcert=missing.pem"), "missing.pem"),
+        (url.replace('@', "x@"), "password"),
+        (format!("{url}x"), "does not exist"),
+    ] {
+        let error = open_error(&url).await;
+        assert!(
+            error.to_string().contains(reason) && !error.may_have_written(),
+            "{error}"
+        );
+    }
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn rejected_and_interrupted_commits_are_told_apart() {
+    let url = database("errors").await;
+    let (a, client) = (list(&node_at(&*url, 0).await, "a"), connect(&url).await);
+    for (action, expected) in [
+        ("RAISE disk_full", Unavailable),
+        (
+            "PERFORM pg_terminate_backend(pg_backend_pid())",
+            OutcomeUnknown,
+        ),
+    ] {
+        let length = a.push(1).await.unwrap();
+        let trigger = format!(
+            "CREATE FUNCTION fail() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN {action}; END';
+             CREATE TRIGGER fail AFTER UPDATE ON akt_entities EXECUTE FUNCTION fail()"
+        );
+        client.batch_execute(&trigger).await.unwrap();
+        assert_eq!(kind(a.push(2).await), expected);
+        client
+            .batch_execute("DROP FUNCTION fail CASCADE")
+            .await
+            .unwrap();
+        assert_eq!(a.push(3).await, Ok(length + 1));
+    }
+}

@@ -1,0 +1,173 @@
+//! The memory and SQLite stores, and the stored format.
+
+use std::fs;
+use std::path::PathBuf;
+
+use akt::persistence::store::conformance;
+use akt::persistence::{StoreError, StoreSource};
+use rusqlite::Connection;
+use tempfile::TempDir;
+
+use crate::fixtures::*;
+
+const KEY: &str = "it's \"é\"\0😀; --";
+
+/// Stores one value of each kind. The golden files were written by this function.
+pub async fn write_sample(url: &str) {
+    let node = node_at(url, 0).await;
+    for _ in 0..12 {
+        node.grain::<Account>(KEY.into())
+            .emit(vec![Change::Deposited(2)])
+            .await
+            .unwrap();
+    }
+    let a = list(&node, KEY);
+    a.push(1).idempotency_key(KEY).await.unwrap();
+    run(&a, |_, ctx| {
+        ctx.become_(ListState::Closed);
+        ctx.reminder("a").once(secs(500), |me| me.push(2));
+        ctx.reminder("b").every(secs(1000), |me| me.push(3));
+        ctx.reminder("c")
+            .cron(&akt::cron::Cron::parse("0 * * * *", "UTC").unwrap(), |me| {
+                me.push(4)
+            });
+        ctx.send_durable(ctx.this().push(5));
+    })
+    .await
+    .unwrap();
+    node.shutdown().await;
+}
+
+pub async fn check_sample(url: &str) {
+    let node = node_at(url, 4000).await;
+    assert_eq!(node.grain::<Account>(KEY.into()).read().await, Ok((24, 2)));
+    assert_eq!(filled(&list(&node, KEY), 5).await, [1, 2, 3, 4, 5]);
+    assert_eq!(list(&node, KEY).push(1).idempotency_key(KEY).await, Ok(1));
+    node.shutdown().await;
+    let store = StoreSource::from(url).open().await.unwrap();
+    assert_eq!(
+        store
+            .slice_events(entity("Account", KEY).slice(), 0, 99)
+            .await
+            .unwrap()
+            .len(),
+        7
+    );
+    assert_eq!(
+        store
+            .due(&entity("List", KEY), 7_200_000, 9)
+            .await
+            .unwrap()
+            .len(),
+        2
+    );
+}
+
+/// Opens an empty store several times at once, and runs the conformance suite.
+pub async fn check_conformance(url: &str) {
+    let source = StoreSource::from(url);
+    let stores: Vec<_> = join_all((0..6).map(|_| source.open()))
+        .await
+        .into_iter()
+        .map(Result::unwrap)
+        .collect();
+    soon(conformance::check(&*stores[0], &*stores[5]))
+        .await
+        .unwrap();
+}
+
+pub async fn open_error(url: &str) -> StoreError {
+    StoreSource::from(url)
+        .open()
+        .await
+        .err()
+        .expect("the store opened")
+}
+
+fn file() -> (TempDir, PathBuf, String) {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("a b.db");
+    let url = format!("sqlite:{}", path.display());
+    (folder, path, url)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn memory_conforms() {
+    let store = MemoryStore::new();
+    soon(conformance::check(&store, &store)).await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn sqlite_conforms() {
+    let (_folder, _, url) = file();
+    check_conformance(&url).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn sqlite_reads_what_it_wrote() {
+    let (_folder, path, url) = file();
+    write_sample(&url).await;
+    if let Ok(golden) = std::env::var("AKT_GOLDEN_SQLITE") {
+        Connection::open(path)
+            .unwrap()
+            .execute("VACUUM INTO ?", [golden])
+            .unwrap();
+    }
+    check_sample(&url).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn sqlite_reads_format_1() {
+    let (_folder, path, url) = file();
+    fs::copy("compat/store-1.sqlite", path).unwrap();
+    check_sample(&url).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn sqlite_leaves_foreign_and_newer_files_alone() {
+    let (_folder, path, url) = file();
+    fs::write(&path, "not a database").unwrap();
+    assert_eq!(open_error(&url).await.kind(), Config);
+    assert_eq!(fs::read(&path).unwrap(), b"not a database");
+    fs::copy("compat/store-1.sqlite", &path).unwrap();
+    Connection::open(path)
+        .unwrap()
+        .execute("UPDATE akt_meta SET version = 99", [])
+        .unwrap();
+    assert!(
+        open_error(&url)
+            .await
+            .to_string()
+            .contains("schema version 99")
+    );
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn sqlite_recovers_after_another_writer_held_the_lock() {
+    let (_folder, path, url) = file();
+    let a = list(&node_at(url, 0).await, "a");
+    a.push(1).await.unwrap();
+    let other = Connection::open(path).unwrap();
+    other.execute_batch("BEGIN IMMEDIATE").unwrap();
+    assert_eq!(kind(a.push(2).await), Unavailable);
+    drop(other);
+    assert_eq!(a.push(3).await, Ok(2));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn invalid_urls_are_rejected_without_quoting_passwords() {
+    for url in [
+        "",
+        "data.db",
+        "sqlite:",
+        "mysql://u:secret@127.0.0.1",
+        "postgres://u:secret@127.0.0.1:x/",
+        "postgres://u:secret@127.0.0.1?sslmode=x",
+    ] {
+        let error = open_error(url).await;
+        assert!(
+            error.kind() == Config && !error.to_string().contains("secret"),
+            "{url}: {error}"
+        );
+    }
+}

@@ -1,0 +1,16 @@
+//! AKT0100: state cannot be stored.
+use akt::prelude::*;
+
+#[actor(durable)]
+pub struct Counter(u64, usize);
+
+#[handlers]
+impl Counter {}
+
+#[actor(durable)]
+pub enum Light { On, Off }
+
+#[handlers]
+impl Light {}
+
+fn main() {}

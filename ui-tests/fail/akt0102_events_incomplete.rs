@@ -1,0 +1,28 @@
+//! AKT0102: incomplete persistence declaration.
+use akt::prelude::*;
+
+#[actor(durable(snapshot_every = 10))]
+pub struct Counter(u64);
+
+#[handlers]
+impl Counter {}
+
+#[actor(durable(events = u64))]
+pub struct NoHook;
+
+#[handlers]
+impl NoHook {}
+
+#[actor]
+pub struct Plain;
+
+#[handlers]
+impl Plain {
+    #[handler]
+    pub fn misuse(&self, ctx: &mut Ctx<Self>) {
+        ctx.emit(1_u64);
+        ctx.delete_state();
+    }
+}
+
+fn main() {}
