@@ -34,6 +34,15 @@ pub(crate) struct Args {
     #[arg(long)]
     pub(crate) verify: bool,
 
+    /// Use durable grains, and kill (-9) and restart a node three times during the replay.
+    #[arg(long)]
+    pub(crate) chaos: bool,
+
+    /// Use durable grains in this store: sqlite:PATH or postgres://… [default with --chaos: a
+    /// temporary SQLite file].
+    #[arg(long, value_name = "URL")]
+    pub(crate) store: Option<String>,
+
     /// Write the full result to FILE as JSON, replacing the file if it exists.
     #[arg(long, value_name = "FILE")]
     pub(crate) json: Option<PathBuf>,
@@ -69,6 +78,9 @@ pub(crate) struct NodeArgs {
     /// The total number of nodes.
     #[arg(long)]
     pub(crate) of: u16,
+    /// Whether the first node has other nodes killed.
+    #[arg(long)]
+    pub(crate) chaos: bool,
 
     /// The UDP address to listen on.
     #[arg(long)]
@@ -116,6 +128,10 @@ impl Args {
 
     /// Validates combinations of options.
     fn checked(self) -> Result<Self, clap::Error> {
+        if self.chaos && self.nodes < 2 {
+            let message = "--chaos needs at least 2 nodes, since the first reads the flights";
+            return Err(Self::command().error(ErrorKind::ArgumentConflict, message));
+        }
         if let Some(port) = self.port
             && port.checked_add(self.nodes - 1).is_none()
         {

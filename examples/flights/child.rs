@@ -4,11 +4,12 @@ use std::env;
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::process::{ExitStatus, Stdio};
+use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::process::{Child, ChildStdin, ChildStdout, Command};
-use tokio::sync::mpsc;
+use tokio::sync::{Notify, mpsc, oneshot};
 use tokio::task::JoinSet;
 
 use crate::args::{Args, NODE};
@@ -33,6 +34,7 @@ pub(crate) enum Event {
 pub(crate) struct Nodes {
     nodes: Vec<Node>,
     events: mpsc::Receiver<(u16, Event)>,
+    said: mpsc::Sender<(u16, Event)>,
     /// One task per process. Dropping a task kills its process.
     monitors: JoinSet<()>,
 }
@@ -43,6 +45,9 @@ struct Node {
     /// The node's stdin. Closing it makes the node exit.
     orders: Option<ChildStdin>,
     running: bool,
+    /// Kills the process without reporting its exit as an event.
+    kill: Arc<Notify>,
+    exited: oneshot::Receiver<()>,
 }
 
 impl Nodes {
@@ -52,45 +57,77 @@ impl Nodes {
     ///
     /// Fails if a process cannot be started. Those already started are killed.
     pub(crate) fn start(args: &Args) -> io::Result<Self> {
-        let program = env::current_exe()?;
         let (said, events) = mpsc::channel(EVENTS);
         let mut nodes = Self {
             nodes: Vec::new(),
             events,
+            said,
             monitors: JoinSet::new(),
         };
         for number in 1..=args.nodes {
-            let mut command = Command::new(&program);
-            command
-                .arg(NODE)
-                .arg(format!("--number={number}"))
-                .arg(format!("--of={}", args.nodes))
-                .arg(format!("--bind={}", address(args, number)));
-            if let Some(data) = &args.data {
-                command.arg("--data").arg(data);
-            }
-            if let Some(rows) = args.rows {
-                command.arg(format!("--rows={rows}"));
-            }
-            if let Some(rate) = args.rate {
-                command.arg(format!("--rate={rate}"));
-            }
-            let mut child = command
-                .stdin(Stdio::piped())
-                .stdout(Stdio::piped())
-                .kill_on_drop(true)
-                .spawn()?;
-            let (orders, reports) = (child.stdin.take(), child.stdout.take());
-            nodes.nodes.push(Node {
-                process: child.id().unwrap_or_default(),
-                orders,
-                running: true,
-            });
-            nodes
-                .monitors
-                .spawn(monitor(number, child, reports, said.clone()));
+            let node = nodes.spawn(args, number, address(args, number))?;
+            nodes.nodes.push(node);
         }
         Ok(nodes)
+    }
+
+    /// Kills a node with `SIGKILL` and starts it again on `addr`.
+    pub(crate) async fn restart(
+        &mut self,
+        args: &Args,
+        number: u16,
+        addr: SocketAddr,
+    ) -> io::Result<()> {
+        let index = usize::from(number - 1);
+        let old = self.nodes.remove(index);
+        old.kill.notify_one();
+        let _ = old.exited.await;
+        let node = self.spawn(args, number, addr)?;
+        self.nodes.insert(index, node);
+        Ok(())
+    }
+
+    fn spawn(&mut self, args: &Args, number: u16, addr: SocketAddr) -> io::Result<Node> {
+        let mut command = Command::new(env::current_exe()?);
+        command
+            .arg(NODE)
+            .arg(format!("--number={number}"))
+            .arg(format!("--of={}", args.nodes))
+            .arg(format!("--bind={addr}"))
+            .args(args.chaos.then_some("--chaos"));
+        if let Some(data) = &args.data {
+            command.arg("--data").arg(data);
+        }
+        if let Some(rows) = args.rows {
+            command.arg(format!("--rows={rows}"));
+        }
+        if let Some(rate) = args.rate {
+            command.arg(format!("--rate={rate}"));
+        }
+        let mut child = command
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .kill_on_drop(true)
+            .spawn()?;
+        let (orders, reports) = (child.stdin.take(), child.stdout.take());
+
+        let (kill, (exit, exited)) = (Arc::new(Notify::new()), oneshot::channel());
+        let node = Node {
+            process: child.id().unwrap_or_default(),
+            orders,
+            running: true,
+            kill: Arc::clone(&kill),
+            exited,
+        };
+        let said = self.said.clone();
+        self.monitors.spawn(async move {
+            tokio::select! {
+                () = monitor(number, &mut child, reports, said) => {}
+                () = kill.notified() => drop(child.kill().await),
+            }
+            let _ = exit.send(());
+        });
+        Ok(node)
     }
 
     /// Sends a command to a node. A write error means that the node has exited, which is reported
@@ -106,6 +143,9 @@ impl Nodes {
 
     /// Returns the next event and its node number, or `None` once all nodes have exited.
     pub(crate) async fn next(&mut self) -> Option<(u16, Event)> {
+        if !self.any_running() {
+            return None;
+        }
         let (number, event) = self.events.recv().await?;
         if let Event::Ended(_) = event
             && let Some(node) = self.nodes.get_mut(usize::from(number).wrapping_sub(1))
@@ -151,7 +191,7 @@ fn address(args: &Args, number: u16) -> SocketAddr {
 /// Forwards a node's reports, then its exit status.
 async fn monitor(
     number: u16,
-    mut child: Child,
+    child: &mut Child,
     reports: Option<ChildStdout>,
     said: mpsc::Sender<(u16, Event)>,
 ) {

@@ -27,7 +27,7 @@ pub(crate) struct Calls {
 
 impl Calls {
     /// Counts a call from node `from` to a grain on node `here`.
-    fn count(&mut self, from: u16, here: u16) {
+    pub(crate) fn count(&mut self, from: u16, here: u16) {
         self.all += 1;
         self.remote += u64::from(from != here);
     }

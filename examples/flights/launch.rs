@@ -1,6 +1,6 @@
 //! The launcher, which starts the node processes, coordinates the replay and shuts them down.
 //!
-//! There are no partial results: any node failure aborts the replay with an error naming the node.
+//! There are no partial results: an unplanned node failure aborts the replay and names the node.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -16,6 +16,7 @@ use crate::node;
 use crate::orders::{Order, Report, Secret};
 use crate::progress::Progress;
 use crate::replay::{ReplayError, Replayed};
+use crate::table::grouped;
 
 /// The seed node, which also reads the flights.
 const FIRST: u16 = 1;
@@ -114,11 +115,21 @@ pub(crate) async fn replay(
     progress: &mut Progress,
     mut interrupt: Interrupt,
 ) -> Result<Replayed, ReplayError> {
+    let folder = (args.chaos && args.store.is_none())
+        .then(tempfile::tempdir)
+        .transpose()
+        .map_err(LaunchError::from)?;
+    let temporary = folder
+        .as_ref()
+        .map(|folder| format!("sqlite:{}/flights.db", folder.path().display()));
     let mut nodes = Nodes::start(args).map_err(LaunchError::from)?;
     let result = {
         let mut coordinator = Coordinator {
             nodes: &mut nodes,
-            count: args.nodes,
+            args,
+            secret: Secret::random().map_err(LaunchError::from)?,
+            seed: None,
+            store: args.store.clone().or(temporary),
             phase: Phase::Start,
         };
         tokio::select! {
@@ -134,7 +145,10 @@ pub(crate) async fn replay(
 
 struct Coordinator<'a> {
     nodes: &'a mut Nodes,
-    count: u16,
+    args: &'a Args,
+    secret: Secret,
+    seed: Option<SocketAddr>,
+    store: Option<String>,
     phase: Phase,
 }
 
@@ -144,8 +158,8 @@ impl Coordinator<'_> {
         total: u64,
         progress: &mut Progress,
     ) -> Result<Replayed, LaunchError> {
-        progress.note(&format!("starting {} nodes", self.count));
-        let mut waiting: BTreeSet<u16> = (1..=self.count).collect();
+        progress.note(&format!("starting {} nodes", self.args.nodes));
+        let mut waiting: BTreeSet<u16> = (1..=self.args.nodes).collect();
         match tokio::time::timeout(READY, self.gather(&mut waiting)).await {
             Ok(gathered) => gathered?,
             Err(_late) => {
@@ -167,17 +181,13 @@ impl Coordinator<'_> {
 
     /// Forms the cluster: the first node binds its port, then the others join it.
     async fn gather(&mut self, waiting: &mut BTreeSet<u16>) -> Result<(), LaunchError> {
-        let secret = Secret::random()?;
-        let join = |seed: Option<SocketAddr>| Order::Join {
-            secret: secret.clone(),
-            seed,
-        };
-        self.nodes.order(FIRST, &join(None)).await;
+        self.join(FIRST).await;
         while !waiting.is_empty() {
             match self.heard().await? {
                 (FIRST, Report::Bound(addr)) => {
-                    for number in FIRST + 1..=self.count {
-                        self.nodes.order(number, &join(Some(addr))).await;
+                    self.seed = Some(addr);
+                    for number in FIRST + 1..=self.args.nodes {
+                        self.join(number).await;
                     }
                 }
                 (number, Report::Ready) => _ = waiting.remove(&number),
@@ -187,11 +197,41 @@ impl Coordinator<'_> {
         Ok(())
     }
 
+    async fn join(&mut self, number: u16) {
+        let order = Order::Join {
+            secret: self.secret.clone(),
+            seed: self.seed,
+            store: self.store.clone(),
+        };
+        self.nodes.order(number, &order).await;
+    }
+
     async fn run(&mut self, progress: &mut Progress) -> Result<Replayed, LaunchError> {
         self.nodes.order(FIRST, &Order::Replay).await;
         loop {
             match self.heard().await? {
                 (FIRST, Report::Progress { taken, at }) => progress.update(taken, at),
+                (
+                    FIRST,
+                    Report::Kill {
+                        number,
+                        addr,
+                        after_rows,
+                    },
+                ) => {
+                    self.nodes.restart(self.args, number, addr).await?;
+                    self.join(number).await;
+                    progress.print(&format!(
+                        "killed node {number} (-9) after {} flights",
+                        grouped(after_rows)
+                    ));
+                }
+                (FIRST, Report::Recovered { number, after }) => {
+                    progress.print(&format!(
+                        "node {number} recovered in {:.2} s",
+                        after.as_secs_f64()
+                    ));
+                }
                 (FIRST, Report::Done(replayed)) => return Ok(*replayed),
                 _ => {}
             }
@@ -199,7 +239,7 @@ impl Coordinator<'_> {
     }
 
     async fn leave(&mut self) -> Result<(), LaunchError> {
-        for number in 1..=self.count {
+        for number in 1..=self.args.nodes {
             self.nodes.order(number, &Order::Leave).await;
         }
         while self.nodes.any_running() {

@@ -12,6 +12,7 @@
 //! | [`desk`] | the per-node registry of grains |
 //! | [`reader`], [`pace`] | sending flights, and rate limiting |
 //! | [`collect`] | collecting the result |
+//! | [`durable`] | the grains and the reader for `--chaos` and `--store` |
 //! | [`replay`] | a replay, in one process or in several |
 //! | [`launch`], [`child`] | the launcher of several processes |
 //! | [`node`] | a node process |
@@ -37,6 +38,7 @@ mod collect;
 mod contracts;
 mod data;
 mod desk;
+mod durable;
 mod grains;
 mod import;
 mod interrupt;

@@ -12,6 +12,7 @@ use std::time::Duration;
 use akt::actor::ActorSpec;
 use akt::cluster::{Cluster, JoinError, Member, MemberEvent, TooFewMembers};
 use akt::grain::{Grains, GrainsError};
+use akt::persistence::{StoreError, StoreSource};
 use akt::prelude::*;
 use akt::remote::{Identity, IdentityError, LookupError, Remote, RemoteError};
 use akt::system::SystemError;
@@ -22,11 +23,13 @@ use crate::args::NodeArgs;
 use crate::collect::{self, CollectError, NodeDesk};
 use crate::data::{self, DataError, Flights};
 use crate::desk::{self, Desk, DeskRef};
+use crate::durable;
 use crate::grains::{Aircraft, Airport, Carrier};
 use crate::orders::{Order, Report, Secret};
 use crate::progress::{PAUSE, Stopwatch};
 use crate::reader::{self, ReadError};
 use crate::replay::Replayed;
+use crate::row::Scheduled;
 
 /// The gossip interval, kept short so that the cluster forms quickly.
 const GOSSIP: Duration = Duration::from_millis(50);
@@ -89,6 +92,12 @@ pub(crate) enum NodeError {
     /// Collecting the result failed.
     #[error(transparent)]
     Collect(#[from] CollectError),
+    /// The store cannot be opened.
+    #[error(transparent)]
+    Store(#[from] StoreError),
+    /// A call to a durable grain kept failing.
+    #[error("a call to a grain failed: {0}")]
+    Call(AskError),
     /// A member stopped responding.
     #[error("{} is not responding: {why}", name(*number))]
     Silent {
@@ -183,7 +192,7 @@ fn listen() -> mpsc::UnboundedReceiver<Order> {
 }
 
 /// Sends a report to the launcher. Exits if the launcher is gone.
-fn say(report: &Report) {
+pub(crate) fn say(report: &Report) {
     let mut out = io::stdout().lock();
     let said = serde_json::to_writer(&mut out, report)
         .map_err(io::Error::from)
@@ -196,10 +205,19 @@ fn say(report: &Report) {
 
 async fn run(args: &NodeArgs, mut orders: mpsc::UnboundedReceiver<Order>) -> Result<(), NodeError> {
     let _ignore_ctrl_c = IgnoreCtrlC::install().map_err(NodeError::Runtime)?;
-    let Some(Order::Join { secret, seed }) = orders.recv().await else {
+    let Some(Order::Join {
+        secret,
+        seed,
+        store,
+    }) = orders.recv().await
+    else {
         return Err(NodeError::Order("`Join`"));
     };
-    let system = ActorSystem::new("flights")?;
+    let mut system = ActorSystem::builder("flights");
+    if let Some(url) = store.as_deref() {
+        system = system.store(StoreSource::from(url).open().await?);
+    }
+    let system = system.start()?;
     let remote = open(&system, args, &secret).await?;
     say(&Report::Bound(remote.local_addr()));
     let cluster = Cluster::builder()
@@ -211,14 +229,22 @@ async fn run(args: &NodeArgs, mut orders: mpsc::UnboundedReceiver<Order>) -> Res
         .join_deadline(JOIN)
         .start(&remote)
         .await?;
-    let desk = start_grains(&system, &cluster, args.number).await?;
+    let desk = if store.is_some() {
+        durable::grains::register(Grains::builder(&cluster), args.number).start()?;
+        None
+    } else {
+        Some(start_grains(&system, &cluster, args.number).await?)
+    };
     cluster.wait_for_members(args.of.into(), JOIN).await?;
     say(&Report::Ready);
     let work = async {
         loop {
             match orders.recv().await {
                 Some(Order::Replay) => {
-                    let replayed = replay(args, &cluster, &desk).await?;
+                    let replayed = match &desk {
+                        Some(desk) => replay(args, &cluster, desk).await?,
+                        None => durable::replay(args, &cluster).await?,
+                    };
                     say(&Report::Done(Box::new(replayed)));
                 }
                 Some(Order::Leave) => return Ok(()),
@@ -230,7 +256,7 @@ async fn run(args: &NodeArgs, mut orders: mpsc::UnboundedReceiver<Order>) -> Res
     };
     tokio::select! {
         done = work => done?,
-        silent = lost_member(args, &cluster) => return Err(silent),
+        silent = lost_member(args, &cluster), if desk.is_some() => return Err(silent),
     }
     system.shutdown().await;
     Ok(())
@@ -306,20 +332,25 @@ async fn replay(args: &NodeArgs, cluster: &Cluster, desk: &DeskRef) -> Result<Re
     let flights = Flights::open(&data::path(args.data.as_deref()), args.rows)?;
     let desks = desks(args, cluster, desk).await?;
     let watch = Stopwatch::start();
-    let mut due = Duration::ZERO;
-    let taken = |taken, at| {
-        let elapsed = watch.elapsed();
-        if elapsed >= due {
-            due = elapsed + PAUSE;
-            say(&Report::Progress { taken, at });
-        }
-    };
+    let taken = progress_reporter();
     let rows = reader::send_all(cluster.system(), args.number, args.rate, flights, taken)
         .await
         .map_err(|error| blame(args, cluster, error))?;
     collect::collect(&desks, rows, watch)
         .await
         .map_err(|error| blame_desk(args, cluster, error))
+}
+
+/// Returns a function that reports progress to the launcher at a limited rate.
+pub(crate) fn progress_reporter() -> impl FnMut(u64, Scheduled) {
+    let (watch, mut due) = (Stopwatch::start(), Duration::ZERO);
+    move |taken, at| {
+        let elapsed = watch.elapsed();
+        if elapsed >= due {
+            due = elapsed + PAUSE;
+            say(&Report::Progress { taken, at });
+        }
+    }
 }
 
 /// Looks up all desks, ordered by node number.

@@ -31,6 +31,8 @@ pub(crate) enum Order {
         secret: Secret,
         /// The seed address, or `None` for the first node.
         seed: Option<SocketAddr>,
+        /// The URL of the store, if the grains are durable. It may contain a password.
+        store: Option<String>,
     },
     /// Send all flights and collect the result. Sent only to the first node.
     Replay,
@@ -51,6 +53,22 @@ pub(crate) enum Report {
         taken: u64,
         /// The scheduled departure of the latest flight.
         at: Scheduled,
+    },
+    /// Asks the launcher to kill a node and restart it.
+    Kill {
+        /// The node number.
+        number: u16,
+        /// Its address.
+        addr: SocketAddr,
+        /// The number of flights acknowledged so far.
+        after_rows: u64,
+    },
+    /// The cluster has recovered from a kill.
+    Recovered {
+        /// The node number.
+        number: u16,
+        /// The time since the kill.
+        after: std::time::Duration,
     },
     /// The result.
     Done(Box<Replayed>),

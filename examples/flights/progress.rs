@@ -67,6 +67,13 @@ impl Progress {
         self.draw(text);
     }
 
+    /// Prints a line to stdout, above the bar.
+    pub(crate) fn print(&mut self, line: &str) {
+        self.draw("");
+        // A broken stdout is reported when the result is printed.
+        let _ = writeln!(std::io::stdout(), "{line}");
+    }
+
     /// Restarts the rate measurement and delays the next redraw until the rate is meaningful.
     pub(crate) fn begin(&mut self) {
         (self.watch, self.due) = (Stopwatch::start(), PAUSE);

@@ -73,7 +73,7 @@ pub(crate) fn replay(
     .build()
     .map_err(ReplayError::Runtime)?;
     runtime.block_on(async {
-        if args.nodes > 1 {
+        if args.nodes > 1 || args.store.is_some() {
             // The launcher opens the data only to validate it; the first node reads it again.
             return launch::replay(args, flights.total(), progress, interrupt).await;
         }

@@ -1,0 +1,244 @@
+//! Durable grains beside plain database clients, with a sync on every commit.
+//!
+//! Runs on SQLite, and on PostgreSQL too under `.ci/services`. Prints the median of five
+//! interleaved rounds.
+#![allow(
+    clippy::disallowed_methods,
+    clippy::print_stdout,
+    clippy::unwrap_used,
+    clippy::indexing_slicing,
+    unreachable_pub,
+    reason = "a benchmark uses tokio directly and prints"
+)]
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicI64, Ordering};
+use std::time::{Duration, Instant};
+
+use akt::Node;
+use akt::prelude::*;
+use tokio::sync::Mutex;
+use tokio::task::JoinSet;
+
+const GRAINS: i64 = 1000;
+const CALLERS: i64 = 256;
+const DATA: &[u8] = &[7; 200];
+const PERIOD: Duration = Duration::from_secs(1);
+const TABLE: &str =
+    "CREATE TABLE plain (key BIGINT, number BIGINT, data BYTEA, PRIMARY KEY (key, number))";
+
+#[grain(key = i64, durable)]
+#[derive(Default)]
+struct Register(Vec<u8>);
+
+#[handlers]
+impl Register {
+    #[handler]
+    pub fn write(&mut self, data: Vec<u8>) {
+        self.0 = data;
+    }
+}
+
+#[grain(key = i64, durable(events = Vec<u8>))]
+#[derive(Default)]
+struct Journaled(Vec<u8>);
+
+#[handlers]
+impl Journaled {
+    #[handler]
+    pub fn write(&self, data: Vec<u8>, ctx: &mut Ctx<Self>) {
+        ctx.emit(data);
+    }
+
+    #[handler]
+    pub fn stop(&self, ctx: &mut Ctx) {
+        ctx.stop();
+    }
+
+    #[on(event)]
+    fn apply(&mut self, data: Vec<u8>) {
+        self.0 = data;
+    }
+}
+
+/// A plain client. SQLite gets one connection, because more would only contend for its lock.
+enum Plain {
+    Sqlite(Arc<Mutex<rusqlite::Connection>>),
+    Postgres(deadpool_postgres::Pool),
+}
+
+/// Reserves `count` row numbers.
+fn numbers(count: i64) -> std::ops::Range<i64> {
+    static NEXT: AtomicI64 = AtomicI64::new(0);
+    let first = NEXT.fetch_add(count, Ordering::Relaxed);
+    first..first + count
+}
+
+impl Plain {
+    /// Inserts `count` rows in one transaction.
+    async fn insert(&self, count: i64) {
+        let numbers: Vec<_> = numbers(count).collect();
+        let keys: Vec<_> = numbers.iter().map(|number| number % GRAINS).collect();
+        match self {
+            Self::Sqlite(connection) => {
+                let mut connection = Arc::clone(connection).lock_owned().await;
+                let insert = move || {
+                    let transaction = connection.transaction()?;
+                    let mut insert =
+                        transaction.prepare_cached("INSERT INTO plain VALUES (?, ?, ?)")?;
+                    for (key, number) in keys.into_iter().zip(numbers) {
+                        insert.execute((key, number, DATA))?;
+                    }
+                    drop(insert);
+                    transaction.commit()
+                };
+                tokio::task::spawn_blocking(insert).await.unwrap().unwrap();
+            }
+            Self::Postgres(pool) if count == 1 => {
+                let client = pool.get().await.unwrap();
+                let insert = client
+                    .prepare_cached("INSERT INTO plain VALUES ($1, $2, $3)")
+                    .await
+                    .unwrap();
+                client
+                    .execute(&insert, &[&keys[0], &numbers[0], &DATA])
+                    .await
+                    .unwrap();
+            }
+            Self::Postgres(pool) => {
+                let sql =
+                    "INSERT INTO plain SELECT * FROM unnest($1::int8[], $2::int8[], $3::bytea[])";
+                let client = pool.get().await.unwrap();
+                let insert = client.prepare_cached(sql).await.unwrap();
+                client
+                    .execute(&insert, &[&keys, &numbers, &vec![DATA; keys.len()]])
+                    .await
+                    .unwrap();
+            }
+        }
+    }
+}
+
+/// Returns the calls per second of `callers` tasks that each make one call at a time.
+async fn rate<F: Future + Send>(callers: i64, call: impl Fn() -> F + Copy + Send + 'static) -> f64 {
+    let began = Instant::now();
+    let tasks = (0..callers).map(|_| async move {
+        let mut calls = 0.0;
+        while began.elapsed() < PERIOD {
+            call().await;
+            calls += 1.0;
+        }
+        calls
+    });
+    JoinSet::from_iter(tasks)
+        .join_all()
+        .await
+        .iter()
+        .sum::<f64>()
+        / began.elapsed().as_secs_f64()
+}
+
+async fn compare(name: &str, url: String, plain: Plain) {
+    let builder = Node::builder("bench")
+        .read_env(false)
+        .handle_signals(false)
+        .store(url);
+    let node = builder
+        .grain::<Register>()
+        .grain::<Journaled>()
+        .start()
+        .await
+        .unwrap();
+    let (node, plain) = &*Box::leak(Box::new((node, plain)));
+    let key = || numbers(1).start % GRAINS;
+    let state = move || async move {
+        node.grain::<Register>(key())
+            .write(DATA.into())
+            .await
+            .unwrap()
+    };
+    let event = move || async move {
+        node.grain::<Journaled>(key())
+            .write(DATA.into())
+            .await
+            .unwrap()
+    };
+    let recover =
+        move |events: i64| async move { node.grain::<Journaled>(events).stop().await.unwrap() };
+    for events in [10_050, 100_050] {
+        let grain = node.grain::<Journaled>(events);
+        (0..events).for_each(|_| grain.write(DATA.into()).tell().unwrap());
+        recover(events).await;
+    }
+    let mut rounds = Vec::new();
+    for _ in 0..5 {
+        rounds.push([
+            (
+                "writes/s, one transaction each",
+                rate(CALLERS, || plain.insert(1)).await,
+            ),
+            (
+                "writes/s, raw batches of 256",
+                rate(1, || plain.insert(CALLERS)).await * CALLERS as f64,
+            ),
+            ("writes/s, durable state", rate(CALLERS, state).await),
+            ("writes/s, events", rate(CALLERS, event).await),
+            (
+                "µs, one raw commit",
+                1e6 / rate(1, || plain.insert(1)).await,
+            ),
+            ("µs, one caller, durable state", 1e6 / rate(1, state).await),
+            ("µs, one caller, events", 1e6 / rate(1, event).await),
+            (
+                "µs, recovery after 10,050 events",
+                1e6 / rate(1, move || recover(10_050)).await,
+            ),
+            (
+                "µs, recovery after 100,050 events",
+                1e6 / rate(1, move || recover(100_050)).await,
+            ),
+        ]);
+    }
+    node.shutdown().await;
+    println!("{name}");
+    for (row, (name, _)) in rounds[0].iter().enumerate() {
+        let mut values: Vec<_> = rounds.iter().map(|round| round[row].1).collect();
+        values.sort_by(f64::total_cmp);
+        println!("{:9.0} {name}", values[2]);
+    }
+}
+
+#[tokio::main(worker_threads = 2)]
+async fn main() {
+    let folder = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
+    let connection = rusqlite::Connection::open(folder.path().join("plain.db")).unwrap();
+    let settings = "PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA fullfsync = ON;
+                    PRAGMA cache_size = -32768; PRAGMA wal_autocheckpoint = 8192";
+    connection
+        .execute_batch(&format!("{settings}; {TABLE}"))
+        .unwrap();
+    let url = format!("sqlite:{}/akt.db", folder.path().display());
+    compare(
+        "SQLite",
+        url,
+        Plain::Sqlite(Arc::new(Mutex::new(connection))),
+    )
+    .await;
+
+    if let Ok(url) = std::env::var("AKT_TEST_POSTGRES") {
+        let url = url + "?sslmode=disable";
+        let manager = deadpool_postgres::Manager::new(url.parse().unwrap(), tokio_postgres::NoTls);
+        let pool = deadpool_postgres::Pool::builder(manager)
+            .max_size(16)
+            .queue_mode(deadpool_postgres::QueueMode::Lifo)
+            .build()
+            .unwrap();
+        pool.get()
+            .await
+            .unwrap()
+            .batch_execute(TABLE)
+            .await
+            .unwrap();
+        compare("PostgreSQL", url, Plain::Postgres(pool)).await;
+    }
+}

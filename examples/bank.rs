@@ -1,0 +1,117 @@
+//! An HTTP service over durable grains. Balances survive `kill -9`.
+//!
+//! ```sh
+//! cargo run -p akt-examples --bin bank
+//! curl -X POST localhost:3000/a/deposit/100 -H 'Idempotency-Key: 1'
+//! curl -X POST localhost:3000/a/transfer/b/30 -H 'Idempotency-Key: 2'
+//! curl localhost:3000/b
+//! ```
+//!
+//! The first argument sets the HTTP address. `AKT_STORE` selects a store other than
+//! `akt-data/bank.db`, and the other `AKT_*` variables form a cluster.
+#![allow(clippy::print_stdout, unreachable_pub, reason = "an example")]
+
+use akt::Node;
+use akt::prelude::*;
+use axum::extract::{Path, State};
+use axum::http::{HeaderMap, StatusCode};
+use axum::routing::{get, post};
+
+#[message]
+enum Event {
+    Deposited(u32),
+    Sent { to: String, amount: u32 },
+}
+
+#[grain(key = String, name = "bank.Account", durable(events = Event))]
+#[derive(Default)]
+struct Account {
+    balance: u64,
+}
+
+#[handlers]
+impl Account {
+    #[handler]
+    pub fn balance(&self) -> u64 {
+        self.balance
+    }
+
+    #[handler]
+    pub fn deposit(&self, amount: u32, ctx: &mut Ctx<Self>) -> u64 {
+        ctx.emit(Event::Deposited(amount));
+        self.balance + u64::from(amount)
+    }
+
+    #[handler]
+    pub fn transfer(&self, to: String, amount: u32, ctx: &mut Ctx<Self>) -> Result<u64, String> {
+        let left = self
+            .balance
+            .checked_sub(amount.into())
+            .ok_or("insufficient funds")?;
+        // The deposit and the event are committed together, so a crash loses no money.
+        ctx.send_durable(ctx.grain::<Self>(to.clone()).deposit(amount));
+        ctx.emit(Event::Sent { to, amount });
+        Ok(left)
+    }
+
+    #[on(event)]
+    fn apply(&mut self, event: Event) {
+        match event {
+            Event::Deposited(amount) => self.balance += u64::from(amount),
+            Event::Sent { amount, .. } => self.balance -= u64::from(amount),
+        }
+    }
+}
+
+type Response = (StatusCode, String);
+
+fn respond(result: Result<u64, AskError<impl std::fmt::Display>>) -> Response {
+    match result {
+        Ok(balance) => (StatusCode::OK, format!("{balance}\n")),
+        // The client may repeat the request with the same key.
+        Err(error) if error.is_transient() => {
+            (StatusCode::SERVICE_UNAVAILABLE, format!("{error}\n"))
+        }
+        Err(error) => (StatusCode::BAD_REQUEST, format!("{error}\n")),
+    }
+}
+
+fn key(headers: &HeaderMap) -> &[u8] {
+    headers.get("idempotency-key").map_or(&[], AsRef::as_ref)
+}
+
+async fn balance(node: State<Node>, Path(id): Path<String>) -> Response {
+    respond(node.grain::<Account>(id).balance().await)
+}
+
+async fn deposit(node: State<Node>, path: Path<(String, u32)>, headers: HeaderMap) -> Response {
+    let (id, amount) = path.0;
+    let account = node.grain::<Account>(id);
+    respond(account.deposit(amount).idempotency_key(key(&headers)).await)
+}
+
+async fn transfer(
+    node: State<Node>,
+    Path((id, to, amount)): Path<(String, String, u32)>,
+    headers: HeaderMap,
+) -> Response {
+    let (account, key) = (node.grain::<Account>(id), key(&headers));
+    respond(account.transfer(to, amount).idempotency_key(key).await)
+}
+
+#[tokio::main]
+async fn main() -> Result<(), Box<dyn std::error::Error>> {
+    let node = Node::builder("bank").grain::<Account>().start().await?;
+    let app = axum::Router::new()
+        .route("/{id}", get(balance))
+        .route("/{id}/deposit/{amount}", post(deposit))
+        .route("/{id}/transfer/{to}/{amount}", post(transfer))
+        .with_state(node.clone());
+    let address = std::env::args().nth(1).unwrap_or("127.0.0.1:3000".into());
+    let listener = tokio::net::TcpListener::bind(address).await?;
+    println!("listening on {}", listener.local_addr()?);
+    let stopped = async move { drop(node.terminated().await) };
+    Ok(axum::serve(listener, app)
+        .with_graceful_shutdown(stopped)
+        .await?)
+}
