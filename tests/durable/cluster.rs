@@ -15,6 +15,9 @@ async fn join(store: &MemoryStore, seed: Option<&Node>) -> Result<Node, NodeErro
         .seeds(seeds)
         .identity(identity())
         .grain::<List>()
+        .grain_kind(
+            akt::grain::GrainKind::<Account>::default().migrate(|account| &mut account.balance),
+        )
         .start()
         .await
 }
@@ -98,4 +101,18 @@ async fn grain_service_with_another_store_stops_hosting() {
         assert_eq!(filled(&list, 1).await[0], 1);
     }
     assert_eq!(wrong.commits(), 0);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn migration_does_not_apply_events_twice() {
+    let store = MemoryStore::new();
+    let first = join(&store, None).await.unwrap();
+    let accounts = || (0..40).map(|key| first.grain::<Account>(key.to_string()));
+    for account in accounts() {
+        account.emit(vec![Change::Deposited(5)]).await.unwrap();
+    }
+    let _second = join(&store, Some(&first)).await.unwrap();
+    for account in accounts() {
+        assert_eq!(account.read().await, Ok((5, 1)));
+    }
 }

@@ -85,3 +85,11 @@ async fn scenario_reports_events_reply_and_state() {
         .then_events([])
         .then_reply(Err("a is short".into()));
 }
+
+#[tokio::test(start_paused = true)]
+async fn callback_cannot_change_the_state_without_an_event() {
+    let account = account(&MemoryStore::new()).await;
+    let error = account.bypass_events().await.unwrap_err();
+    assert!(error.to_string().contains("without an event"), "{error}");
+    assert_eq!(account.read().await, Ok((0, 0)));
+}

@@ -87,6 +87,14 @@ impl List {
         ctx.send_durable(to.push(item));
     }
 
+    #[handler]
+    pub async fn ask_itself(&self, ctx: &Ctx<Self>) -> bool {
+        matches!(
+            ctx.this().push(1).idempotency_key("k").await,
+            Err(AskError::Deadlock(_))
+        )
+    }
+
     #[handler(local)]
     pub fn script(&mut self, script: Script, ctx: &mut Ctx<Self>) {
         script(self, ctx);
@@ -142,6 +150,14 @@ impl Account {
     #[handler]
     pub fn close(&self, ctx: &mut Ctx<Self>) {
         ctx.delete_state();
+    }
+
+    #[handler]
+    pub fn bypass_events(&self, reply: Reply<()>, ctx: &mut Ctx<Self>) {
+        ctx.timer("t").run_once(secs(1), |account, _| {
+            account.balance += 1;
+            reply.ok(());
+        });
     }
 
     /// Returns the balance, and how many events this activation has applied.

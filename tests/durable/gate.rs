@@ -37,7 +37,7 @@ async fn every_kind_of_message_waits_for_the_commit() {
                 .then(|_, _, _| ())
                 .unwrap();
             to.note("after".into()).after(secs(1)).unwrap();
-            ctx.pipe(async move { to.note("pipe".into()).await })
+            ctx.pipe(to.note("pipe".into()).into_future())
                 .then(|_, _, _| ());
             sender.try_send(1).unwrap();
         });
@@ -130,4 +130,44 @@ async fn slow_store_applies_backpressure() {
     assert_eq!(log.count("ran"), akt::base::limits::DURABLE_PENDING_OUTPUTS);
     store.heal();
     assert!(soon(join_all(calls)).await.iter().all(Result::is_ok));
+}
+
+#[tokio::test(start_paused = true)]
+async fn tells_to_a_stuck_actor_are_bounded_and_do_not_block() {
+    let (_, node, a) = start().await;
+    let stuck = node
+        .system()
+        .spawn(Recorder(Log::default()))
+        .mailbox(MailboxKind::bounded(1))
+        .await
+        .unwrap();
+    stuck.suspend().unwrap();
+    let began = tokio::time::Instant::now();
+    run(
+        &a,
+        move |_, _| while stuck.note(String::new()).tell().is_ok() {},
+    )
+    .await
+    .unwrap();
+    assert!(began.elapsed() < secs(1));
+    assert_eq!(
+        node.system().dead_letter_count(),
+        akt::base::limits::DURABLE_OUTPUTS_MAX as u64 - 1
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn forwarded_reply_does_not_deny_the_first_commit() {
+    let ((_, _node, a), (full, _other, b)) = (start().await, start().await);
+    full.inject(Fault::Full);
+    let forwarded = a.push_and_wait(1).into_future();
+    run(&a, move |list, _| {
+        b.push(1)
+            .reply_to(list.waiting.take().unwrap())
+            .tell()
+            .unwrap()
+    })
+    .await
+    .unwrap();
+    assert_eq!(kind(forwarded.await), OutcomeUnknown);
 }

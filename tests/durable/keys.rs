@@ -19,7 +19,7 @@ async fn duplicate_waits_for_the_commit_of_the_original() {
     let (store, _node, a) = start().await;
     store.inject(Fault::Full);
     a.push(1).idempotency_key("k").tell().unwrap();
-    assert_eq!(kind(a.push(1).idempotency_key("k").await), Unavailable);
+    assert_eq!(kind(a.push(1).idempotency_key("k").await), OutcomeUnknown);
 }
 
 #[tokio::test(start_paused = true)]
@@ -111,4 +111,11 @@ async fn invalid_keys_and_targets_are_rejected() {
         .await
         .unwrap_err();
     assert!(error.to_string().contains("requires a durable actor") && log.all().is_empty());
+}
+
+#[tokio::test(start_paused = true)]
+async fn deadlocked_call_is_withdrawn() {
+    let (_, _node, a) = start().await;
+    assert_eq!(soon(a.ask_itself()).await, Ok(true));
+    assert_eq!(a.items().await.unwrap(), [0_u64; 0]);
 }

@@ -164,3 +164,20 @@ async fn named_actor_reloads_after_a_resume_and_an_outage() {
     pass(1).await;
     assert_eq!(total.add(1).await, Ok(7));
 }
+
+#[tokio::test(start_paused = true)]
+async fn message_after_a_resumed_failure_sees_reloaded_state() {
+    let (_, node, _) = start().await;
+    let spawn = node.system().spawn(List::default()).name("list");
+    let list = spawn
+        .decide(|_| akt::supervision::DirectiveOnce::Resume)
+        .await
+        .unwrap();
+    for length in 1..50 {
+        drop(run(&list, |list, ctx| {
+            list.items.push(0);
+            ctx.fail("planned");
+        }));
+        assert_eq!(list.push(1).await, Ok(length));
+    }
+}

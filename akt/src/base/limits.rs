@@ -578,7 +578,10 @@ pub const DURABLE_PENDING_BYTES: usize = 4 << 20;
 /// The number of held replies and messages at which a durable actor stops taking messages.
 pub const DURABLE_PENDING_OUTPUTS: usize = 1024;
 
-/// How long a durable actor's message waits for mailbox capacity before it is dropped.
+/// The number of held replies and messages at which a running handler's sends fail.
+pub const DURABLE_OUTPUTS_MAX: usize = 65_536;
+
+/// How long a durable actor's `send` waits for mailbox capacity before it is dropped.
 pub const DURABLE_SEND_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Maximum length of an idempotency key or a reminder's name.

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use crate::grain::spec::{Grain, GrainSpec, kind_of};
-use crate::wire::{AlignedBuffer, DecodeError, EncodeError, Wire};
+use crate::wire::{AlignedBuffer, CodecError, DecodeError, EncodeError, Wire};
 
 type Factory<G> = dyn Fn(&<G as Grain>::Key) -> G + Send + Sync;
 type Save<G> = dyn Fn(&mut G, &mut AlignedBuffer) -> Result<(), EncodeError> + Send + Sync;
@@ -21,7 +21,22 @@ pub struct GrainKind<G: Grain> {
 
 pub(super) struct Migration<G> {
     pub(super) save: Box<Save<G>>,
-    pub(super) restore: Box<Restore<G>>,
+    restore: Box<Restore<G>>,
+}
+
+impl<G: Grain> Migration<G> {
+    /// Restores the migrated state. A durable grain's stored fields keep their initial values,
+    /// because recovery replays its events onto them.
+    pub(super) fn restore(&self, grain: &mut G, state: &[u8]) -> Result<(), CodecError> {
+        #[cfg(feature = "persistence")]
+        if let Some(durability) = G::DURABILITY {
+            use crate::persistence::format::{encode_state, load_state};
+            let initial = encode_state((durability.state)(grain))?;
+            (self.restore)(grain, state)?;
+            return Ok(load_state((durability.state)(grain), &initial)?);
+        }
+        Ok((self.restore)(grain, state)?)
+    }
 }
 
 impl<G: Grain> GrainKind<G> {

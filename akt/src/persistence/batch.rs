@@ -13,6 +13,9 @@ use crate::base::limits::{STORE_BATCH, STORE_BATCH_BYTES, STORE_TIMEOUT};
 use crate::base::time::{self, Instant};
 use crate::dispatch::task;
 
+/// The queue length, per running transaction, that justifies the cost of another.
+const WORKER_THRESHOLD: usize = 32;
+
 type Run<I, O> = fn(&dyn Store, Vec<I>) -> StoreFuture<'_, Vec<O>>;
 type Caller<O> = oneshot::Sender<Result<O, StoreError>>;
 
@@ -72,7 +75,9 @@ impl<I: Send + 'static, O: Send + 'static> Batcher<I, O> {
                 since: time::now(),
                 caller,
             });
-            let needs_worker = !state.is_claimed && state.workers < self.max_workers;
+            let needs_worker = !state.is_claimed
+                && state.workers < self.max_workers
+                && state.queue.len() > state.workers * WORKER_THRESHOLD;
             state.workers += usize::from(needs_worker);
             state.is_claimed |= needs_worker;
             needs_worker
@@ -87,6 +92,7 @@ impl<I: Send + 'static, O: Send + 'static> Batcher<I, O> {
     async fn work(self: Arc<Self>) {
         while let Some((inputs, callers)) = self.take() {
             let result = bounded(async { (self.run)(&*self.store, inputs).await }).await;
+            let is_shared = callers.len() > 1;
             let was_failing = std::mem::replace(&mut self.state.lock().is_failing, result.is_err());
             match result {
                 Ok(outputs) => {
@@ -95,6 +101,10 @@ impl<I: Send + 'static, O: Send + 'static> Batcher<I, O> {
                     }
                     for (caller, output) in callers.into_iter().zip(outputs) {
                         drop(caller.send(Ok(output)));
+                    }
+                    // Lets the entities queue their next writes, which makes the next batch larger.
+                    if is_shared {
+                        task::yield_now().await;
                     }
                 }
                 Err(error) => {

@@ -53,7 +53,7 @@ pub(crate) fn encode(value: &impl Wire) -> Result<Bytes, StoreError> {
     })
 }
 
-pub(super) fn encode_state(state: &dyn StoredState) -> Result<Bytes, StoreError> {
+pub(crate) fn encode_state(state: &dyn StoredState) -> Result<Bytes, StoreError> {
     write("state", DURABLE_STATE_BYTES, &|out| {
         let mut writer = NamedWriter::new(out, None);
         state.save(&mut writer);
@@ -74,7 +74,7 @@ pub(crate) fn decode<T: Wire>(stored: &[u8]) -> Result<T, String> {
     T::decode_named(payload(stored)?, None).map_err(|error| error.to_string())
 }
 
-pub(super) fn load_state(state: &mut dyn StoredState, stored: &[u8]) -> Result<(), String> {
+pub(crate) fn load_state(state: &mut dyn StoredState, stored: &[u8]) -> Result<(), String> {
     NamedReader::read_stored(payload(stored)?, |input| state.load(input))
         .map_err(|error| error.to_string())
 }

@@ -34,7 +34,7 @@ pub(crate) trait DurableGrains: Send + Sync {
     fn verified(&self) -> BoxFuture<'_, Result<(), StoreError>>;
 
     /// Called after a record that is due at `due` was committed for `entity`.
-    fn scheduled(&self, entity: &EntityId, due: u64);
+    fn scheduled(self: Arc<Self>, entity: &EntityId, due: u64);
 }
 
 impl Journal {

@@ -29,7 +29,7 @@ pub(crate) fn register(grains: GrainsBuilder, here: u16) -> GrainsBuilder {
 
 /// An aircraft. While the reader retries a flight, at most one window of earlier flights and one of
 /// later flights can arrive, so the aircraft remembers that many keys.
-#[grain(key = (u64, Tail), name = "flights.durable.Aircraft", durable(idempotency_window = 2048))]
+#[grain(key = (u64, Tail), name = "flights.durable.Aircraft", durable(idempotency_window = 4096))]
 #[derive(Debug, Default)]
 pub(crate) struct Aircraft {
     #[transient]

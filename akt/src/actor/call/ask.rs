@@ -20,7 +20,7 @@ use crate::actor::cell::current::{self, Poller};
 use crate::actor::cell::deadlock::Callee;
 use crate::actor::cell::deadlock::waiter::Waiter;
 use crate::actor::durable::output::DeferredSend;
-use crate::actor::durable::ticket::{Gated, Ticket, ungated};
+use crate::actor::durable::ticket::{Ticket, ungated};
 use crate::actor::error::{AskError, AskFault, TellError, Unsent};
 use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::refs::any::AnyRef;
@@ -205,15 +205,10 @@ impl<'a, P: Protocol + Send, T: Send + 'static, E: Send + 'static> Call<'a, P, T
             }
         }
         if cfg!(feature = "persistence") && inside && is_gated() {
-            let sending = Sending::gated(self.target, self.message);
-            if matches!(sending, Sending::Gated(_)) {
-                ask.inherit_deadline();
-                let extras = ask.rare();
-                (extras.sending, extras.reentrant) = (sending, reentrant);
-                return ask;
-            }
-            ask.rare().sending = sending;
-        } else if let Err(unsent) = self.target.deliver(self.message) {
+            ask.gate(DeferredSend::new(self.target, self.message), reentrant);
+            return ask;
+        }
+        if let Err(unsent) = self.target.deliver(self.message) {
             ask.rare().sending = Sending::failed(self.target, unsent);
         }
         if inside {
@@ -273,7 +268,7 @@ fn deliver_after(step: Option<Ticket>, send: DeferredSend) -> Delivery {
         if let Some(barrier) = barrier {
             barrier.await?;
         }
-        ungated(send.0).await.map_err(|(fault, _)| fault.into())
+        Ok(ungated(send.sending).await?)
     })
 }
 
@@ -286,22 +281,6 @@ impl Sending {
             return Self::Failed(fault.into());
         }
         Self::Waiting(deliver_after(None, DeferredSend::new(target, message)))
-    }
-
-    /// Sends an ask from a durable step.
-    #[cold]
-    fn gated<P: Protocol + Send>(target: &ActorRef<P>, message: P) -> Self {
-        if let Some(previous) = Ticket::previous() {
-            return Self::Gated(deliver_after(
-                Some(previous),
-                DeferredSend::new(target, message),
-            ));
-        }
-        let _ungated = Gated::enter(None);
-        match target.deliver(message) {
-            Ok(()) => Self::Done,
-            Err(unsent) => Self::failed(target, unsent),
-        }
     }
 }
 
@@ -435,6 +414,16 @@ impl<T, E> Ask<T, E> {
         if let Some(deadline) = MessageContext::current().and_then(|context| context.deadline()) {
             self.ends_after(deadline.saturating_duration_since(time::now()));
         }
+    }
+
+    /// Defers an ask from a durable step until it is polled and the earlier steps are committed. If
+    /// the handler pipes it, it is not polled until the running step is committed too.
+    #[cold]
+    fn gate(&mut self, send: DeferredSend, reentrant: bool) {
+        self.inherit_deadline();
+        let extras = self.rare();
+        extras.sending = Sending::Gated(deliver_after(Ticket::previous(), send));
+        extras.reentrant = reentrant;
     }
 
     /// The ask was made in a handler, or in the scope of a context.

@@ -91,9 +91,9 @@ impl<A: Actor> Turn<A> {
             return;
         };
         session.open = Some((session.gate.step(), access));
-        if access == Access::Hook {
+        if access != Access::Read {
             let gate = Arc::clone(&session.gate);
-            self.with_state(|actor, _| gate.before_hook((durability.state)(actor)));
+            self.with_state(|actor, _| gate.before_change((durability.state)(actor), access));
         }
     }
 

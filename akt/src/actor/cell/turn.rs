@@ -311,6 +311,11 @@ impl<A: Actor> Turn<A> {
     fn attend(&mut self) -> Attend {
         if let Some(failure) = self.take_failure() {
             self.failed(failure);
+            if const { is_durable::<A>() } {
+                // Even a resumed actor must reload its state before the next message.
+                self.engine().attention = true;
+                return Attend::Phase;
+            }
         }
         if self.engine().phase != Phase::Running {
             return Attend::Phase;

@@ -16,7 +16,8 @@ use crate::actor::cell::deadlock::request::Open;
 use crate::actor::cell::services::Alarm;
 use crate::actor::cell::{SystemMessage, Wait};
 use crate::actor::context::Ctx;
-use crate::actor::durable::ticket::after_commit;
+use crate::actor::durable::output::{self, WhenFull};
+use crate::actor::durable::ticket::{Ticket, after_commit};
 use crate::actor::error::{AskError, AskFault};
 use crate::actor::options::{Reentrancy, Reentrant};
 use crate::actor::refs::any::AnyRef;
@@ -194,7 +195,11 @@ impl<A: Actor> Ctx<A> {
             if let Some(slot) = place(&mut message) {
                 *slot = reply;
             }
-            let Err(unsent) = target.deliver(message) else {
+            let sent = match Ticket::current() {
+                Some(ticket) => output::hold(ticket, &target, message, WhenFull::Wait),
+                None => target.deliver(message),
+            };
+            let Err(unsent) = sent else {
                 let callee = || {
                     target
                         .activations()

@@ -106,8 +106,11 @@ pub(crate) trait Gate: Any + Send + Sync {
     /// Returns the number of the step that is running or is about to run.
     fn step(&self) -> u64;
 
-    /// Records the state before a step with [`Access::Hook`].
-    fn before_hook(&self, state: &dyn StoredState);
+    /// Records the state before a step that may change it, if the commit needs to compare them.
+    fn before_change(&self, state: &dyn StoredState, access: Access);
+
+    /// Returns `true` if the running step may send another message.
+    fn has_capacity(&self) -> bool;
 
     /// Returns a copy of the call inside an envelope, without its caller.
     fn peek(&self, envelope: &InboundCall) -> Option<InboundCall>;

@@ -3,9 +3,10 @@
 use std::fmt;
 use std::marker::PhantomData;
 
+use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 
-use super::ticket::Ticket;
+use super::ticket::{Ticket, uncertain};
 use super::{StoreError, StoreErrorKind};
 use crate::actor::call::message_context::MessageContext;
 use crate::actor::cell::current;
@@ -17,6 +18,8 @@ use crate::actor::path::ActorPath;
 use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::reply::{Handover, Reply, ReplyPort, refused};
 use crate::actor::traits::Protocol;
+use crate::base::limits::{DURABLE_OUTPUTS_MAX, DURABLE_SEND_TIMEOUT};
+use crate::base::time;
 
 /// `Ok` if a step was committed, and otherwise the error for its callers.
 pub(crate) type Verdict = Result<(), AskFault>;
@@ -28,15 +31,24 @@ pub(crate) enum Output {
 }
 
 /// A message that has not been sent yet, with its target. See [`Protocol::defer`].
-pub struct DeferredSend(
-    pub(crate) BoxFuture<'static, Result<Option<Callee>, (SendFault, ActorPath)>>,
-);
+pub struct DeferredSend {
+    pub(crate) sending: BoxFuture<'static, Result<Option<Callee>, SendFault>>,
+    path: Box<dyn FnOnce() -> ActorPath + Send>,
+}
+
+/// What a held message does if its recipient has no capacity when it is released.
+#[derive(Clone, Copy)]
+pub(crate) enum WhenFull {
+    Fail,
+    /// Waits, which holds up the sender as an ordinary `send` would.
+    Wait,
+}
 
 impl DeferredSend {
     /// Pairs `message` with `target` without sending it.
     pub fn new<P: Protocol + Send>(target: &ActorRef<P>, message: P) -> Self {
-        let target = target.clone();
-        Self(Box::pin(async move {
+        let (target, named) = (target.clone(), target.clone());
+        let sending = Box::pin(async move {
             match target.deliver_waiting(message).await {
                 Ok(()) => Ok(match target.activations() {
                     Some(slot) => Some(Callee::Slot(slot)),
@@ -44,31 +56,39 @@ impl DeferredSend {
                 }),
                 Err(Unsent { fault, message }) => {
                     refuse(&fault, Box::new(message));
-                    Err((fault, target.path()))
+                    Err(fault)
                 }
             }
-        }))
+        });
+        Self {
+            sending,
+            path: Box::new(move || named.path()),
+        }
     }
 
-    fn hold(self, ticket: Ticket, method: &'static str) {
-        let (context, sender) = (MessageContext::current(), current::sender());
-        let mut sending = self.0;
-        let mut send: BoxFuture<'static, _> = Box::pin(std::future::poll_fn(move |cx| {
-            let _acting = sender.clone().map(current::Sender::act);
-            sending
-                .as_mut()
-                .poll(cx)
-                .map_ok(drop)
-                .map_err(|(fault, path)| {
-                    let reason = match fault {
-                        SendFault::Stopped => DeadLetterReason::Stopped,
-                        SendFault::MailboxFull => DeadLetterReason::MailboxFull,
-                        _ => DeadLetterReason::Undeliverable,
-                    };
-                    DeadLetter::new(path, 0, method, reason).sent_here()
-                })
-        }));
-        if let Some(context) = context {
+    fn hold(mut self, ticket: Ticket, method: &'static str, when_full: WhenFull) {
+        let sender = current::sender();
+        let mut send: BoxFuture<'static, _> = Box::pin(async move {
+            let act = || sender.clone().map(current::Sender::act);
+            let sending = std::future::poll_fn(|cx| {
+                let _acting = act();
+                self.sending.poll_unpin(cx)
+            });
+            let sent = match when_full {
+                WhenFull::Fail => tokio::task::unconstrained(sending).now_or_never(),
+                WhenFull::Wait => time::within(DURABLE_SEND_TIMEOUT, sending).await,
+            };
+            let reason = match sent {
+                Some(Ok(_)) => return Ok(()),
+                Some(Err(SendFault::Stopped)) => DeadLetterReason::Stopped,
+                Some(Err(SendFault::MailboxFull)) | None => DeadLetterReason::MailboxFull,
+                Some(Err(_)) => DeadLetterReason::Undeliverable,
+            };
+            refuse(&SendFault::MailboxFull, Box::new(self.sending));
+            let _acting = act();
+            Err(DeadLetter::new((self.path)(), 0, method, reason).sent_here())
+        });
+        if let Some(context) = MessageContext::current() {
             send = Box::pin(context.scope(send));
         }
         ticket.hold(Output::Send(send));
@@ -91,10 +111,17 @@ pub(crate) fn hold<P: Protocol>(
     ticket: Ticket,
     target: &ActorRef<P>,
     message: P,
+    when_full: WhenFull,
 ) -> Result<(), Unsent<P>> {
+    if !ticket.gate.has_capacity() {
+        return Err(Unsent {
+            fault: too_many(),
+            message,
+        });
+    }
     let method = message.method();
     match message.defer(target) {
-        Ok(send) => send.hold(ticket, method),
+        Ok(send) => send.hold(ticket, method, when_full),
         Err(message) => {
             return Err(Unsent {
                 fault: not_deferrable(),
@@ -103,6 +130,11 @@ pub(crate) fn hold<P: Protocol>(
         }
     }
     Ok(())
+}
+
+fn too_many() -> SendFault {
+    let detail = format!("a durable handler can send at most {DURABLE_OUTPUTS_MAX} messages");
+    SendFault::Store(StoreError::new(StoreErrorKind::Rejected, detail))
 }
 
 fn not_deferrable() -> SendFault {
@@ -121,7 +153,13 @@ impl<T: Send + 'static, E: Send + 'static> ReplyPort<T, E> for GatedReply<T, E> 
         // The caller now waits for the store, so it cannot be part of a deadlock.
         reply.passes(Handover::Away);
         let is_result = matches!(outcome, Ok(_) | Err(AskError::Handler(_)));
-        let send = |verdict: Verdict| reply.complete(verdict.map_err(AskFault::widen).and(outcome));
+        let send = |verdict: Verdict| {
+            reply.complete(
+                verdict
+                    .map_err(AskFault::widen)
+                    .and(outcome.map_err(uncertain)),
+            )
+        };
         ticket.hold_reply(is_result, Box::new(send));
     }
 

@@ -12,7 +12,7 @@ use super::output::{Output, Verdict};
 use super::{Gate, StoreError, StoreErrorKind};
 use crate::actor::call::message_context;
 use crate::actor::cell::current;
-use crate::actor::error::AskFault;
+use crate::actor::error::{AskError, AskFault};
 use crate::actor::reply::refused;
 
 thread_local! {
@@ -90,9 +90,11 @@ impl Ticket {
     }
 }
 
-fn uncertain(fault: AskFault) -> AskFault {
+/// Withdraws a store error's promise that nothing was written, for a call of which another part may
+/// have been committed.
+pub(crate) fn uncertain<E>(fault: AskError<E>) -> AskError<E> {
     match fault {
-        AskFault::Store(error) => AskFault::Store(StoreError::new(
+        AskError::Store(error) => AskError::Store(StoreError::new(
             StoreErrorKind::OutcomeUnknown,
             error.detail(),
         )),

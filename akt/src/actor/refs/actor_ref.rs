@@ -20,7 +20,7 @@ use crate::actor::cell::deadlock::waiter::LifecycleWait;
 use crate::actor::cell::{Head, SystemMessage, Watcher, WeakPlace};
 use crate::actor::context::NotLocal;
 use crate::actor::dead_letter::{DeadLetter, DeadLetterReason};
-use crate::actor::durable::output;
+use crate::actor::durable::output::{self, WhenFull};
 use crate::actor::durable::ticket::Ticket;
 use crate::actor::error::{SendFault, TellError, Unsent};
 use crate::actor::mailbox::kind::Overflow;
@@ -101,7 +101,7 @@ impl<P: Protocol> ActorRef<P> {
         if cfg!(feature = "persistence")
             && let Some(ticket) = Ticket::current()
         {
-            return output::hold(ticket, self, message);
+            return output::hold(ticket, self, message, WhenFull::Fail);
         }
         let cell = match &self.target {
             Target::Local(cell) => cell,
@@ -123,8 +123,10 @@ impl<P: Protocol> ActorRef<P> {
     where
         P: Send,
     {
-        if Ticket::current().is_some() {
-            return self.deliver_with_context(message);
+        if cfg!(feature = "persistence")
+            && let Some(ticket) = Ticket::current()
+        {
+            return output::hold(ticket, self, message, WhenFull::Wait);
         }
         let cell = match &self.target {
             Target::Local(cell) => cell,

@@ -381,6 +381,10 @@ impl<T, E> Awaited<T, E> {
 }
 
 impl<T: Send, E: Send> PendingReply for Awaited<T, E> {
+    fn is_refused(&self) -> bool {
+        self.reply.is_refused()
+    }
+
     fn complete(self: Box<Self>, outcome: Result<&[u8], AskFault>) {
         let outcome = match outcome.map(|bytes| (self.decode)(bytes, self.form)) {
             Ok(Ok(result)) => result.map_err(AskError::Handler),

@@ -158,6 +158,10 @@ fn fault(error: EncodeError) -> SendFault {
 struct Back(Box<dyn PendingReply>);
 
 impl ReplySink for Back {
+    fn is_refused(&self) -> bool {
+        self.0.is_refused()
+    }
+
     fn reply(
         self: Box<Self>,
         encode: &mut dyn FnMut(&mut AlignedBuffer) -> Result<(), EncodeError>,

@@ -34,6 +34,12 @@ pub trait Outbound {
 pub trait PendingReply: Send + Sync {
     /// Completes the ask with the serialized reply or a fault.
     fn complete(self: Box<Self>, outcome: Result<&[u8], AskFault>);
+
+    /// Returns `true` if the ask failed with a deadlock error, so its message must be skipped.
+    #[doc(hidden)]
+    fn is_refused(&self) -> bool {
+        false
+    }
 }
 
 /// The destination of the reply to an inbound call.
@@ -46,6 +52,12 @@ pub trait ReplySink: Send + Sync {
 
     /// Sends a fault instead of a reply.
     fn fault(self: Box<Self>, fault: AskFault);
+
+    /// Returns `true` if the ask failed with a deadlock error, so its message must be skipped.
+    #[doc(hidden)]
+    fn is_refused(&self) -> bool {
+        false
+    }
 
     /// Reports that the call was skipped because its deadline had passed.
     fn late(self: Box<Self>) {

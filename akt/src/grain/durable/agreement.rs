@@ -1,4 +1,4 @@
-//! Keeps nodes with different stores from hosting the same durable kind.
+//! Makes all hosts of durable grains use one store, which handoffs and durable sends rely on.
 //!
 //! A node asks each peer for its store's ID once. On a mismatch, the node that has not served yet
 //! stops hosting. If both or neither have, the one that started later does.
@@ -69,19 +69,20 @@ impl Check<'_> {
         else {
             return Ok(true);
         };
-        let shared = self
-            .kinds
-            .iter()
-            .find(|kind| kinds.contains(&stable_id(kind)));
-        let Some(kind) = shared.filter(|_| id != self.id) else {
+        if id == self.id {
             return Ok(true);
-        };
+        }
         let me = self.cluster.local_node();
         if (!self.is_serving, me.incarnation, me) < (!is_serving, peer.incarnation, peer) {
             return Ok(false);
         }
+        let shared = self
+            .kinds
+            .iter()
+            .find(|kind| kinds.contains(&stable_id(kind)));
+        let kind = shared.map_or("durable grains".to_owned(), |kind| format!("`{kind}`"));
         let detail = format!(
-            "{} hosts `{kind}` on a different store ({id:016x}, here {:016x}); give all nodes the \
+            "{} hosts {kind} on a different store ({id:016x}, here {:016x}); give all nodes the \
              same store, and use PostgreSQL if they run on several hosts",
             peer.addr, self.id,
         );

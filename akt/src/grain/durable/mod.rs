@@ -5,10 +5,12 @@ mod agreement;
 mod calls;
 mod scanner;
 
+use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
 
 use futures_util::future::BoxFuture;
+use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
 
 pub(super) use self::agreement::{check_before_start, describe_store};
@@ -31,6 +33,8 @@ struct DurableService {
     /// When the scanner must run next.
     next_scan: AtomicU64,
     rescheduled: Notify,
+    /// The grains to wake. One commit often has many records for the same grain.
+    waking: Mutex<BTreeSet<EntityId>>,
 }
 
 /// Starts the background tasks, if the node hosts a durable kind.
@@ -44,6 +48,7 @@ pub(super) fn start(service: &Arc<Service>) -> Vec<JoinHandle<()>> {
         verdict: watch::Sender::default(),
         next_scan: AtomicU64::new(0),
         rescheduled: Notify::new(),
+        waking: Mutex::default(),
     });
     Journal::of(system)
         .grains
@@ -73,12 +78,23 @@ impl DurableGrains for DurableService {
         })
     }
 
-    fn scheduled(&self, entity: &EntityId, due: u64) {
+    fn scheduled(self: Arc<Self>, entity: &EntityId, due: u64) {
         let Some(service) = self.service.upgrade() else {
             return;
         };
         if due <= now(&service) {
-            wake(&service, &entity.kind, &entity.key, None);
+            let mut waking = self.waking.lock();
+            let is_first = waking.insert(entity.clone()) && waking.len() == 1;
+            drop(waking);
+            if is_first {
+                task::spawn(async move {
+                    task::yield_now().await;
+                    let entities = std::mem::take(&mut *self.waking.lock());
+                    for entity in entities {
+                        wake(&service, &entity.kind, &entity.key, None);
+                    }
+                });
+            }
         } else if self.next_scan.fetch_min(due, Ordering::AcqRel) > due {
             self.rescheduled.notify_one();
         }

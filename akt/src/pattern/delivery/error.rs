@@ -56,6 +56,9 @@ pub enum DeliveryFault {
     /// User code panicked, either in the durable queue or while serializing a message.
     #[error("user code panicked in the delivery task; see the log for details")]
     Panicked,
+    /// The sender is a durable actor whose earlier changes could not be committed.
+    #[error("the message was not sent, because the state of its durable sender was not committed")]
+    Uncommitted,
 }
 
 /// The error returned when a reliable send fails.

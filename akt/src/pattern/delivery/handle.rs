@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use tokio::sync::{mpsc, oneshot, watch};
 
+use crate::actor::durable::ticket::Ticket;
 use crate::base::panic::Contained;
 use crate::pattern::delivery::front::{Control, Incoming, Shared};
 use crate::pattern::delivery::{DeliveryFault, SendError};
@@ -82,6 +83,11 @@ impl<M: Send + Sync + 'static> Sender<M> {
 
     pub(super) async fn send(&self, message: M) -> Result<Receipt, SendError<M>> {
         let message = Contained::new(message);
+        if let Some(previous) = Ticket::previous()
+            && previous.barrier().await.is_err()
+        {
+            return Err(SendError::new(DeliveryFault::Uncommitted, Some(message)));
+        }
         let Ok(place) = self.incoming.reserve().await else {
             return Err(SendError::new(self.fault(), Some(message)));
         };

@@ -14,10 +14,8 @@ use crate::actor::call::message_context::Scope;
 use crate::actor::durable::output::{Output, Verdict};
 use crate::actor::durable::ticket::Gated;
 use crate::actor::reply::refused;
-use crate::actor::{AskFault, StoreError, StoreErrorKind};
-use crate::base::limits::DURABLE_SEND_TIMEOUT;
+use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::panic::contain;
-use crate::base::time;
 use crate::dispatch::task;
 use crate::persistence::store::{Write, WriteOutcome};
 
@@ -152,7 +150,7 @@ impl Entity {
             .put
             .iter()
             .filter_map(|record| Some((record.entity.clone(), record.due?)));
-        let mut due: Vec<_> = due.collect();
+        let due: Vec<_> = due.collect();
         let writes = &self.journal.connect().await?.writes;
         if writes.submit(self.id.clone(), write, bytes).await? == WriteOutcome::Conflict {
             return Err(StoreError::new(
@@ -161,10 +159,8 @@ impl Entity {
             ));
         }
         if let Some(grains) = self.journal.grains.get() {
-            due.sort_unstable();
-            due.dedup();
             due.iter()
-                .for_each(|(entity, due)| grains.scheduled(entity, *due));
+                .for_each(|(entity, due)| Arc::clone(grains).scheduled(entity, *due));
         }
         Ok(())
     }
@@ -185,29 +181,15 @@ impl Entity {
     }
 
     async fn release(&self, output: Output, verdict: Verdict) {
-        let (fault, send) = match (output, verdict) {
-            (Output::Run(run), verdict) => {
-                contain(|| run(verdict));
-                return;
-            }
-            (Output::Send(send), Err(fault)) => (fault, send),
-            (Output::Send(mut send), Ok(())) => {
-                match time::within(
-                    DURABLE_SEND_TIMEOUT,
-                    AssertUnwindSafe(&mut send).catch_unwind(),
-                )
-                .await
-                {
-                    Some(Ok(Err(letter))) => return self.system.note_dead_letter(letter),
-                    Some(_) => return,
-                    None => {
-                        tracing::warn!(sender = %self.path(), "dropping a message: the mailbox stayed full");
-                        (AskFault::MailboxFull, send)
-                    }
+        match (output, verdict) {
+            (Output::Run(run), verdict) => drop(contain(|| run(verdict))),
+            (Output::Send(send), Err(fault)) => drop(refused(fault, || drop(send))),
+            (Output::Send(send), Ok(())) => {
+                if let Ok(Err(letter)) = AssertUnwindSafe(send).catch_unwind().await {
+                    self.system.note_dead_letter(letter);
                 }
             }
-        };
-        refused(fault, || drop(send));
+        }
     }
 
     /// Waits until the driver has nothing left to do.

@@ -66,7 +66,9 @@ impl State {
                 || self.pending.records.contains_key(name)
                 || self.open.changes.records.contains_key(name))
         });
-        let capacity = STORE_PAGE.saturating_sub(queued.len());
+        // Reminders sort first. They are always queued, since stashed sends may be waiting for one.
+        let reminders = records.partition_point(|record| record.name.first() != Some(&SEND_PREFIX));
+        let capacity = STORE_PAGE.saturating_sub(queued.len()).max(reminders);
         let queue = |record| {
             let token = self.inbox.next();
             self.inbox.queued.insert(token, record);

@@ -1,6 +1,7 @@
 //! The window of idempotency keys. A key is committed with the step that handled its call.
 
 use std::collections::{HashMap, VecDeque};
+use std::convert::identity;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -8,6 +9,7 @@ use bytes::Bytes;
 use super::Entity;
 use crate::actor::durable::Gate;
 use crate::actor::durable::output::Verdict;
+use crate::actor::durable::ticket::uncertain;
 use crate::actor::{AskFault, InboundCall, ReplySink, Ticket};
 use crate::base::limits::IDEMPOTENCY_REPLY_BYTES;
 use crate::persistence::format::{self, KEY_PREFIX};
@@ -92,7 +94,8 @@ impl Entity {
             caller: call.sink.take(),
         };
         if let Some(outcome) = known {
-            return sink.send(outcome);
+            // The original call may be committed even if this step is not.
+            return sink.send(outcome, uncertain);
         }
         call.sink = Some(Box::new(sink));
         if !decode(call) {
@@ -169,12 +172,12 @@ impl KeyedSink {
         }
     }
 
-    fn send(mut self, outcome: Result<Bytes, AskFault>) {
+    fn send(mut self, outcome: Result<Bytes, AskFault>, on_failure: fn(AskFault) -> AskFault) {
         let Some(caller) = self.caller.take() else {
             return;
         };
         let is_result = outcome.is_ok();
-        let send = |verdict: Verdict| match verdict.and(outcome) {
+        let send = move |verdict: Verdict| match verdict.map_err(on_failure).and(outcome) {
             Ok(reply) => caller.reply(&mut |buffer| {
                 buffer.align();
                 buffer.extend_from_slice(&reply);
@@ -197,11 +200,11 @@ impl ReplySink for KeyedSink {
         }
         let reply = Bytes::copy_from_slice(buffer.as_slice());
         self.store(Some(&reply));
-        self.send(Ok(reply));
+        self.send(Ok(reply), identity);
     }
 
     fn fault(self: Box<Self>, fault: AskFault) {
         self.store(None);
-        self.send(Err(fault));
+        self.send(Err(uncertain(fault)), identity);
     }
 }

@@ -32,7 +32,9 @@ use super::{DurableOptions, StoreError, StoreErrorKind};
 use crate::actor::durable::output::{Output, Verdict};
 use crate::actor::durable::{Access, Gate, Status};
 use crate::actor::{ActorPath, AnyRef, AskFault, InboundCall, StoredState};
-use crate::base::limits::{DURABLE_PENDING_BYTES, DURABLE_PENDING_OUTPUTS, GRAIN_KEY_BYTES};
+use crate::base::limits::{
+    DURABLE_OUTPUTS_MAX, DURABLE_PENDING_BYTES, DURABLE_PENDING_OUTPUTS, GRAIN_KEY_BYTES,
+};
 use crate::system::ActorSystem;
 
 pub(crate) struct Entity {
@@ -81,7 +83,7 @@ struct Open {
     changes: Changes,
     deletes_state: bool,
     error: Option<StoreError>,
-    before_hook: Option<Bytes>,
+    before: Option<Bytes>,
     /// The due record that the step handles.
     record: Option<Record>,
 }
@@ -190,10 +192,7 @@ impl Entity {
         if let Some(error) = state.open.error.take() {
             return Err(error);
         }
-        let (events, before) = (
-            state.open.changes.events.clone(),
-            state.open.before_hook.take(),
-        );
+        let (events, mut before) = (state.open.changes.events.clone(), state.open.before.take());
         let event = state.last_event + events.len() as u64;
         let saves = if self.options.has_events {
             !events.is_empty() && event - state.snapshot_event >= self.options.snapshot_every
@@ -202,6 +201,13 @@ impl Entity {
         };
         let deletes = state.open.deletes_state;
         drop(state);
+        if let Some(before) = before.take_if(|_| self.options.has_events)
+            && before != format::encode_state(fields)?
+        {
+            return Err(rejected(
+                "a hook or callback changed a stored field without an event; use `ctx.emit`, or mark the field `#[transient]`",
+            ));
+        }
         // Applying the serialized form shows that recovery can replay it.
         for event in events {
             format::apply_event(fields, &event).map_err(rejected)?;
@@ -261,10 +267,14 @@ impl Gate for Entity {
         self.state.lock().ended + 1
     }
 
-    fn before_hook(&self, fields: &dyn StoredState) {
-        if !self.options.has_events {
+    fn has_capacity(&self) -> bool {
+        self.state.lock().outputs.len() < DURABLE_OUTPUTS_MAX
+    }
+
+    fn before_change(&self, fields: &dyn StoredState, access: Access) {
+        if self.options.has_events || access == Access::Hook {
             let before = format::encode_state(fields).ok();
-            self.state.lock().open.before_hook = before;
+            self.state.lock().open.before = before;
         }
     }
 
@@ -285,6 +295,7 @@ impl Gate for Entity {
     ) {
         match Envelope::decode(&envelope) {
             _ if envelope.is_late() => return envelope.drop_late(),
+            _ if envelope.sink.as_ref().is_some_and(|sink| sink.is_refused()) => return,
             None => return envelope.refuse(AskFault::Decode("malformed durable envelope".into())),
             Some(Envelope::Keyed { method, key, body }) => {
                 self.admit_keyed(&key, named_call(method, body, envelope.sink.take()), decode);

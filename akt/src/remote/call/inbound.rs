@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -21,6 +22,7 @@ use crate::remote::compat::registry::wire_methods;
 use crate::remote::core::Core;
 use crate::remote::peer::{Peer, Waiting};
 use crate::remote::proto::frame::{Frame, Header, Kind, frame};
+use crate::remote::proto::handshake::GRAIN_CONTROL;
 use crate::remote::proto::protocols::{self, Found};
 use crate::remote::streams::Readers;
 use crate::wire::{AlignedBuffer, MethodId, stable_id};
@@ -190,9 +192,14 @@ impl Inbound {
     fn grain_call(&self, frame: Frame) {
         let header = frame.header;
         let Some(grains) = self.core.grain_handler() else {
-            // The caller took this node for a host, as it does just after a restart at the same
-            // address. A retry finds the new owner.
-            return self.undelivered(self.inbound_call(frame), SendFault::GrainMoving);
+            // A caller that tracks hosts is out of date, as just after a restart at the same address.
+            let tracks_hosts = self.peer.features.load(Ordering::Relaxed) & GRAIN_CONTROL != 0;
+            let fault = if tracks_hosts {
+                SendFault::GrainMoving
+            } else {
+                SendFault::NoGrains
+            };
+            return self.undelivered(self.inbound_call(frame), fault);
         };
         let key = frame.clone();
         grains.call(

@@ -1,7 +1,7 @@
 //! Builds the one statement that commits a batch of writes.
 //!
 //! Values are bound as one array per column. The text depends only on which kinds of change the
-//! batch contains, so a connection prepares a handful of variants.
+//! batch contains, so a connection prepares a bounded number of variants.
 
 use tokio_postgres::types::ToSql;
 
@@ -15,6 +15,7 @@ const IS_ACCEPTED: &str = "(w.i IN (SELECT i FROM accepted)) IS TRUE";
 #[derive(Default)]
 struct Statement<'a> {
     text: String,
+    is_batch: bool,
     parameters: Vec<Box<dyn ToSql + Send + Sync + 'a>>,
 }
 
@@ -26,12 +27,15 @@ macro_rules! table {
             $($name.push($value);)+
         }
         let arrays = [$($statement.bind($name, stringify!($ty))),+];
-        format!("unnest({}) w ({})", arrays.join(", "), stringify!($($name),+))
+        format!("(SELECT {}) w ({})", arrays.join(", "), stringify!($($name),+))
     }};
 }
 
 pub(super) async fn commit(pool: &Pool, writes: &[Write]) -> Result<Vec<WriteOutcome>, StoreError> {
-    let mut statement = Statement::default();
+    let mut statement = Statement {
+        is_batch: writes.len() > 1,
+        ..Statement::default()
+    };
     statement.update_entities(writes);
     if writes.iter().any(|write| !write.events.is_empty()) {
         statement.append_events(writes);
@@ -78,9 +82,15 @@ fn each<'a, I: IntoIterator>(
 }
 
 impl<'a> Statement<'a> {
-    fn bind(&mut self, values: impl ToSql + Send + Sync + 'a, ty: &str) -> String {
+    fn bind(&mut self, mut values: Vec<impl ToSql + Send + Sync + 'a>, ty: &str) -> String {
+        let number = self.parameters.len() + 1;
+        // Scalars spare a lone write the join.
+        if !self.is_batch && values.len() == 1 {
+            self.parameters.push(Box::new(values.pop()));
+            return format!("${number}::{ty}");
+        }
         self.parameters.push(Box::new(values));
-        format!("${}::{ty}[]", self.parameters.len())
+        format!("unnest(${number}::{ty}[])")
     }
 
     fn update_entities(&mut self, writes: &'a [Write]) {

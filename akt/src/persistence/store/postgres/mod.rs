@@ -24,10 +24,10 @@ use crate::persistence::journal::unavailable;
 const MIGRATIONS: &[&str] = &[include_str!("v1.sql")];
 
 /// Commits have their own connections, so that mass recovery does not delay them.
-const WRITERS: usize = 2;
+const WRITERS: usize = 4;
 const READERS: usize = 4;
 
-/// A store in a PostgreSQL database, version 13 or later, with up to six connections.
+/// A store in a PostgreSQL database, version 13 or later, with up to eight connections.
 ///
 /// Its tables start with `akt_` and are created in the first schema of the search path.
 #[derive(Clone)]

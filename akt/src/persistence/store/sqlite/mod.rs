@@ -20,6 +20,9 @@ use crate::persistence::journal::unavailable;
 /// Script `n` upgrades the schema from version `n`, and updates `akt_meta.version`.
 const MIGRATIONS: &[&str] = &[include_str!("v1.sql")];
 
+/// The growth of the write-ahead log, in pages, after which it is checkpointed.
+const CHECKPOINT_PAGES: i64 = 8192;
+
 /// How many times to wait a millisecond for another process's lock.
 const LOCK_ATTEMPTS: i32 = 5000;
 
@@ -31,7 +34,7 @@ const LOCK_ATTEMPTS: i32 = 5000;
 #[derive(Debug, Clone)]
 pub struct SqliteStore {
     id: u64,
-    writer: Arc<Mutex<Connection>>,
+    writer: Arc<Mutex<Writer>>,
     reader: Arc<Mutex<Connection>>,
 }
 
@@ -69,7 +72,10 @@ impl SqliteStore {
         transaction.commit().map_err(failed)?;
         Ok(Self {
             id: id.cast_unsigned(),
-            writer: Arc::new(Mutex::new(writer)),
+            writer: Arc::new(Mutex::new(Writer {
+                connection: writer,
+                log_size: 0,
+            })),
             reader: Arc::new(Mutex::new(connect(&path).map_err(failed)?)),
         })
     }
@@ -85,8 +91,9 @@ impl SqliteStore {
         &self,
         change: impl FnOnce(&Connection) -> rusqlite::Result<T> + Send + 'static,
     ) -> StoreFuture<'_, T> {
-        blocking(&self.writer, |connection| {
-            let transaction = connection
+        blocking(&self.writer, |writer| {
+            let transaction = writer
+                .connection
                 .transaction_with_behavior(TransactionBehavior::Immediate)
                 .map_err(failed)?;
             let result = change(&transaction).map_err(failed)?;
@@ -94,14 +101,42 @@ impl SqliteStore {
             transaction
                 .commit()
                 .map_err(|error| StoreError::new(StoreErrorKind::OutcomeUnknown, error))?;
+            if let Err(error) = writer.checkpoint() {
+                tracing::warn!(%error, "SQLite checkpoint failed");
+            }
             Ok(result)
         })
     }
 }
 
-fn blocking<T: Send + 'static>(
-    connection: &Arc<Mutex<Connection>>,
-    work: impl FnOnce(&mut Connection) -> Result<T, StoreError> + Send + 'static,
+#[derive(Debug)]
+struct Writer {
+    connection: Connection,
+    /// The last known size of the log, in multiples of [`CHECKPOINT_PAGES`].
+    log_size: i64,
+}
+
+impl Writer {
+    /// Empties the log if it has grown. SQLite's automatic checkpoints let other processes keep
+    /// writing, so under load they never catch up and the log grows without limit.
+    fn checkpoint(&mut self) -> rusqlite::Result<()> {
+        let db = &mut self.connection;
+        let pages: i64 = db
+            .prepare_cached("PRAGMA wal_checkpoint(NOOP)")?
+            .query_row([], |row| row.get(1))?;
+        if std::mem::replace(&mut self.log_size, pages / CHECKPOINT_PAGES) >= self.log_size {
+            return Ok(());
+        }
+        // A long reader, such as a backup, must not stall the writers.
+        db.busy_handler(Some(|attempt| wait(attempt * 20)))?;
+        let result = db.execute_batch("PRAGMA wal_checkpoint(RESTART)");
+        db.busy_handler(Some(wait)).and(result)
+    }
+}
+
+fn blocking<C: Send + 'static, T: Send + 'static>(
+    connection: &Arc<Mutex<C>>,
+    work: impl FnOnce(&mut C) -> Result<T, StoreError> + Send + 'static,
 ) -> StoreFuture<'_, T> {
     Box::pin(async move {
         let mut connection = Arc::clone(connection).lock_owned().await;
@@ -117,7 +152,8 @@ fn connect(path: &Path) -> rusqlite::Result<Connection> {
     for attempt in 0.. {
         let configured = connection.execute_batch(
             "PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA fullfsync = ON;
-             PRAGMA cache_size = -32768; PRAGMA wal_autocheckpoint = 8192",
+             PRAGMA cache_size = -32768; PRAGMA wal_autocheckpoint = 0;
+             PRAGMA journal_size_limit = 67108864",
         );
         match configured {
             Ok(()) => break,
