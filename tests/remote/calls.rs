@@ -157,8 +157,21 @@ async fn large_messages_pass_and_oversized_ones_are_refused_with_their_size() ->
         .await
         .unwrap_err();
     assert!(
-        matches!(refused, AskError::NotSent(SendFault::TooLarge { .. })),
-        "the answer: {refused:?}"
+        matches!(refused, AskError::ReplyNotSent(_)) && !refused.not_delivered(),
+        "the reply, at its sender: {refused:?}"
+    );
+    here.account().await?;
+    let reverse = soon(there.remote.lookup::<Account>(here.addr(), "account")).await?;
+    let refused = soon(reverse.blow_up(1 << 20).into_future()).await;
+    assert!(
+        matches!(refused, Err(AskError::ReplyNotSent(_))),
+        "at the caller"
+    );
+    // Zeroed pages are not backed by memory.
+    let refused = account.size(vec![0; 3 << 30]).await;
+    assert!(
+        matches!(refused, Err(AskError::NotSent(SendFault::TooLarge { .. }))),
+        "{refused:?}"
     );
     assert_eq!(
         soon(account.deposit(1).into_future()).await?,

@@ -273,6 +273,8 @@ pub enum AskError<E = Infallible> {
     /// The message is withdrawn and not handled. The exception is when two asks close the cycle
     /// simultaneously and both fail; the message may then have been handled.
     Deadlock(Arc<str>),
+    /// The handler ran, but its reply could not be returned, for example because it was too large.
+    ReplyNotSent(Arc<str>),
     /// A durable actor could not load or save its state. See [`StoreError::may_have_written`].
     Store(StoreError),
 }
@@ -324,6 +326,7 @@ impl<E> AskError<E> {
             | Self::Incompatible { .. }
             | Self::Decode(_)
             | Self::Refused(_)
+            | Self::ReplyNotSent(_)
             | Self::Deadlock(_) => false,
         }
     }
@@ -366,6 +369,7 @@ impl<E> AskError<E> {
             Self::Rejected(state) => AskFault::Rejected(state),
             Self::Deadlock(cycle) => AskFault::Deadlock(cycle),
             Self::Store(error) => AskFault::Store(error),
+            Self::ReplyNotSent(why) => AskFault::ReplyNotSent(why),
         })
     }
 
@@ -408,6 +412,7 @@ impl<E> AskError<E> {
             ),
             Self::Decode(why) => write!(f, "the message or its reply could not be decoded: {why}"),
             Self::NotSent(fault) => write!(f, "{fault}"),
+Self::ReplyNotSent(why) => write!(f, "the handler ran, but its reply was not sent: {why}"),
 Self::Store(error) => write!(f, "{error}"),
             Self::Refused(why) => write!(f, "the other node refused the call: {why}"),
             Self::Rejected(state) => write!(
@@ -424,6 +429,10 @@ Self::Store(error) => write!(f, "{error}"),
 }
 
 impl AskFault {
+    pub(crate) fn reply_not_sent(why: impl fmt::Display) -> Self {
+        Self::ReplyNotSent(why.to_string().into())
+    }
+
     /// Converts this fault to an `AskError` with handler error type `E`.
     #[must_use]
     pub fn widen<E>(self) -> AskError<E> {
@@ -451,6 +460,7 @@ impl AskFault {
             Self::Rejected(state) => AskError::Rejected(state),
             Self::Deadlock(cycle) => AskError::Deadlock(cycle),
             Self::Store(error) => AskError::Store(error),
+            Self::ReplyNotSent(why) => AskError::ReplyNotSent(why),
         }
     }
 }

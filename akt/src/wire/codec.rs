@@ -264,6 +264,7 @@ pub(super) fn write<T: Schema>(
     match result {
         Ok(_) => out.finish(start),
         Err(failure) => {
+            out.finish(start)?;
             out.rewind(start);
             Err(EncodeError::Failed(failure.to_string().into()))
         }
@@ -441,10 +442,13 @@ impl AlignedBuffer {
         self.rewind(start);
         Err(EncodeError::TooLarge {
             bytes,
-            limit: self.limit.saturating_sub(start),
+            limit: self.limit.min(ARCHIVE_BYTES_MAX).saturating_sub(start),
         })
     }
 }
+
+/// Serialization is aborted here, because rkyv panics if an offset does not fit an `i32`.
+const ARCHIVE_BYTES_MAX: usize = (2 << 30) - limits::WIRE_MESSAGE_BYTES;
 
 impl Positional for AlignedBuffer {
     #[inline]
@@ -456,10 +460,19 @@ impl Positional for AlignedBuffer {
 impl Writer<WireFailure> for AlignedBuffer {
     #[inline]
     fn write(&mut self, bytes: &[u8]) -> Result<(), WireFailure> {
-        if self.overflow == 0 && bytes.len() <= self.limit.saturating_sub(self.bytes.len()) {
+        if self.overflow == 0
+            && bytes.len()
+                <= self
+                    .limit
+                    .min(ARCHIVE_BYTES_MAX)
+                    .saturating_sub(self.bytes.len())
+        {
             self.bytes.extend_from_slice(bytes);
         } else {
             self.overflow += bytes.len();
+            if self.pos() > ARCHIVE_BYTES_MAX {
+                return Err(rkyv::rancor::Source::new(fmt::Error));
+            }
         }
         Ok(())
     }

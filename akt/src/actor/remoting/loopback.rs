@@ -170,7 +170,7 @@ impl ReplySink for Back {
             let mut buffer = AlignedBuffer::new();
             let outcome = match encode(&mut buffer) {
                 Ok(()) => Ok(buffer.as_slice()),
-                Err(error) => Err(AskFault::from(fault(error))),
+                Err(error) => Err(AskFault::reply_not_sent(error)),
             };
             self.0.complete(outcome);
         });

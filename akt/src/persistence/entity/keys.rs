@@ -82,7 +82,7 @@ impl Entity {
         let known = self.state.lock().window.calls.get(&name).map(|call| {
             call.reply.clone().ok_or_else(|| match call.running {
                 Some(_) => AskFault::NoReply,
-                None => AskFault::Refused(
+                None => AskFault::ReplyNotSent(
                     "this idempotency key was handled, but no reply was stored".into(),
                 ),
             })
@@ -196,7 +196,7 @@ impl ReplySink for KeyedSink {
     ) {
         let mut buffer = AlignedBuffer::new();
         if let Err(error) = self.entity.system.enter(|| encode(&mut buffer)) {
-            return self.fault(AskFault::Refused(error.to_string().into()));
+            return self.fault(AskFault::ReplyNotSent(error.to_string().into()));
         }
         let reply = Bytes::copy_from_slice(buffer.as_slice());
         self.store(Some(&reply));

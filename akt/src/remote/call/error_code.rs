@@ -29,6 +29,7 @@ const REJECTED: u32 = 20;
 const DEADLOCK: u32 = 21;
 /// The header's `method` is an index into [`STORE_KINDS`].
 const STORE: u32 = 22;
+const REPLY_NOT_SENT: u32 = 23;
 
 /// An unlisted kind is reported as the first, which promises the least.
 const STORE_KINDS: [StoreErrorKind; 6] = [
@@ -68,6 +69,7 @@ pub(crate) fn fault_frame(header: Header, fault: &AskFault) -> Vec<u8> {
             (header.method, header.fingerprint) = (*theirs, *ours);
             with_text(&mut text, method, INCOMPATIBLE)
         }
+        AskFault::ReplyNotSent(why) => with_text(&mut text, why, REPLY_NOT_SENT),
         AskFault::Store(error) => {
             let found = (0..)
                 .zip(STORE_KINDS)
@@ -136,6 +138,7 @@ pub(crate) fn fault_of(frame: &Frame) -> AskFault {
         GRAIN_NOT_STARTED => AskFault::NotSent(SendFault::GrainNotStarted(text())),
         REJECTED => AskFault::Rejected(text()),
         DEADLOCK => AskFault::Deadlock(text()),
+        REPLY_NOT_SENT => AskFault::ReplyNotSent(text()),
         STORE => {
             let kind = STORE_KINDS.get(method as usize).unwrap_or(&STORE_KINDS[0]);
             AskFault::Store(StoreError::new(*kind, text()))

@@ -22,7 +22,7 @@ use crate::remote::compat::registry::wire_methods;
 use crate::remote::core::Core;
 use crate::remote::peer::{Peer, Waiting};
 use crate::remote::proto::frame::{Frame, Header, Kind, frame};
-use crate::remote::proto::handshake::GRAIN_CONTROL;
+use crate::remote::proto::handshake::{GRAIN_CONTROL, REPLY_FAULTS};
 use crate::remote::proto::protocols::{self, Found};
 use crate::remote::streams::Readers;
 use crate::wire::{AlignedBuffer, MethodId, stable_id};
@@ -94,7 +94,7 @@ impl Inbound {
             if header.incarnation == self.core.id.incarnation
                 && let Some(Waiting::Reply(reply)) = self.peer.answered(header.correlation)
             {
-                reply.complete(Err(fault.into()));
+                reply.complete(Err(AskFault::reply_not_sent(fault)));
             }
         } else if let Some(sink) = self.sink(header, header.target) {
             sink.fault(fault.into());
@@ -241,7 +241,7 @@ impl Inbound {
                 // Deserialization may run user code.
                 let completed = catch_unwind(AssertUnwindSafe(|| match header.kind {
                     Kind::Reply => self.peer.within(|| reply.complete(Ok(frame.body()))),
-                    _ => reply.complete(Err(fault_of(&frame))),
+                    _ => reply.complete(Err(self.fault_of(&frame))),
                 }));
                 if completed.is_err() {
                     tracing::error!(peer = %self.from, "panic while deserializing a reply");
@@ -250,6 +250,16 @@ impl Inbound {
             // The caller may have canceled.
             Some(Waiting::Control(sender)) => drop(sender.send(Ok((self.from, frame)))),
             None => {}
+        }
+    }
+
+    fn fault_of(&self, frame: &Frame) -> AskFault {
+        let is_exact = self.peer.features.load(Ordering::Relaxed) & REPLY_FAULTS != 0;
+        match fault_of(frame) {
+            AskFault::NotSent(fault @ SendFault::TooLarge { .. }) if !is_exact => {
+                AskFault::Refused(fault.to_string().into())
+            }
+            fault => fault,
         }
     }
 

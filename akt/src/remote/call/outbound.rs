@@ -335,10 +335,7 @@ impl ReplySink for PeerSink {
         let written = (self.peer).within(|| write_frame(&mut buffer, header, &[], limit, encode));
         match written {
             Ok(()) => self.send(&mut buffer),
-            Err(EncodeError::TooLarge { bytes, limit }) => {
-                self.fault(AskFault::from(SendFault::TooLarge { bytes, limit }));
-            }
-            Err(error) => self.fault(AskFault::Refused(error.to_string().into())),
+            Err(error) => self.fault(AskFault::reply_not_sent(error)),
         }
         give_buffer(buffer);
     }

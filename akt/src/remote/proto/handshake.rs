@@ -20,8 +20,11 @@ pub(crate) const VERSIONS: (u16, u16) = (1, 1);
 /// Feature bit: the node accepts grain control requests.
 pub(crate) const GRAIN_CONTROL: u64 = 1;
 
+/// The node reports an oversized reply as `ReplyNotSent`, so its `TooLarge` is about the call.
+pub(crate) const REPLY_FAULTS: u64 = 2;
+
 /// The optional features of this build, one bit each. A peer's unknown bits are ignored.
-pub(crate) const FEATURES: u64 = GRAIN_CONTROL;
+pub(crate) const FEATURES: u64 = GRAIN_CONTROL | REPLY_FAULTS;
 
 /// The reason a node refused a connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]

@@ -157,9 +157,9 @@ impl<T: Schema> PendingReply for Pulled<T> {
         let batch = match outcome {
             Ok(body) => body::read(body, self.most, self.form),
             Err(fault) => broken(match fault {
-                AskFault::NotSent(SendFault::TooLarge { .. }) | AskFault::Refused(_) => {
-                    StreamError::Transfer(fault.to_string().into())
-                }
+                AskFault::NotSent(SendFault::TooLarge { .. })
+                | AskFault::Refused(_)
+                | AskFault::ReplyNotSent(_) => StreamError::Transfer(fault.to_string().into()),
                 AskFault::NotSent(SendFault::NoSuchActor) => StreamError::Disconnected(
                     "the stream no longer exists on the sending node".into(),
                 ),

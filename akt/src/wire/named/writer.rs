@@ -52,7 +52,7 @@ impl<'a> NamedWriter<'a> {
     }
 
     fn raw(&mut self, bytes: &[u8]) {
-        // Cannot fail: excess bytes are counted and reported at the end.
+        // Excess bytes are counted and reported at the end.
         let _ = Writer::<WireFailure>::write(self.out, bytes);
     }
 
