@@ -489,3 +489,38 @@ async fn strangers_are_refused_when_too_many_are_known_and_busy() {
     .await;
     assert_eq!(b.stats().peers, 1);
 }
+
+/// Reports each key, and blocks its reader on the key `first` until the channel closes.
+struct Blocker(flume::Sender<Vec<u8>>, flume::Receiver<()>);
+
+impl InboundGrain for Blocker {
+    fn call(&self, _: NodeId, _: u64, key: &[u8], _: InboundCall) {
+        self.0.send(key.to_vec()).unwrap();
+        if key == b"first" {
+            let _ = tokio::task::block_in_place(|| self.1.recv());
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn new_connection_waits_for_the_readers_of_the_old_one() {
+    let (a, b) = (node().await, node().await);
+    let ((sender, keys), (release, blocked)) = (flume::unbounded(), flume::bounded(0));
+    b.set_grain_handler(Arc::new(Blocker(sender, blocked)));
+    let first = grain(&a, &b, b"first");
+    let disconnect = async {
+        keys.recv_async().await.unwrap();
+        a.core.peer(b.local_addr()).connections()[0].close(0_u8.into(), b"");
+    };
+    let (lost, ()) = tokio::join!(say(&first, ""), soon(disconnect));
+    assert!(matches!(lost, Err(AskError::Lost(_))), "{lost:?}");
+
+    let second = grain(&a, &b, b"second");
+    assert_eq!(
+        time::within(Duration::from_secs(1), say(&second, "")).await,
+        None
+    );
+    assert!(keys.is_empty());
+    drop(release);
+    assert_eq!(soon(keys.recv_async()).await.unwrap(), b"second");
+}

@@ -72,6 +72,8 @@ pub(crate) struct Peer {
     /// Cloned by each forwarded ask that waits for a reply from this peer.
     pub(super) relays: Arc<()>,
     pub(super) tells: flush::Tells,
+    /// Held until all readers of a connection have finished.
+    pub(super) reading: Arc<tokio::sync::Mutex<()>>,
     core: Weak<Core>,
     association: Mutex<Association<Waiting>>,
     connections: Mutex<HashMap<Ticket, quinn::Connection>>,
@@ -115,6 +117,7 @@ impl Peer {
             options,
             features: AtomicU64::new(0),
             relays: Arc::default(),
+            reading: Arc::default(),
             tells: flush::Tells::default(),
             core: Arc::downgrade(core),
             association: Mutex::new(Association::new(core.id, options.bounds())),
@@ -376,6 +379,11 @@ impl Peer {
     /// Shortens the backoff between dials, for a node that is expected to restart.
     pub(crate) fn expect_restart(&self) {
         self.with(Association::reset_backoff);
+    }
+
+    /// Returns the connections that are open or in their handshake.
+    pub(super) fn connections(&self) -> Vec<quinn::Connection> {
+        self.connections.lock().values().cloned().collect()
     }
 
     /// Sends gossip as a datagram if it fits and a connection is open. Otherwise queues it, or

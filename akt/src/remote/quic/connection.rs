@@ -25,6 +25,8 @@ use crate::remote::quic::handshake::{Control, FrameStream, StreamEnd};
 /// Prioritizes the control lane over message lanes, which have priority 0.
 const CONTROL_PRIORITY: i32 = 1;
 
+type Reading = Arc<tokio::sync::OwnedMutexGuard<()>>;
+
 /// What all tasks of a connection share.
 #[derive(Clone)]
 struct Shared {
@@ -68,8 +70,14 @@ pub(crate) async fn run(
     for lane in 1..=lanes {
         writers.push(task::spawn(write_lane(shared.clone(), lane, None)));
     }
-    task::spawn(read_stream(shared.clone(), control.recv));
-    task::spawn(accept_streams(shared.clone()));
+    // The previous connection is closed, but its readers may still have earlier frames to deliver.
+    let reading = Arc::new(Arc::clone(&shared.peer.reading).lock_owned().await);
+    task::spawn(read_stream(
+        shared.clone(),
+        control.recv,
+        Arc::clone(&reading),
+    ));
+    task::spawn(accept_streams(shared.clone(), reading));
     task::spawn(read_datagrams(shared.clone()));
     let peer = Arc::clone(&shared.peer);
     let confirming = task::spawn(async move { peer.confirm_tells().await });
@@ -163,14 +171,14 @@ async fn finish(stream: &mut SendStream, lane: usize) {
     }
 }
 
-async fn accept_streams(shared: Shared) {
+async fn accept_streams(shared: Shared, reading: Reading) {
     while let Ok(stream) = shared.connection.accept_uni().await {
         let frames = FrameStream::new(stream, shared.core.options.message_bytes);
-        task::spawn(read_stream(shared.clone(), frames));
+        task::spawn(read_stream(shared.clone(), frames, Arc::clone(&reading)));
     }
 }
 
-async fn read_stream(shared: Shared, mut frames: FrameStream) {
+async fn read_stream(shared: Shared, mut frames: FrameStream, _reading: Reading) {
     let mut inbound = Inbound::new(
         Arc::clone(&shared.core),
         Arc::clone(&shared.peer),
