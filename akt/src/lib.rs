@@ -63,7 +63,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
 //! | `cron` | cron schedules in any time zone |
 //! | `persistence` | durable actors and grains; file-backed queues for reliable delivery |
 //! | `sqlite`, `postgres` | the stores of durable actors; each includes `persistence` |
-//! | `json`, `cbor`, `uuid` | JSON and CBOR serialization; `Uuid` in messages |
+//! | `json`, `cbor`, `protobuf`, `uuid` | JSON, CBOR and Protocol Buffers serialization; `Uuid` in messages |
 //! | `testkit` | the test kit; for `[dev-dependencies]` |
 //! | `full` | all except `sqlite`, since a program can link only one SQLite |
 //!

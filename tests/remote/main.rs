@@ -9,6 +9,7 @@ use akt::remote::{Identity, Remote, RemoteBuilder};
 mod calls;
 mod faults;
 mod narrowed;
+mod protobuf;
 mod room;
 mod versions;
 

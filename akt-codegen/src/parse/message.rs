@@ -28,7 +28,7 @@ const MESSAGE: Spec = Spec {
     foreign: &[],
 };
 /// The built-in codecs and their runtime types.
-const CODECS: [(&str, &str); 2] = [("json", "Json"), ("cbor", "Cbor")];
+const CODECS: [(&str, &str); 3] = [("json", "Json"), ("cbor", "Cbor"), ("protobuf", "Protobuf")];
 
 pub(crate) fn message(
     args: TokenStream,

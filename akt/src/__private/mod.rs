@@ -40,10 +40,10 @@ pub use crate::wire::{
     ArchivedCoded, ArchivedEq, ArchivedHash, ArchivedOrd, Arguments, BorrowedDefault, Cbor, Coded,
     CodedResolver, DecodeError, Directly, FieldWriter, GrainKey, HashKey, Json, KeyError,
     KeyReader, KeyWriter, Lends, Lent, MessageCodec, Method, MethodId, NamedError, NamedReader,
-    NamedWriter, NotRead, NotTime, NotTravelling, Offered, Offers, OrdKey, Schema, SchemaWriter,
-    StandIn, TimeProbe, TravelProbe, Travels, VariantWriter, Wire, assert_protocol_apart,
-    assert_unique_methods, describe_coded, part_by, part_of, put_coded, resolve_coded,
-    serialize_coded, stable_id, take_coded, text,
+    NamedWriter, NotRead, NotTime, NotTravelling, Offered, Offers, OrdKey, Protobuf, Schema,
+    SchemaWriter, StandIn, TimeProbe, TravelProbe, Travels, VariantWriter, Wire,
+    assert_protocol_apart, assert_unique_methods, describe_coded, part_by, part_of, put_coded,
+    resolve_coded, serialize_coded, stable_id, take_coded, text,
 };
 #[cfg(not(feature = "cluster"))]
 pub use no_grain::{Grain, GrainReference, GrainSpec};

@@ -49,7 +49,7 @@ pub type CodecError = Box<dyn Error + Send + Sync>;
 #[diagnostic::on_unimplemented(
     message = "`{Self}` is not a codec for `{T}`",
     label = "no codec for this type",
-    note = "`codec = json` and `codec = cbor` require the akt feature of the same name; a custom codec must implement `MessageCodec<{T}>`"
+    note = "`json`, `cbor` and `protobuf` require the akt feature of the same name; a custom codec must implement `MessageCodec<{T}>`"
 )]
 pub trait MessageCodec<T> {
     /// The codec name that nodes compare. Change it when the format changes incompatibly.
@@ -78,6 +78,11 @@ pub struct Json;
 /// feature.
 #[derive(Debug)]
 pub struct Cbor;
+
+/// The codec of `#[message(codec = protobuf)]`, for prost 0.14 messages. Requires the `protobuf`
+/// feature.
+#[derive(Debug)]
+pub struct Protobuf;
 
 /// A type with a custom codec. Implemented by `#[message(codec = …)]`.
 #[diagnostic::on_unimplemented(

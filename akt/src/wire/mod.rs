@@ -27,7 +27,7 @@ pub use borrowed::{Lends, Lent};
 pub use codec::{
     AlignedBuffer, Encoding, WIRE_ALIGN, Wire, WireDecoder, WireEncoder, WireValidator,
 };
-pub use coded::{Cbor, CodecError, Coded, Json, MessageCodec};
+pub use coded::{Cbor, CodecError, Coded, Json, MessageCodec, Protobuf};
 pub use error::{DecodeError, EncodeError, KeyError, WireFailure};
 pub use fingerprint::{fingerprint, fold_fingerprint};
 pub use id::{Method, MethodId, stable_id};

@@ -4,5 +4,7 @@
 mod cbor;
 #[cfg(feature = "json")]
 mod json;
+#[cfg(feature = "protobuf")]
+mod protobuf;
 #[cfg(feature = "uuid")]
 mod uuid;
