@@ -7,6 +7,7 @@ use akt::prelude::*;
 use akt::remote::{Identity, Remote, RemoteBuilder};
 
 mod calls;
+mod certificates;
 mod faults;
 mod narrowed;
 mod protobuf;

@@ -227,6 +227,9 @@ pub const REMOTE_PEER_LANES: usize = 16;
 /// Default timeout for a remote ask.
 pub const REMOTE_ASK_TIMEOUT: Duration = Duration::from_secs(30);
 
+/// How often a node checks its certificate files for changes.
+pub const CERTIFICATE_POLL_INTERVAL: Duration = Duration::from_secs(2);
+
 /// Interval between sweeps for expired asks. Timeouts of seconds need no finer resolution.
 pub const REMOTE_SWEEP: Duration = Duration::from_millis(100);
 

@@ -100,7 +100,9 @@ impl ClusterBuilder {
             carrier: Arc::new(port),
             inbound,
         };
-        let running = launch(self.settings, link).await?;
+        let running = launch(self.settings, link)
+            .await
+            .map_err(|error| explain(error, remote))?;
         Ok(Cluster::joined(remote, running))
     }
 }
@@ -116,4 +118,16 @@ impl Carrier for GossipPort {
     fn expect_restart(&self, addr: SocketAddr) {
         Self::expect_restart(self, addr);
     }
+}
+
+/// Replaces a timeout with its cause, if a seed refused the connection.
+fn explain(error: JoinError, remote: &Remote) -> JoinError {
+    let JoinError::NoSeedAnswered { tried, .. } = &error else {
+        return error;
+    };
+    let refused = |&seed| {
+        let (reason, text) = remote.refusal(seed)?;
+        Some(JoinError::Refused { seed, reason, text })
+    };
+    tried.iter().find_map(refused).unwrap_or(error)
 }

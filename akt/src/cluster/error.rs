@@ -38,6 +38,16 @@ pub enum JoinError {
         /// How long the node waited.
         within: Duration,
     },
+    /// No seed let this node join, and the connection to this one was refused.
+    #[error("cannot join through seed {seed}: {text}")]
+    Refused {
+        /// The seed.
+        seed: SocketAddr,
+        /// The reason for the refusal.
+        reason: crate::remote::RefusalReason,
+        /// A description with a suggested fix.
+        text: std::sync::Arc<str>,
+    },
 }
 
 impl JoinError {

@@ -90,6 +90,12 @@ impl Settings {
             ));
         }
         let mut identity = identity()?.or(self.identity);
+        if let Some(path) = var("AKT_TLS_CRL")? {
+            let checking = identity
+                .map(|identity| identity.with_crl_file(path))
+                .transpose();
+            identity = checking.map_err(|error| invalid("AKT_TLS_CRL", error))?;
+        }
         if let Some(name) = var("AKT_TLS_SERVER_NAME")? {
             let named = identity
                 .map(|identity| identity.server_name(&name))
@@ -179,10 +185,11 @@ fn identity() -> Result<Option<Identity>, NodeError> {
             let [ca, cert, key] = FILES.map(|name| {
                 let path = var(name)?
                     .ok_or_else(|| invalid(name, "not set; TLS needs all three files"))?;
-                std::fs::read_to_string(&path)
-                    .map_err(|error| invalid(name, format!("{path:?}: {error}")))
+                std::fs::File::open(&path)
+                    .map_err(|error| invalid(name, format!("{path:?}: {error}")))?;
+                Ok::<_, NodeError>(path)
             });
-            let identity = Identity::from_pem(&ca?, &cert?, &key?).map(Some);
+            let identity = Identity::from_files(ca?, cert?, key?).map(Some);
             identity.map_err(|error| invalid("AKT_TLS_CA, AKT_TLS_CERT or AKT_TLS_KEY", error))
         }
     }

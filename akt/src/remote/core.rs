@@ -71,7 +71,7 @@ pub(crate) struct Core {
     pub(crate) gossip_receiver: flume::Receiver<(SocketAddr, Bytes)>,
     gossip_sender: flume::Sender<(SocketAddr, Bytes)>,
     /// Gone once the node is shut down.
-    endpoint: Mutex<Option<QuicEndpoint>>,
+    pub(super) endpoint: Mutex<Option<QuicEndpoint>>,
     /// Without the protocols: see [`Core::hello`].
     pub(super) hello: Hello,
     pub(crate) protocols: Protocols,
@@ -136,6 +136,7 @@ impl Core {
         core.system.on_published(&core);
         task::spawn(Arc::clone(&core).accept(endpoint.endpoint, endpoint.unfinished));
         task::spawn(Arc::clone(&core).keep_time());
+        task::spawn(Arc::clone(&core).reload_certificates());
         core
     }
 
@@ -233,6 +234,7 @@ impl Core {
             let core = Arc::clone(&self);
             let handshake = unfinished.begin();
             task::spawn(async move {
+                let addr = incoming.remote_address();
                 let greeted = core.greet(incoming, handshake).await;
                 core.greetings.fetch_sub(1, Ordering::Relaxed);
                 match greeted {
@@ -245,7 +247,7 @@ impl Core {
                     }) => {
                         connection::run(core, peer, connection, ticket, from, control).await;
                     }
-                    Err(why) => core.not_greeted(&why),
+                    Err(why) => core.not_greeted(addr, &why),
                 }
             });
         }
@@ -271,6 +273,8 @@ impl Core {
         let from = theirs.node;
         if !self.peers.admits(from.addr, now()) {
             connection.close(CLOSE_CODE, b"too many nodes are connected");
+            self.stats.refused();
+            tracing::warn!(peer = %from, "connection refused: too many nodes are connected");
             return Err(Why::from("too many nodes are connected"));
         }
         let accepted = self.hello.judge(&theirs).and_then(|()| {
@@ -308,13 +312,16 @@ impl Core {
         Err(why)
     }
 
-    fn not_greeted(&self, why: &Why) {
-        if why.reason == Some(RefusalReason::Duplicate) {
-            // Simultaneous dials are expected.
-            tracing::debug!(why = %why.text, "discarded an incoming connection");
+    fn not_greeted(&self, peer: SocketAddr, why: &Why) {
+        if matches!(
+            why.reason,
+            None | Some(RefusalReason::Duplicate | RefusalReason::ShuttingDown)
+        ) {
+            // Simultaneous and abandoned dials are part of every restart.
+            tracing::debug!(%peer, why = %why.text, "discarded an incoming connection");
         } else {
             self.stats.refused();
-            tracing::warn!(reason = ?why.reason, why = %why.text, "an incoming connection was refused");
+            tracing::warn!(%peer, reason = ?why.reason, why = %why.text, "an incoming connection was refused");
         }
     }
 

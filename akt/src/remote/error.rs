@@ -41,7 +41,7 @@ pub enum RemoteError {
     )]
     NoIdentity,
     /// The TLS identity is invalid.
-    #[error("invalid TLS identity; check the development phrase or the PEM files")]
+    #[error("invalid TLS identity; check the development phrase or the PEM files: {0}")]
     Identity(#[from] IdentityError),
     /// The cluster id is empty or too long.
     #[error("invalid cluster id `{0}`; use 1 to 255 bytes")]

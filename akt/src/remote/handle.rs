@@ -228,6 +228,11 @@ impl Remote {
         self.core.options.is_ephemeral
     }
 
+    /// Returns why the last attempt to connect to `addr` was refused, if it was.
+    pub(crate) fn refusal(&self, addr: SocketAddr) -> Option<(super::RefusalReason, Arc<str>)> {
+        self.core.peer(addr).refusal.lock().clone()
+    }
+
     /// Forwards a grain call unchanged and relays the reply.
     ///
     /// # Errors

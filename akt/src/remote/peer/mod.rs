@@ -19,6 +19,7 @@ use tokio::sync::{Notify, oneshot};
 use crate::actor::{AskFault, DeadLetterReason, PendingReply, SendFault, Unsent};
 use crate::base::time;
 use crate::remote::NodeId;
+use crate::remote::RefusalReason;
 use crate::remote::call::retry::RetryOnce;
 use crate::remote::config::Options;
 use crate::remote::core::Core;
@@ -74,6 +75,8 @@ pub(crate) struct Peer {
     pub(super) tells: flush::Tells,
     /// Held until all readers of a connection have finished.
     pub(super) reading: Arc<tokio::sync::Mutex<()>>,
+    /// Why the last dial was refused, if it was.
+    pub(super) refusal: Mutex<Option<(RefusalReason, Arc<str>)>>,
     core: Weak<Core>,
     association: Mutex<Association<Waiting>>,
     connections: Mutex<HashMap<Ticket, quinn::Connection>>,
@@ -117,6 +120,7 @@ impl Peer {
             options,
             features: AtomicU64::new(0),
             relays: Arc::default(),
+            refusal: Mutex::default(),
             reading: Arc::default(),
             tells: flush::Tells::default(),
             core: Arc::downgrade(core),
@@ -485,6 +489,19 @@ impl Peer {
 
     pub(crate) fn dial_failed(&self, ticket: Ticket, why: &Why) {
         tracing::debug!(peer = %self.addr, why = %why.text, "failed to connect to peer");
+        let reason = why.reason.filter(|reason| {
+            !matches!(
+                reason,
+                RefusalReason::Duplicate | RefusalReason::ShuttingDown
+            )
+        });
+        let before = std::mem::replace(
+            &mut *self.refusal.lock(),
+            reason.map(|reason| (reason, Arc::clone(&why.text))),
+        );
+        if reason.is_some() && before.is_none() {
+            tracing::warn!(peer = %self.addr, why = %why.text, "connection refused");
+        }
         self.connections.lock().remove(&ticket);
         let jitter = self.jitter();
         if self.with(|association| association.handle_dial_failed(now(), ticket, why, jitter)) {

@@ -46,6 +46,8 @@ pub(crate) async fn run(
     from: NodeId,
     control: Control,
 ) {
+    core.recheck(&connection);
+    *peer.refusal.lock() = None;
     core.connection_changed(1);
     let shared = Shared {
         core,

@@ -50,7 +50,9 @@ pub(crate) struct Transport {
 pub(crate) struct QuicEndpoint {
     pub(crate) endpoint: Endpoint,
     client: ClientConfig,
-    name: String,
+    transport: Arc<TransportConfig>,
+    pub(super) identity: Identity,
+    pub(super) is_reloaded: bool,
     end: SocketEnd,
     pub(crate) unfinished: Unfinished,
 }
@@ -63,20 +65,7 @@ impl QuicEndpoint {
         transport: Transport,
     ) -> Result<Self, RemoteError> {
         let transport = Arc::new(transport_config(transport));
-        let mut tls = identity.server_config()?;
-        tls.alpn_protocols = vec![ALPN.to_vec()];
-        let crypto = QuicServerConfig::try_from(tls)
-            .map_err(|error| IdentityError::Unusable(error.into()))?;
-        let mut server = ServerConfig::with_crypto(Arc::new(crypto));
-        server.transport_config(Arc::clone(&transport));
-
-        let mut tls = identity.client_config()?;
-        tls.alpn_protocols = vec![ALPN.to_vec()];
-        let crypto = QuicClientConfig::try_from(tls)
-            .map_err(|error| IdentityError::Unusable(error.into()))?;
-        let mut client = ClientConfig::new(Arc::new(crypto));
-        client.transport_config(transport);
-
+        let (server, client) = configs(identity, Arc::clone(&transport))?;
         let bind_error = |source| RemoteError::Bind { addr, source };
         let socket = UdpSocket::bind(addr).map_err(bind_error)?;
         let config = endpoint_config(
@@ -92,10 +81,19 @@ impl QuicEndpoint {
         Ok(Self {
             endpoint,
             client,
-            name: identity.expected_name(),
+            transport,
+            identity: identity.clone(),
+            is_reloaded: false,
             end,
             unfinished: Unfinished::default(),
         })
+    }
+
+    pub(super) fn set_identity(&mut self, identity: Identity) -> Result<(), IdentityError> {
+        let (server, client) = configs(&identity, Arc::clone(&self.transport))?;
+        self.endpoint.set_server_config(Some(server));
+        (self.client, self.identity, self.is_reloaded) = (client, identity, true);
+        Ok(())
     }
 
     /// Opens a QUIC connection. It cannot be used until akt's handshake completes.
@@ -119,7 +117,7 @@ impl QuicEndpoint {
     async fn connect(&self, addr: SocketAddr) -> Result<quinn::Connection, Why> {
         let connecting = self
             .endpoint
-            .connect_with(self.client.clone(), addr, &self.name)
+            .connect_with(self.client.clone(), addr, &self.identity.expected_name())
             .map_err(|error| Why::from(error.to_string().as_str()))?;
         let handshake = self.unfinished.begin();
         let connected = connecting.await.map_err(|error| why_of(&error));
@@ -223,4 +221,26 @@ pub(crate) fn why_of(error: &ConnectionError) -> Why {
         return Refusal::new(RefusalReason::Identity, text).into();
     }
     Why::from(error.to_string().as_str())
+}
+
+fn configs(
+    identity: &Identity,
+    transport: Arc<TransportConfig>,
+) -> Result<(ServerConfig, ClientConfig), IdentityError> {
+    identity.check()?;
+    let mut tls = identity.server_config()?;
+    tls.alpn_protocols = vec![ALPN.to_vec()];
+    let crypto =
+        QuicServerConfig::try_from(tls).map_err(|error| IdentityError::Unusable(error.into()))?;
+    let mut server = ServerConfig::with_crypto(Arc::new(crypto));
+    server.transport_config(Arc::clone(&transport));
+
+    let mut tls = identity.client_config()?;
+    tls.alpn_protocols = vec![ALPN.to_vec()];
+    let crypto =
+        QuicClientConfig::try_from(tls).map_err(|error| IdentityError::Unusable(error.into()))?;
+    let mut client = ClientConfig::new(Arc::new(crypto));
+    client.transport_config(transport);
+
+    Ok((server, client))
 }

@@ -9,10 +9,19 @@ use rcgen::{
     KeyUsagePurpose, PKCS_ED25519, SanType,
 };
 use ring::hmac;
+use rustls::CertificateError::{BadSignature, UnknownIssuer};
+use rustls::Error::InvalidCertificate;
 use rustls::RootCertStore;
+use rustls::client::WebPkiServerVerifier;
+use rustls::client::danger::ServerCertVerifier;
 use rustls::crypto::CryptoProvider;
 use rustls::pki_types::pem::PemObject;
-use rustls::pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer, ServerName};
+use rustls::pki_types::{
+    CertificateDer, CertificateRevocationListDer, PrivateKeyDer, PrivatePkcs8KeyDer, ServerName,
+    UnixTime,
+};
+use rustls::server::WebPkiClientVerifier;
+use rustls::server::danger::ClientCertVerifier;
 
 /// The name that the certificate of every node carries, unless [`Identity::server_name`] says
 /// otherwise.
@@ -46,6 +55,17 @@ pub enum IdentityError {
         "invalid certificate or private key; check that the key belongs to the first certificate"
     )]
     Unusable(#[source] Box<dyn std::error::Error + Send + Sync>),
+    /// A file cannot be read.
+    #[error("cannot read {path:?}: {error}")]
+    File {
+        /// The path of the file.
+        path: std::path::PathBuf,
+        /// The operating system error.
+        error: std::io::Error,
+    },
+    /// Peers would reject this node's certificate, for example because it has expired.
+    #[error("this node's certificate is not valid: {0}")]
+    Rejected(String),
 }
 
 /// A node's TLS identity: its certificate, private key and trusted authorities.
@@ -66,6 +86,9 @@ pub enum IdentityError {
 pub struct Identity {
     parts: Arc<Parts>,
     name: ServerName<'static>,
+    crls: Arc<[CertificateRevocationListDer<'static>]>,
+    /// The files to reload from.
+    pub(super) files: Option<Box<super::reload::Files>>,
 }
 
 struct Parts {
@@ -138,8 +161,8 @@ impl Identity {
                 source: source.into(),
             })?;
         Self::new(
-            certificates_of(authorities, "authority certificate")?,
-            certificates_of(certificates, "certificate")?,
+            sections_of(authorities, "authority certificate")?,
+            sections_of(certificates, "certificate")?,
             key,
             None,
         )
@@ -152,6 +175,26 @@ impl Identity {
     pub fn server_name(mut self, name: &str) -> Result<Self, IdentityError> {
         self.name = ServerName::try_from(name.to_owned()).map_err(unusable)?;
         Ok(self)
+    }
+
+    /// Rejects the certificates in these PEM-encoded revocation lists, replacing any earlier lists.
+    ///
+    /// Certificates of an authority without a list are accepted, and an expired list still applies.
+    ///
+    /// # Errors
+    /// Fails if `pem` contains no list, or an invalid one.
+    pub fn with_crls(mut self, pem: &str) -> Result<Self, IdentityError> {
+        self.crls = sections_of(pem, "certificate revocation list")?.into();
+        self.client_verifier()?;
+        Ok(self)
+    }
+
+    /// Keeps the settings of `previous` that do not come from files.
+    pub(super) fn inheriting(self, previous: &Self) -> Self {
+        Self {
+            parts: self.parts,
+            ..previous.clone()
+        }
     }
 
     fn new(
@@ -174,6 +217,8 @@ impl Identity {
                 secret,
             }),
             name,
+            crls: Arc::default(),
+            files: None,
         };
         // Build both configurations to report errors before the first connection.
         identity.server_config()?;
@@ -191,25 +236,74 @@ impl Identity {
     }
 
     pub(crate) fn server_config(&self) -> Result<rustls::ServerConfig, IdentityError> {
-        let verifier =
-            rustls::server::WebPkiClientVerifier::builder_with_provider(self.roots()?, provider())
-                .build()
-                .map_err(unusable)?;
-        rustls::ServerConfig::builder_with_provider(provider())
+        let mut config = rustls::ServerConfig::builder_with_provider(provider())
             .with_protocol_versions(&[&rustls::version::TLS13])
             .map_err(unusable)?
-            .with_client_cert_verifier(verifier)
+            .with_client_cert_verifier(self.client_verifier()?)
             .with_single_cert(self.parts.chain.clone(), self.parts.key.clone_key())
-            .map_err(unusable)
+            .map_err(unusable)?;
+        // A resumed session would skip the check for an expired certificate.
+        config.send_tls13_tickets = 0;
+        Ok(config)
     }
 
     pub(crate) fn client_config(&self) -> Result<rustls::ClientConfig, IdentityError> {
         rustls::ClientConfig::builder_with_provider(provider())
             .with_protocol_versions(&[&rustls::version::TLS13])
             .map_err(unusable)?
-            .with_root_certificates(self.roots()?)
+            .with_webpki_verifier(self.server_verifier()?)
             .with_client_auth_cert(self.parts.chain.clone(), self.parts.key.clone_key())
             .map_err(unusable)
+    }
+
+    fn client_verifier(&self) -> Result<Arc<dyn ClientCertVerifier>, IdentityError> {
+        WebPkiClientVerifier::builder_with_provider(self.roots()?, provider())
+            .with_crls(self.crls.iter().cloned())
+            .allow_unknown_revocation_status()
+            .build()
+            .map_err(unusable)
+    }
+
+    fn server_verifier(&self) -> Result<Arc<WebPkiServerVerifier>, IdentityError> {
+        WebPkiServerVerifier::builder_with_provider(self.roots()?, provider())
+            .with_crls(self.crls.iter().cloned())
+            .allow_unknown_revocation_status()
+            .build()
+            .map_err(unusable)
+    }
+
+    /// Checks this node's certificate as its peers would.
+    pub(crate) fn check(&self) -> Result<(), IdentityError> {
+        let Some((leaf, rest)) = self.parts.chain.split_first() else {
+            return Ok(());
+        };
+        let as_client = self
+            .client_verifier()?
+            .verify_client_cert(leaf, rest, UnixTime::now());
+        let as_server = self.server_verifier()?.verify_server_cert(
+            leaf,
+            rest,
+            &self.name,
+            &[],
+            UnixTime::now(),
+        );
+        match as_client.and(as_server) {
+            // Peers may trust an authority that this node does not.
+            Ok(_) | Err(InvalidCertificate(UnknownIssuer | BadSignature)) => Ok(()),
+            Err(InvalidCertificate(reason)) => Err(IdentityError::Rejected(reason.to_string())),
+            Err(error) => Err(unusable(error)),
+        }
+    }
+
+    /// Returns `false` if the certificate of a connected peer would no longer be accepted.
+    pub(super) fn trusts(&self, chain: &[CertificateDer<'_>]) -> bool {
+        let (Some((leaf, rest)), Ok(verifier)) = (chain.split_first(), self.client_verifier())
+        else {
+            return false;
+        };
+        verifier
+            .verify_client_cert(leaf, rest, UnixTime::now())
+            .is_ok()
     }
 
     fn roots(&self) -> Result<Arc<RootCertStore>, IdentityError> {
@@ -230,11 +324,8 @@ fn unusable(error: impl Into<Box<dyn std::error::Error + Send + Sync>>) -> Ident
     IdentityError::Unusable(error.into())
 }
 
-fn certificates_of(
-    pem: &str,
-    what: &'static str,
-) -> Result<Vec<CertificateDer<'static>>, IdentityError> {
-    let found: Vec<_> = CertificateDer::pem_slice_iter(pem.as_bytes())
+fn sections_of<T: PemObject>(pem: &str, what: &'static str) -> Result<Vec<T>, IdentityError> {
+    let found: Vec<_> = T::pem_slice_iter(pem.as_bytes())
         .collect::<Result<_, _>>()
         .map_err(|source| IdentityError::Pem {
             what,

@@ -5,4 +5,5 @@ pub(crate) mod connection;
 pub(crate) mod endpoint;
 pub(crate) mod handshake;
 pub(crate) mod identity;
+pub(super) mod reload;
 pub(crate) mod socket;

@@ -1,0 +1,194 @@
+//! Certificate validation, rotation and revocation.
+
+use akt::cluster::JoinError;
+use akt::remote::{LookupError, RefusalReason};
+use rcgen::{
+    BasicConstraints, CertificateParams, CertificateRevocationListParams, CertifiedIssuer, DnType,
+    ExtendedKeyUsagePurpose, IsCa, KeyIdMethod, KeyPair, RevokedCertParams, date_time_ymd,
+};
+
+use super::*;
+
+struct Authority(CertifiedIssuer<'static, KeyPair>);
+
+impl Authority {
+    fn new(name: &str) -> Self {
+        let mut params = CertificateParams::default();
+        params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+        params.distinguished_name.push(DnType::CommonName, name);
+        Self(CertifiedIssuer::self_signed(params, KeyPair::generate().unwrap()).unwrap())
+    }
+
+    /// Returns the authority, a certificate and its key.
+    fn issue(&self, serial: u64, change: fn(&mut CertificateParams)) -> [String; 3] {
+        let (mut params, key) = (
+            CertificateParams::new(["akt".to_owned()]).unwrap(),
+            KeyPair::generate().unwrap(),
+        );
+        params.serial_number = Some(serial.into());
+        change(&mut params);
+        [
+            self.0.pem(),
+            params.signed_by(&key, &self.0).unwrap().pem(),
+            key.serialize_pem(),
+        ]
+    }
+
+    fn identity(&self, serial: u64, change: fn(&mut CertificateParams)) -> Identity {
+        let [authority, certificate, key] = self.issue(serial, change);
+        Identity::from_pem(&authority, &certificate, &key).unwrap()
+    }
+
+    fn revoke(&self, serial: u64) -> String {
+        let time = date_time_ymd(2020, 1, 1);
+        let revoked = RevokedCertParams {
+            serial_number: serial.into(),
+            revocation_time: time,
+            reason_code: None,
+            invalidity_date: None,
+        };
+        let list = CertificateRevocationListParams {
+            this_update: time,
+            next_update: date_time_ymd(2021, 1, 1),
+            crl_number: serial.into(),
+            issuing_distribution_point: None,
+            revoked_certs: vec![revoked],
+            key_identifier_method: KeyIdMethod::Sha256,
+        };
+        list.signed_by(&self.0).unwrap().pem().unwrap()
+    }
+}
+
+async fn with(identity: Identity) -> Result<Node, Box<dyn std::error::Error>> {
+    start(Remote::builder().bind("127.0.0.1:0").identity(identity)).await
+}
+
+async fn until_refused(from: &Node, to: &Node) {
+    let is_refused = |result| {
+        matches!(
+            result,
+            Err(LookupError::Refused {
+                reason: RefusalReason::Identity,
+                ..
+            })
+        )
+    };
+    soon(async { while !is_refused(from.remote.ping(to.addr()).await) {} }).await;
+}
+
+async fn until_connected(from: &Node, to: &Node) {
+    soon(async { while from.remote.ping(to.addr()).await.is_err() {} }).await;
+}
+
+#[tokio::test]
+async fn own_bad_certificate_fails_at_start_and_at_reload() -> TestResult {
+    let authority = Authority::new("one");
+    let running = with(authority.identity(1, |_| ())).await?;
+    for (reason, identity) in [
+        (
+            "expired",
+            authority.identity(1, |params| params.not_after = date_time_ymd(2020, 1, 1)),
+        ),
+        (
+            "not valid for name",
+            authority.identity(1, |_| ()).server_name("other")?,
+        ),
+        (
+            "client authentication",
+            authority.identity(1, |params| {
+                params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth]
+            }),
+        ),
+        (
+            "Revoked",
+            authority
+                .identity(1, |_| ())
+                .with_crls(&authority.revoke(1))?,
+        ),
+    ] {
+        assert!(running.remote.set_identity(identity.clone()).is_err());
+        let error = with(identity).await.err().unwrap().to_string();
+        assert!(error.contains(reason), "{error}");
+    }
+    with(authority.identity(2, |_| ()))
+        .await?
+        .remote
+        .ping(running.addr())
+        .await?;
+    Ok(())
+}
+
+#[tokio::test]
+async fn revocation_closes_only_the_revoked_connection() -> TestResult {
+    let (authority, file) = (Authority::new("one"), tempfile::NamedTempFile::new()?);
+    std::fs::write(&file, authority.revoke(9))?;
+    let server = with(authority.identity(1, |_| ()).with_crl_file(&file)?).await?;
+    let (good, bad) = (
+        with(authority.identity(2, |_| ())).await?,
+        with(authority.identity(3, |_| ())).await?,
+    );
+    let local = server.account().await?;
+    let account = good
+        .remote
+        .lookup::<Account>(server.addr(), "account")
+        .await?;
+    local.suspend()?;
+    let pending = account.deposit(1).into_future();
+    bad.remote.ping(server.addr()).await?;
+
+    std::fs::write(&file, authority.revoke(3))?;
+    until_refused(&bad, &server).await;
+    until_refused(&server, &bad).await;
+    local.reinstate()?;
+    assert_eq!(pending.await, Ok(1));
+    bad.remote.set_identity(authority.identity(4, |_| ()))?;
+    until_connected(&bad, &server).await;
+    Ok(())
+}
+
+#[tokio::test]
+async fn changed_files_are_reloaded() -> TestResult {
+    let (old, new, folder) = (
+        Authority::new("old"),
+        Authority::new("new"),
+        tempfile::tempdir()?,
+    );
+    let paths = ["ca.crt", "tls.crt", "tls.key"].map(|name| folder.path().join(name));
+    let write = |authority: &Authority| {
+        paths
+            .iter()
+            .zip(authority.issue(1, |_| ()))
+            .try_for_each(|(path, text)| std::fs::write(path, text))
+    };
+    write(&old)?;
+    let server = with(Identity::from_files(&paths[0], &paths[1], &paths[2])?).await?;
+    let client = with(new.identity(2, |_| ())).await?;
+    until_refused(&client, &server).await;
+    write(&new)?;
+    until_connected(&client, &server).await;
+    Ok(())
+}
+
+#[tokio::test]
+async fn refused_join_names_the_cause() -> TestResult {
+    let seed = start(builder("right")?).await?;
+    for (joiner, expected) in [
+        (builder("wrong")?, RefusalReason::Identity),
+        (
+            builder("right")?.cluster_id("other"),
+            RefusalReason::Cluster,
+        ),
+    ] {
+        let joiner = start(joiner).await?;
+        assert!(joiner.remote.ping(seed.addr()).await.is_err());
+        let joining = Cluster::builder()
+            .seeds([seed.addr()])
+            .join_deadline(Duration::from_millis(300));
+        let error = joining.start(&joiner.remote).await.unwrap_err();
+        assert!(
+            matches!(error, JoinError::Refused { reason, .. } if reason == expected),
+            "{error}"
+        );
+    }
+    Ok(())
+}
