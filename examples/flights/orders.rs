@@ -129,6 +129,7 @@ mod tests {
     #[test]
     fn an_order_is_one_line() {
         let order = Order::Join {
+            store: None,
             secret: Secret::random().unwrap(),
             seed: Some(([127, 0, 0, 1], 4100).into()),
         };

@@ -13,6 +13,7 @@ mod narrowed;
 mod protobuf;
 mod room;
 mod versions;
+mod watch;
 
 type TestResult = Result<(), Box<dyn std::error::Error>>;
 

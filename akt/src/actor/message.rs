@@ -89,7 +89,7 @@ impl Terminated {
     /// Returns `true` if this notification is about the incarnation that `reference` points to.
     #[must_use]
     pub fn is<P: Protocol>(&self, reference: &ActorRef<P>) -> bool {
-        reference.is_local() && reference.uid() == self.uid
+        reference.uid() == self.uid && (reference.is_local() || reference.path() == self.path)
     }
 }
 
@@ -107,6 +107,8 @@ pub enum StopReason {
     Passivated,
     /// The reason is unknown because the actor had already terminated or is not local.
     AlreadyStopped,
+    /// The actor's node is unreachable or has restarted. In a partition, the actor may still be running.
+    NodeLost,
 }
 
 impl StopReason {
@@ -118,6 +120,7 @@ impl StopReason {
             Self::Killed => 2,
             Self::Failed => 3,
             Self::Passivated => 4,
+            Self::NodeLost => 5,
         }
     }
 
@@ -127,6 +130,7 @@ impl StopReason {
             2 => Self::Killed,
             3 => Self::Failed,
             4 => Self::Passivated,
+            5 => Self::NodeLost,
             _ => Self::AlreadyStopped,
         }
     }
@@ -140,6 +144,7 @@ impl fmt::Display for StopReason {
             Self::Failed => "failed",
             Self::Passivated => "passivated",
             Self::AlreadyStopped => "already stopped",
+            Self::NodeLost => "node lost",
         })
     }
 }

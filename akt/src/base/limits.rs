@@ -227,6 +227,9 @@ pub const REMOTE_PEER_LANES: usize = 16;
 /// Default timeout for a remote ask.
 pub const REMOTE_ASK_TIMEOUT: Duration = Duration::from_secs(30);
 
+/// Maximum number of remote watches that a node holds open. Further watchers poll once a second.
+pub const REMOTE_WATCHES: usize = 65_536;
+
 /// How often a node checks its certificate files for changes.
 pub const CERTIFICATE_POLL_INTERVAL: Duration = Duration::from_secs(2);
 

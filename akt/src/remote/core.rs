@@ -16,6 +16,7 @@ use crate::base::rng::Rng;
 use crate::base::{limits, time};
 use crate::dispatch::task;
 use crate::remote::NodeId;
+use crate::remote::call::watch::Watches;
 use crate::remote::compat::registry::Protocols;
 use crate::remote::config::Options;
 use crate::remote::peer::table::Peers;
@@ -81,6 +82,7 @@ pub(crate) struct Core {
     exports_swept_at: AtomicUsize,
     /// Exported streams.
     pub(super) streams: Streams,
+    pub(super) watches: Watches,
     grains: OnceLock<Arc<dyn InboundGrain>>,
     greetings: AtomicUsize,
     closing: watch::Sender<bool>,
@@ -126,6 +128,7 @@ impl Core {
             exports: DashMap::new(),
             exports_swept_at: AtomicUsize::new(EXPORTS_SWEPT_FROM),
             streams: Streams::default(),
+            watches: Watches::default(),
             grains: OnceLock::new(),
             greetings: AtomicUsize::new(0),
             closing: watch::Sender::new(false),
@@ -432,9 +435,10 @@ impl Core {
         let _ = self.closing.subscribe().wait_for(|closing| *closing).await;
     }
 
-    /// Flushes queues, notifies peers and closes the socket. Takes at most twice
+    /// Flushes queues, notifies peers and closes the socket. Takes at most three times
     /// [`limits::REMOTE_FLUSH_TIMEOUT`].
     pub(crate) async fn shutdown(&self) {
+        self.watches.close().await;
         self.begin_to_close();
         for peer in self.all_peers() {
             peer.wake_all();

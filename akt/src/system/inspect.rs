@@ -69,7 +69,10 @@ impl Tallies {
                 match reason {
                     StopReason::Failed => one(&shard.failed_for_good),
                     StopReason::Passivated => one(&shard.passivated),
-                    StopReason::Stopped | StopReason::Killed | StopReason::AlreadyStopped => {}
+                    StopReason::Stopped
+                    | StopReason::Killed
+                    | StopReason::AlreadyStopped
+                    | StopReason::NodeLost => {}
                 }
                 // Written last and read first, so an actor counted as terminated also has its
                 // messages counted.

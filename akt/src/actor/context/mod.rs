@@ -73,6 +73,8 @@ pub struct Ctx<A = AnyActor> {
 pub(crate) struct CtxExtras {
     /// The actors that are watched, by incarnation.
     watching: BTreeMap<u64, AnyRef>,
+    /// The tasks that watch actors on other nodes.
+    watching_remote: BTreeMap<u64, TaskHandle>,
     failure: Option<Box<dyn Error + Send + Sync>>,
     identity: Option<Arc<dyn Any + Send + Sync>>,
     dependencies: Dependencies,
@@ -287,9 +289,11 @@ impl<A> Ctx<A> {
     /// this actor. If `target` has already terminated, the notification is sent immediately.
     ///
     /// # Errors
-    /// Returns [`NotLocal`] if the actor is not local.
+    /// Returns [`NotLocal`] if the reference is not to one actor, as with a grain or a router.
     pub fn watch<P: Protocol>(&mut self, target: &ActorRef<P>) -> Result<(), NotLocal> {
-        let target = target.local().ok_or(NotLocal)?;
+        let Some(target) = target.local() else {
+            return self.watch_remote(target);
+        };
         let uid = target.uid();
         if self.rare().watching.insert(uid, target.clone()).is_none() {
             target.watch(AnyRef::borrow(self.base_ptr()));
@@ -297,9 +301,26 @@ impl<A> Ctx<A> {
         Ok(())
     }
 
+    fn watch_remote<P: Protocol>(&mut self, target: &ActorRef<P>) -> Result<(), NotLocal> {
+        if !self.rare().watching_remote.contains_key(&target.uid()) {
+            let (terminated, me) = (
+                target.watch_remote().ok_or(NotLocal)?,
+                AnyRef::borrow(self.base_ptr()),
+            );
+            let task = self.base().services().spawn_task(Box::pin(async move {
+                me.signal(Signal::Terminated(Box::new(terminated.await)));
+            }));
+            self.rare().watching_remote.insert(target.uid(), task);
+        }
+        Ok(())
+    }
+
     /// Cancels [`Ctx::watch`]. No `Terminated` for `target` is handled afterward.
     pub fn unwatch<P: Protocol>(&mut self, target: &ActorRef<P>) {
-        let Some(target) = target.local() else { return };
+        let Some(target) = target.local() else {
+            self.rare().watching_remote.remove(&target.uid());
+            return;
+        };
         let uid = target.uid();
         self.rare().watching.remove(&uid);
         target.unwatch(self.uid());
@@ -452,10 +473,10 @@ impl<A> Ctx<A> {
         let Signal::Terminated(terminated) = signal else {
             return true;
         };
-        self.rare
-            .as_mut()
-            .and_then(|rare| rare.watching.remove(&terminated.uid))
-            .is_some()
+        self.rare.as_mut().is_some_and(|rare| {
+            rare.watching.remove(&terminated.uid).is_some()
+                || rare.watching_remote.remove(&terminated.uid).is_some()
+        })
     }
 
     /// # Errors

@@ -14,6 +14,8 @@ use std::hash::{Hash, Hasher};
 use std::marker::PhantomData;
 use std::sync::Arc;
 
+use futures_util::future::BoxFuture;
+
 use crate::actor::call::ask::Call;
 use crate::actor::call::timeouts::Timeouts;
 use crate::actor::context::{Ctx, NotLocal};
@@ -259,7 +261,7 @@ impl<M: Protocol> NarrowRef<M> {
     }
 
     /// Waits for the actor to terminate and returns the reason. Completes immediately if it has
-    /// already terminated or is not local.
+    /// already terminated, or if the reference is not to one actor, as with a grain or a router.
     ///
     /// # Cancellation
     /// Dropping the future does not affect the actor.
@@ -403,6 +405,10 @@ where
 
     fn durable_kind(&self) -> Option<&'static str> {
         self.actor.durable_kind()
+    }
+
+    fn watch_remote(&self) -> Option<BoxFuture<'static, Terminated>> {
+        self.actor.watch_remote()
     }
 
     fn activations(&self) -> Option<Arc<dyn Activations>> {

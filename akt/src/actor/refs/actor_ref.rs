@@ -14,6 +14,8 @@ use std::hash::{Hash, Hasher};
 use std::ptr::NonNull;
 use std::sync::Arc;
 
+use futures_util::future::BoxFuture;
+
 use crate::actor::call::message_context::{self, carry};
 use crate::actor::call::timeouts::Timeouts;
 use crate::actor::cell::deadlock::waiter::LifecycleWait;
@@ -304,13 +306,16 @@ impl<P: Protocol> ActorRef<P> {
     }
 
     /// Waits for the actor to terminate and returns the reason. Completes immediately if it has
-    /// already terminated or is not local.
+    /// already terminated, or if the reference is not to one actor, as with a grain or a router.
     ///
     /// # Cancellation
     /// Dropping the future does not affect the actor.
     pub async fn stopped(&self) -> Terminated {
         let Some(AnyRef(cell)) = self.local() else {
-            return Terminated::new(self.path(), self.uid(), StopReason::AlreadyStopped, None);
+            return match self.watch_remote() {
+                Some(terminated) => terminated.await,
+                None => Terminated::new(self.path(), self.uid(), StopReason::AlreadyStopped, None),
+            };
         };
         let (reply, mut receiver): (Reply<Terminated>, Receiver<_, _>) = Reply::pair();
         cell.watch(Watcher::Future(reply));
@@ -417,6 +422,13 @@ impl<P: Protocol> ActorRef<P> {
         match &self.target {
             Target::Local(_) => None,
             Target::Port(port) => port.durable_kind(),
+        }
+    }
+
+    pub(crate) fn watch_remote(&self) -> Option<BoxFuture<'static, Terminated>> {
+        match &self.target {
+            Target::Local(_) => None,
+            Target::Port(port) => port.watch_remote(),
         }
     }
 

@@ -269,6 +269,17 @@ impl AnyRef {
         let _ = self.0.system(SystemMessage::Unwatch { watcher });
     }
 
+    /// Returns a future that completes when the actor has terminated.
+    #[cfg(feature = "remote")]
+    pub(crate) fn terminated(
+        &self,
+    ) -> impl Future<Output = Result<crate::actor::Terminated, crate::actor::AskFault>> + Unpin + use<>
+    {
+        let (reply, receiver) = crate::actor::Reply::pair();
+        self.0.watch(Watcher::Future(reply));
+        receiver
+    }
+
     pub(crate) fn set_place(&self, place: u32) {
         self.0.base().set_place(place);
     }

@@ -5,8 +5,11 @@ use std::future::{Future, ready};
 use std::pin::Pin;
 use std::sync::Arc;
 
+use futures_util::future::BoxFuture;
+
 use crate::actor::call::timeouts::Timeouts;
 use crate::actor::error::Unsent;
+use crate::actor::message::Terminated;
 use crate::actor::options::HandlerOptions;
 use crate::actor::path::ActorPath;
 use crate::actor::refs::address::Address;
@@ -102,6 +105,12 @@ pub trait RefTarget<P>: Send + Sync + 'static {
     /// Returns the name of the target's kind if it is a durable grain.
     #[doc(hidden)]
     fn durable_kind(&self) -> Option<&'static str> {
+        None
+    }
+
+    /// Starts watching a target on another node. Dropping the future ends the watch.
+    #[doc(hidden)]
+    fn watch_remote(&self) -> Option<BoxFuture<'static, Terminated>> {
         None
     }
 

@@ -141,6 +141,13 @@ impl Inbound {
                 None => self.undelivered(call, SendFault::NoGrains),
             };
         }
+        if call.method == super::watch::WATCH {
+            let actor = self.actor(&header).cloned();
+            return self
+                .core
+                .watches
+                .serve(Arc::clone(&self.peer), actor.as_ref(), call);
+        }
         let Some(actor) = self.actor(&header) else {
             return self.undelivered(call, SendFault::NoSuchActor);
         };

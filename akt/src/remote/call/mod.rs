@@ -5,3 +5,4 @@ pub(super) mod error_code;
 pub(super) mod inbound;
 pub(super) mod outbound;
 pub(super) mod retry;
+pub(super) mod watch;

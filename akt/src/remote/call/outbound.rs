@@ -9,6 +9,9 @@ use std::marker::PhantomData;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::future::BoxFuture;
+
+use crate::actor::Terminated;
 use crate::actor::call::timeouts::Timeouts;
 use crate::actor::refs::address::Address;
 use crate::actor::refs::target::OptionsSource;
@@ -416,6 +419,15 @@ impl<P: WireProtocol> RefTarget<P> for RemoteActor<P> {
 
     fn timeouts(&self) -> Timeouts {
         self.timeouts.clone()
+    }
+
+    fn watch_remote(&self) -> Option<BoxFuture<'static, Terminated>> {
+        Some(super::watch::watch(
+            Arc::clone(&self.peer),
+            self.node,
+            self.uid,
+            (self.path(), self.identity()),
+        ))
     }
 
     fn home(&self) -> Option<Arc<dyn Any + Send + Sync>> {

@@ -11,6 +11,7 @@ use quinn::{Connection, SendStream};
 
 use crate::base::{limits, time};
 use crate::dispatch::task;
+use crate::remote::ConnectionEvent;
 use crate::remote::NodeId;
 use crate::remote::call::inbound::Inbound;
 use crate::remote::core::Core;
@@ -79,8 +80,24 @@ pub(crate) async fn run(
         control.recv,
         Arc::clone(&reading),
     ));
-    task::spawn(accept_streams(shared.clone(), reading));
+    task::spawn(accept_streams(shared.clone(), Arc::clone(&reading)));
+    let events = shared.core.system().events();
+    events.publish(ConnectionEvent::Connected(from));
     task::spawn(read_datagrams(shared.clone()));
+    let error = until_closed(&shared, writers).await;
+    let why = why_of(&error);
+    shared.peer.lost(shared.ticket, &why);
+    events.publish(ConnectionEvent::Disconnected {
+        node: from,
+        reason: why.text,
+    });
+}
+
+/// Waits until the connection is lost, or flushes and closes it when the node shuts down.
+async fn until_closed(
+    shared: &Shared,
+    writers: Vec<task::JoinHandle<()>>,
+) -> quinn::ConnectionError {
     let peer = Arc::clone(&shared.peer);
     let confirming = task::spawn(async move { peer.confirm_tells().await });
     let mut is_flushed = false;
@@ -112,7 +129,7 @@ pub(crate) async fn run(
         shared.core.stats.messages_lost(count);
     }
     shared.core.connection_changed(-1);
-    shared.peer.lost(shared.ticket, &why_of(&error));
+    error
 }
 
 /// Writes a lane's frames immediately when idle, and in batches under load.

@@ -11,6 +11,8 @@ use std::net::SocketAddr;
 use std::str;
 use std::sync::{Arc, Weak};
 
+use futures_util::future::BoxFuture;
+
 use crate::actor::call::timeouts::Told;
 use crate::actor::refs::address::Address;
 use crate::actor::remoting::loopback;
@@ -18,6 +20,7 @@ use crate::actor::{
     ActorPath, ActorRef, Contract, ContractRef, RefTarget, SendFault, StopKind, TypedRef, Unsent,
     WireProtocol,
 };
+use crate::actor::{StopReason, Terminated};
 use crate::remote::NodeId;
 use crate::remote::call::outbound::RemoteActor;
 use crate::remote::core::Core;
@@ -263,4 +266,9 @@ impl<P: WireProtocol> RefTarget<P> for Gone<P> {
     }
 
     fn stop(&self, _: StopKind) {}
+
+    fn watch_remote(&self) -> Option<BoxFuture<'static, Terminated>> {
+        let terminated = Terminated::new(self.path(), self.uid, StopReason::AlreadyStopped, None);
+        Some(Box::pin(std::future::ready(terminated)))
+    }
 }
