@@ -6,6 +6,7 @@ use akt::schema::SchemaLock;
 
 use crate::code;
 use crate::desk::{Desk, Share, Silent};
+use crate::durable::grains as durable;
 use crate::grains::{Aircraft, Airport, Calls, Carrier, NotTold};
 use crate::row::{Flight, Scheduled};
 use crate::tally::{AircraftTally, AirportTally, CarrierTally};
@@ -18,6 +19,9 @@ fn what_travels_is_as_agreed() {
         .actor::<Aircraft>()
         .actor::<Airport>()
         .actor::<Carrier>()
+        .actor::<durable::Aircraft>()
+        .actor::<durable::Airport>()
+        .actor::<durable::Carrier>()
         .message::<code::Airport>()
         .message::<Share>()
         .message::<Silent>()

@@ -17,9 +17,12 @@ async fn retry_after_an_unknown_outcome_takes_effect_once() {
 #[tokio::test(start_paused = true)]
 async fn duplicate_waits_for_the_commit_of_the_original() {
     let (store, _node, a) = start().await;
-    store.inject(Fault::Full);
+    store.inject(Fault::Stalled);
     a.push(1).idempotency_key("k").tell().unwrap();
-    assert_eq!(kind(a.push(1).idempotency_key("k").await), OutcomeUnknown);
+    let duplicate = a.push(1).idempotency_key("k").into_future();
+    pass(1).await;
+    store.inject(Fault::LostAck);
+    assert_eq!(kind(duplicate.await), OutcomeUnknown);
 }
 
 #[tokio::test(start_paused = true)]

@@ -172,3 +172,23 @@ async fn canceled_or_replaced_reminder_does_not_fire_even_if_due() {
     pass(20).await;
     assert_eq!(a.items().await.unwrap(), [3, 4]);
 }
+
+#[tokio::test(start_paused = true)]
+async fn full_store_is_retried_at_the_redelivery_interval() {
+    let (store, _node, a) = start().await;
+    run(&a, |_, ctx| {
+        (0..200).for_each(|name| {
+            ctx.reminder(&name.to_string())
+                .once(secs(1), |me| me.push(1))
+        })
+    })
+    .await
+    .unwrap();
+    store.inject(Fault::Full);
+    pass(20).await;
+    let epoch = store.activate(vec![entity("List", "a")]).await.unwrap()[0].epoch;
+    assert!(epoch <= 10, "{epoch} activations");
+    store.heal();
+    pass(20).await;
+    assert_eq!(a.items().await.unwrap().len(), 200);
+}

@@ -38,7 +38,9 @@ fn no_test_is_ignored(workspace: &Workspace) -> Vec<Violation> {
     for file in workspace.rust() {
         let code = file.code();
         for (at, word) in words(code) {
-            if word == "ignore" && before(code, at).ends_with("#[") {
+            // `.ci/services` runs the tests that need a server.
+            let needs_server = || file.text[at..].starts_with("ignore = \"needs PostgreSQL\"");
+            if word == "ignore" && before(code, at).ends_with("#[") && !needs_server() {
                 found.push(file.at(at, "a test that never runs: repair or remove it"));
             }
         }

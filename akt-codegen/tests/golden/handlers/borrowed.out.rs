@@ -354,6 +354,50 @@ const _: () = {
                 _ => false,
             }
         }
+        #[inline]
+        fn defer(
+            self,
+            __target: &::akt::__private::ActorRef<Self>,
+        ) -> ::core::result::Result<::akt::__private::DeferredSend, Self> {
+            use ::akt::__private::NotGated as _;
+            ::akt::__private::DeferProbe::<Self>(::core::marker::PhantomData)
+                .defer(__target, self)
+        }
+        #[inline]
+        fn gate_reply(&mut self, __ticket: &::akt::__private::Ticket) {
+            use ::akt::__private::NotGated as _;
+            match self {
+                __ReaderProtocol::Rename { __reply, .. } => {
+                    ::akt::__private::SplitProbe(__reply).gate(__ticket)
+                }
+                __ReaderProtocol::Compare { __reply, .. } => {
+                    ::akt::__private::SplitProbe(__reply).gate(__ticket)
+                }
+                __ReaderProtocol::Later { __reply, .. } => {
+                    ::akt::__private::SplitProbe(__reply).gate(__ticket)
+                }
+                __ReaderProtocol::Inside { __reply, .. } => {
+                    ::akt::__private::SplitProbe(__reply).gate(__ticket)
+                }
+                __ReaderProtocol::Elided { __reply, .. } => {
+                    ::akt::__private::SplitProbe(__reply).gate(__ticket)
+                }
+                __ReaderProtocol::Order { __reply, .. } => {
+                    ::akt::__private::SplitProbe(__reply).gate(__ticket)
+                }
+                _ => {}
+            }
+        }
+        #[inline]
+        fn is_read_only(&self) -> ::core::primitive::bool {
+            match self {
+                __ReaderProtocol::Compare { __reply, .. } => true,
+                __ReaderProtocol::Later { __reply, .. } => true,
+                __ReaderProtocol::Inside { __reply, .. } => true,
+                __ReaderProtocol::Elided { __reply, .. } => true,
+                _ => false,
+            }
+        }
         fn argument(
             &self,
             __name: &::core::primitive::str,

@@ -288,6 +288,48 @@ const _: () = {
                 _ => false,
             }
         }
+        #[inline]
+        fn defer(
+            self,
+            __target: &::akt::__private::ActorRef<Self>,
+        ) -> ::core::result::Result<::akt::__private::DeferredSend, Self> {
+            use ::akt::__private::NotGated as _;
+            ::akt::__private::DeferProbe::<Self>(::core::marker::PhantomData)
+                .defer(__target, self)
+        }
+        #[inline]
+        fn gate_reply(&mut self, __ticket: &::akt::__private::Ticket) {
+            use ::akt::__private::NotGated as _;
+            match self {
+                #[cfg(feature = "ticks")]
+                __MeterProtocol::Tick { __reply, .. } => {
+                    ::akt::__private::SplitProbe(__reply).gate(__ticket)
+                }
+                #[cfg_attr(test, cfg(windows))]
+                __MeterProtocol::Tock { __reply, .. } => {
+                    ::akt::__private::SplitProbe(__reply).gate(__ticket)
+                }
+                #[cfg(a)]
+                __MeterProtocol::Either { __reply, .. } => {
+                    ::akt::__private::SplitProbe(__reply).gate(__ticket)
+                }
+                #[cfg(not(a))]
+                __MeterProtocol::Either { __reply, .. } => {
+                    ::akt::__private::SplitProbe(__reply).gate(__ticket)
+                }
+                _ => {}
+            }
+        }
+        #[inline]
+        fn is_read_only(&self) -> ::core::primitive::bool {
+            match self {
+                #[cfg(a)]
+                __MeterProtocol::Either { __reply, .. } => true,
+                #[cfg(not(a))]
+                __MeterProtocol::Either { __reply, .. } => true,
+                _ => false,
+            }
+        }
         fn argument(
             &self,
             __name: &::core::primitive::str,

@@ -234,6 +234,45 @@ const _: () = {
                 _ => false,
             }
         }
+        #[inline]
+        fn defer(
+            self,
+            __target: &::akt::__private::ActorRef<Self>,
+        ) -> ::core::result::Result<::akt::__private::DeferredSend, Self> {
+            use ::akt::__private::NotGated as _;
+            ::akt::__private::DeferProbe::<Self>(::core::marker::PhantomData)
+                .defer(__target, self)
+        }
+        #[inline]
+        fn gate_reply(&mut self, __ticket: &::akt::__private::Ticket) {
+            use ::akt::__private::NotGated as _;
+            match self {
+                __WatcherProtocol::Untyped { __reply, .. } => {
+                    ::akt::__private::SplitProbe(__reply).gate(__ticket)
+                }
+                __WatcherProtocol::UntypedMut { __reply, .. } => {
+                    ::akt::__private::SplitProbe(__reply).gate(__ticket)
+                }
+                __WatcherProtocol::Typed { __reply, .. } => {
+                    ::akt::__private::SplitProbe(__reply).gate(__ticket)
+                }
+                __WatcherProtocol::Renamed { __reply, .. } => {
+                    ::akt::__private::SplitProbe(__reply).gate(__ticket)
+                }
+                __WatcherProtocol::Render { __reply, .. } => {
+                    ::akt::__private::SplitProbe(__reply).gate(__ticket)
+                }
+                _ => {}
+            }
+        }
+        #[inline]
+        fn is_read_only(&self) -> ::core::primitive::bool {
+            match self {
+                __WatcherProtocol::Untyped { __reply, .. } => true,
+                __WatcherProtocol::Render { __reply, .. } => true,
+                _ => false,
+            }
+        }
         fn argument(
             &self,
             __name: &::core::primitive::str,

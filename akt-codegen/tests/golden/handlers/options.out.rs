@@ -319,6 +319,48 @@ const _: () = {
                 _ => false,
             }
         }
+        #[inline]
+        fn defer(
+            self,
+            __target: &::akt::__private::ActorRef<Self>,
+        ) -> ::core::result::Result<::akt::__private::DeferredSend, Self> {
+            use ::akt::__private::NotGated as _;
+            ::akt::__private::DeferProbe::<Self>(::core::marker::PhantomData)
+                .defer(__target, self)
+        }
+        #[inline]
+        fn gate_reply(&mut self, __ticket: &::akt::__private::Ticket) {
+            use ::akt::__private::NotGated as _;
+            match self {
+                __DoorProtocol::Unlock { __reply, .. } => {
+                    ::akt::__private::SplitProbe(__reply).gate(__ticket)
+                }
+                __DoorProtocol::Lock { __reply, .. } => {
+                    ::akt::__private::SplitProbe(__reply).gate(__ticket)
+                }
+                __DoorProtocol::Slam { __reply, .. } => {
+                    ::akt::__private::SplitProbe(__reply).gate(__ticket)
+                }
+                __DoorProtocol::Engrave { __reply, .. } => {
+                    ::akt::__private::SplitProbe(__reply).gate(__ticket)
+                }
+                __DoorProtocol::State { __reply, .. } => {
+                    ::akt::__private::SplitProbe(__reply).gate(__ticket)
+                }
+                __DoorProtocol::Plain { __reply, .. } => {
+                    ::akt::__private::SplitProbe(__reply).gate(__ticket)
+                }
+                _ => {}
+            }
+        }
+        #[inline]
+        fn is_read_only(&self) -> ::core::primitive::bool {
+            match self {
+                __DoorProtocol::State { __reply, .. } => true,
+                __DoorProtocol::Plain { __reply, .. } => true,
+                _ => false,
+            }
+        }
         fn argument(
             &self,
             __name: &::core::primitive::str,

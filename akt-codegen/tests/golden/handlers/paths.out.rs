@@ -178,6 +178,36 @@ const _: () = {
                 _ => false,
             }
         }
+        #[inline]
+        fn defer(
+            self,
+            __target: &crate::facade::__private::ActorRef<Self>,
+        ) -> ::core::result::Result<crate::facade::__private::DeferredSend, Self> {
+            use crate::facade::__private::NotGated as _;
+            crate::facade::__private::DeferProbe::<Self>(::core::marker::PhantomData)
+                .defer(__target, self)
+        }
+        #[inline]
+        fn gate_reply(&mut self, __ticket: &crate::facade::__private::Ticket) {
+            use crate::facade::__private::NotGated as _;
+            match self {
+                __AccountProtocol::Balance { __reply, .. } => {
+                    crate::facade::__private::SplitProbe(__reply).gate(__ticket)
+                }
+                __AccountProtocol::Secret { __reply, .. } => {
+                    crate::facade::__private::SplitProbe(__reply).gate(__ticket)
+                }
+                _ => {}
+            }
+        }
+        #[inline]
+        fn is_read_only(&self) -> ::core::primitive::bool {
+            match self {
+                __AccountProtocol::Balance { __reply, .. } => true,
+                __AccountProtocol::Secret { __reply, .. } => true,
+                _ => false,
+            }
+        }
     }
     #[allow(clippy::all, clippy::pedantic)]
     impl super::bank::AccountRef {

@@ -170,6 +170,34 @@ const _: () = {
                 _ => false,
             }
         }
+        #[inline]
+        fn defer(
+            self,
+            __target: &facade::__private::ActorRef<Self>,
+        ) -> ::core::result::Result<facade::__private::DeferredSend, Self> {
+            use facade::__private::NotGated as _;
+            facade::__private::DeferProbe::<Self>(::core::marker::PhantomData)
+                .defer(__target, self)
+        }
+        #[inline]
+        fn gate_reply(&mut self, __ticket: &facade::__private::Ticket) {
+            use facade::__private::NotGated as _;
+            match self {
+                __AccountProtocol::Post { __reply, .. } => {
+                    facade::__private::SplitProbe(__reply).gate(__ticket)
+                }
+                __AccountProtocol::OnClose { __reply, .. } => {
+                    facade::__private::SplitProbe(__reply).gate(__ticket)
+                }
+                _ => {}
+            }
+        }
+        #[inline]
+        fn is_read_only(&self) -> ::core::primitive::bool {
+            match self {
+                _ => false,
+            }
+        }
         fn argument(
             &self,
             __name: &::core::primitive::str,

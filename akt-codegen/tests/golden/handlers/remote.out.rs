@@ -293,6 +293,48 @@ const _: () = {
                 _ => false,
             }
         }
+        #[inline]
+        fn defer(
+            self,
+            __target: &::akt::__private::ActorRef<Self>,
+        ) -> ::core::result::Result<::akt::__private::DeferredSend, Self> {
+            use ::akt::__private::NotGated as _;
+            ::akt::__private::DeferProbe::<Self>(::core::marker::PhantomData)
+                .defer(__target, self)
+        }
+        #[inline]
+        fn gate_reply(&mut self, __ticket: &::akt::__private::Ticket) {
+            use ::akt::__private::NotGated as _;
+            match self {
+                __DeskProtocol::Add { __reply, .. } => {
+                    ::akt::__private::SplitProbe(__reply).gate(__ticket)
+                }
+                __DeskProtocol::Pinned { __reply, .. } => {
+                    ::akt::__private::SplitProbe(__reply).gate(__ticket)
+                }
+                __DeskProtocol::Here { __reply, .. } => {
+                    ::akt::__private::SplitProbe(__reply).gate(__ticket)
+                }
+                __DeskProtocol::Large { __reply, .. } => {
+                    ::akt::__private::SplitProbe(__reply).gate(__ticket)
+                }
+                __DeskProtocol::Copy { __reply, .. } => {
+                    ::akt::__private::SplitProbe(__reply).gate(__ticket)
+                }
+                _ => {}
+            }
+        }
+        #[inline]
+        fn is_read_only(&self) -> ::core::primitive::bool {
+            match self {
+                __DeskProtocol::Add { __reply, .. } => true,
+                __DeskProtocol::Pinned { __reply, .. } => true,
+                __DeskProtocol::Here { __reply, .. } => true,
+                __DeskProtocol::Large { __reply, .. } => true,
+                __DeskProtocol::Copy { __reply, .. } => true,
+                _ => false,
+            }
+        }
         fn argument(
             &self,
             __name: &::core::primitive::str,

@@ -141,6 +141,32 @@ impl facade::__private::Protocol for __matchProtocol {
             _ => false,
         }
     }
+    #[inline]
+    fn defer(
+        self,
+        __target: &facade::__private::ActorRef<Self>,
+    ) -> ::core::result::Result<facade::__private::DeferredSend, Self> {
+        use facade::__private::NotGated as _;
+        facade::__private::DeferProbe::<Self>(::core::marker::PhantomData)
+            .defer(__target, self)
+    }
+    #[inline]
+    fn gate_reply(&mut self, __ticket: &facade::__private::Ticket) {
+        use facade::__private::NotGated as _;
+        match self {
+            __matchProtocol::Type { __reply, .. } => {
+                facade::__private::SplitProbe(__reply).gate(__ticket)
+            }
+            _ => {}
+        }
+    }
+    #[inline]
+    fn is_read_only(&self) -> ::core::primitive::bool {
+        match self {
+            __matchProtocol::Type { __reply, .. } => true,
+            _ => false,
+        }
+    }
     fn argument(
         &self,
         __name: &::core::primitive::str,
@@ -516,6 +542,28 @@ impl ::akt::__private::Protocol for __EmptyProtocol {
                 ::core::result::Result::Ok(*__carried)
             }
             __plain => ::core::result::Result::Err(__plain),
+        }
+    }
+    #[inline]
+    fn defer(
+        self,
+        __target: &::akt::__private::ActorRef<Self>,
+    ) -> ::core::result::Result<::akt::__private::DeferredSend, Self> {
+        use ::akt::__private::NotGated as _;
+        ::akt::__private::DeferProbe::<Self>(::core::marker::PhantomData)
+            .defer(__target, self)
+    }
+    #[inline]
+    fn gate_reply(&mut self, __ticket: &::akt::__private::Ticket) {
+        use ::akt::__private::NotGated as _;
+        match self {
+            _ => {}
+        }
+    }
+    #[inline]
+    fn is_read_only(&self) -> ::core::primitive::bool {
+        match self {
+            _ => false,
         }
     }
 }

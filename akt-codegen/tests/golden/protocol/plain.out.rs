@@ -142,6 +142,39 @@ impl ::akt::__private::Protocol for __LedgerProtocol {
             _ => false,
         }
     }
+    #[inline]
+    fn defer(
+        self,
+        __target: &::akt::__private::ActorRef<Self>,
+    ) -> ::core::result::Result<::akt::__private::DeferredSend, Self> {
+        use ::akt::__private::NotGated as _;
+        ::akt::__private::DeferProbe::<Self>(::core::marker::PhantomData)
+            .defer(__target, self)
+    }
+    #[inline]
+    fn gate_reply(&mut self, __ticket: &::akt::__private::Ticket) {
+        use ::akt::__private::NotGated as _;
+        match self {
+            __LedgerProtocol::Post { __reply, .. } => {
+                ::akt::__private::SplitProbe(__reply).gate(__ticket)
+            }
+            __LedgerProtocol::Total { __reply, .. } => {
+                ::akt::__private::SplitProbe(__reply).gate(__ticket)
+            }
+            __LedgerProtocol::Close { __reply, .. } => {
+                ::akt::__private::SplitProbe(__reply).gate(__ticket)
+            }
+            _ => {}
+        }
+    }
+    #[inline]
+    fn is_read_only(&self) -> ::core::primitive::bool {
+        match self {
+            __LedgerProtocol::Post { __reply, .. } => true,
+            __LedgerProtocol::Total { __reply, .. } => true,
+            _ => false,
+        }
+    }
     fn argument(
         &self,
         __name: &::core::primitive::str,

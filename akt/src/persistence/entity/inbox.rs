@@ -170,8 +170,9 @@ impl Entity {
     ) {
         let mut state = self.state.lock();
         if state.epoch != epoch {
-            // An earlier activation read the record. If it is still there, read it again.
-            return state.inbox.wake(0);
+            // An earlier activation read the record. The next wakeup delivers it again; reading it
+            // now would retry a failing store without a pause.
+            return;
         }
         let Some(record) = state.inbox.queued.remove(&token) else {
             return;
