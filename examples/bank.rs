@@ -115,3 +115,10 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
         .with_graceful_shutdown(stopped)
         .await?)
 }
+
+/// Fails when the calls or the stored events change, so that the change gets a review.
+#[test]
+fn schema_is_unchanged() {
+    let lock = akt::schema::SchemaLock::new().actor::<Account>();
+    lock.message::<Event>().check("bank.contracts.txt").unwrap();
+}

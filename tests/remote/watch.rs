@@ -78,7 +78,7 @@ async fn notification_comes_once_after_the_last_message() -> TestResult {
 #[tokio::test]
 async fn watch_outlasts_the_ask_timeout_and_ends_with_the_node() -> TestResult {
     let here = start(builder("a phrase for tests")?.ask_timeout(Duration::from_secs(2))).await?;
-    let (there, mut events) = (
+    let (there, events) = (
         node().await?,
         here.system
             .events()

@@ -342,6 +342,7 @@ const HELPERS: &[&str] = &[
     "redcat",
     "rename_from",
     "rkyv",
+    "transient",
 ];
 
 fn is_helper(group: &Group) -> bool {

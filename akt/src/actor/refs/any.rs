@@ -138,7 +138,7 @@ impl AnyRef {
     }
 
     /// Returns the actor's system, for higher layers to downcast.
-    #[cfg(feature = "remote")]
+    #[cfg(any(feature = "remote", feature = "persistence"))]
     pub(crate) fn services(&self) -> &(dyn std::any::Any + Send + Sync) {
         self.0.base().services().as_any()
     }
