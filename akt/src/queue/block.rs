@@ -132,7 +132,7 @@ mod raw {
         }
 
         /// A block whose slots are all empty and whose `next` is null.
-        #[inline]
+        #[cfg_attr(not(debug_assertions), inline(always))]
         #[allow(unsafe_code)]
         pub(in crate::queue) fn alloc() -> NonNull<Self> {
             let block = if Self::POOLED {

@@ -102,7 +102,7 @@ impl<'a, P: Protocol + Send, T: Send + 'static, E: Send + 'static> Call<'a, P, T
     ///
     /// # Ordering
     /// Messages from one sender to one actor are handled in the order they were sent.
-    #[inline]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     pub fn tell(self) -> Result<(), TellError<P>> {
         self.target.deliver_or_note(self.message)
     }
@@ -409,7 +409,7 @@ impl<T, E> Ask<T, E> {
         }
     }
 
-    #[inline]
+    #[cold]
     fn inherit_deadline(&mut self) {
         if let Some(deadline) = MessageContext::current().and_then(|context| context.deadline()) {
             self.ends_after(deadline.saturating_duration_since(time::now()));
@@ -428,7 +428,9 @@ impl<T, E> Ask<T, E> {
 
     /// The ask was made in a handler, or in the scope of a context.
     fn made_inside<P: Protocol>(&mut self, target: &ActorRef<P>, reentrant: bool) {
-        self.inherit_deadline();
+        if is_set() {
+            self.inherit_deadline();
+        }
         // Only actors can wait for each other.
         if current::uid() != 0 {
             if let Some(slot) = target.activations() {

@@ -181,7 +181,7 @@ impl<P: Protocol> ActorRef<P> {
 
     /// [`ActorRef::deliver`] for a tell: a message for an actor that has stopped is noted as a dead
     /// letter.
-    #[inline]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     pub(crate) fn deliver_or_note(&self, message: P) -> Result<(), TellError<P>> {
         self.deliver(message).map_err(|unsent| self.dead(unsent))
     }
