@@ -94,7 +94,7 @@ pub use akt_macros::{GrainKey, actor, grain, handler, handlers, main, message, o
 
 pub use crate::actor::report;
 #[cfg(feature = "cluster")]
-pub use crate::node::Node;
+pub use crate::node::{Client, Node};
 #[cfg(feature = "macros")]
 #[doc(inline)]
 pub use crate::pattern::fn_actor as function;

@@ -6,12 +6,19 @@ use std::time::Duration;
 use akt::prelude::*;
 use akt::remote::{Identity, Remote, RemoteBuilder};
 
+mod addresses;
 mod calls;
 mod certificates;
+mod client;
+mod context;
 mod faults;
+mod flow;
 mod narrowed;
+mod operations;
+mod processes;
 mod protobuf;
 mod room;
+mod security;
 mod versions;
 mod watch;
 
@@ -151,7 +158,7 @@ fn spawn<F: Future<Output: Send> + Send + 'static>(
     tokio::spawn(future)
 }
 
-async fn soon<F: Future>(future: F) -> F::Output {
+async fn soon<F: IntoFuture>(future: F) -> F::Output {
     tokio::time::timeout(DEADLINE, future)
         .await
         .expect("in time")

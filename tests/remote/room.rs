@@ -170,37 +170,3 @@ async fn those_who_wait_fail_when_this_node_is_shut_down() -> TestResult {
     assert!(matches!(late.fault(), SendFault::Unreachable(_)), "{late}");
     Ok(())
 }
-
-#[actor(remote, name = "bank.Booth", mailbox = bounded(1))]
-struct Booth;
-
-#[handlers]
-impl Booth {
-    #[handler]
-    pub async fn hang(&mut self) -> u64 {
-        std::future::pending().await
-    }
-}
-
-#[tokio::test]
-async fn a_full_mailbox_on_another_node_answers_asks_and_drops_tells() -> TestResult {
-    let (here, there) = (node().await?, node().await?);
-    there.system.spawn(Booth).name("booth").await?;
-    let booth = soon(here.remote.lookup::<Booth>(there.addr(), "booth")).await?;
-    let full = soon(async {
-        loop {
-            match booth.hang().timeout(Duration::from_millis(1)).await {
-                Err(AskError::Timeout) => {}
-                other => break other,
-            }
-        }
-    })
-    .await;
-    assert_eq!(full, Err(AskError::MailboxFull));
-    let before = there.system.dead_letter_count();
-    soon(booth.hang().send()).await?;
-    let asked = soon(booth.hang().into_future()).await;
-    assert_eq!(asked, Err(AskError::MailboxFull));
-    assert_eq!(there.system.dead_letter_count(), before + 1);
-    Ok(())
-}

@@ -70,8 +70,8 @@ pub enum SendFault {
     /// The grain failed or panicked during startup, with this message. The next call retries.
     #[error("the grain did not start; the next call retries: {0}")]
     GrainNotStarted(Arc<str>),
-    /// The send queue for the actor's node is full. Use `send()` to wait for capacity.
-    #[error("the send queue for that node is full; use `send()` to wait for capacity")]
+    /// The remote actor's mailbox, or the send queue to its node, is full. Use `send()` to wait for capacity.
+    #[error("the remote mailbox or send queue is full; use `send()` to wait for capacity")]
     Backpressure,
     /// A router could not route the message.
     #[error(transparent)]
@@ -79,6 +79,12 @@ pub enum SendFault {
     /// A durable actor could not load its state or store the message.
     #[error(transparent)]
     Store(StoreError),
+    /// The other node does not permit this operation for this node's certificate.
+    #[error("permission denied for this certificate; see `RemoteBuilder::authorize`")]
+    Unauthorized,
+    /// The call needs the control log, and a majority of its voters cannot be reached.
+    #[error("no quorum: a majority of the cluster's voters is unreachable; retry later")]
+    NoQuorum,
 }
 
 /// The reason a router rejected a message.
@@ -118,6 +124,7 @@ impl SendFault {
             | Self::GrainMoving
             | Self::GrainNotStarted(_)
             | Self::NotRouted(NotRouted::NoRoutees)
+            | Self::NoQuorum
             | Self::Backpressure => true,
             Self::Store(error) => error.is_transient(),
             Self::LocalOnly
@@ -127,6 +134,7 @@ impl SendFault {
             | Self::NoGrains
             | Self::NoSuchGrainKind
             | Self::NotRouted(NotRouted::NotCloneable)
+            | Self::Unauthorized
             | Self::GrainKey(_) => false,
         }
     }
@@ -277,6 +285,8 @@ pub enum AskError<E = Infallible> {
     ReplyNotSent(Arc<str>),
     /// A durable actor could not load or save its state. See [`StoreError::may_have_written`].
     Store(StoreError),
+    /// The handler ran and forwarded the ask, which was then not delivered for this reason.
+    ForwardFailed(Box<AskFault>),
 }
 
 /// An ask failure other than the handler's own error.
@@ -321,6 +331,7 @@ impl<E> AskError<E> {
             | Self::Lost(_)
             | Self::Rejected(_) => true,
             Self::NotSent(fault) => fault.is_transient(),
+            Self::ForwardFailed(fault) => fault.is_transient(),
             Self::Store(error) => error.is_transient(),
             Self::Handler(_)
             | Self::Incompatible { .. }
@@ -370,7 +381,13 @@ impl<E> AskError<E> {
             Self::Deadlock(cycle) => AskFault::Deadlock(cycle),
             Self::Store(error) => AskFault::Store(error),
             Self::ReplyNotSent(why) => AskFault::ReplyNotSent(why),
+            Self::ForwardFailed(fault) => AskFault::ForwardFailed(fault),
         })
+    }
+
+    pub(crate) fn after_forward(self) -> Self {
+        self.into_handler()
+            .map_or_else(|fault| Self::ForwardFailed(Box::new(fault)), Self::Handler)
     }
 
     fn write_fault(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -412,6 +429,7 @@ impl<E> AskError<E> {
             ),
             Self::Decode(why) => write!(f, "the message or its reply could not be decoded: {why}"),
             Self::NotSent(fault) => write!(f, "{fault}"),
+            Self::ForwardFailed(fault) => write!(f, "the handler ran, but forwarding failed: {fault}"),
 Self::ReplyNotSent(why) => write!(f, "the handler ran, but its reply was not sent: {why}"),
 Self::Store(error) => write!(f, "{error}"),
             Self::Refused(why) => write!(f, "the other node refused the call: {why}"),
@@ -461,6 +479,7 @@ impl AskFault {
             Self::Deadlock(cycle) => AskError::Deadlock(cycle),
             Self::Store(error) => AskError::Store(error),
             Self::ReplyNotSent(why) => AskError::ReplyNotSent(why),
+            Self::ForwardFailed(fault) => AskError::ForwardFailed(fault),
         }
     }
 }

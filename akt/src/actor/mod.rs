@@ -72,6 +72,7 @@ pub(crate) use remoting::codec::decode_inbound;
 pub use remoting::codec::{MethodInfo, WireProtocol};
 pub use remoting::name::WireName;
 pub(crate) use remoting::name::type_arguments;
+pub(crate) use remoting::transport::WhenFull;
 pub use remoting::transport::{InboundCall, Outbound, PendingReply, ReplySink};
 pub use reply::{Reply, ReplyPort};
 pub use report::{Report, ReportedProtocol, report};

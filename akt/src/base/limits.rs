@@ -230,6 +230,39 @@ pub const REMOTE_ASK_TIMEOUT: Duration = Duration::from_secs(30);
 /// Maximum number of remote watches that a node holds open. Further watchers poll once a second.
 pub const REMOTE_WATCHES: usize = 65_536;
 
+/// The approximate size of one peer's unhandled calls to one actor at which it is paused.
+pub const REMOTE_BACKLOG_BYTES: usize = 64 * 1024 * 1024;
+
+/// The approximate size of all of a peer's unhandled calls at which its lanes are no longer read.
+pub const REMOTE_PEER_BACKLOG_BYTES: usize = 512 * 1024 * 1024;
+
+/// The size from which a message is sent on a QUIC stream of its own.
+pub const REMOTE_BULK_BYTES: usize = 256 * 1024;
+
+/// The number of such streams that a connection has at a time, in each direction.
+pub const REMOTE_BULK_STREAMS: u32 = 8;
+
+/// The default size from which a message or batch is compressed, if compression is enabled.
+pub const REMOTE_COMPRESSION_BYTES: usize = 1024;
+
+/// The maximum size of the headers that propagate a call's context.
+pub const REMOTE_CONTEXT_BYTES: usize = 64 * 1024;
+
+/// The default limit on concurrent incoming handshakes.
+pub const REMOTE_HANDSHAKES: usize = 1024;
+
+/// The default limit on the connections of clients.
+pub const REMOTE_CLIENTS: usize = 4096;
+
+/// The number of operations, such as spawns, that one connection can have in progress.
+pub const REMOTE_REQUESTS: usize = 4096;
+
+/// The number of reliable delivery sessions that a node deduplicates at a time.
+pub const REMOTE_SESSIONS: usize = 65_536;
+
+/// The number of remote asks in the longest cycle that deadlock detection finds.
+pub const REMOTE_DEADLOCK_DEPTH: usize = 16;
+
 /// How often a node checks its certificate files for changes.
 pub const CERTIFICATE_POLL_INTERVAL: Duration = Duration::from_secs(2);
 

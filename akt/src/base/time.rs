@@ -46,11 +46,15 @@ pub(crate) fn cpu_since(start: std::time::Instant) -> Duration {
     reason = "this is the one place that reads the clock"
 )]
 #[allow(dead_code, reason = "only the network layers use it")]
-pub(crate) fn unix_millis() -> u64 {
+pub(crate) fn unix_micros() -> u64 {
     let since = SystemTime::now()
         .duration_since(UNIX_EPOCH)
         .unwrap_or_default();
-    u64::try_from(since.as_millis()).unwrap_or(u64::MAX)
+    u64::try_from(since.as_micros()).unwrap_or(u64::MAX)
+}
+
+pub(crate) fn unix_millis() -> u64 {
+    unix_micros() / 1000
 }
 
 /// Returns `start + duration`, or an instant decades away on overflow.

@@ -107,6 +107,10 @@ impl Placement {
             .map(|(position, candidate)| (position, candidate.node))
     }
 
+    pub(crate) fn nodes(&self) -> impl Iterator<Item = NodeId> {
+        self.candidates.iter().map(|candidate| candidate.node)
+    }
+
     /// Returns a hash of a node's ID that is the same in every version.
     pub(crate) fn seed(node: NodeId) -> u64 {
         seed_of(node)

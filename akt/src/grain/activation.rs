@@ -194,6 +194,8 @@ mod tests {
             form: Encoding::Archived,
             hops: 3,
             deadline: None,
+            when_full: crate::actor::WhenFull::Reject,
+            extras: None,
             sink: None,
         };
         let Parcel::Call(left) = Parcel::left(Inbound::from_inbound(Box::new(call))) else {

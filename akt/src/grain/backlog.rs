@@ -8,6 +8,7 @@ use std::sync::{Arc, Weak};
 use bytes::Bytes;
 
 use crate::actor::StoreError;
+use crate::actor::WhenFull;
 use crate::actor::cell::services::{Handoff, Owner};
 use crate::actor::reply::unhandled;
 use crate::actor::{AskFault, InboundCall, ReplySink, SendFault, StopReason};
@@ -138,6 +139,8 @@ impl<G: Grain> FeedMarker<G> {
             hops: 0,
             sink: Some(Box::new(Self(Arc::downgrade(entry)))),
             deadline: Some(time::now()),
+            when_full: WhenFull::Reject,
+            extras: None,
         }
     }
 }

@@ -56,10 +56,6 @@ impl<G: Grain> Entry<G> {
         }
     }
 
-    pub(super) fn activation(&self) -> Option<AnyRef> {
-        self.current.lock().clone()
-    }
-
     pub(super) fn set_state(&self, state: Bytes) {
         *self.state.lock() = Some(Box::new((state, self.fence.generation())));
     }
@@ -117,6 +113,10 @@ impl<G: Grain> Owner for Entry<G> {
 }
 
 impl<G: Grain> AnyEntry for Entry<G> {
+    fn activation(&self) -> Option<AnyRef> {
+        self.current.lock().clone()
+    }
+
     fn kind(&self) -> u64 {
         kind_of::<G>().id
     }

@@ -229,8 +229,7 @@ pub trait GrainExt {
 
 impl GrainExt for ActorSystem {
     fn grain<G: Grain>(&self, key: G::Key) -> G::Ref {
-        let target = Arc::new(GrainTarget::<G>::new(self.clone(), key));
-        TypedRef::from_actor_ref(ActorRef::from_target(target))
+        TypedRef::from_actor_ref(GrainTarget::<G>::new(self.clone(), key).into_ref())
     }
 }
 

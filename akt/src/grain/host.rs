@@ -55,8 +55,8 @@ pub(super) trait AnyHost: Any + Send + Sync {
 
     fn entry(&self, key: &[u8]) -> Option<Arc<dyn AnyEntry>>;
 
-    /// Accepts a serialized call.
-    fn receive(self: Arc<Self>, key: &[u8], call: InboundCall);
+    /// Accepts a serialized call, or returns it if the mailbox reports backpressure.
+    fn receive(self: Arc<Self>, key: &[u8], call: InboundCall) -> Option<InboundCall>;
 
     /// Accepts a migrating grain's state, and activates the grain once it is claimed.
     fn receive_state(self: Arc<Self>, key: &[u8], state: Bytes);
@@ -115,7 +115,7 @@ impl<G: Grain> Host<G> {
         entry: &Arc<Entry<G>>,
         parcel: Parcel<G::Protocol>,
     ) -> Result<Option<Parcel<G::Protocol>>, Refused<G::Protocol>> {
-        // Remote senders get no backpressure, so they need the larger buffer.
+        // Remote calls cannot be returned to their senders, so they need the larger buffer.
         let capacity = match parcel {
             Parcel::Message(_) if !entry.is_moving.load(Ordering::Relaxed) => limits::GRAIN_WAITING,
             _ => limits::GRAIN_HANDOFF_WAITING,
@@ -363,7 +363,7 @@ impl<G: Grain> AnyHost for Host<G> {
         Some(self.find(&KeyBytes::of(&key).ok()?)?)
     }
 
-    fn receive(self: Arc<Self>, key: &[u8], call: InboundCall) {
+    fn receive(self: Arc<Self>, key: &[u8], call: InboundCall) -> Option<InboundCall> {
         let mut next = Some(Parcel::Call(call));
         while let Some(parcel) = next.take() {
             let offered = match self.entry_for(key) {
@@ -372,9 +372,11 @@ impl<G: Grain> AnyHost for Host<G> {
             };
             match offered {
                 Ok(returned) => next = returned,
+                Err((SendFault::Backpressure, Parcel::Call(call))) => return Some(call),
                 Err((fault, parcel)) => self.router.refuse::<G>(key, fault, parcel),
             }
         }
+        None
     }
 
     fn receive_state(self: Arc<Self>, key: &[u8], state: Bytes) {

@@ -23,6 +23,7 @@
 
 mod activation;
 mod backlog;
+pub(crate) mod client;
 #[cfg(feature = "persistence")]
 mod durable;
 mod entry;

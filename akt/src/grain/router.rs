@@ -5,6 +5,7 @@ use std::sync::Arc;
 use tracing::debug;
 
 use crate::actor::call::message_context::uncarry;
+use crate::actor::call::message_context::{Scope, carry};
 use crate::actor::protocol::facet::method_name;
 use crate::actor::reply::unhandled_since;
 use crate::actor::{
@@ -64,12 +65,11 @@ impl Router {
     pub(super) fn send<P: WireProtocol>(
         &self,
         owner: NodeId,
-        kind: u64,
-        key: &KeyBytes,
+        target: Target<'_>,
         message: P,
     ) -> Result<(), Unsent<P>> {
         match self.remote() {
-            Some(remote) => remote.send(owner.addr, grain(kind, key), message),
+            Some(remote) => remote.send(owner.addr, target, message),
             None => Err(no_remoting(message)),
         }
     }
@@ -109,8 +109,19 @@ impl Router {
             }
             Parcel::Message(message) if message.is_refused() => return None,
             Parcel::Message(message) => {
-                let unsent = self.send(owner, kind, key, uncarry(message)).err()?;
-                (unsent.fault, Parcel::Message(unsent.message))
+                let (message, context) = message.uncarry().map_or_else(
+                    |plain| (plain, None),
+                    |(message, context)| (message, Some(*context)),
+                );
+                let _scope = Scope::enter(context);
+                let target = Target::Grain {
+                    kind,
+                    key: key.as_slice(),
+                    hops: 0,
+                    is_accepted: true,
+                };
+                let unsent = self.send(owner, target, message).err()?;
+                (unsent.fault, Parcel::Message(carry(unsent.message)))
             }
         };
         if fault == SendFault::Backpressure {
@@ -189,11 +200,12 @@ fn reason_of(fault: &SendFault) -> DeadLetterReason {
     }
 }
 
-fn grain(kind: u64, key: &KeyBytes) -> Target<'_> {
+pub(super) fn grain(kind: u64, key: &KeyBytes) -> Target<'_> {
     Target::Grain {
         kind,
         key: key.as_slice(),
         hops: 0,
+        is_accepted: false,
     }
 }
 

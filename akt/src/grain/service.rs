@@ -8,11 +8,13 @@ use std::time::Duration;
 use arc_swap::ArcSwapOption;
 use dashmap::DashMap;
 
-use crate::actor::{InboundCall, SendFault};
+use crate::actor::{AnyRef, InboundCall, SendFault};
 use crate::base::{limits, time};
 use crate::cluster::Cluster;
-use crate::dispatch::task::{self, TaskHandle};
-use crate::grain::handoff::{self, AnyEntry, Coordinator};
+use crate::dispatch::task;
+use crate::dispatch::task::TaskHandle;
+use crate::grain::handoff;
+use crate::grain::handoff::{AnyEntry, Coordinator};
 use crate::grain::host::{AnyHost, Host};
 use crate::grain::router::{Router, refuse_stranger};
 use crate::grain::spec::{Grain, kind_of};
@@ -104,6 +106,7 @@ impl Service {
                 runtime,
                 handoff::run_rounds(Arc::clone(&service)),
             ));
+            super::client::serve_topology(remote, weak());
             let (draining, leaving) = (weak(), weak());
             cluster.before_leave(Box::pin(async move {
                 if let Some(service) = draining.upgrade() {
@@ -165,7 +168,13 @@ impl Service {
         )
     }
 
-    pub(super) fn call(&self, from: NodeId, kind: u64, key: &[u8], call: InboundCall) {
+    pub(super) fn call(
+        &self,
+        from: NodeId,
+        kind: u64,
+        key: &[u8],
+        call: InboundCall,
+    ) -> Option<InboundCall> {
         let coordinator = self.coordinator();
         coordinator.sync();
         let host = self.any_host(kind);
@@ -195,6 +204,7 @@ impl Service {
         if let Err((fault, call)) = sent {
             refuse_stranger(self.router.system(), kind, key, fault, call);
         }
+        None
     }
 }
 
@@ -205,11 +215,18 @@ struct Inbound {
 }
 
 impl InboundGrain for Inbound {
-    fn call(&self, from: NodeId, kind: u64, key: &[u8], call: InboundCall) {
+    fn call(&self, from: NodeId, kind: u64, key: &[u8], call: InboundCall) -> Option<InboundCall> {
         match self.service.upgrade() {
             Some(service) => service.call(from, kind, key, call),
-            None => refuse_stranger(&self.system, kind, key, SendFault::Stopped, call),
+            None => {
+                refuse_stranger(&self.system, kind, key, SendFault::Stopped, call);
+                None
+            }
         }
+    }
+
+    fn activation(&self, kind: u64, key: &[u8]) -> Option<AnyRef> {
+        self.service.upgrade()?.entry(kind, key)?.activation()
     }
 
     fn control(&self, from: NodeId, call: InboundCall) {

@@ -6,14 +6,18 @@
 use std::any::Any;
 use std::sync::{Arc, OnceLock};
 
+use futures_core::future::BoxFuture;
+
 use crate::actor::call::message_context::carry;
 use crate::actor::refs::address::Address;
 use crate::actor::refs::target::Activations;
-use crate::actor::{ActorPath, AnyRef, RefTarget, SendFault, StopKind, Unsent, Waiting};
+use crate::actor::{ActorPath, ActorRef, AnyRef, RefTarget, SendFault, StopKind, Unsent, Waiting};
 use crate::grain::activation::Parcel;
+use crate::grain::client::{ClientTarget, Gateway};
 use crate::grain::entry::Entry;
 use crate::grain::handoff::AnyEntry;
 use crate::grain::host::Host;
+use crate::grain::router::grain;
 use crate::grain::service::host_of;
 use crate::grain::spec::{Grain, kind_of, path_of_key};
 use crate::remote::hash_of;
@@ -58,6 +62,24 @@ impl<G: Grain> GrainTarget<G> {
             entry: entry.into(),
             origin: Some(origin),
         }
+    }
+
+    /// Returns the reference, which calls through a member if this process is a client.
+    pub(super) fn into_ref(self) -> ActorRef<G::Protocol> {
+        if self.host.get().is_none()
+            && let Some(gateway) = self
+                .system
+                .extension::<Gateway>()
+                .and_then(|gateway| gateway.0.upgrade())
+        {
+            return ActorRef::from_target(Arc::new(ClientTarget {
+                members: gateway,
+                kind: kind_of::<G>().id,
+                path: self.path(),
+                key: self.bytes,
+            }));
+        }
+        ActorRef::from_target(Arc::new(self))
     }
 
     /// The reference may have been created before the grain service started.
@@ -113,7 +135,7 @@ impl<G: Grain> GrainTarget<G> {
                 let view = coordinator.view();
                 match view.layout.owner(kind, self.hash()) {
                     Some(owner) if view.is_joined && owner != coordinator.me => {
-                        return host.router.send(owner, kind, bytes, message);
+                        return host.router.send(owner, grain(kind, bytes), message);
                     }
                     None if view.is_joined && !view.is_provisional => {
                         let fault = SendFault::NoSuchGrainKind;
@@ -157,7 +179,14 @@ impl<G: Grain> GrainTarget<G> {
                         let fault = SendFault::MailboxFull;
                         Err(Unsent { fault, message })
                     };
-                    remote.when_room(to.addr, unsent.message, send).await
+                    remote
+                        .when_room(
+                            to.addr,
+                            grain(kind_of::<G>().id, bytes),
+                            unsent.message,
+                            send,
+                        )
+                        .await
                 }
                 (None, _) => Err(unsent),
             };
@@ -226,6 +255,16 @@ impl<G: Grain> RefTarget<G::Protocol> for GrainTarget<G> {
             kind: kind_of::<G>().id,
             key: self.bytes.as_ref().ok()?.as_slice().to_vec(),
         })
+    }
+
+    fn pace(&self) -> Option<BoxFuture<'static, ()>> {
+        let ((host, bytes), kind) = (self.host_and_key().ok()?, kind_of::<G>().id);
+        let remote = host.router.remote()?;
+        let owner = host
+            .router
+            .owner(kind, self.hash())
+            .filter(|owner| *owner != remote.node())?;
+        remote.pace(owner.addr, grain(kind, bytes))
     }
 
     fn durable_kind(&self) -> Option<&'static str> {

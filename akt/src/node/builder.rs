@@ -255,7 +255,7 @@ async fn join(
     Ok(cluster.start(&remote).await?)
 }
 
-struct ShutdownOnDrop<'a>(Option<&'a ActorSystem>);
+pub(super) struct ShutdownOnDrop<'a>(pub(super) Option<&'a ActorSystem>);
 
 impl Drop for ShutdownOnDrop<'_> {
     fn drop(&mut self) {

@@ -34,6 +34,9 @@ pub enum NodeError {
     /// The store could not be opened, or another host of a durable kind uses a different one.
     #[error(transparent)]
     Store(#[from] crate::actor::StoreError),
+    /// A client could not connect to any of its contact points.
+    #[error(transparent)]
+    Connect(#[from] crate::remote::LookupError),
     /// The signal handlers could not be installed.
     #[error("failed to install signal handlers")]
     Signals(#[source] io::Error),

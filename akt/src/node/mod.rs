@@ -1,10 +1,12 @@
 //! Layer 11: [`Node`], which starts an actor system, remoting, membership and grains in one step.
 
 mod builder;
+mod client;
 mod error;
 mod settings;
 
 pub use builder::NodeBuilder;
+pub use client::{Balancing, Client, ClientBuilder};
 pub use error::NodeError;
 
 use crate::cluster::Cluster;

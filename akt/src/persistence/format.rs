@@ -6,6 +6,7 @@
 use bytes::Bytes;
 
 use super::{StoreError, StoreErrorKind};
+use crate::actor::WhenFull;
 use crate::actor::durable::ENVELOPE;
 use crate::actor::{InboundCall, ReplySink, StoredState};
 use crate::base::limits::{DURABLE_NAME_BYTES, DURABLE_RECORD_BYTES, DURABLE_STATE_BYTES};
@@ -182,6 +183,8 @@ pub(super) fn named_call(
         hops: 0,
         sink,
         deadline: None,
+        when_full: WhenFull::Reject,
+        extras: None,
     }
 }
 

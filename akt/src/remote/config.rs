@@ -1,16 +1,22 @@
 //! Remoting configuration and startup.
 
+use std::fmt;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::base::rng::Rng;
 use crate::base::{limits, time};
+use crate::remote::authorize::{Authorize, PeerCertificate, Permissions};
+use crate::remote::call::context::Propagator;
 use crate::remote::core::Core;
+use crate::remote::node_id::client_addr;
 use crate::remote::proto::association::Bounds;
-use crate::remote::proto::handshake::{FEATURES, Hello, VERSIONS, format_id};
+use crate::remote::proto::compression::Compression;
+use crate::remote::proto::handshake::{FEATURES, Hello, Terms, VERSIONS, format_id};
 use crate::remote::quic::endpoint::{QuicEndpoint, Transport};
 use crate::remote::refs::actor::Door;
-use crate::remote::{Identity, NodeId, Remote, RemoteError};
+use crate::remote::{Identity, NodeId, Remote, RemoteError, dns};
 use crate::system::{ActorSystem, Phase};
 
 /// Longest cluster id in bytes.
@@ -27,6 +33,24 @@ pub struct RemoteBuilder {
     cluster_id: String,
     identity: Option<Identity>,
     options: Options,
+    hooks: Hooks,
+    is_client: bool,
+}
+
+/// The user's extensions.
+pub(crate) struct Hooks {
+    pub(super) authorize: Box<Authorize>,
+    pub(super) propagator: Option<Arc<dyn Propagator>>,
+}
+
+// The builder never calls the hooks, so it stays unwind safe.
+impl std::panic::UnwindSafe for Hooks {}
+impl std::panic::RefUnwindSafe for Hooks {}
+
+impl fmt::Debug for Hooks {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Hooks").finish_non_exhaustive()
+    }
 }
 
 impl RemoteBuilder {
@@ -37,10 +61,15 @@ impl RemoteBuilder {
             cluster_id: DEFAULT_CLUSTER.to_owned(),
             identity: None,
             options: Options::default(),
+            hooks: Hooks {
+                authorize: Box::new(PeerCertificate::default_permissions),
+                propagator: None,
+            },
+            is_client: false,
         }
     }
 
-    /// Sets the UDP address to listen on, as `ip:port`. Port 0 selects a free port.
+    /// Sets the UDP address to listen on, as `host:port`. Port 0 selects a free port.
     pub fn bind(mut self, addr: impl ToString) -> Self {
         self.bind = Some(addr.to_string());
         self
@@ -107,9 +136,7 @@ impl RemoteBuilder {
     /// Sets the timeout for remote asks. Defaults to
     /// [`REMOTE_ASK_TIMEOUT`](crate::base::limits::REMOTE_ASK_TIMEOUT).
     ///
-    /// [`Call::timeout`](crate::actor::Call::timeout) can shorten this timeout but not extend it. A
-    /// canceled ask counts toward [`pending_asks`](Self::pending_asks) until its reply arrives or
-    /// this timeout elapses. If callers often cancel, keep it close to the expected reply time.
+    /// [`Call::timeout`](crate::actor::Call::timeout) can shorten this timeout but not extend it.
     ///
     /// The timeout is sent with the ask. The receiving actor skips an expired ask, and its node
     /// counts it in [`asks_late`](crate::remote::RemoteStats::asks_late).
@@ -135,25 +162,75 @@ impl RemoteBuilder {
         self
     }
 
+    /// Compresses outgoing messages, for peers that support it. Off by default.
+    pub fn compression(mut self, algorithm: Compression) -> Self {
+        self.options.compression = Some(algorithm);
+        self
+    }
+
+    /// Sets the size from which a message or a batch of messages is compressed. Defaults to
+    /// [`REMOTE_COMPRESSION_BYTES`](limits::REMOTE_COMPRESSION_BYTES).
+    pub fn compression_threshold(mut self, bytes: usize) -> Self {
+        self.options.compression_bytes = bytes;
+        self
+    }
+
+    /// Decides what each peer may do, when it connects. Defaults to
+    /// [`PeerCertificate::default_permissions`].
+    pub fn authorize(
+        mut self,
+        policy: impl Fn(&PeerCertificate) -> Permissions + Send + Sync + 'static,
+    ) -> Self {
+        self.hooks.authorize = Box::new(policy);
+        self
+    }
+
+    /// Replaces the [`W3cPropagator`](crate::remote::W3cPropagator).
+    pub fn propagator(mut self, propagator: impl Propagator) -> Self {
+        self.hooks.propagator = Some(Arc::new(propagator));
+        self
+    }
+
+    /// Limits the incoming connections of nodes and of clients, separately. Defaults to
+    /// [`REMOTE_PEERS`](limits::REMOTE_PEERS) and [`REMOTE_CLIENTS`](limits::REMOTE_CLIENTS).
+    pub fn max_connections(mut self, nodes: usize, clients: usize) -> Self {
+        (self.options.max_nodes, self.options.max_clients) = (nodes, clients);
+        self
+    }
+
+    /// Limits concurrent incoming handshakes. Defaults to [`REMOTE_HANDSHAKES`](limits::REMOTE_HANDSHAKES).
+    pub fn max_handshakes(mut self, handshakes: usize) -> Self {
+        self.options.max_handshakes = handshakes;
+        self
+    }
+
+    /// Makes outgoing connections only. This needs no reachable address, and a client certificate
+    /// is enough. Nodes can call this process's actors while it is connected to them.
+    pub fn client(mut self) -> Self {
+        self.is_client = true;
+        self.bind.get_or_insert_with(|| "0.0.0.0:0".to_owned());
+        self
+    }
+
     /// Binds the socket and starts listening.
     ///
     /// # Errors
     /// Returns [`RemoteError`] if the port is unavailable or the configuration is invalid.
-    #[allow(
-        clippy::unused_async,
-        reason = "lets startup await in the future without breaking callers"
-    )]
     pub async fn start(mut self, system: &ActorSystem) -> Result<Remote, RemoteError> {
         self.options.check()?;
         if self.cluster_id.is_empty() || self.cluster_id.len() > CLUSTER_ID_BYTES {
             return Err(RemoteError::ClusterId(self.cluster_id));
         }
         let identity = self.identity.ok_or(RemoteError::NoIdentity)?;
-        let bind = parse(&self.bind.ok_or(RemoteError::NoAddress)?)?;
-        let advertise = self.advertise.as_deref().map(parse).transpose()?;
+        let bind = parse(&self.bind.ok_or(RemoteError::NoAddress)?).await?;
+        let advertise = match &self.advertise {
+            Some(host) => Some(parse(host).await?),
+            None => None,
+        };
         let transport = Transport {
             idle_timeout: self.options.idle_timeout,
             keep_alive: self.options.keep_alive,
+            is_client: self.is_client,
         };
         let endpoint = QuicEndpoint::bind(bind, advertise, &identity, transport)?;
         let bound = endpoint
@@ -169,6 +246,15 @@ impl RemoteBuilder {
         if addr.port() == 0 {
             addr.set_port(bound.port());
         }
+        if self.is_client {
+            let mut rng = Rng::from_os();
+            addr = client_addr(u128::from(rng.next_u64()) << 64);
+        }
+        let host = self
+            .advertise
+            .filter(|host| host.parse::<SocketAddr>().is_err());
+        let host =
+            host.and_then(|host| Some(format!("{}:{}", host.rsplit_once(':')?.0, addr.port())));
         if addr.ip().is_unspecified() {
             return Err(RemoteError::Unspecified(addr));
         }
@@ -182,12 +268,19 @@ impl RemoteBuilder {
             },
             cluster: self.cluster_id,
             protocols: Vec::new(),
+            terms: Terms {
+                message_limit: Some(self.options.message_bytes),
+                host,
+                denies_join: false,
+            },
         };
         let remote = Remote {
-            core: Core::start(endpoint, hello, self.options, system.clone()),
+            core: Core::start(endpoint, hello, self.options, self.hooks, system.clone()),
         };
         // If a system has several nodes, the last one started deserializes references.
         system.insert_extension(Arc::new(Door(Arc::downgrade(&remote.core))));
+        remote.serve_operations();
+        remote.serve_probes();
         let closing = Closing(remote.clone());
         let closing = move || async move { closing.0.shutdown().await };
         // If the system is past that phase, the hook is dropped, and this is closed at once.
@@ -206,9 +299,16 @@ impl Drop for Closing {
     }
 }
 
-fn parse(addr: &str) -> Result<SocketAddr, RemoteError> {
-    addr.parse()
-        .map_err(|_| RemoteError::InvalidAddress(addr.to_owned()))
+async fn parse(addr: &str) -> Result<SocketAddr, RemoteError> {
+    let invalid = || RemoteError::InvalidAddress(addr.to_owned());
+    if !dns::is_host_port(addr) {
+        return Err(invalid());
+    }
+    dns::resolve(addr)
+        .await?
+        .first()
+        .copied()
+        .ok_or_else(invalid)
 }
 
 /// A node's limits and timeouts.
@@ -224,6 +324,11 @@ pub(crate) struct Options {
     pub(crate) idle_timeout: Duration,
     pub(crate) keep_alive: Duration,
     pub(crate) is_ephemeral: bool,
+    pub(crate) compression: Option<Compression>,
+    pub(crate) compression_bytes: usize,
+    pub(crate) max_nodes: usize,
+    pub(crate) max_clients: usize,
+    pub(crate) max_handshakes: usize,
 }
 
 impl Default for Options {
@@ -239,6 +344,11 @@ impl Default for Options {
             idle_timeout: limits::REMOTE_IDLE_TIMEOUT,
             keep_alive: limits::REMOTE_KEEP_ALIVE,
             is_ephemeral: false,
+            compression: None,
+            compression_bytes: limits::REMOTE_COMPRESSION_BYTES,
+            max_nodes: limits::REMOTE_PEERS,
+            max_clients: limits::REMOTE_CLIENTS,
+            max_handshakes: limits::REMOTE_HANDSHAKES,
         }
     }
 }
@@ -264,6 +374,7 @@ impl Options {
             1,
             limits::WIRE_MESSAGE_BYTES,
         )?;
+        check("max_handshakes", self.max_handshakes, 1, usize::MAX)?;
         check("queue_bytes", self.queue_bytes, 1, usize::MAX)?;
         check("queue_frames", self.queue_frames, 1, usize::MAX)?;
         check("pending_asks", self.pending_asks, 1, u32::MAX as usize)

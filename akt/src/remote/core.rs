@@ -16,9 +16,13 @@ use crate::base::rng::Rng;
 use crate::base::{limits, time};
 use crate::dispatch::task;
 use crate::remote::NodeId;
+use crate::remote::call::dedup::Sessions;
+use crate::remote::call::failover::Reroute;
+use crate::remote::call::service::Services;
 use crate::remote::call::watch::Watches;
 use crate::remote::compat::registry::Protocols;
-use crate::remote::config::Options;
+use crate::remote::config::{Hooks, Options};
+use crate::remote::ops::Kinds;
 use crate::remote::peer::table::Peers;
 use crate::remote::peer::{Peer, now};
 use crate::remote::proto::association::Why;
@@ -31,8 +35,6 @@ use crate::remote::stats::Stats;
 use crate::remote::streams::Streams;
 use crate::system::{ActorSystem, NameObserver};
 
-/// The maximum number of concurrent handshakes. Further connections are refused.
-const GREETINGS: usize = 1024;
 /// The minimum export count for sweeping stopped actors. A sweep runs whenever the count doubles.
 const EXPORTS_SWEPT_FROM: usize = 1024;
 
@@ -45,21 +47,19 @@ const UNKNOWN_METHOD: &str = "<remote>";
 /// Handles incoming grain calls.
 pub(crate) trait InboundGrain: Send + Sync + 'static {
     /// Handles a call from another node. Must not block.
-    fn call(&self, from: NodeId, kind: u64, key: &[u8], call: InboundCall);
+    ///
+    /// Returns the call if the grain's mailbox reported backpressure.
+    fn call(&self, from: NodeId, kind: u64, key: &[u8], call: InboundCall) -> Option<InboundCall>;
+
+    /// Returns the grain's activation on this node.
+    fn activation(&self, _kind: u64, _key: &[u8]) -> Option<AnyRef> {
+        None
+    }
 
     /// Handles a request from the grain service of another node. Must not block.
     fn control(&self, _from: NodeId, call: InboundCall) {
         call.refuse(crate::actor::SendFault::NoGrains.into());
     }
-}
-
-/// An incoming connection that has completed the handshake.
-struct Greeted {
-    connection: quinn::Connection,
-    peer: Arc<Peer>,
-    ticket: Ticket,
-    from: NodeId,
-    control: handshake::Control,
 }
 
 /// One node.
@@ -84,7 +84,12 @@ pub(crate) struct Core {
     pub(super) streams: Streams,
     pub(super) watches: Watches,
     grains: OnceLock<Arc<dyn InboundGrain>>,
-    greetings: AtomicUsize,
+    pub(super) hooks: Hooks,
+    /// Set in a client.
+    pub(super) reroute: OnceLock<Arc<dyn Reroute>>,
+    pub(super) services: Services,
+    pub(super) sessions: Sessions,
+    pub(super) kinds: Kinds,
     closing: watch::Sender<bool>,
     connections: watch::Sender<usize>,
     rng: Mutex<Rng>,
@@ -111,6 +116,7 @@ impl Core {
         endpoint: QuicEndpoint,
         hello: Hello,
         options: Options,
+        hooks: Hooks,
         system: ActorSystem,
     ) -> Arc<Self> {
         let (gossip_sender, gossip_receiver) = flume::bounded(limits::REMOTE_GOSSIP_QUEUE);
@@ -130,7 +136,11 @@ impl Core {
             streams: Streams::default(),
             watches: Watches::default(),
             grains: OnceLock::new(),
-            greetings: AtomicUsize::new(0),
+            hooks,
+            reroute: OnceLock::new(),
+            services: Services::default(),
+            sessions: Sessions::default(),
+            kinds: Kinds::default(),
             closing: watch::Sender::new(false),
             connections: watch::Sender::new(0),
             rng: Mutex::new(Rng::from_os()),
@@ -172,162 +182,6 @@ impl Core {
         self.peers.all()
     }
 
-    /// Dials a peer in the background.
-    pub(crate) fn dial(self: &Arc<Self>, addr: SocketAddr, ticket: Ticket) {
-        let core = Arc::clone(self);
-        // The sender may be on a thread without a runtime.
-        task::spawn_on(self.system.runtime(), async move {
-            let peer = core.peer(addr);
-            let greeted = time::within(core.options.dial_timeout, core.introduce(addr)).await;
-            let why = match greeted {
-                Some(Ok((connection, mut theirs, mut control))) => {
-                    if !peer.welcomed(ticket, theirs.node, &connection) {
-                        connection.close(CLOSE_CODE, b"duplicate connection");
-                        return;
-                    }
-                    if handshake::confirm(&mut control).await {
-                        peer.features.store(theirs.features, Ordering::Relaxed);
-                        let served = std::mem::take(&mut theirs.protocols);
-                        core.heard(&peer, |theirs| theirs.greeted(served));
-                        connection::run(core, peer, connection, ticket, theirs.node, control).await;
-                    } else {
-                        peer.lost(ticket, &Why::from("connection lost during the handshake"));
-                    }
-                    return;
-                }
-                Some(Err(why)) => why,
-                None => Why::from(
-                    format!("connection timed out after {:?}", core.options.dial_timeout).as_str(),
-                ),
-            };
-            peer.dial_failed(ticket, &why);
-        });
-    }
-
-    async fn introduce(
-        &self,
-        addr: SocketAddr,
-    ) -> Result<(quinn::Connection, Hello, handshake::Control), Why> {
-        if addr == self.id.addr {
-            let text = format!(
-                "{addr} is this node's own address; send to its actors through local references"
-            );
-            return Err(Refusal::new(RefusalReason::SelfConnect, text).into());
-        }
-        let endpoint = self.endpoint.lock().clone();
-        let endpoint = endpoint.ok_or_else(|| Why::from("this node is shut down"))?;
-        let connection = endpoint.dial(addr).await?;
-        drop(endpoint);
-        match handshake::introduce(&connection, &self.hello(), self.options.message_bytes).await {
-            Ok((theirs, control)) => Ok((connection, theirs, control)),
-            Err(why) => {
-                connection.close(CLOSE_CODE, why.text.as_bytes());
-                Err(why)
-            }
-        }
-    }
-
-    async fn accept(self: Arc<Self>, endpoint: quinn::Endpoint, unfinished: Unfinished) {
-        while let Some(incoming) = endpoint.accept().await {
-            if self.is_closing() || self.greetings.load(Ordering::Relaxed) >= GREETINGS {
-                incoming.refuse();
-                continue;
-            }
-            self.greetings.fetch_add(1, Ordering::Relaxed);
-            let core = Arc::clone(&self);
-            let handshake = unfinished.begin();
-            task::spawn(async move {
-                let addr = incoming.remote_address();
-                let greeted = core.greet(incoming, handshake).await;
-                core.greetings.fetch_sub(1, Ordering::Relaxed);
-                match greeted {
-                    Ok(Greeted {
-                        connection,
-                        peer,
-                        ticket,
-                        from,
-                        control,
-                    }) => {
-                        connection::run(core, peer, connection, ticket, from, control).await;
-                    }
-                    Err(why) => core.not_greeted(addr, &why),
-                }
-            });
-        }
-    }
-
-    /// Runs the handshake for an incoming connection.
-    async fn greet(
-        self: &Arc<Self>,
-        incoming: quinn::Incoming,
-        handshake: Handshake,
-    ) -> Result<Greeted, Why> {
-        let limit = self.options.dial_timeout;
-        let heard = time::within(limit, async {
-            let connection = incoming.await.map_err(|error| why_of(&error))?;
-            handshake.finished();
-            let (theirs, control) =
-                handshake::hear(&connection, self.options.message_bytes).await?;
-            Ok((connection, theirs, control))
-        });
-        let (connection, theirs, mut control) = heard
-            .await
-            .unwrap_or_else(|| Err(Why::from("handshake timed out")))?;
-        let from = theirs.node;
-        if !self.peers.admits(from.addr, now()) {
-            connection.close(CLOSE_CODE, b"too many nodes are connected");
-            self.stats.refused();
-            tracing::warn!(peer = %from, "connection refused: too many nodes are connected");
-            return Err(Why::from("too many nodes are connected"));
-        }
-        let accepted = self.hello.judge(&theirs).and_then(|()| {
-            let peer = self.peer(from.addr);
-            peer.hello(from, &connection).map(|ticket| (peer, ticket))
-        });
-        let (peer, ticket) = match accepted {
-            Ok(accepted) => accepted,
-            Err(refusal) => {
-                let told = handshake::refuse(&connection, &mut control, &refusal);
-                if time::within(limit, told).await.is_none() {
-                    connection.close(CLOSE_CODE, refusal.text.as_bytes());
-                }
-                return Err(refusal.into());
-            }
-        };
-        let welcomed = time::within(limit, handshake::welcome(&mut control, &self.hello())).await;
-        if welcomed == Some(true) && peer.confirmed(ticket) {
-            peer.features.store(theirs.features, Ordering::Relaxed);
-            self.heard(&peer, |known| known.greeted(theirs.protocols));
-            return Ok(Greeted {
-                connection,
-                peer,
-                ticket,
-                from,
-                control,
-            });
-        }
-        connection.close(CLOSE_CODE, b"duplicate connection");
-        let why = Why::from(Refusal::new(
-            RefusalReason::Duplicate,
-            "the peer uses another connection",
-        ));
-        peer.lost(ticket, &why);
-        Err(why)
-    }
-
-    fn not_greeted(&self, peer: SocketAddr, why: &Why) {
-        if matches!(
-            why.reason,
-            None | Some(RefusalReason::Duplicate | RefusalReason::ShuttingDown)
-        ) {
-            // Simultaneous and abandoned dials are part of every restart.
-            tracing::debug!(%peer, why = %why.text, "discarded an incoming connection");
-        } else {
-            self.stats.refused();
-            tracing::warn!(%peer, reason = ?why.reason, why = %why.text, "an incoming connection was refused");
-        }
-    }
-
     /// Runs the timers of all peers that have some, coarsely.
     async fn keep_time(self: Arc<Self>) {
         let mut look = now();
@@ -336,6 +190,7 @@ impl Core {
             let mut known = true;
             if look <= now() {
                 look = now() + limits::REMOTE_FORGET / FORGET_LOOKS;
+                self.sessions.expire();
                 known = self.forget_peers(limits::REMOTE_FORGET);
             }
             if needed {
@@ -472,6 +327,8 @@ impl Core {
             peer.close(&why);
         }
         self.streams.close();
+        self.services.clear();
+        self.kinds.clear();
         self.endpoint.lock().take()
     }
 }

@@ -17,7 +17,7 @@ pub enum RemoteError {
     )]
     NoAddress,
     /// The string is not a valid socket address.
-    #[error("invalid socket address `{0}`; write it as `ip:port`")]
+    #[error("invalid socket address `{0}`; write it as `ip:port` or `host:port`")]
     InvalidAddress(String),
     /// The address to advertise is unspecified, such as `0.0.0.0`.
     #[error(
@@ -63,6 +63,9 @@ pub enum RemoteError {
         "remoting needs a tokio runtime; start it inside `#[tokio::main]` or `Runtime::block_on`"
     )]
     NoRuntime,
+    /// A host name could not be resolved.
+    #[error(transparent)]
+    Resolve(#[from] ResolveError),
 }
 
 /// An error returned when a remote lookup fails.
@@ -129,6 +132,20 @@ pub enum LookupError {
         /// A description with a suggested fix.
         text: Arc<str>,
     },
+    /// A host name could not be resolved.
+    #[error(transparent)]
+    Resolve(#[from] ResolveError),
+}
+
+/// A `host:port` is malformed or has no usable address.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("cannot resolve {host:?}: {reason}")]
+#[non_exhaustive]
+pub struct ResolveError {
+    /// The `host:port`.
+    pub host: String,
+    /// The resolver's error.
+    pub reason: String,
 }
 
 impl LookupError {
@@ -136,14 +153,16 @@ impl LookupError {
     #[must_use]
     pub fn is_transient(&self) -> bool {
         match self {
-            Self::NoSuchActor { .. } | Self::Unreachable { .. } => true,
+            Self::NoSuchActor { .. } | Self::Unreachable { .. } | Self::Resolve(_) => true,
             Self::NotRemote { .. } | Self::WrongProtocol { .. } | Self::Incompatible { .. } => {
                 false
             }
             Self::Refused { reason, .. } => {
                 matches!(
                     reason,
-                    RefusalReason::Duplicate | RefusalReason::ShuttingDown
+                    RefusalReason::Duplicate
+                        | RefusalReason::ShuttingDown
+                        | RefusalReason::Overloaded
                 )
             }
         }

@@ -8,6 +8,7 @@ use bytes::Bytes;
 
 use crate::base::limits;
 use crate::remote::core::Core;
+use crate::remote::proto::handshake::RefusalReason;
 
 /// Sends and receives gossip.
 #[derive(Debug, Clone)]
@@ -21,6 +22,17 @@ impl GossipPort {
     pub(crate) fn new(core: Arc<Core>) -> Self {
         let recv = core.gossip_receiver.clone();
         Self { core, recv }
+    }
+
+    /// Returns the advertised address of the node that answers at `addr`, if it is known.
+    pub(crate) fn canonical(&self, addr: SocketAddr) -> SocketAddr {
+        let peer = self.core.canonical(addr);
+        let is_self = matches!(*peer.refusal.lock(), Some((RefusalReason::SelfConnect, _)));
+        if is_self {
+            self.core.id.addr
+        } else {
+            peer.addr
+        }
     }
 
     /// Keeps dialing `addr` without the growing backoff.
@@ -40,6 +52,6 @@ impl GossipPort {
             self.core.gossip_arrived(to, payload.clone());
             return;
         }
-        self.core.peer(to).gossip(payload);
+        self.core.canonical(to).gossip(payload);
     }
 }

@@ -7,17 +7,21 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_core::future::BoxFuture;
+
 use crate::actor::call::timeouts::Told;
 use crate::actor::protocol::facet::remote_protocols;
 use crate::actor::{ActorRef, AskFault, InboundCall, RemoteFacet, SendFault, Unsent, WireProtocol};
 use crate::base::{limits, time};
 use crate::remote::call::error_code::fault_of;
-use crate::remote::call::outbound::{self, RemoteActor, Target};
+use crate::remote::call::outbound;
+use crate::remote::call::outbound::Target;
 use crate::remote::core::{Core, InboundGrain};
 use crate::remote::gossip::GossipPort;
 use crate::remote::proto::association::AskFailure;
 use crate::remote::proto::frame::{Frame, Header, Kind, frame};
 use crate::remote::proto::protocols::Found;
+use crate::remote::refs::target::RemoteActor;
 use crate::remote::{LookupError, NodeId, RemoteBuilder, RemoteStats};
 use crate::system::ActorSystem;
 
@@ -107,22 +111,15 @@ impl Remote {
         addr: SocketAddr,
         name: &str,
     ) -> Result<ActorRef<P>, LookupError> {
-        let peer = self.core.peer(addr);
         let header = Header {
             target: P::name().id,
             ..Header::new(Kind::Lookup)
         };
-        let answer = peer.control(&frame(header, name.as_bytes(), &[])).await;
-        let (node, found) = match answer {
-            Ok(Ok(answer)) => answer,
-            Ok(Err(failure)) => return Err(unreachable(addr, failure)),
-            Err(_) => {
-                return Err(LookupError::Unreachable {
-                    addr,
-                    why: "this node is shutting down".into(),
-                });
-            }
-        };
+        let answer = self
+            .core
+            .request(addr, None, frame(header, name.as_bytes(), &[]))
+            .await;
+        let (node, found) = answer.map_err(|failure| unreachable(addr, failure))?;
         if found.header.kind != Kind::Found {
             return Err(not_found(addr, name, &found));
         }
@@ -133,6 +130,16 @@ impl Remote {
                 why: "malformed lookup reply; run the same version on both nodes".into(),
             });
         };
+        self.reference(node, uid, found)
+    }
+
+    pub(super) fn reference<P: WireProtocol>(
+        &self,
+        node: NodeId,
+        uid: u64,
+        found: Found,
+    ) -> Result<ActorRef<P>, LookupError> {
+        let peer = self.core.peer(node.addr);
         let method_map = self.core.method_map::<P>(&peer, &found)?;
         Ok(ActorRef::from_target(Arc::new(RemoteActor {
             peer,
@@ -151,19 +158,12 @@ impl Remote {
     /// Returns [`LookupError::Unreachable`] or [`LookupError::Refused`].
     pub async fn ping(&self, addr: SocketAddr) -> Result<Duration, LookupError> {
         let begin = time::now();
-        match self
+        let pong = self
             .core
-            .peer(addr)
-            .control(&frame(Header::new(Kind::Ping), &[], &[]))
-            .await
-        {
-            Ok(Ok(_)) => Ok(begin.elapsed()),
-            Ok(Err(failure)) => Err(unreachable(addr, failure)),
-            Err(_) => Err(LookupError::Unreachable {
-                addr,
-                why: "this node is shutting down".into(),
-            }),
-        }
+            .request(addr, None, frame(Header::new(Kind::Ping), &[], &[]))
+            .await;
+        pong.map(|_| begin.elapsed())
+            .map_err(|failure| unreachable(addr, failure))
     }
 
     /// Returns a snapshot of the remoting metrics.
@@ -209,7 +209,7 @@ impl Remote {
     ) -> Result<(), Unsent<P>> {
         let peer = self.core.peer(to);
         let method_map = self.core.announced::<P>(&peer);
-        outbound::send(&peer, target, &method_map, message)
+        outbound::send(&peer, target, &method_map, message, self.core.reroute.get())
     }
 
     /// Retries `send` whenever the queue to that node has capacity.
@@ -217,10 +217,32 @@ impl Remote {
     pub(crate) async fn when_room<P>(
         &self,
         to: SocketAddr,
+        target: Target<'_>,
         message: P,
         send: impl Fn(P) -> Result<(), Unsent<P>>,
     ) -> Result<(), Unsent<P>> {
-        self.core.peer(to).when_room(message, send).await
+        self.core
+            .peer(to)
+            .when_room(target.lane_key(), message, send)
+            .await
+    }
+
+    /// See [`RefTarget::pace`](crate::actor::RefTarget::pace).
+    pub(crate) fn pace(
+        &self,
+        to: SocketAddr,
+        target: Target<'_>,
+    ) -> Option<BoxFuture<'static, ()>> {
+        self.core.peer(to).pace(target.lane_key())
+    }
+
+    /// Returns the advertised address of the node that answers at `addr`, if it is connected.
+    pub(crate) fn canonical(&self, addr: SocketAddr) -> SocketAddr {
+        self.core.canonical(addr).addr
+    }
+
+    pub(crate) fn is_connected(&self, addr: SocketAddr) -> bool {
+        self.core.peer(addr).is_linked()
     }
 
     /// Returns `true` if the operating system chose the port.
@@ -230,7 +252,7 @@ impl Remote {
 
     /// Returns why the last attempt to connect to `addr` was refused, if it was.
     pub(crate) fn refusal(&self, addr: SocketAddr) -> Option<(super::RefusalReason, Arc<str>)> {
-        self.core.peer(addr).refusal.lock().clone()
+        self.core.canonical(addr).refusal.lock().clone()
     }
 
     /// Forwards a grain call unchanged and relays the reply.
@@ -256,8 +278,10 @@ impl Remote {
                 kind,
                 key,
                 hops: hops + 1,
+                is_accepted: true,
             },
             call,
+            self.core.reroute.get(),
         )
     }
 
@@ -271,8 +295,14 @@ impl Remote {
     ) -> Result<(), (SendFault, InboundCall)> {
         outbound::forward(
             &self.core.peer(to),
-            Target::Grain { kind, key, hops: 0 },
+            Target::Grain {
+                kind,
+                key,
+                hops: 0,
+                is_accepted: true,
+            },
             call,
+            self.core.reroute.get(),
         )
     }
 
@@ -317,6 +347,11 @@ fn not_found(addr: SocketAddr, name: &str, answer: &Frame) -> LookupError {
     match fault_of(answer) {
         AskFault::NotSent(SendFault::NoSuchActor) => LookupError::NoSuchActor { addr, name },
         AskFault::NotSent(SendFault::NotRemote) => LookupError::NotRemote { addr, name },
+        AskFault::NotSent(fault @ SendFault::Unauthorized) => LookupError::Refused {
+            addr,
+            reason: super::RefusalReason::Unauthorized,
+            text: fault.to_string().into(),
+        },
         other => LookupError::Unreachable {
             addr,
             why: other.to_string().into(),

@@ -17,15 +17,21 @@
     )
 )]
 
+mod authorize;
 mod call;
 mod compat;
 mod config;
 mod core;
+pub(crate) mod dns;
 mod error;
 mod event;
+#[cfg(fuzzing)]
+#[doc(hidden)]
+pub mod fuzz;
 mod gossip;
 mod handle;
 mod node_id;
+mod ops;
 mod peer;
 mod proto;
 mod quic;
@@ -36,14 +42,22 @@ mod streams;
 mod tests;
 
 pub(crate) use self::core::InboundGrain;
+pub use authorize::{PeerCertificate, Permissions};
+pub use call::context::{Headers, Propagator, W3cPropagator};
 pub(crate) use call::control::ControlError;
+pub(crate) use call::failover::Reroute;
 pub(crate) use call::outbound::Target;
+pub(crate) use call::service::Request;
 pub use config::RemoteBuilder;
+pub use error::ResolveError;
 pub use error::{LookupError, RemoteError};
 pub use event::ConnectionEvent;
 pub(crate) use gossip::GossipPort;
 pub use handle::{Lookup, Remote};
 pub use node_id::NodeId;
+pub use ops::{ActorKind, NodeInfo, OperationError, RemoteActorStats, RemoteSpawn, Spawnable};
+pub(crate) use proto::cbor;
+pub use proto::compression::Compression;
 pub use proto::handshake::RefusalReason;
 pub use quic::identity::{Identity, IdentityError};
 pub use refs::actor::{NarrowReference, Reference};

@@ -32,6 +32,8 @@ pub struct RemoteStats {
     pub peers: usize,
     /// Incoming connections refused during certificate validation or the handshake.
     pub refused: u64,
+    /// Messages discarded because the sender's certificate does not permit them.
+    pub denied: u64,
 }
 
 #[derive(Debug, Default)]
@@ -45,11 +47,14 @@ pub(crate) struct Stats {
     asks_late: AtomicU64,
     gossip_dropped: AtomicU64,
     refused: AtomicU64,
+    denied: AtomicU64,
     protocols_differing: AtomicU64,
 }
 
 fn add(counter: &AtomicU64, count: u64) {
-    counter.fetch_add(count, Ordering::Relaxed);
+    if count > 0 {
+        counter.fetch_add(count, Ordering::Relaxed);
+    }
 }
 
 impl Stats {
@@ -59,9 +64,7 @@ impl Stats {
     }
 
     pub(crate) fn received_frames(&self, frames: u64) {
-        if frames > 0 {
-            add(&self.messages_received, frames);
-        }
+        add(&self.messages_received, frames);
     }
 
     pub(crate) fn received_bytes(&self, bytes: usize) {
@@ -82,6 +85,10 @@ impl Stats {
 
     pub(crate) fn gossip_dropped(&self) {
         add(&self.gossip_dropped, 1);
+    }
+
+    pub(crate) fn denied(&self) {
+        add(&self.denied, 1);
     }
 
     pub(crate) fn refused(&self) {
@@ -107,6 +114,7 @@ impl Stats {
             connections,
             peers,
             refused: read(&self.refused),
+            denied: read(&self.denied),
         }
     }
 }

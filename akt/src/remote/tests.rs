@@ -9,6 +9,7 @@ use bytes::Bytes;
 
 use super::proto::frame::{Frame, Header, Kind, frame};
 use super::*;
+use crate::actor::WhenFull;
 use crate::actor::{
     ActorPath, ActorRef, AskError, AskFault, Call, InboundCall, MethodInfo, Outbound, PendingReply,
     Protocol, RefTarget, RejectedCall, RemoteYes, Reply, SendFault, Signal, StopKind, Unsent,
@@ -92,7 +93,7 @@ impl WireProtocol for Echo {
 struct Host;
 
 impl InboundGrain for Host {
-    fn call(&self, _: NodeId, kind: u64, key: &[u8], call: InboundCall) {
+    fn call(&self, _: NodeId, kind: u64, key: &[u8], call: InboundCall) -> Option<InboundCall> {
         let hops = call.hops;
         match Echo::decode(call) {
             Ok(Echo::Say { text, reply }) => {
@@ -104,6 +105,7 @@ impl InboundGrain for Host {
             Ok(_) => {}
             Err(rejected) => rejected.reject(),
         }
+        None
     }
 }
 
@@ -114,10 +116,11 @@ struct Forwarder {
 }
 
 impl InboundGrain for Forwarder {
-    fn call(&self, _: NodeId, kind: u64, key: &[u8], call: InboundCall) {
+    fn call(&self, _: NodeId, kind: u64, key: &[u8], call: InboundCall) -> Option<InboundCall> {
         if let Err((fault, call)) = self.remote.forward(self.to, kind, key, call) {
             call.refuse(fault.into());
         }
+        None
     }
 }
 
@@ -132,6 +135,7 @@ impl RefTarget<Echo> for GrainTarget {
         self.remote.send(
             self.to,
             Target::Grain {
+                is_accepted: false,
                 kind: 7,
                 key: &self.key,
                 hops: 0,
@@ -242,8 +246,9 @@ async fn calls_that_go_in_circles_end() {
 struct Keeper(flume::Sender<InboundCall>);
 
 impl InboundGrain for Keeper {
-    fn call(&self, _: NodeId, _: u64, _: &[u8], call: InboundCall) {
+    fn call(&self, _: NodeId, _: u64, _: &[u8], call: InboundCall) -> Option<InboundCall> {
         self.0.send(call).unwrap();
+        None
     }
 }
 
@@ -281,6 +286,8 @@ async fn a_call_that_cannot_be_passed_on_is_given_back() {
         form: Encoding::Archived,
         hops: 0,
         deadline: None,
+        when_full: WhenFull::Reject,
+        extras: None,
         sink: None,
     };
     let (fault, call) = a
@@ -306,8 +313,11 @@ async fn an_answer_is_that_of_the_run_whose_connection_brought_it() {
         ..Header::new(Kind::Pong)
     };
     let bytes = Bytes::from(frame(header, &[], &[]));
-    let mut connection = Inbound::new(Arc::clone(&a.core), peer, earlier);
-    assert_eq!(connection.frame(Frame { header, bytes }), Ok(()));
+    let mut connection = Inbound::new(
+        Arc::clone(&a.core),
+        Arc::new(Caller::new(peer, earlier, 0, Permissions::MEMBER)),
+    );
+    assert_eq!(connection.frame(Frame { header, bytes }, None), Ok(()));
     let (from, _) = soon(answer).await.unwrap().expect("the first ask");
     assert_eq!(from, earlier);
 }
@@ -494,11 +504,12 @@ async fn strangers_are_refused_when_too_many_are_known_and_busy() {
 struct Blocker(flume::Sender<Vec<u8>>, flume::Receiver<()>);
 
 impl InboundGrain for Blocker {
-    fn call(&self, _: NodeId, _: u64, key: &[u8], _: InboundCall) {
+    fn call(&self, _: NodeId, _: u64, key: &[u8], _: InboundCall) -> Option<InboundCall> {
         self.0.send(key.to_vec()).unwrap();
         if key == b"first" {
             let _ = tokio::task::block_in_place(|| self.1.recv());
         }
+        None
     }
 }
 

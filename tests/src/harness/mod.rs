@@ -125,6 +125,16 @@ impl Harness {
         self.network.isolate(nodes);
     }
 
+    /// Drops a share of the packets to `node`. 100 percent is a one-way partition.
+    pub fn set_loss(&self, node: usize, percent: u64) {
+        self.network.set_loss(node, percent);
+    }
+
+    /// Returns the address that `node` advertises.
+    pub fn addr(&self, node: usize) -> std::net::SocketAddr {
+        self.network.addresses(node).1
+    }
+
     pub fn heal(&self) {
         self.network.isolate(&[]);
     }

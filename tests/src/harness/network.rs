@@ -10,6 +10,8 @@ struct Port {
     listen: SocketAddr,
     public: UdpSocket,
     is_isolated: bool,
+    /// The percentage of its incoming packets that is dropped.
+    loss: u64,
 }
 
 #[derive(Default)]
@@ -36,6 +38,7 @@ impl Network {
                 listen,
                 public,
                 is_isolated: false,
+                loss: 0,
             });
         }
         (ports[node].listen, ports[node].public.local_addr().unwrap())
@@ -47,12 +50,17 @@ impl Network {
         }
     }
 
+    pub(super) fn set_loss(&self, node: usize, percent: u64) {
+        self.0.lock().unwrap()[node].loss = percent;
+    }
+
     fn relay(&self, node: usize, socket: UdpSocket) {
         let ports = Arc::downgrade(&self.0);
         socket
             .set_read_timeout(Some(Duration::from_secs(1)))
             .unwrap();
         std::thread::spawn(move || {
+            let mut random = crate::support::Seeded::new();
             let mut packet = vec![0; 65_536];
             loop {
                 let received = socket.recv_from(&mut packet);
@@ -61,6 +69,7 @@ impl Network {
                 if let Ok((length, from)) = received
                     && let Some(sender) = ports.iter().find(|port| port.listen == from)
                     && sender.is_isolated == ports[node].is_isolated
+                    && random.below(100) >= ports[node].loss
                 {
                     // The receiver may be down.
                     let _ = sender.public.send_to(&packet[..length], ports[node].listen);

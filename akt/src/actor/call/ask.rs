@@ -109,11 +109,8 @@ impl<'a, P: Protocol + Send, T: Send + 'static, E: Send + 'static> Call<'a, P, T
 
     /// Sends the message, waiting for capacity if necessary. Does not wait for a reply.
     ///
-    /// Backpressure comes from the bounded mailbox of a local actor or grain, or from the send
-    /// queue to another node. It does not come from a remote mailbox: if that is full, the message
-    /// becomes a dead letter there, and an ask fails with [`MailboxFull`](AskError::MailboxFull).
-    /// Use asks to match the pace of a remote actor. Actors that wait for capacity in a cycle can
-    /// deadlock.
+    /// Backpressure comes from a bounded mailbox, on any node, or from the send queue to another
+    /// node. Actors that wait for capacity in a cycle can deadlock.
     ///
     /// # Errors
     /// Returns the message if the actor has stopped or is unreachable, including when its node is
@@ -137,9 +134,7 @@ impl<'a, P: Protocol + Send, T: Send + 'static, E: Send + 'static> Call<'a, P, T
     /// After `limit`, the ask fails with [`Timeout`](AskError::Timeout), but the message may still
     /// be handled. Nothing is sent until the call is awaited.
     ///
-    /// A remote ask is also subject to the remoting timeout, which `limit` cannot extend. If it
-    /// times out earlier or is dropped, it counts toward that node's pending asks until the reply
-    /// arrives or the remoting timeout elapses.
+    /// A remote ask is also subject to the remoting timeout, which `limit` cannot extend.
     ///
     /// # Panics
     /// Panics if awaited outside a tokio runtime. Only the timer needs a runtime.

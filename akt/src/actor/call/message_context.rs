@@ -21,7 +21,7 @@ use crate::base::time::{self, Instant};
 ///
 /// A handler's tells, asks, timers, pipes and requests, including their callbacks, inherit the
 /// context of the current message. An ask fails with [`Timeout`](crate::actor::AskError::Timeout)
-/// at the deadline. Messages without a context have no overhead. Contexts do not propagate to other
+/// at the deadline. Messages without a context have no overhead. Contexts also propagate to other
 /// nodes.
 ///
 /// Clones are cheap and share their data.
@@ -50,7 +50,22 @@ pub struct MessageContext(
 struct Inner {
     deadline: Option<Instant>,
     trace: Option<Arc<str>>,
+    trace_state: Option<Arc<str>>,
+    #[cfg_attr(not(feature = "remote"), allow(dead_code))]
+    sequence: Option<Sequence>,
     baggage: BTreeMap<Arc<str>, Arc<str>>,
+}
+
+/// Numbers an ask to a remote actor, whose node then handles it once and in order, however often
+/// it is sent. It is not passed on to the handler.
+#[derive(Debug, Clone, Copy)]
+#[cfg_attr(not(feature = "remote"), allow(dead_code))]
+#[cfg_attr(feature = "remote", derive(serde::Serialize, serde::Deserialize))]
+pub(crate) struct Sequence {
+    pub(crate) session: u64,
+    pub(crate) number: u64,
+    /// All lower numbers have been answered.
+    pub(crate) base: u64,
 }
 
 /// `CONTEXT` is set.
@@ -113,6 +128,39 @@ impl MessageContext {
         let trace = Some(trace.into()).filter(|trace: &Arc<str>| trace.len() <= BAGGAGE_BYTES);
         Arc::make_mut(&mut self.0).trace = trace;
         self
+    }
+
+    /// Sets the W3C `tracestate` value. A value longer than [`BAGGAGE_BYTES`] is dropped.
+    #[must_use]
+    pub fn with_trace_state(mut self, state: impl Into<Arc<str>>) -> Self {
+        Arc::make_mut(&mut self.0).trace_state =
+            Some(state.into()).filter(|state| state.len() <= BAGGAGE_BYTES);
+        self
+    }
+
+    /// Returns the W3C `tracestate` value.
+    pub fn trace_state(&self) -> Option<&str> {
+        self.0.trace_state.as_deref()
+    }
+
+    pub(crate) fn sequenced(sequence: Sequence) -> Self {
+        Self(
+            Arc::new(Inner {
+                sequence: Some(sequence),
+                ..Inner::default()
+            }),
+            None,
+        )
+    }
+
+    #[cfg(feature = "remote")]
+    pub(crate) fn sequence(&self) -> Option<Sequence> {
+        self.0.sequence
+    }
+
+    #[cfg(feature = "remote")]
+    pub(crate) fn expiry(&self) -> Option<Instant> {
+        self.1
     }
 
     /// Sets the deadline, unless an earlier one is set.

@@ -86,7 +86,7 @@ impl<A: Actor> Turn<A> {
             self.give_room(origin.room);
             return drop_refused(message);
         }
-        let mut message = match message.uncarry() {
+        let mut message = match message.uncarry().or_else(remote_context) {
             Ok((message, context)) if context.has_expired() => {
                 return self.expired(message, &origin);
             }
@@ -256,5 +256,14 @@ impl<A: Actor> Turn<A> {
         if let Some(actor) = unsafe { state.get(&engine.present) } {
             run(actor, ctx);
         }
+    }
+}
+
+/// Like [`Protocol::uncarry`], for the context of a call from another node.
+fn remote_context<P: Protocol>(message: P) -> Result<(P, Box<MessageContext>), P> {
+    let call = message.into_inbound()?;
+    match call.context() {
+        Some(context) => Ok((P::from_inbound(call), Box::new(context))),
+        None => Err(P::from_inbound(call)),
     }
 }

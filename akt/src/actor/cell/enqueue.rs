@@ -24,6 +24,7 @@ use crate::actor::mailbox::policy::MailboxPolicy;
 use crate::actor::message::Signal;
 use crate::actor::remoting::loopback::Travelled;
 use crate::actor::remoting::transport::InboundCall;
+use crate::actor::remoting::transport::WhenFull;
 use crate::actor::reply::refused;
 use crate::actor::traits::{Actor, Protocol};
 use crate::queue::Push;
@@ -59,6 +60,21 @@ pub(super) unsafe fn inbound<A: Actor>(
     let head = unsafe { base.cast::<Head<A::Protocol>>().as_ref() };
     if head.base.gate.is_dead() {
         return Err((SendFault::Stopped, call));
+    }
+    if let Some(bound) = &head.base.bound
+        && bound.overflow() == Overflow::Backpressure
+        && call.when_full != WhenFull::Reject
+    {
+        if call.when_full == WhenFull::Accept {
+            bound.take_or_owe();
+        } else if bound.try_take() == Err(SendFault::MailboxFull) {
+            return Err((SendFault::Backpressure, call));
+        }
+        let message = A::Protocol::from_inbound(Box::new(call));
+        // SAFETY: the cell is live and has this protocol.
+        let rejected = unsafe { Head::push_unbounded(base.cast(), message) }.err();
+        let call = rejected.and_then(|message| message.into_inbound().ok());
+        return call.map_or(Ok(()), |call| Err((SendFault::Stopped, *call)));
     }
     // SAFETY: guaranteed by the caller.
     let offered = unsafe { Head::offer(base.cast(), A::Protocol::from_inbound(Box::new(call))) };

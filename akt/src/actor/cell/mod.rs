@@ -122,6 +122,9 @@ pub(crate) enum SystemMessage {
     Leave(Leave),
     /// An ask failed with a deadlock error, and its queued message must be discarded.
     Refused,
+    /// Runs a function between two messages, to spawn a child for another node.
+    #[cfg(feature = "remote")]
+    Run(Box<dyn FnOnce(&mut Ctx) + Send>),
 }
 
 /// Delivers a call from another node, or gives it back.

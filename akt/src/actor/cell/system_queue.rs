@@ -5,6 +5,7 @@ use std::any::Any;
 use super::{Phase, SystemMessage};
 use crate::actor::cell::log;
 use crate::actor::cell::turn::Turn;
+use crate::actor::remoting::codec::Remoting;
 use crate::actor::traits::Actor;
 use crate::base::panic::{catch, discard};
 
@@ -62,6 +63,12 @@ impl<A: Actor> Turn<A> {
             SystemMessage::Follow(order) => self.follow(order),
             SystemMessage::Escalated(child) => self.child_escalated(child.into_inner()),
             SystemMessage::Answer { id, answer } => self.answered(id, Some(answer)),
+            #[cfg(feature = "remote")]
+            SystemMessage::Run(job) => {
+                if const { <A::Remoting as Remoting>::REMOTE } {
+                    self.run_later(job);
+                }
+            }
             SystemMessage::Room => self.engine().attention = true,
             SystemMessage::Late { id } => self.answered(id, None),
             SystemMessage::Leave(what) => self.leave(what),

@@ -49,7 +49,7 @@ impl DeferredSend {
     pub fn new<P: Protocol + Send>(target: &ActorRef<P>, message: P) -> Self {
         let (target, named) = (target.clone(), target.clone());
         let sending = Box::pin(async move {
-            match target.deliver_waiting(message).await {
+            match target.send_waiting(message, false).await {
                 Ok(()) => Ok(match target.activations() {
                     Some(slot) => Some(Callee::Slot(slot)),
                     None => target.taker().map(Callee::Actor),

@@ -34,6 +34,7 @@ use crate::actor::refs::address::Address;
 use crate::actor::refs::any::{AnyRef, Counted};
 use crate::actor::refs::recipient::Recipient;
 use crate::actor::refs::target::Activations;
+use crate::actor::refs::target::Command;
 use crate::actor::refs::target::{OptionsSource, RefTarget, StopKind};
 use crate::actor::remoting::loopback::Travelled;
 use crate::actor::reply::{Receiver, Reply};
@@ -121,7 +122,15 @@ impl<P: Protocol> ActorRef<P> {
     ///
     /// # Cancellation
     /// If the future is dropped before it completes, nothing is sent.
-    pub async fn deliver_waiting(&self, mut message: P) -> Result<(), Unsent<P>>
+    pub fn deliver_waiting(&self, message: P) -> impl Future<Output = Result<(), Unsent<P>>>
+    where
+        P: Send,
+    {
+        self.send_waiting(message, true)
+    }
+
+    /// If `is_paced`, also waits for a remote node to keep up. See [`RefTarget::pace`].
+    pub(crate) async fn send_waiting(&self, mut message: P, is_paced: bool) -> Result<(), Unsent<P>>
     where
         P: Send,
     {
@@ -133,6 +142,9 @@ impl<P: Protocol> ActorRef<P> {
         let cell = match &self.target {
             Target::Local(cell) => cell,
             Target::Port(port) => {
+                if is_paced && let Some(caught_up) = port.pace() {
+                    caught_up.await;
+                }
                 return match port.deliver(message) {
                     Err(unsent) if unsent.fault.is_full() => {
                         port.deliver_waiting(unsent.message).await
@@ -425,6 +437,27 @@ impl<P: Protocol> ActorRef<P> {
         }
     }
 
+    pub(crate) fn reconnected(&self) -> Option<BoxFuture<'static, bool>> {
+        match &self.target {
+            Target::Local(_) => None,
+            Target::Port(port) => port.reconnected(),
+        }
+    }
+
+    /// Returns `true` if the target is one actor on another node.
+    pub(crate) fn is_remote_actor(&self) -> bool {
+        matches!(self.address(), Some(Address::Actor { .. }))
+    }
+
+    fn command(&self, command: Command) -> Result<(), NotLocal> {
+        match (self.local(), &self.target) {
+            (Some(actor), _) => command.apply(&actor),
+            (None, Target::Port(port)) if port.command(command) => {}
+            _ => return Err(NotLocal),
+        }
+        Ok(())
+    }
+
     pub(crate) fn watch_remote(&self) -> Option<BoxFuture<'static, Terminated>> {
         match &self.target {
             Target::Local(_) => None,
@@ -445,7 +478,13 @@ impl<P: Protocol> ActorRef<P> {
     pub(crate) fn activations(&self) -> Option<Arc<dyn Activations>> {
         match &self.target {
             Target::Local(_) => None,
-            Target::Port(port) => port.activations(),
+            Target::Port(port) => port.activations().or_else(|| {
+                #[cfg(feature = "remote")]
+                if port.taker().is_none() {
+                    return Some(crate::actor::cell::deadlock::remote::elsewhere());
+                }
+                None
+            }),
         }
     }
 
@@ -522,10 +561,10 @@ impl<P: Protocol> ActorRef<P> {
     /// busy actor may first handle a few more messages.
     ///
     /// # Errors
-    /// Returns [`NotLocal`] if the actor is not local.
+    /// Returns [`NotLocal`] if the reference is not to one actor, as with a grain or a router.
+    /// A request to a remote actor is sent at most once.
     pub fn suspend(&self) -> Result<(), NotLocal> {
-        self.local().ok_or(NotLocal)?.suspend();
-        Ok(())
+        self.command(Command::Suspend)
     }
 
     /// Restarts the actor after its current message.
@@ -536,10 +575,10 @@ impl<P: Protocol> ActorRef<P> {
     /// continues unchanged.
     ///
     /// # Errors
-    /// Returns [`NotLocal`] if the actor is not local.
+    /// Returns [`NotLocal`] if the reference is not to one actor, as with a grain or a router.
+    /// A request to a remote actor is sent at most once.
     pub fn restart(&self) -> Result<(), NotLocal> {
-        self.local().ok_or(NotLocal)?.restart();
-        Ok(())
+        self.command(Command::Restart)
     }
 
     /// Returns `true` if the actor is local and suspended.
@@ -554,10 +593,10 @@ impl<P: Protocol> ActorRef<P> {
     /// the actor is not suspended.
     ///
     /// # Errors
-    /// Returns [`NotLocal`] if the actor is not local.
+    /// Returns [`NotLocal`] if the reference is not to one actor, as with a grain or a router.
+    /// A request to a remote actor is sent at most once.
     pub fn reinstate(&self) -> Result<(), NotLocal> {
-        self.local().ok_or(NotLocal)?.reinstate();
-        Ok(())
+        self.command(Command::Reinstate)
     }
 }
 

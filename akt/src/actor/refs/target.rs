@@ -114,10 +114,48 @@ pub trait RefTarget<P>: Send + Sync + 'static {
         None
     }
 
+    /// Returns a future if a sender is too far ahead of the target's node to learn in time that
+    /// its mailbox is full.
+    #[doc(hidden)]
+    fn pace(&self) -> Option<BoxFuture<'static, ()>> {
+        None
+    }
+
+    /// Waits until a lost node responds, and returns `false` if it has restarted.
+    #[doc(hidden)]
+    fn reconnected(&self) -> Option<BoxFuture<'static, bool>> {
+        None
+    }
+
+    /// Sends a command to a remote actor, or returns `false` if the target is not one.
+    #[doc(hidden)]
+    fn command(&self, _command: Command) -> bool {
+        false
+    }
+
     /// Returns the runtime state of the reference's system, if any, for delayed sends.
     #[doc(hidden)]
     fn home(&self) -> Option<Arc<dyn Any + Send + Sync>> {
         None
+    }
+}
+
+/// A lifecycle request other than stopping.
+#[derive(Debug, Clone, Copy)]
+#[cfg_attr(feature = "remote", derive(serde::Serialize, serde::Deserialize))]
+pub enum Command {
+    Suspend,
+    Reinstate,
+    Restart,
+}
+
+impl Command {
+    pub(crate) fn apply(self, actor: &AnyRef) {
+        match self {
+            Self::Suspend => actor.suspend(),
+            Self::Reinstate => actor.reinstate(),
+            Self::Restart => actor.restart(),
+        }
     }
 }
 

@@ -20,12 +20,12 @@ use crate::actor::error::{AskError, AskFault, SendFault, Unsent};
 use crate::actor::protocol::facet::{Implemented, method_name};
 use crate::actor::remoting::name::WireName;
 use crate::actor::remoting::transport::{InboundCall, Outbound, PendingReply, ReplySink};
-use crate::actor::reply::unhandled_reason;
-use crate::actor::reply::{Reply, ReplyPort};
+use crate::actor::reply::{Handover, Reply, ReplyPort, unhandled_reason};
 use crate::actor::traits::{Actor, Protocol};
 use crate::base::time;
+use crate::wire;
 use crate::wire::{
-    self, AlignedBuffer, Arguments, DecodeError, EncodeError, Encoding, Method, MethodId, Wire,
+    AlignedBuffer, Arguments, DecodeError, EncodeError, Encoding, Method, MethodId, Wire,
 };
 
 /// Whether an actor can be reached from other nodes: [`RemoteYes`] or [`RemoteNo`].
@@ -336,10 +336,7 @@ pub fn dispatch_inbound<'a, A: Actor>(
 
 /// Decodes a remote call. Returns `None` if it was rejected or dropped.
 pub(crate) fn decode_inbound<A: Actor>(call: InboundCall, ctx: &Ctx<A>) -> Option<A::Protocol> {
-    if call.is_late() {
-        call.drop_late();
-        return None;
-    }
+    let call = call.unless_obsolete()?;
     let (method, told) = (call.method, call.sink.is_none());
     match A::Protocol::decode(call) {
         Ok(message) => Some(message),
@@ -381,6 +378,14 @@ impl<T, E> Awaited<T, E> {
 }
 
 impl<T: Send, E: Send> PendingReply for Awaited<T, E> {
+    fn is_abandoned(&self) -> bool {
+        self.reply.is_abandoned()
+    }
+
+    fn passes(&self, handover: Handover) {
+        self.reply.passes(handover);
+    }
+
     fn is_refused(&self) -> bool {
         self.reply.is_refused()
     }
@@ -391,7 +396,7 @@ impl<T: Send, E: Send> PendingReply for Awaited<T, E> {
             Ok(Err(error)) => Err(AskError::Decode(error.to_string().into())),
             Err(fault) => Err(self.named(fault).widen()),
         };
-        self.reply.complete(outcome);
+        self.reply.relay(outcome);
     }
 }
 
@@ -410,6 +415,14 @@ type EncodeReply<T, E> = fn(
 ) -> Result<(), EncodeError>;
 
 impl<T, E> ReplyPort<T, E> for Sink<T, E> {
+    fn is_abandoned(&self) -> bool {
+        self.sink.is_abandoned()
+    }
+
+    fn passes(&self, handover: Handover) {
+        self.sink.passes(handover);
+    }
+
     fn complete(self: Box<Self>, outcome: Result<T, AskError<E>>) {
         let Self { sink, form, encode } = *self;
         let result = match outcome {
@@ -439,6 +452,18 @@ impl InboundCall {
     /// Returns `true` if the caller's deadline has passed.
     pub(crate) fn is_late(&self) -> bool {
         self.time_left().is_some_and(|left| left.is_zero())
+    }
+
+    /// Fails the call if it has expired or was withdrawn to break a deadlock.
+    fn unless_obsolete(self) -> Option<Self> {
+        if self.is_late() {
+            self.drop_late();
+        } else if self.sink.as_ref().is_some_and(|sink| sink.is_refused()) {
+            self.refuse(AskFault::Deadlock("a cycle across nodes".into()));
+        } else {
+            return Some(self);
+        }
+        None
     }
 
     /// Drops a call whose deadline has passed.

@@ -5,9 +5,11 @@ use std::any::Any;
 use std::cell::RefCell;
 use std::sync::Arc;
 
+use crate::actor::WhenFull;
 use crate::actor::error::{AskFault, SendFault, Unsent};
 use crate::actor::remoting::codec::WireProtocol;
 use crate::actor::remoting::transport::{Encode, InboundCall, Outbound, PendingReply, ReplySink};
+use crate::actor::reply::Handover;
 use crate::wire::{AlignedBuffer, EncodeError, Encoding, Method, MethodId, Wire};
 
 /// The result of a round trip.
@@ -127,6 +129,8 @@ impl Way {
             hops: 0,
             sink: self.sink,
             deadline: None,
+            when_full: WhenFull::Reject,
+            extras: None,
         }
     }
 }
@@ -158,6 +162,14 @@ fn fault(error: EncodeError) -> SendFault {
 struct Back(Box<dyn PendingReply>);
 
 impl ReplySink for Back {
+    fn is_abandoned(&self) -> bool {
+        self.0.is_abandoned()
+    }
+
+    fn passes(&self, handover: Handover) {
+        self.0.passes(handover);
+    }
+
     fn is_refused(&self) -> bool {
         self.0.is_refused()
     }

@@ -4,7 +4,9 @@ use std::fmt;
 
 use bytes::Bytes;
 
+use crate::actor::call::message_context::MessageContext;
 use crate::actor::error::{AskFault, SendFault};
+use crate::actor::reply::Handover;
 use crate::base::time::Instant;
 use crate::wire::{AlignedBuffer, EncodeError, Encoding, Method, MethodId};
 
@@ -35,6 +37,16 @@ pub trait PendingReply: Send + Sync {
     /// Completes the ask with the serialized reply or a fault.
     fn complete(self: Box<Self>, outcome: Result<&[u8], AskFault>);
 
+    /// Returns `true` if the caller is known to have stopped waiting.
+    fn is_abandoned(&self) -> bool {
+        false
+    }
+
+    /// Reports a handover of the unsent reply, for deadlock detection.
+    #[doc(hidden)]
+    #[allow(private_interfaces, reason = "only the runtime implements it")]
+    fn passes(&self, _handover: Handover) {}
+
     /// Returns `true` if the ask failed with a deadlock error, so its message must be skipped.
     #[doc(hidden)]
     fn is_refused(&self) -> bool {
@@ -52,6 +64,16 @@ pub trait ReplySink: Send + Sync {
 
     /// Sends a fault instead of a reply.
     fn fault(self: Box<Self>, fault: AskFault);
+
+    /// Returns `true` if the caller is known to have stopped waiting.
+    fn is_abandoned(&self) -> bool {
+        false
+    }
+
+    /// Reports a handover of the unsent reply, for deadlock detection.
+    #[doc(hidden)]
+    #[allow(private_interfaces, reason = "only the runtime implements it")]
+    fn passes(&self, _handover: Handover) {}
 
     /// Returns `true` if the ask failed with a deadlock error, so its message must be skipped.
     #[doc(hidden)]
@@ -81,6 +103,35 @@ pub struct InboundCall {
     pub sink: Option<Box<dyn ReplySink>>,
     /// The caller's deadline on this node's clock, or `None` for a tell.
     pub(crate) deadline: Option<Instant>,
+    pub(crate) when_full: WhenFull,
+    pub(crate) extras: Option<Box<CallExtras>>,
+}
+
+/// How a full mailbox with the backpressure policy treats a remote call.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[cfg_attr(not(feature = "remote"), allow(dead_code))]
+pub(crate) enum WhenFull {
+    /// Fails with `MailboxFull`, because the sender cannot be paused.
+    Reject,
+    /// Fails with `Backpressure`, so that remoting pauses the sender and delivers it again.
+    Report,
+    /// Accepts it beyond the capacity.
+    Accept,
+}
+
+/// The parts that most remote calls do not have.
+#[derive(Default)]
+#[cfg_attr(not(feature = "remote"), allow(dead_code))]
+pub(crate) struct CallExtras {
+    pub(crate) context: Option<MessageContext>,
+    /// Counts toward the sender's backlog until the call is decoded or dropped.
+    pub(crate) charges: Vec<Box<dyn Send + Sync>>,
+}
+
+impl InboundCall {
+    pub(crate) fn context(&self) -> Option<MessageContext> {
+        self.extras.as_ref()?.context.clone()
+    }
 }
 
 impl fmt::Debug for InboundCall {

@@ -12,7 +12,7 @@ struct Through<T, E, U> {
 impl<T: Send, E: Send, U> ReplyPort<U, E> for Through<T, E, U> {
     fn complete(self: Box<Self>, outcome: Result<U, AskError<E>>) {
         let Self { reply, turn } = *self;
-        reply.complete(outcome.map(turn));
+        reply.relay(outcome.map(turn));
     }
 
     fn is_abandoned(&self) -> bool {

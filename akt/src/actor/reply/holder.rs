@@ -26,6 +26,11 @@ pub(crate) enum Handover {
     Back(Holder),
     /// It leaves the callee.
     Away,
+    /// A handler puts it into a message to another actor.
+    Forwarded,
+    /// The holder is unchanged, but the callee is on another node. See `deadlock::remote`.
+    #[cfg(feature = "remote")]
+    Remote,
 }
 
 thread_local! {
@@ -41,12 +46,14 @@ impl Holder {
 
     /// The ask failed with a deadlock error.
     const REFUSED: Self = Self(AWAITED - 2);
+    /// A handler has forwarded the ask, and the holder is unknown.
+    const FORWARDED: Self = Self(AWAITED - 3);
 
     /// Identifies the handler of `actor`'s message number `message`, for as long as it runs.
     fn handler(actor: u64, message: u64) -> Self {
         // Hashes collide about once in two billion, which makes a stale edge count as live.
         let mixed = (actor ^ message.rotate_left(32)).wrapping_mul(0x9E37_79B9_7F4A_7C15) >> 32;
-        let mark = mixed % u64::from(Self::REFUSED.0 - 1) + 1;
+        let mark = mixed % u64::from(Self::FORWARDED.0 - 1) + 1;
         Self(u32::try_from(mark).unwrap_or(Self::OTHERS.0))
     }
 
@@ -60,8 +67,11 @@ impl Holder {
     /// Returns the holder after `handover`.
     pub(crate) fn after(self, handover: Handover) -> Self {
         match handover {
+            Handover::Forwarded => Self::FORWARDED,
+            #[cfg(feature = "remote")]
+            Handover::Remote => self,
             // A reply that has left the callee is no longer tracked, even if it returns.
-            _ if self == Self::OTHERS => Self::OTHERS,
+            _ if self == Self::OTHERS || self == Self::FORWARDED => self,
             Handover::To(handler) => handler,
             Handover::Back(handler) if self == handler => Self::MESSAGE,
             Handover::Back(_) | Handover::Away => Self::OTHERS,
@@ -78,7 +88,7 @@ impl Handover {
     /// Into a message to `target`.
     pub(crate) fn into_message(target: u64) -> Self {
         let own = current::actor().filter(|actor| actor.uid() == target);
-        own.map_or(Self::Away, |own| {
+        own.map_or(Self::Forwarded, |own| {
             Self::Back(Holder::handler(own.uid(), own.processed()))
         })
     }
@@ -106,6 +116,10 @@ impl Handover {
 pub(super) struct Held(AtomicU32);
 
 impl Held {
+    pub(super) fn is_forwarded(&self) -> bool {
+        self.0.load(Ordering::Relaxed) & !AWAITED == Holder::FORWARDED.0
+    }
+
     pub(super) fn new() -> Self {
         Self(AtomicU32::new(Holder::MESSAGE.0))
     }

@@ -135,7 +135,7 @@ impl<T, E> ReplyCell<T, E> {
 /// was never handled, and otherwise with `NoReply`.
 pub struct Reply<T, E = Infallible> {
     /// A tagged pointer: null for a tell, even for a `ReplyCell`, and odd for a
-    /// `Box<Box<dyn ReplyPort>>` plus one.
+    /// `Box<BoxedPort>` plus one.
     target: *mut (),
     types: PhantomData<fn(T, E)>,
 }
@@ -147,6 +147,11 @@ unsafe impl<T: Send, E: Send> Send for Reply<T, E> {}
 // is `Sync`.
 #[allow(unsafe_code)]
 unsafe impl<T: Send, E: Send> Sync for Reply<T, E> {}
+
+struct BoxedPort<T, E> {
+    port: Box<dyn ReplyPort<T, E>>,
+    is_forwarded: std::sync::atomic::AtomicBool,
+}
 
 /// A reply's target as a value.
 enum Target<T, E> {
@@ -177,7 +182,11 @@ impl<T, E> Reply<T, E> {
     /// Creates a reply that sends its result to `port`.
     #[must_use]
     pub fn to_port(port: Box<dyn ReplyPort<T, E>>) -> Self {
-        let boxed = Box::into_raw(Box::new(port)).cast::<()>();
+        let boxed = Box::into_raw(Box::new(BoxedPort {
+            port,
+            is_forwarded: std::sync::atomic::AtomicBool::new(false),
+        }))
+        .cast::<()>();
         Self {
             target: boxed.map_addr(|address| address | 1),
             types: PhantomData,
@@ -206,8 +215,7 @@ impl<T, E> Reply<T, E> {
     /// Returns `true` if the caller is no longer waiting for the reply.
     ///
     /// This happens when the ask is dropped, canceled or times out, or when another recipient has
-    /// replied. Returns `true` for a tell, and `false` for a remote caller, whose status is
-    /// unknown.
+    /// replied. Returns `true` for a tell. A remote caller's status arrives within about 100 ms.
     #[must_use]
     pub fn is_abandoned(&self) -> bool {
         if let Some(port) = self.port() {
@@ -220,8 +228,11 @@ impl<T, E> Reply<T, E> {
     /// Reports a handover to the actor that awaits this reply, if any.
     #[allow(unsafe_code)]
     pub(crate) fn passes(&self, handover: Handover) {
-        if let Some(port) = self.port() {
-            return port.passes(handover);
+        if let Some(boxed) = self.boxed_port() {
+            if matches!(handover, Handover::Forwarded) {
+                boxed.is_forwarded.store(true, Ordering::Relaxed);
+            }
+            return boxed.port.passes(handover);
         }
         let Some(cell) = NonNull::new(self.target.cast::<ReplyCell<T, E>>()) else {
             return;
@@ -246,17 +257,35 @@ impl<T, E> Reply<T, E> {
         Some(unsafe { cell.as_ref() })
     }
 
+    fn port(&self) -> Option<&dyn ReplyPort<T, E>> {
+        Some(&*self.boxed_port()?.port)
+    }
+
+    /// Completes the ask with the outcome of a delivery. If a handler has forwarded the ask, the
+    /// caller is not told that it was never delivered.
+    pub(crate) fn relay(self, outcome: Outcome<T, E>) {
+        let is_forwarded = || match self.boxed_port() {
+            Some(boxed) => boxed.is_forwarded.load(Ordering::Relaxed),
+            None => self.cell().is_some_and(|cell| cell.held.is_forwarded()),
+        };
+        let outcome = match outcome {
+            Err(error) if error.not_delivered() && is_forwarded() => Err(error.after_forward()),
+            outcome => outcome,
+        };
+        self.complete(outcome);
+    }
+
     /// Returns the target if it is a port.
     #[allow(unsafe_code)]
-    fn port(&self) -> Option<&dyn ReplyPort<T, E>> {
+    fn boxed_port(&self) -> Option<&BoxedPort<T, E>> {
         (self.target.addr() & 1 == 1).then(|| {
             let boxed = self
                 .target
                 .map_addr(|address| address & !1)
-                .cast::<Box<dyn ReplyPort<T, E>>>();
+                .cast::<BoxedPort<T, E>>();
             // SAFETY: `to_port` leaked this box, only the reply's owner can reclaim it, and ports
             // are `Sync`.
-            &**unsafe { &*boxed }
+            unsafe { &*boxed }
         })
     }
 
@@ -350,9 +379,9 @@ impl<T, E> Reply<T, E> {
             let boxed = self
                 .target
                 .map_addr(|address| address & !1)
-                .cast::<Box<dyn ReplyPort<T, E>>>();
+                .cast::<BoxedPort<T, E>>();
             // SAFETY: `to_port` leaked this box, and it is taken once.
-            return Target::Port(*unsafe { Box::from_raw(boxed) });
+            return Target::Port(unsafe { Box::from_raw(boxed) }.port);
         }
         NonNull::new(self.target.cast()).map_or(Target::Nobody, Target::Cell)
     }
@@ -451,7 +480,7 @@ impl<T, E> Drop for Reply<T, E> {
         if !self.target.is_null() {
             let unsent = std::mem::replace(self, Self::none());
             // If this thread is unwinding, a panic escaping from the port would abort the process.
-            contain(|| unsent.answer(Err(dropped())));
+            contain(|| unsent.relay(Err(dropped())));
         }
     }
 }

@@ -187,6 +187,19 @@ impl<T: Send + 'static, E: Send + 'static> ReplyPort<T, E> for Part<T, E> {
         let is_last = self.1 && parts.open == 0;
         let (caller, told, kept) = match outcome {
             Ok(value) => (parts.caller.take(), Ok(value), parts.failure.take()),
+            // A copy that was not delivered says nothing about the copies that were.
+            Err(failure)
+                if failure.not_delivered()
+                    && parts
+                        .failure
+                        .as_ref()
+                        .is_some_and(|kept| !kept.not_delivered()) =>
+            {
+                let Some(kept) = parts.failure.take_if(|_| is_last) else {
+                    return;
+                };
+                (parts.caller.take(), Err(kept), None)
+            }
             Err(failure) if is_last => (parts.caller.take(), Err(failure), parts.failure.take()),
             Err(failure) => {
                 let dropped = if self.1 {
@@ -205,7 +218,7 @@ impl<T: Send + 'static, E: Send + 'static> ReplyPort<T, E> for Part<T, E> {
         let answered = catch(|| match caller {
             Some(caller) => {
                 self.0.cancel_signal.ring();
-                caller.complete(told);
+                caller.relay(told);
             }
             None => drop(told),
         });
@@ -302,6 +315,19 @@ mod tests {
         assert!(!parts.iter().any(Reply::is_abandoned));
         drop(receiver);
         assert!(parts.iter().all(Reply::is_abandoned));
+    }
+
+    #[test]
+    fn undelivered_copy_does_not_hide_a_handled_one() {
+        let (reply, mut receiver) = Reply::<u8, &str>::pair();
+        for (part, error) in split(reply, 3).into_iter().zip([
+            AskError::Handler("ran"),
+            AskError::Stopped,
+            AskError::MailboxFull,
+        ]) {
+            part.complete(Err(error));
+        }
+        assert_eq!(poll(&mut receiver), Some(Err(AskError::Handler("ran"))));
     }
 
     #[test]

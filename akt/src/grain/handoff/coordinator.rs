@@ -257,6 +257,10 @@ impl Coordinator {
         }
     }
 
+    pub(in crate::grain) async fn changed(&self, epoch: u64) {
+        self.reached(|progress| progress.epoch != epoch).await;
+    }
+
     pub(super) async fn reached(&self, condition: impl FnMut(&Progress) -> bool) {
         // `self` owns the sender, so this cannot fail.
         let _ = self.progress.subscribe().wait_for(condition).await;

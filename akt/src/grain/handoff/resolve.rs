@@ -5,7 +5,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures_util::future::{BoxFuture, join_all};
 
-use crate::actor::{ActorPath, SendFault, StopKind};
+use crate::actor::{ActorPath, AnyRef, SendFault, StopKind};
 use crate::base::{limits, time};
 use crate::dispatch::task;
 use crate::grain::handoff::coordinator::RETRY;
@@ -18,6 +18,7 @@ pub(in crate::grain) trait AnyEntry: Send + Sync + 'static {
     fn kind(&self) -> u64;
 
     fn hash(&self) -> u64;
+    fn activation(&self) -> Option<AnyRef>;
 
     fn key_bytes(&self) -> Vec<u8>;
 

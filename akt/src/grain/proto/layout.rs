@@ -58,6 +58,14 @@ impl Layout {
         }
     }
 
+    /// Lists the hosts of each kind.
+    pub(in crate::grain) fn hosts(&self) -> BTreeMap<u64, Vec<NodeId>> {
+        self.by_kind
+            .iter()
+            .map(|(kind, placement)| (*kind, placement.nodes().collect()))
+            .collect()
+    }
+
     pub(in crate::grain) fn is_legacy(&self) -> bool {
         self.legacy.is_some()
     }

@@ -13,6 +13,7 @@ use crate::base::limits::DELIVERY_REASON_BYTES;
 use crate::base::panic::{Contained, catch, discard};
 use crate::pattern::delivery::Delivery;
 use crate::pattern::delivery::proto::Outcome;
+use crate::pattern::delivery::session::Session;
 
 /// The result of an ask.
 pub(super) enum Answer {
@@ -25,6 +26,10 @@ pub(super) enum Answer {
 /// Pending asks, each with a key. Only woken asks are polled.
 pub(super) struct Asks<K, E> {
     asks: FuturesUnordered<Asked<K, E>>,
+    /// Takes the place of `asks` for a remote actor.
+    remote: Option<Session<K, E>>,
+    /// The remote actor has stopped or its node is lost.
+    pub(super) is_gone: bool,
 }
 
 /// An ask with its key. It may hold the message, or the error of the handler.
@@ -47,11 +52,13 @@ impl<K: Copy + Unpin, E: fmt::Display + Send + 'static> Asks<K, E> {
     pub(super) fn new() -> Self {
         Self {
             asks: FuturesUnordered::new(),
+            remote: None,
+            is_gone: false,
         }
     }
 
     pub(super) fn is_empty(&self) -> bool {
-        self.asks.is_empty()
+        self.asks.is_empty() && self.remote.as_ref().is_none_or(Session::is_empty)
     }
 
     /// Sends a message to the actor. If the mailbox is full, it is sent during a later poll.
@@ -60,6 +67,21 @@ impl<K: Copy + Unpin, E: fmt::Display + Send + 'static> Asks<K, E> {
         M: Send + Sync + 'static,
         P: Accepts<Delivery<M>, Ok = (), Err = E> + Send,
     {
+        if self.remote.is_some() || actor.is_remote_actor() {
+            let actor = actor.clone();
+            let send = move || {
+                let copy = Delivery::new(
+                    Contained::new(Arc::clone(message.message())),
+                    message.id().clone(),
+                    message.attempt(),
+                );
+                Call::new(&actor, P::wrap(copy), P::reply).into_future()
+            };
+            return self
+                .remote
+                .get_or_insert_with(Session::new)
+                .push(key, Box::new(send));
+        }
         let call = Call::new(actor, P::wrap(message), P::reply);
         // New futures are first polled in insertion order, so they get mailbox capacity in order.
         let ask = Contained::new(call.into_future());
@@ -68,6 +90,11 @@ impl<K: Copy + Unpin, E: fmt::Display + Send + 'static> Asks<K, E> {
 
     /// Polls for the next reply. If there are no asks, returns `Pending` without a wakeup.
     pub(super) fn poll_answer(&mut self, cx: &mut Context<'_>) -> Poll<(K, Answer)> {
+        if let Some(session) = &mut self.remote {
+            return session
+                .poll(cx, self.is_gone)
+                .map(|(key, result)| (key, answer(result)));
+        }
         match self.asks.poll_next_unpin(cx) {
             Poll::Ready(Some((key, result))) => Poll::Ready((key, answer(result))),
             Poll::Ready(None) | Poll::Pending => Poll::Pending,

@@ -36,6 +36,14 @@
 //!   wall clock. If the clock is set back across a restart, a consumer in another process may
 //!   reject the new producer.
 //!
+//! # Across nodes
+//!
+//! A consumer or worker can be a remote actor if `M` is serializable. Its node deduplicates and
+//! orders resent messages, so a lost connection changes nothing above. A producer waits for an
+//! unreachable node, and a pool gives its jobs to other workers. Each message must fit the
+//! remoting size limit. Producers on different nodes are fenced only by their durable queue, and
+//! delivery is at least once to a grain and after the producer's process restarts.
+//!
 //! # Backpressure
 //!
 //! `send` waits while [`window`](ProducerBuilder::window) messages are unconfirmed, so a slow
@@ -71,7 +79,9 @@ mod producer;
 mod producer_task;
 mod proto;
 mod queue;
+mod session;
 mod timer;
+mod wire;
 mod worker;
 
 pub use conformance::check_queue;

@@ -50,11 +50,12 @@ where
         let (to_worker, jobs) = mpsc::channel(DELIVERY_WINDOW_MAX);
         let (alive, ended) = oneshot::channel();
         let watched = actor.clone();
-        let stopped: Pin<Box<dyn Future<Output = ()> + Send>> = if actor.is_local() {
-            Box::pin(async move { drop(watched.stopped().await) })
-        } else {
-            Box::pin(pending())
-        };
+        let stopped: Pin<Box<dyn Future<Output = ()> + Send>> =
+            if actor.is_local() || actor.is_remote_actor() {
+                Box::pin(async move { drop(watched.stopped().await) })
+            } else {
+                Box::pin(pending())
+            };
         let worker = Worker {
             id,
             actor,
@@ -122,7 +123,7 @@ where
                     continue;
                 }
                 Input::Stopped => {
-                    self.is_stopped = true;
+                    (self.is_stopped, self.asks.is_gone) = (true, true);
                     FromWorker::Stopped(self.id)
                 }
                 Input::Answer(seq, answer) => {

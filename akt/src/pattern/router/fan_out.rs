@@ -70,7 +70,7 @@ impl<P: Protocol + Send> Target<P> {
             }
         }
         // Fail the spare copy now, so that its failure is not the last one, which the caller sees.
-        drop(spare);
+        give_up(SendFault::Stopped, spare);
         if let Err(Unsent { fault, message }) = last.offer(message) {
             missing.push((last, fault.clone()));
             if !taken {
@@ -269,7 +269,7 @@ impl<P: Protocol + Send> Tail<P> {
             let is_last = self.left.len() == 0;
             let copy = if is_last {
                 // Fail the spare copy now, so that its failure is not the last one.
-                drop(spare.take());
+                give_up(SendFault::Stopped, spare.take());
                 self.message.take()
             } else {
                 let message = self.message.as_mut();

@@ -8,7 +8,7 @@ use std::sync::atomic::Ordering;
 
 use tokio::sync::{mpsc, oneshot};
 
-use crate::actor::{Actor, ActorRef, StopKind, TypedRef};
+use crate::actor::{Actor, ActorRef, StopKind, StopReason, TypedRef};
 use crate::base::limits::ROUTER_ROUTEES;
 use crate::dispatch::task;
 use crate::pattern::router::builder::{GroupBuilder, PoolBuilder};
@@ -179,14 +179,25 @@ impl<A: Actor> Router<A, Group> {
         true
     }
 
-    /// Removes a local routee when it terminates.
+    /// Removes a routee when it terminates, and skips it while its node is unreachable.
     fn watch(&self, routee: &Arc<Routee<A::Protocol>>) {
-        if !routee.actor.is_local() {
+        if !routee.actor.is_local() && !routee.actor.is_remote_actor() {
             return;
         }
         let (actor, core) = (routee.actor.clone(), Arc::downgrade(&self.core));
+        let is_down = Arc::clone(&routee.is_down);
         let watch = async move {
-            let reason = actor.stopped().await.reason;
+            let mut reason = actor.stopped().await.reason;
+            while reason == StopReason::NodeLost
+                && let Some(reconnected) = actor.reconnected()
+            {
+                is_down.store(true, Ordering::Relaxed);
+                if !reconnected.await {
+                    break;
+                }
+                is_down.store(false, Ordering::Relaxed);
+                reason = actor.stopped().await.reason;
+            }
             let Some(core) = core.upgrade() else { return };
             let key = key(&actor);
             if core.take_out(key).is_some() {

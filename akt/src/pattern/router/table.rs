@@ -6,14 +6,14 @@
 
 use std::convert::Infallible;
 use std::fmt;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use arc_swap::ArcSwap;
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
 
-use crate::actor::{ActorPath, ActorRef, AnyRef, Protocol, Unsent};
+use crate::actor::{ActorPath, ActorRef, AnyRef, Protocol, SendFault, Unsent};
 use crate::dispatch::task;
 use crate::pattern::router::ring::Ring;
 use crate::pattern::router::strategy::{Load, Routing};
@@ -27,6 +27,8 @@ pub(super) struct Routee<P> {
     pub(super) seed: u64,
     /// The number of messages it accepted from this router.
     routed: AtomicU64,
+    /// The routee's node is unreachable.
+    pub(super) is_down: Arc<AtomicBool>,
     /// The task that watches a group routee for termination.
     watch: OnceLock<task::AbortHandle>,
 }
@@ -39,6 +41,7 @@ impl<P: Protocol> Routee<P> {
             local,
             seed,
             routed: AtomicU64::new(0),
+            is_down: Arc::default(),
             watch: OnceLock::new(),
         }
     }
@@ -58,6 +61,10 @@ impl<P: Protocol> Routee<P> {
 
     /// Sends a message without waiting.
     pub(super) fn offer(&self, message: P) -> Result<(), Unsent<P>> {
+        if self.local.is_none() && self.is_down.load(Ordering::Relaxed) {
+            let fault = SendFault::Unreachable("the routee's node is down".into());
+            return Err(Unsent { fault, message });
+        }
         self.actor.deliver(message)?;
         self.routed.fetch_add(1, Ordering::Relaxed);
         Ok(())

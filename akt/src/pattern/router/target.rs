@@ -83,7 +83,16 @@ impl<P: Protocol> Core<P> {
         if path.name().starts_with('$') {
             return hash_of(&self.unnamed.fetch_add(1, Ordering::Relaxed));
         }
-        hash_of(path.as_str())
+        let place = hash_of(path.as_str());
+        // Actors on different nodes can have the same path.
+        let is_taken = self.tables.load().routees.iter().any(|routee| {
+            routee.seed == place && (routee.actor.is_remote_actor() || actor.is_remote_actor())
+        });
+        if is_taken {
+            hash_of(&actor.uid())
+        } else {
+            place
+        }
     }
 
     /// Requests a stop. Later requests can only escalate, from drain to stop to kill.

@@ -12,8 +12,7 @@ use bytes::Bytes;
 
 use crate::actor::{AskFault, SendFault};
 use crate::remote::call::error_code::fault_of;
-use crate::remote::call::outbound::grain_lane;
-use crate::remote::proto::frame::{Header, Kind, frame};
+use crate::remote::proto::frame::{Header, Kind, frame, grain_lane};
 use crate::remote::proto::handshake::GRAIN_CONTROL;
 use crate::remote::refs::actor::within;
 use crate::remote::{NodeId, Remote};

@@ -30,6 +30,10 @@ const DEADLOCK: u32 = 21;
 /// The header's `method` is an index into [`STORE_KINDS`].
 const STORE: u32 = 22;
 const REPLY_NOT_SENT: u32 = 23;
+const UNAUTHORIZED: u32 = 24;
+const NO_QUORUM: u32 = 25;
+/// A flag on the code of the error that a forwarded ask failed with.
+const FORWARD_FAILED: u32 = 1 << 16;
 
 /// An unlisted kind is reported as the first, which promises the least.
 const STORE_KINDS: [StoreErrorKind; 6] = [
@@ -43,6 +47,10 @@ const STORE_KINDS: [StoreErrorKind; 6] = [
 
 /// Encodes an error as a frame addressed by `header`.
 pub(crate) fn fault_frame(header: Header, fault: &AskFault) -> Vec<u8> {
+    let (fault, flag) = match fault {
+        AskFault::ForwardFailed(cause) => (&**cause, FORWARD_FAILED),
+        fault => (fault, 0),
+    };
     let mut header = Header {
         kind: Kind::Fault,
         ..header
@@ -79,6 +87,8 @@ pub(crate) fn fault_frame(header: Header, fault: &AskFault) -> Vec<u8> {
         }
         AskFault::NotSent(SendFault::NoSuchActor) => NO_SUCH_ACTOR,
         AskFault::NotSent(SendFault::LocalOnly) => LOCAL_ONLY,
+        AskFault::NotSent(SendFault::Unauthorized) => UNAUTHORIZED,
+        AskFault::NotSent(SendFault::NoQuorum) => NO_QUORUM,
         AskFault::NotSent(SendFault::NotRemote) => NOT_REMOTE,
         AskFault::NotSent(SendFault::Backpressure) => BACKPRESSURE,
         AskFault::NotSent(SendFault::NoGrains) => NO_GRAINS,
@@ -97,6 +107,11 @@ pub(crate) fn fault_frame(header: Header, fault: &AskFault) -> Vec<u8> {
             REFUSED
         }
     };
+    header.code |= flag;
+    if header.code >= UNAUTHORIZED && text.is_empty() {
+        // Older nodes report only the text.
+        text = fault.to_string().into();
+    }
     frame(header, &[], text.as_bytes())
 }
 
@@ -114,7 +129,9 @@ pub(crate) fn fault_of(frame: &Frame) -> AskFault {
         code,
         ..
     } = frame.header;
-    match code {
+    let fault = match code & !FORWARD_FAILED {
+        UNAUTHORIZED => SendFault::Unauthorized.into(),
+        NO_QUORUM => SendFault::NoQuorum.into(),
         TIMEOUT => AskFault::Timeout,
         STOPPED => AskFault::Stopped,
         NO_REPLY => AskFault::NoReply,
@@ -148,6 +165,11 @@ pub(crate) fn fault_of(frame: &Frame) -> AskFault {
             limit: fingerprint as usize,
         }),
         _ => AskFault::Refused(text()),
+    };
+    if code & FORWARD_FAILED == 0 {
+        fault
+    } else {
+        fault.after_forward()
     }
 }
 

@@ -10,31 +10,41 @@ use bytes::Bytes;
 
 use crate::actor::call::timeouts::Told;
 use crate::actor::{
-    AnyRef, AskFault, DeadLetterReason, InboundCall, ReplySink, SendFault, StopKind,
+    AnyRef, AskFault, DeadLetterReason, InboundCall, ReplySink, SendFault, StopKind, WhenFull,
 };
 use crate::base::time::now;
 use crate::remote::NodeId;
+use crate::remote::authorize::Permissions;
+use crate::remote::call::caller::Caller;
 use crate::remote::call::control::GRAIN_SERVICE;
 use crate::remote::call::error_code::{fault_frame, fault_of};
-use crate::remote::call::outbound::PeerSink;
 use crate::remote::compat::method_map::form_of;
 use crate::remote::compat::registry::wire_methods;
 use crate::remote::core::Core;
 use crate::remote::peer::{Peer, Waiting};
-use crate::remote::proto::frame::{Frame, Header, Kind, frame};
-use crate::remote::proto::handshake::{GRAIN_CONTROL, REPLY_FAULTS};
-use crate::remote::proto::protocols::{self, Found};
+use crate::remote::proto::frame::{Frame, Header, Kind, NODE_SERVICE, frame};
+use crate::remote::proto::handshake::{EXTENDED, GRAIN_CONTROL, REPLY_FAULTS};
+use crate::remote::proto::protocols;
+use crate::remote::proto::protocols::Found;
 use crate::remote::streams::Readers;
 use crate::wire::{AlignedBuffer, MethodId, stable_id};
 
 /// The size of the per-stream actor cache. Misses use the node's export table.
 const REMEMBERED_ACTORS: usize = 1024;
 
+/// The mean distance between the calls that are charged to the backlog.
+const SAMPLE_BYTES: usize = 256 * 1024;
+/// The approximate memory of a queued call, without its body.
+const CALL_OVERHEAD: usize = 256;
+
 /// Handles the frames of one stream.
 pub(crate) struct Inbound {
     core: Arc<Core>,
     peer: Arc<Peer>,
     from: NodeId,
+    caller: Arc<Caller>,
+    /// The bytes since the last sampled call, and the count at which the next one is sampled.
+    unsampled: (usize, usize),
     actors: HashMap<u64, AnyRef>,
     /// The most recent target, since messages tend to arrive in bursts.
     last: Option<(u64, AnyRef)>,
@@ -43,11 +53,13 @@ pub(crate) struct Inbound {
 }
 
 impl Inbound {
-    pub(crate) fn new(core: Arc<Core>, peer: Arc<Peer>, from: NodeId) -> Self {
+    pub(in crate::remote) fn new(core: Arc<Core>, caller: Arc<Caller>) -> Self {
         Self {
             core,
-            peer,
-            from,
+            peer: Arc::clone(&caller.peer),
+            from: caller.node,
+            caller,
+            unsampled: (0, SAMPLE_BYTES),
             actors: HashMap::new(),
             last: None,
             readers: Readers::default(),
@@ -55,10 +67,19 @@ impl Inbound {
     }
 
     /// Handles a frame. An error describes a protocol violation, which is fatal to the connection.
-    pub(crate) fn frame(&mut self, frame: Frame) -> Result<(), String> {
-        match frame.header.kind {
-            Kind::Call => self.call(frame),
-            Kind::GrainCall => self.grain_call(frame),
+    pub(crate) fn frame(&mut self, frame: Frame, context: Option<Frame>) -> Result<(), String> {
+        let header = frame.header;
+        if !self.caller.permissions.contains(required(&header)) {
+            self.deny(&header);
+            return Ok(());
+        }
+        match header.kind {
+            Kind::Call | Kind::GrainCall => self.receive(frame, context)?,
+            Kind::Cancel => self
+                .caller
+                .update(header.correlation, |status| status.is_canceled = true),
+            Kind::Flow if header.code == 0 => self.peer.flow.resume(header.target),
+            Kind::Flow => self.peer.flow.pause(header.target),
             Kind::Reply | Kind::Fault | Kind::Found | Kind::Pong => self.answer(frame),
             Kind::Lookup => self.lookup(&frame),
             Kind::Stop => self.stop(&frame.header),
@@ -74,7 +95,13 @@ impl Inbound {
                 Some(list) => self.core.heard(&self.peer, |theirs| theirs.announced(list)),
                 None => return Err("malformed protocol list".to_owned()),
             },
-            Kind::Hello | Kind::Welcome | Kind::Refuse | Kind::Confirm => {
+            Kind::Context
+            | Kind::Compressed
+            | Kind::Bulk
+            | Kind::Hello
+            | Kind::Welcome
+            | Kind::Refuse
+            | Kind::Confirm => {
                 return Err(format!(
                     "unexpected {:?} frame after the handshake",
                     frame.header.kind
@@ -92,11 +119,12 @@ impl Inbound {
         };
         if header.kind == Kind::Reply {
             if header.incarnation == self.core.id.incarnation
-                && let Some(Waiting::Reply(reply)) = self.peer.answered(header.correlation)
+                && let Some(Waiting::Reply(reply) | Waiting::Actor(reply, _)) =
+                    self.peer.answered(header.correlation)
             {
                 reply.complete(Err(AskFault::reply_not_sent(fault)));
             }
-        } else if let Some(sink) = self.sink(header, header.target) {
+        } else if let Some(sink) = self.caller.sink(header.correlation, header.target) {
             sink.fault(fault.into());
         } else {
             self.core
@@ -104,61 +132,93 @@ impl Inbound {
         }
     }
 
-    fn sink(&self, header: &Header, lane_key: u64) -> Option<Box<dyn ReplySink>> {
-        if header.correlation == 0 {
-            return None;
+    fn deny(&self, header: &Header) {
+        tracing::debug!(peer = %self.from, kind = ?header.kind, "permission denied");
+        self.core.stats.denied();
+        if header.correlation != 0 {
+            self.fault(header, SendFault::Unauthorized.into());
         }
-        let peer = Arc::clone(&self.peer);
-        Some(Box::new(PeerSink {
-            peer,
-            from: self.from,
-            correlation: header.correlation,
-            lane_key,
-        }))
     }
 
-    fn inbound_call(&self, frame: Frame) -> InboundCall {
-        let header = frame.header;
-        let asked = header.correlation != 0 && header.timeout_ms != 0;
-        let waits = Duration::from_millis(u64::from(header.timeout_ms));
-        InboundCall {
+    fn receive(&mut self, frame: Frame, context: Option<Frame>) -> Result<(), String> {
+        let (header, key) = (frame.header, frame.ordering_key());
+        let grain_key = smallvec::SmallVec::<[u8; 32]>::from_slice(frame.key());
+        let size = frame.bytes.len() + context.as_ref().map_or(0, |context| context.bytes.len());
+        let has_timeout = header.correlation != 0 && header.timeout_ms != 0;
+        let mut call = InboundCall {
             method: MethodId(header.method),
             fingerprint: header.fingerprint,
             body: frame.into_body(),
             form: form_of(header.code),
             hops: header.hops,
-            sink: self.sink(&header, header.target),
-            deadline: asked.then(|| now() + waits),
+            sink: self.caller.sink(header.correlation, key),
+            deadline: has_timeout.then(|| now() + Duration::from_millis(header.timeout_ms.into())),
+            when_full: if self.caller.supports(EXTENDED) {
+                WhenFull::Report
+            } else {
+                WhenFull::Reject
+            },
+            extras: None,
+        };
+        if let Some(context) = context
+            && let Some(sequence) = self.peer.read_context(&context, &mut call)?
+        {
+            let Some(admitted) = self.core.sessions.admit(&self.caller, sequence, call) else {
+                return Ok(());
+            };
+            call = admitted;
+        }
+        self.unsampled.0 += size + CALL_OVERHEAD;
+        if self.unsampled.0 >= self.unsampled.1 {
+            self.peer.charge(&mut call, key, self.unsampled.0);
+            // A fixed distance could always skip the same actor.
+            self.unsampled = (
+                0,
+                usize::try_from(self.core.jitter()).unwrap_or(0) % (2 * SAMPLE_BYTES),
+            );
+        }
+        loop {
+            let full = if header.kind == Kind::Call {
+                self.call(&header, call)
+            } else {
+                self.grain_call(header.target, &grain_key, call)
+            };
+            let Some(full) = full else { return Ok(()) };
+            call = full;
+            call.when_full = WhenFull::Accept;
+            self.peer.charge(&mut call, key, 0);
         }
     }
 
-    fn call(&mut self, frame: Frame) {
-        let header = frame.header;
-        let call = self.inbound_call(frame);
-        if header.target == GRAIN_SERVICE && header.incarnation == self.core.id.incarnation {
-            return match self.core.grain_handler() {
+    /// Returns the call if the actor's mailbox reported backpressure.
+    fn call(&mut self, header: &Header, call: InboundCall) -> Option<InboundCall> {
+        if header.target == NODE_SERVICE {
+            self.core.services.serve(&self.caller, call);
+        } else if header.target == GRAIN_SERVICE && header.incarnation == self.core.id.incarnation {
+            match self.core.grain_handler() {
                 Some(grains) => grains.control(self.from, call),
                 None => self.undelivered(call, SendFault::NoGrains),
-            };
-        }
-        if call.method == super::watch::WATCH {
-            let actor = self.actor(&header).cloned();
-            return self
-                .core
+            }
+        } else if call.method == super::watch::WATCH {
+            let actor = self.actor(header).cloned();
+            self.core
                 .watches
                 .serve(Arc::clone(&self.peer), actor.as_ref(), call);
-        }
-        let Some(actor) = self.actor(&header) else {
-            return self.undelivered(call, SendFault::NoSuchActor);
-        };
-        if let Err((fault, call)) = actor.deliver_inbound(call) {
+        } else if let Some(actor) = self.actor(header) {
+            let (fault, call) = actor.deliver_inbound(call).err()?;
+            if fault == SendFault::Backpressure {
+                return Some(call);
+            }
             if fault == SendFault::Stopped {
                 self.last = None;
                 self.actors.remove(&header.target);
                 self.core.forget_export(header.target);
             }
             self.undelivered(call, fault);
+        } else {
+            self.undelivered(call, SendFault::NoSuchActor);
         }
+        None
     }
 
     /// Returns the frame's target if this incarnation exported it and it is still running.
@@ -179,7 +239,10 @@ impl Inbound {
     }
 
     fn remember(&mut self, uid: u64) -> Option<AnyRef> {
-        let actor = self.core.export(uid)?;
+        let actor = self
+            .core
+            .export(uid)
+            .filter(|actor| self.caller.may_see(actor))?;
         if self.actors.len() >= REMEMBERED_ACTORS {
             self.actors.clear();
         }
@@ -196,25 +259,20 @@ impl Inbound {
         }
     }
 
-    fn grain_call(&self, frame: Frame) {
-        let header = frame.header;
-        let Some(grains) = self.core.grain_handler() else {
-            // A caller that tracks hosts is out of date, as just after a restart at the same address.
-            let tracks_hosts = self.peer.features.load(Ordering::Relaxed) & GRAIN_CONTROL != 0;
-            let fault = if tracks_hosts {
+    fn grain_call(&self, kind: u64, key: &[u8], call: InboundCall) -> Option<InboundCall> {
+        if let Some(grains) = self.core.grain_handler() {
+            return grains.call(self.from, kind, key, call);
+        }
+        // A caller that tracks hosts is out of date, as just after a restart at the same address.
+        self.undelivered(
+            call,
+            if self.caller.supports(GRAIN_CONTROL) {
                 SendFault::GrainMoving
             } else {
                 SendFault::NoGrains
-            };
-            return self.undelivered(self.inbound_call(frame), fault);
-        };
-        let key = frame.clone();
-        grains.call(
-            self.from,
-            header.target,
-            key.key(),
-            self.inbound_call(frame),
+            },
         );
+        None
     }
 
     fn stop(&mut self, header: &Header) {
@@ -229,7 +287,7 @@ impl Inbound {
     }
 
     fn pull(&mut self, header: &Header) {
-        let sink = self.sink(header, header.target);
+        let sink = self.caller.sink(header.correlation, header.target);
         if header.incarnation == self.core.id.incarnation {
             self.readers.order(&self.core.streams, header, sink);
         } else if let Some(sink) = sink {
@@ -244,7 +302,7 @@ impl Inbound {
             return;
         }
         match self.peer.answered(header.correlation) {
-            Some(Waiting::Reply(reply)) => {
+            Some(Waiting::Reply(reply) | Waiting::Actor(reply, _)) => {
                 // Deserialization may run user code.
                 let completed = catch_unwind(AssertUnwindSafe(|| match header.kind {
                     Kind::Reply => self.peer.within(|| reply.complete(Ok(frame.body()))),
@@ -273,7 +331,11 @@ impl Inbound {
     fn lookup(&self, frame: &Frame) {
         let header = &frame.header;
         let name = String::from_utf8_lossy(frame.key());
-        let Some(actor) = self.core.find(&name) else {
+        let Some(actor) = self
+            .core
+            .find(&name)
+            .filter(|actor| self.caller.may_see(actor))
+        else {
             return self.fault(header, SendFault::NoSuchActor.into());
         };
         // `target` is the requested protocol. On a mismatch, the reply names the actual one.
@@ -328,5 +390,16 @@ impl Inbound {
         let mut buffer = AlignedBuffer::new();
         buffer.extend_from_slice(frame);
         self.peer.answer(None, &mut buffer);
+    }
+}
+
+fn required(header: &Header) -> Permissions {
+    match (header.kind, header.target) {
+        (Kind::Gossip, _) | (Kind::Call, GRAIN_SERVICE) => Permissions::MEMBER,
+        // Each request has its own requirement.
+        (Kind::Call, NODE_SERVICE) => Permissions::NONE,
+        (Kind::Call | Kind::GrainCall | Kind::Lookup | Kind::Pull, _) => Permissions::CALL,
+        (Kind::Stop, _) => Permissions::MANAGE,
+        _ => Permissions::NONE,
     }
 }

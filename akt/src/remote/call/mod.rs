@@ -1,8 +1,14 @@
 //! Calls to and from other nodes.
 
+pub(super) mod caller;
+pub(super) mod context;
 pub(super) mod control;
+pub(super) mod deadlock;
+pub(super) mod dedup;
 pub(super) mod error_code;
+pub(super) mod failover;
 pub(super) mod inbound;
 pub(super) mod outbound;
 pub(super) mod retry;
+pub(super) mod service;
 pub(super) mod watch;

@@ -11,22 +11,25 @@ use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 
-use crate::actor::Terminated;
 use crate::actor::call::timeouts::Timeouts;
+use crate::actor::cell::current;
 use crate::actor::refs::address::Address;
 use crate::actor::refs::target::OptionsSource;
 use crate::actor::remoting::transport::Encode;
+use crate::actor::reply::Handover;
 use crate::actor::{
-    ActorPath, AskFault, InboundCall, Outbound, PendingReply, RefTarget, ReplySink, SendFault,
-    StopKind, Unsent, WireProtocol,
+    ActorPath, AskFault, InboundCall, MessageContext, Outbound, PendingReply, RefTarget, ReplySink,
+    SendFault, StopKind, Terminated, Unsent, WireProtocol,
 };
 use crate::base::limits;
 use crate::remote::NodeId;
+use crate::remote::call::deadlock::Tracked;
 use crate::remote::call::error_code::fault_frame;
+use crate::remote::call::failover::{Failover, Reroute};
 use crate::remote::call::retry::RetryOnce;
 use crate::remote::compat::method_map::{MethodMap, form_code};
 use crate::remote::peer::{Peer, Waiting};
-use crate::remote::proto::frame::{HEADER_BYTES, Header, Kind, frame};
+use crate::remote::proto::frame::{HEADER_BYTES, Header, Kind, frame, grain_lane};
 use crate::wire::{AlignedBuffer, EncodeError, Encoding, Method, MethodId, stable_id};
 
 /// The shortest timeout that a header can encode.
@@ -40,11 +43,11 @@ thread_local! {
 }
 
 /// Takes an empty thread-local buffer.
-fn take_buffer() -> AlignedBuffer {
+pub(super) fn take_buffer() -> AlignedBuffer {
     BUFFER.take().unwrap_or_default()
 }
 
-fn give_buffer(mut buffer: AlignedBuffer) {
+pub(super) fn give_buffer(mut buffer: AlignedBuffer) {
     if buffer.capacity() > 0 && buffer.capacity() <= KEPT_BUFFER_BYTES {
         buffer.clear();
         BUFFER.set(Some(buffer));
@@ -57,7 +60,13 @@ pub(crate) enum Target<'a> {
     /// An actor, identified by its UID and its node's incarnation.
     Actor { uid: u64, incarnation: u64 },
     /// A grain, by its kind and key.
-    Grain { kind: u64, key: &'a [u8], hops: u8 },
+    Grain {
+        kind: u64,
+        key: &'a [u8],
+        hops: u8,
+        /// The message cannot be returned to its sender, so it is sent even to a paused grain.
+        is_accepted: bool,
+    },
 }
 
 impl Target<'_> {
@@ -68,7 +77,9 @@ impl Target<'_> {
                 incarnation,
                 ..Header::new(Kind::Call)
             },
-            Self::Grain { kind, key, hops } => Header {
+            Self::Grain {
+                kind, key, hops, ..
+            } => Header {
                 target: kind,
                 hops,
                 key_len: u16::try_from(key.len()).unwrap_or(u16::MAX),
@@ -85,17 +96,12 @@ impl Target<'_> {
     }
 
     /// Returns the key that selects the lane. It is constant for a target.
-    fn lane_key(&self) -> u64 {
+    pub(in crate::remote) fn lane_key(&self) -> u64 {
         match self {
             Self::Actor { uid, .. } => *uid,
             Self::Grain { kind, key, .. } => grain_lane(*kind, key),
         }
     }
-}
-
-/// Returns the value that selects the lane of a grain's calls.
-pub(super) fn grain_lane(kind: u64, key: &[u8]) -> u64 {
-    kind ^ xxhash_rust::const_xxh3::xxh3_64(key)
 }
 
 /// A message being serialized.
@@ -108,6 +114,9 @@ struct OutboundCall<'a> {
     /// The remaining timeout. The receiver skips the ask once it expires.
     timeout: Duration,
     buffer: AlignedBuffer,
+    context: Option<MessageContext>,
+    lane_key: u64,
+    reroute: Option<&'a Arc<dyn Reroute>>,
 }
 
 impl<'a> OutboundCall<'a> {
@@ -119,6 +128,9 @@ impl<'a> OutboundCall<'a> {
             repeats: false,
             timeout: peer.options.ask_timeout,
             buffer: take_buffer(),
+            context: MessageContext::current(),
+            lane_key: target.lane_key(),
+            reroute: None,
         }
     }
 
@@ -130,6 +142,22 @@ impl<'a> OutboundCall<'a> {
         encode: Encode<'_>,
     ) -> Result<(), SendFault> {
         self.peer.admit()?;
+        if self.peer.flow.is_paused(self.lane_key)
+            && !matches!(
+                self.target,
+                Target::Grain {
+                    is_accepted: true,
+                    ..
+                }
+            )
+        {
+            return Err(SendFault::Backpressure);
+        }
+        self.buffer.clear();
+        if self.context.is_some() || self.peer.propagator.is_some() {
+            self.peer
+                .write_context(self.context.as_ref(), &mut self.buffer)?;
+        }
         let key = self.target.key();
         if key.len() > limits::GRAIN_KEY_BYTES {
             return Err(SendFault::TooLarge {
@@ -145,7 +173,7 @@ impl<'a> OutboundCall<'a> {
             code: form_code(form),
             ..self.target.header()
         };
-        let limit = self.peer.options.message_bytes;
+        let limit = self.peer.message_limit();
         let (buffer, peer) = (&mut self.buffer, self.peer);
         peer.within(|| {
             write_frame(buffer, header, key, limit, &mut |buffer| {
@@ -179,7 +207,7 @@ impl Outbound for OutboundCall<'_> {
 
     fn commit(&mut self, pending: Option<Box<dyn PendingReply>>) {
         let told = pending.is_none();
-        let lane_key = self.target.lane_key();
+        let lane_key = self.lane_key;
         let pending = match pending {
             Some(pending) if self.repeats => Some(RetryOnce::around(
                 pending,
@@ -189,11 +217,17 @@ impl Outbound for OutboundCall<'_> {
             )),
             pending => pending,
         };
-        let queued = self.peer.request(
-            Some(lane_key),
-            &mut self.buffer,
-            pending.map(Waiting::Reply),
-        );
+        let waiting =
+            pending.map(|pending| match (self.reroute, self.target) {
+                (Some(reroute), Target::Grain { kind, key, .. }) => Waiting::Reply(
+                    Failover::around(pending, reroute, self.peer, (kind, key), &self.buffer),
+                ),
+                _ if current::uid() != 0 => {
+                    Waiting::Actor(pending, Box::new(Tracked::new(self.target)))
+                }
+                _ => Waiting::Reply(pending),
+            });
+        let queued = self.peer.request(Some(lane_key), &mut self.buffer, waiting);
         if told && !queued {
             // The node shut down after the check in `body`. The message is already serialized and
             // cannot be returned.
@@ -202,15 +236,15 @@ impl Outbound for OutboundCall<'_> {
     }
 }
 
-/// Writes a whole frame whose body is encoded in place.
-fn write_frame(
+/// Appends a frame whose body is encoded in place.
+pub(super) fn write_frame(
     buffer: &mut AlignedBuffer,
     mut header: Header,
     key: &[u8],
     message_limit: usize,
     encode: &mut dyn FnMut(&mut AlignedBuffer) -> Result<(), EncodeError>,
 ) -> Result<(), EncodeError> {
-    buffer.clear();
+    let at = buffer.len();
     buffer.extend_zeroed(HEADER_BYTES);
     buffer.extend_from_slice(key);
     buffer.align();
@@ -219,7 +253,11 @@ fn write_frame(
     encode(buffer)?;
     header.body_len = u32::try_from(buffer.len() - start).unwrap_or(u32::MAX);
     buffer.align();
-    if let Some(place) = buffer.as_mut_slice().first_chunk_mut::<HEADER_BYTES>() {
+    if let Some(place) = buffer
+        .as_mut_slice()
+        .get_mut(at..)
+        .and_then(<[u8]>::first_chunk_mut)
+    {
         *place = header.encode();
     }
     Ok(())
@@ -231,17 +269,22 @@ pub(crate) fn send<P: WireProtocol>(
     target: Target<'_>,
     method_map: &MethodMap,
     message: P,
+    reroute: Option<&Arc<dyn Reroute>>,
 ) -> Result<(), Unsent<P>> {
     match message.into_inbound() {
         // A call with an idempotency key is already serialized.
-        Ok(call) => match forward(peer, target, *call) {
+        Ok(call) => match forward(peer, target, *call, reroute) {
             Ok(()) => Ok(()),
             Err((fault, call)) => Err(Unsent {
                 fault,
                 message: P::from_inbound(Box::new(call)),
             }),
         },
-        Err(message) => message.encode(&mut OutboundCall::new(peer, target, method_map)),
+        Err(message) => {
+            let mut outbound = OutboundCall::new(peer, target, method_map);
+            outbound.reroute = reroute;
+            message.encode(&mut outbound)
+        }
     }
 }
 
@@ -253,8 +296,11 @@ pub(crate) fn forward(
     peer: &Arc<Peer>,
     target: Target<'_>,
     mut call: InboundCall,
+    reroute: Option<&Arc<dyn Reroute>>,
 ) -> Result<(), (SendFault, InboundCall)> {
     let mut outbound = OutboundCall::new(peer, target, &MethodMap::ALIKE);
+    outbound.reroute = reroute;
+    outbound.context = call.context().or(outbound.context.take());
     if let Some(left) = call.time_left() {
         // Less than a millisecond is too short for a round trip, and 0 would mean no timeout.
         if left < SHORTEST_TIMEOUT {
@@ -293,6 +339,14 @@ struct Relay {
 }
 
 impl PendingReply for Relay {
+    fn is_abandoned(&self) -> bool {
+        self.sink.is_abandoned()
+    }
+
+    fn passes(&self, handover: Handover) {
+        self.sink.passes(handover);
+    }
+
     fn complete(self: Box<Self>, outcome: Result<&[u8], AskFault>) {
         match outcome {
             Ok(bytes) => self.sink.reply(&mut |buffer| {
@@ -302,174 +356,5 @@ impl PendingReply for Relay {
             }),
             Err(fault) => self.sink.fault(fault),
         }
-    }
-}
-
-/// Sends the reply to a peer's call.
-pub(crate) struct PeerSink {
-    pub(crate) peer: Arc<Peer>,
-    pub(crate) from: NodeId,
-    pub(crate) correlation: u64,
-    pub(crate) lane_key: u64,
-}
-
-impl PeerSink {
-    fn header(&self, kind: Kind) -> Header {
-        Header {
-            correlation: self.correlation,
-            incarnation: self.from.incarnation,
-            ..Header::new(kind)
-        }
-    }
-
-    fn send(&self, frame: &mut AlignedBuffer) {
-        self.peer.answer(Some(self.lane_key), frame);
-    }
-}
-
-impl ReplySink for PeerSink {
-    fn reply(
-        self: Box<Self>,
-        encode: &mut dyn FnMut(&mut AlignedBuffer) -> Result<(), EncodeError>,
-    ) {
-        let mut buffer = take_buffer();
-        let limit = self.peer.options.message_bytes;
-        let header = self.header(Kind::Reply);
-        let written = (self.peer).within(|| write_frame(&mut buffer, header, &[], limit, encode));
-        match written {
-            Ok(()) => self.send(&mut buffer),
-            Err(error) => self.fault(AskFault::reply_not_sent(error)),
-        }
-        give_buffer(buffer);
-    }
-
-    fn fault(self: Box<Self>, fault: AskFault) {
-        let mut buffer = AlignedBuffer::new();
-        buffer.extend_from_slice(&fault_frame(self.header(Kind::Fault), &fault));
-        self.send(&mut buffer);
-    }
-
-    fn late(self: Box<Self>) {
-        self.peer.ask_was_late();
-        self.fault(AskFault::Timeout);
-    }
-}
-
-/// An actor on another node.
-pub(crate) struct RemoteActor<P> {
-    pub(crate) peer: Arc<Peer>,
-    pub(crate) node: NodeId,
-    pub(crate) uid: u64,
-    pub(crate) path: ActorPath,
-    pub(crate) method_map: MethodMap,
-    /// Default timeouts, for an actor known only through a protocol.
-    pub(crate) timeouts: Timeouts,
-    pub(crate) protocol: PhantomData<fn(P)>,
-}
-
-impl<P> fmt::Debug for RemoteActor<P> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(
-            f,
-            "RemoteActor({}#{} on {})",
-            self.path, self.uid, self.node
-        )
-    }
-}
-
-impl<P: WireProtocol> RefTarget<P> for RemoteActor<P> {
-    fn deliver(&self, message: P) -> Result<(), Unsent<P>> {
-        let target = Target::Actor {
-            uid: self.uid,
-            incarnation: self.node.incarnation,
-        };
-        send(&self.peer, target, &self.method_map, message)
-    }
-
-    fn deliver_waiting(&self, message: P) -> crate::actor::Waiting<'_, P>
-    where
-        P: Send,
-    {
-        Box::pin(
-            self.peer
-                .when_room(message, |message| self.deliver(message)),
-        )
-    }
-
-    fn path(&self) -> ActorPath {
-        self.path.clone()
-    }
-
-    fn identity(&self) -> u64 {
-        stable_id(&format!("{}/{}", self.node, self.uid))
-    }
-
-    fn address(&self) -> Option<Address> {
-        Some(Address::Actor {
-            node: self.node.addr,
-            run: self.node.incarnation,
-            uid: self.uid,
-            path: self.path.to_string(),
-        })
-    }
-
-    fn manners(&self) -> OptionsSource<'_, P> {
-        OptionsSource::Within(&self.timeouts)
-    }
-
-    fn timeouts(&self) -> Timeouts {
-        self.timeouts.clone()
-    }
-
-    fn watch_remote(&self) -> Option<BoxFuture<'static, Terminated>> {
-        Some(super::watch::watch(
-            Arc::clone(&self.peer),
-            self.node,
-            self.uid,
-            (self.path(), self.identity()),
-        ))
-    }
-
-    fn home(&self) -> Option<Arc<dyn Any + Send + Sync>> {
-        self.peer.home()
-    }
-
-    fn stop(&self, how: StopKind) {
-        let code = how.code();
-        let header = Header {
-            target: self.uid,
-            incarnation: self.node.incarnation,
-            code,
-            ..Header::new(Kind::Stop)
-        };
-        let mut buffer = AlignedBuffer::new();
-        buffer.extend_from_slice(&frame(header, &[], &[]));
-        // The request is dropped if this node has shut down.
-        let _ = self.peer.request(Some(self.uid), &mut buffer, None);
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::remote::proto::association::Why;
-    use crate::remote::tests::node;
-
-    #[tokio::test]
-    async fn a_tell_is_a_dead_letter_when_the_node_shuts_down_while_it_is_written() {
-        let (a, b) = (node().await, node().await);
-        let peer = a.core.peer(b.local_addr());
-        let target = Target::Actor {
-            uid: 1,
-            incarnation: 1,
-        };
-        let mut call = OutboundCall::new(&peer, target, &MethodMap::ALIKE);
-        call.write(MethodId::of("say"), 0, Encoding::Archived, &mut |_, _| {
-            Ok(())
-        })
-        .expect("it is open");
-        peer.close(&Why::from("a test"));
-        call.commit(None);
-        assert_eq!(a.stats().messages_lost, 1);
     }
 }

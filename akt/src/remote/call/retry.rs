@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use crate::actor::reply::Handover;
 use crate::actor::{AskFault, PendingReply};
 use crate::base::time::{self, Instant};
 use crate::remote::peer::{Peer, Waiting};
@@ -91,6 +92,18 @@ impl RetryOnce {
 }
 
 impl PendingReply for RetryOnce {
+    fn is_abandoned(&self) -> bool {
+        self.pending
+            .as_ref()
+            .is_none_or(|pending| pending.is_abandoned())
+    }
+
+    fn passes(&self, handover: Handover) {
+        if let Some(pending) = &self.pending {
+            pending.passes(handover);
+        }
+    }
+
     fn complete(mut self: Box<Self>, outcome: Result<&[u8], AskFault>) {
         match outcome {
             Err(AskFault::Lost(why)) if self.lost.is_none() => {

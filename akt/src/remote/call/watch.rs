@@ -31,7 +31,7 @@ pub(super) const WATCH: MethodId = MethodId::of("akt.remote.watch");
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Watches actor `uid` on `node`. The first request is ordered with the caller's messages.
-pub(super) fn watch(
+pub(in crate::remote) fn watch(
     peer: Arc<Peer>,
     node: NodeId,
     uid: u64,
@@ -59,6 +59,20 @@ pub(super) fn watch(
             reply = ask();
         }
     })
+}
+
+/// Waits until a node answers at the peer's address, and returns `true` if it is still `node`.
+pub(in crate::remote) async fn reconnected(peer: Arc<Peer>, node: NodeId) -> bool {
+    while let Some(core) = peer.core.upgrade().filter(|core| !core.is_closing()) {
+        if let Ok((from, _)) = core
+            .request(node.addr, None, frame(Header::new(Kind::Ping), &[], &[]))
+            .await
+        {
+            return from == node;
+        }
+        time::sleep(POLL_INTERVAL).await;
+    }
+    false
 }
 
 /// Returns `None` if the actor may still be reached.

@@ -1,5 +1,7 @@
 //! Per-peer state: the locked association and the wakeups for its I/O tasks.
 
+mod backlog;
+mod flow;
 mod flush;
 pub(super) mod table;
 
@@ -9,7 +11,7 @@ use std::fmt;
 use std::net::SocketAddr;
 use std::pin::pin;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
-use std::sync::{Arc, Weak};
+use std::sync::{Arc, OnceLock, Weak};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
@@ -18,8 +20,8 @@ use tokio::sync::{Notify, oneshot};
 
 use crate::actor::{AskFault, DeadLetterReason, PendingReply, SendFault, Unsent};
 use crate::base::time;
-use crate::remote::NodeId;
-use crate::remote::RefusalReason;
+use crate::remote::call::context::Propagator;
+use crate::remote::call::deadlock::Tracked;
 use crate::remote::call::retry::RetryOnce;
 use crate::remote::config::Options;
 use crate::remote::core::Core;
@@ -27,12 +29,15 @@ use crate::remote::proto::association::{
     AskFailure, Association, CONTROL_LANE, Event, NotQueued, Why,
 };
 use crate::remote::proto::frame::{Frame, Header, Kind, frame, set_correlation};
-use crate::remote::proto::handshake::Refusal;
+use crate::remote::proto::handshake::{EXTENDED, Hello, Refusal};
 use crate::remote::proto::lane::{LARGE_FRAME_BYTES, Outgoing, Transmit};
 use crate::remote::proto::link::Ticket;
-use crate::remote::proto::protocols::{self, Announced, Theirs};
+use crate::remote::proto::protocols;
+use crate::remote::proto::protocols::{Announced, Theirs};
+use crate::remote::quic::dial::Route;
 use crate::remote::quic::endpoint::CLOSE_CODE;
 use crate::remote::refs::actor;
+use crate::remote::{NodeId, RefusalReason};
 use crate::wire::AlignedBuffer;
 
 /// The number of senders woken when capacity frees up. A batch frees many slots, but waking every
@@ -46,18 +51,33 @@ pub(crate) type ControlAnswer = Result<(NodeId, Frame), AskFailure>;
 pub(crate) enum Waiting {
     /// A local caller, or the origin of a forwarded call.
     Reply(Box<dyn PendingReply>),
+    /// A local actor, which may be part of a deadlock.
+    Actor(Box<dyn PendingReply>, Box<Tracked>),
     /// This node itself.
     Control(oneshot::Sender<ControlAnswer>),
 }
 
+impl From<AskFailure> for AskFault {
+    fn from(failure: AskFailure) -> Self {
+        match failure {
+            AskFailure::Timeout => Self::Timeout,
+            AskFailure::Unreachable { why, sent: true } => Self::Lost(why.text),
+            AskFailure::Unreachable { why, sent: false } => Self::Unreachable(why.text),
+        }
+    }
+}
+
 impl Waiting {
+    fn is_abandoned(&self) -> bool {
+        match self {
+            Self::Reply(reply) | Self::Actor(reply, _) => reply.is_abandoned(),
+            Self::Control(_) => false,
+        }
+    }
+
     fn fail(self, failure: AskFailure) {
         match self {
-            Self::Reply(reply) => reply.complete(Err(match failure {
-                AskFailure::Timeout => AskFault::Timeout,
-                AskFailure::Unreachable { why, sent: true } => AskFault::Lost(why.text),
-                AskFailure::Unreachable { why, sent: false } => AskFault::Unreachable(why.text),
-            })),
+            Self::Reply(reply) | Self::Actor(reply, _) => reply.complete(Err(failure.into())),
             // The caller may have canceled.
             Self::Control(sender) => drop(sender.send(Err(failure))),
         }
@@ -77,7 +97,15 @@ pub(crate) struct Peer {
     pub(super) reading: Arc<tokio::sync::Mutex<()>>,
     /// Why the last dial was refused, if it was.
     pub(super) refusal: Mutex<Option<(RefusalReason, Arc<str>)>>,
-    core: Weak<Core>,
+    pub(super) route: Mutex<Route>,
+    /// Identifies the certificate that first used a client's address.
+    pub(super) principal: OnceLock<u128>,
+    pub(super) flow: flow::Flow,
+    pub(super) backlog: backlog::Backlog,
+    pub(super) propagator: Option<Arc<dyn Propagator>>,
+    /// The lower of the two nodes' limits.
+    message_limit: AtomicUsize,
+    pub(super) core: Weak<Core>,
     association: Mutex<Association<Waiting>>,
     connections: Mutex<HashMap<Ticket, quinn::Connection>>,
     theirs: Mutex<Theirs>,
@@ -120,6 +148,12 @@ impl Peer {
             options,
             features: AtomicU64::new(0),
             relays: Arc::default(),
+            route: Mutex::default(),
+            principal: OnceLock::new(),
+            flow: flow::Flow::default(),
+            backlog: backlog::Backlog::default(),
+            propagator: core.hooks.propagator.clone(),
+            message_limit: AtomicUsize::new(options.message_bytes),
             refusal: Mutex::default(),
             reading: Arc::default(),
             tells: flush::Tells::default(),
@@ -145,14 +179,18 @@ impl Peer {
         let mut association = self.association.lock();
         let out = work(&mut association);
         let full = association.is_full();
-        let made_room = self.full.swap(full, Ordering::Relaxed) && !full;
+        // The flags change only under the lock, so they need no atomic swap.
+        let made_room = self.full.load(Ordering::Relaxed) && !full;
+        self.full.store(full, Ordering::Relaxed);
         let idle = association.is_idle();
-        let became_idle = !self.idle.swap(idle, Ordering::Relaxed) && idle;
+        let became_idle = !self.idle.load(Ordering::Relaxed) && idle;
+        self.idle.store(idle, Ordering::Relaxed);
         let timed = association.poll_timeout().is_some();
         let mut event = association.poll_event();
         drop(association);
         self.wake_waiting(made_room, became_idle);
         if timed
+            && !self.armed.load(Ordering::Acquire)
             && !self.armed.swap(true, Ordering::AcqRel)
             && let Some(core) = self.core.upgrade()
         {
@@ -208,11 +246,17 @@ impl Peer {
     /// waiters fail if the peer is unreachable or this node shuts down.
     pub(crate) async fn when_room<P>(
         &self,
+        key: u64,
         mut message: P,
         send: impl Fn(P) -> Result<(), Unsent<P>>,
     ) -> Result<(), Unsent<P>> {
         let began = self.unreached.lock().0;
         loop {
+            if self.flow.is_paused(key) {
+                // This sender may have taken a wakeup that it cannot use.
+                self.room.notify_one();
+                self.flow.resumed(key).await;
+            }
             let mut room = pin!(self.room.notified());
             // Register before the attempt to avoid a lost wakeup.
             room.as_mut().enable();
@@ -231,7 +275,11 @@ impl Peer {
                     return done;
                 }
             }
-            room.await;
+            if self.full.load(Ordering::Relaxed) {
+                room.await;
+            } else {
+                tokio::task::consume_budget().await;
+            }
         }
     }
 
@@ -333,13 +381,11 @@ impl Peer {
     }
 
     /// Queues a frame if the peer is connected or connecting. Never dials.
-    pub(crate) fn notice(&self, target: u64, frame: &[u8]) {
-        let (lane, wake) = self.with(|association| {
-            let lane = association.lane_of(target);
+    pub(crate) fn notice(&self, target: impl Into<Option<u64>>, frame: &[u8]) {
+        let lane = self.lane(target.into());
+        let wake = self.with(|association| {
             let concerns = association.open().is_some() || !association.is_idle();
-            let wake =
-                concerns && matches!(association.send(lane, Outgoing::Small(frame)), Ok(true));
-            (lane, wake)
+            concerns && matches!(association.send(lane, Outgoing::Small(frame)), Ok(true))
         });
         if wake {
             self.wake(lane);
@@ -351,11 +397,6 @@ impl Peer {
         if let Some(core) = self.core.upgrade() {
             core.stats.ask_late();
         }
-    }
-
-    /// Sends a request of the node itself on the control lane.
-    pub(crate) fn control(&self, frame: &[u8]) -> oneshot::Receiver<ControlAnswer> {
-        self.control_on(CONTROL_LANE, frame)
     }
 
     pub(super) fn control_on(&self, lane: usize, frame: &[u8]) -> oneshot::Receiver<ControlAnswer> {
@@ -376,7 +417,7 @@ impl Peer {
         self.options.bounds().lane_of(target)
     }
 
-    fn lane(&self, target: Option<u64>) -> usize {
+    pub(super) fn lane(&self, target: Option<u64>) -> usize {
         target.map_or(CONTROL_LANE, |target| self.lane_of(target))
     }
 
@@ -458,6 +499,71 @@ impl Peer {
         self.with(|association| association.answered(correlation))
     }
 
+    /// Applies the result of a handshake.
+    pub(super) fn negotiated(&self, hello: &Hello) {
+        let limit = hello.terms.message_limit.unwrap_or(usize::MAX);
+        self.features.store(hello.features, Ordering::Relaxed);
+        self.message_limit
+            .store(limit.min(self.options.message_bytes), Ordering::Relaxed);
+        *self.refusal.lock() = hello.terms.denies_join.then(|| {
+            (
+                RefusalReason::Unauthorized,
+                "this node's certificate is not authorized to join".into(),
+            )
+        });
+        let mut route = self.route.lock();
+        route.alias_of = None;
+        route.via = route.via.take().or_else(|| hello.terms.host.clone());
+    }
+
+    pub(super) fn message_limit(&self) -> usize {
+        self.message_limit.load(Ordering::Relaxed)
+    }
+
+    /// Returns `true` if a connection is open.
+    pub(super) fn is_linked(&self) -> bool {
+        self.association.lock().open().is_some()
+    }
+
+    pub(super) fn adopt(&self) -> Option<Ticket> {
+        self.with(Association::adopt)
+    }
+
+    /// Cancels the asks that their callers have abandoned, and checks slow ones for a deadlock.
+    fn review_asks(&self) {
+        let Some(core) = self
+            .core
+            .upgrade()
+            .filter(|_| self.features.load(Ordering::Relaxed) & EXTENDED != 0)
+        else {
+            return;
+        };
+        let mut abandoned = Vec::new();
+        for (correlation, waiting) in self.association.lock().pending() {
+            if waiting.is_abandoned() {
+                abandoned.push(correlation);
+            } else if let Waiting::Actor(reply, tracked) = waiting {
+                tracked.review(&core, self.addr, correlation, &**reply);
+            }
+        }
+        for correlation in abandoned {
+            if let Some(waiting) = self.answered(correlation) {
+                self.notice(
+                    None,
+                    &frame(
+                        Header {
+                            correlation,
+                            ..Header::new(Kind::Cancel)
+                        },
+                        &[],
+                        &[],
+                    ),
+                );
+                waiting.fail(AskFailure::Timeout);
+            }
+        }
+    }
+
     pub(crate) fn hello(
         &self,
         from: NodeId,
@@ -499,7 +605,7 @@ impl Peer {
             &mut *self.refusal.lock(),
             reason.map(|reason| (reason, Arc::clone(&why.text))),
         );
-        if reason.is_some() && before.is_none() {
+        if reason.is_some_and(|reason| !reason.is_routine()) && before.is_none() {
             tracing::warn!(peer = %self.addr, why = %why.text, "connection refused");
         }
         self.connections.lock().remove(&ticket);
@@ -531,6 +637,7 @@ impl Peer {
             return false;
         }
         self.with(|association| association.handle_timeout(now()));
+        self.review_asks();
         let again = std::mem::take(&mut *self.again.lock());
         again.into_iter().for_each(RetryOnce::send);
         let association = self.association.lock();
@@ -571,6 +678,7 @@ impl Peer {
     pub(crate) fn close(&self, why: &Why) {
         self.closed.store(true, Ordering::Relaxed);
         self.with(|association| association.close(why));
+        self.flow.resume_all();
         // No more retries can be added, because the peer is now marked closed.
         let again = std::mem::take(&mut *self.again.lock());
         again.into_iter().for_each(RetryOnce::give_up);

@@ -176,14 +176,18 @@ impl<R> Association<R> {
         if self.link.is_closed() {
             return Err(NotQueued::Closed);
         }
-        self.queued_bytes += frame.len();
-        self.queued_frames += 1;
-        let wake = self
-            .lanes
-            .get_mut(lane)
-            .is_some_and(|lane| lane.push(frame));
+        let wake = self.push(lane, frame);
         self.demand();
         Ok(wake)
+    }
+
+    /// Like [`send`](Self::send), but never dials.
+    pub(crate) fn push(&mut self, lane: usize, frame: Outgoing<'_>) -> bool {
+        self.queued_bytes += frame.len();
+        self.queued_frames += 1;
+        self.lanes
+            .get_mut(lane)
+            .is_some_and(|lane| lane.push(frame))
     }
 
     /// Queues a reply, unless even the capacity reserved for replies is exhausted.
@@ -217,6 +221,16 @@ impl<R> Association<R> {
     /// Removes the pending ask with this correlation ID.
     pub(crate) fn answered(&mut self, correlation: u64) -> Option<R> {
         self.pending.remove(correlation).map(|ask| ask.reply)
+    }
+
+    /// Returns the pending asks with their correlation IDs.
+    pub(crate) fn pending(&mut self) -> impl Iterator<Item = (u64, &mut R)> {
+        self.pending.iter_mut()
+    }
+
+    /// Returns a ticket for a connection that was dialed at another address, if one is needed.
+    pub(crate) fn adopt(&mut self) -> Option<Ticket> {
+        self.link.demand()
     }
 
     /// Closes the association, rejecting new frames and failing pending asks.

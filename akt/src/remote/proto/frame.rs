@@ -66,10 +66,22 @@ pub(crate) enum Kind {
     /// pull, fingerprint the maximum batch size, and code the encoding. Expects a reply;
     /// correlation 0 instead cancels the stream.
     Pull = 17,
+    // The kinds below require the `EXTENDED` feature.
+    /// The context of the call that follows on the same stream.
+    Context = 18,
+    /// The caller no longer waits for the reply with this correlation ID.
+    Cancel = 19,
+    /// Pauses (code 1) or resumes (code 0) the calls whose ordering key is the target.
+    Flow = 20,
+    /// Compressed frames: code is the algorithm, and method their original size.
+    Compressed = 21,
+    /// Takes the place of a large frame on its lane: target is its ordering key, and correlation
+    /// the ID of the stream that carries it.
+    Bulk = 22,
 }
 
 impl Kind {
-    const ALL: [Self; 17] = [
+    const ALL: [Self; 22] = [
         Self::Call,
         Self::GrainCall,
         Self::Reply,
@@ -87,6 +99,11 @@ impl Kind {
         Self::Stop,
         Self::Protocols,
         Self::Pull,
+        Self::Context,
+        Self::Cancel,
+        Self::Flow,
+        Self::Compressed,
+        Self::Bulk,
     ];
 
     #[inline]
@@ -97,17 +114,31 @@ impl Kind {
     /// Whether the body is a message, which may be large.
     #[inline]
     pub(crate) fn carries_message(self) -> bool {
-        matches!(self, Self::Call | Self::GrainCall | Self::Reply)
+        matches!(
+            self,
+            Self::Call | Self::GrainCall | Self::Reply | Self::Compressed
+        )
     }
 
     #[inline]
     fn body_limit(self) -> usize {
         match self {
-            Self::Call | Self::GrainCall | Self::Reply => limits::WIRE_MESSAGE_BYTES,
+            Self::Call | Self::GrainCall | Self::Reply | Self::Compressed => {
+                limits::WIRE_MESSAGE_BYTES
+            }
+            Self::Context => limits::REMOTE_CONTEXT_BYTES,
             Self::Gossip => limits::REMOTE_GOSSIP_BYTES,
             Self::Found | Self::Hello | Self::Welcome | Self::Protocols => SMALL_BODY_BYTES,
             Self::Fault | Self::Refuse | Self::Goodbye => limits::REMOTE_TEXT_BYTES,
-            Self::Lookup | Self::Confirm | Self::Ping | Self::Pong | Self::Stop | Self::Pull => 0,
+            Self::Lookup
+            | Self::Confirm
+            | Self::Ping
+            | Self::Pong
+            | Self::Stop
+            | Self::Pull
+            | Self::Cancel
+            | Self::Flow
+            | Self::Bulk => 0,
         }
     }
 
@@ -116,21 +147,7 @@ impl Kind {
         match self {
             Self::GrainCall => limits::GRAIN_KEY_BYTES,
             Self::Lookup => limits::REMOTE_TEXT_BYTES,
-            Self::Call
-            | Self::Reply
-            | Self::Fault
-            | Self::Found
-            | Self::Hello
-            | Self::Welcome
-            | Self::Refuse
-            | Self::Confirm
-            | Self::Goodbye
-            | Self::Ping
-            | Self::Pong
-            | Self::Gossip
-            | Self::Stop
-            | Self::Protocols
-            | Self::Pull => 0,
+            _ => 0,
         }
     }
 }
@@ -286,6 +303,26 @@ pub(crate) struct Frame {
 }
 
 impl Frame {
+    /// Splits off the first frame, if `bytes` starts with a complete and valid one.
+    pub(crate) fn split(bytes: &mut Bytes) -> Option<Self> {
+        let header = Header::decode(bytes.first_chunk()?)
+            .ok()
+            .filter(|header| header.frame_bytes() <= bytes.len())?;
+        Some(Self {
+            header,
+            bytes: bytes.split_to(header.frame_bytes()),
+        })
+    }
+
+    /// Returns the key that selects the frame's lane. Frames with the same key stay in order.
+    pub(crate) fn ordering_key(&self) -> u64 {
+        match self.header.kind {
+            Kind::GrainCall => grain_lane(self.header.target, self.key()),
+            Kind::Call if self.header.target == NODE_SERVICE => self.header.incarnation,
+            _ => self.header.target,
+        }
+    }
+
     pub(crate) fn key(&self) -> &[u8] {
         self.bytes
             .get(HEADER_BYTES..HEADER_BYTES + self.header.key_bytes())
@@ -330,21 +367,53 @@ pub(crate) fn frame(mut header: Header, key: &[u8], body: &[u8]) -> Vec<u8> {
 
 /// Sets the timeout in an encoded frame.
 pub(crate) fn set_timeout(frame: &mut [u8], timeout_ms: u32) {
-    if let Some(place) = frame.get_mut(TIMEOUT_AT..TIMEOUT_AT + 4) {
+    let at = context_bytes(frame) + TIMEOUT_AT;
+    if let Some(place) = frame.get_mut(at..at + 4) {
         place.copy_from_slice(&timeout_ms.to_le_bytes());
     }
 }
 
 /// Writes the correlation into an encoded frame.
 pub(crate) fn set_correlation(frame: &mut [u8], correlation: u64) {
-    if let Some(place) = frame.get_mut(CORRELATION_AT..CORRELATION_AT + 8) {
+    let at = context_bytes(frame) + CORRELATION_AT;
+    if let Some(place) = frame.get_mut(at..at + 8) {
         place.copy_from_slice(&correlation.to_le_bytes());
     }
 }
 
 /// Returns `true` if the encoded frame is a call that expects no reply.
 pub(crate) fn is_tell(frame: &[u8]) -> bool {
+    let frame = frame.get(context_bytes(frame)..).unwrap_or_default();
     let kind = frame.first().and_then(|kind| Kind::from_wire(*kind));
     matches!(kind, Some(Kind::Call | Kind::GrainCall))
         && frame.get(CORRELATION_AT..CORRELATION_AT + 8) == Some(&[0; 8])
+}
+
+/// The actor ID of requests to the node itself. Their `incarnation` field holds the ordering key.
+pub(crate) const NODE_SERVICE: u64 = u64::MAX;
+
+/// Returns the ordering key of a grain's calls.
+pub(crate) fn grain_lane(kind: u64, key: &[u8]) -> u64 {
+    kind ^ xxhash_rust::xxh3::xxh3_64(key)
+}
+
+/// Returns the size of the context frame at the start of `frames`, or 0.
+fn context_bytes(frames: &[u8]) -> usize {
+    let first = frames
+        .first_chunk::<HEADER_BYTES>()
+        .filter(|[kind, ..]| *kind == Kind::Context as u8);
+    first
+        .and_then(|header| Header::decode(header).ok())
+        .map_or(0, |header| header.frame_bytes())
+}
+
+/// Removes the frames that a node without the `EXTENDED` feature would reject.
+pub(crate) fn without_extensions(mut frames: Bytes) -> Bytes {
+    let mut kept = Vec::with_capacity(frames.len());
+    while let Some(frame) = Frame::split(&mut frames) {
+        if frame.header.kind as u8 <= Kind::Pull as u8 {
+            kept.extend_from_slice(&frame.bytes);
+        }
+    }
+    kept.into()
 }

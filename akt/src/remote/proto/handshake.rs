@@ -6,6 +6,10 @@
 
 use core::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
+use serde::{Deserialize, Serialize};
+
+use crate::remote::proto::cbor;
+
 use crate::{
     base::limits,
     remote::{
@@ -23,8 +27,14 @@ pub(crate) const GRAIN_CONTROL: u64 = 1;
 /// The node reports an oversized reply as `ReplyNotSent`, so its `TooLarge` is about the call.
 pub(crate) const REPLY_FAULTS: u64 = 2;
 
+/// The node reads the frame kinds from `Context` on, and its hello ends with [`Terms`].
+pub(crate) const EXTENDED: u64 = 4;
+/// The node decompresses LZ4.
+pub(crate) const LZ4: u64 = 8;
+/// The node decompresses Zstandard.
+pub(crate) const ZSTD: u64 = 16;
 /// The optional features of this build, one bit each. A peer's unknown bits are ignored.
-pub(crate) const FEATURES: u64 = GRAIN_CONTROL | REPLY_FAULTS;
+pub(crate) const FEATURES: u64 = GRAIN_CONTROL | REPLY_FAULTS | EXTENDED | LZ4 | ZSTD;
 
 /// The reason a node refused a connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -49,10 +59,14 @@ pub enum RefusalReason {
     Malformed,
     /// The certificate of the node is not trusted.
     Identity,
+    /// The certificate is trusted, but lacks a permission.
+    Unauthorized,
+    /// The node has reached its limit on connections.
+    Overloaded,
 }
 
 impl RefusalReason {
-    const ALL: [(u32, Self); 9] = [
+    const ALL: [(u32, Self); 11] = [
         (1, Self::Version),
         (2, Self::Cluster),
         (3, Self::Format),
@@ -62,7 +76,17 @@ impl RefusalReason {
         (7, Self::ShuttingDown),
         (8, Self::Malformed),
         (9, Self::Identity),
+        (10, Self::Unauthorized),
+        (11, Self::Overloaded),
     ];
+
+    /// Returns `true` for refusals that occur during every restart, or behind a load balancer.
+    pub(crate) fn is_routine(self) -> bool {
+        matches!(
+            self,
+            Self::Duplicate | Self::ShuttingDown | Self::SelfConnect
+        )
+    }
 
     pub(crate) fn code(self) -> u32 {
         Self::ALL
@@ -107,6 +131,18 @@ pub(crate) struct Hello {
     pub(crate) cluster: String,
     /// Protocols that the node serves.
     pub(crate) protocols: Vec<Announced>,
+    pub(crate) terms: Terms,
+}
+
+/// The part of a hello that version 0.1.0 does not send.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct Terms {
+    pub(crate) message_limit: Option<usize>,
+    /// The `host:port` that the advertised address was resolved from.
+    pub(crate) host: Option<String>,
+    /// The receiver's certificate does not permit it to join the cluster.
+    pub(crate) denies_join: bool,
 }
 
 /// Hashes a serialized sample, to check that two nodes use the same rkyv format.
@@ -154,6 +190,9 @@ impl Hello {
         );
         out.extend_from_slice(cluster);
         protocols::encode(&self.protocols, &mut out);
+        if self.features & EXTENDED != 0 {
+            out.extend(cbor::encode(&self.terms));
+        }
         out
     }
 
@@ -179,7 +218,13 @@ impl Hello {
         }
         let cluster = core::str::from_utf8(input.bytes(len)?).ok()?.to_owned();
         let protocols = protocols::read(&mut input)?;
+        let terms = if features & EXTENDED == 0 {
+            Terms::default()
+        } else {
+            cbor::decode(input.rest()).ok()?
+        };
         Some(Self {
+            terms,
             versions,
             features,
             format,

@@ -84,7 +84,8 @@ pub(crate) struct Link {
     us: NodeId,
     peer: Option<NodeId>,
     state: State,
-    accepting: Option<Accepting>,
+    /// A peer that knows this node by several addresses dials each, and confirms at most one.
+    accepting: Vec<Accepting>,
     failures: u32,
     tickets: u64,
 }
@@ -95,7 +96,7 @@ impl Link {
             us,
             peer: None,
             state: State::Idle,
-            accepting: None,
+            accepting: Vec::new(),
             failures: 0,
             tickets: 0,
         }
@@ -119,12 +120,12 @@ impl Link {
             State::Idle | State::Backoff { .. } | State::Closed => true,
             State::Dialing { .. } | State::Open { .. } => false,
         };
-        away && self.accepting.is_none()
+        away && self.accepting.is_empty()
     }
 
     /// Starts a dial unless a connection is open or pending.
     pub(crate) fn demand(&mut self) -> Option<Ticket> {
-        if self.state != State::Idle || self.accepting.is_some() {
+        if self.state != State::Idle || !self.accepting.is_empty() {
             return None;
         }
         let ticket = self.ticket();
@@ -161,7 +162,8 @@ impl Link {
             abandoned = Some(ticket);
         }
         let ticket = self.ticket();
-        self.accepting = Some(Accepting {
+        self.accepting.retain(|earlier| earlier.from == from);
+        self.accepting.push(Accepting {
             ticket,
             from,
             until: now + limits::REMOTE_DIAL_TIMEOUT,
@@ -171,10 +173,11 @@ impl Link {
 
     /// The peer confirmed the connection that it dialed.
     pub(crate) fn confirm(&mut self, now: Instant, ticket: Ticket) -> Option<Opened> {
-        let accepting = self
+        let accepting = *self
             .accepting
-            .filter(|accepting| accepting.ticket == ticket && !self.is_closed())?;
-        self.accepting = None;
+            .iter()
+            .find(|accepting| accepting.ticket == ticket && !self.is_closed())?;
+        self.accepting.clear();
         Some(self.opened(now, ticket, accepting.from))
     }
 
@@ -183,7 +186,7 @@ impl Link {
         if self.state != (State::Dialing { ticket }) {
             return None;
         }
-        self.accepting = None;
+        self.accepting.clear();
         Some(self.opened(now, ticket, peer))
     }
 
@@ -211,12 +214,8 @@ impl Link {
     /// Handles a lost connection and returns `true` if it was the current one. A stable connection
     /// is reopened on demand; a short-lived one triggers backoff.
     pub(crate) fn lost(&mut self, now: Instant, ticket: Ticket, jitter: u64) -> bool {
-        if self
-            .accepting
-            .is_some_and(|accepting| accepting.ticket == ticket)
-        {
-            self.accepting = None;
-        }
+        self.accepting
+            .retain(|accepting| accepting.ticket != ticket);
         let State::Open {
             ticket: used,
             since,
@@ -238,12 +237,7 @@ impl Link {
 
     /// Processes timeouts. `wanted` indicates that frames are queued.
     pub(crate) fn timeout(&mut self, now: Instant, wanted: bool) -> Option<Ticket> {
-        if self
-            .accepting
-            .is_some_and(|accepting| accepting.until <= now)
-        {
-            self.accepting = None;
-        }
+        self.accepting.retain(|accepting| accepting.until > now);
         if let State::Backoff { until } = self.state
             && until <= now
         {
@@ -254,7 +248,7 @@ impl Link {
 
     /// When [`timeout`](Self::timeout) has something to do.
     pub(crate) fn poll_timeout(&self) -> Option<Instant> {
-        let accepting = self.accepting.map(|accepting| accepting.until);
+        let accepting = self.accepting.first().map(|accepting| accepting.until);
         let backoff = match self.state {
             State::Backoff { until } => Some(until),
             State::Idle | State::Dialing { .. } | State::Open { .. } | State::Closed => None,
@@ -271,7 +265,7 @@ impl Link {
         self.state = State::Closed;
         current
             .into_iter()
-            .chain(self.accepting.take().map(|accepting| accepting.ticket))
+            .chain(self.accepting.drain(..).map(|accepting| accepting.ticket))
             .collect()
     }
 

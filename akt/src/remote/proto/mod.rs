@@ -2,6 +2,8 @@
 //! randomness.
 
 pub(crate) mod association;
+pub(crate) mod cbor;
+pub(crate) mod compression;
 pub(crate) mod frame;
 pub(crate) mod handshake;
 pub(crate) mod lane;

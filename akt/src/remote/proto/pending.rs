@@ -83,6 +83,15 @@ impl<R> Pending<R> {
         Some(ask)
     }
 
+    pub(crate) fn iter_mut(&mut self) -> impl Iterator<Item = (u64, &mut R)> {
+        (0..).zip(&mut self.slots).filter_map(|(index, slot)| {
+            Some((
+                correlation(index, slot.generation),
+                &mut slot.ask.as_mut()?.reply,
+            ))
+        })
+    }
+
     /// Takes every ask for which `gone` holds.
     pub(crate) fn take_if(&mut self, mut gone: impl FnMut(&Ask<R>) -> bool) -> Vec<Ask<R>> {
         let mut taken = Vec::new();

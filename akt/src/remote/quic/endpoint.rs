@@ -25,12 +25,16 @@ use crate::remote::quic::socket::{Socket, SocketEnd};
 const ALPN: &[u8] = b"akt/1";
 /// The flow-control window per lane, sized for 3 Gbit/s at 10 ms.
 const STREAM_WINDOW: u32 = 4 * 1024 * 1024;
-/// The same for all lanes of a connection.
-const CONNECTION_WINDOW: u32 = 16 * 1024 * 1024;
+/// Covers the windows of all streams, so that unread ones cannot block the others.
+const RECEIVE_WINDOW: u32 = 32 * STREAM_WINDOW;
+/// The limit on unacknowledged data, which large messages alone cannot exhaust.
+const SEND_WINDOW: u32 = (limits::REMOTE_BULK_STREAMS + 4) * STREAM_WINDOW;
+/// The requested size of the UDP buffers. The operating system may grant less.
+const SOCKET_BUFFER: usize = 4 * 1024 * 1024;
 /// A small buffer suffices because datagrams carry only gossip, which is periodic.
 const DATAGRAM_BUFFER: usize = 256 * 1024;
-/// One control stream per connection, and one to spare.
-const CONTROL_STREAMS: u32 = 2;
+/// The control stream and the streams of large messages.
+const BIDI_STREAMS: u32 = 1 + limits::REMOTE_BULK_STREAMS;
 /// The QUIC error codes for TLS alerts.
 const CRYPTO_ERRORS: core::ops::Range<u64> = 0x100..0x200;
 /// The code for every close. The reason string carries the detail.
@@ -43,6 +47,8 @@ const GOODBYE: &[u8] = b"the node is shutting down";
 pub(crate) struct Transport {
     pub(crate) idle_timeout: Duration,
     pub(crate) keep_alive: Duration,
+    /// The endpoint accepts no connections.
+    pub(crate) is_client: bool,
 }
 
 /// The socket, ready to dial and to be dialed.
@@ -53,6 +59,7 @@ pub(crate) struct QuicEndpoint {
     transport: Arc<TransportConfig>,
     pub(super) identity: Identity,
     pub(super) is_reloaded: bool,
+    is_client: bool,
     end: SocketEnd,
     pub(crate) unfinished: Unfinished,
 }
@@ -64,10 +71,16 @@ impl QuicEndpoint {
         identity: &Identity,
         transport: Transport,
     ) -> Result<Self, RemoteError> {
+        let is_client = transport.is_client;
+        identity.check(is_client)?;
         let transport = Arc::new(transport_config(transport));
         let (server, client) = configs(identity, Arc::clone(&transport))?;
         let bind_error = |source| RemoteError::Bind { addr, source };
         let socket = UdpSocket::bind(addr).map_err(bind_error)?;
+        let options = socket2::SockRef::from(&socket);
+        // Smaller buffers only cost throughput.
+        let _ = options.set_recv_buffer_size(SOCKET_BUFFER);
+        let _ = options.set_send_buffer_size(SOCKET_BUFFER);
         let config = endpoint_config(
             identity,
             socket.local_addr().map_err(bind_error)?,
@@ -76,22 +89,30 @@ impl QuicEndpoint {
         let runtime = quinn::default_runtime().ok_or(RemoteError::NoRuntime)?;
         let socket = runtime.wrap_udp_socket(socket).map_err(bind_error)?;
         let (socket, end) = Socket::new(socket);
-        let endpoint = Endpoint::new_with_abstract_socket(config, Some(server), socket, runtime)
-            .map_err(bind_error)?;
+        let endpoint = Endpoint::new_with_abstract_socket(
+            config,
+            (!is_client).then_some(server),
+            socket,
+            runtime,
+        )
+        .map_err(bind_error)?;
         Ok(Self {
             endpoint,
             client,
             transport,
             identity: identity.clone(),
             is_reloaded: false,
+            is_client,
             end,
             unfinished: Unfinished::default(),
         })
     }
 
     pub(super) fn set_identity(&mut self, identity: Identity) -> Result<(), IdentityError> {
+        identity.check(self.is_client)?;
         let (server, client) = configs(&identity, Arc::clone(&self.transport))?;
-        self.endpoint.set_server_config(Some(server));
+        self.endpoint
+            .set_server_config((!self.is_client).then_some(server));
         (self.client, self.identity, self.is_reloaded) = (client, identity, true);
         Ok(())
     }
@@ -184,13 +205,13 @@ fn transport_config(transport: Transport) -> TransportConfig {
     config
         .max_idle_timeout(Some(idle))
         .keep_alive_interval(Some(transport.keep_alive))
-        .max_concurrent_bidi_streams(VarInt::from_u32(CONTROL_STREAMS))
+        .max_concurrent_bidi_streams(VarInt::from_u32(BIDI_STREAMS))
         .max_concurrent_uni_streams(VarInt::from_u32(
             u32::try_from(limits::REMOTE_PEER_LANES).unwrap_or(u32::MAX),
         ))
         .stream_receive_window(VarInt::from_u32(STREAM_WINDOW))
-        .receive_window(VarInt::from_u32(CONNECTION_WINDOW))
-        .send_window(u64::from(CONNECTION_WINDOW))
+        .receive_window(VarInt::from_u32(RECEIVE_WINDOW))
+        .send_window(u64::from(SEND_WINDOW))
         .datagram_receive_buffer_size(Some(DATAGRAM_BUFFER))
         .datagram_send_buffer_size(DATAGRAM_BUFFER);
     config
@@ -227,7 +248,6 @@ fn configs(
     identity: &Identity,
     transport: Arc<TransportConfig>,
 ) -> Result<(ServerConfig, ClientConfig), IdentityError> {
-    identity.check()?;
     let mut tls = identity.server_config()?;
     tls.alpn_protocols = vec![ALPN.to_vec()];
     let crypto =

@@ -71,10 +71,8 @@ pub enum IdentityError {
 /// A node's TLS identity: its certificate, private key and trusted authorities.
 ///
 /// # Security
-/// A certificate proves only that a node belongs to the cluster. It carries no role and is not
-/// bound to an address. Any trusted node can advertise any address, impersonate another node,
-/// receive its calls, and call every remote actor and grain. Trust all nodes of a cluster equally,
-/// or run separate clusters. This applies to both development and PEM identities.
+/// A node certificate is not bound to an address, so its holder can impersonate any member. Give
+/// other programs client certificates: see [`RemoteBuilder::authorize`](crate::remote::RemoteBuilder::authorize).
 ///
 /// ```no_run
 /// use akt::remote::Identity;
@@ -118,20 +116,36 @@ impl Identity {
     /// # Errors
     /// Returns [`IdentityError::EmptyPhrase`] if the phrase is empty.
     pub fn development(phrase: &str) -> Result<Self, IdentityError> {
+        Self::derived(phrase, None)
+    }
+
+    /// Like [`development`](Self::development), but creates a client certificate with this DNS name,
+    /// for testing authorization.
+    ///
+    /// # Errors
+    /// Fails if the phrase is empty or the name is not ASCII.
+    pub fn development_client(phrase: &str, name: &str) -> Result<Self, IdentityError> {
+        Self::derived(phrase, Some(name))
+    }
+
+    fn derived(phrase: &str, client: Option<&str>) -> Result<Self, IdentityError> {
         if phrase.is_empty() {
             return Err(IdentityError::EmptyPhrase);
         }
         let (authority, issuer) = derived_authority(phrase)?;
         let key = KeyPair::generate_for(&PKCS_ED25519).map_err(unusable)?;
-        let mut leaf = CertificateParams::new(vec![DEFAULT_NAME.to_owned()]).map_err(unusable)?;
+        let mut leaf = CertificateParams::new(vec![client.unwrap_or(DEFAULT_NAME).to_owned()])
+            .map_err(unusable)?;
         leaf.distinguished_name.push(DnType::CommonName, "akt node");
-        let uri = "spiffe://akt/node".try_into().map_err(unusable)?;
-        leaf.subject_alt_names.push(SanType::URI(uri));
+
         leaf.key_usages = vec![KeyUsagePurpose::DigitalSignature];
-        leaf.extended_key_usages = vec![
-            ExtendedKeyUsagePurpose::ServerAuth,
-            ExtendedKeyUsagePurpose::ClientAuth,
-        ];
+        leaf.extended_key_usages = vec![ExtendedKeyUsagePurpose::ClientAuth];
+        if client.is_none() {
+            leaf.extended_key_usages
+                .push(ExtendedKeyUsagePurpose::ServerAuth);
+            let uri = "spiffe://akt/node".try_into().map_err(unusable)?;
+            leaf.subject_alt_names.push(SanType::URI(uri));
+        }
         let certificate = leaf.signed_by(&key, &issuer).map_err(unusable)?;
         Self::new(
             vec![authority],
@@ -273,7 +287,7 @@ impl Identity {
     }
 
     /// Checks this node's certificate as its peers would.
-    pub(crate) fn check(&self) -> Result<(), IdentityError> {
+    pub(crate) fn check(&self, is_client: bool) -> Result<(), IdentityError> {
         let Some((leaf, rest)) = self.parts.chain.split_first() else {
             return Ok(());
         };
@@ -287,7 +301,11 @@ impl Identity {
             &[],
             UnixTime::now(),
         );
-        match as_client.and(as_server) {
+        match as_client.and(if is_client {
+            Ok(())
+        } else {
+            as_server.map(drop)
+        }) {
             // Peers may trust an authority that this node does not.
             Ok(_) | Err(InvalidCertificate(UnknownIssuer | BadSignature)) => Ok(()),
             Err(InvalidCertificate(reason)) => Err(IdentityError::Rejected(reason.to_string())),
@@ -304,6 +322,18 @@ impl Identity {
         verifier
             .verify_client_cert(leaf, rest, UnixTime::now())
             .is_ok()
+    }
+
+    pub(in crate::remote) fn accepts_as_node(&self, chain: &[CertificateDer<'_>]) -> bool {
+        let verifier = self.server_verifier().ok();
+        chain
+            .split_first()
+            .zip(verifier)
+            .is_some_and(|((leaf, rest), verifier)| {
+                verifier
+                    .verify_server_cert(leaf, rest, &self.name, &[], UnixTime::now())
+                    .is_ok()
+            })
     }
 
     fn roots(&self) -> Result<Arc<RootCertStore>, IdentityError> {

@@ -1,9 +1,13 @@
 //! The QUIC transport for the association protocol, built on quinn, rustls and rcgen.
 
 pub(crate) mod abandoned;
+mod accept;
 pub(crate) mod connection;
+pub(super) mod dial;
 pub(crate) mod endpoint;
 pub(crate) mod handshake;
 pub(crate) mod identity;
+mod reader;
 pub(super) mod reload;
 pub(crate) mod socket;
+mod writer;

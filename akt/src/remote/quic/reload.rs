@@ -107,7 +107,7 @@ impl Remote {
 }
 
 impl Core {
-    fn identity(&self) -> Option<Identity> {
+    pub(super) fn identity(&self) -> Option<Identity> {
         Some(self.endpoint.lock().as_ref()?.identity.clone())
     }
 

@@ -17,14 +17,13 @@ use crate::actor::call::timeouts::Told;
 use crate::actor::refs::address::Address;
 use crate::actor::remoting::loopback;
 use crate::actor::{
-    ActorPath, ActorRef, Contract, ContractRef, RefTarget, SendFault, StopKind, TypedRef, Unsent,
-    WireProtocol,
+    ActorPath, ActorRef, Contract, ContractRef, RefTarget, SendFault, StopKind, StopReason,
+    Terminated, TypedRef, Unsent, WireProtocol,
 };
-use crate::actor::{StopReason, Terminated};
 use crate::remote::NodeId;
-use crate::remote::call::outbound::RemoteActor;
 use crate::remote::core::Core;
 use crate::remote::refs::grain::UntypedGrain;
+use crate::remote::refs::target::RemoteActor;
 use crate::system::ActorSystem;
 use crate::wire::{CodecError, MessageCodec};
 

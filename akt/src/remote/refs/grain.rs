@@ -14,7 +14,9 @@ use crate::actor::call::timeouts::Timeouts;
 use crate::actor::refs::address::Address;
 use crate::actor::refs::target::OptionsSource;
 use crate::actor::remoting::loopback::Way;
-use crate::actor::{ActorPath, RefTarget, SendFault, StopKind, Unsent, WireProtocol};
+use crate::actor::{
+    ActorPath, MessageContext, RefTarget, SendFault, StopKind, Unsent, WireProtocol,
+};
 use crate::remote::core::Core;
 use crate::remote::refs::actor::within;
 use crate::wire::Encoding;
@@ -59,7 +61,7 @@ impl<P: WireProtocol> RefTarget<P> for UntypedGrain<P> {
             let fault = SendFault::NoGrains;
             return Err(Unsent { fault, message });
         };
-        let call = match message.into_inbound() {
+        let mut call = match message.into_inbound() {
             Ok(call) => *call,
             Err(message) => {
                 let mut way = Way::new(Encoding::Named);
@@ -67,6 +69,9 @@ impl<P: WireProtocol> RefTarget<P> for UntypedGrain<P> {
                 way.into_call()
             }
         };
+        if let Some(context) = MessageContext::current() {
+            call.extras.get_or_insert_default().context = Some(context);
+        }
         grains.call(core.id, self.kind, &self.key, call);
         Ok(())
     }

@@ -2,3 +2,4 @@
 
 pub(super) mod actor;
 pub(super) mod grain;
+pub(super) mod target;

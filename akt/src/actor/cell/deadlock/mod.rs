@@ -18,6 +18,8 @@
 //! deadlock through a reply stored in an actor's state is therefore not detected.
 
 pub(super) mod refused;
+#[cfg(feature = "remote")]
+pub(crate) mod remote;
 pub(crate) mod request;
 pub(crate) mod waiter;
 
@@ -29,6 +31,7 @@ use smallvec::{SmallVec, smallvec};
 
 use crate::actor::cell::deadlock::waiter::Waiter;
 use crate::actor::cell::{SystemMessage, current};
+use crate::actor::path::ActorPath;
 use crate::actor::refs::any::AnyRef;
 use crate::actor::refs::target::Activations;
 use crate::actor::reply::{Handover, Holder};
@@ -57,6 +60,8 @@ pub(crate) struct Waits {
     reentrant: bool,
     /// The current holder of the reply.
     holder: Holder,
+    #[cfg(feature = "remote")]
+    remote: Option<remote::RemoteAsk>,
 }
 
 impl Waits {
@@ -70,7 +75,15 @@ impl Waits {
             ask: Weak::new(),
             reentrant,
             holder,
+            #[cfg(feature = "remote")]
+            remote: None,
         }
+    }
+
+    /// Returns `true` if this edge delays another message, while the actor handles `message`.
+    fn blocks(&self, message: Option<u64>, is_reentrant: bool) -> bool {
+        self.message
+            .map_or(!is_reentrant, |began| message == Some(began))
     }
 
     fn follow(&self, before: usize) -> Option<Reached> {
@@ -123,6 +136,10 @@ impl Edge {
         let mut asks = self.caller.base().asks().lock();
         if let Some(waits) = asks.iter_mut().find(|waits| waits.id == self.id) {
             waits.holder = waits.holder.after(handover);
+            #[cfg(feature = "remote")]
+            if matches!(handover, Handover::Remote) {
+                waits.attach_remote();
+            }
         }
     }
 }
@@ -270,10 +287,7 @@ impl Reached {
             return None;
         }
         let all = asks.iter().flat_map(|asks| asks.iter());
-        let now = all.filter(|waits| match waits.message {
-            Some(began) => message == Some(began),
-            None => !self.reentrant,
-        });
+        let now = all.filter(|waits| waits.blocks(message, self.reentrant));
         let mut next: Vec<_> = now.filter_map(|waits| waits.follow(here)).collect();
         drop(asks);
         let children = self
@@ -321,13 +335,14 @@ fn cycle(caller: &AnyRef, exclusive: bool, first: Reached) -> Option<Vec<Reached
     None
 }
 
+fn name(actor: &AnyRef) -> ActorPath {
+    actor
+        .base()
+        .owner()
+        .map_or_else(|| actor.path(), |owner| owner.path())
+}
+
 fn describe(caller: &AnyRef, path: &[Reached], asked: &Reached) -> Cycle {
-    let name = |actor: &AnyRef| {
-        actor
-            .base()
-            .owner()
-            .map_or_else(|| actor.path(), |owner| owner.path())
-    };
     let mut text = name(caller).to_string();
     for reached in path {
         // Writing to a string cannot fail.

@@ -224,6 +224,8 @@ impl<A: Actor> Turn<A> {
                 | SystemMessage::Refused => {}
                 // User destructors may panic.
                 SystemMessage::Answer { answer, .. } => drop(contain(|| drop(answer))),
+                #[cfg(feature = "remote")]
+                SystemMessage::Run(job) => drop(contain(|| drop(job))),
             }
         }
         if let Some(watchers) = watchers.filter(|watchers| !watchers.is_empty()) {

@@ -537,6 +537,25 @@ impl<A: Actor> Turn<A> {
         contain(|| drop(answer));
     }
 
+    /// Queues `job` like the callback of a completed request.
+    #[cfg(feature = "remote")]
+    pub(super) fn run_later(&mut self, job: Box<dyn FnOnce(&mut Ctx) + Send>) {
+        let id = self.rare().next_id();
+        let wait = Wait {
+            then: Box::new(|_, ctx: &mut Ctx<A>, _| job(ctx.untyped_mut())),
+            exclusive: false,
+            alarm: None,
+            task: None,
+            open: None,
+        };
+        self.rare()
+            .work
+            .get_or_insert_default()
+            .waits
+            .insert(id, wait);
+        self.answered(id, None);
+    }
+
     /// Passes the oldest result to its callback. Returns `false` if there is none.
     pub(super) fn hand_answer(&mut self) -> bool {
         let Some((id, answer)) = self.work_if_any().and_then(|work| work.answers.pop_front())

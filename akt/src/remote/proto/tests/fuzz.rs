@@ -215,6 +215,7 @@ fn a_declared_size_costs_nothing_before_the_bytes_arrive() {
 
 fn hello(port: u16) -> Hello {
     Hello {
+        terms: Terms::default(),
         versions: VERSIONS,
         features: FEATURES,
         format: format_id(),

@@ -1,0 +1,110 @@
+//! The target of a grain reference in a client.
+
+use std::any::Any;
+use std::net::SocketAddr;
+use std::sync::{Arc, Weak};
+
+use futures_core::future::BoxFuture;
+
+use super::Members;
+use crate::actor::refs::address::Address;
+use crate::actor::{ActorPath, InboundCall, RefTarget, StopKind, Unsent, Waiting, WireProtocol};
+use crate::grain::router::{grain, refuse_stranger};
+use crate::remote::{InboundGrain, NodeId, Reroute, Target, hash_of};
+use crate::wire::{KeyBytes, KeyError};
+
+/// Gives grain references and remoting access to the client's members.
+pub(in crate::grain) struct Gateway(pub(in crate::grain) Weak<Members>);
+
+impl Reroute for Gateway {
+    fn route(&self, kind: u64, key: &[u8]) -> Option<SocketAddr> {
+        Some(self.0.upgrade()?.route(kind, key))
+    }
+}
+
+impl InboundGrain for Gateway {
+    /// Sends a call that was made through a protocol reference.
+    fn call(&self, from: NodeId, kind: u64, key: &[u8], call: InboundCall) -> Option<InboundCall> {
+        let members = self
+            .0
+            .upgrade()
+            .filter(|members| members.remote.node() == from)?;
+        let (fault, call) = members
+            .remote
+            .send_serialized(members.route(kind, key), kind, key, call)
+            .err()?;
+        refuse_stranger(members.remote.system(), kind, key, fault, call);
+        None
+    }
+}
+
+pub(in crate::grain) struct ClientTarget {
+    pub(in crate::grain) members: Arc<Members>,
+    pub(in crate::grain) kind: u64,
+    pub(in crate::grain) key: Result<KeyBytes, KeyError>,
+    pub(in crate::grain) path: ActorPath,
+}
+
+impl ClientTarget {
+    fn route(&self) -> Result<(SocketAddr, Target<'_>), KeyError> {
+        let key = self.key.as_ref().map_err(|error| *error)?;
+        Ok((
+            self.members.route(self.kind, key.as_slice()),
+            grain(self.kind, key),
+        ))
+    }
+}
+
+impl<P: WireProtocol + Send> RefTarget<P> for ClientTarget {
+    fn deliver(&self, message: P) -> Result<(), Unsent<P>> {
+        match self.route() {
+            Ok((to, target)) => self.members.remote.send(to, target, message),
+            Err(error) => Err(Unsent {
+                fault: error.into(),
+                message,
+            }),
+        }
+    }
+
+    fn deliver_waiting(&self, message: P) -> Waiting<'_, P> {
+        Box::pin(async move {
+            let (Ok((to, target)), remote) = (self.route(), &self.members.remote) else {
+                return self.deliver(message);
+            };
+            remote
+                .when_room(to, target, message, |message| {
+                    remote.send(to, target, message)
+                })
+                .await
+        })
+    }
+
+    fn pace(&self) -> Option<BoxFuture<'static, ()>> {
+        let (to, target) = self.route().ok()?;
+        self.members.remote.pace(to, target)
+    }
+
+    fn path(&self) -> ActorPath {
+        self.path.clone()
+    }
+
+    fn identity(&self) -> u64 {
+        self.key
+            .as_ref()
+            .map_or(0, |key| hash_of(self.kind, key.as_slice()))
+    }
+
+    fn address(&self) -> Option<Address> {
+        Some(Address::Grain {
+            kind: self.kind,
+            key: self.key.as_ref().ok()?.as_slice().to_vec(),
+        })
+    }
+
+    fn home(&self) -> Option<Arc<dyn Any + Send + Sync>> {
+        Some(self.members.remote.system().home())
+    }
+
+    /// Only members can deactivate a grain.
+    fn stop(&self, _: StopKind) {}
+}

@@ -1,0 +1,209 @@
+//! [`Client`], which calls a cluster's actors and grains without being a member.
+
+use std::fmt;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use futures_util::future::select_ok;
+
+use crate::actor::RemoteFacet;
+use crate::grain::client::Members;
+use crate::grain::{Grain, GrainExt};
+use crate::node::builder::ShutdownOnDrop;
+use crate::node::error::{NodeError, invalid};
+use crate::remote::{Identity, LookupError, Remote, RemoteBuilder, RemoteSpawn, Spawnable, dns};
+use crate::system::{ActorSystem, ShutdownReport};
+
+/// How a [`Client`] selects the member for a lookup or a spawn.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+#[non_exhaustive]
+pub enum Balancing {
+    /// Each member in turn.
+    #[default]
+    RoundRobin,
+    /// A random member.
+    Random,
+    /// The member with the fewest actors and grain activations.
+    LeastLoad,
+}
+
+/// A connection to a cluster from a process that is not a member.
+///
+/// It hosts no grains, accepts no connections, and learns of the members from its contact points.
+/// Clones share the client, which runs until [`shutdown`](Self::shutdown).
+#[derive(Clone)]
+pub struct Client {
+    members: Arc<Members>,
+    balancing: Balancing,
+    turn: Arc<AtomicUsize>,
+}
+
+/// Configures and starts a [`Client`].
+#[derive(Debug)]
+#[must_use]
+pub struct ClientBuilder {
+    name: String,
+    contacts: Vec<String>,
+    remote: RemoteBuilder,
+    balancing: Balancing,
+}
+
+impl ClientBuilder {
+    /// Sets the nodes to connect through, as `host:port`. One reachable node is enough.
+    pub fn contacts(mut self, contacts: impl IntoIterator<Item: ToString>) -> Self {
+        self.contacts = contacts
+            .into_iter()
+            .map(|contact| contact.to_string())
+            .collect();
+        self
+    }
+
+    /// Sets the certificates for mutual TLS. Required.
+    pub fn identity(self, identity: Identity) -> Self {
+        self.remote(|remote| remote.identity(identity))
+    }
+
+    /// Sets the balancing strategy. Defaults to round-robin.
+    pub fn balancing(mut self, balancing: Balancing) -> Self {
+        self.balancing = balancing;
+        self
+    }
+
+    /// Changes other settings of remoting. For an IPv6 cluster, bind `[::]:0`.
+    pub fn remote(mut self, configure: impl FnOnce(RemoteBuilder) -> RemoteBuilder) -> Self {
+        self.remote = configure(self.remote);
+        self
+    }
+
+    /// Connects to the cluster.
+    ///
+    /// # Errors
+    /// Fails if a setting is invalid or no contact point accepts the connection.
+    pub async fn start(self) -> Result<Client, NodeError> {
+        if self.contacts.is_empty()
+            || !self
+                .contacts
+                .iter()
+                .all(|contact| dns::is_host_port(contact))
+        {
+            return Err(invalid(
+                "contacts",
+                format!("{:?}: expected one or more host:port", self.contacts),
+            ));
+        }
+        let system = ActorSystem::new(self.name)?;
+        let mut guard = ShutdownOnDrop(Some(&system));
+        let remote = self.remote.client().start(&system).await?;
+        let dials: Vec<_> = self
+            .contacts
+            .iter()
+            .map(|contact| Box::pin(remote.connect(contact)))
+            .collect();
+        let first = select_ok(dials).await?.0;
+        let members = Members::start(&remote, self.contacts, first).await;
+        guard.0 = None;
+        Ok(Client {
+            members,
+            balancing: self.balancing,
+            turn: Arc::default(),
+        })
+    }
+}
+
+impl Client {
+    /// Returns a builder for a client of the cluster with this name.
+    pub fn builder(cluster: impl Into<String>) -> ClientBuilder {
+        let name = cluster.into();
+        ClientBuilder {
+            remote: Remote::builder().cluster_id(&name),
+            name,
+            contacts: Vec::new(),
+            balancing: Balancing::default(),
+        }
+    }
+
+    /// Returns a reference to a grain.
+    ///
+    /// An ask that was certainly not delivered is retried through the other members until the
+    /// remoting timeout, possibly behind later calls.
+    pub fn grain<G: Grain>(&self, key: G::Key) -> G::Ref {
+        self.system().grain::<G>(key)
+    }
+
+    /// Looks up an actor by name or path on each member, in balancing order, until one has it.
+    ///
+    /// # Errors
+    /// Fails if no reachable member has such an actor.
+    pub async fn lookup<A: RemoteFacet + ?Sized>(&self, name: &str) -> Result<A::Ref, LookupError> {
+        let mut failure = LookupError::NoSuchActor {
+            addr: self.members.fallback(),
+            name: name.to_owned(),
+        };
+        for addr in self.balanced() {
+            match self.remote().lookup::<A>(addr, name).await {
+                Ok(actor) => return Ok(actor),
+                Err(LookupError::NoSuchActor { .. }) => {}
+                Err(error) => failure = error,
+            }
+        }
+        Err(failure)
+    }
+
+    /// Spawns an actor on the first member, in balancing order, that has registered its kind.
+    pub fn spawn<A: Spawnable>(&self, args: A::Args) -> RemoteSpawn<A> {
+        let nodes = self.balanced();
+        if let Some(first) = nodes.first() {
+            self.members.add_load(*first);
+        }
+        self.remote().spawn_on_first(nodes, args)
+    }
+
+    /// Returns the advertised addresses of the reachable members.
+    pub fn members(&self) -> Vec<SocketAddr> {
+        self.members
+            .loads()
+            .into_iter()
+            .map(|(addr, _)| addr)
+            .collect()
+    }
+
+    /// Returns the client's remoting, for operations on a particular node or actor.
+    pub fn remote(&self) -> &Remote {
+        &self.members.remote
+    }
+
+    /// Returns the client's actor system.
+    pub fn system(&self) -> &ActorSystem {
+        self.remote().system()
+    }
+
+    /// Sends what is queued, disconnects, and stops the client's actors.
+    pub async fn shutdown(&self) -> ShutdownReport {
+        self.system().shutdown().await
+    }
+
+    fn balanced(&self) -> Vec<SocketAddr> {
+        let mut members = self.members.loads();
+        let start = match self.balancing {
+            Balancing::Random => usize::try_from(self.system().random()).unwrap_or(0),
+            _ => self.turn.fetch_add(1, Ordering::Relaxed),
+        };
+        let Some(start) = start.checked_rem(members.len()) else {
+            return vec![self.members.fallback()];
+        };
+        members.rotate_left(start);
+        if self.balancing == Balancing::LeastLoad {
+            members.sort_by_key(|(_, load)| *load);
+        }
+        members.into_iter().map(|(addr, _)| addr).collect()
+    }
+}
+
+impl fmt::Debug for Client {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Client")
+            .field("members", &self.members())
+            .finish_non_exhaustive()
+    }
+}

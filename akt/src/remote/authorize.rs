@@ -1,0 +1,104 @@
+//! Authorization of peers by their certificates.
+
+use std::net::SocketAddr;
+use std::ops::BitOr;
+
+use rustls::pki_types::CertificateDer;
+
+use crate::remote::proto::cbor;
+use crate::remote::quic::identity::Identity;
+
+/// What a peer may do on this node. Combine permissions with `|`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Permissions(u8);
+
+impl Permissions {
+    /// The connection is refused.
+    pub const NONE: Self = Self(0);
+    /// Look up, call and watch actors, call grains, and read metrics and the member list.
+    pub const CALL: Self = Self(1);
+    /// Spawn actors of the registered kinds.
+    pub const SPAWN: Self = Self(2);
+    /// Stop, suspend, reinstate and restart actors.
+    pub const MANAGE: Self = Self(4);
+    /// Everything, including joining the cluster under any address. Members trust each other fully.
+    pub const MEMBER: Self = Self(u8::MAX);
+
+    /// Returns `true` if all of `other` is permitted.
+    pub fn contains(self, other: Self) -> bool {
+        self.0 & other.0 == other.0
+    }
+}
+
+impl BitOr for Permissions {
+    type Output = Self;
+
+    fn bitor(self, other: Self) -> Self {
+        Self(self.0 | other.0)
+    }
+}
+
+/// The certificate of a peer, which a trusted authority has signed.
+#[derive(Debug, Clone)]
+pub struct PeerCertificate {
+    der: Vec<u8>,
+    subject: Vec<u8>,
+    names: Vec<String>,
+    is_node: bool,
+}
+
+impl PeerCertificate {
+    pub(super) fn of(connection: &quinn::Connection, identity: &Identity) -> Option<Self> {
+        let chain = connection
+            .peer_identity()?
+            .downcast::<Vec<CertificateDer<'static>>>()
+            .ok()?;
+        let der = chain.first()?;
+        let leaf = webpki::EndEntityCert::try_from(der).ok()?;
+        Some(Self {
+            der: der.to_vec(),
+            subject: leaf.subject().to_vec(),
+            names: leaf
+                .valid_dns_names()
+                .chain(leaf.valid_uri_names())
+                .map(str::to_owned)
+                .collect(),
+            is_node: connection.side().is_client() || identity.accepts_as_node(&chain),
+        })
+    }
+
+    /// Returns the DNS names and URIs among the subject alternative names.
+    pub fn names(&self) -> &[String] {
+        &self.names
+    }
+
+    /// Returns the certificate in DER encoding.
+    pub fn der(&self) -> &[u8] {
+        &self.der
+    }
+
+    /// Returns [`MEMBER`](Permissions::MEMBER) if the certificate is valid for server authentication
+    /// under the cluster's server name, and [`CALL`](Permissions::CALL) otherwise.
+    pub fn default_permissions(&self) -> Permissions {
+        if self.is_node {
+            Permissions::MEMBER
+        } else {
+            Permissions::CALL
+        }
+    }
+
+    /// Hashes the holder's names, which survive a renewal, and the address that it claims.
+    pub(super) fn principal(&self, claimed: SocketAddr) -> u128 {
+        let digest = ring::digest::digest(
+            &ring::digest::SHA256,
+            &cbor::encode(&(&self.subject, &self.names, claimed)),
+        );
+        digest
+            .as_ref()
+            .first_chunk()
+            .copied()
+            .map_or(0, u128::from_le_bytes)
+    }
+}
+
+pub(super) type Authorize = dyn Fn(&PeerCertificate) -> Permissions + Send + Sync;

@@ -1,0 +1,182 @@
+//! The other end of a connection, as the origin of calls and the destination of their replies.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use parking_lot::Mutex;
+use tokio::sync::Semaphore;
+
+use crate::actor::reply::{Handover, Holder};
+use crate::actor::{AnyRef, AskFault, ReplySink};
+use crate::base::limits;
+use crate::remote::NodeId;
+use crate::remote::authorize::Permissions;
+use crate::remote::call::error_code::fault_frame;
+use crate::remote::call::outbound::{give_buffer, take_buffer, write_frame};
+use crate::remote::peer::Peer;
+use crate::remote::proto::frame::{Header, Kind};
+use crate::wire::{AlignedBuffer, EncodeError};
+
+/// What is known about an incoming ask. Most asks never get an entry.
+#[derive(Clone, Copy)]
+pub(super) struct Status {
+    pub(super) holder: Holder,
+    pub(super) is_canceled: bool,
+    /// The ask closes a deadlock, so its handler must not run.
+    pub(super) is_withdrawn: bool,
+}
+
+const UNTOUCHED: Status = Status {
+    holder: Holder::MESSAGE,
+    is_canceled: false,
+    is_withdrawn: false,
+};
+
+pub(in crate::remote) struct Caller {
+    pub(in crate::remote) peer: Arc<Peer>,
+    pub(in crate::remote) node: NodeId,
+    pub(in crate::remote) features: u64,
+    pub(in crate::remote) permissions: Permissions,
+    pub(super) requests: Arc<Semaphore>,
+    /// By correlation ID.
+    asks: Mutex<HashMap<u64, Status>>,
+    has_asks: AtomicBool,
+    is_closed: AtomicBool,
+}
+
+impl Caller {
+    pub(in crate::remote) fn new(
+        peer: Arc<Peer>,
+        node: NodeId,
+        features: u64,
+        permissions: Permissions,
+    ) -> Self {
+        Self {
+            peer,
+            node,
+            features,
+            permissions,
+            requests: Arc::new(Semaphore::new(limits::REMOTE_REQUESTS)),
+            asks: Mutex::default(),
+            has_asks: AtomicBool::new(false),
+            is_closed: AtomicBool::new(false),
+        }
+    }
+
+    pub(in crate::remote) fn supports(&self, feature: u64) -> bool {
+        self.features & feature != 0
+    }
+
+    /// Returns `false` for akt's own actors, unless the caller is a member.
+    pub(in crate::remote) fn may_see(&self, actor: &AnyRef) -> bool {
+        self.permissions == Permissions::MEMBER || !actor.path().as_str().starts_with("/user/akt-")
+    }
+
+    /// Marks all asks as abandoned, since their callers fail when the connection closes.
+    pub(in crate::remote) fn close(&self) {
+        self.is_closed.store(true, Ordering::Relaxed);
+    }
+
+    pub(super) fn status(&self, correlation: u64) -> Status {
+        if !self.has_asks.load(Ordering::Acquire) {
+            return UNTOUCHED;
+        }
+        self.asks
+            .lock()
+            .get(&correlation)
+            .copied()
+            .unwrap_or(UNTOUCHED)
+    }
+
+    pub(super) fn update(&self, correlation: u64, change: impl FnOnce(&mut Status)) {
+        let mut asks = self.asks.lock();
+        if asks.len() >= limits::REMOTE_PENDING_ASKS && asks.len() == asks.capacity() {
+            // A cancellation that crosses its reply leaves an entry behind.
+            asks.retain(|_, status| status.holder != Holder::MESSAGE);
+        }
+        change(asks.entry(correlation).or_insert(UNTOUCHED));
+        self.has_asks.store(true, Ordering::Release);
+    }
+
+    /// Returns the destination of the reply, or `None` for a tell. The key 0 selects the control lane.
+    pub(super) fn sink(self: &Arc<Self>, correlation: u64, key: u64) -> Option<Box<dyn ReplySink>> {
+        (correlation != 0).then(|| {
+            Box::new(PeerSink {
+                caller: Arc::clone(self),
+                correlation,
+                key,
+            }) as _
+        })
+    }
+}
+
+struct PeerSink {
+    caller: Arc<Caller>,
+    correlation: u64,
+    key: u64,
+}
+
+impl PeerSink {
+    fn header(&self, kind: Kind) -> Header {
+        Header {
+            target: self.key,
+            correlation: self.correlation,
+            incarnation: self.caller.node.incarnation,
+            ..Header::new(kind)
+        }
+    }
+
+    fn send(&self, frame: &mut AlignedBuffer) {
+        let caller = &self.caller;
+        caller
+            .peer
+            .answer(Some(self.key).filter(|key| *key != 0), frame);
+        if caller.has_asks.load(Ordering::Acquire) {
+            let mut asks = caller.asks.lock();
+            asks.remove(&self.correlation);
+            caller.has_asks.store(!asks.is_empty(), Ordering::Release);
+        }
+    }
+}
+
+impl ReplySink for PeerSink {
+    fn reply(
+        self: Box<Self>,
+        encode: &mut dyn FnMut(&mut AlignedBuffer) -> Result<(), EncodeError>,
+    ) {
+        let (mut buffer, peer) = (take_buffer(), &self.caller.peer);
+        let header = self.header(Kind::Reply);
+        match peer.within(|| write_frame(&mut buffer, header, &[], peer.message_limit(), encode)) {
+            Ok(()) => self.send(&mut buffer),
+            Err(error) => self.fault(AskFault::reply_not_sent(error)),
+        }
+        give_buffer(buffer);
+    }
+
+    fn fault(self: Box<Self>, fault: AskFault) {
+        let mut buffer = AlignedBuffer::new();
+        buffer.extend_from_slice(&fault_frame(self.header(Kind::Fault), &fault));
+        self.send(&mut buffer);
+    }
+
+    fn late(self: Box<Self>) {
+        self.caller.peer.ask_was_late();
+        self.fault(AskFault::Timeout);
+    }
+
+    fn is_abandoned(&self) -> bool {
+        self.caller.is_closed.load(Ordering::Relaxed)
+            || self.caller.status(self.correlation).is_canceled
+    }
+
+    fn is_refused(&self) -> bool {
+        self.caller.status(self.correlation).is_withdrawn
+    }
+
+    fn passes(&self, handover: Handover) {
+        self.caller.update(self.correlation, |status| {
+            status.holder = status.holder.after(handover)
+        });
+    }
+}

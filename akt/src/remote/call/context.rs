@@ -1,0 +1,160 @@
+//! Propagation of the message context, in a frame that precedes its call.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use percent_encoding::{AsciiSet, CONTROLS, percent_decode_str, utf8_percent_encode};
+use serde::{Deserialize, Serialize};
+use tokio::time::Instant;
+
+use crate::actor::call::message_context::Sequence;
+use crate::actor::{InboundCall, MessageContext, SendFault};
+use crate::base::panic::contain;
+use crate::base::{limits, time};
+use crate::remote::peer::Peer;
+use crate::remote::proto::cbor;
+use crate::remote::proto::frame::{Frame, Header, Kind, frame};
+use crate::wire::AlignedBuffer;
+
+/// The headers of one remote call, up to [`REMOTE_CONTEXT_BYTES`](limits::REMOTE_CONTEXT_BYTES).
+pub type Headers = BTreeMap<String, String>;
+
+/// Converts between a message's context and the headers that are sent with it.
+///
+/// Deadlines and cancellation propagate regardless of the propagator.
+pub trait Propagator: Send + Sync + 'static {
+    /// Writes the headers of an outgoing call. It runs where the call is sent, so it can also read
+    /// task-local state. `context` is empty if the caller has none.
+    fn inject(&self, context: &MessageContext, headers: &mut Headers);
+
+    /// Creates the handler's context from the headers of an incoming call. It must not block.
+    fn extract(&self, headers: &Headers) -> MessageContext;
+}
+
+/// The default propagator, which uses the W3C headers `traceparent`, `tracestate` and `baggage`.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct W3cPropagator;
+
+const RESERVED: &AsciiSet = &CONTROLS
+    .add(b' ')
+    .add(b'"')
+    .add(b',')
+    .add(b';')
+    .add(b'=')
+    .add(b'%')
+    .add(b'\\');
+
+impl Propagator for W3cPropagator {
+    fn inject(&self, context: &MessageContext, headers: &mut Headers) {
+        let encode = |text| utf8_percent_encode(text, RESERVED);
+        let entries: Vec<_> = context
+            .baggage()
+            .map(|(key, value)| format!("{}={}", encode(key), encode(value)))
+            .collect();
+        let baggage = (!entries.is_empty()).then(|| entries.join(","));
+        for (name, value) in [
+            ("traceparent", context.trace()),
+            ("tracestate", context.trace_state()),
+            ("baggage", baggage.as_deref()),
+        ] {
+            headers.extend(value.map(|value| (name.to_owned(), value.to_owned())));
+        }
+    }
+
+    fn extract(&self, headers: &Headers) -> MessageContext {
+        let mut context = MessageContext::new();
+        if let Some(trace) = headers.get("traceparent") {
+            context = context.with_trace(trace.as_str());
+        }
+        if let Some(state) = headers.get("tracestate") {
+            context = context.with_trace_state(state.as_str());
+        }
+        let decode = |text: &str| {
+            percent_decode_str(text.trim())
+                .decode_utf8_lossy()
+                .into_owned()
+        };
+        let entries = headers
+            .get("baggage")
+            .into_iter()
+            .flat_map(|baggage| baggage.split(','));
+        entries
+            .filter_map(|entry| entry.split(';').next()?.split_once('='))
+            .take(limits::BAGGAGE_ENTRIES)
+            .fold(context, |context, (key, value)| {
+                context.with(decode(key), decode(value))
+            })
+    }
+}
+
+/// The body of a `Context` frame. Times are relative, so clocks need not agree.
+#[derive(Default, Serialize, Deserialize)]
+#[serde(default)]
+pub(in crate::remote) struct Body {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    deadline: Option<Duration>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    expiry: Option<Duration>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    sequence: Option<Sequence>,
+    headers: Headers,
+}
+
+impl Body {
+    fn has_context(&self) -> bool {
+        self.deadline.or(self.expiry).is_some() || !self.headers.is_empty()
+    }
+}
+
+impl Peer {
+    fn propagator(&self) -> &dyn Propagator {
+        self.propagator.as_deref().unwrap_or(&W3cPropagator)
+    }
+
+    pub(super) fn write_context(
+        &self,
+        context: Option<&MessageContext>,
+        out: &mut AlignedBuffer,
+    ) -> Result<(), SendFault> {
+        let context = context.cloned().unwrap_or_default();
+        let left = |at: Instant| at.saturating_duration_since(time::now());
+        let mut body = Body {
+            deadline: context.deadline().map(left),
+            expiry: context.expiry().map(left),
+            sequence: context.sequence(),
+            headers: Headers::new(),
+        };
+        self.propagator().inject(&context, &mut body.headers);
+        if body.has_context() || body.sequence.is_some() {
+            let (body, limit) = (cbor::encode(&body), limits::REMOTE_CONTEXT_BYTES);
+            if body.len() > limit {
+                return Err(SendFault::TooLarge {
+                    bytes: body.len(),
+                    limit,
+                });
+            }
+            out.extend_from_slice(&frame(Header::new(Kind::Context), &[], &body));
+        }
+        Ok(())
+    }
+
+    pub(super) fn read_context(
+        &self,
+        frame: &Frame,
+        call: &mut InboundCall,
+    ) -> Result<Option<Sequence>, String> {
+        let body: Body = cbor::decode(frame.body())?;
+        if body.has_context() {
+            let mut context = MessageContext::new();
+            contain(|| context = self.propagator().extract(&body.headers));
+            if let Some(left) = body.deadline {
+                context = context.within(left);
+            }
+            if let Some(left) = body.expiry {
+                context = context.expiring(time::later(time::now(), left));
+            }
+            call.extras.get_or_insert_default().context = Some(context);
+        }
+        Ok(body.sequence)
+    }
+}

@@ -1,0 +1,57 @@
+//! Entry points to the private decoders, for the targets in `fuzz/`.
+
+use crate::remote::call::context::Body;
+use crate::remote::call::error_code::fault_of;
+use crate::remote::proto::compression::unpack;
+use crate::remote::proto::frame::{Kind, without_extensions};
+use crate::remote::proto::handshake::Hello;
+use crate::remote::proto::reader::{FrameReader, Read};
+use crate::remote::proto::{cbor, protocols};
+
+const LIMIT: usize = 100_000;
+
+/// Reads frames in pieces whose size is given by the first byte.
+pub fn frames(input: &[u8]) {
+    let Some((piece, mut input)) = input.split_first() else {
+        return;
+    };
+    let mut reader = FrameReader::new(LIMIT);
+    while let Ok(read) = reader.next() {
+        match read {
+            Some(Read::Frame(frame)) => {
+                assert_eq!(frame.bytes.len(), frame.header.frame_bytes());
+                assert!(frame.body().len() <= LIMIT && frame.body().as_ptr().addr() % 16 == 0);
+                match frame.header.kind {
+                    Kind::Compressed => assert!(
+                        without_extensions(unpack(&frame, LIMIT).unwrap_or_default()).len()
+                            <= LIMIT
+                    ),
+                    Kind::Context => drop(cbor::decode::<Body>(frame.body())),
+                    Kind::Found => drop(protocols::Found::decode(frame.body())),
+                    Kind::Protocols => drop(protocols::decode(frame.body())),
+                    _ => drop(fault_of(&frame)),
+                }
+            }
+            Some(Read::Oversized(header)) => assert!(header.body_bytes() > LIMIT),
+            None if input.is_empty() => return,
+            None => {
+                let space = reader.space();
+                let count = space
+                    .len()
+                    .min(input.len())
+                    .min(usize::from(*piece).pow(2) + 1);
+                assert!(count > 0);
+                space[..count].copy_from_slice(&input[..count]);
+                input = &input[count..];
+                reader.filled(count);
+            }
+        }
+    }
+}
+
+/// Checks that a hello which decodes also survives a round trip.
+pub fn handshake(input: &[u8]) {
+    if let Some(hello) = Hello::decode(input) {
+        assert_eq!(Hello::decode(&hello.encode()), Some(hello));
+    }
+}

@@ -1,0 +1,287 @@
+//! Operations on the actors of other nodes: spawning, lifecycle commands and metrics.
+
+mod kind;
+mod spawn;
+
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::actor::refs::address::Address;
+use crate::actor::refs::target::Command;
+use crate::actor::{ActorRef, ActorStats, AnyRef, AskFault, Protocol, SendFault};
+use crate::remote::authorize::Permissions;
+use crate::remote::call::caller::Caller;
+use crate::remote::call::service::Request;
+use crate::remote::{NodeId, Remote};
+
+pub(super) use self::kind::Kinds;
+pub use self::kind::{ActorKind, Spawnable};
+pub use self::spawn::RemoteSpawn;
+
+/// An error returned by an operation on another node.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum OperationError {
+    /// The node has not registered this kind.
+    #[error("unknown actor kind `{0}`; register it on that node")]
+    UnknownKind(String),
+    /// The actor or parent has stopped, or is not a remote actor of that node.
+    #[error("no such remote actor")]
+    NoSuchActor,
+    /// Another actor has this name.
+    #[error("the name `{0}` is taken")]
+    NameTaken(String),
+    /// The arguments could not be serialized or deserialized.
+    #[error("invalid spawn arguments: {0}")]
+    Arguments(String),
+    /// The actor did not start.
+    #[error("the actor did not start: {0}")]
+    Spawn(String),
+    /// No member qualifies for the requested placement.
+    #[error("no member hosts this kind and matches the placement")]
+    NoNode,
+    /// This node's certificate does not permit the operation.
+    #[error("permission denied for this certificate; see `RemoteBuilder::authorize`")]
+    Unauthorized,
+    /// The node runs a version without this operation.
+    #[error("the node does not support this operation; upgrade it")]
+    Unsupported,
+    /// The request failed. Unless it was [not delivered](AskFault::not_delivered), it may have taken effect.
+    #[error(transparent)]
+    #[serde(skip)]
+    Failed(AskFault),
+}
+
+impl From<AskFault> for OperationError {
+    fn from(fault: AskFault) -> Self {
+        match fault {
+            AskFault::NotSent(SendFault::NoSuchActor) => Self::Unsupported,
+            AskFault::NotSent(SendFault::Unauthorized) => Self::Unauthorized,
+            fault => Self::Failed(fault),
+        }
+    }
+}
+
+/// A description of a node.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct NodeInfo {
+    /// The node's ID.
+    pub node: NodeId,
+    /// The wire names of the actor kinds that it can spawn, sorted.
+    pub kinds: Vec<String>,
+    /// The number of its live actors and grain activations.
+    pub load: u64,
+}
+
+/// The metrics of an actor on another node. See [`ActorStats`](crate::actor::ActorStats).
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct RemoteActorStats {
+    /// Messages dequeued so far.
+    pub processed: u64,
+    /// The number of restarts.
+    pub restarts: u32,
+    /// The number of failures.
+    pub failures: u32,
+    /// Messages in the mailbox.
+    pub mailbox: usize,
+    /// Stashed messages.
+    pub stashed: usize,
+    /// Live children.
+    pub children: usize,
+    /// The name of the behavior state.
+    pub state: String,
+    /// Whether the actor is suspended.
+    pub suspended: bool,
+    /// The time since the spawn, if it is recorded.
+    pub uptime: Option<Duration>,
+    /// The median and 99th percentile of the handlers' run time, if it is recorded.
+    pub latency: Option<(Duration, Duration)>,
+}
+
+#[derive(Serialize, Deserialize)]
+struct Describe {}
+
+impl Request for Describe {
+    const NAME: &'static str = "akt.node.describe";
+    const REQUIRES: Permissions = Permissions::CALL;
+    type Response = NodeInfo;
+}
+
+#[derive(Serialize, Deserialize)]
+struct ReadStats {
+    node: NodeId,
+    uid: u64,
+}
+
+impl Request for ReadStats {
+    const NAME: &'static str = "akt.actor.stats";
+    const REQUIRES: Permissions = Permissions::CALL;
+    type Response = Result<RemoteActorStats, OperationError>;
+}
+
+#[derive(Serialize, Deserialize)]
+pub(super) struct Manage {
+    pub(super) node: NodeId,
+    pub(super) uid: u64,
+    pub(super) command: Command,
+}
+
+impl Request for Manage {
+    const NAME: &'static str = "akt.actor.manage";
+    const REQUIRES: Permissions = Permissions::MANAGE;
+    type Response = Result<(), OperationError>;
+
+    fn key(&self) -> u64 {
+        self.uid
+    }
+}
+
+impl Remote {
+    /// Returns the ID, actor kinds and load of the node at `addr`.
+    ///
+    /// # Errors
+    /// Fails if the node is unreachable.
+    pub async fn describe(&self, addr: SocketAddr) -> Result<NodeInfo, OperationError> {
+        if addr == self.local_addr() {
+            return Ok(self.info());
+        }
+        Ok(self.request(addr, &Describe {}).await?)
+    }
+
+    /// Reads the metrics of an actor on any node, without sending it a message.
+    ///
+    /// # Errors
+    /// Fails if the actor has stopped or its node is unreachable.
+    pub async fn actor_stats<P: Protocol>(
+        &self,
+        actor: &ActorRef<P>,
+    ) -> Result<RemoteActorStats, OperationError> {
+        if let Some(local) = actor.local() {
+            return Ok(stats(&local));
+        }
+        let (node, uid) = locate(actor)?;
+        self.request(node.addr, &ReadStats { node, uid }).await?
+    }
+
+    /// Like [`ActorRef::restart`], but waits until the actor's node has accepted the request.
+    ///
+    /// # Errors
+    /// Fails if the actor has stopped, its node is unreachable, or permission is denied.
+    pub async fn restart<P: Protocol>(&self, actor: &ActorRef<P>) -> Result<(), OperationError> {
+        self.manage(actor, Command::Restart).await
+    }
+
+    /// Like [`ActorRef::suspend`], but waits until the actor's node has accepted the request.
+    ///
+    /// # Errors
+    /// Fails if the actor has stopped, its node is unreachable, or permission is denied.
+    pub async fn suspend<P: Protocol>(&self, actor: &ActorRef<P>) -> Result<(), OperationError> {
+        self.manage(actor, Command::Suspend).await
+    }
+
+    /// Like [`ActorRef::reinstate`], but waits until the actor's node has accepted the request.
+    ///
+    /// # Errors
+    /// Fails if the actor has stopped, its node is unreachable, or permission is denied.
+    pub async fn reinstate<P: Protocol>(&self, actor: &ActorRef<P>) -> Result<(), OperationError> {
+        self.manage(actor, Command::Reinstate).await
+    }
+
+    async fn manage<P: Protocol>(
+        &self,
+        actor: &ActorRef<P>,
+        command: Command,
+    ) -> Result<(), OperationError> {
+        if let Some(local) = actor.local() {
+            command.apply(&local);
+            return Ok(());
+        }
+        let (node, uid) = locate(actor)?;
+        self.request(node.addr, &Manage { node, uid, command })
+            .await?
+    }
+
+    fn info(&self) -> NodeInfo {
+        NodeInfo {
+            node: self.node(),
+            kinds: self.core.kinds.names(),
+            load: self.core.system().stats().alive,
+        }
+    }
+
+    /// Finds a running actor that is exposed as a whole, not only through a protocol.
+    fn exposed(&self, caller: &Caller, node: NodeId, uid: u64) -> Result<AnyRef, OperationError> {
+        let actor = self.core.export(uid).filter(|actor| {
+            node == self.node()
+                && actor.remote_name().is_some()
+                && !actor.is_stopped()
+                && caller.may_see(actor)
+        });
+        actor.ok_or(OperationError::NoSuchActor)
+    }
+
+    pub(super) fn serve_operations(&self) {
+        use std::future::ready;
+        self.handle_with(|remote, _, Describe {}| ready(remote.info()));
+        self.handle_with(|remote, caller, ReadStats { node, uid }| {
+            ready(
+                remote
+                    .exposed(&caller, node, uid)
+                    .map(|actor| stats(&actor)),
+            )
+        });
+        self.handle_with(|remote, caller, Manage { node, uid, command }| {
+            ready(
+                remote
+                    .exposed(&caller, node, uid)
+                    .map(|actor| command.apply(&actor)),
+            )
+        });
+        self.handle_with(spawn::serve);
+    }
+}
+
+fn locate<P: Protocol>(actor: &ActorRef<P>) -> Result<(NodeId, u64), OperationError> {
+    match actor.address() {
+        Some(Address::Actor { node, run, uid, .. }) => Ok((
+            NodeId {
+                addr: node,
+                incarnation: run,
+            },
+            uid,
+        )),
+        _ => Err(OperationError::NoSuchActor),
+    }
+}
+
+fn stats(actor: &AnyRef) -> RemoteActorStats {
+    let ActorStats {
+        processed,
+        restarts,
+        failures,
+        mailbox,
+        stashed,
+        children,
+        state,
+        suspended,
+        uptime,
+        timing,
+    } = actor.stats();
+    let latency = timing.map(|timing| (timing.quantile(0.5), timing.quantile(0.99)));
+    RemoteActorStats {
+        processed,
+        restarts,
+        failures,
+        mailbox,
+        stashed,
+        children,
+        state: state.to_owned(),
+        suspended,
+        uptime,
+        latency,
+    }
+}

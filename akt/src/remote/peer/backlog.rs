@@ -1,0 +1,136 @@
+//! The receiver's side of per-actor flow control: accounts for a peer's unhandled calls.
+//!
+//! A call that overflows a bounded mailbox is charged to its actor's account and pauses the sender.
+//! Other calls are sampled, which bounds unbounded mailboxes at almost no cost per call.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use parking_lot::Mutex;
+use tokio::sync::Notify;
+
+use crate::actor::{InboundCall, WhenFull};
+use crate::base::limits;
+use crate::remote::peer::Peer;
+use crate::remote::proto::association::CONTROL_LANE;
+use crate::remote::proto::frame::{Header, Kind};
+use crate::remote::proto::lane::Outgoing;
+
+#[derive(Default)]
+struct Account {
+    bytes: usize,
+    overflowed: usize,
+    is_paused: bool,
+}
+
+#[derive(Default)]
+pub(in crate::remote) struct Backlog {
+    accounts: Mutex<BTreeMap<u64, Account>>,
+    bytes: AtomicUsize,
+    drained: Notify,
+}
+
+impl Backlog {
+    pub(in crate::remote) fn is_full(&self) -> bool {
+        self.bytes.load(Ordering::Relaxed) >= limits::REMOTE_PEER_BACKLOG_BYTES
+    }
+
+    pub(in crate::remote) async fn drained(&self) {
+        loop {
+            let drained = self.drained.notified();
+            if !self.is_full() {
+                return;
+            }
+            drained.await;
+        }
+    }
+}
+
+struct Charge {
+    peer: Arc<Peer>,
+    key: u64,
+    bytes: usize,
+    overflowed: usize,
+}
+
+impl Drop for Charge {
+    fn drop(&mut self) {
+        self.peer.update_account(self.key, |account| {
+            account.bytes -= self.bytes;
+            account.overflowed -= self.overflowed;
+        });
+        let backlog = &self.peer.backlog;
+        if backlog.bytes.fetch_sub(self.bytes, Ordering::Relaxed)
+            >= limits::REMOTE_PEER_BACKLOG_BYTES
+        {
+            backlog.drained.notify_waiters();
+        }
+    }
+}
+
+impl Peer {
+    /// Charges `bytes` to the account of `key` until `call` is handled.
+    pub(in crate::remote) fn charge(
+        self: &Arc<Self>,
+        call: &mut InboundCall,
+        key: u64,
+        bytes: usize,
+    ) {
+        let overflowed = usize::from(call.when_full == WhenFull::Accept);
+        self.backlog.bytes.fetch_add(bytes, Ordering::Relaxed);
+        self.update_account(key, |account| {
+            account.bytes += bytes;
+            account.overflowed += overflowed;
+        });
+        call.extras
+            .get_or_insert_default()
+            .charges
+            .push(Box::new(Charge {
+                peer: Arc::clone(self),
+                key,
+                bytes,
+                overflowed,
+            }));
+    }
+
+    fn update_account(&self, key: u64, change: impl FnOnce(&mut Account)) {
+        let mut accounts = self.backlog.accounts.lock();
+        let account = accounts.entry(key).or_default();
+        change(account);
+        let limit = limits::REMOTE_BACKLOG_BYTES / if account.is_paused { 2 } else { 1 };
+        let is_paused = account.overflowed > 0 || account.bytes >= limit;
+        if std::mem::replace(&mut account.is_paused, is_paused) != is_paused {
+            self.signal_flow(key, is_paused);
+        }
+        if account.bytes == 0 && !is_paused {
+            accounts.remove(&key);
+        }
+    }
+
+    pub(in crate::remote) fn repeat_pauses(&self) {
+        for (key, account) in &*self.backlog.accounts.lock() {
+            if account.is_paused {
+                self.signal_flow(*key, true);
+            }
+        }
+    }
+
+    /// Called under the accounts' lock, which keeps the signals in order. It must not process the
+    /// association's events, because failing an ask can drop a charge.
+    fn signal_flow(&self, target: u64, is_paused: bool) {
+        let signal = Header {
+            target,
+            code: is_paused.into(),
+            ..Header::new(Kind::Flow)
+        }
+        .encode();
+        let mut association = self.association.lock();
+        // While the link is down, a queued pause must still be followed by its resume.
+        if (association.open().is_some() || !association.is_idle())
+            && association.push(CONTROL_LANE, Outgoing::Small(&signal))
+        {
+            self.wake(CONTROL_LANE);
+        }
+    }
+}

@@ -1,0 +1,125 @@
+//! Calling a cluster from a process that is not a member.
+
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use akt::grain::GrainKind;
+use akt::node::{Balancing, NodeBuilder};
+use akt::prelude::*;
+use akt::{Client, Node};
+use akt_tests::support::{Latch, until};
+
+use crate::{Account, AccountRef, TestResult, builder, node, soon, spawn, start};
+
+#[grain(key = u64, name = "client.Counter")]
+#[derive(Default)]
+struct Counter(u64);
+
+#[handlers]
+impl Counter {
+    #[handler]
+    pub fn add(&mut self) -> u64 {
+        self.0 += 1;
+        self.0
+    }
+
+    #[handler]
+    pub fn itself(&self, ctx: &Ctx<Self>) -> CounterRef {
+        ctx.this()
+    }
+}
+
+fn addr(node: &Node) -> SocketAddr {
+    node.cluster().local_node().addr
+}
+
+pub fn member(seed: Option<&Node>) -> NodeBuilder {
+    Node::builder("shop")
+        .read_env(false)
+        .handle_signals(false)
+        .listen("127.0.0.1:0")
+        .seeds(seed.map(addr))
+        .identity(Identity::development("p").unwrap())
+        .grain_kind(GrainKind::<Counter>::default().migrate(|counter| &mut counter.0))
+}
+
+#[tokio::test]
+async fn client_follows_the_cluster_when_its_only_live_contact_leaves() -> TestResult {
+    let (first, silent) = (
+        member(None).start().await?,
+        std::net::UdpSocket::bind("127.0.0.1:0")?,
+    );
+    let client = Client::builder("shop")
+        .contacts([silent.local_addr()?, addr(&first)])
+        .identity(Identity::development_client("p", "web")?)
+        .remote(|remote| remote.bind("127.0.0.1:0"))
+        .start()
+        .await?;
+    assert_eq!(first.cluster().members().len(), 1);
+    let is_replaced = std::cell::Cell::new(false);
+    let replace = async {
+        let second = member(Some(&first)).start().await.unwrap();
+        until("the client finds the new member", || {
+            client.members().len() == 2
+        })
+        .await;
+        first.shutdown().await;
+        until("the client forgets the old one", || {
+            client.members() == [addr(&second)]
+        })
+        .await;
+        is_replaced.set(true);
+    };
+    let count = async {
+        for round in (1..).take_while(|_| !is_replaced.get()) {
+            for key in 0..8 {
+                assert_eq!(client.grain::<Counter>(key).add().await, Ok(round));
+            }
+        }
+    };
+    tokio::join!(replace, count);
+    assert_eq!(client.grain::<Counter>(99).itself().await?.add().await?, 1);
+    Ok(())
+}
+
+#[tokio::test]
+async fn balancing_selects_the_member_for_a_spawn() -> TestResult {
+    for (balancing, expected) in [
+        (Balancing::RoundRobin, 20..=20),
+        (Balancing::Random, 1..=39),
+        (Balancing::LeastLoad, 40..=40),
+    ] {
+        let busy = member(None).start().await?;
+        let idle = member(Some(&busy)).start().await?;
+        for node in [&busy, &idle] {
+            node.remote()
+                .unwrap()
+                .register(crate::operations::accounts());
+        }
+        for number in 0..100 {
+            busy.system()
+                .spawn(crate::Teller)
+                .name(number.to_string())
+                .await?;
+        }
+        let client = Client::builder("shop")
+            .contacts([addr(&busy)])
+            .identity(Identity::development("p")?)
+            .balancing(balancing)
+            .remote(|remote| remote.bind("127.0.0.1:0"))
+            .start()
+            .await?;
+        until("both members are connected", || client.members().len() == 2).await;
+        for _ in 0..40 {
+            client.spawn::<Account>(0).await?;
+        }
+        assert!(
+            expected.contains(&idle.system().top_level_actors()),
+            "{balancing:?}"
+        );
+        for _ in 0..2 {
+            client.lookup::<crate::Teller>("7").await?.greet().await?;
+        }
+    }
+    Ok(())
+}
