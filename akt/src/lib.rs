@@ -60,12 +60,13 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
 //! | `macros` (on by default) | the attribute macros |
 //! | `remote` | QUIC remoting between processes |
 //! | `cluster` | gossip membership, grains and `Node`; includes `remote` |
+//! | `dns`, `mdns`, `kubernetes`, `consul`, `etcd`, `nats` | discovery providers in `integration`; each includes `cluster` |
 //! | `cron` | cron schedules in any time zone |
 //! | `persistence` | durable actors and grains; file-backed queues for reliable delivery |
 //! | `sqlite`, `postgres` | the stores of durable actors; each includes `persistence` |
 //! | `json`, `cbor`, `protobuf`, `uuid` | JSON, CBOR and Protocol Buffers serialization; `Uuid` in messages |
 //! | `testkit` | the test kit; for `[dev-dependencies]` |
-//! | `full` | all except `sqlite`, since a program can link only one SQLite |
+//! | `full` | all except the discovery providers and `sqlite` (a program can link only one SQLite) |
 //!
 //! # Layers
 //!
@@ -139,7 +140,7 @@ pub mod grain;
 #[cfg(feature = "cluster")]
 pub mod node;
 
-#[cfg(feature = "persistence")]
+#[cfg(any(feature = "cluster", feature = "persistence"))]
 pub mod integration;
 #[cfg(feature = "testkit")]
 pub mod testkit;

@@ -143,15 +143,15 @@ async fn large_messages_pass_and_oversized_ones_are_refused_with_their_size() ->
         .await
         .unwrap_err();
     assert!(
-        matches!(refused, AskError::NotSent(SendFault::TooLarge { bytes, limit: l }) if bytes > 3 << 20 && l == limit),
-        "by this node: {refused:?}"
+        matches!(refused, AskError::NotSent(SendFault::TooLarge { bytes, limit: l }) if bytes > 3 << 20 && l == 1 << 19),
+        "over both limits: {refused:?}"
     );
     let refused = soon(account.size(vec![7; 1 << 20]).into_future())
         .await
         .unwrap_err();
     assert!(
         matches!(refused, AskError::NotSent(SendFault::TooLarge { limit: l, .. }) if l == 1 << 19),
-        "by the other node: {refused:?}"
+        "over the lower limit: {refused:?}"
     );
     let refused = soon(account.blow_up(1 << 20).into_future())
         .await

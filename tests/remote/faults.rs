@@ -172,30 +172,18 @@ async fn a_thread_without_a_runtime_may_send_to_a_node_that_is_to_be_dialled() -
 }
 
 #[tokio::test]
-async fn asks_that_were_given_up_hold_their_places_until_the_ask_timeout_and_no_longer()
--> TestResult {
-    let (limit, places) = (Duration::from_millis(200), 8);
-    let here = builder("a phrase for tests")?
-        .ask_timeout(limit)
-        .pending_asks(places);
-    let (here, there) = (start(here).await?, node().await?);
+async fn canceled_ask_frees_its_pending_slot() -> TestResult {
+    let (here, there) = (
+        start(builder("a phrase for tests")?.pending_asks(1)).await?,
+        node().await?,
+    );
     there.account().await?;
     let account = soon(here.remote.lookup::<Account>(there.addr(), "account")).await?;
-    let begin = Instant::now();
-    // No reply arrives, so slots are freed only when the previous round of asks times out.
-    for taken in 0..3 * places {
-        let mut asked = account.hang().into_future();
-        soon(asked.sent()).await;
-        if taken % 2 == 0 {
-            let looked_at = tokio::time::timeout(Duration::ZERO, asked).await;
-            assert!(looked_at.is_err(), "{looked_at:?}");
-        }
+    for _ in 0..3 {
+        let mut ask = account.hang().into_future();
+        soon(ask.sent()).await;
+        assert!(account.note(1).tell().unwrap_err().fault().is_full());
     }
-    assert!(
-        begin.elapsed() >= 2 * limit,
-        "more than {places} asks waited at once: {:?}",
-        begin.elapsed()
-    );
     Ok(())
 }
 
@@ -353,9 +341,13 @@ async fn a_cut_cable_is_noticed_and_a_mended_one_used_again() -> TestResult {
             builder.keep_alive(Duration::from_millis(400), Duration::from_millis(100)),
         )
     };
-    let (here, there) = (start(quick()?).await?, start(quick()?).await?);
+    let (silent, listen) = (std::net::UdpSocket::bind("127.0.0.1:0")?, crate::nobody()?);
+    let (here, there) = (
+        start(quick()?).await?,
+        start(quick()?.bind(listen).advertise(silent.local_addr()?)).await?,
+    );
     there.account().await?;
-    let cable = cable(there.addr()).await?;
+    let cable = cable(listen).await?;
     let account = soon(here.remote.lookup::<Account>(cable.addr, "account")).await?;
     assert_eq!(soon(account.deposit(1).into_future()).await?, 1);
 

@@ -29,6 +29,9 @@ mod remoting {}
 #[doc = include_str!("../../docs/clustering.md")]
 mod clustering {}
 
+#[doc = include_str!("../../docs/discovery.md")]
+mod discovery {}
+
 #[doc = include_str!("../../docs/grains.md")]
 mod grains {}
 

@@ -39,7 +39,11 @@ fn no_test_is_ignored(workspace: &Workspace) -> Vec<Violation> {
         let code = file.code();
         for (at, word) in words(code) {
             // `.ci/services` runs the tests that need a server.
-            let needs_server = || file.text[at..].starts_with("ignore = \"needs PostgreSQL\"");
+            let needs_server = || {
+                ["PostgreSQL", ".ci/services"]
+                    .iter()
+                    .any(|what| file.text[at..].starts_with(&format!("ignore = \"needs {what}\"")))
+            };
             if word == "ignore" && before(code, at).ends_with("#[") && !needs_server() {
                 found.push(file.at(at, "a test that never runs: repair or remove it"));
             }

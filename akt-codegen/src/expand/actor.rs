@@ -200,6 +200,7 @@ fn grain_spec(model: &Actor) -> TokenStream {
         key: Some(key),
         idle,
         has_factory,
+        is_strict,
         ..
     } = &model.kind
     else {
@@ -223,6 +224,11 @@ fn grain_spec(model: &Actor) -> TokenStream {
         .last()
         .map_or(key.span(), |last| last.span());
     let (declares, ends) = (at(key.span(), quote!(type Key =)), at(end, quote!(;)));
+    let strict = is_strict.then(|| {
+        quote!(
+            const STRICT: ::core::primitive::bool = true;
+        )
+    });
     let (name, constant) = if *has_factory {
         (quote!(Grain), quote!(IDLE_TIMEOUT))
     } else {
@@ -234,6 +240,7 @@ fn grain_spec(model: &Actor) -> TokenStream {
         impl #declared #akt::#name for #ident #used #clause {
             #declares #key #ends
             const #constant: ::core::time::Duration = #idle;
+            #strict
         }
     }
 }

@@ -77,6 +77,7 @@ pub(crate) enum Kind {
         idle: Option<Box<DurationLit>>,
         /// The grain is created by a closure, so it need not be `Default`.
         has_factory: bool,
+        is_strict: bool,
     },
 }
 

@@ -43,6 +43,7 @@ const GRAIN: Spec = Spec {
         "key",
         "name",
         "idle",
+        "consistency",
         "factory",
         "durable",
         "mailbox",
@@ -104,6 +105,7 @@ pub(crate) fn grain(
     let key_given = key.is_some() || diagnostics.count() > before;
     let idle = options.string("idle", "idle = \"5m\"", diagnostics);
     let idle = idle.map(|text| Box::new(period(text)));
+    let consistency = options.word("consistency", &["available", "strict"], diagnostics);
     let has_factory = options.flag("factory", diagnostics);
     with_head(
         options,
@@ -112,6 +114,7 @@ pub(crate) fn grain(
             key_given,
             idle,
             has_factory,
+            is_strict: consistency.is_some_and(|(_, word)| word == "strict"),
         },
         "`#[grain]`",
         item,

@@ -22,6 +22,8 @@ pub(crate) mod dead_letter;
 pub(crate) mod durable;
 mod error;
 mod event;
+#[cfg(feature = "cluster")]
+pub(crate) mod grant;
 mod macro_support;
 mod mailbox;
 mod message;

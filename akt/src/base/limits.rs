@@ -412,6 +412,36 @@ pub const GRAIN_HANDOFF_WAITING: usize = REMOTE_QUEUE_FRAMES;
 /// How long calls wait for a handoff before they fail with `SendFault::GrainMoving`.
 pub const GRAIN_HANDOFF_TIMEOUT: Duration = Duration::from_secs(30);
 
+/// The default number of unused grains per second that a node hands to new members.
+pub const GRAIN_REBALANCE_RATE: u32 = 20_000;
+
+/// The number of shards of each strict grain kind.
+pub const SHARDS: u64 = 1 << 14;
+
+/// How long a node's lease lasts after it has sent a renewal.
+pub const LEASE_TTL: Duration = Duration::from_secs(5);
+
+/// The interval between renewals of a lease.
+pub const LEASE_RENEWAL: Duration = Duration::from_secs(1);
+
+/// How long an operation waits for the control log's leader.
+pub const CONTROL_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The maximum number of cluster-wide names, and of cluster-wide schedules.
+pub const CONTROL_ENTRIES: usize = 16_384;
+
+/// The maximum size of one actor's spawn arguments or one scheduled call.
+pub const CONTROL_ENTRY_BYTES: usize = 64 * 1024;
+
+/// The maximum size of all names, spawn arguments and scheduled calls together.
+pub const CONTROL_BYTES: usize = 8 * 1024 * 1024;
+
+/// The maximum size of a node's roles and metadata.
+pub const NODE_METADATA_BYTES: usize = 4096;
+
+/// The maximum number of addresses that discovery can report.
+pub const DISCOVERY_ADDRESSES: usize = 4096;
+
 // ---- patterns
 
 /// Failure rate threshold for opening a circuit breaker. Set by `BreakerBuilder::failure_rate`.

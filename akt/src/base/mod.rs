@@ -12,7 +12,19 @@ pub mod limits;
 pub(crate) mod numbered;
 pub(crate) mod panic;
 pub(crate) mod rng;
+#[cfg(all(feature = "testkit", feature = "cluster"))]
+pub(crate) mod sim;
 pub(crate) mod sync;
 pub(crate) mod time;
 pub(crate) mod wheel;
 pub(crate) mod window;
+
+/// Returns `true` if this thread is running a node of a simulated cluster.
+#[cfg(feature = "cluster")]
+pub(crate) fn is_simulated() -> bool {
+    #[cfg(feature = "testkit")]
+    if sim::machine().is_some() {
+        return true;
+    }
+    false
+}

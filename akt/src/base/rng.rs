@@ -46,6 +46,10 @@ impl Rng {
 
     /// A generator seeded by the operating system.
     pub(crate) fn from_os() -> Self {
+        #[cfg(all(feature = "testkit", feature = "cluster"))]
+        if let Some(machine) = crate::base::sim::machine() {
+            return Self::seeded(machine.random());
+        }
         Self::seeded(RandomState::new().build_hasher().finish())
     }
 

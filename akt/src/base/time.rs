@@ -41,16 +41,23 @@ pub(crate) fn cpu_since(start: std::time::Instant) -> Duration {
 }
 
 /// Milliseconds since the Unix epoch; 0 if the machine's clock is before it.
-#[allow(
-    clippy::disallowed_methods,
-    reason = "this is the one place that reads the clock"
-)]
-#[allow(dead_code, reason = "only the network layers use it")]
 pub(crate) fn unix_micros() -> u64 {
-    let since = SystemTime::now()
+    let since = machine_wall()
         .duration_since(UNIX_EPOCH)
         .unwrap_or_default();
     u64::try_from(since.as_micros()).unwrap_or(u64::MAX)
+}
+
+/// Returns a monotonic time in microseconds. On Linux, unlike `Instant`, it also advances while
+/// the machine is suspended.
+#[cfg(feature = "cluster")]
+pub(crate) fn boot_micros() -> u64 {
+    #[cfg(target_os = "linux")]
+    if !super::is_simulated() {
+        let time = rustix::time::clock_gettime(rustix::time::ClockId::Boottime);
+        return time.tv_sec.cast_unsigned() * 1_000_000 + time.tv_nsec.cast_unsigned() / 1000;
+    }
+    (Stamp::now().distance() / 1000).cast_unsigned() ^ (1 << 63)
 }
 
 pub(crate) fn unix_millis() -> u64 {
@@ -152,6 +159,10 @@ impl WallClock {
     reason = "this is the one place that reads the clock"
 )]
 fn machine_wall() -> SystemTime {
+    #[cfg(all(feature = "testkit", feature = "cluster"))]
+    if let Some(machine) = crate::base::sim::machine() {
+        return machine.wall_time();
+    }
     SystemTime::now()
 }
 

@@ -1,28 +1,39 @@
 //! [`ClusterBuilder`]: options for joining a cluster.
 
+use std::collections::BTreeSet;
 use std::net::SocketAddr;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 
+use crate::base::limits;
+use crate::cluster::discovery::{Discovery, Provider, Static};
+use crate::cluster::disk::Disk;
 use crate::cluster::error::JoinError;
 use crate::cluster::gossip::Carrier;
 use crate::cluster::handle::Cluster;
 use crate::cluster::launch::{Link, Settings, launch};
-use crate::remote::{GossipPort, Remote};
+use crate::cluster::member::{RESERVED, ROLE};
+use crate::remote::{GossipPort, Remote, dns};
+use crate::system::ActorSystem;
 
 /// Options for joining a cluster, created by [`Cluster::builder`].
 #[derive(Debug, Clone)]
 #[must_use]
 pub struct ClusterBuilder {
     settings: Settings,
+    data_dir: Option<PathBuf>,
+    invalid: Option<String>,
 }
 
 impl ClusterBuilder {
     pub(super) fn new() -> Self {
         Self {
             settings: Settings::default(),
+            data_dir: None,
+            invalid: None,
         }
     }
 
@@ -32,11 +43,109 @@ impl ClusterBuilder {
     /// list, even if it includes their own address.
     ///
     /// A node that is *first* in its own list, or has no seeds, starts a new cluster if it finds
-    /// none. Every other node waits for a member to respond. This prevents a split brain at
-    /// startup.
+    /// none, and so does a majority of the seeds. Every other node waits for a member to respond.
+    /// Prefer [`seed_hosts`](Self::seed_hosts), which is safe even if the first seed is cut off.
     pub fn seeds(mut self, seeds: impl IntoIterator<Item = SocketAddr>) -> Self {
         self.settings.seeds = seeds.into_iter().collect();
         self
+    }
+
+    /// Sets the seeds as `host:port`, in place of any [`discovery`](Self::discovery) provider. Names
+    /// are resolved continuously.
+    ///
+    /// Give every node the same list. A new cluster forms once a majority of the seeds is running.
+    pub fn seed_hosts(mut self, hosts: impl IntoIterator<Item: ToString>) -> Self {
+        let hosts: BTreeSet<_> = hosts.into_iter().map(|host| host.to_string()).collect();
+        if let Some(host) = hosts.iter().find(|host| !dns::is_host_port(host)) {
+            self.invalid = Some(format!("seed {host:?}: expected host:port"));
+        }
+        self.settings.seed_hosts = hosts.len();
+        self.settings.discovery =
+            (!hosts.is_empty()).then(|| Provider(Arc::new(Static::new(hosts))));
+        self
+    }
+
+    /// Finds other nodes through `provider`. Requires [`expected_size`](Self::expected_size).
+    pub fn discovery(mut self, provider: impl Discovery) -> Self {
+        self.settings.discovery = Some(Provider(Arc::new(provider)));
+        self.settings.seed_hosts = 0;
+        self
+    }
+
+    /// Lets any majority of this many nodes form a new cluster. It does not limit who can join.
+    pub fn expected_size(mut self, nodes: usize) -> Self {
+        self.settings.expected_size = Some(nodes);
+        self
+    }
+
+    /// Sets a directory for this node alone, where it keeps the member list and the control log.
+    pub fn data_dir(mut self, path: impl Into<PathBuf>) -> Self {
+        self.data_dir = Some(path.into());
+        self
+    }
+
+    /// Sets the node's roles, which restrict where grains and actors are placed.
+    pub fn roles(mut self, roles: impl IntoIterator<Item: ToString>) -> Self {
+        let metadata = Arc::make_mut(&mut self.settings.metadata);
+        metadata.retain(|key, _| !key.starts_with(ROLE));
+        metadata.extend(
+            roles
+                .into_iter()
+                .map(|role| (ROLE.to_owned() + &role.to_string(), String::new())),
+        );
+        self
+    }
+
+    /// Publishes a value that other nodes read with [`Member::metadata`](crate::cluster::Member::metadata).
+    /// Keys that start with `akt.` are reserved.
+    pub fn metadata(mut self, key: impl Into<String>, value: impl Into<String>) -> Self {
+        let key = key.into();
+        if key.starts_with(RESERVED) {
+            self.invalid = Some(format!("metadata key {key:?} is reserved"));
+        }
+        Arc::make_mut(&mut self.settings.metadata).insert(key, value.into());
+        self
+    }
+
+    /// Checks the settings and opens the data directory.
+    async fn prepare(&mut self, cluster_id: &str) -> Result<Disk, JoinError> {
+        let (settings, limit) = (&mut self.settings, limits::NODE_METADATA_BYTES);
+        if settings
+            .metadata
+            .iter()
+            .map(|(key, value)| key.len() + value.len())
+            .sum::<usize>()
+            > limit
+        {
+            self.invalid = Some(format!("roles and metadata exceed {limit} bytes"));
+        }
+        if settings.discovery.is_some()
+            && settings.seed_hosts == 0
+            && settings.expected_size.is_none()
+        {
+            self.invalid = Some("`discovery` requires `expected_size`".to_owned());
+        }
+        if let Some(reason) = self.invalid.take() {
+            return Err(JoinError::Setting { reason });
+        }
+        let disk = match self.data_dir.take() {
+            Some(path) => Disk::open(path, cluster_id.to_owned()).await?,
+            None => Disk::none(),
+        };
+        settings.remembered = disk.get(super::disk::MEMBERS)?.unwrap_or_default();
+        disk.describe(&mut settings.metadata);
+        Ok(disk)
+    }
+
+    /// Like [`Cluster::single_node`], with this builder's roles and data directory.
+    pub(crate) async fn start_alone(mut self, system: &ActorSystem) -> Result<Cluster, JoinError> {
+        if self.settings.discovery.is_some() {
+            self.invalid = Some("`discovery` requires `listen`".to_owned());
+        }
+        let disk = self.prepare(system.name()).await?;
+        let cluster = Cluster::alone(system, disk, self.settings.metadata);
+        cluster.control().restore().await?;
+        Ok(cluster)
     }
 
     /// Sets the node's display name. Defaults to its address.
@@ -91,6 +200,7 @@ impl ClusterBuilder {
     /// # Cancellation
     /// Dropping the future cancels the join.
     pub async fn start(mut self, remote: &Remote) -> Result<Cluster, JoinError> {
+        let disk = self.prepare(remote.cluster_id()).await?;
         self.settings.may_be_seed = !remote.is_ephemeral();
         let port = remote.gossip();
         let inbound = port.recv.clone();
@@ -103,7 +213,9 @@ impl ClusterBuilder {
         let running = launch(self.settings, link)
             .await
             .map_err(|error| explain(error, remote))?;
-        Ok(Cluster::joined(remote, running))
+        let cluster = Cluster::joined(remote, running, disk);
+        cluster.control().restore().await?;
+        Ok(cluster)
     }
 }
 
@@ -111,6 +223,10 @@ impl ClusterBuilder {
 const SHORTEST_INTERVAL: Duration = Duration::from_millis(10);
 
 impl Carrier for GossipPort {
+    fn canonical(&self, addr: SocketAddr) -> SocketAddr {
+        Self::canonical(self, addr)
+    }
+
     fn send(&self, to: SocketAddr, bytes: Bytes) {
         Self::send(self, to, &bytes);
     }
@@ -122,11 +238,14 @@ impl Carrier for GossipPort {
 
 /// Replaces a timeout with its cause, if a seed refused the connection.
 fn explain(error: JoinError, remote: &Remote) -> JoinError {
-    let JoinError::NoSeedAnswered { tried, .. } = &error else {
+    let (JoinError::NoSeedAnswered { tried, .. } | JoinError::NoMajority { tried, .. }) = &error
+    else {
         return error;
     };
     let refused = |&seed| {
-        let (reason, text) = remote.refusal(seed)?;
+        let (reason, text) = remote
+            .refusal(seed)
+            .filter(|(reason, _)| !reason.is_routine())?;
         Some(JoinError::Refused { seed, reason, text })
     };
     tried.iter().find_map(refused).unwrap_or(error)

@@ -12,6 +12,8 @@ use tokio::sync::{mpsc, oneshot};
 use tracing::{debug, info, warn};
 
 use crate::base::{limits, time};
+use crate::cluster::contacts::Contacts;
+use crate::cluster::error::JoinError;
 use crate::cluster::gossip::{Agent, Notice, Wire};
 use crate::cluster::membership::Membership;
 use crate::cluster::proto::{Join, Phase, Verdict, View};
@@ -22,10 +24,6 @@ pub(super) enum Command {
     /// Notifies the members, removes this node from its view, then replies.
     Leave(oneshot::Sender<()>),
 }
-
-/// No seed responded before the deadline.
-#[derive(Debug)]
-pub(super) struct NobodyAnswered;
 
 /// The driver of one node's membership.
 pub(super) struct Driver {
@@ -38,7 +36,7 @@ pub(super) struct Driver {
     /// How often gossip is polled.
     pub(super) tick: Duration,
     pub(super) began: time::Instant,
-    pub(super) seeds: Vec<SocketAddr>,
+    pub(super) contacts: Contacts,
 }
 
 /// A graceful leave in progress.
@@ -51,16 +49,13 @@ struct Goodbye {
 impl Driver {
     /// Runs until the handles are gone or this node has left. The outcome of the join goes to
     /// `joined`.
-    pub(super) async fn run(
-        mut self,
-        join: Join,
-        joined: oneshot::Sender<Result<(), NobodyAnswered>>,
-    ) {
+    pub(super) async fn run(mut self, join: Join, joined: oneshot::Sender<Result<(), JoinError>>) {
         let mut joining = Some((join, joined));
         let mut goodbye: Option<Goodbye> = None;
         let mut tick = pin!(time::sleep(Duration::ZERO));
         loop {
             tokio::select! {
+                biased;
                 () = &mut tick => {
                     tick.as_mut().reset(time::later(time::now(), self.tick));
                     self.look().await;
@@ -72,7 +67,10 @@ impl Driver {
                     None => break,
                 },
             }
-            if let Some((join, joined)) = joining.take() {
+            if let Some((mut join, joined)) = joining.take() {
+                let now = self.now();
+                self.contacts
+                    .update(&mut join, now, &self.view, &*self.wire.carrier);
                 match join.verdict(self.now(), &self.view) {
                     Verdict::Wait if joined.is_closed() => break,
                     Verdict::Wait => joining = Some((join, joined)),
@@ -85,7 +83,11 @@ impl Driver {
                         let _ = joined.send(Ok(()));
                     }
                     Verdict::GiveUp => {
-                        let _ = joined.send(Err(NobodyAnswered));
+                        let _ = joined.send(Err(self.contacts.failure(
+                            self.now(),
+                            &self.view,
+                            &*self.wire.carrier,
+                        )));
                         break;
                     }
                 }
@@ -119,13 +121,8 @@ impl Driver {
         let now = self.now();
         self.view.handle_observations(now, &observations);
         self.view.handle_tick(now);
-        // A restarted seed may know no other address. It must hear from this cluster before it
-        // founds a second one.
-        for seed in &self.seeds {
-            if !self.view.peers().any(|peer| peer.addr == *seed) {
-                self.wire.carrier.expect_restart(*seed);
-                self.agent.gossip_with(*seed);
-            }
+        for addr in self.contacts.next(&self.view, &*self.wire.carrier) {
+            self.agent.gossip_with(addr);
         }
     }
 
@@ -136,6 +133,7 @@ impl Driver {
         let mut events = Vec::new();
         while let Some(event) = self.view.poll_event() {
             info!(event = ?event, "cluster membership changed");
+            self.contacts.observe(&event);
             events.push(event);
         }
         self.membership.publish(self.view.members(), events);

@@ -48,6 +48,36 @@ pub enum JoinError {
         /// A description with a suggested fix.
         text: std::sync::Arc<str>,
     },
+    /// No cluster was found, and too few nodes were waiting to form one.
+    #[error(
+        "no cluster found at {tried:?}, and only {found} of the {needed} nodes needed to form one are running; start more, or set `expected_size`"
+    )]
+    NoMajority {
+        /// The number of waiting nodes that count toward the majority.
+        found: usize,
+        /// The size of the majority.
+        needed: usize,
+        /// The seeds, without this node itself.
+        tried: Vec<SocketAddr>,
+    },
+    /// No cluster was found, and discovery was failing at the deadline.
+    #[error("{reason}")]
+    Discovery {
+        /// The provider's error.
+        reason: String,
+    },
+    /// A setting is invalid.
+    #[error("invalid cluster setting: {reason}")]
+    Setting {
+        /// What is wrong.
+        reason: String,
+    },
+    /// The data directory is unreadable, in use, or belongs to another cluster or a newer version.
+    #[error("cannot use the data directory: {reason}")]
+    DataDir {
+        /// The path and the cause.
+        reason: String,
+    },
 }
 
 impl JoinError {
@@ -56,7 +86,10 @@ impl JoinError {
     pub fn is_transient(&self) -> bool {
         matches!(
             self,
-            Self::NoSeedAnswered { .. } | Self::MemberUnreachable { .. }
+            Self::NoSeedAnswered { .. }
+                | Self::MemberUnreachable { .. }
+                | Self::NoMajority { .. }
+                | Self::Discovery { .. }
         )
     }
 }

@@ -11,12 +11,16 @@ use parking_lot::Mutex;
 use tokio::sync::{OnceCell, mpsc, oneshot, watch};
 
 use crate::cluster::builder::ClusterBuilder;
+use crate::cluster::control::RecoveryError;
+use crate::cluster::control::{Control, NoQuorum, Quorum};
+use crate::cluster::disk::Disk;
 use crate::cluster::driver::Command;
 use crate::cluster::error::TooFewMembers;
 use crate::cluster::event::{MemberEvent, MemberEvents};
 use crate::cluster::launch::Running;
-use crate::cluster::member::{Member, MemberStatus};
+use crate::cluster::member::{Member, MemberStatus, Metadata};
 use crate::cluster::membership::{Membership, Snapshot};
+use crate::cluster::placement::placement_key;
 use crate::dispatch::task;
 use crate::remote::{NodeId, Remote, hash_of};
 use crate::system::{ActorSystem, Phase};
@@ -65,6 +69,8 @@ struct Shared {
     hosted_kinds: ArcSwap<BTreeMap<NodeId, Vec<u64>>>,
     before_leave: Mutex<Option<BoxFuture<'static, ()>>>,
     left: OnceCell<()>,
+    control: Arc<Control>,
+    discovery: Mutex<Option<task::JoinHandle<()>>>,
 }
 
 impl Cluster {
@@ -77,6 +83,12 @@ impl Cluster {
     /// scale out later.
     #[must_use]
     pub fn single_node(system: &ActorSystem) -> Self {
+        let (disk, mut metadata) = (Disk::none(), Metadata::default());
+        disk.describe(&mut metadata);
+        Self::alone(system, disk, metadata)
+    }
+
+    pub(super) fn alone(system: &ActorSystem, disk: Disk, metadata: Metadata) -> Self {
         let me = NodeId {
             addr: ([127, 0, 0, 1], 0).into(),
             incarnation: 0,
@@ -86,12 +98,15 @@ impl Cluster {
             node: me,
             name: "solo".into(),
             status: MemberStatus::Up,
+            metadata,
         };
         membership.publish(vec![member.clone()], [MemberEvent::Up(member)]);
         Self {
             shared: Arc::new(Shared {
                 system: system.clone(),
                 remote: None,
+                control: Control::new(system, None, &membership, disk),
+                discovery: Mutex::new(None),
                 membership,
                 commands: None,
                 max_pause: Duration::MAX,
@@ -107,10 +122,12 @@ impl Cluster {
         Self::single_node(system)
     }
 
-    pub(super) fn joined(remote: &Remote, running: Running) -> Self {
+    pub(super) fn joined(remote: &Remote, running: Running, disk: Disk) -> Self {
         let shared = Shared {
             system: remote.system().clone(),
             remote: Some(remote.clone()),
+            control: Control::new(remote.system(), Some(remote), &running.membership, disk),
+            discovery: Mutex::new(running.discovery),
             membership: running.membership,
             commands: Some(running.commands),
             max_pause: running.max_pause,
@@ -197,6 +214,9 @@ impl Cluster {
     pub fn owner(&self, kind: u64, key: &[u8]) -> NodeId {
         let (hash, hosted) = (hash_of(kind, key), self.shared.hosted_kinds.load());
         let placement = &self.shared.membership.snapshot().placement;
+        let (kind, hash) = placement_key(kind, hash, |kind| {
+            hosted.values().any(|kinds| kinds.contains(&kind))
+        });
         let hosts = |node| hosted.get(&node).is_none_or(|kinds| kinds.contains(&kind));
         let is_hosted = hosted.values().any(|kinds| kinds.contains(&kind));
         placement
@@ -221,6 +241,7 @@ impl Cluster {
         let shared = Arc::clone(&self.shared);
         let leaving = task::spawn_on(self.system().runtime(), async move {
             let leave = || async {
+                shared.control.retire().await;
                 let before_leave = shared.before_leave.lock().take();
                 if let Some(before_leave) = before_leave {
                     before_leave.await;
@@ -229,11 +250,46 @@ impl Cluster {
                 // Both fail only if the driver has already ended.
                 let _ = commands.send(Command::Leave(done)).await;
                 let _ = left.await;
+                let discovery = shared.discovery.lock().take();
+                if let Some(deregistered) = discovery {
+                    let _ = deregistered.await;
+                }
             };
             shared.left.get_or_init(leave).await;
         });
         // This fails only if the runtime has shut down.
         let _ = leaving.await;
+    }
+
+    /// Returns the state of the control log as its leader reports it, or `None` if no feature has
+    /// started the log.
+    ///
+    /// # Errors
+    /// Fails if no leader responds within [`CONTROL_TIMEOUT`](crate::base::limits::CONTROL_TIMEOUT).
+    pub async fn quorum(&self) -> Result<Option<Quorum>, NoQuorum> {
+        self.control().quorum().await
+    }
+
+    /// Replaces a control log that has lost a majority of its voters for good. Call it on one node.
+    ///
+    /// Names and schedules are taken from the most recent copy among the reachable members, so the
+    /// last changes may be lost. **The missing voters must be stopped.** If they are only cut off,
+    /// strict grains can run on both sides until the partition heals.
+    ///
+    /// # Errors
+    /// Fails if the log has a leader, or the data directory cannot be written.
+    pub async fn recover_quorum(&self) -> Result<(), RecoveryError> {
+        self.control().recover().await
+    }
+
+    pub(crate) fn control(&self) -> &Arc<Control> {
+        &self.shared.control
+    }
+
+    pub(crate) fn has_role(&self, role: &str) -> bool {
+        self.members()
+            .iter()
+            .any(|member| member.node == self.local_node() && member.has_role(role))
     }
 
     /// Returns this node's actor system.

@@ -2,15 +2,19 @@
 
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::Bytes;
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::{mpsc, oneshot, watch};
 
-use crate::base::{limits, time};
+use crate::base::{is_simulated, limits, time};
+use crate::cluster::contacts::{Contacts, Remembered};
+use crate::cluster::discovery::{Discovered, Provider, Registration};
 use crate::cluster::driver::{Command, Driver};
 use crate::cluster::error::JoinError;
 use crate::cluster::gossip::{Agent, AgentConfig, Carrier, Wire};
+use crate::cluster::member::Metadata;
 use crate::cluster::membership::Membership;
 use crate::cluster::proto::{Detection, Join, View};
 use crate::dispatch::task;
@@ -40,6 +44,12 @@ pub(super) struct Settings {
     pub(super) join_deadline: Duration,
     /// The port is fixed, so a running cluster may have this address as its seed.
     pub(super) may_be_seed: bool,
+    pub(super) discovery: Option<Provider>,
+    /// The number of seeds that were given by name, for `discovery` to resolve.
+    pub(super) seed_hosts: usize,
+    pub(super) expected_size: Option<usize>,
+    pub(super) metadata: Metadata,
+    pub(super) remembered: Remembered,
 }
 
 impl Default for Settings {
@@ -52,6 +62,11 @@ impl Default for Settings {
             down_after: limits::DOWN_AFTER,
             join_deadline: limits::JOIN_DEADLINE,
             may_be_seed: false,
+            discovery: None,
+            seed_hosts: 0,
+            expected_size: None,
+            metadata: Arc::default(),
+            remembered: Remembered::default(),
         }
     }
 }
@@ -70,18 +85,23 @@ pub(super) struct Running {
     pub(super) membership: Arc<Membership>,
     pub(super) commands: mpsc::Sender<Command>,
     pub(super) max_pause: Duration,
+    /// Ends once the driver has ended and the node is deregistered.
+    pub(super) discovery: Option<task::JoinHandle<()>>,
 }
 
 impl Settings {
-    fn join(&self, me: SocketAddr, tried: &[SocketAddr]) -> Join {
+    fn join(&self, tried: &[SocketAddr]) -> Join {
         let redial = if self.may_be_seed {
             4 * limits::REMOTE_REDIAL
         } else {
             Duration::ZERO
         };
         Join {
-            founder: self.seeds.first().is_none_or(|&first| first == me),
-            alone: tried.is_empty() && !self.may_be_seed,
+            founder: false,
+            alone: tried.is_empty()
+                && self.discovery.is_none()
+                && self.remembered.size <= 1
+                && !self.may_be_seed,
             founding_wait: self
                 .gossip_interval
                 .saturating_mul(SETTLE_INTERVALS)
@@ -129,41 +149,47 @@ pub(super) async fn launch(settings: Settings, link: Link) -> Result<Running, Jo
         .copied()
         .filter(|&seed| seed != me.addr)
         .collect();
-    let (join, detection) = (settings.join(me.addr, &tried), settings.detection());
+    let (join, detection) = (settings.join(&tried), settings.detection());
     let (notices, noticed) = mpsc::channel(NOTICES);
     let (commands, commanded) = mpsc::channel(COMMANDS);
     let (joined, outcome) = oneshot::channel();
     let wire = Wire::new(carrier, inbound, notices);
+    let (found, discovered) = watch::channel(Discovered::default());
+    let local = Registration::new(&cluster_id, me.addr);
+    let discovery = settings
+        .discovery
+        .clone()
+        .map(|provider| task::spawn(provider.run(local, found)));
+    let contacts = Contacts::new(me.addr, settings.clone(), discovered);
     let agent = AgentConfig {
+        metadata: Arc::clone(&settings.metadata),
         me,
         name: Arc::clone(&name),
         cluster_id,
-        seeds: tried.clone(),
+        seeds: if is_simulated() { Vec::new() } else { tried },
         gossip_interval: settings.gossip_interval,
     };
     let membership = Arc::new(Membership::new(me, Arc::clone(&name)));
+    membership.size.store(contacts.size(), Ordering::Relaxed);
+    let mut view = View::new(me, name, detection);
+    view.metadata = settings.metadata;
     let driver = Driver {
         agent: Agent::start(agent, wire.clone()).await,
         wire,
-        view: View::new(me, name, detection),
+        view,
         membership: Arc::clone(&membership),
         commands: commanded,
         notices: noticed,
         tick: settings.gossip_interval / 2,
         began: time::now(),
-        seeds: tried.clone(),
+        contacts,
     };
     task::spawn(driver.run(join, joined));
-    match outcome.await {
-        Ok(Ok(())) => Ok(Running {
-            membership,
-            commands,
-            max_pause: detection.max_pause(),
-        }),
-        Ok(Err(_nobody)) => Err(JoinError::NoSeedAnswered {
-            tried,
-            within: settings.join_deadline,
-        }),
-        Err(_ended) => Err(JoinError::ShutDown),
-    }
+    outcome.await.unwrap_or(Err(JoinError::ShutDown))?;
+    Ok(Running {
+        membership,
+        commands,
+        max_pause: detection.max_pause(),
+        discovery,
+    })
 }

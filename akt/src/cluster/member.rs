@@ -1,5 +1,6 @@
 //! A member of the cluster as one node sees it.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::remote::NodeId;
@@ -14,6 +15,32 @@ pub struct Member {
     pub name: Arc<str>,
     /// The member's status in this node's view.
     pub status: MemberStatus,
+    pub(super) metadata: Metadata,
+}
+
+pub(super) type Metadata = Arc<BTreeMap<String, String>>;
+
+/// The prefix of the keys that akt itself publishes.
+pub(super) const RESERVED: &str = "akt.";
+pub(super) const ROLE: &str = "akt.role.";
+
+impl Member {
+    /// Returns the member's roles, sorted.
+    pub fn roles(&self) -> impl Iterator<Item = &str> {
+        self.metadata
+            .keys()
+            .filter_map(|key| key.strip_prefix(ROLE))
+    }
+
+    /// Returns `true` if the member has this role.
+    pub fn has_role(&self, role: &str) -> bool {
+        self.roles().any(|own| own == role)
+    }
+
+    /// Returns a value that the member was configured with.
+    pub fn metadata(&self, key: &str) -> Option<&str> {
+        self.metadata.get(key).map(String::as_str)
+    }
 }
 
 /// The status of a member in one node's view.

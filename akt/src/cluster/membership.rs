@@ -6,7 +6,7 @@
 
 use std::collections::VecDeque;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
@@ -33,6 +33,8 @@ pub(crate) struct Membership {
     me: NodeId,
     name: Arc<str>,
     version: AtomicU64,
+    /// The most members seen or expected, less those that left gracefully. A partition does not lower it.
+    pub(super) size: AtomicUsize,
     current: ArcSwap<Snapshot>,
     events: Mutex<Option<broadcast::Sender<MemberEvent>>>,
     changes: watch::Sender<u64>,
@@ -50,6 +52,7 @@ impl Membership {
             me,
             name,
             version: AtomicU64::new(0),
+            size: AtomicUsize::new(0),
             current: ArcSwap::from_pointee(snapshot),
             events: Mutex::new(Some(broadcast::channel(limits::EVENT_BUFFER).0)),
             changes: watch::Sender::new(0),
@@ -86,6 +89,18 @@ impl Membership {
         happened: impl IntoIterator<Item = MemberEvent>,
     ) {
         let events = self.events.lock();
+        let happened: Vec<_> = happened.into_iter().collect();
+        let left = happened
+            .iter()
+            .filter(|event| matches!(event, MemberEvent::Left(member) if member.node != self.me))
+            .count();
+        self.size.store(
+            self.size
+                .load(Ordering::Relaxed)
+                .saturating_sub(left)
+                .max(members.len()),
+            Ordering::Relaxed,
+        );
         let version = self.current.load().version + 1;
         let placement = Placement::new(members.iter().map(|member| member.node), self.me);
         self.current.store(Arc::new(Snapshot {

@@ -24,6 +24,10 @@
 //! A node does not count its own pauses toward the heartbeat timeouts of other members.
 
 mod builder;
+mod contacts;
+pub(crate) mod control;
+pub mod discovery;
+mod disk;
 mod driver;
 mod error;
 mod event;
@@ -39,8 +43,9 @@ mod proto;
 mod tests;
 
 pub use builder::ClusterBuilder;
+pub use control::{NoQuorum, Quorum, RecoveryError};
 pub use error::{JoinError, TooFewMembers};
 pub use event::{MemberEvent, MemberEvents};
 pub use handle::Cluster;
 pub use member::{Member, MemberStatus};
-pub(crate) use placement::Placement;
+pub(crate) use placement::{Placement, placement_key, shard_of, strict_kind};

@@ -27,6 +27,28 @@ const SCAN_MAX: usize = 8;
 /// Cached lookups per placement (512 KiB).
 const CACHE_SLOTS: usize = 1 << 16;
 
+/// Returns the additional kind that a node announces if it hosts `kind` as strict.
+pub(crate) fn strict_kind(kind: u64) -> u64 {
+    kind ^ MIX
+}
+
+pub(crate) fn shard_of(hash: u64) -> u64 {
+    hash % crate::base::limits::SHARDS
+}
+
+/// Returns the kind and hash that place a grain. The grains of a strict kind are placed by shard.
+pub(crate) fn placement_key(
+    kind: u64,
+    hash: u64,
+    is_hosted: impl FnOnce(u64) -> bool,
+) -> (u64, u64) {
+    if is_hosted(strict_kind(kind)) {
+        (strict_kind(kind), weigh(shard_of(hash), kind))
+    } else {
+        (kind, hash)
+    }
+}
+
 /// The candidate owners, with precomputed seeds.
 #[derive(Debug)]
 pub(crate) struct Placement {

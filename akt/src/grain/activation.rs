@@ -73,8 +73,9 @@ impl<P: Protocol> Live<P> {
         system: &ActorSystem,
         grain: G,
         owner: Arc<dyn Owner>,
+        grant: Option<Arc<crate::actor::grant::Grant>>,
     ) -> Result<Self, SendFault> {
-        match system.spawn(grain).owner(owner).start() {
+        match system.spawn(grain).owner(owner).grant(grant).start() {
             Ok(actor) => Ok(Self {
                 actor: actor.as_actor_ref().clone(),
             }),

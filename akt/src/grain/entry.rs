@@ -29,6 +29,9 @@ pub(super) struct Entry<G: Grain> {
     pub(super) hash: u64,
     pub(super) host: Weak<Host<G>>,
     fence: Arc<Fence>,
+    is_strict: bool,
+    /// Keeps a strict grain's shard on this node until the entry is removed.
+    pub(super) shard: Mutex<Option<Arc<crate::cluster::control::ShardLock>>>,
     current: Mutex<Option<AnyRef>>,
     /// The fence's generation when the activation was created.
     pub(super) generation: AtomicU32,
@@ -52,6 +55,8 @@ impl<G: Grain> Entry<G> {
             failed_starts: AtomicU32::new(0),
             is_moving: AtomicBool::new(false),
             state: Mutex::new(None),
+            is_strict: host.is_strict(),
+            shard: Mutex::new(None),
             current: Mutex::new(None),
         }
     }
@@ -84,7 +89,13 @@ impl<G: Grain> Owner for Entry<G> {
     }
 
     fn is_stale(&self) -> bool {
-        self.generation.load(Ordering::Relaxed) != self.fence.generation()
+        // A strict grain depends on its lease instead of the fence.
+        self.generation.load(Ordering::Relaxed)
+            != if self.is_strict {
+                0
+            } else {
+                self.fence.generation()
+            }
     }
 
     fn mark_stale(&self) {
@@ -113,6 +124,10 @@ impl<G: Grain> Owner for Entry<G> {
 }
 
 impl<G: Grain> AnyEntry for Entry<G> {
+    fn is_strict(&self) -> bool {
+        self.is_strict
+    }
+
     fn activation(&self) -> Option<AnyRef> {
         self.current.lock().clone()
     }

@@ -7,23 +7,27 @@ use std::time::Duration;
 
 use thiserror::Error;
 
-use crate::actor::{ActorRef, Ctx, TypedRef, WireNameTaken};
-use crate::base::time;
-use crate::cluster::Cluster;
+use crate::actor::{Ctx, TypedRef, WireNameTaken, WireProtocol};
+use crate::base::{limits, time};
+use crate::cluster::{Cluster, shard_of, strict_kind};
+use crate::grain::explain::Explanation;
+use crate::grain::handoff::Hosting;
 use crate::grain::host::Host;
 use crate::grain::kind::GrainKind;
+use crate::grain::named::ActorKinds;
 use crate::grain::service::{NewHost, Service};
-use crate::grain::spec::{Grain, GrainSpec, kind_of};
+use crate::grain::spec::{Grain, GrainSpec, kind_of, path_of_key};
 use crate::grain::target::GrainTarget;
-use crate::remote::Remote;
+use crate::remote::{ActorKind, Remote, Spawnable, hash_of};
 use crate::system::{ActorSystem, SystemExt};
+use crate::wire::{KeyBytes, KeyError};
 
 /// A handle to this node's grain service.
 ///
 /// Clones are cheap and share the service, which runs until its system shuts down.
 #[derive(Clone)]
 pub struct Grains {
-    service: Arc<Service>,
+    pub(super) service: Arc<Service>,
 }
 
 impl Grains {
@@ -32,6 +36,12 @@ impl Grains {
         GrainsBuilder {
             cluster: cluster.clone(),
             kinds: Vec::new(),
+            actors: ActorKinds::default(),
+            hosting: Hosting {
+                rebalance_rate: limits::GRAIN_REBALANCE_RATE,
+                ..Hosting::default()
+            },
+            invalid: None,
         }
     }
 
@@ -59,6 +69,38 @@ impl Grains {
         if self.cluster().remote().is_some() {
             self.service.coordinator().barrier().await;
         }
+    }
+
+    /// Returns the grain service of `system`, for example in a handler.
+    pub fn of(system: &ActorSystem) -> Option<Self> {
+        Service::of(system).map(|service| Self { service })
+    }
+
+    /// Describes where a grain is placed in this node's view, and why. Does not activate it.
+    ///
+    /// # Errors
+    /// Fails if the key is invalid.
+    pub fn explain<G: Grain>(&self, key: &G::Key) -> Result<Explanation, KeyError> {
+        let (bytes, kind) = (KeyBytes::of(key)?, kind_of::<G>().id);
+        let (view, hash) = (
+            self.service.coordinator().view(),
+            hash_of(kind, bytes.as_slice()),
+        );
+        Ok(Explanation {
+            path: path_of_key::<G>(key),
+            owner: view.layout.owner(kind, hash),
+            hosts: view.layout.hosts_of(kind).collect(),
+            shard: view
+                .layout
+                .hosts()
+                .contains_key(&strict_kind(kind))
+                .then(|| shard_of(hash)),
+            is_stateless: view.layout.local.contains_key(&kind),
+            is_active_here: self
+                .service
+                .entry(kind, bytes.as_slice())
+                .is_some_and(|entry| entry.activation().is_some()),
+        })
     }
 
     /// Returns the cluster that hosts the grains.
@@ -102,6 +144,9 @@ impl fmt::Debug for Grains {
 pub struct GrainsBuilder {
     cluster: Cluster,
     kinds: Vec<Kind>,
+    actors: ActorKinds,
+    hosting: Hosting,
+    invalid: Option<GrainsError>,
 }
 
 struct Kind {
@@ -133,6 +178,36 @@ impl GrainsBuilder {
 
     /// Hosts grains of this kind, with the given options.
     pub fn register_kind<G: Grain>(mut self, kind: GrainKind<G>) -> Self {
+        let (id, name) = (kind_of::<G>().id, kind_of::<G>().text);
+        if kind.workers > 0
+            && (kind.is_strict() || kind.migration.is_some() || G::DURABILITY.is_some())
+        {
+            self.invalid = Some(GrainsError::InvalidKind {
+                name,
+                reason: "a stateless worker cannot be strict, durable or migrated",
+            });
+        }
+        if kind.singletons.iter().any(|key| KeyBytes::of(key).is_err()) {
+            self.invalid = Some(GrainsError::InvalidKind {
+                name,
+                reason: "a singleton's key is too long",
+            });
+        }
+        if kind
+            .role
+            .as_ref()
+            .is_some_and(|role| !self.cluster.has_role(role))
+        {
+            return self;
+        }
+        self.hosting.kinds.push(id);
+        self.hosting
+            .kinds
+            .extend(kind.is_strict().then(|| strict_kind(id)));
+        self.hosting.has_strict |= kind.is_strict();
+        self.hosting
+            .stateless
+            .extend((kind.workers > 0).then_some(id));
         self.kinds.push(Kind {
             id: kind_of::<G>().id,
             name: kind_of::<G>().text,
@@ -142,6 +217,28 @@ impl GrainsBuilder {
             announce: Remote::serve::<G::Protocol>,
             declare: ActorSystem::declare::<G>,
         });
+        self
+    }
+
+    /// Lets [`Grains::spawn`] place actors of this kind on this node.
+    pub fn register_actor<A: Spawnable>(mut self, kind: ActorKind<A>) -> Self {
+        self.hosting.kinds.extend([
+            crate::remote::NAMED,
+            super::named::actor_kind(A::Protocol::name().text),
+        ]);
+        if let Some(remote) = self.cluster.remote() {
+            remote.register(kind.clone());
+        }
+        self.actors.insert(kind);
+        self
+    }
+
+    /// Sets how many unused grains per second this node hands to new members. Defaults to
+    /// [`GRAIN_REBALANCE_RATE`](limits::GRAIN_REBALANCE_RATE).
+    ///
+    /// Grains that are called, strict grains and the grains of a leaving node move without delay.
+    pub fn rebalance_rate(mut self, per_second: u32) -> Self {
+        self.hosting.rebalance_rate = per_second.max(1);
         self
     }
 
@@ -162,7 +259,10 @@ impl GrainsBuilder {
     /// # Errors
     /// Fails if a kind is registered twice or shares its [wire name](WireNameTaken) with another
     /// type, or if the system already has a grain service.
-    pub fn start(self) -> Result<Grains, GrainsError> {
+    pub fn start(mut self) -> Result<Grains, GrainsError> {
+        self.invalid.map_or(Ok(()), Err)?;
+        self.hosting.kinds.sort_unstable();
+        self.hosting.kinds.dedup();
         let system = self.cluster.system();
         let announce: Vec<_> = self.kinds.iter().map(|kind| kind.announce).collect();
         let mut hosts = BTreeMap::new();
@@ -179,7 +279,7 @@ impl GrainsBuilder {
             announce.iter().for_each(|announce| announce(remote));
         }
         Ok(Grains {
-            service: Service::start(&self.cluster, hosts),
+            service: Service::start(&self.cluster, hosts, self.hosting, self.actors),
         })
     }
 }
@@ -209,6 +309,14 @@ pub enum GrainsError {
     /// The system already has a grain service.
     #[error("the system already has a grain service; register all kinds with that one")]
     AlreadyRunning,
+    /// The options of a kind contradict each other.
+    #[error("invalid options for the grain kind `{name}`: {reason}")]
+    InvalidKind {
+        /// The name of the kind.
+        name: &'static str,
+        /// What is wrong.
+        reason: &'static str,
+    },
 }
 
 /// Calls grains by their keys.

@@ -19,6 +19,7 @@ use crate::actor::refs::target::Activations;
 use crate::actor::{InboundCall, Protocol, SendFault, StopKind, Unsent};
 use crate::base::limits;
 use crate::base::panic::catch;
+use crate::cluster::shard_of;
 use crate::grain::activation::{Fault, Live, Parcel};
 use crate::grain::backlog::{FeedMarker, migration_failed};
 use crate::grain::entry::Entry;
@@ -48,6 +49,9 @@ pub(super) trait AnyHost: Any + Send + Sync {
 
     fn sweep_interval(&self) -> Duration;
 
+    /// Activates the singletons that this node owns.
+    fn start_singletons(self: Arc<Self>);
+
     /// Passivates the grains that have been idle for too long.
     fn sweep(&self) -> BoxFuture<'_, ()>;
 
@@ -72,13 +76,62 @@ pub(super) struct Host<G: Grain> {
     entries: DashMap<KeyBytes, Arc<Entry<G>>>,
     active: AtomicUsize,
     changed: Box<[Notify]>,
+    /// For a stateless worker, the directories of each key's further activations.
+    workers: Vec<Arc<Self>>,
+    turn: AtomicUsize,
+    singletons: Vec<KeyBytes>,
 }
 
 impl<G: Grain> Host<G> {
     pub(super) fn new(router: Router, kind: Option<GrainKind<G>>) -> Self {
+        let count = kind.as_ref().map_or(0, |kind| kind.workers);
+        let mut host = Self::single(router, kind.map(Arc::new));
+        host.workers = (1..count)
+            .map(|_| Arc::new(Self::single(host.router.clone(), host.kind.clone())))
+            .collect();
+        host
+    }
+
+    pub(super) fn is_strict(&self) -> bool {
+        self.kind.as_ref().is_some_and(|kind| kind.is_strict())
+    }
+
+    pub(super) fn is_stateless(&self) -> bool {
+        self.kind.as_ref().is_some_and(|kind| kind.workers > 0)
+    }
+
+    /// Returns the directory for a call: the first whose activation is idle or absent, or else each in turn.
+    pub(super) fn select<'a>(self: &'a Arc<Self>, key: &KeyBytes) -> &'a Arc<Self> {
+        if self.workers.is_empty() {
+            return self;
+        }
+        let is_free = |host: &&Arc<Self>| {
+            host.find(key)
+                .is_none_or(|entry| entry.slot.active().is_some_and(|live| live.is_idle()))
+        };
+        let next = || {
+            self.workers
+                .get(self.turn.fetch_add(1, Ordering::Relaxed) % (self.workers.len() + 1))
+        };
+        std::iter::once(self)
+            .chain(&self.workers)
+            .find(is_free)
+            .or_else(next)
+            .unwrap_or(self)
+    }
+
+    fn single(router: Router, kind: Option<Arc<GrainKind<G>>>) -> Self {
+        let singletons = kind
+            .iter()
+            .flat_map(|kind| &kind.singletons)
+            .flat_map(KeyBytes::of)
+            .collect();
         Self {
             router,
-            kind: kind.map(Arc::new),
+            kind,
+            singletons,
+            workers: Vec::new(),
+            turn: AtomicUsize::new(0),
             entries: DashMap::new(),
             active: AtomicUsize::new(0),
             changed: (0..=u8::MAX).map(|_| Notify::new()).collect(),
@@ -105,6 +158,7 @@ impl<G: Grain> Host<G> {
     }
 
     pub(super) fn forget(&self, entry: &Entry<G>) {
+        *entry.shard.lock() = None;
         self.entries
             .remove_if(&entry.bytes(), |_, found| std::ptr::eq(&**found, entry));
     }
@@ -174,13 +228,24 @@ impl<G: Grain> Host<G> {
             .router
             .coordinator
             .admit(entry.kind(), entry.hash, claimed);
-        let generation = generation.ok_or(Fault::Held)?;
+        let mut generation = generation.ok_or(Fault::Held)?;
+        let mut grant = None;
+        if self.is_strict() {
+            let lock = self
+                .router
+                .coordinator
+                .sessions
+                .held((entry.kind(), shard_of(entry.hash)))
+                .ok_or(Fault::Held)?;
+            (generation, grant) = (0, Some(Arc::clone(&lock.grant)));
+            *entry.shard.lock() = Some(lock);
+        }
         // Counted first, because the activation can end on another worker before `spawn` returns.
         self.active.fetch_add(1, Ordering::Relaxed);
         let live = self.create(entry).and_then(|grain| {
             entry.generation.store(generation, Ordering::Relaxed);
             entry.is_moving.store(false, Ordering::Relaxed);
-            Live::spawn(self.router.system(), grain, Arc::clone(entry) as _)
+            Live::spawn(self.router.system(), grain, Arc::clone(entry) as _, grant)
         });
         live.map_err(|fault| {
             self.active.fetch_sub(1, Ordering::Relaxed);
@@ -285,6 +350,7 @@ impl<G: Grain> Host<G> {
         self.entries
             .iter()
             .map(|entry| Arc::clone(&entry))
+            .chain(self.workers.iter().flat_map(|host| host.all()))
             .collect()
     }
 }
@@ -324,6 +390,19 @@ impl<G: Grain> Drop for Host<G> {
 }
 
 impl<G: Grain> AnyHost for Host<G> {
+    fn start_singletons(self: Arc<Self>) {
+        for key in &self.singletons {
+            let (coordinator, kind) = (&self.router.coordinator, kind_of::<G>().id);
+            if self.find(key).is_none()
+                && coordinator.view().is_joined
+                && self.router.owner(kind, hash_of(kind, key.as_slice())) == Some(coordinator.me)
+                && let Ok(entry) = self.entry_for(key.as_slice())
+            {
+                drop(self.offer(&entry, Parcel::Activate));
+            }
+        }
+    }
+
     #[cfg(feature = "persistence")]
     fn is_durable(&self) -> bool {
         G::DURABILITY.is_some()
@@ -335,6 +414,7 @@ impl<G: Grain> AnyHost for Host<G> {
 
     fn active(&self) -> usize {
         self.active.load(Ordering::Relaxed)
+            + self.workers.iter().map(|host| host.active()).sum::<usize>()
     }
 
     fn sweep_interval(&self) -> Duration {
@@ -345,7 +425,9 @@ impl<G: Grain> AnyHost for Host<G> {
         Box::pin(async move {
             for entry in self.all() {
                 tokio::task::consume_budget().await;
-                sweep_one(&entry.slot);
+                if self.singletons.is_empty() || !self.singletons.contains(&entry.bytes()) {
+                    sweep_one(&entry.slot);
+                }
             }
         })
     }
@@ -364,10 +446,13 @@ impl<G: Grain> AnyHost for Host<G> {
     }
 
     fn receive(self: Arc<Self>, key: &[u8], call: InboundCall) -> Option<InboundCall> {
+        let decoded = (!self.workers.is_empty())
+            .then(|| KeyBytes::of(&KeyBytes::decode::<G::Key>(key).ok()?).ok());
+        let host = decoded.flatten().map_or(&self, |key| self.select(&key));
         let mut next = Some(Parcel::Call(call));
         while let Some(parcel) = next.take() {
-            let offered = match self.entry_for(key) {
-                Ok(entry) => self.offer(&entry, parcel),
+            let offered = match host.entry_for(key) {
+                Ok(entry) => host.offer(&entry, parcel),
                 Err(error) => Err((SendFault::GrainKey(error), parcel)),
             };
             match offered {

@@ -17,6 +17,10 @@ type Restore<G> = dyn Fn(&mut G, &[u8]) -> Result<(), DecodeError> + Send + Sync
 pub struct GrainKind<G: Grain> {
     pub(super) factory: Box<Factory<G>>,
     pub(super) migration: Option<Migration<G>>,
+    pub(super) role: Option<String>,
+    pub(super) singletons: Vec<G::Key>,
+    /// The activations per key and node of a stateless worker, and otherwise 0.
+    pub(super) workers: usize,
 }
 
 pub(super) struct Migration<G> {
@@ -48,7 +52,34 @@ impl<G: Grain> GrainKind<G> {
         Self {
             factory: Box::new(factory),
             migration: None,
+            role: None,
+            singletons: Vec::new(),
+            workers: 0,
         }
+    }
+
+    /// Hosts the kind only if this node has `role`, so that all nodes can run the same code.
+    pub fn role(mut self, role: impl Into<String>) -> Self {
+        self.role = Some(role.into());
+        self
+    }
+
+    /// Keeps the grain with this key active on one node without being called, and makes the kind
+    /// strict. It is activated again within a second of stopping, and is never passivated.
+    pub fn singleton(mut self, key: G::Key) -> Self {
+        self.singletons.push(key);
+        self
+    }
+
+    /// Makes the kind a stateless worker. Each host runs up to `per_node` activations of a key (1
+    /// to 256), and gives its own calls to an idle one, so calls are not ordered.
+    pub fn stateless(mut self, per_node: usize) -> Self {
+        self.workers = per_node.clamp(1, 256);
+        self
+    }
+
+    pub(super) fn is_strict(&self) -> bool {
+        G::STRICT || !self.singletons.is_empty()
     }
 
     /// Carries a part of the grain to its next node in a planned handoff.

@@ -10,7 +10,8 @@
 //!   every kind.
 //! - When nodes join or leave, a grain's new activation starts after the old one's stop hook has
 //!   finished. Calls wait in the meantime, in order.
-//! - During a network partition, each side can activate the same grain. When it heals, the smaller
+//! - During a network partition, each side can activate the same grain, unless its kind has
+//!   `consistency = strict`. When it heals, the smaller
 //!   side discards its activations without running their stop hooks. So does a node that was paused
 //!   for long enough to be declared down.
 //! - Passivation and handoff lose no messages. A crash loses what was in memory.
@@ -27,13 +28,16 @@ pub(crate) mod client;
 #[cfg(feature = "persistence")]
 mod durable;
 mod entry;
+mod explain;
 mod handle;
 mod handoff;
 mod host;
 mod kind;
+pub(crate) mod named;
 mod proto;
 mod reference;
 mod router;
+mod schedule;
 mod service;
 mod slot;
 mod spec;
@@ -41,7 +45,10 @@ mod target;
 
 #[cfg(feature = "persistence")]
 pub use durable::ReminderSetup;
+pub use explain::Explanation;
 pub use handle::{GrainExt, Grains, GrainsBuilder, GrainsError};
 pub use kind::GrainKind;
+pub use named::{ClusterSpawn, Placement};
 pub use reference::GrainReference;
+pub use schedule::ClusterSchedule;
 pub use spec::{Grain, GrainSpec, GrainState, Keyed};

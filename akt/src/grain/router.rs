@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use tracing::debug;
 
-use crate::actor::call::message_context::uncarry;
 use crate::actor::call::message_context::{Scope, carry};
 use crate::actor::protocol::facet::method_name;
 use crate::actor::reply::unhandled_since;

@@ -7,24 +7,30 @@ use std::time::Duration;
 
 use arc_swap::ArcSwapOption;
 use dashmap::DashMap;
+use futures_util::FutureExt;
+use tokio::sync::watch;
 
-use crate::actor::{AnyRef, InboundCall, SendFault};
+use crate::actor::{AnyRef, InboundCall, SendFault, StopKind};
 use crate::base::{limits, time};
 use crate::cluster::Cluster;
 use crate::dispatch::task;
 use crate::dispatch::task::TaskHandle;
-use crate::grain::handoff;
-use crate::grain::handoff::{AnyEntry, Coordinator};
+use crate::grain::handoff::{AnyEntry, Coordinator, Hosting};
 use crate::grain::host::{AnyHost, Host};
+use crate::grain::named::{ActorKinds, Directory};
 use crate::grain::router::{Router, refuse_stranger};
 use crate::grain::spec::{Grain, kind_of};
-use crate::remote::{InboundGrain, NodeId, hash_of};
+use crate::grain::{handoff, named};
+use crate::remote::{InboundGrain, NAMED, NodeId, STOP, hash_of};
 use crate::system::{ActorSystem, Phase};
 
 pub(super) type NewHost = Box<dyn FnOnce(Router) -> Arc<dyn AnyHost> + Send + Sync>;
 
 pub(super) struct Service {
     router: Router,
+    pub(super) directory: Arc<Directory>,
+    /// Has a receiver for each schedule tick that is being delivered.
+    pub(super) firing: watch::Sender<()>,
     pub(super) hosts: BTreeMap<u64, Arc<dyn AnyHost>>,
     /// Hosts of the kinds that this node only calls. They hold calls and never activate.
     called: DashMap<TypeId, Arc<dyn Any + Send + Sync>>,
@@ -62,22 +68,27 @@ pub(super) fn host_of<G: Grain>(system: &ActorSystem) -> Option<Arc<Host<G>>> {
 
 impl Service {
     pub(super) fn is_running(system: &ActorSystem) -> bool {
-        system
-            .extension::<Registered>()
-            .is_some_and(|service| service.0.load().is_some())
+        Self::of(system).is_some()
     }
 
-    pub(super) fn start(cluster: &Cluster, hosts: BTreeMap<u64, NewHost>) -> Arc<Self> {
+    pub(super) fn start(
+        cluster: &Cluster,
+        hosts: BTreeMap<u64, NewHost>,
+        hosting: Hosting,
+        actors: ActorKinds,
+    ) -> Arc<Self> {
         let system = cluster.system();
-        let kinds = hosts.keys().copied().collect();
+
         let router = Router {
-            coordinator: Arc::new(Coordinator::new(cluster.clone(), kinds)),
+            coordinator: Arc::new(Coordinator::new(cluster.clone(), hosting)),
         };
         let hosts = hosts
             .into_iter()
             .map(|(kind, new)| (kind, new(router.clone())));
         let service = Arc::new(Self {
             hosts: hosts.collect(),
+            directory: Directory::new(router.clone(), actors),
+            firing: watch::Sender::default(),
             router,
             called: DashMap::new(),
         });
@@ -92,6 +103,7 @@ impl Service {
         let mut tasks: Vec<_> = sweeps.map(|sweep| task::spawn_on(runtime, sweep)).collect();
         #[cfg(feature = "persistence")]
         tasks.extend(durable);
+        tasks.extend(service.start_control_tasks());
         if let Some(remote) = cluster.remote() {
             let weak = || Arc::downgrade(&service);
             remote.set_grain_handler(Arc::new(Inbound {
@@ -127,12 +139,34 @@ impl Service {
         service
     }
 
+    /// Starts the tasks that use the control log. They only wait until something needs it.
+    fn start_control_tasks(self: &Arc<Self>) -> Vec<task::JoinHandle<()>> {
+        let (service, coordinator) = (|| Arc::clone(self), self.coordinator());
+        coordinator.cluster.control().set_eligible();
+        let mut tasks = vec![
+            handoff::keep_lease(service()).boxed(),
+            named::relocate(Arc::clone(&self.directory)).boxed(),
+            super::schedule::run(service()).boxed(),
+        ];
+        if coordinator.hosting.has_strict {
+            tasks.push(handoff::follow_placement(service()).boxed());
+        }
+        tasks
+            .into_iter()
+            .map(|work| task::spawn_on(self.router.system().runtime(), work))
+            .collect()
+    }
+
+    pub(super) fn of(system: &ActorSystem) -> Option<Arc<Self>> {
+        system.extension::<Registered>()?.0.load_full()
+    }
+
     pub(super) fn coordinator(&self) -> &Coordinator {
         &self.router.coordinator
     }
 
     pub(super) fn kinds(&self) -> Vec<u64> {
-        self.hosts.keys().copied().collect()
+        self.coordinator().hosting.kinds.clone()
     }
 
     pub(super) fn any_host(&self, kind: u64) -> Option<Arc<dyn AnyHost>> {
@@ -177,6 +211,17 @@ impl Service {
     ) -> Option<InboundCall> {
         let coordinator = self.coordinator();
         coordinator.sync();
+        if kind == NAMED {
+            return self.directory.call(key, call);
+        }
+        if call.method == STOP {
+            let how = StopKind::from_code(call.fingerprint);
+            match self.entry(kind, key) {
+                Some(entry) => entry.stop(how),
+                None => self.router.stop(kind, key, how),
+            }
+            return None;
+        }
         let host = self.any_host(kind);
         if let Some(host) = &host
             && from != coordinator.me
@@ -226,7 +271,11 @@ impl InboundGrain for Inbound {
     }
 
     fn activation(&self, kind: u64, key: &[u8]) -> Option<AnyRef> {
-        self.service.upgrade()?.entry(kind, key)?.activation()
+        let service = self.service.upgrade()?;
+        if kind == NAMED {
+            return service.directory.local(str::from_utf8(key).ok()?);
+        }
+        service.entry(kind, key)?.activation()
     }
 
     fn control(&self, from: NodeId, call: InboundCall) {

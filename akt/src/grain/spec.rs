@@ -17,6 +17,9 @@ pub trait GrainSpec: Actor<Protocol: WireProtocol> + GrainState {
     type Key: GrainKey;
     /// How long an activation can be idle before it is passivated.
     const IDLE: Duration;
+
+    /// Whether the kind is declared with `consistency = strict`.
+    const STRICT: bool = false;
 }
 
 /// Creates the initial state of an activation. Implemented for all `Default` types.
@@ -52,12 +55,16 @@ pub trait Grain: Actor<Protocol: WireProtocol> {
     type Key: GrainKey;
     /// How long an activation may be idle before it is passivated.
     const IDLE_TIMEOUT: Duration;
+
+    /// Whether the kind is declared with `consistency = strict`.
+    const STRICT: bool = false;
 }
 
 #[diagnostic::do_not_recommend]
 impl<G: GrainSpec> Grain for G {
     type Key = <G as GrainSpec>::Key;
     const IDLE_TIMEOUT: Duration = G::IDLE;
+    const STRICT: bool = <G as GrainSpec>::STRICT;
 }
 
 /// An actor with a key of type `K`. Implemented for all grains.

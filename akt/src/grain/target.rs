@@ -42,6 +42,7 @@ impl<G: Grain> GrainTarget<G> {
         let (host, bytes) = (host_of::<G>(&system), KeyBytes::of(&key));
         let entry = host
             .as_ref()
+            .filter(|host| !host.is_stateless())
             .and_then(|host| host.find(bytes.as_ref().ok()?));
         Self {
             system,
@@ -145,7 +146,9 @@ impl<G: Grain> GrainTarget<G> {
                 }
             };
             let Some(returned) = Self::offer(host, &entry, message)? else {
-                let _ = self.entry.set(entry);
+                if !host.is_stateless() {
+                    let _ = self.entry.set(entry);
+                }
                 return Ok(());
             };
             message = returned;
@@ -212,7 +215,7 @@ impl<G: Grain> RefTarget<G::Protocol> for GrainTarget<G> {
                 Some(returned) => message = returned,
             }
         }
-        self.route(host, bytes, message)
+        self.route(host.select(bytes), bytes, message)
     }
 
     fn deliver_waiting(&self, message: G::Protocol) -> Waiting<'_, G::Protocol> {

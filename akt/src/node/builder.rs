@@ -10,7 +10,7 @@ use crate::grain::{Grain, GrainKind, GrainSpec, Grains, GrainsBuilder};
 use crate::node::Node;
 use crate::node::error::{NodeError, invalid};
 use crate::node::settings::{Address, Settings};
-use crate::remote::{Identity, Remote, RemoteBuilder, RemoteError};
+use crate::remote::{ActorKind, Identity, Remote, RemoteBuilder, RemoteError, Spawnable};
 use crate::system::{ActorSystem, ActorSystemBuilder};
 
 type Register = Box<dyn FnOnce(GrainsBuilder) -> GrainsBuilder + Send>;
@@ -24,6 +24,9 @@ type Register = Box<dyn FnOnce(GrainsBuilder) -> GrainsBuilder + Send>;
 /// | `AKT_LISTEN` | [`listen`](Self::listen) |
 /// | `AKT_ADVERTISE` | [`advertise`](Self::advertise) |
 /// | `AKT_SEEDS` | [`seeds`](Self::seeds), separated by commas |
+/// | `AKT_EXPECTED_SIZE` | [`expected_size`](Self::expected_size) |
+/// | `AKT_DATA_DIR` | [`data_dir`](Self::data_dir) |
+/// | `AKT_ROLES` | [`roles`](Self::roles), separated by commas |
 /// | `AKT_NODE_NAME` | [`node_name`](Self::node_name) |
 /// | `AKT_TLS_CA`, `AKT_TLS_CERT`, `AKT_TLS_KEY` | paths of the files for [`Identity::from_pem`] |
 /// | `AKT_TLS_SERVER_NAME` | [`Identity::server_name`] |
@@ -69,9 +72,9 @@ impl NodeBuilder {
         self
     }
 
-    /// Sets the nodes to join through, as `host:port`. Names are resolved at startup.
+    /// Sets the nodes to join through, as `host:port`. Names are resolved continuously.
     ///
-    /// Give every node the same list. Only its first entry may found a new cluster.
+    /// Give every node the same list. A new cluster forms once a majority of the seeds is running.
     pub fn seeds(mut self, seeds: impl IntoIterator<Item: ToString>) -> Self {
         self.settings.seeds = seeds
             .into_iter()
@@ -92,7 +95,7 @@ impl NodeBuilder {
         self
     }
 
-    /// Sets how long to wait for seed names to resolve, and then for a member to respond. Defaults
+    /// Sets how long to wait for a cluster to respond or form. Defaults
     /// to [`JOIN_DEADLINE`](limits::JOIN_DEADLINE).
     pub fn join_timeout(mut self, timeout: Duration) -> Self {
         self.settings.join_timeout = Some(timeout);
@@ -125,6 +128,45 @@ impl NodeBuilder {
     pub fn grain_kind<G: Grain>(mut self, kind: GrainKind<G>) -> Self {
         self.kinds
             .push(Box::new(|grains| grains.register_kind(kind)));
+        self
+    }
+
+    /// Finds other nodes through `provider`. See [`ClusterBuilder::discovery`].
+    pub fn discovery(self, provider: impl crate::cluster::discovery::Discovery) -> Self {
+        self.cluster(|cluster| cluster.discovery(provider))
+    }
+
+    /// Sets the size of a new cluster. See [`ClusterBuilder::expected_size`].
+    pub fn expected_size(self, nodes: usize) -> Self {
+        self.cluster(|cluster| cluster.expected_size(nodes))
+    }
+
+    /// Sets this node's own directory. See [`ClusterBuilder::data_dir`].
+    pub fn data_dir(self, path: impl Into<std::path::PathBuf>) -> Self {
+        self.cluster(|cluster| cluster.data_dir(path))
+    }
+
+    /// Sets the node's roles. See [`ClusterBuilder::roles`].
+    pub fn roles(self, roles: impl IntoIterator<Item: ToString>) -> Self {
+        self.cluster(|cluster| cluster.roles(roles))
+    }
+
+    /// Keeps the grain with this key running on one node. See [`GrainKind::singleton`].
+    pub fn singleton<G: GrainSpec>(self, key: <G as GrainSpec>::Key) -> Self {
+        self.grain_kind(GrainKind::<G>::default().singleton(key))
+    }
+
+    /// Lets [`Node::spawn`] and clients place actors of this kind on this node.
+    pub fn actor<A: Spawnable>(self, kind: ActorKind<A>) -> Self {
+        self.grains(|grains| grains.register_actor(kind))
+    }
+
+    /// Changes other settings of the grain service.
+    pub fn grains(
+        mut self,
+        configure: impl FnOnce(GrainsBuilder) -> GrainsBuilder + Send + 'static,
+    ) -> Self {
+        self.kinds.push(Box::new(configure));
         self
     }
 
@@ -216,15 +258,29 @@ async fn join(
     mut remote: RemoteBuilder,
     mut cluster: ClusterBuilder,
 ) -> Result<Cluster, NodeError> {
+    if let Some(roles) = &settings.roles {
+        cluster = cluster.roles(
+            roles
+                .split(',')
+                .map(str::trim)
+                .filter(|role| !role.is_empty()),
+        );
+    }
+    if let Some(path) = &settings.data_dir {
+        cluster = cluster.data_dir(path);
+    }
+    if let Some(size) = settings.expected_size {
+        cluster = cluster.expected_size(size);
+    }
     let Some(listen) = &settings.listen else {
         return match settings.seeds.first().or(settings.advertise.as_ref()) {
             Some(address) => Err(invalid(address.setting, "requires `listen` or AKT_LISTEN")),
-            None => Ok(Cluster::single_node(system)),
+            None => Ok(cluster.start_alone(system).await?),
         };
     };
-    remote = remote.bind(listen.resolve().await?);
+    remote = remote.bind(listen.checked()?);
     if let Some(advertise) = &settings.advertise {
-        remote = remote.advertise(advertise.resolve().await?);
+        remote = remote.advertise(advertise.checked()?);
     }
     if let Some(identity) = &settings.identity {
         remote = remote.identity(identity.clone());
@@ -238,10 +294,25 @@ async fn join(
             settings.advertise.as_ref().unwrap_or(listen).setting,
             format!("other nodes cannot connect to {addr}; set `advertise` or AKT_ADVERTISE"),
         ),
+        RemoteError::Resolve(error) => invalid(
+            settings
+                .advertise
+                .as_ref()
+                .filter(|address| address.checked().is_ok_and(|host| host == error.host))
+                .unwrap_or(listen)
+                .setting,
+            error,
+        ),
         error => error.into(),
     })?;
     if !settings.seeds.is_empty() {
-        cluster = cluster.seeds(settings.resolve_seeds(remote.local_addr()).await?);
+        cluster = cluster.seed_hosts(
+            settings
+                .seeds
+                .iter()
+                .map(Address::checked)
+                .collect::<Result<Vec<_>, _>>()?,
+        );
     }
     if let Some(name) = &settings.node_name {
         cluster = cluster.name(name);

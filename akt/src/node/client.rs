@@ -12,7 +12,10 @@ use crate::grain::client::Members;
 use crate::grain::{Grain, GrainExt};
 use crate::node::builder::ShutdownOnDrop;
 use crate::node::error::{NodeError, invalid};
-use crate::remote::{Identity, LookupError, Remote, RemoteBuilder, RemoteSpawn, Spawnable, dns};
+use crate::remote::{
+    Identity, LookupError, NAMED, OperationError, Remote, RemoteBuilder, RemoteSpawn, Spawnable,
+    dns, untyped_reference,
+};
 use crate::system::{ActorSystem, ShutdownReport};
 
 /// How a [`Client`] selects the member for a lookup or a spawn.
@@ -148,6 +151,22 @@ impl Client {
             }
         }
         Err(failure)
+    }
+
+    /// Looks up an actor by its cluster-wide name. The reference follows the actor when it moves.
+    ///
+    /// # Errors
+    /// Returns [`OperationError::NoSuchActor`] if there is no such actor of this type.
+    pub async fn lookup_global<A: RemoteFacet + ?Sized>(
+        &self,
+        path: &str,
+    ) -> Result<A::Ref, OperationError> {
+        let actor = untyped_reference(self.remote(), NAMED, path.into());
+        if crate::grain::named::check(&actor).await? {
+            Ok(A::reference(actor))
+        } else {
+            Err(OperationError::NoSuchActor)
+        }
     }
 
     /// Spawns an actor on the first member, in balancing order, that has registered its kind.

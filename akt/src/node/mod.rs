@@ -9,9 +9,10 @@ pub use builder::NodeBuilder;
 pub use client::{Balancing, Client, ClientBuilder};
 pub use error::NodeError;
 
+use crate::actor::RemoteFacet;
 use crate::cluster::Cluster;
-use crate::grain::{Grain, GrainExt, Grains};
-use crate::remote::Remote;
+use crate::grain::{ClusterSchedule, ClusterSpawn, Grain, GrainExt, Grains};
+use crate::remote::{OperationError, Remote, Spawnable};
 use crate::system::{ActorSystem, ShutdownReport};
 
 /// A running node. Clones refer to the same node, and dropping them does not stop it.
@@ -47,6 +48,27 @@ impl Node {
     /// Returns a reference to a grain. See [`GrainExt::grain`].
     pub fn grain<G: Grain>(&self, key: G::Key) -> G::Ref {
         self.system().grain::<G>(key)
+    }
+
+    /// Spawns an actor somewhere in the cluster. See [`Grains::spawn`].
+    pub fn spawn<A: Spawnable>(&self, args: A::Args) -> ClusterSpawn<A> {
+        self.grains.spawn(args)
+    }
+
+    /// Looks up an actor by its cluster-wide name.
+    ///
+    /// # Errors
+    /// See [`Grains::lookup`].
+    pub async fn lookup<A: RemoteFacet<Protocol: Send> + ?Sized>(
+        &self,
+        path: &str,
+    ) -> Result<A::Ref, OperationError> {
+        self.grains.lookup::<A>(path).await
+    }
+
+    /// Refers to the cluster-wide schedule with this name.
+    pub fn schedule(&self, name: impl Into<String>) -> ClusterSchedule {
+        self.grains.schedule(name)
     }
 
     /// Returns the actor system.

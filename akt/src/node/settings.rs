@@ -1,15 +1,11 @@
-//! The settings that `AKT_*` environment variables can override, and address resolution.
+//! The settings that `AKT_*` environment variables can override.
 
 use std::env::{self, VarError};
-use std::net::SocketAddr;
 use std::time::Duration;
 
-use crate::base::{limits, time};
+use crate::base::limits;
 use crate::node::error::{NodeError, invalid};
 use crate::remote::Identity;
-
-/// The delay between attempts to resolve the seeds.
-const DNS_RETRY: Duration = Duration::from_millis(500);
 
 /// A `host:port` and the setting that it came from.
 #[derive(Debug, Clone)]
@@ -24,34 +20,12 @@ impl Address {
         Self { setting, text }
     }
 
-    fn check(&self) -> Result<(), NodeError> {
-        let is_name = |host: &str| {
-            !host.is_empty()
-                && host
-                    .chars()
-                    .all(|c| c.is_alphanumeric() || "-._".contains(c))
-        };
-        match self.text.rsplit_once(':') {
-            Some((host, port)) if is_name(host) && port.parse::<u16>().is_ok() => Ok(()),
-            _ if self.text.parse::<SocketAddr>().is_ok() => Ok(()),
-            _ => Err(self.error("expected host:port")),
+    pub(super) fn checked(&self) -> Result<&str, NodeError> {
+        if crate::remote::dns::is_host_port(&self.text) {
+            Ok(&self.text)
+        } else {
+            Err(self.error("expected host:port"))
         }
-    }
-
-    /// Returns the addresses in the same order on every node, IPv4 first.
-    async fn lookup(&self) -> Result<Vec<SocketAddr>, NodeError> {
-        let found = tokio::net::lookup_host(&self.text).await;
-        let mut found: Vec<_> = found
-            .map_err(|error| self.error(&error.to_string()))?
-            .collect();
-        found.sort_unstable();
-        Ok(found)
-    }
-
-    pub(super) async fn resolve(&self) -> Result<SocketAddr, NodeError> {
-        self.check()?;
-        let first = self.lookup().await?.first().copied();
-        first.ok_or_else(|| self.error("the name has no address"))
     }
 
     fn error(&self, reason: &str) -> NodeError {
@@ -66,6 +40,9 @@ pub(super) struct Settings {
     pub(super) seeds: Vec<Address>,
     pub(super) identity: Option<Identity>,
     pub(super) node_name: Option<String>,
+    pub(super) roles: Option<String>,
+    pub(super) data_dir: Option<String>,
+    pub(super) expected_size: Option<usize>,
     pub(super) join_timeout: Option<Duration>,
     pub(super) down_after: Option<Duration>,
     pub(super) shutdown_timeout: Option<Duration>,
@@ -106,42 +83,18 @@ impl Settings {
             listen: address("AKT_LISTEN")?.or(self.listen),
             advertise: address("AKT_ADVERTISE")?.or(self.advertise),
             seeds: seeds.unwrap_or(self.seeds),
+            roles: var("AKT_ROLES")?,
+            data_dir: var("AKT_DATA_DIR")?,
+            expected_size: var("AKT_EXPECTED_SIZE")?
+                .map(|size| size.parse())
+                .transpose()
+                .map_err(|error| invalid("AKT_EXPECTED_SIZE", error))?,
             identity,
             node_name: node_name.or(self.node_name),
             join_timeout: duration("AKT_JOIN_TIMEOUT")?.or(self.join_timeout),
             down_after: duration("AKT_DOWN_AFTER")?.or(self.down_after),
             shutdown_timeout: duration("AKT_SHUTDOWN_TIMEOUT")?.or(self.shutdown_timeout),
         })
-    }
-
-    /// Resolves the seeds for the node at `me`. A name may not resolve until its node is running,
-    /// so such names are skipped as long as one usable seed remains.
-    pub(super) async fn resolve_seeds(&self, me: SocketAddr) -> Result<Vec<SocketAddr>, NodeError> {
-        self.seeds.iter().try_for_each(Address::check)?;
-        let deadline = time::later(
-            time::now(),
-            self.join_timeout.unwrap_or(limits::JOIN_DEADLINE),
-        );
-        loop {
-            let (mut seeds, mut error) = (Vec::new(), None);
-            for (position, seed) in self.seeds.iter().enumerate() {
-                match seed.lookup().await {
-                    // Only the first seed may found a cluster, even if it does not resolve.
-                    Ok(found) => seeds.extend(found.into_iter().filter(|addr| {
-                        addr.is_ipv4() == me.is_ipv4() && (position == 0 || *addr != me)
-                    })),
-                    Err(unresolved) => error = error.or(Some(unresolved)),
-                }
-            }
-            match (self.seeds.first().filter(|_| seeds.is_empty()), error) {
-                (None, _) => return Ok(seeds),
-                (Some(first), None) => {
-                    return Err(first.error("no address of this node's IP version"));
-                }
-                (_, Some(error)) if time::now() >= deadline => return Err(error),
-                _ => time::sleep(DNS_RETRY).await,
-            }
-        }
     }
 }
 

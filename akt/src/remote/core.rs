@@ -17,6 +17,7 @@ use crate::base::{limits, time};
 use crate::dispatch::task;
 use crate::remote::NodeId;
 use crate::remote::call::dedup::Sessions;
+use crate::remote::call::epochs::Epochs;
 use crate::remote::call::failover::Reroute;
 use crate::remote::call::service::Services;
 use crate::remote::call::watch::Watches;
@@ -26,11 +27,8 @@ use crate::remote::ops::Kinds;
 use crate::remote::peer::table::Peers;
 use crate::remote::peer::{Peer, now};
 use crate::remote::proto::association::Why;
-use crate::remote::proto::handshake::{Hello, Refusal, RefusalReason};
-use crate::remote::proto::link::Ticket;
-use crate::remote::quic::abandoned::{Handshake, Unfinished};
-use crate::remote::quic::endpoint::{CLOSE_CODE, QuicEndpoint, why_of};
-use crate::remote::quic::{connection, handshake};
+use crate::remote::proto::handshake::Hello;
+use crate::remote::quic::endpoint::QuicEndpoint;
 use crate::remote::stats::Stats;
 use crate::remote::streams::Streams;
 use crate::system::{ActorSystem, NameObserver};
@@ -89,6 +87,7 @@ pub(crate) struct Core {
     pub(super) reroute: OnceLock<Arc<dyn Reroute>>,
     pub(super) services: Services,
     pub(super) sessions: Sessions,
+    pub(super) epochs: Epochs,
     pub(super) kinds: Kinds,
     closing: watch::Sender<bool>,
     connections: watch::Sender<usize>,
@@ -140,6 +139,7 @@ impl Core {
             reroute: OnceLock::new(),
             services: Services::default(),
             sessions: Sessions::default(),
+            epochs: Epochs::default(),
             kinds: Kinds::default(),
             closing: watch::Sender::new(false),
             connections: watch::Sender::new(0),
@@ -191,6 +191,7 @@ impl Core {
             if look <= now() {
                 look = now() + limits::REMOTE_FORGET / FORGET_LOOKS;
                 self.sessions.expire();
+                self.epochs.expire();
                 known = self.forget_peers(limits::REMOTE_FORGET);
             }
             if needed {

@@ -63,5 +63,5 @@ pub use quic::identity::{Identity, IdentityError};
 pub use refs::actor::{NarrowReference, Reference};
 #[cfg(feature = "cluster")]
 pub(crate) use refs::actor::{system as reference_system, write_reference};
-pub(crate) use refs::grain::{hash_of, unread_path};
+pub(crate) use refs::grain::{NAMED, STOP, hash_of, stop_call, unread_path, untyped_reference};
 pub use stats::RemoteStats;

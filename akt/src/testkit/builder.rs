@@ -294,7 +294,7 @@ impl fmt::Debug for TestKitBuilder {
 
 /// Reads the seed from `AKT_SEED`.
 #[allow(clippy::panic, reason = "this is how a test fails")]
-fn given_seed() -> Option<u64> {
+pub(super) fn given_seed() -> Option<u64> {
     let text = std::env::var("AKT_SEED").ok()?;
     match text.parse() {
         Ok(seed) => Some(seed),
@@ -306,7 +306,7 @@ fn given_seed() -> Option<u64> {
     clippy::print_stderr,
     reason = "the harness shows it with the failure of the test"
 )]
-fn tell_seed(seed: u64) {
+pub(super) fn tell_seed(seed: u64) {
     eprintln!("reproduce this run with AKT_SEED={seed}");
 }
 

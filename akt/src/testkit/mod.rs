@@ -78,6 +78,8 @@ mod probe;
 mod probe_actor;
 #[cfg(feature = "persistence")]
 mod scenario;
+#[cfg(feature = "cluster")]
+pub mod sim;
 mod stepping;
 mod watchdog;
 

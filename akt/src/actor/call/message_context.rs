@@ -72,9 +72,11 @@ pub(crate) struct Sequence {
 const HAS_CONTEXT: u8 = 1;
 /// A durable step is running.
 const IS_GATED: u8 = 2;
+/// An actor with a grant is running.
+const IS_FENCED: u8 = 4;
 
 thread_local! {
-    /// [`HAS_CONTEXT`] and [`IS_GATED`] share a byte, which every send checks.
+    /// The flags share a byte, which every send checks.
     static FLAGS: Cell<u8> = const { Cell::new(0) };
     static CONTEXT: RefCell<Option<MessageContext>> = const { RefCell::new(None) };
 }
@@ -302,6 +304,23 @@ pub(crate) fn is_gated() -> bool {
 
 pub(crate) fn set_gated(is_gated: bool) {
     set_flag(IS_GATED, is_gated);
+}
+
+/// Returns `true` if a send may have to be held or refused.
+#[inline]
+pub(crate) fn is_restricted() -> bool {
+    FLAGS.get() & (IS_GATED | IS_FENCED) != 0
+}
+
+#[cfg(feature = "cluster")]
+#[inline]
+pub(crate) fn is_fenced() -> bool {
+    FLAGS.get() & IS_FENCED != 0
+}
+
+#[cfg(feature = "cluster")]
+pub(crate) fn set_fenced(is_fenced: bool) {
+    set_flag(IS_FENCED, is_fenced);
 }
 
 fn set_flag(flag: u8, value: bool) {

@@ -100,6 +100,8 @@ struct Colder {
     /// Handler timings, if enabled.
     clocked: OnceBox<Clocked>,
     owner: std::sync::OnceLock<Arc<dyn Owner>>,
+    #[cfg(feature = "cluster")]
+    grant: std::sync::OnceLock<Arc<crate::actor::grant::Grant>>,
 }
 
 /// The children of one actor.
@@ -130,6 +132,28 @@ impl Base {
     #[inline]
     pub(crate) fn owner(&self) -> Option<&Arc<dyn Owner>> {
         self.colder_if_any()?.owner.get()
+    }
+
+    #[cfg(feature = "cluster")]
+    #[inline]
+    pub(crate) fn grant(&self) -> Option<&Arc<crate::actor::grant::Grant>> {
+        self.colder_if_any()?.grant.get()
+    }
+
+    #[cfg(feature = "cluster")]
+    pub(crate) fn set_grant(&self, grant: Arc<crate::actor::grant::Grant>) {
+        self.colder().grant.get_or_init(|| grant);
+    }
+
+    /// Returns `true` if another node may be running this actor.
+    #[inline]
+    pub(crate) fn is_superseded(&self) -> bool {
+        #[cfg(feature = "cluster")]
+        if self.grant().is_some_and(|grant| !grant.lease.is_valid()) {
+            self.owner().inspect(|owner| owner.mark_stale());
+            return true;
+        }
+        self.owner().is_some_and(|owner| owner.is_stale())
     }
 
     pub(crate) fn set_owner(&self, owner: Arc<dyn Owner>) {

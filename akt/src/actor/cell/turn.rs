@@ -108,6 +108,10 @@ pub(super) unsafe fn run<A: Actor>(head: NonNull<TaskHead>, pace: Pace) -> After
         until,
         wants_thread: false,
     };
+    #[cfg(feature = "cluster")]
+    let _fenced = (<A::Remoting as crate::actor::Remoting>::REMOTE
+        && turn.base().grant().is_some())
+    .then(crate::actor::grant::Fenced::enter);
     if turn.base().gate.begin() {
         turn.system_lane();
     }

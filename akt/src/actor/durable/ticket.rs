@@ -140,6 +140,8 @@ pub(crate) async fn ungated<T>(mut future: BoxFuture<'_, T>) -> T {
 
 /// Delays a task that a durable step spawns until the step commits, and cancels it otherwise.
 pub(crate) fn after_commit(task: BoxFuture<'static, ()>) -> BoxFuture<'static, ()> {
+    #[cfg(feature = "cluster")]
+    let task = crate::actor::grant::while_valid(task);
     let Some(barrier) = Ticket::current().map(Ticket::barrier) else {
         return task;
     };

@@ -94,13 +94,20 @@ impl<P: Protocol> ActorRef<P> {
                 // SAFETY: our count keeps the cell alive, and its protocol is P.
                 unsafe { Head::offer(cell.0.cast(), message) }.map_err(Unsent::plain)
             }
-            Target::Port(port) if !message_context::is_gated() => port.deliver(message),
+            Target::Port(port) if !message_context::is_restricted() => port.deliver(message),
             _ => self.deliver_with_context(message),
         }
     }
 
     #[inline(never)]
     fn deliver_with_context(&self, message: P) -> Result<(), Unsent<P>> {
+        #[cfg(feature = "cluster")]
+        if crate::actor::grant::is_revoked() {
+            return Err(Unsent {
+                fault: SendFault::NoQuorum,
+                message,
+            });
+        }
         if cfg!(feature = "persistence")
             && let Some(ticket) = Ticket::current()
         {
@@ -134,6 +141,13 @@ impl<P: Protocol> ActorRef<P> {
     where
         P: Send,
     {
+        #[cfg(feature = "cluster")]
+        if crate::actor::grant::is_revoked() {
+            return Err(Unsent {
+                fault: SendFault::NoQuorum,
+                message,
+            });
+        }
         if cfg!(feature = "persistence")
             && let Some(ticket) = Ticket::current()
         {

@@ -355,6 +355,13 @@ impl<T, E> Reply<T, E> {
     }
 
     fn answer(self, outcome: Outcome<T, E>) {
+        #[cfg(feature = "cluster")]
+        let outcome = match outcome {
+            Ok(_) | Err(AskError::Handler(_)) if crate::actor::grant::is_revoked() => {
+                Err(crate::actor::grant::lease_lost().widen())
+            }
+            outcome => outcome,
+        };
         match self.into_target() {
             Target::Nobody => drop(outcome),
             // SAFETY: this side has not sent yet.

@@ -291,6 +291,12 @@ impl<'a, A: Actor, S: Source<A>> Spawn<'a, A, S> {
         self
     }
 
+    #[cfg(feature = "cluster")]
+    pub(crate) fn grant(mut self, grant: Option<Arc<crate::actor::grant::Grant>>) -> Self {
+        self.given().grant = grant;
+        self
+    }
+
     /// Spawns the actor without waiting for its start hook. Messages are queued until the hook
     /// completes. If it fails, asks fail with `Stopped`.
     ///
@@ -364,6 +370,8 @@ impl<'a, A: Actor, S: Source<A>> Spawn<'a, A, S> {
         let (mut passivation, mut evictable, mut metrics) = (A::PASSIVATION, false, None);
         let (mut named, mut identity, mut handoff) = (None, None, None);
         let (mut owner, mut slot) = (None, None);
+        #[cfg(feature = "cluster")]
+        let grant = given.as_ref().and_then(|given| given.grant.clone());
         if let Some(given) = given {
             (owner, slot) = (given.owner, given.slot);
             named = given.path;
@@ -400,6 +408,10 @@ impl<'a, A: Actor, S: Source<A>> Spawn<'a, A, S> {
         let services = base.services();
         if let Some(owner) = owner {
             base.set_owner(owner);
+        }
+        #[cfg(feature = "cluster")]
+        if let Some(grant) = grant {
+            base.set_grant(grant);
         }
         // SAFETY: `create` gave us a count for the parent or system.
         let kept = unsafe { AnyRef::from_base(head.cast()) };

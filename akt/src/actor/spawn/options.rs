@@ -43,6 +43,8 @@ pub(crate) struct Given<A: Actor> {
     pub(crate) passivation: Passivation,
     pub(crate) evictable: bool,
     pub(crate) owner: Option<Arc<dyn Owner>>,
+    #[cfg(feature = "cluster")]
+    pub(crate) grant: Option<Arc<crate::actor::grant::Grant>>,
     pub(crate) slot: Option<Arc<dyn Activations>>,
     pub(crate) metrics: Option<MetricsLevel>,
 }
@@ -57,6 +59,8 @@ impl<A: Actor> Default for Given<A> {
             passivation: A::PASSIVATION,
             evictable: false,
             owner: None,
+            #[cfg(feature = "cluster")]
+            grant: None,
             slot: None,
             metrics: None,
         }

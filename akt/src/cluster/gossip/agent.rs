@@ -13,10 +13,14 @@ use futures_util::FutureExt;
 use tracing::{debug, warn};
 
 use super::Wire;
+use crate::base::is_simulated;
 use crate::base::{limits, time};
+use crate::cluster::member::Metadata;
 use crate::cluster::proto::{Observation, Phase};
 use crate::remote::NodeId;
 
+/// The prefix of metadata keys.
+const KEY_METADATA: &str = "m:";
 /// Key of the node's [`Phase`].
 const KEY_PHASE: &str = "phase";
 /// Key of the node's incarnation: chitchat's generation may grow faster when gossip had to be
@@ -37,10 +41,14 @@ const FIRST_GAP: u32 = 5;
 pub(in crate::cluster) struct AgentConfig {
     pub(in crate::cluster) me: NodeId,
     pub(in crate::cluster) name: Arc<str>,
+    pub(in crate::cluster) metadata: Metadata,
     pub(in crate::cluster) cluster_id: String,
     pub(in crate::cluster) seeds: Vec<SocketAddr>,
     pub(in crate::cluster) gossip_interval: Duration,
 }
+
+/// The parsed metadata of other nodes, which never changes.
+type Known = BTreeMap<ChitchatId, Metadata>;
 
 /// A running chitchat.
 pub(in crate::cluster) struct Agent {
@@ -48,6 +56,7 @@ pub(in crate::cluster) struct Agent {
     wire: Wire,
     phase: Phase,
     generation: u64,
+    metadata: Known,
     handle: Option<ChitchatHandle>,
 }
 
@@ -59,6 +68,7 @@ impl Agent {
             wire,
             phase: Phase::Joining,
             generation: 0,
+            metadata: Known::new(),
             handle: None,
         };
         agent.spawn().await;
@@ -95,7 +105,7 @@ impl Agent {
         handle
             .with_chitchat(|chitchat| {
                 guard.observed(chitchat.self_chitchat_id(), chitchat.node_states());
-                observations(chitchat, me)
+                observations(chitchat, me, &mut self.metadata)
             })
             .await
     }
@@ -114,7 +124,12 @@ impl Agent {
         let chitchat = ChitchatConfig {
             chitchat_id: ChitchatId::new(Arc::clone(&config.name), self.generation, config.me.addr),
             cluster_id: config.cluster_id.clone(),
-            gossip_interval: config.gossip_interval,
+            // chitchat's choice of partners cannot be seeded, so in a simulation the driver makes it.
+            gossip_interval: if is_simulated() {
+                limits::DEAD_NODE_GRACE
+            } else {
+                config.gossip_interval
+            },
             listen_addr: config.me.addr,
             seed_nodes: config.seeds.iter().map(ToString::to_string).collect(),
             failure_detector_config: FailureDetectorConfig {
@@ -138,7 +153,12 @@ impl Agent {
         self.wire
             .guard
             .observed(&chitchat.chitchat_id, &BTreeMap::new());
-        match spawn_chitchat(chitchat, said, &self.wire).await {
+        // Keys arrive in the order they were set, so a node's metadata is complete before its phase.
+        let metadata = config
+            .metadata
+            .iter()
+            .map(|(key, value)| (format!("{KEY_METADATA}{key}"), value.clone()));
+        match spawn_chitchat(chitchat, metadata.chain(said).collect(), &self.wire).await {
             Ok(handle) => self.handle = Some(handle),
             Err(error) => warn!(error = %error, "failed to start gossip"),
         }
@@ -176,13 +196,16 @@ fn put(state: &mut NodeState, key: &str, value: &str) {
     }
 }
 
-fn observations(chitchat: &Chitchat, me: SocketAddr) -> Vec<Observation> {
+fn observations(chitchat: &Chitchat, me: SocketAddr, known: &mut Known) -> Vec<Observation> {
+    if known.len() > chitchat.node_states().len() {
+        known.clear();
+    }
     let mut newest: BTreeMap<NodeId, Observation> = BTreeMap::new();
     for (id, state) in chitchat.node_states() {
         if id.gossip_advertise_addr == me {
             continue;
         }
-        let Some(observation) = observation(id, state) else {
+        let Some(observation) = observation(id, state, known) else {
             debug!(node.addr = %id.gossip_advertise_addr, "node has not published its state yet");
             continue;
         };
@@ -196,7 +219,7 @@ fn observations(chitchat: &Chitchat, me: SocketAddr) -> Vec<Observation> {
     newest.into_values().collect()
 }
 
-fn observation(id: &ChitchatId, state: &NodeState) -> Option<Observation> {
+fn observation(id: &ChitchatId, state: &NodeState, known: &mut Known) -> Option<Observation> {
     let incarnation = state.get(KEY_INCARNATION)?.parse().ok()?;
     let phase = Phase::parse(state.get(KEY_PHASE)?)?;
     Some(Observation {
@@ -205,6 +228,12 @@ fn observation(id: &ChitchatId, state: &NodeState) -> Option<Observation> {
             incarnation,
         },
         name: Arc::clone(&id.node_id),
+        metadata: Arc::clone(known.entry(id.clone()).or_insert_with(|| {
+            let entries = state.key_values().filter_map(|(key, value)| {
+                Some((key.strip_prefix(KEY_METADATA)?.to_owned(), value.to_owned()))
+            });
+            Arc::new(entries.collect())
+        })),
         phase,
         heartbeat: (id.generation_id, state.heartbeat().into()),
     })

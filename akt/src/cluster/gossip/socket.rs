@@ -36,6 +36,11 @@ pub(in crate::cluster) trait Carrier: Send + Sync + 'static {
 
     /// Keeps connecting to `addr` without a growing backoff.
     fn expect_restart(&self, _addr: SocketAddr) {}
+
+    /// Returns the advertised address of the node that answers at `addr`, if it is known.
+    fn canonical(&self, addr: SocketAddr) -> SocketAddr {
+        addr
+    }
 }
 
 /// The inbound and outbound gossip channels.

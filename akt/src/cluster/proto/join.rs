@@ -1,9 +1,8 @@
 //! Decides when a joining node becomes a member.
 //!
 //! A node that owned grains before discovering the other members would create duplicate
-//! activations. It therefore waits for a member to respond and for its view to settle. Only the
-//! first seed, or a node without seeds, may start a cluster alone, which prevents a split brain at
-//! startup.
+//! activations. It therefore waits for a member to respond and for its view to settle. See
+//! `cluster::contacts` for which node may found a cluster.
 
 use std::time::Duration;
 
@@ -12,7 +11,7 @@ use super::view::View;
 /// The rules and the progress of one join.
 #[derive(Debug)]
 pub(crate) struct Join {
-    /// Whether this node may start a cluster: it is the first seed or has no seeds.
+    /// Whether this node may start a cluster now.
     pub(crate) founder: bool,
     /// No other node could answer, so there is nothing to wait for.
     pub(crate) alone: bool,

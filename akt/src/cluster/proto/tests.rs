@@ -86,6 +86,7 @@ impl World {
             .peers
             .iter()
             .map(|&(node, phase, beating)| Observation {
+                metadata: std::sync::Arc::default(),
                 node,
                 name: name(node),
                 phase,

@@ -14,11 +14,12 @@
 //! incarnation immediately marks the older one at its address down.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
 use crate::cluster::event::MemberEvent;
-use crate::cluster::member::{Member, MemberStatus};
+use crate::cluster::member::{Member, MemberStatus, Metadata};
 use crate::cluster::proto::detector::{Detection, Judgement, Silence};
 use crate::remote::NodeId;
 
@@ -62,6 +63,7 @@ pub(crate) type Heartbeat = (u64, u64);
 pub(crate) struct Observation {
     pub(crate) node: NodeId,
     pub(crate) name: Arc<str>,
+    pub(crate) metadata: Metadata,
     pub(crate) phase: Phase,
     /// Increases while the node is running.
     pub(crate) heartbeat: Heartbeat,
@@ -79,6 +81,7 @@ enum Standing {
 #[derive(Debug)]
 struct Peer {
     name: Arc<str>,
+    metadata: Metadata,
     phase: Phase,
     standing: Standing,
     heartbeat: Heartbeat,
@@ -94,6 +97,7 @@ pub(crate) struct View {
     me: NodeId,
     name: Arc<str>,
     phase: Phase,
+    pub(crate) metadata: Metadata,
     detection: Detection,
     peers: BTreeMap<NodeId, Peer>,
     last_tick: Duration,
@@ -110,6 +114,7 @@ impl View {
             phase: Phase::Joining,
             detection,
             peers: BTreeMap::new(),
+            metadata: Arc::default(),
             last_tick: Duration::ZERO,
             events: VecDeque::new(),
             changed: false,
@@ -130,6 +135,19 @@ impl View {
                 || peer.phase != Phase::Up
                 || now >= peer.first_seen + settle
         })
+    }
+
+    /// Returns the addresses of the other nodes that are running and waiting to join.
+    pub(crate) fn joining(&self, now: Duration) -> impl Iterator<Item = SocketAddr> {
+        let is_waiting = move |peer: &Peer| {
+            peer.phase == Phase::Joining
+                && peer.moved
+                && peer.silence.judge(now, &self.detection) == Judgement::Fine
+        };
+        self.peers
+            .iter()
+            .filter(move |(_, peer)| is_waiting(peer))
+            .map(|(node, _)| node.addr)
     }
 
     /// The live members other than this node.
@@ -268,6 +286,7 @@ impl View {
         let detection = self.detection;
         let peer = self.peers.entry(node).or_insert_with(|| Peer {
             name: Arc::clone(&observation.name),
+            metadata: Arc::clone(&observation.metadata),
             phase: observation.phase,
             standing: Standing::Seen,
             heartbeat: observation.heartbeat,
@@ -348,6 +367,7 @@ impl View {
         Member {
             node: self.me,
             name: Arc::clone(&self.name),
+            metadata: Arc::clone(&self.metadata),
             status: MemberStatus::Up,
         }
     }
@@ -378,6 +398,7 @@ impl Peer {
         Member {
             node,
             name: Arc::clone(&self.name),
+            metadata: Arc::clone(&self.metadata),
             status,
         }
     }

@@ -98,7 +98,9 @@ impl Members {
     /// Returns the grain's owner if it is reachable, and otherwise a member that forwards to it.
     /// The choice is stable, which keeps calls in order.
     pub(super) fn route(&self, kind: u64, key: &[u8]) -> SocketAddr {
-        let hash = hash_of(kind, key);
+        let (kind, hash) = crate::cluster::placement_key(kind, hash_of(kind, key), |kind| {
+            self.hosts.load().contains_key(&kind)
+        });
         let owner = self
             .hosts
             .load()

@@ -10,7 +10,7 @@ use super::Members;
 use crate::actor::refs::address::Address;
 use crate::actor::{ActorPath, InboundCall, RefTarget, StopKind, Unsent, Waiting, WireProtocol};
 use crate::grain::router::{grain, refuse_stranger};
-use crate::remote::{InboundGrain, NodeId, Reroute, Target, hash_of};
+use crate::remote::{InboundGrain, NodeId, Reroute, Target, hash_of, stop_call};
 use crate::wire::{KeyBytes, KeyError};
 
 /// Gives grain references and remoting access to the client's members.
@@ -105,6 +105,12 @@ impl<P: WireProtocol + Send> RefTarget<P> for ClientTarget {
         Some(self.members.remote.system().home())
     }
 
-    /// Only members can deactivate a grain.
-    fn stop(&self, _: StopKind) {}
+    fn stop(&self, how: StopKind) {
+        if let (Ok((to, _)), Ok(key)) = (self.route(), &self.key) {
+            let _ =
+                self.members
+                    .remote
+                    .send_serialized(to, self.kind, key.as_slice(), stop_call(how));
+        }
+    }
 }

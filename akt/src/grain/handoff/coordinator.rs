@@ -10,6 +10,7 @@ use tokio::sync::{Notify, watch};
 
 use crate::base::time;
 use crate::cluster::Cluster;
+use crate::cluster::control::Sessions;
 use crate::grain::handoff::Fence;
 use crate::grain::proto::{Layout, Request, Response, Roster, Status};
 use crate::remote::{ControlError, NodeId};
@@ -49,6 +50,16 @@ pub(super) struct Progress {
     pub(super) clean_epoch: u64,
 }
 
+/// What a node hosts, and how.
+#[derive(Default)]
+pub(in crate::grain) struct Hosting {
+    /// The kinds that it announces, sorted.
+    pub(in crate::grain) kinds: Vec<u64>,
+    pub(in crate::grain) stateless: Vec<u64>,
+    pub(in crate::grain) has_strict: bool,
+    pub(in crate::grain) rebalance_rate: u32,
+}
+
 pub(super) struct State {
     pub(super) roster: Roster,
     pub(super) is_closed: bool,
@@ -60,6 +71,8 @@ pub(in crate::grain) struct Coordinator {
     pub(in crate::grain) cluster: Cluster,
     pub(in crate::grain) me: NodeId,
     pub(in crate::grain) fence: Arc<Fence>,
+    pub(in crate::grain) sessions: Sessions,
+    pub(in crate::grain) hosting: Hosting,
     pub(super) state: Mutex<State>,
     pub(super) progress: watch::Sender<Progress>,
     /// The number of rounds started.
@@ -71,9 +84,12 @@ pub(in crate::grain) struct Coordinator {
 }
 
 impl Coordinator {
-    pub(in crate::grain) fn new(cluster: Cluster, kinds: Vec<u64>) -> Self {
+    pub(in crate::grain) fn new(cluster: Cluster, hosting: Hosting) -> Self {
+        let kinds = hosting.kinds.clone();
         let (me, max_pause) = (cluster.local_node(), cluster.max_pause());
         let coordinator = Self {
+            sessions: Sessions::new(cluster.control()),
+            hosting,
             cluster,
             me,
             fence: Arc::new(Fence::new(max_pause)),
@@ -128,6 +144,7 @@ impl Coordinator {
         };
         let is_free = claimed == Some(view.epoch)
             || view.is_unordered
+            || view.layout.local.contains_key(&kind)
             || (!view.is_provisional && always_owned());
         (is_free && owns(&view.layout) && view.generation == self.fence.generation())
             .then_some(view.generation)
@@ -153,7 +170,7 @@ impl Coordinator {
         returning.retain(|node| roster.was_down(*node));
         let result = change(roster, now);
 
-        let layout = roster.layout();
+        let layout = self.layout(roster);
         let hosts = roster.hosts();
         let is_shared = layout.is_legacy() || (hosts.len() > 1 && hosts.contains(&self.me));
         let peers = roster.participants().into_keys();
@@ -194,6 +211,16 @@ impl Coordinator {
         self.members_version
             .store(membership.version, Ordering::Release);
         result
+    }
+
+    fn layout(&self, roster: &Roster) -> Layout {
+        let mut layout = roster.layout();
+        if matches!(roster.status, Status::Ready(_)) {
+            layout
+                .local
+                .extend(self.hosting.stateless.iter().map(|kind| (*kind, self.me)));
+        }
+        layout
     }
 
     /// Records that all nodes agreed on `epoch` in `round`, and whether it is settled.
@@ -249,7 +276,7 @@ impl Coordinator {
             let progress = *changes.borrow_and_update();
             let view = self.snapshot();
             let is_agreed = progress.agreed_round > started && progress.agreed_epoch == view.epoch;
-            if is_agreed || view.is_unordered {
+            if is_agreed || view.is_unordered || self.cluster.remote().is_none() {
                 return view;
             }
             // `self` owns the sender, so this cannot fail.

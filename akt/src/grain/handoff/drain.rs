@@ -18,6 +18,16 @@ const GRACE: Duration = Duration::from_secs(1);
 
 /// The node stays a member meanwhile, so the others can tell a slow drain from a crash.
 pub(in crate::grain) async fn drain(service: &Service) {
+    time::within(GRACE, service.firing.closed()).await;
+    drain_grains(service).await;
+    service.directory.leave().await;
+    // The last host of a kind keeps its lease for the stop hooks.
+    if !service.entries().any(|entry| entry.is_strict()) {
+        Box::pin(service.coordinator().sessions.close()).await;
+    }
+}
+
+async fn drain_grains(service: &Service) {
     let coordinator = service.coordinator();
     let kinds = service.kinds();
     if !kinds.is_empty() && !coordinator.view().is_unordered {
@@ -29,6 +39,11 @@ pub(in crate::grain) async fn drain(service: &Service) {
         };
         let _ = time::within(limits::GRAIN_DRAIN, settled).await;
         coordinator.update(|roster, _| roster.status = Status::Draining(kinds.clone()));
+        if kinds.contains(&crate::remote::NAMED) {
+            // Afterwards, callers hold their calls instead of sending them here.
+            time::within(limits::GRAIN_DRAIN, coordinator.barrier()).await;
+            service.directory.leave().await;
+        }
         let timeout = coordinator.cluster.system().shutdown_timeout();
         for (limit, then) in [
             (limits::GRAIN_DRAIN, StopKind::Stop),

@@ -20,10 +20,12 @@ mod fence;
 mod resolve;
 mod round;
 mod server;
+mod strict;
 
-pub(super) use coordinator::{Coordinator, View};
+pub(super) use coordinator::{Coordinator, Hosting, View};
 pub(super) use drain::drain;
 pub(super) use fence::Fence;
 pub(super) use resolve::{AnyEntry, resolve};
 pub(super) use round::{monitor, run_rounds};
 pub(super) use server::serve;
+pub(super) use strict::{follow_placement, keep_lease};

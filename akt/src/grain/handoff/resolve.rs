@@ -18,6 +18,7 @@ pub(in crate::grain) trait AnyEntry: Send + Sync + 'static {
     fn kind(&self) -> u64;
 
     fn hash(&self) -> u64;
+    fn is_strict(&self) -> bool;
     fn activation(&self) -> Option<AnyRef>;
 
     fn key_bytes(&self) -> Vec<u8>;
@@ -87,6 +88,16 @@ async fn attempt(coordinator: &Coordinator, view: &View, entry: &Arc<dyn AnyEntr
     if owner == coordinator.me {
         if Arc::clone(entry).activate(None) {
             return true;
+        }
+        if entry.is_strict() {
+            let shard = (kind, crate::cluster::shard_of(entry.hash()));
+            if Box::pin(coordinator.sessions.acquire(shard)).await.is_err() {
+                entry.reject(&SendFault::NoQuorum);
+                return true;
+            }
+            if Arc::clone(entry).activate(None) {
+                return true;
+            }
         }
         let claim = Request::Claim { digest, kind, key };
         let claims = view

@@ -5,6 +5,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use tokio::time::Instant;
 
 use crate::actor::StopKind;
 use crate::base::{limits, time};
@@ -58,7 +59,7 @@ async fn run_epoch(service: &Service, view: &View) {
     if view.is_unordered {
         moving = Some(move_out(service, view, StopKind::Drain).await);
     }
-    let mut delay = RETRY;
+    let (mut delay, mut throttle) = (RETRY, Throttle::default());
     let mut drain_deadline = Some(time::now() + limits::GRAIN_DRAIN);
     loop {
         let round = coordinator.rounds.fetch_add(1, Ordering::AcqRel) + 1;
@@ -66,9 +67,12 @@ async fn run_epoch(service: &Service, view: &View) {
         if outcome >= Outcome::Agrees {
             coordinator.agree(view.epoch, round, outcome == Outcome::Clean);
             if moving.is_none() {
+                moving = Some(throttle.begin(service, view).await);
                 drain_deadline = Some(time::now() + limits::GRAIN_DRAIN);
-                moving = Some(move_out(service, view, StopKind::Drain).await);
             }
+        }
+        if throttle.advance(coordinator.hosting.rebalance_rate) {
+            drain_deadline = Some(time::now() + limits::GRAIN_DRAIN);
         }
         let is_clean = moving.as_mut().is_some_and(|moving| {
             moving.retain(|entry| !entry.is_removed());
@@ -98,17 +102,67 @@ async fn run_epoch(service: &Service, view: &View) {
     }
 }
 
+/// Limits the rate at which grains move to new members. One that its new owner claims moves at once.
+#[derive(Default)]
+struct Throttle {
+    waiting: Vec<Arc<dyn AnyEntry>>,
+    began: Option<Instant>,
+    moved: u128,
+}
+
+impl Throttle {
+    async fn begin(&mut self, service: &Service, view: &View) -> Vec<Arc<dyn AnyEntry>> {
+        let is_staying = matches!(
+            service.coordinator().state.lock().roster.status,
+            Status::Ready(_)
+        );
+        self.began = Some(time::now());
+        // A strict grain would keep the rest of its shard from moving.
+        move_selected(service, view, |entry| {
+            if is_staying && !entry.is_strict() {
+                self.waiting.push(Arc::clone(entry));
+            } else {
+                entry.move_out(StopKind::Drain);
+            }
+        })
+        .await
+    }
+
+    /// Moves the grains that are due. Returns `false` if none was waiting.
+    fn advance(&mut self, per_second: u32) -> bool {
+        let Some(began) = self.began.filter(|_| !self.waiting.is_empty()) else {
+            return false;
+        };
+        let allowed = (began.elapsed() + MAX_DELAY).as_millis() * u128::from(per_second) / 1000;
+        while self.moved < allowed
+            && let Some(entry) = self.waiting.pop()
+        {
+            self.moved += u128::from(!entry.is_removed());
+            entry.move_out(StopKind::Drain);
+        }
+        true
+    }
+}
+
 /// Stops the activations that this node does not own in `view`, and returns their entries.
 pub(super) async fn move_out(
     service: &Service,
     view: &View,
     how: StopKind,
 ) -> Vec<Arc<dyn AnyEntry>> {
+    move_selected(service, view, |entry| entry.move_out(how)).await
+}
+
+async fn move_selected(
+    service: &Service,
+    view: &View,
+    mut stop: impl FnMut(&Arc<dyn AnyEntry>),
+) -> Vec<Arc<dyn AnyEntry>> {
     let mut moving = Vec::new();
     for entry in service.entries() {
         tokio::task::consume_budget().await;
         if view.layout.owner(entry.kind(), entry.hash()) != Some(service.coordinator().me) {
-            entry.move_out(how);
+            stop(&entry);
             moving.push(entry);
         }
     }

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::cluster::Placement;
+use crate::cluster::{placement_key, strict_kind};
 use crate::grain::proto::Status;
 use crate::remote::NodeId;
 
@@ -17,6 +18,8 @@ pub(in crate::grain) struct Layout {
     by_kind: BTreeMap<u64, Arc<Placement>>,
     /// The placement of every kind while a legacy node is a member.
     legacy: Option<Placement>,
+    /// The stateless worker kinds that this node serves itself.
+    pub(in crate::grain) local: BTreeMap<u64, NodeId>,
 }
 
 impl Layout {
@@ -46,6 +49,7 @@ impl Layout {
             digest: digest(states.map(|(node, status)| (*node, u8::from(is_ready(status))))),
             by_kind: by_kind.collect(),
             legacy: None,
+            local: BTreeMap::new(),
         }
     }
 
@@ -54,6 +58,7 @@ impl Layout {
         Self {
             digest: digest(members.iter().map(|node| (*node, 2))),
             by_kind: BTreeMap::new(),
+            local: BTreeMap::new(),
             legacy: Some(Placement::new(members.iter().copied(), me)),
         }
     }
@@ -66,12 +71,29 @@ impl Layout {
             .collect()
     }
 
+    pub(in crate::grain) fn hosts_of(&self, kind: u64) -> impl Iterator<Item = NodeId> {
+        let placement = self
+            .by_kind
+            .get(&strict_kind(kind))
+            .or(self.by_kind.get(&kind))
+            .map(|placement| &**placement);
+        self.legacy
+            .as_ref()
+            .or(placement)
+            .into_iter()
+            .flat_map(Placement::nodes)
+    }
+
     pub(in crate::grain) fn is_legacy(&self) -> bool {
         self.legacy.is_some()
     }
 
     /// Returns `None` if no node hosts the kind.
     pub(in crate::grain) fn owner(&self, kind: u64, hash: u64) -> Option<NodeId> {
+        if let Some(me) = self.local.get(&kind) {
+            return Some(*me);
+        }
+        let (kind, hash) = placement_key(kind, hash, |kind| self.by_kind.contains_key(&kind));
         match &self.legacy {
             Some(placement) => Some(placement.owner(hash)),
             None => Some(self.by_kind.get(&kind)?.owner(hash)),

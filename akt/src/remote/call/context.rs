@@ -11,6 +11,7 @@ use crate::actor::call::message_context::Sequence;
 use crate::actor::{InboundCall, MessageContext, SendFault};
 use crate::base::panic::contain;
 use crate::base::{limits, time};
+use crate::remote::call::epochs::Epoch;
 use crate::remote::peer::Peer;
 use crate::remote::proto::cbor;
 use crate::remote::proto::frame::{Frame, Header, Kind, frame};
@@ -96,7 +97,9 @@ pub(in crate::remote) struct Body {
     #[serde(skip_serializing_if = "Option::is_none")]
     expiry: Option<Duration>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    sequence: Option<Sequence>,
+    pub(super) sequence: Option<Sequence>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) epoch: Option<Epoch>,
     headers: Headers,
 }
 
@@ -114,6 +117,7 @@ impl Peer {
     pub(super) fn write_context(
         &self,
         context: Option<&MessageContext>,
+        epoch: Option<Epoch>,
         out: &mut AlignedBuffer,
     ) -> Result<(), SendFault> {
         let context = context.cloned().unwrap_or_default();
@@ -122,10 +126,11 @@ impl Peer {
             deadline: context.deadline().map(left),
             expiry: context.expiry().map(left),
             sequence: context.sequence(),
+            epoch,
             headers: Headers::new(),
         };
         self.propagator().inject(&context, &mut body.headers);
-        if body.has_context() || body.sequence.is_some() {
+        if body.has_context() || body.sequence.is_some() || epoch.is_some() {
             let (body, limit) = (cbor::encode(&body), limits::REMOTE_CONTEXT_BYTES);
             if body.len() > limit {
                 return Err(SendFault::TooLarge {
@@ -142,7 +147,7 @@ impl Peer {
         &self,
         frame: &Frame,
         call: &mut InboundCall,
-    ) -> Result<Option<Sequence>, String> {
+    ) -> Result<Body, String> {
         let body: Body = cbor::decode(frame.body())?;
         if body.has_context() {
             let mut context = MessageContext::new();
@@ -155,6 +160,6 @@ impl Peer {
             }
             call.extras.get_or_insert_default().context = Some(context);
         }
-        Ok(body.sequence)
+        Ok(body)
     }
 }

@@ -26,6 +26,7 @@ use crate::remote::proto::frame::{Frame, Header, Kind, NODE_SERVICE, frame};
 use crate::remote::proto::handshake::{EXTENDED, GRAIN_CONTROL, REPLY_FAULTS};
 use crate::remote::proto::protocols;
 use crate::remote::proto::protocols::Found;
+use crate::remote::refs::grain::STOP;
 use crate::remote::streams::Readers;
 use crate::wire::{AlignedBuffer, MethodId, stable_id};
 
@@ -160,10 +161,8 @@ impl Inbound {
             },
             extras: None,
         };
-        if let Some(context) = context
-            && let Some(sequence) = self.peer.read_context(&context, &mut call)?
-        {
-            let Some(admitted) = self.core.sessions.admit(&self.caller, sequence, call) else {
+        if let Some(context) = context {
+            let Some(admitted) = self.apply_context(&context, call)? else {
                 return Ok(());
             };
             call = admitted;
@@ -188,6 +187,27 @@ impl Inbound {
             call.when_full = WhenFull::Accept;
             self.peer.charge(&mut call, key, 0);
         }
+    }
+
+    /// Returns the call unless it is a duplicate or its sender has been superseded.
+    fn apply_context(
+        &self,
+        context: &Frame,
+        mut call: InboundCall,
+    ) -> Result<Option<InboundCall>, String> {
+        let body = self.peer.read_context(context, &mut call)?;
+        if self.caller.permissions == Permissions::MEMBER
+            && body
+                .epoch
+                .is_some_and(|epoch| !self.core.epochs.observe(epoch))
+        {
+            self.undelivered(call, SendFault::NoQuorum);
+            return Ok(None);
+        }
+        Ok(match body.sequence {
+            Some(sequence) => self.core.sessions.admit(&self.caller, sequence, call),
+            None => Some(call),
+        })
     }
 
     /// Returns the call if the actor's mailbox reported backpressure.
@@ -398,6 +418,7 @@ fn required(header: &Header) -> Permissions {
         (Kind::Gossip, _) | (Kind::Call, GRAIN_SERVICE) => Permissions::MEMBER,
         // Each request has its own requirement.
         (Kind::Call, NODE_SERVICE) => Permissions::NONE,
+        (Kind::GrainCall, _) if header.method == STOP.0 => Permissions::MANAGE,
         (Kind::Call | Kind::GrainCall | Kind::Lookup | Kind::Pull, _) => Permissions::CALL,
         (Kind::Stop, _) => Permissions::MANAGE,
         _ => Permissions::NONE,

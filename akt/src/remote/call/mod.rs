@@ -5,6 +5,7 @@ pub(super) mod context;
 pub(super) mod control;
 pub(super) mod deadlock;
 pub(super) mod dedup;
+pub(super) mod epochs;
 pub(super) mod error_code;
 pub(super) mod failover;
 pub(super) mod inbound;

@@ -2,35 +2,25 @@
 //!
 //! Serialization happens outside the peer's lock because it can be slow and runs user code.
 
-use std::any::Any;
 use std::cell::Cell;
-use std::fmt;
-use std::marker::PhantomData;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::BoxFuture;
-
-use crate::actor::call::timeouts::Timeouts;
 use crate::actor::cell::current;
-use crate::actor::refs::address::Address;
-use crate::actor::refs::target::OptionsSource;
 use crate::actor::remoting::transport::Encode;
 use crate::actor::reply::Handover;
 use crate::actor::{
-    ActorPath, AskFault, InboundCall, MessageContext, Outbound, PendingReply, RefTarget, ReplySink,
-    SendFault, StopKind, Terminated, Unsent, WireProtocol,
+    AskFault, InboundCall, MessageContext, Outbound, PendingReply, ReplySink, SendFault, Unsent,
+    WireProtocol,
 };
 use crate::base::limits;
-use crate::remote::NodeId;
 use crate::remote::call::deadlock::Tracked;
-use crate::remote::call::error_code::fault_frame;
 use crate::remote::call::failover::{Failover, Reroute};
 use crate::remote::call::retry::RetryOnce;
 use crate::remote::compat::method_map::{MethodMap, form_code};
 use crate::remote::peer::{Peer, Waiting};
-use crate::remote::proto::frame::{HEADER_BYTES, Header, Kind, frame, grain_lane};
-use crate::wire::{AlignedBuffer, EncodeError, Encoding, Method, MethodId, stable_id};
+use crate::remote::proto::frame::{HEADER_BYTES, Header, Kind, grain_lane};
+use crate::wire::{AlignedBuffer, EncodeError, Encoding, Method, MethodId};
 
 /// The shortest timeout that a header can encode.
 const SHORTEST_TIMEOUT: Duration = Duration::from_millis(1);
@@ -154,9 +144,10 @@ impl<'a> OutboundCall<'a> {
             return Err(SendFault::Backpressure);
         }
         self.buffer.clear();
-        if self.context.is_some() || self.peer.propagator.is_some() {
+        let epoch = super::epochs::current();
+        if self.context.is_some() || epoch.is_some() || self.peer.propagator.is_some() {
             self.peer
-                .write_context(self.context.as_ref(), &mut self.buffer)?;
+                .write_context(self.context.as_ref(), epoch, &mut self.buffer)?;
         }
         let key = self.target.key();
         if key.len() > limits::GRAIN_KEY_BYTES {

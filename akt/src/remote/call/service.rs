@@ -28,7 +28,7 @@ pub(crate) trait Request: Serialize + DeserializeOwned + Send + 'static {
     /// Identifies the request on the wire.
     const NAME: &'static str;
     const REQUIRES: Permissions = Permissions::MEMBER;
-    type Response: Serialize + DeserializeOwned + Send;
+    type Response: Serialize + DeserializeOwned + Send + 'static;
 
     /// Returns the ordering key. The default selects the control lane, which has priority.
     fn key(&self) -> u64 {

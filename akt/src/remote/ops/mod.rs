@@ -33,8 +33,8 @@ pub enum OperationError {
     /// Another actor has this name.
     #[error("the name `{0}` is taken")]
     NameTaken(String),
-    /// The arguments could not be serialized or deserialized.
-    #[error("invalid spawn arguments: {0}")]
+    /// An argument is invalid, too large, or cannot be serialized or deserialized.
+    #[error("invalid arguments: {0}")]
     Arguments(String),
     /// The actor did not start.
     #[error("the actor did not start: {0}")]
@@ -42,6 +42,12 @@ pub enum OperationError {
     /// No member qualifies for the requested placement.
     #[error("no member hosts this kind and matches the placement")]
     NoNode,
+    /// The control log has reached its limit on names, schedules or their total size.
+    #[error("too many cluster-wide names or schedules; use grains for large numbers of entities")]
+    Full,
+    /// The control log has no reachable leader. A change may still take effect later.
+    #[error("no quorum: a majority of the cluster's voters is unreachable; retry later")]
+    NoQuorum,
     /// This node's certificate does not permit the operation.
     #[error("permission denied for this certificate; see `RemoteBuilder::authorize`")]
     Unauthorized,
@@ -59,6 +65,7 @@ impl From<AskFault> for OperationError {
         match fault {
             AskFault::NotSent(SendFault::NoSuchActor) => Self::Unsupported,
             AskFault::NotSent(SendFault::Unauthorized) => Self::Unauthorized,
+            AskFault::NotSent(SendFault::NoQuorum) => Self::NoQuorum,
             fault => Self::Failed(fault),
         }
     }

@@ -1,32 +1,27 @@
 //! The tasks of a connection in use: one writer per lane, one reader per stream of the peer, one
 //! for datagrams.
 
-use std::future::poll_fn;
 use std::pin::pin;
 use std::sync::Arc;
-use std::task::Poll;
 
 use bytes::Bytes;
 use futures_util::future::{Either, select};
-use quinn::{Connection, SendStream};
+use quinn::Connection;
 
 use crate::base::{limits, time};
 use crate::dispatch::task;
+use crate::remote::ConnectionEvent;
 use crate::remote::authorize::Permissions;
 use crate::remote::call::caller::Caller;
-use crate::remote::call::inbound::Inbound;
 use crate::remote::core::Core;
 use crate::remote::peer::Peer;
-use crate::remote::proto::association::{CONTROL_LANE, Why};
-use crate::remote::proto::frame::{Header, Kind, frame};
+use crate::remote::proto::association::CONTROL_LANE;
 use crate::remote::proto::handshake::Hello;
 use crate::remote::proto::link::Ticket;
-use crate::remote::proto::reader::Read;
 use crate::remote::quic::endpoint::{CLOSE_CODE, why_of};
-use crate::remote::quic::handshake::{Control, FrameStream, StreamEnd};
+use crate::remote::quic::handshake::Control;
 use crate::remote::quic::reader::start_readers;
 use crate::remote::quic::writer::write_lane;
-use crate::remote::{ConnectionEvent, NodeId};
 
 /// A connection whose handshake has been answered.
 pub(super) struct Established {

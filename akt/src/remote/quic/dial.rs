@@ -129,7 +129,7 @@ impl Core {
         let via = peer.route.lock().via.clone();
         let fallback = async {
             let via = via?;
-            time::sleep(limits::REMOTE_REDIAL).await;
+            time::sleep(limits::REMOTE_REDIAL.min(self.options.dial_timeout / 8)).await;
             let others = dns::resolve(&via)
                 .await
                 .ok()?
@@ -145,7 +145,7 @@ impl Core {
         tokio::select! {
             biased;
             direct = endpoint.dial(peer.addr) => match direct {
-                Err(why) if why.reason.is_none() => fallback.await.ok_or(why),
+                Err(why) => fallback.await.ok_or(why),
                 direct => direct,
             },
             Some(connection) = fallback.clone() => Ok(connection),

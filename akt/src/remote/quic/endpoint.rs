@@ -76,18 +76,14 @@ impl QuicEndpoint {
         let transport = Arc::new(transport_config(transport));
         let (server, client) = configs(identity, Arc::clone(&transport))?;
         let bind_error = |source| RemoteError::Bind { addr, source };
-        let socket = UdpSocket::bind(addr).map_err(bind_error)?;
-        let options = socket2::SockRef::from(&socket);
-        // Smaller buffers only cost throughput.
-        let _ = options.set_recv_buffer_size(SOCKET_BUFFER);
-        let _ = options.set_send_buffer_size(SOCKET_BUFFER);
+        let runtime = quinn::default_runtime().ok_or(RemoteError::NoRuntime)?;
+        let socket = open_socket(addr, &*runtime).map_err(bind_error)?;
         let config = endpoint_config(
             identity,
             socket.local_addr().map_err(bind_error)?,
             advertise,
         );
-        let runtime = quinn::default_runtime().ok_or(RemoteError::NoRuntime)?;
-        let socket = runtime.wrap_udp_socket(socket).map_err(bind_error)?;
+
         let (socket, end) = Socket::new(socket);
         let endpoint = Endpoint::new_with_abstract_socket(
             config,
@@ -174,6 +170,22 @@ impl QuicEndpoint {
     }
 }
 
+fn open_socket(
+    addr: SocketAddr,
+    runtime: &dyn quinn::Runtime,
+) -> std::io::Result<Arc<dyn quinn::AsyncUdpSocket>> {
+    #[cfg(all(feature = "testkit", feature = "cluster"))]
+    if let Some(machine) = crate::base::sim::machine() {
+        return machine.bind(addr);
+    }
+    let socket = UdpSocket::bind(addr)?;
+    let options = socket2::SockRef::from(&socket);
+    // Smaller buffers only cost throughput.
+    let _ = options.set_recv_buffer_size(SOCKET_BUFFER);
+    let _ = options.set_send_buffer_size(SOCKET_BUFFER);
+    runtime.wrap_udp_socket(socket)
+}
+
 /// Uses keys that survive a restart. The new process can then answer packets of the old one's
 /// connections with a stateless reset, and peers reconnect without waiting for the idle timeout.
 fn endpoint_config(
@@ -191,6 +203,10 @@ fn endpoint_config(
     let reset_key = ring::hmac::Key::new(ring::hmac::HMAC_SHA256, derive("reset").as_ref());
     let id_key = xxhash_rust::xxh3::xxh3_64(derive("connection id").as_ref());
     let mut config = EndpointConfig::new(Arc::new(reset_key));
+    #[cfg(all(feature = "testkit", feature = "cluster"))]
+    if let Some(machine) = crate::base::sim::machine() {
+        config.rng_seed(Some([0; 32].map(|_: u8| machine.random().to_le_bytes()[0])));
+    }
     config.cid_generator(move || {
         Box::new(quinn_proto::HashedConnectionIdGenerator::from_key(id_key))
     });

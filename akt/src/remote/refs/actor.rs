@@ -20,10 +20,10 @@ use crate::actor::{
     ActorPath, ActorRef, Contract, ContractRef, RefTarget, SendFault, StopKind, StopReason,
     Terminated, TypedRef, Unsent, WireProtocol,
 };
-use crate::remote::NodeId;
 use crate::remote::core::Core;
-use crate::remote::refs::grain::UntypedGrain;
+use crate::remote::refs::grain::{NAMED, UntypedGrain, untyped_reference};
 use crate::remote::refs::target::RemoteActor;
+use crate::remote::{NodeId, Remote};
 use crate::system::ActorSystem;
 use crate::wire::{CodecError, MessageCodec};
 
@@ -103,6 +103,11 @@ impl<R: TypedRef<Protocol: WireProtocol>> MessageCodec<R> for Reference {
                 uid,
                 path,
             } => find(node, run, uid, path, Told::default()).map(R::from_actor_ref),
+            Address::Grain { kind: NAMED, key } => Ok(R::from_actor_ref(untyped_reference(
+                &Remote { core: reading()? },
+                NAMED,
+                key,
+            ))),
             Address::Grain { .. } => {
                 Err("expected an actor reference, found a grain reference".into())
             }

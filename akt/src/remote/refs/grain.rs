@@ -15,11 +15,13 @@ use crate::actor::refs::address::Address;
 use crate::actor::refs::target::OptionsSource;
 use crate::actor::remoting::loopback::Way;
 use crate::actor::{
-    ActorPath, MessageContext, RefTarget, SendFault, StopKind, Unsent, WireProtocol,
+    ActorPath, ActorRef, InboundCall, MessageContext, RefTarget, SendFault, StopKind, Unsent,
+    WireProtocol,
 };
+use crate::remote::Remote;
 use crate::remote::core::Core;
 use crate::remote::refs::actor::within;
-use crate::wire::Encoding;
+use crate::wire::{Encoding, MethodId, stable_id};
 
 /// Bytes of a key that are shown when it cannot be read.
 const SHOWN_KEY_BYTES: usize = 32;
@@ -104,5 +106,35 @@ impl<P: WireProtocol> RefTarget<P> for UntypedGrain<P> {
     }
 
     /// A protocol reference cannot stop the grain.
-    fn stop(&self, _: StopKind) {}
+    fn stop(&self, how: StopKind) {
+        if !P::DECLARED {
+            let _ = self.deliver(P::from_inbound(Box::new(stop_call(how))));
+        }
+    }
+}
+
+/// The grain kind that stands for cluster-wide names. The key is the actor's path below `/user`.
+pub(crate) const NAMED: u64 = stable_id("akt.cluster.name");
+
+/// A reserved method that stops a grain or named actor. The fingerprint is the stop kind.
+pub(crate) const STOP: MethodId = MethodId::of("akt.remote.stop");
+
+pub(crate) fn stop_call(how: StopKind) -> InboundCall {
+    let mut call = Way::new(Encoding::Named).into_call();
+    (call.method, call.fingerprint) = (STOP, how.code());
+    call
+}
+
+pub(crate) fn untyped_reference<P: WireProtocol>(
+    remote: &Remote,
+    kind: u64,
+    key: Vec<u8>,
+) -> ActorRef<P> {
+    ActorRef::from_target(Arc::new(UntypedGrain {
+        node: Arc::downgrade(&remote.core),
+        kind,
+        key,
+        timeouts: Timeouts::default(),
+        protocol: PhantomData,
+    }))
 }

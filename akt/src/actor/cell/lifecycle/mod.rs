@@ -250,8 +250,7 @@ impl<A: Actor> Turn<A> {
     #[inline]
     pub(super) fn check_fence(&mut self) {
         if <A::Remoting as Remoting>::REMOTE
-            && let Some(owner) = self.base().owner()
-            && owner.is_stale()
+            && self.base().is_superseded()
             && self.engine().stop != Some(StopKind::Kill)
         {
             self.stop_asked(StopKind::Kill);

@@ -65,6 +65,7 @@ impl Net {
 
     async fn agent(&self, number: u16, seeds: &[u16], cluster: &str) -> Agent {
         let config = AgentConfig {
+            metadata: Arc::default(),
             me: NodeId {
                 addr: addr(number),
                 incarnation: 7,

@@ -1,0 +1,135 @@
+//! The right of a strict grain or cluster-wide actor to have effects.
+//!
+//! An activation keeps the grant that it started with. Each message, reply, send and background
+//! task checks that grant's lease, never the node's current one.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::task::Poll;
+use std::time::Duration;
+
+use futures_core::future::BoxFuture;
+
+use crate::actor::call::message_context;
+use crate::actor::cell::current;
+use crate::actor::context::Ctx;
+use crate::actor::error::AskFault;
+use crate::base::time;
+
+/// One generation of a node's lease. Once it has expired, it is never valid again.
+#[derive(Debug)]
+pub(crate) struct Lease {
+    until: AtomicU64,
+}
+
+impl Lease {
+    pub(crate) fn new(until: u64) -> Self {
+        Self {
+            until: AtomicU64::new(until),
+        }
+    }
+
+    pub(crate) fn remaining(&self) -> Duration {
+        let left = self
+            .until
+            .load(Ordering::Acquire)
+            .saturating_sub(time::boot_micros());
+        if left == 0 {
+            self.revoke();
+        }
+        Duration::from_micros(left)
+    }
+
+    pub(crate) fn is_valid(&self) -> bool {
+        !self.remaining().is_zero()
+    }
+
+    pub(crate) fn extend(&self, until: u64) {
+        let _ = self
+            .until
+            .fetch_update(Ordering::AcqRel, Ordering::Acquire, |old| {
+                (old > time::boot_micros()).then_some(until)
+            });
+    }
+
+    pub(crate) fn revoke(&self) {
+        self.until.store(0, Ordering::Release);
+    }
+}
+
+#[derive(Debug)]
+pub(crate) struct Grant {
+    pub(crate) lease: Arc<Lease>,
+    /// Identifies the shard or the name.
+    pub(crate) scope: u64,
+    /// Increases with each grant of the scope.
+    pub(crate) epoch: u64,
+}
+
+/// Returns the grant of the actor that is running on this thread.
+pub(crate) fn current() -> Option<Arc<Grant>> {
+    message_context::is_fenced()
+        .then(current::actor)??
+        .base()
+        .grant()
+        .cloned()
+}
+
+/// Returns `true` if the running actor must have no more effects.
+#[inline]
+pub(crate) fn is_revoked() -> bool {
+    message_context::is_fenced() && has_expired()
+}
+
+#[inline(never)]
+fn has_expired() -> bool {
+    current::actor().is_some_and(|actor| {
+        actor
+            .base()
+            .grant()
+            .is_some_and(|grant| !grant.lease.is_valid())
+    })
+}
+
+pub(crate) fn lease_lost() -> AskFault {
+    AskFault::Lost("the actor's node lost its lease".into())
+}
+
+/// Stops polling a task of the running actor when its lease expires.
+pub(crate) fn while_valid(mut task: BoxFuture<'static, ()>) -> BoxFuture<'static, ()> {
+    let Some(grant) = current() else { return task };
+    Box::pin(std::future::poll_fn(move |cx| {
+        if grant.lease.is_valid() {
+            task.as_mut().poll(cx)
+        } else {
+            Poll::Ready(())
+        }
+    }))
+}
+
+/// Enables the checks on this thread for one turn.
+pub(super) struct Fenced(bool);
+
+impl Fenced {
+    pub(super) fn enter() -> Self {
+        let before = message_context::is_fenced();
+        message_context::set_fenced(true);
+        Self(before)
+    }
+}
+
+impl Drop for Fenced {
+    fn drop(&mut self) {
+        message_context::set_fenced(self.0);
+    }
+}
+
+impl<A> Ctx<A> {
+    /// Returns the fencing token of a strict grain, singleton or actor with a cluster-wide name.
+    ///
+    /// The token increases whenever ownership moves or a lease is lost. An external system that
+    /// rejects tokens below the highest it has seen for this actor is safe from a previous owner.
+    pub fn fencing_token(&self) -> Option<u64> {
+        self.base().grant().map(|grant| grant.epoch)
+    }
+}

@@ -1,0 +1,36 @@
+//! The simulated machine that this thread is running, which replaces the socket, disk and clocks.
+
+use std::cell::RefCell;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::SystemTime;
+
+pub(crate) trait Machine {
+    fn wall_time(&self) -> SystemTime;
+    fn random(&self) -> u64;
+    fn bind(&self, addr: SocketAddr) -> std::io::Result<Arc<dyn quinn::AsyncUdpSocket>>;
+    /// Opens a database that survives restarts.
+    fn open(&self, path: &std::path::Path) -> Result<Arc<redb::Database>, redb::DatabaseError>;
+}
+
+thread_local! {
+    static CURRENT: RefCell<Option<Arc<dyn Machine>>> = const { RefCell::new(None) };
+}
+
+pub(crate) fn machine() -> Option<Arc<dyn Machine>> {
+    CURRENT.try_with(|current| current.borrow().clone()).ok()?
+}
+
+/// Leaves the machine when dropped.
+pub(crate) struct Entered(());
+
+pub(crate) fn enter(machine: Arc<dyn Machine>) -> Entered {
+    CURRENT.set(Some(machine));
+    Entered(())
+}
+
+impl Drop for Entered {
+    fn drop(&mut self) {
+        CURRENT.take();
+    }
+}

@@ -1,0 +1,311 @@
+//! Creates the log on first use, and replaces it after a permanent loss of quorum.
+//!
+//! Raft needs one initial voter. Each member nominates at most one node, and only if it has never
+//! heard of a log. The node that a majority of the cluster's known size nominates is that voter.
+
+use std::cmp::Reverse;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use futures_core::future::BoxFuture;
+use futures_util::future::join_all;
+use serde::{Deserialize, Serialize};
+
+use super::state::{Catalog, Command};
+use super::{Control, KNOWN, Known, LogId, Served, Term, log_failure};
+use crate::base::time;
+use crate::cluster::disk::{Change, DiskError};
+use crate::dispatch::task;
+use crate::remote::{NodeId, Request};
+
+/// More epochs than the lost voters can have granted beyond the surviving copy.
+const EPOCH_GAP: u64 = 1 << 32;
+
+/// An error returned by [`Cluster::recover_quorum`](crate::cluster::Cluster::recover_quorum).
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum RecoveryError {
+    /// The log has a leader, so nothing was changed.
+    #[error("the control log has a quorum and needs no recovery")]
+    HasQuorum,
+    /// A member did not send its copy of the log, so nothing was changed.
+    #[error("member {0} did not respond; retry once it does or is marked down")]
+    Unreachable(NodeId),
+    /// The data directory could not be written.
+    #[error("cannot write the new control log: {0}")]
+    Storage(String),
+}
+
+/// Asks what a member knows. A leader also announces itself this way.
+#[derive(Serialize, Deserialize)]
+pub(super) struct Status {
+    pub(super) leader: Option<Term>,
+}
+
+#[derive(Serialize, Deserialize)]
+pub(super) struct Report {
+    pub(super) log: Option<LogId>,
+    nominee: Option<u64>,
+    pub(super) is_eligible: bool,
+}
+
+impl Request for Status {
+    const NAME: &'static str = "akt.control.status";
+    type Response = Report;
+}
+
+impl Served for Status {
+    fn serve(self, control: Arc<Control>, from: NodeId) -> BoxFuture<'static, Report> {
+        Box::pin(async move {
+            let mut local = control.local.lock().await;
+            if let Some(term @ (log, ..)) = self.leader {
+                let _ = control
+                    .adopt(&mut local, log, None)
+                    .await
+                    .inspect_err(log_failure);
+                let leader = Some((term, from.addr));
+                if local.known.log == Some(log) && leader > *control.announced.borrow() {
+                    control.announced.send_replace(leader);
+                }
+            }
+            Report {
+                log: local.known.log,
+                nominee: local.known.nominee,
+                is_eligible: control.is_eligible.load(Ordering::Relaxed),
+            }
+        })
+    }
+}
+
+#[derive(Serialize, Deserialize)]
+pub(super) struct Nominate {
+    voter: u64,
+}
+
+impl Request for Nominate {
+    const NAME: &'static str = "akt.control.nominate";
+    type Response = bool;
+}
+
+impl Served for Nominate {
+    fn serve(self, control: Arc<Control>, _: NodeId) -> BoxFuture<'static, bool> {
+        Box::pin(async move {
+            let mut local = control.local.lock().await;
+            if local.known.log.is_none() && local.known.nominee.is_none() {
+                let known = Known {
+                    nominee: Some(self.voter),
+                    ..Known::default()
+                };
+                if control
+                    .disk
+                    .write(vec![Change::put(KNOWN, &known)])
+                    .await
+                    .inspect_err(log_failure)
+                    .is_ok()
+                {
+                    local.known = known;
+                }
+            }
+            local.known.nominee == Some(self.voter)
+        })
+    }
+}
+
+/// Asks a member to seek nominations.
+#[derive(Serialize, Deserialize)]
+pub(super) struct Found {}
+
+impl Request for Found {
+    const NAME: &'static str = "akt.control.found";
+    type Response = ();
+}
+
+impl Served for Found {
+    fn serve(self, control: Arc<Control>, _: NodeId) -> BoxFuture<'static, ()> {
+        Box::pin(async move {
+            let mut nominations = 0;
+            // All candidates ask in the same order, so the loser stops before it splits the vote.
+            for node in control.oldest_first() {
+                match control
+                    .call(
+                        node.addr,
+                        Nominate {
+                            voter: control.disk.id,
+                        },
+                    )
+                    .await
+                {
+                    Some(true) => nominations += 1,
+                    Some(false) if nominations == 0 => return,
+                    _ => {}
+                }
+                if nominations >= control.majority() {
+                    let _ = control
+                        .found(0, 0, Catalog::default())
+                        .await
+                        .inspect_err(log_failure);
+                    return;
+                }
+            }
+        })
+    }
+}
+
+/// Asks for a member's copy of the log, for a recovery.
+#[derive(Serialize, Deserialize)]
+pub(super) struct Export {}
+
+#[derive(Default, Serialize, Deserialize)]
+pub(super) struct Exported {
+    log: Option<LogId>,
+    term: u64,
+    epoch: u64,
+    catalog: Catalog,
+}
+
+impl Request for Export {
+    const NAME: &'static str = "akt.control.export";
+    type Response = Exported;
+}
+
+impl Served for Export {
+    fn serve(self, control: Arc<Control>, _: NodeId) -> BoxFuture<'static, Exported> {
+        Box::pin(async move {
+            let local = control.local.lock().await;
+            let Some((replica, _)) = &local.replica else {
+                return Exported {
+                    log: local.known.log,
+                    ..Exported::default()
+                };
+            };
+            let mut applied = replica.machine.applied.borrow().clone();
+            replica.store.replay(&mut applied);
+            let (term, index) = applied
+                .meta
+                .last_log_id
+                .map_or((0, 0), |id| (id.leader_id.term, id.index));
+            Exported {
+                log: local.known.log,
+                term,
+                epoch: applied.state.base.unwrap_or(0) + index,
+                catalog: applied.state.catalog,
+            }
+        })
+    }
+}
+
+impl Control {
+    fn majority(&self) -> usize {
+        self.membership.size.load(Ordering::Relaxed) / 2 + 1
+    }
+
+    fn oldest_first(&self) -> Vec<NodeId> {
+        let mut nodes: Vec<_> = self
+            .members()
+            .iter()
+            .filter(|member| member.voter_id().is_some())
+            .map(|member| member.node)
+            .collect();
+        nodes.sort_by_key(|node| node.incarnation);
+        nodes
+    }
+
+    pub(super) async fn request_founding(self: &Arc<Self>) {
+        if self.local.lock().await.known.log.is_some() {
+            return;
+        }
+        let nodes = self.oldest_first();
+        let reports = join_all(
+            nodes
+                .iter()
+                .map(|node| self.call(node.addr, Status { leader: None })),
+        )
+        .await;
+        let reports: Vec<_> = nodes
+            .into_iter()
+            .zip(reports)
+            .filter_map(|(node, report)| Some((node, report?)))
+            .collect();
+        if let Some(log) = reports.iter().filter_map(|(_, report)| report.log).max() {
+            return self.learn(log).await;
+        }
+        let nominee = reports
+            .iter()
+            .find_map(|(_, report)| self.member(report.nominee?));
+        let oldest = reports
+            .iter()
+            .find(|(_, report)| report.is_eligible)
+            .map(|(node, _)| *node);
+        if let Some(founder) = nominee
+            .or(oldest)
+            .filter(|_| reports.len() >= self.majority())
+        {
+            self.call(founder.addr, Found {}).await;
+        }
+    }
+
+    /// Adopts a log that another member knows. This can stop the calling task, so it runs in its own.
+    pub(super) async fn learn(self: &Arc<Self>, log: LogId) {
+        let control = Arc::clone(self);
+        let _ = task::spawn(async move {
+            control
+                .adopt(&mut *control.local.lock().await, log, None)
+                .await
+                .inspect_err(log_failure)
+        })
+        .await;
+    }
+
+    async fn found(
+        self: &Arc<Self>,
+        recoveries: u64,
+        min_epoch: u64,
+        catalog: Catalog,
+    ) -> Result<(), DiskError> {
+        let (mut local, now) = (self.local.lock().await, time::unix_micros());
+        if !local.is_open
+            || local
+                .known
+                .log
+                .is_some_and(|log| log.recoveries >= recoveries)
+        {
+            return Ok(());
+        }
+        let log = LogId {
+            recoveries,
+            founded: Reverse(now),
+            founder: self.disk.id,
+        };
+        tracing::info!(recoveries, "founding the control log");
+        self.adopt(
+            &mut local,
+            log,
+            Some(Command::Init {
+                base: now.max(min_epoch),
+                catalog,
+            }),
+        )
+        .await?;
+        self.start_replica(&mut local, log).await
+    }
+
+    pub(in crate::cluster) async fn recover(self: &Arc<Self>) -> Result<(), RecoveryError> {
+        // Failing takes longer than a lease, so all leases of the old log have expired afterwards.
+        if self.ask(super::Query::Quorum).await.is_ok() {
+            return Err(RecoveryError::HasQuorum);
+        }
+        let mut best = Exported::default();
+        for node in self.oldest_first() {
+            let copy = self
+                .call(node.addr, Export {})
+                .await
+                .ok_or(RecoveryError::Unreachable(node))?;
+            best = std::cmp::max_by_key(best, copy, |copy| (copy.log, copy.term, copy.epoch));
+        }
+        best.catalog.names.retain(|_, spec| spec.is_relocatable);
+        let recoveries = best.log.map_or(0, |log| log.recoveries) + 1;
+        self.found(recoveries, best.epoch + EPOCH_GAP, best.catalog)
+            .await
+            .map_err(|error| RecoveryError::Storage(error.0))
+    }
+}

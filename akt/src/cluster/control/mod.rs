@@ -1,0 +1,406 @@
+//! The control log: a small Raft group that decides who owns shards, names and schedule ticks.
+//!
+//! ```text
+//!  session ── open, renew, batch ──▶ leader ──▶ openraft ──▶ state, on up to five voters
+//!     ▲                                │
+//!     └───────── announcement ─────────┘ once per term to each member
+//! ```
+//!
+//! No replica exists until a feature needs the log; see `founding`. Other members keep no copy,
+//! and routing never reads it.
+
+mod founding;
+mod leader;
+mod raft;
+mod session;
+mod shards;
+pub(crate) mod state;
+mod storage;
+#[cfg(test)]
+mod tests;
+mod voters;
+
+use std::cmp::Reverse;
+use std::net::SocketAddr;
+use std::pin::pin;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use futures_core::future::BoxFuture;
+use futures_util::future::select;
+use serde::{Deserialize, Serialize};
+use tokio::sync::watch;
+
+use self::founding::{Export, Found, Nominate, Status};
+use self::leader::{Answer, Leader, Query, ToLeader};
+use self::raft::{Replica, ToReplica};
+use self::storage::{Applied, LogStore};
+use crate::base::{limits, time};
+use crate::cluster::disk::{Change, Disk, DiskError};
+use crate::cluster::member::Member;
+use crate::cluster::membership::Membership;
+use crate::dispatch::task;
+use crate::dispatch::task::TaskHandle;
+use crate::remote::{NodeId, OperationError, Remote, Request};
+use crate::system::{ActorSystem, Phase};
+
+pub use self::founding::RecoveryError;
+pub(crate) use self::session::{Session, Sessions};
+pub(crate) use self::shards::ShardLock;
+
+/// The timeout of one request to another node.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
+const RETRY: Duration = Duration::from_millis(100);
+const KNOWN: &str = "control";
+
+/// The control log has no reachable leader.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[error("no quorum: a majority of the cluster's voters is unreachable")]
+#[non_exhaustive]
+pub struct NoQuorum;
+
+impl From<NoQuorum> for OperationError {
+    fn from(_: NoQuorum) -> Self {
+        Self::NoQuorum
+    }
+}
+
+/// The voters of the control log.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Quorum {
+    /// The leader.
+    pub leader: NodeId,
+    /// The voters that are live members, including the leader.
+    pub voters: Vec<NodeId>,
+    /// The number of other voters.
+    pub missing: usize,
+}
+
+/// Identifies a log. The greater one replaces the other: a recovered one, or else the older.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+struct LogId {
+    recoveries: u64,
+    founded: Reverse<u64>,
+    founder: u64,
+}
+
+/// What every member stores about the log.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+struct Known {
+    log: Option<LogId>,
+    /// The only node that this one has allowed to found the log.
+    nominee: Option<u64>,
+    /// The log's first command, on its founder.
+    init: Option<state::Command>,
+}
+
+#[derive(Default)]
+struct Local {
+    known: Known,
+    replica: Option<(Arc<Replica>, TaskHandle)>,
+    is_open: bool,
+}
+
+/// A leader's log, term and voter ID, in the order that makes the newest the greatest.
+type Term = (LogId, u64, u64);
+
+/// A request that a node can also make to itself.
+trait Served: Request {
+    fn serve(self, control: Arc<Control>, from: NodeId) -> BoxFuture<'static, Self::Response>;
+}
+
+pub(crate) struct Control {
+    system: ActorSystem,
+    remote: Option<Remote>,
+    membership: Arc<Membership>,
+    disk: Disk,
+    local: tokio::sync::Mutex<Local>,
+    /// The newest leader that has announced itself.
+    announced: watch::Sender<Option<(Term, SocketAddr)>>,
+    leading: watch::Sender<Option<Arc<Leader>>>,
+    /// This node runs a grain service, which has duties on the leader, and is not leaving.
+    is_eligible: AtomicBool,
+}
+
+impl Control {
+    pub(super) fn new(
+        system: &ActorSystem,
+        remote: Option<&Remote>,
+        membership: &Arc<Membership>,
+        disk: Disk,
+    ) -> Arc<Self> {
+        let remembering = (disk.is_durable() && remote.is_some())
+            .then(|| TaskHandle::new(&task::spawn(disk.clone().remember(Arc::clone(membership)))));
+        let local = Local {
+            is_open: !disk.is_durable(),
+            ..Local::default()
+        };
+        let control = Arc::new(Self {
+            system: system.clone(),
+            remote: remote.cloned(),
+            membership: Arc::clone(membership),
+            disk,
+            local: local.into(),
+            announced: watch::Sender::default(),
+            leading: watch::Sender::default(),
+            is_eligible: AtomicBool::new(false),
+        });
+        let closing = Arc::downgrade(&control);
+        drop(
+            system.on_shutdown_of_part(Phase::CLOSE, "control log", || async move {
+                drop(remembering);
+                if let Some(control) = closing.upgrade() {
+                    let mut local = control.local.lock().await;
+                    local.is_open = false;
+                    control.stop_replica(&mut local).await;
+                    control.disk.close().await;
+                }
+            }),
+        );
+        control
+    }
+
+    /// Loads the stored state, and starts to serve other nodes.
+    pub(super) async fn restore(self: &Arc<Self>) -> Result<(), DiskError> {
+        let mut local = self.local.lock().await;
+        (local.known, local.is_open) = (self.disk.get(KNOWN)?.unwrap_or_default(), true);
+        if let Some(log) = local.known.log
+            && (local.known.init.is_some() || !LogStore::load(&self.disk)?.is_empty())
+        {
+            self.start_replica(&mut local, log).await?;
+        }
+        self.serve::<Status>();
+        self.serve::<Nominate>();
+        self.serve::<Found>();
+        self.serve::<Export>();
+        self.serve::<ToReplica>();
+        self.serve::<ToLeader>();
+        Ok(())
+    }
+
+    fn serve<R: Served>(self: &Arc<Self>) {
+        if let Some(remote) = &self.remote {
+            let control = Arc::clone(self);
+            remote.handle(move |from, request: R| request.serve(Arc::clone(&control), from));
+        }
+    }
+
+    async fn call<R: Served>(self: &Arc<Self>, to: SocketAddr, request: R) -> Option<R::Response> {
+        let me = self.membership.local_node();
+        // Like a remote request, a local one runs to its end even if the caller stops waiting.
+        if to == me.addr {
+            return time::within(
+                REQUEST_TIMEOUT,
+                task::spawn_on(self.system.runtime(), request.serve(Arc::clone(self), me)),
+            )
+            .await?
+            .ok();
+        }
+        time::within(REQUEST_TIMEOUT, self.remote.as_ref()?.request(to, &request))
+            .await?
+            .ok()
+    }
+
+    pub(crate) fn set_eligible(&self) {
+        self.is_eligible.store(true, Ordering::Relaxed);
+    }
+
+    fn members(&self) -> Arc<[Member]> {
+        Arc::clone(&self.membership.snapshot().members)
+    }
+
+    fn member(&self, voter: u64) -> Option<NodeId> {
+        self.members()
+            .iter()
+            .filter(|member| member.voter_id() == Some(voter))
+            .map(|member| member.node)
+            .max_by_key(|node| node.incarnation)
+    }
+
+    /// Returns this node's replica of `log`, which starts when a leader first replicates to it.
+    async fn replica(self: &Arc<Self>, log: LogId) -> Option<Arc<Replica>> {
+        let mut local = self.local.lock().await;
+        if !local.is_open || local.known.log != Some(log) {
+            return None;
+        }
+        if local.replica.is_none() {
+            self.start_replica(&mut local, log)
+                .await
+                .inspect_err(log_failure)
+                .ok()?;
+        }
+        local
+            .replica
+            .as_ref()
+            .map(|(replica, _)| Arc::clone(replica))
+    }
+
+    async fn start_replica(
+        self: &Arc<Self>,
+        local: &mut Local,
+        log: LogId,
+    ) -> Result<(), DiskError> {
+        let replica = Arc::new(Replica::start(self, log, LogStore::load(&self.disk)?).await?);
+        let running = task::spawn_on(
+            self.system.runtime(),
+            leader::run(
+                Arc::clone(self),
+                Arc::clone(&replica),
+                local.known.init.clone(),
+            ),
+        );
+        local.replica = Some((replica, TaskHandle::new(&running)));
+        Ok(())
+    }
+
+    async fn stop_replica(&self, local: &mut Local) {
+        if let Some((replica, task)) = local.replica.take() {
+            drop(task);
+            replica.stop().await;
+            self.leading.send_replace(None);
+        }
+    }
+
+    /// Switches to `log` if it replaces the known one.
+    async fn adopt(
+        &self,
+        local: &mut Local,
+        log: LogId,
+        init: Option<state::Command>,
+    ) -> Result<(), DiskError> {
+        if !local.is_open || local.known.log >= Some(log) {
+            return Ok(());
+        }
+        if local.known.log.is_some() {
+            tracing::warn!("the control log was replaced; discarding the previous one");
+        }
+        self.stop_replica(local).await;
+        let (known, mut changes) = (
+            Known {
+                log: Some(log),
+                nominee: None,
+                init,
+            },
+            storage::erase(),
+        );
+        changes.push(Change::put(KNOWN, &known));
+        self.disk.write(changes).await?;
+        local.known = known;
+        Ok(())
+    }
+
+    /// Returns the log that has a leader, founding it if there is none.
+    async fn log(self: &Arc<Self>) -> LogId {
+        let mut announced = self.announced.subscribe();
+        loop {
+            if let Some(((log, ..), _)) = *announced.borrow_and_update() {
+                return log;
+            }
+            self.request_founding().await;
+            time::within(RETRY * 2, announced.changed()).await;
+        }
+    }
+
+    /// Makes one attempt, and pauses after a failure unless the leader changes.
+    async fn try_ask(self: &Arc<Self>, log: LogId, query: Query) -> Option<Answer> {
+        let mut announced = self.announced.subscribe();
+        let leader = *announced.borrow_and_update();
+        let attempt = async {
+            if let Some((_, addr)) = leader
+                && let Some(Some(answer)) = self.call(addr, ToLeader { log, query }).await
+            {
+                return Some(answer);
+            }
+            time::sleep(RETRY).await;
+            None
+        };
+        tokio::select! {
+            biased;
+            answer = attempt => answer,
+            _ = announced.changed() => None,
+        }
+    }
+
+    async fn ask(self: &Arc<Self>, query: Query) -> Result<Answer, NoQuorum> {
+        let asking = async {
+            loop {
+                if let Some(answer) = self.try_ask(self.log().await, query.clone()).await {
+                    return answer;
+                }
+            }
+        };
+        time::within(limits::CONTROL_TIMEOUT, Box::pin(asking))
+            .await
+            .ok_or(NoQuorum)
+    }
+
+    /// Returns `None` if the name is not registered, and `Some(None)` while it has no host.
+    pub(crate) async fn locate(
+        self: &Arc<Self>,
+        name: &str,
+    ) -> Result<Option<Option<NodeId>>, NoQuorum> {
+        Ok(match self.ask(Query::Locate(name.to_owned())).await? {
+            Answer::Host(host) => Some(host),
+            _ => None,
+        })
+    }
+
+    pub(super) async fn quorum(self: &Arc<Self>) -> Result<Option<Quorum>, NoQuorum> {
+        if self.local.lock().await.known.log.is_none() {
+            return Ok(None);
+        }
+        match self.ask(Query::Quorum).await? {
+            Answer::Quorum(quorum) => Ok(Some(quorum)),
+            _ => Err(NoQuorum),
+        }
+    }
+
+    /// Hands this node's vote and leadership to others before it leaves.
+    pub(super) async fn retire(self: &Arc<Self>) {
+        self.is_eligible.store(false, Ordering::Relaxed);
+        if self.local.lock().await.known.log.is_none() {
+            return;
+        }
+        let retired = async {
+            while self.members().len() > 1
+                && !matches!(
+                    self.try_ask(self.log().await, Query::Retire).await,
+                    Some(Answer::Done)
+                )
+            {}
+        };
+        if time::within(limits::LEASE_TTL, Box::pin(retired))
+            .await
+            .is_none()
+        {
+            tracing::warn!("leaving without a response from the control log's leader");
+        }
+    }
+
+    /// Runs `duties` with the applied state whenever this node is the leader.
+    pub(crate) async fn while_leading<F: Future<Output = ()>>(
+        &self,
+        duties: impl Fn(watch::Receiver<Applied>) -> F,
+    ) {
+        let mut leading = self.leading.subscribe();
+        loop {
+            let applied = leading
+                .borrow_and_update()
+                .as_ref()
+                .map(|leader| leader.replica.machine.applied.subscribe());
+            let working = async {
+                if let Some(applied) = applied {
+                    duties(applied).await;
+                }
+                std::future::pending::<()>().await
+            };
+            select(pin!(leading.changed()), pin!(working)).await;
+        }
+    }
+}
+
+fn log_failure(error: &DiskError) {
+    tracing::error!(%error, "control log storage failed");
+}

@@ -1,0 +1,255 @@
+//! A replica of the control log, and openraft's messages over akt's connections.
+
+use std::net::SocketAddr;
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures_core::future::BoxFuture;
+use openraft::alias::{SnapshotMetaOf, SnapshotOf, VoteOf};
+use openraft::errors::{RPCError, ReplicationClosed, StreamingError, Unreachable};
+use openraft::network::{Backoff, RPCOption};
+use openraft::raft::{
+    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, TransferLeaderRequest,
+    TransferLeaderResponse, VoteRequest, VoteResponse,
+};
+use openraft::{
+    AnyError, Config, EmptyNode, Raft, RaftNetworkFactory, RaftNetworkV2, Snapshot, SnapshotPolicy,
+};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+
+use super::state::{Command, Outcome};
+use super::storage::{LogStore, Machine};
+use super::{Control, LogId, Served};
+use crate::base::is_simulated;
+use crate::base::rng::Rng;
+use crate::cluster::disk::DiskError;
+use crate::remote::{NodeId, Request, cbor};
+
+openraft::declare_raft_types!(pub(super) Types: D = Command, R = Vec<Outcome>, Node = EmptyNode);
+
+const HEARTBEAT_MILLIS: u64 = 250;
+/// An election starts after the upper bound plus a random timeout, well within a lease.
+const ELECTION_MILLIS: (u64, u64) = (600, 900);
+const SNAPSHOT_ENTRIES: u64 = 512;
+
+pub(super) struct Replica {
+    pub(super) log: LogId,
+    pub(super) raft: Raft<Types, Machine>,
+    pub(super) store: LogStore,
+    pub(super) machine: Machine,
+}
+
+impl Replica {
+    pub(super) async fn start(
+        control: &Arc<Control>,
+        log: LogId,
+        store: LogStore,
+    ) -> Result<Self, DiskError> {
+        let (mut min, mut max) = ELECTION_MILLIS;
+        if is_simulated() {
+            // openraft's own choice is not seeded.
+            min += Rng::from_os().next_u64() % (max - min);
+            max = min + 1;
+        }
+        let config = Config {
+            heartbeat_interval: HEARTBEAT_MILLIS,
+            election_timeout_min: min,
+            election_timeout_max: max,
+            enable_pre_vote: Some(true),
+            // Each term must have one leader process, which alone tracks the leases.
+            enable_leader_restore: Some(false),
+            install_snapshot_timeout: 30_000,
+            max_payload_entries: 16,
+            snapshot_policy: SnapshotPolicy::LogsSinceLast(SNAPSHOT_ENTRIES),
+            max_in_snapshot_log_to_keep: 64,
+            ..Config::default()
+        };
+        let (machine, network) = (
+            Machine::load(&control.disk)?,
+            Network {
+                control: Arc::downgrade(control),
+                log,
+                target: 0,
+                addr: None,
+            },
+        );
+        let raft = Box::pin(Raft::new(
+            control.disk.id,
+            Arc::new(config),
+            network,
+            store.clone(),
+            machine.clone(),
+        ))
+        .await;
+        Ok(Self {
+            log,
+            raft: raft.map_err(|error| DiskError(error.to_string()))?,
+            store,
+            machine,
+        })
+    }
+
+    pub(super) async fn stop(&self) {
+        let _ = self.raft.shutdown().await;
+        self.machine.close().await;
+    }
+}
+
+#[derive(Serialize, Deserialize)]
+enum Rpc {
+    Append(AppendEntriesRequest<Types>),
+    Vote(VoteRequest<Types>),
+    PreVote(VoteRequest<Types>),
+    Snapshot(VoteOf<Types>, SnapshotMetaOf<Types>, Bytes),
+    Transfer(TransferLeaderRequest<Types>),
+}
+
+#[derive(Serialize, Deserialize)]
+pub(super) struct ToReplica {
+    log: LogId,
+    target: u64,
+    rpc: Rpc,
+}
+
+impl Request for ToReplica {
+    const NAME: &'static str = "akt.control.raft";
+    type Response = Option<Bytes>;
+
+    fn key(&self) -> u64 {
+        if matches!(self.rpc, Rpc::Snapshot(..)) {
+            self.target
+        } else {
+            0
+        }
+    }
+}
+
+impl Served for ToReplica {
+    fn serve(self, control: Arc<Control>, _: NodeId) -> BoxFuture<'static, Option<Bytes>> {
+        Box::pin(async move {
+            if self.target != control.disk.id {
+                return None;
+            }
+            let raft = &control.replica(self.log).await?.raft;
+            Some(Bytes::from(match self.rpc {
+                Rpc::Append(rpc) => cbor::encode(&raft.append_entries(rpc).await.ok()?),
+                Rpc::Vote(rpc) => cbor::encode(&raft.vote(rpc).await.ok()?),
+                Rpc::PreVote(rpc) => cbor::encode(&raft.pre_vote(rpc).await.ok()?),
+                Rpc::Snapshot(vote, meta, snapshot) => cbor::encode(
+                    &raft
+                        .install_full_snapshot(vote, Snapshot { meta, snapshot })
+                        .await
+                        .ok()?,
+                ),
+                Rpc::Transfer(rpc) => cbor::encode(&raft.handle_transfer_leader(rpc).await.ok()?),
+            }))
+        })
+    }
+}
+
+#[derive(Clone)]
+struct Network {
+    control: Weak<Control>,
+    log: LogId,
+    target: u64,
+    /// The last known address, since a voter can be reachable without being a member.
+    addr: Option<SocketAddr>,
+}
+
+impl Network {
+    async fn exchange(&mut self, rpc: Rpc) -> Option<Bytes> {
+        let control = self.control.upgrade()?;
+        self.addr = control
+            .member(self.target)
+            .map(|node| node.addr)
+            .or(self.addr);
+        control
+            .remote
+            .as_ref()?
+            .request(
+                self.addr?,
+                &ToReplica {
+                    log: self.log,
+                    target: self.target,
+                    rpc,
+                },
+            )
+            .await
+            .ok()?
+    }
+
+    async fn send<T: DeserializeOwned>(&mut self, rpc: Rpc) -> Result<T, Unreachable<Types>> {
+        let response = self
+            .exchange(rpc)
+            .await
+            .and_then(|body| cbor::decode(&body).ok());
+        response.ok_or_else(|| Unreachable::new(&AnyError::error("the voter did not respond")))
+    }
+}
+
+impl RaftNetworkFactory<Types> for Network {
+    type Network = Self;
+
+    async fn new_client(&mut self, target: u64, _: &EmptyNode) -> Self {
+        Self {
+            target,
+            ..self.clone()
+        }
+    }
+}
+
+impl RaftNetworkV2<Types> for Network {
+    type SnapshotData = Bytes;
+
+    async fn append_entries(
+        &mut self,
+        rpc: AppendEntriesRequest<Types>,
+        _: RPCOption,
+    ) -> Result<AppendEntriesResponse<Types>, RPCError<Types>> {
+        Ok(self.send(Rpc::Append(rpc)).await?)
+    }
+
+    async fn vote(
+        &mut self,
+        rpc: VoteRequest<Types>,
+        _: RPCOption,
+    ) -> Result<VoteResponse<Types>, RPCError<Types>> {
+        Ok(self.send(Rpc::Vote(rpc)).await?)
+    }
+
+    async fn pre_vote(
+        &mut self,
+        rpc: VoteRequest<Types>,
+        _: RPCOption,
+    ) -> Result<VoteResponse<Types>, RPCError<Types>> {
+        Ok(self.send(Rpc::PreVote(rpc)).await?)
+    }
+
+    async fn transfer_leader(
+        &mut self,
+        rpc: TransferLeaderRequest<Types>,
+        _: RPCOption,
+    ) -> Result<TransferLeaderResponse<Types>, RPCError<Types>> {
+        Ok(self.send(Rpc::Transfer(rpc)).await?)
+    }
+
+    async fn full_snapshot(
+        &mut self,
+        vote: VoteOf<Types>,
+        snapshot: SnapshotOf<Types, Bytes>,
+        _: impl Future<Output = ReplicationClosed> + Send + 'static,
+        _: RPCOption,
+    ) -> Result<SnapshotResponse<Types>, StreamingError<Types>> {
+        Ok(self
+            .send(Rpc::Snapshot(vote, snapshot.meta, snapshot.snapshot))
+            .await?)
+    }
+
+    fn backoff(&self) -> Option<Backoff> {
+        Some(Backoff::new(std::iter::repeat(Duration::from_millis(
+            HEARTBEAT_MILLIS,
+        ))))
+    }
+}

@@ -1,0 +1,279 @@
+//! A node's side of its lease, and the operations that it commits under it.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use arc_swap::ArcSwapOption;
+use futures_util::future::select;
+use tokio::sync::{Notify, mpsc, oneshot, watch};
+
+use super::leader::{Answer, Query};
+use super::shards::Shards;
+use super::state::{Command, Op, Outcome, Rejection};
+use super::{Control, LogId, NoQuorum};
+use crate::actor::grant::{Grant, Lease};
+use crate::base::{limits, time};
+
+const BATCH_OPS: usize = 1024;
+const BATCH_BYTES: usize = 128 * 1024;
+/// How long a call waits for a new lease after the previous one has expired.
+const REOPEN_WAIT: Duration = Duration::from_secs(1);
+
+type Queued = (Op, Box<dyn FnOnce(Outcome) + Send>);
+
+/// One generation of this node's lease.
+pub(crate) struct Session {
+    pub(crate) lease: Arc<Lease>,
+    pub(super) shards: Shards,
+    control: Arc<Control>,
+    log: LogId,
+    id: u64,
+    /// Holds at most two operations per shard, and one per waiting caller.
+    queue: mpsc::UnboundedSender<Queued>,
+}
+
+/// Keeps a session open from the first time that one is needed.
+pub(crate) struct Sessions {
+    control: Arc<Control>,
+    current: ArcSwapOption<Session>,
+    changed: watch::Sender<()>,
+    needed: Notify,
+    is_closed: AtomicBool,
+}
+
+impl Sessions {
+    pub(crate) fn new(control: &Arc<Control>) -> Self {
+        Self {
+            control: Arc::clone(control),
+            current: ArcSwapOption::empty(),
+            changed: watch::Sender::default(),
+            needed: Notify::new(),
+            is_closed: AtomicBool::new(false),
+        }
+    }
+
+    pub(crate) fn current(&self) -> Option<Arc<Session>> {
+        self.current
+            .load_full()
+            .filter(|session| session.lease.is_valid())
+    }
+
+    pub(crate) fn start(&self) {
+        self.needed.notify_one();
+    }
+
+    /// Waits for a valid session.
+    pub(crate) async fn get(&self) -> Result<Arc<Session>, NoQuorum> {
+        self.start();
+        let mut changed = self.changed.subscribe();
+        let limit = if self.current.load().is_none() {
+            limits::CONTROL_TIMEOUT
+        } else {
+            REOPEN_WAIT
+        };
+        let valid = async {
+            loop {
+                if let Some(session) = self.current() {
+                    return session;
+                }
+                let _ = changed.changed().await;
+            }
+        };
+        time::within(limit, valid).await.ok_or(NoQuorum)
+    }
+
+    /// Opens one session after another, and calls `lost` after each.
+    pub(crate) async fn run(&self, lost: impl Fn()) {
+        self.needed.notified().await;
+        for generation in time::unix_micros().. {
+            let (queue, queued) = mpsc::unbounded_channel();
+            let Some(session) = self.open(generation, queue).await.map(Arc::new) else {
+                continue;
+            };
+            self.current.store(Some(Arc::clone(&session)));
+            self.changed.send_replace(());
+            select(
+                Box::pin(session.keep_alive()),
+                Box::pin(session.commit(queued)),
+            )
+            .await;
+            session.lease.revoke();
+            session.shards.retain(|_| false);
+            if self.is_closed.load(Ordering::Relaxed) {
+                return;
+            }
+            tracing::warn!(
+                "lease lost; stopping strict grains and cluster-wide actors on this node"
+            );
+            lost();
+        }
+    }
+
+    async fn open(&self, generation: u64, queue: mpsc::UnboundedSender<Queued>) -> Option<Session> {
+        let (control, log) = (&self.control, self.control.log().await);
+        let command = Command::Open {
+            node: control.membership.local_node(),
+            generation,
+        };
+        // The leader sees this generation's session only after this instant.
+        let until = expiry();
+        let Answer::Written(outcomes) = control
+            .try_ask(
+                log,
+                Query::Write {
+                    command,
+                    is_retry: true,
+                },
+            )
+            .await?
+        else {
+            return None;
+        };
+        let Some(&Ok(id)) = outcomes.first() else {
+            time::sleep(super::RETRY).await;
+            return None;
+        };
+        Some(Session {
+            lease: Arc::new(Lease::new(until)),
+            shards: Shards::default(),
+            control: Arc::clone(control),
+            log,
+            id,
+            queue,
+        })
+    }
+
+    /// Gives up the lease, so that nobody has to wait for it to expire.
+    pub(crate) async fn close(&self) {
+        self.is_closed.store(true, Ordering::Relaxed);
+        let Some(session) = self.current() else {
+            return;
+        };
+        session.lease.revoke();
+        session.flush().await;
+        time::within(
+            REOPEN_WAIT,
+            session.write(Command::Close {
+                session: session.id,
+                term: None,
+            }),
+        )
+        .await;
+    }
+}
+
+/// Returns when a lease that is requested now ends.
+fn expiry() -> u64 {
+    time::boot_micros() + limits::LEASE_TTL.as_secs() * 1_000_000
+}
+
+impl Session {
+    /// Queues an operation. `done` is dropped if the session ends first.
+    pub(super) fn submit(&self, op: Op, done: impl FnOnce(Outcome) + Send + 'static) {
+        let _ = self.queue.send((op, Box::new(done)));
+    }
+
+    pub(crate) async fn run(&self, op: Op) -> Outcome {
+        let (sender, outcome) = oneshot::channel();
+        self.submit(op, |outcome| _ = sender.send(outcome));
+        outcome.await.unwrap_or(Err(Rejection::NoSession))
+    }
+
+    pub(crate) fn grant(&self, scope: u64, epoch: u64) -> Arc<Grant> {
+        if let Some(remote) = &self.control.remote {
+            remote.observe_epoch(scope, epoch);
+        }
+        Arc::new(Grant {
+            lease: Arc::clone(&self.lease),
+            scope,
+            epoch,
+        })
+    }
+
+    async fn keep_alive(&self) {
+        let mut pause = limits::LEASE_RENEWAL;
+        while self.lease.is_valid() && self.control.log().await == self.log {
+            let renewal = async {
+                time::sleep(pause).await;
+                (
+                    expiry(),
+                    self.control.try_ask(self.log, Query::Renew(self.id)).await,
+                )
+            };
+            pause = match time::within(self.lease.remaining(), renewal).await {
+                Some((until, Some(Answer::Done))) => {
+                    self.lease.extend(until);
+                    limits::LEASE_RENEWAL
+                }
+                Some((_, None)) => Duration::ZERO,
+                _ => return,
+            };
+        }
+    }
+
+    /// Commits the queued operations in batches, until the log no longer has this session.
+    async fn commit(&self, mut queued: mpsc::UnboundedReceiver<Queued>) {
+        for number in 1.. {
+            let (mut ops, mut callbacks, mut bytes) = (Vec::new(), Vec::new(), 0);
+            let mut next = queued.recv().await;
+            while let Some((op, done)) = next {
+                bytes += op.bytes();
+                ops.push(op);
+                callbacks.push(done);
+                next = if ops.len() < BATCH_OPS && bytes < BATCH_BYTES {
+                    queued.try_recv().ok()
+                } else {
+                    None
+                };
+            }
+            if ops
+                .iter()
+                .any(|op| matches!(op, Op::Release { .. } | Op::Vacate { .. }))
+            {
+                self.flush().await;
+            }
+            let outcomes = self
+                .write(Command::Batch {
+                    session: self.id,
+                    number,
+                    ops,
+                })
+                .await;
+            if outcomes.is_empty() {
+                return;
+            }
+            callbacks
+                .into_iter()
+                .zip(outcomes)
+                .for_each(|(done, outcome)| done(outcome));
+        }
+    }
+
+    /// Lets the last messages of an epoch arrive before those of the next, which would fence them.
+    async fn flush(&self) {
+        if let Some(remote) = &self.control.remote {
+            time::within(REOPEN_WAIT, remote.flush_all()).await;
+        }
+    }
+
+    async fn write(&self, command: Command) -> Vec<Outcome> {
+        let mut is_retry = false;
+        loop {
+            if let Some(Answer::Written(outcomes)) = self
+                .control
+                .try_ask(
+                    self.log,
+                    Query::Write {
+                        command: command.clone(),
+                        is_retry,
+                    },
+                )
+                .await
+            {
+                return outcomes;
+            }
+            is_retry = true;
+        }
+    }
+}

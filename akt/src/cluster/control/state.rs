@@ -1,0 +1,327 @@
+//! The replicated state machine: sessions, the shard table, names and schedules.
+//!
+//! A session is one generation of a node's lease. Closing it frees everything that it holds.
+//! These types are stored and sent as CBOR, so their field and variant names are part of the format.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use bytes::Bytes;
+use serde::{Deserialize, Serialize};
+
+use crate::base::limits;
+use crate::remote::NodeId;
+
+/// A kind and a shard number.
+pub(crate) type Shard = (u64, u64);
+
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub(crate) enum Command {
+    /// The first command of a log, with the entries that a recovery has saved.
+    Init { base: u64, catalog: Catalog },
+    /// Opens a session, and closes the node's earlier ones.
+    Open { node: NodeId, generation: u64 },
+    /// If `term` is set, the session has expired in the view of that term's leader.
+    Close { session: u64, term: Option<u64> },
+    /// Applied once, however often it is retried.
+    Batch {
+        session: u64,
+        number: u64,
+        ops: Vec<Op>,
+    },
+}
+
+impl fmt::Display for Command {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Init { .. } => "init",
+            Self::Open { .. } => "open",
+            Self::Close { .. } => "close",
+            Self::Batch { .. } => "batch",
+        })
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub(crate) enum Op {
+    Acquire(Shard),
+    Release {
+        shard: Shard,
+        epoch: u64,
+    },
+    Register {
+        name: String,
+        spec: NameSpec,
+    },
+    /// Takes over a name that has no host.
+    Adopt {
+        name: String,
+        spec: NameSpec,
+    },
+    /// Gives a name up, for another node to adopt if `relocates`.
+    Vacate {
+        name: String,
+        epoch: u64,
+        relocates: bool,
+    },
+    /// Removes a name that has no host.
+    Forget(String),
+    Schedule {
+        name: String,
+        job: Job,
+        next: u64,
+    },
+    Unschedule(String),
+    /// Claims the tick that is due at `due`.
+    Tick {
+        name: String,
+        due: u64,
+        next: u64,
+    },
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Rejection {
+    Conflict,
+    Full,
+    NoSession,
+}
+
+/// On success, the epoch of the change.
+pub(crate) type Outcome = Result<u64, Rejection>;
+
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub(crate) struct NameSpec {
+    pub(crate) kind: String,
+    pub(crate) args: Bytes,
+    pub(crate) role: Option<String>,
+    pub(crate) is_relocatable: bool,
+}
+
+/// A call to a grain or named actor.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Job {
+    pub(crate) kind: u64,
+    pub(crate) key: Bytes,
+    pub(crate) method: u32,
+    pub(crate) body: Bytes,
+    pub(crate) timing: Timing,
+}
+
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub(crate) enum Timing {
+    Every { millis: u64 },
+    Cron { expression: String, zone: String },
+}
+
+/// The entries that outlive sessions.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Catalog {
+    pub(crate) names: BTreeMap<String, NameSpec>,
+    /// Each with the Unix time of its next tick, in milliseconds.
+    pub(crate) schedules: BTreeMap<String, (Job, u64)>,
+}
+
+impl NameSpec {
+    pub(crate) fn bytes(&self) -> usize {
+        self.kind.len() + self.args.len() + self.role.as_ref().map_or(0, String::len)
+    }
+}
+
+impl Job {
+    pub(crate) fn bytes(&self) -> usize {
+        self.key.len() + self.body.len()
+    }
+}
+
+impl Op {
+    pub(super) fn bytes(&self) -> usize {
+        match self {
+            Self::Register { name, spec } | Self::Adopt { name, spec } => name.len() + spec.bytes(),
+            Self::Schedule { name, job, .. } => name.len() + job.bytes(),
+            _ => 0,
+        }
+    }
+}
+
+impl Catalog {
+    fn fits(&self, op: &Op, count: usize) -> bool {
+        let names = self
+            .names
+            .iter()
+            .map(|(name, spec)| name.len() + spec.bytes());
+        let schedules = self
+            .schedules
+            .iter()
+            .map(|(name, (job, _))| name.len() + job.bytes());
+        count < limits::CONTROL_ENTRIES
+            && names.chain(schedules).sum::<usize>() + op.bytes() <= limits::CONTROL_BYTES
+    }
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(super) struct SessionRecord {
+    node: NodeId,
+    generation: u64,
+    last_batch: u64,
+    outcomes: Vec<Outcome>,
+}
+
+/// A session and the epoch of its grant.
+type Holder = (u64, u64);
+
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub(crate) struct State {
+    /// Added to log indexes to form epochs, so that they increase from one log to the next.
+    pub(super) base: Option<u64>,
+    pub(super) sessions: BTreeMap<u64, SessionRecord>,
+    shards: BTreeMap<Shard, Holder>,
+    hosts: BTreeMap<String, Holder>,
+    pub(crate) catalog: Catalog,
+}
+
+impl State {
+    pub(crate) fn host(&self, name: &str) -> Option<NodeId> {
+        Some(self.sessions.get(&self.hosts.get(name)?.0)?.node)
+    }
+
+    /// Returns `true` if `op` asks for a shard that another session holds.
+    pub(super) fn is_blocked(&self, session: u64, op: &Op) -> bool {
+        matches!(op, Op::Acquire(shard) if self.shards.get(shard).is_some_and(|holder| holder.0 != session))
+    }
+
+    /// Returns one outcome per operation, or none if the command was ignored.
+    pub(super) fn apply(&mut self, term: u64, index: u64, command: Command) -> Vec<Outcome> {
+        let Some(epoch) = self.base.map(|base| base + index) else {
+            if let Command::Init { base, catalog } = command {
+                (self.base, self.catalog) = (Some(base), catalog);
+            }
+            return Vec::new();
+        };
+        match command {
+            Command::Open { node, generation } => vec![self.open(epoch, node, generation)],
+            Command::Close {
+                session,
+                term: decided,
+            } if decided.is_none_or(|decided| decided == term) => {
+                self.close(session);
+                vec![Ok(epoch)]
+            }
+            Command::Batch {
+                session,
+                number,
+                ops,
+            } => {
+                let Some(mut record) = self.sessions.remove(&session) else {
+                    return Vec::new();
+                };
+                if number > record.last_batch {
+                    record.last_batch = number;
+                    record.outcomes = ops
+                        .into_iter()
+                        .map(|op| self.run((session, epoch), op))
+                        .collect();
+                }
+                self.sessions
+                    .entry(session)
+                    .or_insert(record)
+                    .outcomes
+                    .clone()
+            }
+            Command::Init { .. } | Command::Close { .. } => Vec::new(),
+        }
+    }
+
+    fn open(&mut self, id: u64, node: NodeId, generation: u64) -> Outcome {
+        if let Some((&existing, record)) =
+            self.sessions.iter().find(|(_, record)| record.node == node)
+        {
+            if record.generation >= generation {
+                return if record.generation == generation {
+                    Ok(existing)
+                } else {
+                    Err(Rejection::Conflict)
+                };
+            }
+            self.close(existing);
+        }
+        self.sessions.insert(
+            id,
+            SessionRecord {
+                node,
+                generation,
+                last_batch: 0,
+                outcomes: Vec::new(),
+            },
+        );
+        Ok(id)
+    }
+
+    fn close(&mut self, session: u64) {
+        self.sessions.remove(&session);
+        self.shards.retain(|_, holder| holder.0 != session);
+        self.hosts.retain(|_, holder| holder.0 != session);
+        self.catalog
+            .names
+            .retain(|name, spec| spec.is_relocatable || self.hosts.contains_key(name));
+    }
+
+    fn run(&mut self, holder @ (session, epoch): Holder, op: Op) -> Outcome {
+        let fits = match &op {
+            Op::Register { .. } => self.catalog.fits(&op, self.catalog.names.len()),
+            Op::Schedule { name, .. } => self.catalog.fits(
+                &op,
+                self.catalog.schedules.len()
+                    - usize::from(self.catalog.schedules.contains_key(name)),
+            ),
+            _ => true,
+        };
+        let is_blocked = self.is_blocked(session, &op);
+        let Catalog { names, schedules } = &mut self.catalog;
+        match op {
+            _ if !fits => return Err(Rejection::Full),
+            Op::Acquire(shard) if !is_blocked => _ = self.shards.insert(shard, holder),
+            Op::Release { shard, epoch } if self.shards.get(&shard) == Some(&(session, epoch)) => {
+                _ = self.shards.remove(&shard)
+            }
+            Op::Register { name, spec } if !names.contains_key(&name) => {
+                names.insert(name.clone(), spec);
+                self.hosts.insert(name, holder);
+            }
+            Op::Adopt { name, spec }
+                if names.get(&name) == Some(&spec) && !self.hosts.contains_key(&name) =>
+            {
+                _ = self.hosts.insert(name, holder)
+            }
+            Op::Vacate {
+                name,
+                epoch,
+                relocates,
+            } if self.hosts.get(&name) == Some(&(session, epoch)) => {
+                self.hosts.remove(&name);
+                if !relocates {
+                    names.remove(&name);
+                }
+            }
+            Op::Forget(name) if !self.hosts.contains_key(&name) => _ = names.remove(&name),
+            Op::Schedule { name, job, next } => {
+                // Every node may declare the same schedule at startup without delaying it.
+                let kept = schedules
+                    .get(&name)
+                    .filter(|(old, _)| old.timing == job.timing)
+                    .map(|(_, next)| *next);
+                schedules.insert(name, (job, kept.unwrap_or(next)));
+            }
+            Op::Unschedule(name) => _ = schedules.remove(&name).ok_or(Rejection::Conflict)?,
+            Op::Tick { name, due, next } => {
+                schedules
+                    .get_mut(&name)
+                    .filter(|entry| entry.1 == due)
+                    .ok_or(Rejection::Conflict)?
+                    .1 = next
+            }
+            _ => return Err(Rejection::Conflict),
+        }
+        Ok(epoch)
+    }
+}

@@ -1,0 +1,247 @@
+//! Runs a named actor on this node, from taking its name to giving it up.
+
+use std::collections::BTreeMap;
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_core::future::BoxFuture;
+use futures_util::FutureExt;
+use futures_util::future::Either;
+use futures_util::future::select;
+use serde::{Deserialize, Serialize};
+use tokio::sync::watch;
+
+use super::Directory;
+use crate::actor::grant::Grant;
+use crate::actor::{AnyRef, AskFault, StopKind, TypedRef, WireProtocol};
+use crate::base::panic::contain;
+use crate::base::{limits, time};
+use crate::cluster::control::Session;
+use crate::cluster::control::state::{NameSpec, Op, Rejection};
+use crate::dispatch::task;
+use crate::remote::{ActorKind, NAMED, NodeId, OperationError, Request, Spawnable, hash_of};
+use crate::system::ActorSystem;
+use crate::wire::Wire;
+
+type Starting = BoxFuture<'static, Result<AnyRef, OperationError>>;
+type Start = dyn Fn(&Directory, &[u8], Option<(&str, Arc<Grant>)>) -> Result<Starting, OperationError>
+    + Send
+    + Sync;
+
+#[derive(Default)]
+pub(in crate::grain) struct ActorKinds(BTreeMap<&'static str, Box<Start>>);
+
+impl ActorKinds {
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    pub(in crate::grain) fn insert<A: Spawnable>(&mut self, kind: ActorKind<A>) {
+        self.0.insert(
+            A::Protocol::name().text,
+            Box::new(move |directory, args, named| {
+                let args = directory
+                    .within(|| A::Args::decode_named(args, None))
+                    .map_err(|error| OperationError::Arguments(error.to_string()))?;
+                let mut spawn = kind.prepare(directory.router.system(), None, args);
+                if let Some((name, grant)) = named {
+                    spawn = spawn.name(name).grant(Some(grant));
+                }
+                Ok(spawn
+                    .into_future()
+                    .map(|spawned| {
+                        spawned?
+                            .as_actor_ref()
+                            .local()
+                            .ok_or(OperationError::NoSuchActor)
+                    })
+                    .boxed())
+            }),
+        );
+    }
+}
+
+pub(super) struct Hosted {
+    pub(super) actor: AnyRef,
+    pub(super) grant: Arc<Grant>,
+}
+
+impl Hosted {
+    pub(super) fn find(&self, system: &ActorSystem, path: &str) -> Option<AnyRef> {
+        if path.contains('/') {
+            system.find_any(path)
+        } else {
+            Some(self.actor.clone())
+        }
+    }
+}
+
+/// Asks a node to take a name and start its actor.
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) struct HostActor {
+    pub(super) name: String,
+    pub(super) spec: NameSpec,
+    pub(super) is_relocation: bool,
+}
+
+impl Request for HostActor {
+    const NAME: &'static str = "akt.name.host";
+    type Response = Result<(), OperationError>;
+
+    fn key(&self) -> u64 {
+        NAMED
+    }
+}
+
+pub(super) async fn serve(
+    directory: Option<Arc<Directory>>,
+    request: HostActor,
+) -> Result<(), OperationError> {
+    let directory = directory.ok_or(OperationError::NoNode)?;
+    let leaving = directory.leaving.subscribe();
+    if *leaving.borrow() {
+        return Err(OperationError::NoNode);
+    }
+    let HostActor {
+        name,
+        spec,
+        is_relocation,
+    } = request.clone();
+    let session = directory.coordinator().sessions.get().await?;
+    let outcome = session
+        .run(if is_relocation {
+            Op::Adopt { name, spec }
+        } else {
+            Op::Register { name, spec }
+        })
+        .await;
+    let HostActor { name, spec, .. } = request;
+    let epoch = outcome.map_err(|rejection| match rejection {
+        Rejection::Conflict => OperationError::NameTaken(name.clone()),
+        Rejection::Full => OperationError::Full,
+        Rejection::NoSession => OperationError::NoQuorum,
+    })?;
+    let grant = session.grant(hash_of(NAMED, name.as_bytes()), epoch);
+    match directory
+        .start(&spec, Some((&name, Arc::clone(&grant))))
+        .await
+    {
+        Ok(actor) => {
+            let hosted = Arc::new(Hosted { actor, grant });
+            directory.hosted.insert(name.clone(), Arc::clone(&hosted));
+            task::spawn(directory.supervise(session, (name, spec.is_relocatable), hosted, leaving));
+            Ok(())
+        }
+        Err(error) => {
+            let _ = session
+                .run(Op::Vacate {
+                    name,
+                    epoch,
+                    relocates: is_relocation,
+                })
+                .await;
+            Err(error)
+        }
+    }
+}
+
+impl Directory {
+    pub(super) async fn start(
+        &self,
+        spec: &NameSpec,
+        named: Option<(&str, Arc<Grant>)>,
+    ) -> Result<AnyRef, OperationError> {
+        let start = self
+            .kinds
+            .0
+            .get(&*spec.kind)
+            .ok_or_else(|| OperationError::UnknownKind(spec.kind.clone()))?;
+        let mut starting = Err(OperationError::Spawn(
+            "the spawn options panicked".to_owned(),
+        ));
+        contain(|| starting = start(self, &spec.args, named));
+        starting?.await
+    }
+
+    /// Starts the actor on the first of `nodes` that is reachable and not leaving.
+    pub(super) async fn place(
+        self: &Arc<Self>,
+        nodes: Vec<NodeId>,
+        request: HostActor,
+    ) -> Result<(), OperationError> {
+        let mut result = Err(OperationError::NoNode);
+        for node in nodes {
+            result = match self.router.remote().filter(|remote| remote.node() != node) {
+                Some(remote) => remote
+                    .request(node.addr, &request)
+                    .await
+                    .unwrap_or_else(|fault| Err(fault.into())),
+                // A task, so that a caller who stops waiting cannot leave the name without an actor.
+                None => task::spawn_on(
+                    self.router.system().runtime(),
+                    serve(Some(Arc::clone(self)), request.clone()),
+                )
+                .await
+                .unwrap_or(Err(OperationError::NoNode)),
+            };
+            if !matches!(
+                result,
+                Err(OperationError::NoNode
+                    | OperationError::Unsupported
+                    | OperationError::Failed(AskFault::Unreachable(_)))
+            ) {
+                break;
+            }
+        }
+        result
+    }
+
+    async fn supervise(
+        self: Arc<Self>,
+        session: Arc<Session>,
+        (name, is_relocatable): (String, bool),
+        hosted: Arc<Hosted>,
+        mut leaving: watch::Receiver<bool>,
+    ) {
+        // The lease may have been lost before the actor was listed.
+        hosted.actor.wake();
+        let is_leaving = matches!(
+            select(
+                hosted.actor.terminated(),
+                pin!(leaving.wait_for(|is_leaving| *is_leaving).map(drop))
+            )
+            .await,
+            Either::Right(_)
+        );
+        self.hosted
+            .remove_if(&name, |_, listed| Arc::ptr_eq(listed, &hosted));
+        if is_leaving {
+            time::within(limits::GRAIN_DRAIN, async {
+                while Arc::strong_count(&hosted) > 1 {
+                    time::sleep(Duration::from_millis(1)).await;
+                }
+            })
+            .await;
+            let timeout = self.router.system().shutdown_timeout();
+            for (how, limit) in [
+                (StopKind::Drain, limits::GRAIN_DRAIN),
+                (StopKind::Stop, timeout),
+                (StopKind::Kill, timeout),
+            ] {
+                hosted.actor.stop(how);
+                time::within(limit, hosted.actor.terminated()).await;
+            }
+        }
+        // Otherwise, closing the session frees the name.
+        if hosted.actor.is_stopped() && session.lease.is_valid() {
+            let _ = session
+                .run(Op::Vacate {
+                    name,
+                    epoch: hosted.grant.epoch,
+                    relocates: is_leaving && is_relocatable,
+                })
+                .await;
+        }
+    }
+}

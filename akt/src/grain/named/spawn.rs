@@ -1,0 +1,233 @@
+//! Spawning an actor on a node that a placement strategy selects.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::pin::Pin;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures_util::future::join_all;
+
+use super::host::HostActor;
+use super::{Directory, actor_kind};
+use crate::actor::{ActorPath, SpawnError, TypedRef, WireProtocol};
+use crate::base::{limits, time};
+use crate::cluster::MemberStatus;
+use crate::cluster::control::state::NameSpec;
+use crate::grain::handle::Grains;
+use crate::remote::{NodeId, OperationError, Spawnable, hash_of};
+use crate::wire::{AlignedBuffer, Wire};
+
+/// How long [`Placement::LeastLoad`] waits for a member to report its load.
+const LOAD_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// Selects a node among the members that have registered an actor's kind and have its role.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+#[non_exhaustive]
+pub enum Placement {
+    /// Each member in turn.
+    #[default]
+    RoundRobin,
+    /// A random member.
+    Random,
+    /// This node.
+    Local,
+    /// The member with the fewest actors and grain activations.
+    LeastLoad,
+    /// The member that the actor's name hashes to.
+    NameHash,
+    /// This member.
+    Node(NodeId),
+}
+
+/// A spawn somewhere in the cluster. Await it to get the reference once the start hook has run.
+#[must_use = "a spawn does nothing until it is awaited"]
+pub struct ClusterSpawn<A: Spawnable> {
+    directory: Arc<Directory>,
+    args: A::Args,
+    name: Option<String>,
+    spec: NameSpec,
+    placement: Placement,
+}
+
+impl Grains {
+    /// Spawns an actor on a member that has [registered](crate::grain::GrainsBuilder::register_actor) its kind.
+    pub fn spawn<A: Spawnable>(&self, args: A::Args) -> ClusterSpawn<A> {
+        let spec = NameSpec {
+            kind: A::Protocol::name().text.to_owned(),
+            args: Bytes::new(),
+            role: None,
+            is_relocatable: false,
+        };
+        ClusterSpawn {
+            directory: Arc::clone(&self.service.directory),
+            args,
+            name: None,
+            spec,
+            placement: Placement::default(),
+        }
+    }
+}
+
+impl<A: Spawnable> ClusterSpawn<A> {
+    /// Gives the actor a name that is unique in the cluster. The actor then needs a quorum to run.
+    pub fn name(mut self, name: impl Into<String>) -> Self {
+        self.name = Some(name.into());
+        self
+    }
+
+    /// Sets the placement strategy. Defaults to round-robin.
+    pub fn placement(mut self, placement: Placement) -> Self {
+        self.placement = placement;
+        self
+    }
+
+    /// Places the actor only on members with this role.
+    pub fn role(mut self, role: impl Into<String>) -> Self {
+        self.spec.role = Some(role.into());
+        self
+    }
+
+    /// Starts the actor again on another node, from the same arguments, when its node leaves or
+    /// fails. Requires a name.
+    pub fn relocatable(mut self) -> Self {
+        self.spec.is_relocatable = true;
+        self
+    }
+
+    async fn run(self) -> Result<A::Ref, OperationError> {
+        let Self {
+            directory,
+            args,
+            name,
+            mut spec,
+            placement,
+        } = self;
+        let invalid = |reason: &dyn fmt::Display| OperationError::Arguments(reason.to_string());
+        match &name {
+            None if spec.is_relocatable || placement == Placement::NameHash => {
+                return Err(invalid(&"`relocatable` and `NameHash` require a name"));
+            }
+            Some(name) if !ActorPath::is_valid_name(name) => {
+                return Err(invalid(&SpawnError::NameInvalid(name.clone())));
+            }
+            _ => {}
+        }
+        let nodes = directory
+            .rank(&spec, name.as_deref().unwrap_or_default(), placement)
+            .await;
+        if let (None, Some(remote)) = (&name, directory.router.remote()) {
+            return remote
+                .spawn_on_first::<A>(nodes.iter().map(|node| node.addr).collect(), args)
+                .await;
+        }
+        let mut buffer = name.as_ref().map_or_else(AlignedBuffer::new, |_| {
+            AlignedBuffer::with_limit(limits::CONTROL_ENTRY_BYTES)
+        });
+        directory
+            .within(|| args.encode_named(None, &mut buffer))
+            .map_err(|error| invalid(&error))?;
+        spec.args = buffer.into_bytes();
+        Ok(A::Ref::from_actor_ref(match name {
+            Some(name) => {
+                directory
+                    .place(
+                        nodes,
+                        HostActor {
+                            name: name.clone(),
+                            spec,
+                            is_relocation: false,
+                        },
+                    )
+                    .await?;
+                directory.reference(name)
+            }
+            None if nodes.is_empty() => return Err(OperationError::NoNode),
+            None => directory
+                .start(&spec, None)
+                .await?
+                .downcast()
+                .ok_or(OperationError::UnknownKind(spec.kind))?,
+        }))
+    }
+}
+
+impl<A: Spawnable> IntoFuture for ClusterSpawn<A> {
+    type Output = Result<A::Ref, OperationError>;
+    type IntoFuture = Pin<Box<dyn Future<Output = Self::Output> + Send>>;
+
+    fn into_future(self) -> Self::IntoFuture {
+        Box::pin(self.run())
+    }
+}
+
+impl<A: Spawnable> fmt::Debug for ClusterSpawn<A> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("ClusterSpawn")
+            .field("actor", &A::NAME)
+            .field("name", &self.name)
+            .finish_non_exhaustive()
+    }
+}
+
+impl Directory {
+    /// Returns the nodes that qualify, best first.
+    pub(super) async fn rank(
+        &self,
+        spec: &NameSpec,
+        name: &str,
+        placement: Placement,
+    ) -> Vec<NodeId> {
+        let coordinator = self.coordinator();
+        if !coordinator.view().is_joined {
+            time::within(limits::GRAIN_HANDOFF_TIMEOUT, coordinator.barrier()).await;
+        }
+        let members = coordinator.cluster.members();
+        let find = |node: &NodeId| members.iter().find(|member| member.node == *node);
+        let mut nodes: Vec<_> = coordinator
+            .view()
+            .layout
+            .hosts_of(actor_kind(&spec.kind))
+            .collect();
+        nodes.retain(|node| {
+            spec.role
+                .as_ref()
+                .is_none_or(|role| find(node).is_some_and(|member| member.has_role(role)))
+        });
+        match placement {
+            Placement::RoundRobin => {
+                let start = self.turn.fetch_add(1, Ordering::Relaxed) % nodes.len().max(1);
+                nodes.rotate_left(start);
+            }
+            Placement::Random => nodes.sort_by_cached_key(|_| self.router.system().random()),
+            Placement::Local => nodes.retain(|node| *node == coordinator.me),
+            Placement::Node(wanted) => nodes.retain(|node| *node == wanted),
+            Placement::NameHash => nodes.sort_by_key(|node| {
+                hash_of(crate::cluster::Placement::seed(*node), name.as_bytes())
+            }),
+            Placement::LeastLoad => {
+                if let Some(remote) = self.router.remote() {
+                    let reports = join_all(
+                        nodes
+                            .iter()
+                            .map(|node| time::within(LOAD_TIMEOUT, remote.describe(node.addr))),
+                    )
+                    .await;
+                    let loads: BTreeMap<_, _> = reports
+                        .into_iter()
+                        .flatten()
+                        .flatten()
+                        .map(|info| (info.node, info.load))
+                        .collect();
+                    nodes.sort_by_key(|node| loads.get(node).copied().unwrap_or(u64::MAX));
+                }
+            }
+        }
+        nodes.sort_by_key(|node| {
+            find(node).is_some_and(|member| member.status == MemberStatus::Suspected)
+        });
+        nodes
+    }
+}

@@ -1,0 +1,242 @@
+//! References that follow a cluster-wide name, and looking them up.
+
+use std::any::Any;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures_core::future::BoxFuture;
+use tokio::sync::oneshot;
+
+use super::routing::Location;
+use super::{Directory, root};
+use crate::actor::refs::address::Address;
+use crate::actor::remoting::loopback::Way;
+use crate::actor::{
+    ActorPath, ActorRef, AnyRef, AskFault, InboundCall, MessageContext, RefTarget, RemoteFacet,
+    ReplySink, SendFault, StopKind, StopReason, Terminated, Unsent, Waiting, WireProtocol,
+};
+use crate::base::time;
+use crate::grain::handle::Grains;
+use crate::remote::{NAMED, OperationError, Target, hash_of, stop_call};
+use crate::wire::{AlignedBuffer, EncodeError, Encoding, MethodId};
+
+/// A reserved method that succeeds if the actor has the protocol that its body names.
+pub(super) const CHECK: MethodId = MethodId::of("akt.name.check");
+const WATCH_INTERVAL: Duration = Duration::from_secs(1);
+
+struct Acknowledge(oneshot::Sender<Result<(), AskFault>>);
+
+impl ReplySink for Acknowledge {
+    fn reply(self: Box<Self>, _: &mut dyn FnMut(&mut AlignedBuffer) -> Result<(), EncodeError>) {
+        let _ = self.0.send(Ok(()));
+    }
+
+    fn fault(self: Box<Self>, fault: AskFault) {
+        let _ = self.0.send(Err(fault));
+    }
+}
+
+/// Passes a serialized ask to `send`, and waits for its outcome without decoding the reply.
+pub(in crate::grain) async fn raw_ask(
+    method: MethodId,
+    body: Bytes,
+    send: impl FnOnce(InboundCall),
+) -> Result<(), AskFault> {
+    let (mut call, (sender, outcome)) = (Way::new(Encoding::Named).into_call(), oneshot::channel());
+    (call.method, call.body) = (method, body);
+    call.sink = Some(Box::new(Acknowledge(sender)));
+    send(call);
+    outcome.await.unwrap_or(Err(AskFault::NoReply))
+}
+
+/// Returns `true` if the actor behind a reference to a name exists and has protocol `P`.
+pub(crate) async fn check<P: WireProtocol>(actor: &ActorRef<P>) -> Result<bool, AskFault> {
+    let send = |call| {
+        // A lookup has no effect, so a durable handler need not hold it.
+        let _ungated = crate::actor::durable::ticket::Gated::enter(None);
+        if let Err(unsent) = actor.deliver(P::from_inbound(Box::new(call)))
+            && let Ok(call) = unsent.message.into_inbound()
+        {
+            call.refuse(unsent.fault.into());
+        }
+    };
+    match raw_ask(CHECK, P::name().text.into(), send).await {
+        Ok(()) => Ok(true),
+        Err(AskFault::NotSent(SendFault::NoSuchActor)) => Ok(false),
+        Err(fault) => Err(fault),
+    }
+}
+
+impl Grains {
+    /// Looks up an actor by its cluster-wide name, or one of its descendants by `name/child`.
+    ///
+    /// The reference follows the name: calls wait while the actor moves, and are then delivered.
+    ///
+    /// # Errors
+    /// Returns [`OperationError::NoSuchActor`] if there is no such actor of this type.
+    pub async fn lookup<A: RemoteFacet<Protocol: Send> + ?Sized>(
+        &self,
+        path: &str,
+    ) -> Result<A::Ref, OperationError> {
+        let actor = self
+            .service
+            .directory
+            .reference(path.strip_prefix("/user/").unwrap_or(path).to_owned());
+        if check(&actor).await? {
+            Ok(A::reference(actor))
+        } else {
+            Err(OperationError::NoSuchActor)
+        }
+    }
+}
+
+impl Directory {
+    pub(super) fn reference<P: WireProtocol + Send>(self: &Arc<Self>, path: String) -> ActorRef<P> {
+        ActorRef::from_target(Arc::new(NamedTarget {
+            directory: Arc::clone(self),
+            path,
+        }))
+    }
+}
+
+struct NamedTarget {
+    directory: Arc<Directory>,
+    path: String,
+}
+
+impl NamedTarget {
+    fn target(&self) -> Target<'_> {
+        Target::Grain {
+            kind: NAMED,
+            key: self.path.as_bytes(),
+            hops: 0,
+            is_accepted: false,
+        }
+    }
+
+    fn locate(&self) -> Option<Location> {
+        self.directory
+            .locate(root(&self.path), &self.directory.coordinator().view())
+    }
+
+    fn send_serialized(&self, mut call: InboundCall) {
+        call.extras.get_or_insert_default().context = MessageContext::current();
+        self.directory.call(self.path.as_bytes(), call);
+    }
+}
+
+impl<P: WireProtocol + Send> RefTarget<P> for NamedTarget {
+    fn deliver(&self, message: P) -> Result<(), Unsent<P>> {
+        let message = match message.into_inbound() {
+            Ok(call) => {
+                self.send_serialized(*call);
+                return Ok(());
+            }
+            Err(message) => message,
+        };
+        let directory = &self.directory;
+        directory.coordinator().sync();
+        let view = directory.coordinator().view();
+        match directory.locate(root(&self.path), &view) {
+            Some(Location::At(node)) => directory.router.send(node, self.target(), message),
+            Some(Location::Here(hosted)) => match hosted
+                .find(directory.router.system(), &self.path)
+                .and_then(|actor| actor.facet())
+            {
+                Some(actor) => actor.deliver(message),
+                None => Err(Unsent {
+                    fault: SendFault::NoSuchActor,
+                    message,
+                }),
+            },
+            None if directory.is_holding_too_many(root(&self.path)) => Err(Unsent {
+                fault: SendFault::Backpressure,
+                message,
+            }),
+            None => {
+                let mut way = Way::new(Encoding::Named);
+                directory.within(|| message.encode(&mut way))?;
+                self.send_serialized(way.into_call());
+                Ok(())
+            }
+        }
+    }
+
+    fn deliver_waiting(&self, mut message: P) -> Waiting<'_, P> {
+        Box::pin(async move {
+            loop {
+                match (self.locate(), self.directory.router.remote()) {
+                    (Some(Location::Here(hosted)), _) => {
+                        if let Some(actor) = hosted
+                            .find(self.directory.router.system(), &self.path)
+                            .and_then(|actor| actor.facet())
+                        {
+                            return actor.deliver_waiting(message).await;
+                        }
+                    }
+                    (Some(Location::At(node)), Some(remote)) => {
+                        return remote
+                            .when_room(node.addr, self.target(), message, |message| {
+                                self.deliver(message)
+                            })
+                            .await;
+                    }
+                    _ => time::sleep(Duration::from_millis(5)).await,
+                }
+                match self.deliver(message) {
+                    Err(unsent) if unsent.fault.is_full() => message = unsent.message,
+                    done => return done,
+                }
+            }
+        })
+    }
+
+    fn pace(&self) -> Option<BoxFuture<'static, ()>> {
+        let Location::At(node) = self.locate()? else {
+            return None;
+        };
+        self.directory
+            .router
+            .remote()?
+            .pace(node.addr, self.target())
+    }
+
+    fn path(&self) -> ActorPath {
+        ActorPath::new(ActorPath::resolve(&self.path))
+    }
+
+    fn identity(&self) -> u64 {
+        hash_of(NAMED, self.path.as_bytes())
+    }
+
+    fn address(&self) -> Option<Address> {
+        Some(Address::Grain {
+            kind: NAMED,
+            key: self.path.clone().into(),
+        })
+    }
+
+    fn taker(&self) -> Option<AnyRef> {
+        self.directory.local(&self.path)
+    }
+
+    fn home(&self) -> Option<Arc<dyn Any + Send + Sync>> {
+        Some(self.directory.router.system().home())
+    }
+
+    fn stop(&self, how: StopKind) {
+        self.send_serialized(stop_call(how));
+    }
+
+    /// Completes when the name is gone, and not when the actor moves.
+    fn watch_remote(&self) -> Option<BoxFuture<'static, Terminated>> {
+        let actor: ActorRef<P> = self.directory.reference(self.path.clone());
+        Some(Box::pin(async move {
+            while check(&actor).await != Ok(false) {
+                time::sleep(WATCH_INTERVAL).await;
+            }
+            Terminated::new(actor.path(), actor.uid(), StopReason::AlreadyStopped, None)
+        }))
+    }
+}

@@ -1,0 +1,255 @@
+//! Cluster-wide schedules. The control log's leader claims each tick in the log, and then calls.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::{Duration, SystemTime};
+
+use crate::actor::refs::address::Address;
+use crate::actor::remoting::loopback::Way;
+use crate::actor::{Call, WireProtocol};
+use crate::base::{limits, time};
+use crate::cluster::control::state::{Job, Op, Rejection, Timing};
+use crate::dispatch::task;
+use crate::grain::handle::Grains;
+use crate::grain::named::raw_ask;
+use crate::grain::service::Service;
+use crate::remote::OperationError;
+use crate::wire::{Encoding, MethodId};
+
+const MIN_INTERVAL: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+
+/// A schedule that belongs to the cluster. Created by [`Grains::schedule`].
+///
+/// Each tick calls a grain or an actor with a cluster-wide name at most once. Ticks missed during
+/// an outage or a slow call are merged into one. A tick is lost if a node crashes while sending or
+/// handling it; use a durable grain's reminder if that matters.
+#[derive(Debug)]
+#[must_use]
+pub struct ClusterSchedule {
+    grains: Grains,
+    name: String,
+}
+
+impl Grains {
+    /// Refers to the cluster-wide schedule with this name.
+    pub fn schedule(&self, name: impl Into<String>) -> ClusterSchedule {
+        ClusterSchedule {
+            grains: self.clone(),
+            name: name.into(),
+        }
+    }
+}
+
+impl ClusterSchedule {
+    /// Makes `call` every `interval`, which is at least 100 ms. Replaces the schedule, but keeps its
+    /// next tick if the interval is unchanged, so every node can do this at startup.
+    ///
+    /// # Errors
+    /// Fails if the call cannot be stored or there is no quorum.
+    pub async fn every<P: WireProtocol, T, E>(
+        self,
+        interval: Duration,
+        call: Call<'_, P, T, E>,
+    ) -> Result<(), OperationError> {
+        if interval < MIN_INTERVAL {
+            return Err(invalid("the interval must be at least 100 ms"));
+        }
+        self.set(
+            Timing::Every {
+                millis: u64::try_from(interval.as_millis()).unwrap_or(u64::MAX),
+            },
+            call,
+        )
+        .await
+    }
+
+    /// Like [`every`](Self::every), at each time that matches `cron`. All nodes need the `cron` feature.
+    ///
+    /// # Errors
+    /// Fails if the call cannot be stored or there is no quorum.
+    #[cfg(feature = "cron")]
+    pub async fn cron<P: WireProtocol, T, E>(
+        self,
+        cron: &crate::cron::Cron,
+        call: Call<'_, P, T, E>,
+    ) -> Result<(), OperationError> {
+        self.set(
+            Timing::Cron {
+                expression: cron.expression().to_owned(),
+                zone: cron.zone().to_owned(),
+            },
+            call,
+        )
+        .await
+    }
+
+    /// Removes the schedule. Returns `false` if it did not exist.
+    ///
+    /// # Errors
+    /// Fails if there is no quorum.
+    pub async fn cancel(self) -> Result<bool, OperationError> {
+        commit(&self.grains.service, Op::Unschedule(self.name)).await
+    }
+
+    async fn set<P: WireProtocol, T, E>(
+        self,
+        timing: Timing,
+        call: Call<'_, P, T, E>,
+    ) -> Result<(), OperationError> {
+        let ((target, message), mut way, service) = (
+            call.into_parts(),
+            Way::new(Encoding::Named),
+            &self.grains.service,
+        );
+        let Some(Address::Grain { kind, key }) = target.address() else {
+            return Err(invalid(
+                "the target must be a grain or have a cluster-wide name",
+            ));
+        };
+        service
+            .directory
+            .within(|| message.encode(&mut way))
+            .map_err(|unsent| invalid(unsent.fault))?;
+        let (call, now) = (way.into_call(), now(service));
+        let job = Job {
+            kind,
+            key: key.into(),
+            method: call.method.0,
+            body: call.body.clone(),
+            timing,
+        };
+        let (bytes, limit) = (job.bytes() + self.name.len(), limits::CONTROL_ENTRY_BYTES);
+        if bytes > limit {
+            return Err(invalid(format!(
+                "the call has {bytes} bytes, limit {limit}"
+            )));
+        }
+        let next = next_tick(&job.timing, now, now)
+            .filter(|next| *next < u64::MAX)
+            .ok_or_else(|| invalid("the schedule never fires"))?;
+        commit(
+            service,
+            Op::Schedule {
+                name: self.name,
+                job,
+                next,
+            },
+        )
+        .await
+        .map(drop)
+    }
+}
+
+fn invalid(reason: impl ToString) -> OperationError {
+    OperationError::Arguments(reason.to_string())
+}
+
+async fn commit(service: &Service, op: Op) -> Result<bool, OperationError> {
+    match service.coordinator().sessions.get().await?.run(op).await {
+        Ok(_) => Ok(true),
+        Err(Rejection::Conflict) => Ok(false),
+        Err(Rejection::Full) => Err(OperationError::Full),
+        Err(Rejection::NoSession) => Err(OperationError::NoQuorum),
+    }
+}
+
+fn millis(time: SystemTime) -> u64 {
+    u64::try_from(
+        time.duration_since(SystemTime::UNIX_EPOCH)
+            .unwrap_or_default()
+            .as_millis(),
+    )
+    .unwrap_or(u64::MAX)
+}
+
+fn now(service: &Service) -> u64 {
+    millis(service.coordinator().cluster.system().wall_time())
+}
+
+/// Returns the first tick after `now`, or `None` if this node cannot evaluate the timing.
+fn next_tick(timing: &Timing, due: u64, now: u64) -> Option<u64> {
+    match timing {
+        Timing::Every { millis } => {
+            Some((now - (now - due).checked_rem(*millis)?).saturating_add(*millis))
+        }
+        #[cfg(feature = "cron")]
+        Timing::Cron { expression, zone } => Some(
+            crate::cron::Cron::parse(expression, zone)
+                .ok()?
+                .next(SystemTime::UNIX_EPOCH + Duration::from_millis(now))
+                .map_or(u64::MAX, millis),
+        ),
+        #[cfg(not(feature = "cron"))]
+        Timing::Cron { .. } => None,
+    }
+}
+
+pub(super) async fn run(service: Arc<Service>) {
+    let service = &service;
+    service
+        .coordinator()
+        .cluster
+        .control()
+        .while_leading(|mut applied| async move {
+            // These tasks outlive the leadership, because a claimed tick must still be delivered.
+            let mut firing = BTreeMap::<String, task::JoinHandle<()>>::new();
+            loop {
+                firing.retain(|_, task| !task.is_finished());
+                let (now, mut wait) = (now(service), POLL_INTERVAL);
+                for (name, (job, due)) in &applied.borrow_and_update().state.catalog.schedules {
+                    wait = wait.min(if *due > now {
+                        Duration::from_millis(due - now)
+                    } else {
+                        MIN_INTERVAL
+                    });
+                    if *due <= now {
+                        firing.entry(name.clone()).or_insert_with(|| {
+                            task::spawn(fire(Arc::clone(service), name.clone(), job.clone(), *due))
+                        });
+                    }
+                }
+                if time::within(wait, applied.changed())
+                    .await
+                    .is_some_and(|changed| changed.is_err())
+                {
+                    return;
+                }
+            }
+        })
+        .await;
+}
+
+async fn fire(service: Arc<Service>, name: String, job: Job, due: u64) {
+    let Some(next) = next_tick(&job.timing, due, now(&service).max(due)) else {
+        tracing::error!(
+            name,
+            "cannot run a cron schedule; enable akt's `cron` feature on every node"
+        );
+        return time::sleep(limits::GRAIN_HANDOFF_TIMEOUT).await;
+    };
+    let _firing = service.firing.subscribe();
+    if commit(
+        &service,
+        Op::Tick {
+            name: name.clone(),
+            due,
+            next,
+        },
+    )
+    .await
+        != Ok(true)
+    {
+        return;
+    }
+    let began = time::now();
+    let send = |call| drop(service.call(service.coordinator().me, job.kind, &job.key, call));
+    while let Err(error) = raw_ask(MethodId(job.method), job.body.clone(), send).await {
+        if !(error.not_delivered() && error.is_transient())
+            || began.elapsed() > limits::GRAIN_HANDOFF_TIMEOUT
+        {
+            return tracing::warn!(name, %error, "a scheduled call failed");
+        }
+        time::sleep(MIN_INTERVAL).await;
+    }
+}

@@ -1,0 +1,145 @@
+//! Discovery through DNS A, AAAA and SRV records.
+
+use std::convert::Infallible;
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use futures_util::{StreamExt, stream};
+use hickory_resolver::TokioResolver;
+use hickory_resolver::config::{NameServerConfig, ResolverConfig};
+use hickory_resolver::net::runtime::TokioRuntimeProvider;
+use hickory_resolver::proto::rr::{Name, RData, RecordType};
+
+use super::provider::{self, Output, Result};
+use crate::base::time;
+use crate::cluster::discovery::{Addresses, Discovery, DiscoveryError, Registration};
+
+/// How many SRV targets are resolved concurrently.
+const CONCURRENT_LOOKUPS: usize = 8;
+
+/// Finds nodes by polling a DNS name.
+///
+/// Only addresses of the local node's IP version are listed, so a dual-stack host appears once.
+/// A name without records yields an empty list.
+#[derive(Clone, Debug)]
+#[must_use]
+pub struct Dns {
+    name: String,
+    /// `None` selects SRV records.
+    port: Option<u16>,
+    interval: Duration,
+    servers: Vec<SocketAddr>,
+}
+
+impl Dns {
+    /// Looks up the A or AAAA records of `name`. Every node listens on `port`.
+    pub fn host(name: impl Into<String>, port: u16) -> Self {
+        Self {
+            port: Some(port),
+            ..Self::srv(name)
+        }
+    }
+
+    /// Looks up the SRV records of `name`, ignoring their priorities and weights.
+    pub fn srv(name: impl Into<String>) -> Self {
+        Self {
+            name: name.into(),
+            port: None,
+            interval: Duration::from_secs(5),
+            servers: Vec::new(),
+        }
+    }
+
+    /// Sets the time between lookups, from 1 second to 1 hour. Defaults to 5 seconds.
+    pub fn interval(mut self, interval: Duration) -> Self {
+        self.interval = interval;
+        self
+    }
+
+    /// Adds a name server to use instead of the system's servers and search domains.
+    pub fn name_server(mut self, address: SocketAddr) -> Self {
+        self.servers.push(address);
+        self
+    }
+
+    async fn run(self, kind: RecordType, mut output: Output) -> Result<Infallible> {
+        provider::check_duration("interval", self.interval, 1)?;
+        if self.port == Some(0) {
+            return Err(DiscoveryError::config("the port must not be 0"));
+        }
+        let name = Name::from_ascii(&self.name)
+            .ok()
+            .filter(|name| name.num_labels() > 0)
+            .ok_or_else(|| DiscoveryError::config(format!("invalid DNS name {:?}", self.name)))?;
+        let resolver = &self.resolver()?;
+        loop {
+            let targets = match self.port {
+                Some(port) => vec![(name.clone(), port)],
+                None => srv_targets(resolver, &name).await?,
+            };
+            let mut lookups = stream::iter(targets)
+                .map(|(host, port)| async move { (lookup(resolver, &host, kind).await, port) })
+                .buffer_unordered(CONCURRENT_LOOKUPS);
+            let mut list = Vec::new();
+            while let Some((records, port)) = lookups.next().await {
+                let ips = records?.into_iter().filter_map(|data| data.ip_addr());
+                list.extend(ips.map(|ip| SocketAddr::new(ip, port)));
+                provider::check_count(list.len())?;
+            }
+            output.publish(list).await?;
+            time::sleep(self.interval).await;
+        }
+    }
+
+    fn resolver(&self) -> Result<TokioResolver> {
+        let mut builder = if self.servers.is_empty() {
+            TokioResolver::builder_tokio().map_err(DiscoveryError::config)?
+        } else {
+            let servers = self.servers.iter().map(|address| {
+                let mut server = NameServerConfig::udp_and_tcp(address.ip());
+                for connection in &mut server.connections {
+                    connection.port = address.port();
+                }
+                server
+            });
+            let config = ResolverConfig::from_name_servers(servers.collect());
+            TokioResolver::builder_with_config(config, TokioRuntimeProvider::default())
+        };
+        let options = builder.options_mut();
+        // A cached negative reply would hide the first nodes of a new cluster.
+        options.cache_size = 0;
+        // The cluster retries with backoff.
+        options.attempts = 0;
+        builder.build().map_err(DiscoveryError::config)
+    }
+}
+
+impl Discovery for Dns {
+    fn watch(&self, local: &Registration) -> Addresses {
+        let kind = match local.address {
+            SocketAddr::V4(_) => RecordType::A,
+            SocketAddr::V6(_) => RecordType::AAAA,
+        };
+        provider::addresses(|output| self.clone().run(kind, output))
+    }
+}
+
+async fn srv_targets(resolver: &TokioResolver, name: &Name) -> Result<Vec<(Name, u16)>> {
+    let records = lookup(resolver, name, RecordType::SRV).await?;
+    let targets = records.into_iter().filter_map(|data| match data {
+        // The target "." means that the service is not offered.
+        RData::SRV(srv) if !srv.target.is_root() => Some((srv.target, srv.port)),
+        _ => None,
+    });
+    Ok(targets.collect())
+}
+
+async fn lookup(resolver: &TokioResolver, name: &Name, kind: RecordType) -> Result<Vec<RData>> {
+    match resolver.lookup(name.clone(), kind).await {
+        Ok(found) => Ok(found.answers().iter().map(|r| r.data.clone()).collect()),
+        Err(error) if error.is_no_records_found() => Ok(Vec::new()),
+        Err(error) => Err(DiscoveryError::unavailable(format!(
+            "{kind} lookup of {name} failed: {error}"
+        ))),
+    }
+}

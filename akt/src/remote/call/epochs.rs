@@ -1,0 +1,58 @@
+//! Rejects the calls of a strict grain's previous owner once its successor has been heard from.
+//!
+//! The sender checks its lease, but may be paused between that check and the send.
+
+use std::time::Duration;
+
+use dashmap::DashMap;
+use futures_util::future::join_all;
+use tokio::time::Instant;
+
+use crate::base::time;
+use crate::remote::Remote;
+
+/// A scope and its epoch.
+pub(super) type Epoch = (u64, u64);
+
+/// Far longer than a connection survives a paused sender.
+const MEMORY: Duration = Duration::from_secs(600);
+
+#[derive(Default)]
+pub(in crate::remote) struct Epochs(DashMap<u64, (u64, Instant)>);
+
+impl Epochs {
+    /// Returns `false` if a higher epoch has been seen.
+    pub(super) fn observe(&self, (scope, epoch): Epoch) -> bool {
+        let seen = (epoch, time::now());
+        let mut highest = self.0.entry(scope).or_insert(seen);
+        *highest = seen.max(*highest);
+        highest.0 == epoch
+    }
+
+    pub(in crate::remote) fn expire(&self) {
+        self.0.retain(|_, (_, seen)| seen.elapsed() < MEMORY);
+    }
+}
+
+/// Returns the epoch of the actor that is running on this thread.
+pub(super) fn current() -> Option<Epoch> {
+    #[cfg(feature = "cluster")]
+    if let Some(grant) = crate::actor::grant::current() {
+        return Some((grant.scope, grant.epoch));
+    }
+    None
+}
+
+impl Remote {
+    /// Records an epoch that this node has been granted.
+    pub(crate) fn observe_epoch(&self, scope: u64, epoch: u64) {
+        self.core.epochs.observe((scope, epoch));
+    }
+
+    /// Waits until the connected peers have received everything queued so far.
+    pub(crate) async fn flush_all(&self) {
+        let mut peers = self.core.all_peers();
+        peers.retain(|peer| peer.is_linked());
+        join_all(peers.iter().map(|peer| peer.flush())).await;
+    }
+}

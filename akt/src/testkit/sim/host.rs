@@ -1,0 +1,149 @@
+//! One simulated machine: its disk, its clock, and the tokio runtime of its process.
+
+use std::collections::BTreeMap;
+use std::net::{IpAddr, SocketAddr};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::{Duration, SystemTime};
+
+use parking_lot::Mutex;
+use tokio::runtime::{Builder, Runtime};
+use tokio::sync::watch;
+
+use super::network::{Network, Socket};
+use crate::base::rng::Rng;
+use crate::base::sim::Machine;
+use crate::base::{sim, time};
+use crate::dispatch::task;
+use crate::node::{Node, NodeBuilder, NodeError};
+
+/// The wall clock at the start of a simulation: 2030-01-01 in UTC.
+const START: Duration = Duration::from_secs(1_893_456_000);
+
+pub(super) struct Hardware {
+    pub(super) ip: IpAddr,
+    network: Arc<Mutex<Network>>,
+    rng: Mutex<Rng>,
+    pub(super) files: Mutex<BTreeMap<PathBuf, Arc<redb::Database>>>,
+    /// The time on this machine's clock since the start.
+    clock: Mutex<Duration>,
+}
+
+impl Machine for Hardware {
+    fn wall_time(&self) -> SystemTime {
+        SystemTime::UNIX_EPOCH + START + *self.clock.lock()
+    }
+
+    fn random(&self) -> u64 {
+        self.rng.lock().next_u64()
+    }
+
+    fn bind(&self, addr: SocketAddr) -> std::io::Result<Arc<dyn quinn::AsyncUdpSocket>> {
+        Ok(Arc::new(Socket::bind(&self.network, self.ip, addr.port())?))
+    }
+
+    fn open(&self, path: &Path) -> Result<Arc<redb::Database>, redb::DatabaseError> {
+        let mut files = self.files.lock();
+        if let Some(database) = files.get(path) {
+            return Ok(Arc::clone(database));
+        }
+        let database =
+            redb::Database::builder().create_with_backend(redb::backends::InMemoryBackend::new())?;
+        Ok(Arc::clone(
+            files.entry(path.into()).or_insert(Arc::new(database)),
+        ))
+    }
+}
+
+pub(super) struct Process {
+    pub(super) runtime: Runtime,
+    pub(super) node: watch::Receiver<Option<Result<Node, Arc<NodeError>>>>,
+    /// The reading of the machine's clock that the runtime has reached.
+    reached: Duration,
+}
+
+pub(super) struct Host {
+    pub(super) hardware: Arc<Hardware>,
+    pub(super) process: Option<Process>,
+    pub(super) is_paused: bool,
+    pub(super) clock_rate: f64,
+}
+
+impl Host {
+    pub(super) fn new(ip: IpAddr, network: &Arc<Mutex<Network>>, seed: u64) -> Self {
+        let hardware = Hardware {
+            ip,
+            network: Arc::clone(network),
+            rng: Mutex::new(Rng::seeded(seed)),
+            files: Mutex::default(),
+            clock: Mutex::default(),
+        };
+        Self {
+            hardware: Arc::new(hardware),
+            process: None,
+            is_paused: false,
+            clock_rate: 1.0,
+        }
+    }
+
+    pub(super) fn start(&mut self, builder: NodeBuilder) {
+        self.crash();
+        let runtime = Builder::new_current_thread()
+            .enable_time()
+            .start_paused(true)
+            .build()
+            .expect("a runtime without I/O always starts");
+        let (seed, wall_time) = (self.hardware.random(), self.hardware.wall_time());
+        let builder =
+            builder.system(|system| system.watchdog(None).seed(seed).wall_clock_from(wall_time));
+        let (started, node) = watch::channel(None);
+        task::spawn_on(runtime.handle(), async move {
+            started.send_replace(Some(builder.start().await.map_err(Arc::new)));
+        });
+        self.process = Some(Process {
+            runtime,
+            node,
+            reached: *self.hardware.clock.lock(),
+        });
+    }
+
+    pub(super) fn crash(&mut self) {
+        let sockets = self.hardware.network.lock().unplug(self.hardware.ip);
+        // Destructors run on a copy of the random state, because their order is not deterministic.
+        let rng = self.hardware.rng.lock().clone();
+        let _entered = sim::enter(Arc::clone(&self.hardware) as _);
+        drop((self.process.take(), sockets));
+        (*self.hardware.rng.lock(), self.is_paused) = (rng, false);
+    }
+
+    pub(super) fn step(&mut self, step: Duration) {
+        let before = *self.hardware.clock.lock();
+        let after = before + step.mul_f64(self.clock_rate);
+        *self.hardware.clock.lock() = after;
+        let Some(process) = self.process.as_mut().filter(|_| !self.is_paused) else {
+            return;
+        };
+        let _entered = sim::enter(Arc::clone(&self.hardware) as _);
+        // tokio's timers count whole milliseconds.
+        let mut until = |time: Duration| {
+            let span = Duration::from_millis(
+                u64::try_from((time - process.reached).as_millis()).unwrap_or(0),
+            );
+            process.reached += span;
+            span
+        };
+        let (paused_for, span) = (until(before), until(after));
+        process.runtime.block_on(async {
+            if !paused_for.is_zero() {
+                time::put_forward(paused_for).await;
+            }
+            time::sleep(span).await;
+        });
+    }
+}
+
+impl Drop for Host {
+    fn drop(&mut self) {
+        self.crash();
+    }
+}

@@ -1,0 +1,15 @@
+//! Tests of the discovery providers.
+//!
+//! Each ignored test starts its own server on loopback. `.ci/services` installs the servers,
+//! creates their certificates and runs those tests.
+
+mod config;
+mod consul;
+mod dns;
+mod etcd;
+mod fake_http;
+mod kubernetes;
+mod mdns;
+mod nats;
+mod server;
+mod watch;

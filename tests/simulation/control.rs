@@ -1,0 +1,239 @@
+//! The control log: voters, failover, rolling restarts and recovery.
+
+use akt::actor::SendFault;
+use akt::cluster::RecoveryError;
+use akt::prelude::*;
+use akt::testkit::sim::Simulation;
+
+use crate::{SECOND, seed, voters};
+
+#[grain(key = u64, name = "test.Counter", consistency = strict, durable)]
+#[derive(Default)]
+pub struct Counter {
+    count: u64,
+}
+
+#[handlers]
+impl Counter {
+    #[handler]
+    pub fn add(&mut self) -> u64 {
+        self.count += 1;
+        self.count
+    }
+
+    #[handler]
+    pub fn read(&self, ctx: &Ctx) -> (u64, u64) {
+        (self.count, ctx.fencing_token().unwrap())
+    }
+}
+
+pub fn add(sim: &mut Simulation, node: usize, key: u64) -> Result<u64, AskError> {
+    sim.run_on(node, move |node| {
+        node.grain::<Counter>(key).add().into_future()
+    })
+}
+
+/// Returns the count and the fencing token, retrying until the grain responds.
+pub fn read(sim: &mut Simulation, node: usize, key: u64) -> (u64, u64) {
+    sim.run_on(node, move |node| async move {
+        let mut ticks = tokio::time::interval(SECOND / 10);
+        loop {
+            ticks.tick().await;
+            if let Ok(read) = node.grain::<Counter>(key).read().timeout(SECOND / 10).await {
+                return read;
+            }
+        }
+    })
+}
+
+fn key_on(sim: &Simulation, node: usize) -> u64 {
+    (0..)
+        .find(|key| {
+            sim.node(node)
+                .unwrap()
+                .grains()
+                .explain::<Counter>(key)
+                .unwrap()
+                .owner
+                .unwrap()
+                .addr
+                == sim.addr(node)
+        })
+        .unwrap()
+}
+
+fn cluster(nodes: usize, has_disk: bool) -> Simulation {
+    let mut sim = Simulation::new(seed(), nodes, move |_, node| {
+        if has_disk {
+            node.data_dir("data")
+        } else {
+            node
+        }
+        .grain::<Counter>()
+    });
+    sim.start_all();
+    sim
+}
+
+#[test]
+fn log_does_not_start_unless_it_is_needed() {
+    let mut sim = Simulation::new(seed(), 3, |_, node| node);
+    sim.start_all();
+    assert_eq!(
+        sim.run_on(0, |node| async move { node.cluster().quorum().await }),
+        Ok(None)
+    );
+}
+
+#[tokio::test]
+async fn one_node_needs_no_configuration() {
+    let node = akt::Node::builder("alone")
+        .handle_signals(false)
+        .store("memory:")
+        .grain::<Counter>()
+        .start()
+        .await
+        .unwrap();
+    assert_eq!(node.grain::<Counter>(1).add().await, Ok(1));
+    assert_eq!(node.shutdown().await.stuck, 0);
+}
+
+#[test]
+fn minority_gets_no_quorum_and_the_majority_takes_over() {
+    let mut sim = cluster(3, false);
+    let nodes = voters(&mut sim, 0, 3);
+    let key = key_on(&sim, nodes[0]);
+    let (_, token) = read(&mut sim, nodes[0], key);
+    sim.partition(&nodes[..1]);
+    assert!(read(&mut sim, nodes[1], key).1 > token);
+    assert_eq!(
+        add(&mut sim, nodes[0], key),
+        Err(AskError::NotSent(SendFault::NoQuorum))
+    );
+    assert_eq!(add(&mut sim, nodes[1], key), Ok(1));
+    sim.heal();
+    assert_eq!(read(&mut sim, nodes[0], key).0, 1);
+}
+
+/// Also prints the failover times, in virtual time. `AKT_RUNS` sets the number of crashes.
+#[test]
+fn voters_that_lose_their_disks_are_replaced() {
+    let (mut sim, mut times) = (cluster(5, true), Vec::new());
+    for turn in 0..std::env::var("AKT_RUNS").map_or(3, |runs| runs.parse().unwrap()) {
+        let victim = voters(&mut sim, 0, 5)[turn % 5];
+        let (key, other) = (key_on(&sim, victim), (victim + 1) % 5);
+        let count = add(&mut sim, other, key).unwrap();
+        let phase = SECOND / 100 * sim.random(100) as u32;
+        sim.run_for(phase);
+        let crashed = sim.elapsed();
+        sim.wipe(victim);
+        assert_eq!(read(&mut sim, other, key).0, count);
+        times.push(sim.elapsed() - crashed);
+        sim.start_all();
+    }
+    times.sort();
+    println!(
+        "failover p50 {:?}, p99 {:?}",
+        times[times.len() / 2],
+        times[times.len() * 99 / 100]
+    );
+}
+
+#[test]
+fn rolling_restart_of_all_voters_fails_no_call() {
+    for (nodes, has_disk) in [(2, false), (3, true), (5, false)] {
+        let (mut sim, mut counts) = (cluster(nodes, has_disk), 0);
+        for victim in 0..nodes {
+            let (stop, mut stopped) = tokio::sync::oneshot::channel();
+            let load = sim.spawn((victim + 1) % nodes, move |node| async move {
+                let mut ticks = tokio::time::interval(SECOND / 20);
+                while stopped.try_recv().is_err() {
+                    ticks.tick().await;
+                    counts += 1;
+                    let calls = (0..10).map(|key| {
+                        node.grain::<Counter>(key)
+                            .add()
+                            .timeout(2 * SECOND)
+                            .into_future()
+                    });
+                    assert_eq!(
+                        futures_util::future::join_all(calls).await,
+                        vec![Ok(counts); 10]
+                    );
+                }
+                counts
+            });
+            sim.run_for(SECOND / 2);
+            sim.shutdown(victim);
+            sim.start_all();
+            stop.send(()).unwrap();
+            counts = sim.join(load).unwrap();
+        }
+    }
+}
+
+#[test]
+fn log_survives_a_power_failure_and_is_recovered_from_one_voter() {
+    let mut sim = cluster(3, true);
+    let recover = |sim: &mut Simulation| {
+        sim.run_on(
+            2,
+            |node| async move { node.cluster().recover_quorum().await },
+        )
+    };
+    voters(&mut sim, 0, 3);
+    sim.run_on(0, |node| async move {
+        node.schedule("tick")
+            .every(SECOND, node.grain::<Counter>(0).add())
+            .await
+    })
+    .unwrap();
+    (0..3).for_each(|node| sim.crash(node));
+    sim.start_all();
+    let (_, token) = read(&mut sim, 0, 0);
+    assert_eq!(recover(&mut sim), Err(RecoveryError::HasQuorum));
+    sim.wipe(0);
+    sim.wipe(1);
+    sim.start_all();
+    sim.run_for(6 * SECOND);
+    assert_eq!(
+        add(&mut sim, 0, 1),
+        Err(AskError::NotSent(SendFault::NoQuorum))
+    );
+    recover(&mut sim).unwrap();
+    voters(&mut sim, 0, 3);
+    let (count, new_token) = read(&mut sim, 0, 0);
+    sim.run_for(2 * SECOND);
+    assert!(
+        new_token > token && read(&mut sim, 0, 0).0 > count,
+        "the schedule was kept"
+    );
+}
+
+#[test]
+fn schedule_fires_once_per_tick_across_restarts() {
+    let mut sim = cluster(3, false);
+    let declare = |sim: &mut Simulation, node| {
+        sim.run_on(node, |node| async move {
+            node.schedule("tick")
+                .every(SECOND, node.grain::<Counter>(0).add())
+                .await
+        })
+        .unwrap()
+    };
+    read(&mut sim, 0, 0);
+    let began = sim.elapsed();
+    for node in 0..3 {
+        declare(&mut sim, node);
+        sim.run_for(SECOND);
+        sim.shutdown(node);
+        sim.start_all();
+    }
+    sim.run_for(began + SECOND * 31 / 2 - sim.elapsed());
+    assert_eq!(
+        sim.run_on(1, |node| node.schedule("tick").cancel()),
+        Ok(true)
+    );
+    sim.run_for(2 * SECOND);
+    assert_eq!(read(&mut sim, 0, 0).0, 15);
+}

@@ -1,0 +1,47 @@
+//! Whole clusters in the simulator, and the same consistency check on real processes.
+
+use std::time::Duration;
+
+use akt::testkit::sim::Simulation;
+
+mod bootstrap;
+mod consistency;
+mod control;
+mod names;
+mod placement;
+mod processes;
+mod register;
+
+const SECOND: Duration = Duration::from_secs(1);
+
+/// Returns a random seed. With `AKT_LOG=info`, the nodes' logs are printed too.
+fn seed() -> u64 {
+    if let Ok(level) = std::env::var("AKT_LOG") {
+        let _ = tracing_subscriber::fmt()
+            .with_max_level(level.parse::<tracing::Level>().unwrap())
+            .with_test_writer()
+            .try_init();
+    }
+    std::hash::BuildHasher::hash_one(&std::hash::RandomState::new(), ())
+}
+
+/// Waits until the control log has `count` voters, all of them live. Returns them, the leader first.
+fn voters(sim: &mut Simulation, from: usize, count: usize) -> Vec<usize> {
+    let mut quorum = sim.run_on(from, move |node| async move {
+        let mut ticks = tokio::time::interval(SECOND / 4);
+        loop {
+            ticks.tick().await;
+            if let Ok(Some(quorum)) = node.cluster().quorum().await
+                && (quorum.voters.len(), quorum.missing) == (count, 0)
+            {
+                return quorum;
+            }
+        }
+    });
+    quorum.voters.sort_by_key(|voter| *voter != quorum.leader);
+    quorum
+        .voters
+        .iter()
+        .map(|voter| sim.index(voter.addr))
+        .collect()
+}
