@@ -43,6 +43,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
 //! | route messages across several actors | [`pattern::router`] |
 //! | create an actor from a closure (feature `macros`) | `function` |
 //! | deliver messages at least once | [`pattern::delivery`] |
+//! | process data in pipelines with backpressure (feature `stream`) | `stream` |
 //! | call actors in other processes (feature `remote`) | `remote::Remote` |
 //! | start a cluster node in one step (feature `cluster`) | `Node` |
 //! | manage cluster membership and call grains (feature `cluster`) | `cluster::Cluster`, `grain::Grains` |
@@ -64,6 +65,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
 //! | `cron` | cron schedules in any time zone |
 //! | `persistence` | durable actors and grains; file-backed queues for reliable delivery |
 //! | `sqlite`, `postgres` | the stores of durable actors; each includes `persistence` |
+//! | `stream` | reactive streams; includes `macros` |
 //! | `json`, `cbor`, `protobuf`, `uuid` | JSON, CBOR and Protocol Buffers serialization; `Uuid` in messages |
 //! | `testkit` | the test kit; for `[dev-dependencies]` |
 //! | `full` | all except the discovery providers and `sqlite` (a program can link only one SQLite) |
@@ -80,8 +82,8 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
 //! | 2 | `dispatch`, `supervision` | scheduling; failure policy |
 //! | 3 | `actor` | the contract (Actor, Ctx, refs, ask) and the engine (`actor::cell`) |
 //! | 4 | `system` | tree, names, dead letters, event stream, extensions, shutdown |
-//! | 5 | `pattern`, `schema`, `stream`, `cron` | built on layers ≤ 4, no network |
-//! | 6 | `persistence`, `remote` | durable state and its stores; the sans-I/O association protocol and its QUIC driver |
+//! | 5 | `pattern`, `schema`, `cron` | built on layers ≤ 4, no network |
+//! | 6 | `persistence`, `remote`, `stream` | durable state and its stores; the sans-I/O association protocol and its QUIC driver; reactive streams |
 //! | 7 | `cluster` | membership, failure suspicion, placement |
 //! | 8 | `grain`, `pubsub`, `crdt` | services over the cluster |
 //! | 9 | `telemetry` | spans and metrics exporters |
@@ -130,6 +132,8 @@ pub mod schema;
 pub mod persistence;
 #[cfg(feature = "remote")]
 pub mod remote;
+#[cfg(feature = "stream")]
+pub mod stream;
 
 #[cfg(feature = "cluster")]
 pub mod cluster;

@@ -23,6 +23,9 @@ mod mailboxes {}
 #[doc = include_str!("../../docs/patterns.md")]
 mod patterns {}
 
+#[doc = include_str!("../../docs/streams.md")]
+mod streams {}
+
 #[doc = include_str!("../../docs/remoting.md")]
 mod remoting {}
 

@@ -69,6 +69,16 @@ pub const IN_FLIGHT: u32 = 1024;
 /// Maximum number of unread items in a streaming reply, regardless of the handler's credit.
 pub const STREAM_CREDIT: usize = 65_536;
 
+/// Maximum number of elements queued at an async boundary, a fan-out output, a substream or a
+/// stream reference.
+pub const STREAM_BUFFER: usize = 512;
+
+/// Maximum size, count or concurrency that a stream operator accepts.
+pub const STREAM_SIZE_MAX: usize = 1 << 20;
+
+/// How long a restarted source or flow must run before its restart count and backoff are reset.
+pub const STREAM_STABLE_AFTER: Duration = Duration::from_secs(30);
+
 /// Maximum number of baggage entries. Baggage propagates with every downstream message.
 pub const BAGGAGE_ENTRIES: usize = 64;
 

@@ -37,6 +37,7 @@
 //! | Run or configure a test | [`run`], [`TestKit::builder`] |
 //! | Advance time, or wait until idle | [`TestKit::time`], [`TestKit::settle`] |
 //! | Check the messages an actor sends | [`TestKit::probe`] |
+//! | Drive or check a stream (feature `stream`) | `TestKit::source_probe`, `TestKit::sink_probe` |
 //! | Mock an actor or protocol | [`TestKit::mock`] |
 //! | Expect a reply | [`TestKit::expect_reply`] |
 //! | Expect termination | [`expect_terminated`](TestKit::expect_terminated) |
@@ -81,6 +82,8 @@ mod scenario;
 #[cfg(feature = "cluster")]
 pub mod sim;
 mod stepping;
+#[cfg(feature = "stream")]
+mod stream;
 mod watchdog;
 
 use std::ops::Range;
@@ -92,6 +95,8 @@ pub use mock::{Arguments, Expected, Mock, MockCall};
 pub use probe::Probe;
 #[cfg(feature = "persistence")]
 pub use scenario::{Scenario, ScenarioOutcome};
+#[cfg(feature = "stream")]
+pub use stream::{SinkProbe, SourceProbe};
 
 /// Runs a test in its own actor system with virtual time and returns its output. A test that
 /// returns a `Result` can use `?`.

@@ -16,6 +16,11 @@
       <artifactId>pekko-actor-typed_2.13</artifactId>
       <version>1.7.0</version>
     </dependency>
+    <dependency>
+      <groupId>org.apache.pekko</groupId>
+      <artifactId>pekko-stream_2.13</artifactId>
+      <version>1.7.0</version>
+    </dependency>
     <!-- Pekko logs through SLF4J, which complains unless it finds somebody to log with: this one drops everything. -->
     <dependency>
       <groupId>org.slf4j</groupId>

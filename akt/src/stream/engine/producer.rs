@@ -1,0 +1,73 @@
+//! A task that reads a source and feeds queues.
+//!
+//! It starts when any output is first polled, and is aborted when the last one is dropped. Its
+//! result, or its panic, ends every output.
+
+use std::sync::{Arc, LazyLock};
+
+use futures_util::future::BoxFuture;
+
+use crate::stream::engine::queue::{Capacity, Sender, queue};
+use crate::stream::engine::task::{Task, catch_panic};
+use crate::stream::error::Error;
+use crate::stream::source::Source;
+
+/// Returns the output of `produce`.
+pub(crate) fn with_output<T, U, F>(
+    source: Source<T>,
+    capacity: Capacity,
+    produce: impl FnOnce(Source<T>, Arc<Sender<U>>) -> F,
+) -> Source<U>
+where
+    U: Send + 'static,
+    F: Future<Output = Result<(), Error>> + Send + 'static,
+{
+    with_outputs(source, 1, capacity, |source, mut outputs| {
+        produce(source, outputs.remove(0))
+    })
+    .remove(0)
+}
+
+/// Returns the `count` outputs of `produce`.
+pub(crate) fn with_outputs<T, U, F>(
+    source: Source<T>,
+    count: usize,
+    capacity: Capacity,
+    produce: impl FnOnce(Source<T>, Vec<Arc<Sender<U>>>) -> F,
+) -> Vec<Source<U>>
+where
+    U: Send + 'static,
+    F: Future<Output = Result<(), Error>> + Send + 'static,
+{
+    let links = source.links.clone();
+    let (senders, receivers): (Vec<_>, Vec<_>) = (0..count).map(|_| queue(capacity)).unzip();
+    let senders: Vec<_> = senders.into_iter().map(Arc::new).collect();
+    let start = lazy_task(finishing(
+        Box::pin(produce(source, senders.clone())),
+        senders,
+    ));
+    let receivers = receivers.into_iter();
+    receivers
+        .map(|receiver| receiver.into_source(links.clone(), start.clone()))
+        .collect()
+}
+
+fn finishing<U: Send + 'static>(
+    produce: BoxFuture<'static, Result<(), Error>>,
+    outputs: Vec<Arc<Sender<U>>>,
+) -> BoxFuture<'static, ()> {
+    Box::pin(async move {
+        let outcome = catch_panic(produce).await;
+        for output in outputs {
+            output.finish(&outcome);
+        }
+    })
+}
+
+/// Returns a function that starts the task once. Its clones own the task.
+fn lazy_task(future: BoxFuture<'static, ()>) -> impl Fn() + Clone {
+    let task = Arc::new(LazyLock::new(|| Task::spawn(future)));
+    move || {
+        LazyLock::force(&task);
+    }
+}

@@ -1,0 +1,208 @@
+//! The bounded queue between two tasks of a stream.
+//!
+//! Unlike a tokio channel, it carries the stream's outcome after its elements, can evict the oldest
+//! element, and can hand over all elements with one lock operation.
+
+use std::collections::VecDeque;
+use std::future::poll_fn;
+use std::mem;
+use std::sync::Arc;
+use std::task::{Context, Poll, Waker};
+use std::time::{Duration, Instant};
+
+use futures_util::stream;
+use parking_lot::{Mutex, MutexGuard};
+use tokio::runtime::RuntimeFlavor;
+
+use crate::base::limits::STREAM_BUFFER;
+use crate::base::time;
+use crate::dispatch::task::{self, Handle};
+use crate::stream::engine::operator::{Cooperative, Next};
+use crate::stream::error::{Error, ErrorKind};
+use crate::stream::source::{Links, Source};
+
+/// The time between wakeups of a sender above which waking another thread costs little.
+const PARALLEL_AFTER: Duration = Duration::from_micros(200);
+
+/// The capacity of a queue.
+#[derive(Clone, Copy)]
+pub(crate) enum Capacity {
+    /// [`STREAM_BUFFER`] elements. The sender fills one half while the receiver reads the other.
+    Batched,
+    /// Exactly this many elements.
+    Exact(usize),
+    /// One element, and only while the receiver is waiting for it.
+    OnDemand,
+}
+
+struct State<T> {
+    elements: VecDeque<T>,
+    capacity: Capacity,
+    outcome: Option<Result<(), Error>>,
+    canceled: bool,
+    receiver: Option<Waker>,
+    sender: Option<Waker>,
+}
+
+impl<T> State<T> {
+    fn is_full(&self) -> bool {
+        match self.capacity {
+            Capacity::Batched => self.elements.len() >= STREAM_BUFFER / 2,
+            Capacity::Exact(capacity) => self.elements.len() >= capacity,
+            Capacity::OnDemand => self.receiver.is_none(),
+        }
+    }
+}
+
+fn unlock_and_wake<T>(waker: Option<Waker>, state: MutexGuard<'_, State<T>>) {
+    drop(state);
+    if let Some(waker) = waker {
+        waker.wake();
+    }
+}
+
+pub(crate) fn queue<T>(capacity: Capacity) -> (Sender<T>, Receiver<T>) {
+    let state = Arc::new(Mutex::new(State {
+        elements: VecDeque::new(),
+        capacity,
+        outcome: None,
+        canceled: false,
+        receiver: None,
+        sender: None,
+    }));
+    (
+        Sender(Arc::clone(&state)),
+        Receiver {
+            state,
+            batch: VecDeque::new(),
+            woke_sender: None,
+        },
+    )
+}
+
+pub(crate) struct Sender<T>(Arc<Mutex<State<T>>>);
+
+impl<T> Sender<T> {
+    /// Takes the element once there is capacity. Returns `false` if the receiver was dropped.
+    #[inline]
+    pub(crate) fn poll_send(&self, element: &mut Option<T>, cx: &Context<'_>) -> Poll<bool> {
+        let mut state = self.0.lock();
+        if state.canceled {
+            return Poll::Ready(false);
+        }
+        if state.is_full() {
+            state.sender = Some(cx.waker().clone());
+            return Poll::Pending;
+        }
+        if let Some(element) = element.take() {
+            state.elements.push_back(element);
+        }
+        unlock_and_wake(state.receiver.take(), state);
+        Poll::Ready(true)
+    }
+
+    /// Sends an element, waiting for capacity. Returns `false` if the receiver was dropped.
+    pub(crate) fn send(&self, element: T) -> impl Future<Output = bool> {
+        let mut element = Some(element);
+        poll_fn(move |cx| self.poll_send(&mut element, cx))
+    }
+
+    pub(crate) fn is_full(&self) -> bool {
+        self.0.lock().is_full()
+    }
+
+    /// Removes the oldest element if the queue is full.
+    pub(crate) fn evict(&self) -> Option<T> {
+        let mut state = self.0.lock();
+        state.is_full().then(|| state.elements.pop_front())?
+    }
+
+    /// Sets the outcome that follows the queued elements. Only the first call has an effect.
+    pub(crate) fn finish(&self, outcome: &Result<(), Error>) {
+        let mut state = self.0.lock();
+        state.outcome.get_or_insert_with(|| outcome.clone());
+        unlock_and_wake(state.receiver.take(), state);
+    }
+}
+
+impl<T> Drop for Sender<T> {
+    fn drop(&mut self) {
+        self.finish(&Err(ErrorKind::Aborted.into()));
+    }
+}
+
+pub(crate) struct Receiver<T> {
+    state: Arc<Mutex<State<T>>>,
+    batch: VecDeque<T>,
+    woke_sender: Option<Instant>,
+}
+
+impl<T: Send + 'static> Receiver<T> {
+    /// Returns a source that calls `on_empty` before it looks for more elements.
+    pub(crate) fn into_source(
+        mut self,
+        links: Links,
+        on_empty: impl Fn() + Send + 'static,
+    ) -> Source<T> {
+        let elements = stream::poll_fn(move |cx| match self.batch.pop_front() {
+            Some(element) => Poll::Ready(Some(Ok(element))),
+            None => {
+                on_empty();
+                self.poll_shared(cx)
+            }
+        });
+        Source::new(elements, links)
+            .apply(Cooperative::default())
+            .boxed()
+    }
+
+    fn poll_shared(&mut self, cx: &Context<'_>) -> Next<T> {
+        let mut state = self.state.lock();
+        let next = if let Some(element) = state.elements.pop_front() {
+            if matches!(state.capacity, Capacity::Batched) {
+                mem::swap(&mut state.elements, &mut self.batch);
+            }
+            Poll::Ready(Some(Ok(element)))
+        } else if let Some(outcome) = &state.outcome {
+            Poll::Ready(outcome.clone().err().map(Err))
+        } else {
+            state.receiver = Some(cx.waker().clone());
+            Poll::Pending
+        };
+        if state.sender.is_some() && !state.is_full() {
+            unlock_and_wake(state.sender.take(), state);
+            if next.is_ready() {
+                self.allow_parallelism();
+            }
+        }
+        next
+    }
+
+    /// Lets another worker run the sender that was just woken, if the stages are slow enough to
+    /// gain from it.
+    ///
+    /// tokio keeps the last woken task in a LIFO slot that other workers cannot steal from, so the
+    /// two sides would only take turns. Spawning another task moves the sender to the run queue.
+    fn allow_parallelism(&mut self) {
+        let now = time::cpu_now();
+        if self
+            .woke_sender
+            .replace(now)
+            .is_some_and(|last| now - last > PARALLEL_AFTER)
+            && Handle::try_current()
+                .is_ok_and(|runtime| runtime.runtime_flavor() != RuntimeFlavor::CurrentThread)
+        {
+            task::spawn(async {});
+        }
+    }
+}
+
+impl<T> Drop for Receiver<T> {
+    fn drop(&mut self) {
+        let mut state = self.state.lock();
+        state.canceled = true;
+        // Destructors are user code, so they run after the lock is released.
+        let _unread = mem::take(&mut state.elements);
+        unlock_and_wake(state.sender.take(), state);
+    }
+}

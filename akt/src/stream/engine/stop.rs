@@ -1,0 +1,128 @@
+//! Graceful stop. A signal ends each source, and the end follows the elements to the sink.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
+use std::task::{Context, Poll};
+
+use futures_util::task::AtomicWaker;
+
+use crate::stream::engine::operator::{Cooperative, Input, Next, Operator};
+use crate::stream::error::{Error, ErrorKind};
+use crate::stream::source::{Elements, Links};
+
+const RUNNING: u8 = 0;
+
+/// The reason for a stop.
+#[derive(Clone, Copy)]
+pub(crate) enum StopCause {
+    Request = 1,
+    Shutdown,
+}
+
+/// The stop signal of one source.
+#[derive(Default)]
+pub(crate) struct StopSignal {
+    /// `RUNNING`, or the first `StopCause`.
+    state: AtomicU8,
+    /// Whether the source saw the signal before it ended by itself.
+    observed: AtomicBool,
+    waker: AtomicWaker,
+}
+
+impl StopSignal {
+    /// Creates a signal and the links of its source.
+    pub(crate) fn new() -> (Arc<Self>, Links) {
+        let signal = Arc::<Self>::default();
+        let stops = StopSignals([(Arc::as_ptr(&signal).addr(), Arc::clone(&signal))].into());
+        (
+            signal,
+            Links {
+                stops,
+                ..Links::default()
+            },
+        )
+    }
+
+    #[inline]
+    fn observe(&self) -> bool {
+        let stopped = self.state.load(Ordering::Relaxed) != RUNNING;
+        if stopped {
+            self.observed.store(true, Ordering::Relaxed);
+        }
+        stopped
+    }
+
+    /// Returns `true` if the source must stop. Otherwise, the task is woken when it must.
+    pub(crate) fn poll_stopped(&self, cx: &Context<'_>) -> bool {
+        self.waker.register(cx.waker());
+        self.observe()
+    }
+}
+
+/// A set of signals, keyed by address because the branches of a fan-out can rejoin.
+#[derive(Clone, Default)]
+pub(crate) struct StopSignals(BTreeMap<usize, Arc<StopSignal>>);
+
+impl StopSignals {
+    pub(crate) fn extend(&mut self, other: Self) {
+        self.0.extend(other.0);
+    }
+
+    pub(crate) fn stop(&self, cause: StopCause) {
+        for signal in self.0.values() {
+            // `AtomicWaker` orders this write before the source's next check.
+            let order = Ordering::Relaxed;
+            if signal
+                .state
+                .compare_exchange(RUNNING, cause as u8, order, order)
+                .is_ok()
+            {
+                signal.waker.wake();
+            }
+        }
+    }
+
+    /// Fails if shutdown ended a source early, so that a partial result is not taken as complete.
+    pub(crate) fn check_complete(&self) -> Result<(), Error> {
+        let truncated = self.0.values().any(|signal| {
+            signal.observed.load(Ordering::Relaxed)
+                && signal.state.load(Ordering::Relaxed) == StopCause::Shutdown as u8
+        });
+        if truncated {
+            Err(ErrorKind::Shutdown.into())
+        } else {
+            Ok(())
+        }
+    }
+}
+
+/// The first stage of a pipeline, which ends its input on a signal.
+pub(crate) struct Stoppable {
+    signal: Arc<StopSignal>,
+    budget: Cooperative,
+}
+
+impl Stoppable {
+    pub(crate) fn new(signal: Arc<StopSignal>) -> Self {
+        Self {
+            signal,
+            budget: Cooperative::default(),
+        }
+    }
+}
+
+impl<T: Send + 'static> Operator<T> for Stoppable {
+    type Output = T;
+
+    #[cfg_attr(not(debug_assertions), inline(always))]
+    fn poll(&mut self, input: Input<'_, impl Elements<T>>, cx: &mut Context<'_>) -> Next<T> {
+        if self.signal.observe() {
+            return Poll::Ready(None);
+        }
+        match self.budget.poll(input, cx) {
+            Poll::Pending if self.signal.poll_stopped(cx) => Poll::Ready(None),
+            next => next,
+        }
+    }
+}

@@ -1,0 +1,253 @@
+//! Junctions with several inputs and one output. They need no task or queue.
+
+use std::collections::VecDeque;
+use std::task::{Context, Poll};
+
+use futures_util::StreamExt;
+use futures_util::stream::{self, FusedStream};
+use tokio::task::coop;
+
+use crate::stream::engine::operator::Next;
+use crate::stream::error::{Error, ErrorKind};
+use crate::stream::source::{Elements, Links, Source};
+
+impl<T: Send + 'static, S: Elements<T>> Source<T, S> {
+    /// Emits the elements of this source, then those of `other`.
+    pub fn concat(self, other: Source<T, impl Elements<T>>) -> Source<T, impl Elements<T>> {
+        Source::new(
+            self.stream.chain(other.stream),
+            self.links.join(other.links),
+        )
+    }
+
+    /// Emits the elements of both sources as they arrive, alternating when both are ready.
+    pub fn merge(self, other: Source<T, impl Elements<T>>) -> Source<T, impl Elements<T>> {
+        Source::new(
+            stream::select(self.stream, other.stream),
+            self.links.join(other.links),
+        )
+    }
+
+    /// Like [`merge`](Self::merge), but reads `other` only while this source has nothing ready.
+    pub fn merge_preferred(self, other: Source<T, impl Elements<T>>) -> Source<T> {
+        let (mut preferred, mut other) = (Box::pin(self.stream), Box::pin(other));
+        junction(
+            self.links.join(other.links.clone()),
+            move |cx| match preferred.poll_next_unpin(cx) {
+                Poll::Ready(None) => other.poll_next_unpin(cx),
+                // Without budget, the preferred source may be yielding rather than idle.
+                Poll::Pending if coop::has_budget_remaining() => match other.poll_next_unpin(cx) {
+                    Poll::Ready(None) => Poll::Pending,
+                    next => next,
+                },
+                Poll::Pending => {
+                    cx.waker().wake_by_ref();
+                    Poll::Pending
+                }
+                next => next,
+            },
+        )
+    }
+
+    /// Pairs the elements of two sources. Ends when either ends.
+    pub fn zip<U: Send + 'static>(self, other: Source<U, impl Elements<U>>) -> Source<(T, U)> {
+        self.zip_with(other, |a, b| (a, b))
+    }
+
+    /// Like [`zip`](Self::zip), but combines each pair with `f`.
+    pub fn zip_with<U: Send + 'static, V: Send + 'static>(
+        self,
+        other: Source<U, impl Elements<U>>,
+        mut f: impl FnMut(T, U) -> V + Send + 'static,
+    ) -> Source<V> {
+        let links = self.links.clone().join(other.links.clone());
+        let (mut a, mut b) = (Peeked::new(self), Peeked::new(other));
+        junction(links, move |cx| {
+            if !a.fill(cx)? || !b.fill(cx)? {
+                return Poll::Ready(None);
+            }
+            if a.head.is_none() || b.head.is_none() {
+                return Poll::Pending;
+            }
+            Poll::Ready(a.head.take().zip(b.head.take()).map(|(a, b)| Ok(f(a, b))))
+        })
+    }
+
+    /// Emits the elements of each source in turn.
+    pub fn concat_all(sources: impl IntoIterator<Item = Self>) -> Source<T> {
+        let sources: Vec<_> = sources.into_iter().collect();
+        let links = joined(&sources);
+        Source::new(stream::iter(sources).flatten(), links).boxed()
+    }
+
+    /// Merges any number of sources, round-robin among those that are ready.
+    pub fn merge_all(sources: impl IntoIterator<Item = Self>) -> Source<T> {
+        Self::merge_prioritized(sources.into_iter().map(|source| (source, 1)))
+    }
+
+    /// Merges sources by weighted round-robin: in its turn, each emits up to its weight in
+    /// elements. A source that is not ready loses its turn.
+    pub fn merge_prioritized(sources: impl IntoIterator<Item = (Self, usize)>) -> Source<T> {
+        let inputs = sources
+            .into_iter()
+            .map(|(mut source, weight)| (source.checked("merge weight", weight), source.boxed()));
+        weighted(inputs.collect())
+    }
+
+    /// Emits the latest element of every source whenever one emits, once all have emitted.
+    pub fn merge_latest(sources: impl IntoIterator<Item = Self>) -> Source<Vec<T>>
+    where
+        T: Clone,
+    {
+        let sources = sources.into_iter().enumerate();
+        let indexed: Vec<_> = sources
+            .map(|(index, source)| source.map(move |element| (index, element)).boxed())
+            .collect();
+        latest(indexed)
+    }
+
+    /// Merges sources in the order of their elements' sequence numbers, which start at 0 and ascend
+    /// within each source. A gap or a repeat fails with [`ErrorKind::OutOfSequence`].
+    pub fn merge_sequence(
+        sources: impl IntoIterator<Item = Self>,
+        number: impl Fn(&T) -> u64 + Send + 'static,
+    ) -> Source<T> {
+        in_sequence(sources.into_iter().map(Peeked::new).collect(), number)
+    }
+
+    /// Emits one element of every source at a time. Ends when any ends, or if there are none.
+    pub fn zip_all(sources: impl IntoIterator<Item = Self>) -> Source<Vec<T>> {
+        zipped(sources.into_iter().map(Peeked::new).collect())
+    }
+}
+
+fn junction<T: Send + 'static>(
+    links: Links,
+    poll: impl FnMut(&mut Context<'_>) -> Next<T> + Send + 'static,
+) -> Source<T> {
+    Source::<T>::new(Box::pin(stream::poll_fn(poll)), links)
+}
+
+fn joined<'a, T: 'a, S: 'a>(sources: impl IntoIterator<Item = &'a Source<T, S>>) -> Links {
+    let links = sources.into_iter().map(|source| source.links.clone());
+    links.fold(Links::default(), Links::join)
+}
+
+fn weighted<T: Send + 'static>(mut inputs: VecDeque<(usize, Source<T>)>) -> Source<T> {
+    let mut emitted = 0;
+    junction(joined(inputs.iter().map(|(_, source)| source)), move |cx| {
+        for _ in 0..inputs.len() {
+            let Some((weight, source)) = inputs.front_mut() else {
+                break;
+            };
+            match source.poll_next_unpin(cx) {
+                Poll::Ready(Some(item)) => {
+                    emitted += 1;
+                    if emitted == *weight {
+                        emitted = 0;
+                        inputs.rotate_left(1);
+                    }
+                    return Poll::Ready(Some(item));
+                }
+                Poll::Ready(None) => drop(inputs.pop_front()),
+                Poll::Pending => inputs.rotate_left(1),
+            }
+            emitted = 0;
+            // Resume with the next input, so that one that uses up the budget cannot starve it.
+            if !coop::has_budget_remaining() {
+                cx.waker().wake_by_ref();
+                break;
+            }
+        }
+        if inputs.is_empty() {
+            Poll::Ready(None)
+        } else {
+            Poll::Pending
+        }
+    })
+}
+
+fn latest<T: Clone + Send + 'static>(inputs: Vec<Source<(usize, T)>>) -> Source<Vec<T>> {
+    let mut latest = vec![None; inputs.len()];
+    let snapshots = Source::merge_all(inputs).filter_map(move |(index, element)| {
+        *latest.get_mut(index)? = Some(element);
+        latest.iter().cloned().collect()
+    });
+    snapshots.boxed()
+}
+
+fn in_sequence<T: Send + 'static>(
+    mut inputs: Vec<Peeked<T>>,
+    number: impl Fn(&T) -> u64 + Send + 'static,
+) -> Source<T> {
+    let mut expected = 0;
+    junction(
+        joined(inputs.iter().map(|input| &input.source)),
+        move |cx| {
+            let mut waiting = false;
+            for input in &mut inputs {
+                waiting |= input.fill(cx)? && input.head.is_none();
+            }
+            let heads = inputs
+                .iter_mut()
+                .filter_map(|input| Some((number(input.head.as_ref()?), input)));
+            match heads.min_by_key(|(found, _)| *found) {
+                Some((found, input)) if found == expected => {
+                    expected += 1;
+                    Poll::Ready(input.head.take().map(Ok))
+                }
+                Some((found, _)) if found < expected || !waiting => Poll::Ready(Some(Err(
+                    ErrorKind::OutOfSequence { expected, found }.into(),
+                ))),
+                _ if waiting => Poll::Pending,
+                _ => Poll::Ready(None),
+            }
+        },
+    )
+}
+
+fn zipped<T: Send + 'static>(mut inputs: Vec<Peeked<T>>) -> Source<Vec<T>> {
+    junction(
+        joined(inputs.iter().map(|input| &input.source)),
+        move |cx| {
+            for input in &mut inputs {
+                if !input.fill(cx)? {
+                    return Poll::Ready(None);
+                }
+            }
+            if inputs.iter().any(|input| input.head.is_none()) {
+                return Poll::Pending;
+            }
+            let row: Vec<_> = inputs
+                .iter_mut()
+                .filter_map(|input| input.head.take())
+                .collect();
+            Poll::Ready((!row.is_empty()).then_some(Ok(row)))
+        },
+    )
+}
+
+/// An input and its next element.
+struct Peeked<T> {
+    source: Source<T>,
+    head: Option<T>,
+}
+
+impl<T: Send + 'static> Peeked<T> {
+    fn new(source: Source<T, impl Elements<T>>) -> Self {
+        Self {
+            source: source.boxed(),
+            head: None,
+        }
+    }
+
+    /// Polls for the next element if there is none. Returns `false` if the input has ended.
+    fn fill(&mut self, cx: &mut Context<'_>) -> Result<bool, Error> {
+        if self.head.is_none()
+            && let Poll::Ready(next) = self.source.poll_next_unpin(cx)?
+        {
+            self.head = next;
+        }
+        Ok(!self.source.is_terminated())
+    }
+}

@@ -1,0 +1,158 @@
+//! Substreams by key or by position.
+//!
+//! Each operator takes the substream's flow and joins the results itself. A caller therefore cannot
+//! deadlock the stream by leaving a substream unread.
+
+use std::collections::HashMap;
+use std::collections::hash_map::Entry;
+use std::hash::Hash;
+use std::sync::Arc;
+
+use futures_util::TryStreamExt;
+
+use crate::stream::engine::producer::with_output;
+use crate::stream::engine::queue::{Capacity, Sender, queue};
+use crate::stream::engine::task::catch_panic;
+use crate::stream::error::{Error, ErrorKind};
+use crate::stream::source::{Elements, Links, Source};
+
+impl<T: Send + 'static, S: Elements<T>> Source<T, S> {
+    /// Runs the elements of each key through their own `flow`, and merges the results.
+    ///
+    /// More than `max_keys` distinct keys fail the stream with [`ErrorKind::TooManySubstreams`]. A
+    /// substream with a full [queue](crate::base::limits::STREAM_BUFFER) holds up the others. If a
+    /// flow ends early, the remaining elements of its key are dropped.
+    pub fn group_by<K, U, R>(
+        mut self,
+        max_keys: usize,
+        mut key: impl FnMut(&T) -> K + Send + 'static,
+        mut flow: impl FnMut(K, Source<T>) -> Source<U, R> + Send + 'static,
+    ) -> Source<U>
+    where
+        K: Clone + Eq + Hash + Send + 'static,
+        U: Send + 'static,
+        R: Elements<U>,
+    {
+        let max_keys = self.checked("substream limit", max_keys);
+        let keyed = self.map(move |element| (key(&element), element)).boxed();
+        with_output(keyed, Capacity::Exact(1), |keyed, output| {
+            group(keyed, output, max_keys)
+        })
+        .flat_map_merge(max_keys, move |(key, substream)| flow(key, substream))
+        .boxed()
+    }
+
+    /// Starts a new substream at each element that matches a predicate. Runs the substreams through
+    /// `flow`, one at a time, and concatenates the results.
+    ///
+    /// Substreams are never empty. If a flow ends early, the rest of its substream is dropped.
+    pub fn split_when<U: Send + 'static, R: Elements<U>>(
+        self,
+        mut is_first: impl FnMut(&T) -> bool + Send + 'static,
+        flow: impl FnMut(Source<T>) -> Source<U, R> + Send + 'static,
+    ) -> Source<U> {
+        let marked = self.map(move |element| (is_first(&element).then_some(Cut::Before), element));
+        with_output(marked.boxed(), Capacity::Exact(1), split)
+            .flat_map_concat(flow)
+            .boxed()
+    }
+
+    /// Like [`split_when`](Self::split_when), but a matching element ends its substream.
+    pub fn split_after<U: Send + 'static, R: Elements<U>>(
+        self,
+        mut is_last: impl FnMut(&T) -> bool + Send + 'static,
+        flow: impl FnMut(Source<T>) -> Source<U, R> + Send + 'static,
+    ) -> Source<U> {
+        let marked = self.map(move |element| (is_last(&element).then_some(Cut::After), element));
+        with_output(marked.boxed(), Capacity::Exact(1), split)
+            .flat_map_concat(flow)
+            .boxed()
+    }
+}
+
+/// The position of a split, relative to an element.
+#[derive(PartialEq)]
+enum Cut {
+    Before,
+    After,
+}
+
+fn open<T: Send + 'static>(links: &Links) -> (Sender<T>, Source<T>) {
+    let (sender, receiver) = queue(Capacity::Batched);
+    (sender, receiver.into_source(links.clone(), || ()))
+}
+
+async fn group<K, T>(
+    mut source: Source<(K, T)>,
+    output: Arc<Sender<(K, Source<T>)>>,
+    max_keys: usize,
+) -> Result<(), Error>
+where
+    K: Clone + Eq + Hash + Send + 'static,
+    T: Send + 'static,
+{
+    // The senders are in a list so that substreams end in a reproducible order.
+    let mut senders = Vec::new();
+    let outcome = catch_panic(async {
+        let mut indices = HashMap::new();
+        while let Some((key, element)) = source.try_next().await? {
+            let index = match indices.entry(key) {
+                Entry::Occupied(entry) => *entry.get(),
+                Entry::Vacant(_) if senders.len() == max_keys => {
+                    return Err(ErrorKind::TooManySubstreams(max_keys).into());
+                }
+                Entry::Vacant(entry) => {
+                    let (sender, substream) = open(&source.links);
+                    senders.push(sender);
+                    output.send((entry.key().clone(), substream)).await;
+                    *entry.insert(senders.len() - 1)
+                }
+            };
+            if let Some(sender) = senders.get(index)
+                && !sender.send(element).await
+            {
+                source.links.recorder.dropped();
+            }
+        }
+        Ok(())
+    })
+    .await;
+    for sender in senders {
+        sender.finish(&outcome);
+    }
+    outcome
+}
+
+async fn split<T: Send + 'static>(
+    mut source: Source<(Option<Cut>, T)>,
+    output: Arc<Sender<Source<T>>>,
+) -> Result<(), Error> {
+    let mut current: Option<Sender<T>> = None;
+    let outcome = catch_panic(async {
+        while let Some((cut, element)) = source.try_next().await? {
+            if let Some(sender) = current.take_if(|_| cut == Some(Cut::Before)) {
+                sender.finish(&Ok(()));
+            }
+            let sender = match &mut current {
+                Some(sender) => sender,
+                none => {
+                    let (sender, substream) = open(&source.links);
+                    output.send(substream).await;
+                    none.insert(sender)
+                }
+            };
+            if !sender.send(element).await {
+                source.links.recorder.dropped();
+            }
+            if let Some(sender) = current.take_if(|_| cut == Some(Cut::After)) {
+                sender.finish(&Ok(()));
+            }
+        }
+        Ok(())
+    })
+    .await;
+    if let Some(sender) = current {
+        sender.finish(&outcome);
+    }
+    outcome
+}

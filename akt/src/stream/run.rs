@@ -1,0 +1,182 @@
+//! Running a stream, and its handle.
+
+use std::fmt;
+use std::pin::{Pin, pin};
+use std::task::{Context, Poll};
+
+use futures_util::FutureExt;
+use futures_util::future::{BoxFuture, Either, select};
+use tokio::sync::{oneshot, watch};
+use tokio_util::sync::CancellationToken;
+use tracing::Instrument;
+
+use crate::dispatch::task;
+use crate::stream::engine::shutdown::{self, State};
+use crate::stream::engine::stop::{StopCause, StopSignals};
+use crate::stream::engine::task::{catch_panic, scoped};
+use crate::stream::error::{Error, ErrorKind};
+use crate::stream::metrics::Registry;
+use crate::stream::sink::Sink;
+use crate::stream::source::{Elements, Source};
+use crate::system::ActorSystem;
+
+impl<T: Send + 'static, S: Elements<T>> Source<T, S> {
+    /// Starts running the source into `sink`, in a task on the system's runtime.
+    ///
+    /// In the `drain` phase of shutdown, the stream is [stopped](StreamControl::stop), and aborted
+    /// if it exceeds the shutdown timeout. If that cuts it short, or it starts later, its result is
+    /// [`ErrorKind::Shutdown`].
+    pub fn run<K: Sink<T>>(self, system: &ActorSystem, sink: K) -> StreamHandle<K::Output> {
+        let stops = self.links.stops.clone();
+        start(system, stops, Box::pin(sink.consume(self)))
+    }
+}
+
+fn start<R: Send + 'static>(
+    system: &ActorSystem,
+    stops: StopSignals,
+    stream: BoxFuture<'static, Result<R, Error>>,
+) -> StreamHandle<R> {
+    let control = StreamControl {
+        stops,
+        abort: CancellationToken::new(),
+    };
+    let (sender, result) = oneshot::channel();
+    let handle = StreamHandle {
+        control: control.clone(),
+        result,
+    };
+    let mut state = shutdown::register(system);
+    let too_late = *state.borrow() != State::Running;
+    let metrics = system.extension_or(Registry::default);
+    let run = async move {
+        let controlled = catch_panic(async {
+            if too_late {
+                return Err(ErrorKind::Shutdown.into());
+            }
+            match select(pin!(control.interrupted(&mut state)), stream).await {
+                Either::Left((error, _)) => Err(error.into()),
+                Either::Right((result, _)) => result,
+            }
+        });
+        let result = scoped(metrics, controlled).await;
+        let result = result.and_then(|output| control.stops.check_complete().map(|()| output));
+        if let Err(Err(error)) = sender.send(result) {
+            log_unobserved(&error);
+        }
+    };
+    task::spawn_on(system.runtime(), run.in_current_span());
+    handle
+}
+
+fn log_unobserved(error: &Error) {
+    if !matches!(
+        error.kind(),
+        ErrorKind::Aborted | ErrorKind::Shutdown | ErrorKind::SinkClosed
+    ) {
+        tracing::warn!(%error, "detached stream failed");
+    }
+}
+
+/// Stops or aborts a running stream. Cheap to clone.
+#[derive(Clone)]
+pub struct StreamControl {
+    stops: StopSignals,
+    abort: CancellationToken,
+}
+
+impl StreamControl {
+    /// Ends the stream's sources. Elements that they have emitted still reach the sink, which then
+    /// completes normally.
+    ///
+    /// This also ends other streams that share those sources through a fan-out. The inner sources
+    /// of a flat-map run to their end.
+    pub fn stop(&self) {
+        self.stops.stop(StopCause::Request);
+    }
+
+    /// Cancels the stream when it next yields, discarding elements in flight. Its result is
+    /// [`ErrorKind::Aborted`]. Other outputs of a fan-out continue.
+    pub fn abort(&self) {
+        self.abort.cancel();
+    }
+
+    /// Stops the stream on shutdown, and completes when it must be aborted.
+    async fn interrupted(&self, state: &mut watch::Receiver<State>) -> ErrorKind {
+        let shutdown = async {
+            // An error means that the system is gone, which counts as both states.
+            let _ = state.wait_for(|state| *state != State::Running).await;
+            self.stops.stop(StopCause::Shutdown);
+            let _ = state.wait_for(|state| *state == State::Aborting).await;
+            ErrorKind::Shutdown
+        };
+        self.abort
+            .run_until_cancelled(shutdown)
+            .await
+            .unwrap_or(ErrorKind::Aborted)
+    }
+}
+
+impl fmt::Debug for StreamControl {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("StreamControl").finish_non_exhaustive()
+    }
+}
+
+/// A running stream. Await it for the sink's result, which is ready once all stages are dropped.
+///
+/// Dropping the handle detaches the stream: it keeps running, and a failure is logged.
+pub struct StreamHandle<R> {
+    control: StreamControl,
+    result: oneshot::Receiver<Result<R, Error>>,
+}
+
+impl<R> StreamHandle<R> {
+    /// Stops the stream gracefully. See [`StreamControl::stop`].
+    pub fn stop(&self) {
+        self.control.stop();
+    }
+
+    /// Cancels the stream. See [`StreamControl::abort`].
+    pub fn abort(&self) {
+        self.control.abort();
+    }
+
+    /// Returns a control that can stop the stream while the handle is awaited elsewhere.
+    #[must_use]
+    pub fn control(&self) -> StreamControl {
+        self.control.clone()
+    }
+
+    /// Returns `true` if the stream has produced its result.
+    #[must_use]
+    pub fn is_finished(&self) -> bool {
+        !self.result.is_empty() || self.result.is_terminated()
+    }
+}
+
+impl<R> Future for StreamHandle<R> {
+    type Output = Result<R, Error>;
+
+    fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
+        let result = self.result.poll_unpin(cx);
+        result.map(|result| result.unwrap_or_else(|_| Err(ErrorKind::Aborted.into())))
+    }
+}
+
+impl<R> Drop for StreamHandle<R> {
+    fn drop(&mut self) {
+        self.result.close();
+        if let Ok(Err(error)) = self.result.try_recv() {
+            log_unobserved(&error);
+        }
+    }
+}
+
+impl<R> fmt::Debug for StreamHandle<R> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("StreamHandle")
+            .field("finished", &self.is_finished())
+            .finish()
+    }
+}

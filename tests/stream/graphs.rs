@@ -1,0 +1,132 @@
+//! Junctions and substreams.
+
+use akt::stream::{ErrorKind, Source};
+
+use crate::support::*;
+
+#[test]
+fn merges_follow_their_priorities() {
+    check(async |kit| {
+        assert_eq!(
+            all(&kit, of(0..3).merge(of(10..12))).await,
+            [0, 10, 1, 11, 2]
+        );
+        let weighted = Source::merge_prioritized([(of(0..5), 2), (of(10..14), 1)]);
+        assert_eq!(all(&kit, weighted).await, [0, 1, 10, 2, 3, 11, 4, 12, 13]);
+        // Long enough for the task to yield in between.
+        let preferred = of(0..20_000).merge_preferred(of([20_000]));
+        assert_eq!(all(&kit, preferred).await, Vec::from_iter(0..=20_000));
+        let latest = Source::merge_latest([of(0..2), of(10..12)]);
+        assert_eq!(all(&kit, latest).await, [[0, 10], [1, 10], [1, 11]]);
+    });
+}
+
+#[test]
+fn a_busy_input_does_not_starve_a_merge() {
+    check(async |kit| {
+        let inputs = || [of(0..).filter(|_| false).boxed(), of(0..).async_boundary()];
+        let [busy, other] = inputs();
+        for merged in [
+            busy.merge(other).boxed(),
+            Source::merge_all(inputs()),
+            Source::iter(inputs())
+                .flat_map_merge(2, |input| input)
+                .boxed(),
+        ] {
+            assert_eq!(all(&kit, merged.take(70)).await, Vec::from_iter(0..70));
+        }
+    });
+}
+
+#[test]
+fn junctions_without_inputs_are_empty() {
+    check(async |kit| {
+        let none = Vec::<Source<u64>>::new;
+        assert!(all(&kit, Source::merge_all(none())).await.is_empty());
+        assert!(all(&kit, Source::zip_all(none())).await.is_empty());
+    });
+}
+
+#[test]
+fn merge_sequence_rejects_gaps_and_repeats() {
+    check(async |kit| {
+        for wrong in [0, 2] {
+            let merged = Source::merge_sequence([of([0]), of([wrong])], |n| *n);
+            assert_eq!(
+                error(&kit, merged).await.to_string(),
+                format!("expected sequence number 1, found {wrong}")
+            );
+        }
+    });
+}
+
+#[test]
+fn zip_fails_without_waiting_for_its_other_input() {
+    check(async |kit| {
+        let (idle, source) = kit.source_probe::<u64>();
+        let zipped = source.zip_with(failing_after(0), u64::max);
+        assert_eq!(error(&kit, zipped).await.to_string(), "planned");
+        idle.expect_canceled().await;
+    });
+}
+
+#[test]
+fn a_fan_out_runs_until_its_last_output_ends() {
+    check(async |kit| {
+        let tracker = Tracker::default();
+        let [short, long] = tracker.endless().async_boundary().broadcast();
+        assert_eq!(all(&kit, short.take(2)).await, [0, 1]);
+        assert!(!tracker.is_dropped());
+        assert_eq!(all(&kit, long.take(2000)).await, Vec::from_iter(0..2000));
+        assert!(tracker.is_dropped());
+    });
+}
+
+#[test]
+fn balance_gives_nothing_to_a_stalled_output() {
+    check(async |kit| {
+        let [stalled, active] = of(0..100).balance();
+        let mut stalled = probe(&kit, stalled);
+        stalled.expect_next(0).await;
+        assert_eq!(all(&kit, active).await, Vec::from_iter(1..100));
+        stalled.expect_complete().await;
+    });
+}
+
+#[test]
+fn an_invalid_partition_fails_every_output() {
+    check(async |kit| {
+        for (n, output) in (0..).zip(of(0..).partition::<2>(|n| *n as usize)) {
+            let mut output = probe(&kit, output);
+            output.expect_next(n).await;
+            assert!(matches!(
+                output.expect_error().await.kind(),
+                ErrorKind::NoSuchOutput(2)
+            ));
+        }
+    });
+}
+
+#[test]
+fn group_by_limits_keys_and_discards_for_ended_substreams() {
+    check(async |kit| {
+        let firsts = |limit| of(0..3000).group_by(limit, |n| n % 3, |_, group| group.take(1));
+        let mut seen = all(&kit, firsts(3)).await;
+        seen.sort_unstable();
+        assert_eq!(seen, [0, 1, 2]);
+        assert!(matches!(
+            error(&kit, firsts(2)).await.kind(),
+            ErrorKind::TooManySubstreams(2)
+        ));
+    });
+}
+
+#[test]
+fn a_failure_does_not_complete_an_open_substream() {
+    check(async |kit| {
+        let sums = failing_after(5).split_after(|n| *n == 2, |part| part.fold(0, |a, b| a + b));
+        let mut output = probe(&kit, sums);
+        output.expect_next(3).await;
+        assert_eq!(output.expect_error().await.to_string(), "planned");
+    });
+}

@@ -1,0 +1,159 @@
+//! Stop, abort and coordinated shutdown.
+
+use std::time::Duration;
+
+use akt::base::limits::SHUTDOWN_TIMEOUT;
+use akt::stream::{ErrorKind, Source, sink};
+use akt::testkit::TestKit;
+use akt_tests::support::until;
+use futures_util::{StreamExt, TryStreamExt};
+use tracing::Level;
+
+use crate::model::CASES;
+use crate::support::*;
+
+#[test]
+fn stop_reaches_the_source_through_every_operator() {
+    check(async |kit| {
+        for case in CASES {
+            let (mut input, source) = kit.source_probe();
+            let handle = collect(kit.system(), (case.apply)(source, 2));
+            for n in 0..5 {
+                input.send(n).await;
+            }
+            kit.time().advance(SECOND).await;
+            assert!(!handle.is_finished());
+            handle.control().stop();
+            let mut seen = handle.await.unwrap();
+            let mut expected = all(&kit, (case.apply)(of(0..5), 2)).await;
+            seen.sort_unstable();
+            expected.sort_unstable();
+            assert_eq!(seen, expected, "{}", case.name);
+        }
+    });
+}
+
+#[test]
+fn stop_drains_queued_elements() {
+    check(async |kit| {
+        let tracker = Tracker::default();
+        let queued = tracker
+            .endless()
+            .async_boundary()
+            .transform(StreamExt::fuse)
+            .boxed();
+        let handle = collect(kit.system(), queued.throttle(1, SECOND));
+        kit.settle().await;
+        handle.stop();
+        assert_eq!(handle.await.unwrap().len(), tracker.pulled());
+        assert!(tracker.pulled() > 100);
+    });
+}
+
+#[test]
+fn a_stream_that_never_waits_can_be_aborted() {
+    check(async |kit| {
+        for source in [of(0..), of([0]).flat_map(|n| n..).boxed()] {
+            let tracker = Tracker::default();
+            let handle = tracker.track(source).run(kit.system(), sink::ignore());
+            until("the stream runs", || tracker.pulled() > 0).await;
+            handle.abort();
+            assert!(matches!(
+                handle.await.unwrap_err().kind(),
+                ErrorKind::Aborted
+            ));
+        }
+    });
+}
+
+#[test]
+fn shutdown_drains_streams_and_reports_truncation() {
+    check(async |kit| {
+        let (emitted, received) = (Tracker::default(), Tracker::default());
+        let slow = |source: Source<u64>| source.async_boundary().throttle(100, SECOND).boxed();
+        let endless = collect(kit.system(), received.track(slow(emitted.endless())));
+        let finite = collect(kit.system(), slow(of(0..3)));
+        kit.settle().await;
+        kit.system().shutdown().await;
+
+        assert!(endless.is_finished());
+        assert_eq!(received.pulled(), emitted.pulled());
+        assert!(matches!(
+            endless.await.unwrap_err().kind(),
+            ErrorKind::Shutdown
+        ));
+        assert_eq!(finite.await.unwrap(), [0, 1, 2]);
+        assert!(matches!(
+            error(&kit, of([1])).await.kind(),
+            ErrorKind::Shutdown
+        ));
+    });
+}
+
+#[test]
+fn shutdown_aborts_a_stalled_stream() {
+    for timeout in [SHUTDOWN_TIMEOUT, Duration::ZERO] {
+        check(async move |kit| {
+            let (_stalled, sink) = kit.sink_probe();
+            let handle = of(0..).run(kit.system(), sink);
+            kit.settle().await;
+            if timeout.is_zero() {
+                kit.system().shutdown_now().await;
+            } else {
+                kit.system().shutdown().await;
+            }
+            assert!(matches!(
+                handle.await.unwrap_err().kind(),
+                ErrorKind::Shutdown
+            ));
+            assert_eq!(kit.time().elapsed(), timeout);
+        });
+    }
+}
+
+#[test]
+fn a_first_stream_after_shutdown_does_not_start() {
+    check(async |kit| {
+        kit.system().shutdown().await;
+        let tracker = Tracker::default();
+        assert!(matches!(
+            error(&kit, tracker.endless()).await.kind(),
+            ErrorKind::Shutdown
+        ));
+        assert!(tracker.pulled() == 0 && tracker.is_dropped());
+    });
+}
+
+#[test]
+fn a_detached_stream_logs_its_failure() {
+    TestKit::builder().capture_logs().run(async |kit| {
+        drop(collect(kit.system(), failing_after(1)));
+        kit.expect_log(Level::WARN, "detached stream failed").await;
+    });
+}
+
+#[tokio::test]
+async fn a_source_can_be_polled_without_a_system() {
+    let source = of(0..3).named("plain", Source::async_boundary);
+    assert_eq!(source.try_collect::<Vec<_>>().await.unwrap(), [0, 1, 2]);
+}
+
+/// The type of a pipeline must grow linearly with its length, or this would not compile.
+#[test]
+fn a_long_pipeline_needs_no_boxing() {
+    macro_rules! lengthen {
+        ($source:expr) => {
+            $source
+                .map(|n| n + 1)
+                .filter(|n| *n > 0)
+                .dedup()
+                .batch(2)
+                .flatten()
+        };
+    }
+    check(async |kit| {
+        let source = lengthen!(lengthen!(lengthen!(lengthen!(of(0..3)))));
+        let handle = source.run(kit.system(), sink::collect());
+        assert_eq!(handle.await.unwrap(), [4, 5, 6]);
+    });
+}
