@@ -63,6 +63,14 @@ mod examples {
     }
 
     #[test]
+    fn streams_prints_what_it_promises() {
+        assert_eq!(
+            printed(env!("CARGO_BIN_EXE_streams")),
+            promised("streams.rs")
+        );
+    }
+
+    #[test]
     fn hello_is_thirty_lines() {
         let text =
             fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("hello.rs")).unwrap();
