@@ -110,20 +110,38 @@ pub struct SchemaWriter {
     /// Whether values can exceed the depth limit, because a type is recursive or nested that
     /// deeply.
     deep: bool,
+    /// Collects the type's wire name. While it is set, fields and variants are not visited.
+    name: Option<String>,
+}
+
+/// Returns a name for `T` that schema evolution does not change: the wire name of a message, or the
+/// name of a standard type with those of its parameters.
+#[cfg(any(feature = "crdt", feature = "pubsub"))]
+pub(crate) fn wire_name<T: Wire>() -> String {
+    let mut schema = SchemaWriter {
+        name: Some(String::new()),
+        ..SchemaWriter::default()
+    };
+    schema.visit::<T>();
+    schema.name.unwrap_or_default()
 }
 
 impl SchemaWriter {
     /// Describes a struct: its name without module path, then its fields in order.
     pub fn structure(&mut self, name: &str, fields: impl FnOnce(&mut FieldWriter<'_>)) {
         self.named(Tag::Structure, name);
-        fields(&mut FieldWriter { schema: self });
+        if self.name.is_none() {
+            fields(&mut FieldWriter { schema: self });
+        }
         self.tag(Tag::End);
     }
 
     /// Describes an enum: its name without module path, then its variants in order.
     pub fn enumeration(&mut self, name: &str, variants: impl FnOnce(&mut VariantWriter<'_>)) {
         self.named(Tag::Enumeration, name);
-        variants(&mut VariantWriter { schema: self });
+        if self.name.is_none() {
+            variants(&mut VariantWriter { schema: self });
+        }
         self.tag(Tag::End);
     }
 
@@ -144,6 +162,7 @@ impl SchemaWriter {
 
     /// Describes a primitive type by its stable name.
     pub(crate) fn primitive(&mut self, name: &str) {
+        self.extend_name(&[name]);
         self.tag(Tag::Primitive);
         self.text(name);
     }
@@ -151,11 +170,13 @@ impl SchemaWriter {
     /// Opens a container such as a list by its fixed name; its parts follow through
     /// [`visit`](Self::visit), then [`end`](Self::end).
     pub(crate) fn generic(&mut self, name: &str) {
+        self.extend_name(&[name, "<"]);
         self.tag(Tag::Generic);
         self.text(name);
     }
 
     pub(crate) fn end(&mut self) {
+        self.extend_name(&[">"]);
         self.tag(Tag::End);
     }
 
@@ -171,6 +192,12 @@ impl SchemaWriter {
 
     /// Describes `T`, or refers to where it was described already.
     pub(crate) fn visit<T: Wire>(&mut self) {
+        if let Some(name) = &mut self.name {
+            if !name.is_empty() && !name.ends_with('<') {
+                name.push_str(", ");
+            }
+            return T::describe_wire(self);
+        }
         let id = TypeId::of::<T>();
         if let Some(first) = self.seen.iter().position(|seen| *seen == id) {
             self.tag(Tag::Back);
@@ -195,7 +222,14 @@ impl SchemaWriter {
         self.out
     }
 
+    fn extend_name(&mut self, parts: &[&str]) {
+        if let Some(name) = &mut self.name {
+            name.extend(parts.iter().copied());
+        }
+    }
+
     fn named(&mut self, tag: Tag, name: &str) {
+        self.extend_name(&[name]);
         if let Some(id) = self.current.take() {
             self.seen.push(id);
         }
