@@ -38,6 +38,8 @@ mod member;
 mod membership;
 mod placement;
 mod proto;
+#[cfg(any(feature = "crdt", feature = "pubsub"))]
+pub(crate) mod service;
 
 #[cfg(test)]
 mod tests;
