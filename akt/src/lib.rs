@@ -62,6 +62,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
 //! | `remote` | QUIC remoting between processes |
 //! | `cluster` | gossip membership, grains and `Node`; includes `remote` |
 //! | `dns`, `mdns`, `kubernetes`, `consul`, `etcd`, `nats` | discovery providers in `integration`; each includes `cluster` |
+//! | `crdt`, `pubsub` | replicated data; cluster-wide topics; each includes `cluster` and `macros` |
 //! | `cron` | cron schedules in any time zone |
 //! | `persistence` | durable actors and grains; file-backed queues for reliable delivery |
 //! | `sqlite`, `postgres` | the stores of durable actors; each includes `persistence` |
@@ -138,6 +139,8 @@ pub mod stream;
 #[cfg(feature = "cluster")]
 pub mod cluster;
 
+#[cfg(feature = "crdt")]
+pub mod crdt;
 #[cfg(feature = "cluster")]
 pub mod grain;
 

@@ -148,6 +148,79 @@ pub const TOPIC_PATTERNS: usize = 1024;
 /// Maximum length of a topic or group name, in bytes.
 pub const TOPIC_NAME_BYTES_MAX: usize = 256;
 
+/// Size of the batches and chunks that pub/sub and the replicator send, in bytes.
+pub const SERVICE_BATCH_BYTES: usize = 256 << 10;
+
+/// How long pub/sub and the replicator wait after a failed request to a member.
+pub const SERVICE_RETRY: Duration = Duration::from_millis(100);
+
+/// How long pub/sub and the replicator wait at startup for the state of the other members.
+pub const SERVICE_START_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// How long pub/sub and the replicator each wait at shutdown for their queues to drain.
+pub const SERVICE_FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// How long `PubSub::sync` and an acknowledged publish wait. It exceeds the default time to mark a
+/// member down. Set by `PubSubBuilder::timeout`.
+pub const PUBSUB_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Bytes queued for one node at which further messages to it are dropped. Set by
+/// `PubSubBuilder::queue_limit`.
+pub const PUBSUB_QUEUE_BYTES: usize = 32 << 20;
+
+/// Maximum serialized size of a published message, in bytes.
+pub const PUBSUB_MESSAGE_BYTES: usize = 8 << 20;
+
+/// Maximum number of distinct topics, patterns and groups that a node tracks for other nodes.
+pub const PUBSUB_INTERESTS: usize = 1 << 20;
+
+/// Number of recent message IDs that a node remembers. Set by `PubSubBuilder::dedup_window`.
+pub const PUBSUB_DEDUP_WINDOW: usize = 65_536;
+
+/// How long a replicated read or write waits. Set by `ReplicatorBuilder::timeout`.
+pub const CRDT_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// How often a replica compares digests with a random peer. Set by
+/// `ReplicatorBuilder::anti_entropy_interval`.
+pub const CRDT_ANTI_ENTROPY_INTERVAL: Duration = Duration::from_secs(1);
+
+/// How often changed data is saved. Set by `ReplicatorBuilder::snapshot_interval`.
+pub const CRDT_SNAPSHOT_INTERVAL: Duration = Duration::from_secs(10);
+
+/// How long a replica that is down counts toward consistency levels. Set by
+/// `ReplicatorBuilder::forget_after`.
+pub const CRDT_FORGET_AFTER: Duration = Duration::from_secs(60 * 60);
+
+/// Age at which a writer's metadata may be pruned. Updates made during a partition that lasts more
+/// than half as long can be lost. Set by `ReplicatorBuilder::prune_after`.
+pub const CRDT_PRUNE_AFTER: Duration = Duration::from_secs(7 * 24 * 60 * 60);
+
+/// Number of a key's most recent writers that are never pruned.
+pub const CRDT_RECENT_WRITERS: usize = 16;
+
+/// Maximum number of keys that a replica prunes at a time.
+pub const CRDT_CONCURRENT_PRUNES: usize = 64;
+
+/// Number of keys, including deleted ones, at which a replica stops creating more. Set by
+/// `ReplicatorBuilder::max_keys`.
+pub const CRDT_KEYS: usize = 1 << 20;
+
+/// Maximum length of a replicated key's name, in bytes.
+pub const CRDT_KEY_BYTES: usize = 1024;
+
+/// Maximum size to which an update can grow a replicated value, in bytes.
+pub const CRDT_VALUE_BYTES: usize = 32 << 20;
+
+/// Maximum size of one transfer between replicas, in bytes. It exceeds [`CRDT_VALUE_BYTES`] because
+/// concurrent updates add up.
+pub const CRDT_TRANSFER_BYTES: usize = 1 << 30;
+
+/// Bytes queued for one replica at which further messages are dropped and left to anti-entropy.
+pub const CRDT_QUEUE_BYTES: usize = 32 << 20;
+
+/// Maximum number of reads and writes that wait for other replicas.
+pub const CRDT_PENDING_REQUESTS: usize = 65_536;
+
 /// Maximum number of shutdown phases, including the predefined ones.
 pub const SHUTDOWN_PHASES: usize = 64;
 

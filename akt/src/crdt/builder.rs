@@ -1,0 +1,193 @@
+//! Configures and starts a [`Replicator`].
+
+use std::fmt;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use parking_lot::Mutex;
+
+use crate::base::limits;
+use crate::base::rng::Rng;
+use crate::cluster::service::Host;
+use crate::cluster::{Cluster, Member};
+use crate::crdt::driver::{Core, Driver, Selector};
+use crate::crdt::error::{ReplicatorError, SnapshotError};
+use crate::crdt::proto::replica::{Config, Replica};
+use crate::crdt::replicator::Replicator;
+use crate::crdt::snapshot::SnapshotFile;
+use crate::dispatch::task;
+use crate::system::Phase;
+
+const NAME: &str = "akt-crdt";
+
+/// A builder for a [`Replicator`]. Apart from snapshots, use the same settings on all nodes.
+#[must_use = "call `start` to start the replicator"]
+pub struct ReplicatorBuilder {
+    cluster: Cluster,
+    config: Config,
+    is_replica: Selector,
+    timeout: Duration,
+    anti_entropy_interval: Duration,
+    snapshot_file: Option<PathBuf>,
+    snapshot_interval: Duration,
+}
+
+impl ReplicatorBuilder {
+    pub(super) fn new(cluster: &Cluster) -> Self {
+        Self {
+            cluster: cluster.clone(),
+            config: Config {
+                min_replicas: 1,
+                max_keys: limits::CRDT_KEYS,
+                forget_after: limits::CRDT_FORGET_AFTER,
+                prune_after: limits::CRDT_PRUNE_AFTER,
+            },
+            is_replica: Box::new(|_| true),
+            timeout: limits::CRDT_TIMEOUT,
+            anti_entropy_interval: limits::CRDT_ANTI_ENTROPY_INTERVAL,
+            snapshot_file: None,
+            snapshot_interval: limits::CRDT_SNAPSHOT_INTERVAL,
+        }
+    }
+
+    /// Replicates only among the members that `select` accepts, such as those with a role.
+    pub fn replicas(mut self, select: impl Fn(&Member) -> bool + Send + Sync + 'static) -> Self {
+        self.is_replica = Box::new(select);
+        self
+    }
+
+    /// Computes `Majority` and `All` over at least this many replicas, even if fewer are known.
+    ///
+    /// This keeps a node that starts in isolation from being its own majority. The default is 1.
+    pub fn min_replicas(mut self, count: usize) -> Self {
+        self.config.min_replicas = count;
+        self
+    }
+
+    /// Sets how long a read or write waits for other replicas. See [`limits::CRDT_TIMEOUT`].
+    pub fn timeout(mut self, timeout: Duration) -> Self {
+        self.timeout = timeout;
+        self
+    }
+
+    /// Sets the time between anti-entropy rounds. See [`limits::CRDT_ANTI_ENTROPY_INTERVAL`].
+    pub fn anti_entropy_interval(mut self, interval: Duration) -> Self {
+        self.anti_entropy_interval = interval;
+        self
+    }
+
+    /// Sets how long a replica that is down keeps counting. See [`limits::CRDT_FORGET_AFTER`].
+    pub fn forget_after(mut self, duration: Duration) -> Self {
+        self.config.forget_after = duration;
+        self
+    }
+
+    /// Sets the age at which a writer's metadata may be pruned. See [`limits::CRDT_PRUNE_AFTER`].
+    pub fn prune_after(mut self, duration: Duration) -> Self {
+        self.config.prune_after = duration;
+        self
+    }
+
+    /// Sets the number of keys at which this node stops creating more. See [`limits::CRDT_KEYS`].
+    pub fn max_keys(mut self, count: usize) -> Self {
+        self.config.max_keys = count;
+        self
+    }
+
+    /// Loads the data from this file at startup, and saves it periodically and at shutdown.
+    pub fn snapshot_file(mut self, path: impl Into<PathBuf>) -> Self {
+        self.snapshot_file = Some(path.into());
+        self
+    }
+
+    /// Sets the time between snapshots. See [`limits::CRDT_SNAPSHOT_INTERVAL`].
+    pub fn snapshot_interval(mut self, interval: Duration) -> Self {
+        self.snapshot_interval = interval;
+        self
+    }
+
+    fn validate(&self) -> Result<(), ReplicatorError> {
+        let millisecond = Duration::from_millis(1);
+        for (setting, value, min) in [
+            ("timeout", self.timeout, millisecond),
+            (
+                "anti_entropy_interval",
+                self.anti_entropy_interval,
+                millisecond,
+            ),
+            ("snapshot_interval", self.snapshot_interval, millisecond),
+            (
+                "prune_after",
+                self.config.prune_after,
+                Duration::from_secs(60),
+            ),
+        ] {
+            if value < min {
+                return Err(ReplicatorError::InvalidSetting { setting, min });
+            }
+        }
+        let (members, me) = (self.cluster.members(), self.cluster.local_node());
+        let is_replica = members
+            .iter()
+            .any(|member| member.node == me && (self.is_replica)(member));
+        is_replica.then_some(()).ok_or(ReplicatorError::NotAReplica)
+    }
+
+    /// Starts the replicator, which runs until the system shuts down.
+    ///
+    /// Loads the snapshot, then waits up to [`limits::SERVICE_START_TIMEOUT`] for the data of the
+    /// reachable replicas.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a setting is invalid, the snapshot cannot be loaded, or this node already runs a
+    /// replicator.
+    pub async fn start(self) -> Result<Replicator, ReplicatorError> {
+        self.validate()?;
+        let system = self.cluster.system();
+        let mut opened = None;
+        if let Some(path) = self.snapshot_file {
+            let opening =
+                task::spawn_blocking_on(system.runtime(), move || SnapshotFile::open(&path));
+            opened = Some(opening.await.unwrap_or(Err(SnapshotError::NotOpen))?);
+        }
+        let (file, store) = opened.unzip();
+        let has_file = file.is_some();
+        let replica = Replica::new(self.config, store.unwrap_or_default(), Rng::from_os());
+        let driver = Arc::new(Driver {
+            cluster: self.cluster.clone(),
+            is_replica: self.is_replica,
+            timeout: self.timeout,
+            core: Mutex::new(Core::new(replica)),
+            snapshot: Mutex::new(file),
+        });
+        let host = Host::start(&self.cluster, NAME, Arc::<Driver>::clone(&driver)).await?;
+
+        // A hook is refused only if the system is already shutting down.
+        let [leaving, saving, running] = [&driver; 3].map(Arc::clone);
+        drop(system.on_shutdown_of_part(Phase::LEAVE, NAME, || leaving.flush()));
+        if has_file {
+            drop(system.on_shutdown_of_part(Phase::FLUSH, NAME, || async {
+                saving.save_or_log(true).await;
+            }));
+        }
+        task::spawn_on(system.runtime(), async move {
+            tokio::select! {
+                () = running.tick_every(self.anti_entropy_interval) => {}
+                () = running.save_every(self.snapshot_interval), if has_file => {}
+                _ = running.cluster.system().terminated() => {}
+            }
+        });
+        driver.load_from_peers().await;
+        Ok(Replicator { driver, host })
+    }
+}
+
+impl fmt::Debug for ReplicatorBuilder {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("ReplicatorBuilder")
+            .field("config", &self.config)
+            .finish_non_exhaustive()
+    }
+}

@@ -1,0 +1,121 @@
+//! Errors of replicated data.
+
+use std::io;
+use std::path::PathBuf;
+
+use crate::actor::SpawnError;
+use crate::base::limits::{CRDT_KEY_BYTES, CRDT_PENDING_REQUESTS};
+use crate::wire::{DecodeError, EncodeError};
+
+/// An error from reading or writing a key.
+///
+/// A write that fails with [`NotReached`](Self::NotReached) has been applied locally. After any
+/// other error, the key is unchanged.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum CrdtError {
+    /// Too few replicas replied before the timeout or shutdown.
+    #[error(
+        "consistency level not reached ({acknowledged} of {required} replicas); a write stays applied and keeps replicating"
+    )]
+    NotReached {
+        /// The number of replicas that replied, including this one.
+        acknowledged: usize,
+        /// The number that the level requires.
+        required: usize,
+    },
+    /// The key was created with another type.
+    #[error("the key has type `{found}`, not `{expected}`; use that type or another key")]
+    WrongType {
+        /// The type that the caller used.
+        expected: String,
+        /// The stored type.
+        found: String,
+    },
+    /// The key was deleted.
+    #[error("the key was deleted and cannot be reused; use another key")]
+    Deleted,
+    /// The key's name is empty or too long.
+    #[error("invalid key: use a name of 1 to {CRDT_KEY_BYTES} bytes")]
+    InvalidKey,
+    /// The limit on keys, including deleted ones, was reached.
+    #[error("too many keys (limit {0}); raise `max_keys`")]
+    TooManyKeys(usize),
+    /// The update would grow the value beyond the limit.
+    #[error("value too large ({bytes} bytes, limit {limit}); split it over several keys")]
+    TooLarge {
+        /// The size that the value would have.
+        bytes: usize,
+        /// The limit.
+        limit: usize,
+    },
+    /// The update would take a counter out of the range of its type.
+    #[error("counter overflow")]
+    Overflow,
+    /// Too many reads and writes are waiting for other replicas.
+    #[error("too many pending reads and writes (limit {CRDT_PENDING_REQUESTS}); retry later")]
+    Overloaded,
+    /// A value could not be serialized.
+    #[error(transparent)]
+    Encode(#[from] EncodeError),
+    /// A stored value cannot be read as this version of its type.
+    #[error(transparent)]
+    Decode(#[from] DecodeError),
+    /// The system has shut down.
+    #[error("the replicator has shut down")]
+    ShutDown,
+}
+
+/// An error from starting a replicator.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum ReplicatorError {
+    /// A duration is too short.
+    #[error("`{setting}` must be at least {min:?}")]
+    InvalidSetting {
+        /// The builder method.
+        setting: &'static str,
+        /// The smallest valid value.
+        min: std::time::Duration,
+    },
+    /// This node is not among the selected replicas.
+    #[error("this node is not a replica; start the replicator only on the selected members")]
+    NotAReplica,
+    /// The snapshot could not be loaded.
+    #[error(transparent)]
+    Snapshot(#[from] SnapshotError),
+    /// The node already runs a replicator, or is shutting down.
+    #[error("cannot start the replicator: {0}")]
+    Spawn(#[from] SpawnError),
+}
+
+/// An error from loading or saving a snapshot. The existing file is left in place.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum SnapshotError {
+    /// The file is truncated, corrupt or not a snapshot.
+    #[error("snapshot {0} is damaged; restore it, or move it away to load from other replicas")]
+    Damaged(PathBuf),
+    /// The file was written in a format that this release cannot read.
+    #[error("snapshot {path} has unsupported format version {version}; upgrade akt")]
+    UnsupportedVersion {
+        /// The file.
+        path: PathBuf,
+        /// The file's format version.
+        version: u8,
+    },
+    /// Another replicator uses the file.
+    #[error("snapshot {0} is in use; give each node its own file")]
+    InUse(PathBuf),
+    /// No file is configured, or the replicator has shut down.
+    #[error("no snapshot file is open; set `snapshot_file`, and save before shutdown")]
+    NotOpen,
+    /// The file could not be read or written.
+    #[error("cannot access snapshot {path}: {source}")]
+    Io {
+        /// The file.
+        path: PathBuf,
+        /// The cause.
+        source: io::Error,
+    },
+}

@@ -1,0 +1,155 @@
+//! The messages between replicas. Each is length-prefixed, so that unknown ones can be skipped.
+
+use std::borrow::Cow;
+
+use bytes::BufMut;
+
+use crate::cluster::service::framing::{Reader, put_bytes, put_len};
+use crate::crdt::proto::dots::Context;
+use crate::crdt::proto::state::State;
+
+/// The request that a `Pull` and its `Delta` belong to.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Purpose {
+    Replicate,
+    /// The delta acknowledges this read.
+    Read(u64),
+    /// The receiver of the delta acknowledges this write.
+    Write(u64),
+}
+
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Message<'a> {
+    Delta {
+        name: &'a str,
+        purpose: Purpose,
+        delta: Cow<'a, State>,
+    },
+    /// Asks for what the sender lacks of a key.
+    Pull {
+        name: &'a str,
+        purpose: Purpose,
+        digest: u64,
+        seen: Cow<'a, Context>,
+    },
+    /// Announces a key's digest. The receiver pulls the key if its own differs.
+    Offer {
+        name: &'a str,
+        purpose: Purpose,
+        digest: u64,
+    },
+    Ack(u64),
+    /// The digests of consecutive nodes of the hash tree.
+    Digests {
+        first: usize,
+        digests: Vec<u64>,
+    },
+    /// Follows each step of an anti-entropy round, to detect its end.
+    Barrier {
+        request: u64,
+        hops: u8,
+    },
+}
+
+fn put_header(out: &mut Vec<u8>, tag: u8, name: &str, purpose: Purpose) {
+    let (kind, request) = match purpose {
+        Purpose::Replicate => (0, 0),
+        Purpose::Read(request) => (1, request),
+        Purpose::Write(request) => (2, request),
+    };
+    out.put_u8(tag);
+    put_bytes(out, name);
+    out.put_u8(kind);
+    out.put_u64_le(request);
+}
+
+fn purpose(input: &mut Reader<'_>) -> Option<Purpose> {
+    match (input.u8()?, input.u64()?) {
+        (0, _) => Some(Purpose::Replicate),
+        (1, request) => Some(Purpose::Read(request)),
+        (2, request) => Some(Purpose::Write(request)),
+        _ => None,
+    }
+}
+
+impl<'a> Message<'a> {
+    pub(super) fn encode(&self) -> Vec<u8> {
+        let mut out = Vec::with_capacity(256);
+        match self {
+            Self::Delta {
+                name,
+                purpose,
+                delta,
+            } => {
+                put_header(&mut out, 0, name, *purpose);
+                delta.encode(&mut out);
+            }
+            Self::Pull {
+                name,
+                purpose,
+                digest,
+                seen,
+            } => {
+                put_header(&mut out, 1, name, *purpose);
+                out.put_u64_le(*digest);
+                seen.encode(&mut out);
+            }
+            Self::Offer {
+                name,
+                purpose,
+                digest,
+            } => {
+                put_header(&mut out, 2, name, *purpose);
+                out.put_u64_le(*digest);
+            }
+            Self::Ack(request) => {
+                out.put_u8(3);
+                out.put_u64_le(*request);
+            }
+            Self::Digests { first, digests } => {
+                out.put_u8(4);
+                put_len(&mut out, *first);
+                put_len(&mut out, digests.len());
+                digests.iter().for_each(|digest| out.put_u64_le(*digest));
+            }
+            Self::Barrier { request, hops } => {
+                out.put_u8(5);
+                out.put_u64_le(*request);
+                out.put_u8(*hops);
+            }
+        }
+        out
+    }
+
+    pub(super) fn decode(bytes: &'a [u8]) -> Option<Self> {
+        let input = &mut Reader(bytes);
+        Some(match input.u8()? {
+            0 => Self::Delta {
+                name: input.str()?,
+                purpose: purpose(input)?,
+                delta: Cow::Owned(State::decode(input)?),
+            },
+            1 => Self::Pull {
+                name: input.str()?,
+                purpose: purpose(input)?,
+                digest: input.u64()?,
+                seen: Cow::Owned(Context::decode(input)?),
+            },
+            2 => Self::Offer {
+                name: input.str()?,
+                purpose: purpose(input)?,
+                digest: input.u64()?,
+            },
+            3 => Self::Ack(input.u64()?),
+            4 => Self::Digests {
+                first: input.len()?,
+                digests: input.list(Reader::u64)?,
+            },
+            5 => Self::Barrier {
+                request: input.u64()?,
+                hops: input.u8()?,
+            },
+            _ => return None,
+        })
+    }
+}

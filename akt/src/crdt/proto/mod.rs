@@ -1,0 +1,13 @@
+//! The replicated state and its sans-I/O protocol. Times are durations since the Unix epoch.
+
+mod channel;
+mod dots;
+mod message;
+pub(super) mod replica;
+pub(super) mod roster;
+pub(super) mod state;
+pub(super) mod store;
+pub(super) mod transaction;
+
+#[cfg(test)]
+mod tests;

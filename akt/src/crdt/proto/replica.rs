@@ -1,0 +1,426 @@
+//! The replication protocol. Any message may be lost, repeated or reordered.
+//!
+//! | Exchange | Messages |
+//! |---|---|
+//! | Update | `Delta` to every peer |
+//! | Acknowledged write | `Offer`, then `Pull` and `Delta` if the digests differ, then `Ack` |
+//! | Read | `Pull`, `Delta` |
+//! | Anti-entropy | `Digests` of the root, branches and leaves, then `Offer`, `Pull`, `Delta` |
+//!
+//! An `Ack` covers the writer's whole state of the key, because a delta can depend on earlier ones.
+//!
+//! # Pruning
+//!
+//! A writer ID is used for a quarter of `prune_after`, so old writers are known to have finished
+//! without any agreement on membership. Age is measured from the key's recent writers rather than
+//! from the clock, so that a stale snapshot or one wrong clock prunes nothing. Before it prunes a
+//! key, a replica reads it from all others.
+
+use std::borrow::Cow;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use crate::base::limits::{CRDT_CONCURRENT_PRUNES, CRDT_RECENT_WRITERS};
+use crate::base::rng::Rng;
+use crate::cluster::service::framing::Reader;
+use crate::crdt::error::CrdtError;
+use crate::crdt::proto::channel::Channel;
+use crate::crdt::proto::dots::{self, Dot};
+use crate::crdt::proto::message::{Message, Purpose};
+use crate::crdt::proto::roster::{Consistency, Roster};
+use crate::crdt::proto::state::{EMPTY, State};
+use crate::crdt::proto::store::{LEAVES, Store, children};
+use crate::remote::NodeId;
+
+/// The number of messages that follow the first one in an anti-entropy round.
+const ROUND_HOPS: u8 = 5;
+
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Config {
+    pub(crate) min_replicas: usize,
+    pub(crate) max_keys: usize,
+    pub(crate) forget_after: Duration,
+    pub(crate) prune_after: Duration,
+}
+
+/// An operation that waits for other replicas.
+pub(crate) enum Operation {
+    Read(String, Consistency),
+    Write(String, Consistency),
+    /// Reads a key from all replicas, then prunes the writers below this dot.
+    Prune(String, Dot),
+    /// Runs an anti-entropy round, which also flushes the queue to the peer.
+    Sync(NodeId),
+}
+
+struct Request {
+    operation: Operation,
+    acknowledged: BTreeSet<NodeId>,
+    /// Whether a tick has passed, so that the next one repeats the request.
+    is_overdue: bool,
+}
+
+pub(crate) enum Event {
+    Changed(String),
+    Completed(u64),
+}
+
+pub(crate) struct Replica {
+    pub(crate) store: Store,
+    pub(crate) roster: Roster,
+    /// The driver drains it.
+    pub(crate) events: Vec<Event>,
+    config: Config,
+    rng: Rng,
+    writer: Dot,
+    writer_expires: Duration,
+    requests: BTreeMap<u64, Request>,
+    /// The keys that may have writers to prune.
+    prunable: BTreeSet<String>,
+}
+
+impl Replica {
+    /// `rng` must have a different seed at every start.
+    pub(crate) fn new(config: Config, store: Store, rng: Rng) -> Self {
+        Self {
+            store,
+            roster: Roster::default(),
+            events: Vec::new(),
+            config,
+            rng,
+            writer: 0,
+            writer_expires: Duration::ZERO,
+            requests: BTreeMap::new(),
+            prunable: BTreeSet::new(),
+        }
+    }
+
+    /// Returns the writer ID for an update of this key.
+    pub(crate) fn writer(&mut self, name: &str, now: Duration) -> Dot {
+        if now >= self.writer_expires {
+            self.writer = dots::writer(now.as_secs(), self.rng.next_u64());
+            self.writer_expires = now.saturating_add(self.config.prune_after / 4);
+        }
+        let context = &self.store.get(name).context;
+        // The ID is in the pruned range if this node's clock is far behind.
+        if context.contains(self.writer)
+            && let Some(newest) = context.ranges().last()
+        {
+            self.writer = dots::writer(dots::start_of(newest.end), self.rng.next_u64());
+        }
+        self.writer
+    }
+
+    /// Applies a local update and sends it to the peers.
+    pub(crate) fn commit(&mut self, name: &str, delta: &State) -> Result<(), CrdtError> {
+        if self.store.keys >= self.config.max_keys && *self.store.get(name) == EMPTY {
+            return Err(CrdtError::TooManyKeys(self.config.max_keys));
+        }
+        self.broadcast(name, delta);
+        Ok(())
+    }
+
+    fn broadcast(&mut self, name: &str, delta: &State) {
+        if self.merge(name, delta) {
+            let (purpose, delta) = (Purpose::Replicate, Cow::Borrowed(delta));
+            self.roster.send(
+                &self.roster.connected(),
+                &Message::Delta {
+                    name,
+                    purpose,
+                    delta,
+                },
+            );
+        }
+    }
+
+    fn merge(&mut self, name: &str, delta: &State) -> bool {
+        let is_changed = self.store.merge(name, delta);
+        if is_changed {
+            self.events.push(Event::Changed(name.to_owned()));
+            if self.prune_floor(name).is_some() {
+                self.prunable.insert(name.to_owned());
+            }
+        }
+        is_changed
+    }
+
+    /// Returns the dot below which the key's writers can be pruned, once there are enough of them.
+    fn prune_floor(&self, name: &str) -> Option<Dot> {
+        let writers = self.store.get(name).context.writers();
+        let recent = dots::start_of(*writers.iter().nth_back(CRDT_RECENT_WRITERS - 1)?);
+        let floor = dots::writer(recent.checked_sub(self.config.prune_after.as_secs())?, 0);
+        (*writers.get(CRDT_RECENT_WRITERS / 2)? < floor).then_some(floor)
+    }
+
+    /// Starts an operation, which is repeated until it completes or is canceled.
+    pub(crate) fn request(&mut self, operation: Operation) -> u64 {
+        let id = self.rng.next_u64();
+        let request = Request {
+            operation,
+            acknowledged: BTreeSet::new(),
+            is_overdue: false,
+        };
+        self.requests.insert(id, request);
+        self.complete_if_done(id);
+        self.transmit(id, self.roster.connected());
+        id
+    }
+
+    /// Cancels an operation. Returns an error unless it had completed.
+    pub(crate) fn cancel(&mut self, id: u64) -> Result<(), CrdtError> {
+        self.requests.remove(&id).map_or(Ok(()), |request| {
+            let (acknowledged, required) = self.progress(&request);
+            Err(CrdtError::NotReached {
+                acknowledged,
+                required,
+            })
+        })
+    }
+
+    /// Returns how many replicas have acknowledged a request, and how many must.
+    fn progress(&self, request: &Request) -> (usize, usize) {
+        let replicas = self.config.min_replicas.max(1 + self.roster.nodes().len());
+        let required = match &request.operation {
+            Operation::Read(_, level) | Operation::Write(_, level) => level.required(replicas),
+            Operation::Prune(..) => replicas,
+            Operation::Sync(node) => 1 + usize::from(self.roster.connected().contains(node)),
+        };
+        let peers = self
+            .roster
+            .nodes()
+            .filter(|node| request.acknowledged.contains(node));
+        (1 + peers.count(), required)
+    }
+
+    fn transmit(&mut self, id: u64, mut to: Vec<NodeId>) {
+        let Some(request) = self.requests.get(&id) else {
+            return;
+        };
+        to.retain(|node| !request.acknowledged.contains(node));
+        let message = match &request.operation {
+            Operation::Read(name, _) | Operation::Prune(name, _) => {
+                pull(&self.store, name, Purpose::Read(id))
+            }
+            Operation::Write(name, _) => offer(name, self.store.get(name), Purpose::Write(id)),
+            Operation::Sync(peer) => {
+                to.retain(|node| node == peer);
+                self.roster.send(&to, &digests(&self.store, 0..1));
+                Message::Barrier {
+                    request: id,
+                    hops: ROUND_HOPS,
+                }
+            }
+        };
+        self.roster.send(&to, &message);
+    }
+
+    fn acknowledge(&mut self, from: NodeId, id: u64) {
+        if let Some(request) = self.requests.get_mut(&id) {
+            request.acknowledged.insert(from);
+            self.complete_if_done(id);
+        }
+    }
+
+    fn complete_if_done(&mut self, id: u64) {
+        let progress = self.requests.get(&id).map(|request| self.progress(request));
+        if progress.is_none_or(|(acknowledged, required)| acknowledged < required) {
+            return;
+        }
+        match self.requests.remove(&id).map(|request| request.operation) {
+            Some(Operation::Prune(name, floor)) => {
+                let delta = self.store.get(&name).prune(floor);
+                self.broadcast(&name, &delta);
+            }
+            _ => self.events.push(Event::Completed(id)),
+        }
+    }
+
+    fn pending(&self) -> Vec<u64> {
+        self.requests.keys().copied().collect()
+    }
+
+    fn roster_changed(&mut self) {
+        for id in self.pending() {
+            self.complete_if_done(id);
+        }
+    }
+
+    /// Adds a live member. It counts as a replica unless it is found [absent](Self::absent).
+    pub(crate) fn connect(&mut self, node: NodeId) {
+        if self.roster.channel(node).is_none() {
+            self.roster.connect(node, Channel::new(self.rng.next_u64()));
+            for id in self.pending() {
+                self.transmit(id, vec![node]);
+            }
+        }
+    }
+
+    pub(crate) fn disconnect(&mut self, node: NodeId, now: Duration) {
+        self.roster.disconnect(node, now);
+        self.roster_changed();
+    }
+
+    /// See [`Roster::absent`].
+    pub(crate) fn absent(&mut self, node: NodeId, now: Duration) -> bool {
+        let is_absent = self.roster.absent(node, now);
+        self.roster_changed();
+        is_absent
+    }
+
+    /// Stops counting a replica. Returns `false` unless it was down.
+    pub(crate) fn forget(&mut self, node: NodeId) -> bool {
+        let was_down = self.roster.forget(|down, _| down == node);
+        self.roster_changed();
+        was_down
+    }
+
+    /// Repeats overdue requests, and starts pruning and an anti-entropy round with a random peer.
+    pub(crate) fn tick(&mut self, now: Duration) {
+        if self
+            .roster
+            .forget(|_, since| now.saturating_sub(since) >= self.config.forget_after)
+        {
+            self.roster_changed();
+        }
+        let mut peers = self.roster.connected();
+        peers.retain(|node| self.roster.is_available(*node));
+        let mut prunes = 0;
+        for id in self.pending() {
+            if let Some(request) = self.requests.get_mut(&id) {
+                prunes += usize::from(matches!(request.operation, Operation::Prune(..)));
+                if std::mem::replace(&mut request.is_overdue, true) {
+                    self.transmit(id, peers.clone());
+                }
+            }
+        }
+        while prunes < CRDT_CONCURRENT_PRUNES
+            && let Some(name) = self.prunable.pop_first()
+        {
+            let oldest_active = now.saturating_sub(self.config.prune_after).as_secs();
+            if let Some(floor) = self.prune_floor(&name)
+                && dots::start_of(floor) <= oldest_active
+            {
+                self.request(Operation::Prune(name, floor));
+                prunes += 1;
+            }
+        }
+        if let Some(peer) = peers.into_iter().min_by_key(|_| self.rng.next_u64()) {
+            self.roster.send(&[peer], &digests(&self.store, 0..1));
+        }
+    }
+
+    /// Handles a chunk from a live member.
+    pub(crate) fn receive(&mut self, from: NodeId, chunk: &[u8]) {
+        self.connect(from);
+        self.roster.confirm(from);
+        let batch = self
+            .roster
+            .channel(from)
+            .and_then(|channel| channel.receive(chunk));
+        let mut input = Reader(batch.as_deref().unwrap_or_default());
+        while let Some(bytes) = input.bytes() {
+            match Message::decode(bytes) {
+                Some(message) => self.handle(from, message),
+                None => self.roster.dropped += 1,
+            }
+        }
+    }
+
+    fn handle(&mut self, from: NodeId, message: Message<'_>) {
+        let reply = match message {
+            Message::Delta {
+                name,
+                purpose,
+                delta,
+            } => {
+                self.merge(name, &delta);
+                match purpose {
+                    Purpose::Replicate => return,
+                    Purpose::Read(id) => return self.acknowledge(from, id),
+                    Purpose::Write(id) => Message::Ack(id),
+                }
+            }
+            Message::Pull {
+                name,
+                purpose,
+                digest,
+                seen,
+            } => {
+                let state = self.store.get(name);
+                let delta = (state.digest() != digest).then(|| state.diff(&seen));
+                let delta = Cow::Owned(delta.unwrap_or_default());
+                Message::Delta {
+                    name,
+                    purpose,
+                    delta,
+                }
+            }
+            Message::Offer {
+                name,
+                purpose,
+                digest,
+            } => match purpose {
+                _ if self.store.get(name).digest() != digest => pull(&self.store, name, purpose),
+                Purpose::Write(id) => Message::Ack(id),
+                _ => return,
+            },
+            Message::Ack(request) | Message::Barrier { request, hops: 0 } => {
+                return self.acknowledge(from, request);
+            }
+            // A round is not started during a long transfer, so neither is its barrier.
+            Message::Digests { first: 0, .. }
+            | Message::Barrier {
+                hops: ROUND_HOPS, ..
+            } if !self.roster.is_available(from) => return,
+            Message::Barrier { request, hops } => Message::Barrier {
+                request,
+                hops: hops - 1,
+            },
+            Message::Digests { first, digests } => return self.compare(from, first, digests),
+        };
+        self.roster.send(&[from], &reply);
+    }
+
+    /// Descends into the nodes of the hash tree whose digests differ from the peer's.
+    fn compare(&mut self, peer: NodeId, first: usize, theirs: Vec<u64>) {
+        for (node, digest) in (first..LEAVES.end).zip(theirs) {
+            if self.store.digest(node) == digest {
+                continue;
+            }
+            if node < LEAVES.start {
+                self.roster
+                    .send(&[peer], &digests(&self.store, children(node)));
+            }
+            for (name, state) in self.store.leaf(node) {
+                self.roster
+                    .send(&[peer], &offer(name, state, Purpose::Replicate));
+            }
+        }
+    }
+}
+
+fn pull<'a>(store: &'a Store, name: &'a str, purpose: Purpose) -> Message<'a> {
+    let state = store.get(name);
+    Message::Pull {
+        name,
+        purpose,
+        digest: state.digest(),
+        seen: Cow::Borrowed(&state.context),
+    }
+}
+
+fn offer<'a>(name: &'a str, state: &State, purpose: Purpose) -> Message<'a> {
+    Message::Offer {
+        name,
+        purpose,
+        digest: state.digest(),
+    }
+}
+
+fn digests(store: &Store, nodes: std::ops::Range<usize>) -> Message<'static> {
+    Message::Digests {
+        first: nodes.start,
+        digests: nodes.map(|node| store.digest(node)).collect(),
+    }
+}

@@ -1,0 +1,275 @@
+//! The state of one key: a set of entries and a causal context. A delta is a small state.
+//!
+//! An entry whose dot is in the context but not in the set has been removed, so removals need no
+//! tombstones of their own. The encoding is part of the wire and snapshot formats:
+//!
+//! ```text
+//! state   = deleted:u8 list(type:bytes) list(start:u128 end:u128) list(entry)
+//! entry   = path:bytes dot:u128 (0 bytes | 1 count:i128 | 2 total:i128)
+//! list(x) = count:u32 x…        bytes = list(u8)        integers are little-endian
+//! ```
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use bytes::BufMut;
+use xxhash_rust::xxh3::xxh3_64;
+
+use crate::cluster::service::framing::{Reader, put_bytes, put_len};
+use crate::crdt::proto::dots::{Context, Dot, writer_of};
+
+/// If two replicas have different payloads for a dot, the greater one wins.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Payload {
+    Bytes(Box<[u8]>),
+    /// One writer's contribution to a counter.
+    Count(i128),
+    /// The sum of a counter's contributions up to and including this dot. Made by pruning.
+    Total(i128),
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Entry {
+    /// The hash of the key's type, then a length-prefixed segment per map key or set element.
+    pub(crate) path: Box<[u8]>,
+    pub(crate) dot: Dot,
+    pub(crate) payload: Payload,
+}
+
+impl Entry {
+    pub(crate) fn bytes(&self) -> &[u8] {
+        match &self.payload {
+            Payload::Bytes(bytes) => bytes,
+            Payload::Count(_) | Payload::Total(_) => &[],
+        }
+    }
+
+    /// Returns an upper bound for the encoded size.
+    pub(crate) fn size(&self) -> usize {
+        self.path.len() + self.bytes().len() + 40
+    }
+
+    fn digest(&self) -> u64 {
+        let mut bytes = Vec::with_capacity(self.size());
+        self.encode(&mut bytes);
+        xxh3_64(&bytes)
+    }
+
+    fn encode(&self, out: &mut Vec<u8>) {
+        put_bytes(out, &self.path);
+        out.put_u128_le(self.dot);
+        match &self.payload {
+            Payload::Bytes(bytes) => {
+                out.put_u8(0);
+                put_bytes(out, bytes);
+            }
+            Payload::Count(count) => {
+                out.put_u8(1);
+                out.put_i128_le(*count);
+            }
+            Payload::Total(total) => {
+                out.put_u8(2);
+                out.put_i128_le(*total);
+            }
+        }
+    }
+
+    fn decode(input: &mut Reader<'_>) -> Option<Self> {
+        Some(Self {
+            path: input.bytes()?.into(),
+            dot: input.u128()?,
+            payload: match input.u8()? {
+                0 => Payload::Bytes(input.bytes()?.into()),
+                1 => Payload::Count(input.u128()?.cast_signed()),
+                2 => Payload::Total(input.u128()?.cast_signed()),
+                _ => return None,
+            },
+        })
+    }
+}
+
+/// Returns the value of a counter from its entries, which are sorted by dot.
+pub(crate) fn sum(entries: &[&Entry]) -> i128 {
+    // After a lost delta, a writer can have a stale entry before its current one.
+    let writers = entries.chunk_by(|a, b| writer_of(a.dot) == writer_of(b.dot));
+    writers
+        .filter_map(<[_]>::last)
+        .fold(0, |sum, entry| match entry.payload {
+            Payload::Count(count) => sum.saturating_add(count),
+            Payload::Total(total) => total,
+            Payload::Bytes(_) => sum,
+        })
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct State {
+    /// A deleted state is otherwise empty, and wins every merge.
+    pub(crate) is_deleted: bool,
+    /// Sorted. There are several only if nodes created the key concurrently with different types.
+    pub(crate) types: Vec<Arc<str>>,
+    pub(crate) context: Context,
+    by_dot: BTreeMap<Dot, Arc<Entry>>,
+    by_path: BTreeSet<Arc<Entry>>,
+    /// The XOR of the entries' digests.
+    entries_digest: u64,
+    size: usize,
+}
+
+/// The state of a key that was never written.
+pub(crate) static EMPTY: State = State {
+    is_deleted: false,
+    types: Vec::new(),
+    context: Context::EMPTY,
+    by_dot: BTreeMap::new(),
+    by_path: BTreeSet::new(),
+    entries_digest: 0,
+    size: 0,
+};
+
+impl State {
+    pub(crate) fn tombstone() -> Self {
+        Self {
+            is_deleted: true,
+            ..Self::default()
+        }
+    }
+
+    pub(crate) fn size(&self) -> usize {
+        self.size
+    }
+
+    /// Returns the entries whose path starts with `prefix`, sorted by path and dot.
+    pub(crate) fn under<'a>(&'a self, prefix: &'a [u8]) -> impl Iterator<Item = &'a Entry> {
+        let first = Entry {
+            path: prefix.into(),
+            dot: 0,
+            payload: Payload::Bytes(Box::default()),
+        };
+        let entries = self.by_path.range::<Entry, _>(first..).map(Arc::as_ref);
+        entries.take_while(move |entry| entry.path.starts_with(prefix))
+    }
+
+    /// Adds or replaces an entry. The caller adds its dot to the context.
+    pub(crate) fn insert(&mut self, entry: Arc<Entry>) {
+        self.remove(entry.dot);
+        self.entries_digest ^= entry.digest();
+        self.size += entry.size();
+        self.by_path.insert(Arc::clone(&entry));
+        self.by_dot.insert(entry.dot, entry);
+    }
+
+    pub(crate) fn remove(&mut self, dot: Dot) {
+        if let Some(entry) = self.by_dot.remove(&dot) {
+            self.entries_digest ^= entry.digest();
+            self.size -= entry.size();
+            self.by_path.remove(&entry);
+        }
+    }
+
+    /// Joins `other` into this state. Visits only the entries that `other` adds or has seen.
+    pub(crate) fn merge(&mut self, other: &Self) {
+        if self.is_deleted || other.is_deleted {
+            *self = Self::tombstone();
+            return;
+        }
+        for name in &other.types {
+            if let Err(index) = self.types.binary_search(name) {
+                self.types.insert(index, Arc::clone(name));
+            }
+        }
+        for (dot, entry) in &other.by_dot {
+            let known = self.by_dot.get(dot);
+            if known.map_or(!self.context.contains(*dot), |known| known < entry) {
+                self.insert(Arc::clone(entry));
+            }
+        }
+        for range in other.context.ranges() {
+            let seen = self.by_dot.range(range.clone()).map(|(dot, _)| *dot);
+            let removed: Vec<_> = seen.filter(|dot| !other.by_dot.contains_key(dot)).collect();
+            removed.into_iter().for_each(|dot| self.remove(dot));
+            self.context.insert(range);
+        }
+    }
+
+    /// Returns a delta that has the same effect as this state on a replica that has seen `seen`.
+    pub(crate) fn diff(&self, seen: &Context) -> Self {
+        let mut delta = Self {
+            is_deleted: self.is_deleted,
+            types: self.types.clone(),
+            ..Self::default()
+        };
+        for mut range in self.context.ranges() {
+            for (dot, entry) in self.by_dot.range(range.clone()) {
+                // A total reuses a dot, so the context does not show whether the replica has it.
+                if seen.contains(*dot) && !matches!(entry.payload, Payload::Total(_)) {
+                    delta.context.insert(range.start..*dot);
+                    range.start = dot + 1;
+                } else {
+                    delta.insert(Arc::clone(entry));
+                }
+            }
+            delta.context.insert(range);
+        }
+        delta
+    }
+
+    /// Returns a delta that merges the metadata of all writers below `floor`.
+    ///
+    /// It marks all their dots as seen, so it removes any of their writes that this state lacks.
+    /// Totals are prefix sums, so replicas can prune concurrently without counting anything twice.
+    pub(crate) fn prune(&self, floor: Dot) -> Self {
+        let mut pruned = self.clone();
+        pruned.context.insert(0..floor);
+        let is_old_count =
+            |entry: &&Entry| entry.dot < floor && !matches!(entry.payload, Payload::Bytes(_));
+        let counts: Vec<_> = self.under(&[]).filter(is_old_count).collect();
+        for counter in counts.chunk_by(|a, b| a.path == b.path) {
+            if let [_, .., last] = counter {
+                counter.iter().for_each(|entry| pruned.remove(entry.dot));
+                let payload = Payload::Total(sum(counter));
+                pruned.insert(Arc::new(Entry {
+                    payload,
+                    ..Entry::clone(last)
+                }));
+            }
+        }
+        pruned.diff(&self.context)
+    }
+
+    /// Returns a hash of the content, without visiting the entries.
+    pub(crate) fn digest(&self) -> u64 {
+        let mut bytes = Vec::with_capacity(256);
+        self.encode_header(&mut bytes);
+        bytes.put_u64_le(self.entries_digest);
+        xxh3_64(&bytes)
+    }
+
+    fn encode_header(&self, out: &mut Vec<u8>) {
+        out.put_u8(self.is_deleted.into());
+        put_len(out, self.types.len());
+        self.types
+            .iter()
+            .for_each(|name| put_bytes(out, name.as_bytes()));
+        self.context.encode(out);
+    }
+
+    pub(crate) fn encode(&self, out: &mut Vec<u8>) {
+        self.encode_header(out);
+        put_len(out, self.by_dot.len());
+        self.by_dot.values().for_each(|entry| entry.encode(out));
+    }
+
+    pub(crate) fn decode(input: &mut Reader<'_>) -> Option<Self> {
+        let mut state = Self {
+            is_deleted: input.u8()? != 0,
+            types: input.list(|input| input.str().map(Arc::from))?,
+            context: Context::decode(input)?,
+            ..Self::default()
+        };
+        for _ in 0..input.len()? {
+            let entry = Entry::decode(input).filter(|entry| state.context.contains(entry.dot))?;
+            state.insert(Arc::new(entry));
+        }
+        Some(state)
+    }
+}

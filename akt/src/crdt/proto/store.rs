@@ -1,0 +1,92 @@
+//! All keys of a replica, with a hash tree over their content.
+//!
+//! The tree has a root, 64 branches and 4,096 leaves, numbered breadth first. A key belongs to a
+//! leaf by the hash of its name, and a node's digest is the XOR of the digests of its keys.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::sync::Arc;
+
+use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
+
+use crate::base::limits::CRDT_KEY_BYTES;
+use crate::crdt::error::CrdtError;
+use crate::crdt::proto::state::{EMPTY, State};
+
+const FANOUT: usize = 64;
+pub(crate) const LEAVES: Range<usize> = 1 + FANOUT..1 + FANOUT + FANOUT * FANOUT;
+
+pub(crate) fn children(node: usize) -> Range<usize> {
+    node * FANOUT + 1..(node + 1) * FANOUT + 1
+}
+
+fn leaf_of(name: &str) -> usize {
+    let index = xxh3_64(name.as_bytes()) % LEAVES.len() as u64;
+    LEAVES.start + usize::try_from(index).unwrap_or_default()
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct Store {
+    leaves: BTreeMap<usize, BTreeMap<Box<str>, State>>,
+    digests: BTreeMap<usize, u64>,
+    /// The number of keys, including tombstones.
+    pub(crate) keys: usize,
+    pub(crate) tombstones: usize,
+}
+
+impl Store {
+    pub(crate) fn get(&self, name: &str) -> &State {
+        let leaf = self.leaves.get(&leaf_of(name));
+        leaf.and_then(|leaf| leaf.get(name)).unwrap_or(&EMPTY)
+    }
+
+    /// Returns the state of a key, if it can be used with this type.
+    pub(crate) fn typed(&self, name: &str, type_name: &Arc<str>) -> Result<&State, CrdtError> {
+        if name.is_empty() || name.len() > CRDT_KEY_BYTES {
+            return Err(CrdtError::InvalidKey);
+        }
+        let state = self.get(name);
+        match state.types.first() {
+            Some(found) if !state.types.contains(type_name) => Err(CrdtError::WrongType {
+                expected: type_name.to_string(),
+                found: found.to_string(),
+            }),
+            _ if state.is_deleted => Err(CrdtError::Deleted),
+            _ => Ok(state),
+        }
+    }
+
+    /// Merges a delta into a key. Returns `true` if the key changed.
+    pub(crate) fn merge(&mut self, name: &str, delta: &State) -> bool {
+        if *delta == EMPTY {
+            return false;
+        }
+        let leaf = leaf_of(name);
+        let state = self
+            .leaves
+            .entry(leaf)
+            .or_default()
+            .entry(name.into())
+            .or_default();
+        let digest = |state: &State| xxh3_64_with_seed(name.as_bytes(), state.digest());
+        let is_new = *state == EMPTY;
+        let before = if is_new { 0 } else { digest(state) };
+        self.keys += usize::from(is_new);
+        self.tombstones += usize::from(delta.is_deleted && !state.is_deleted);
+        state.merge(delta);
+        let change = before ^ digest(state);
+        for node in [leaf, (leaf - 1) / FANOUT, 0] {
+            *self.digests.entry(node).or_default() ^= change;
+        }
+        change != 0
+    }
+
+    pub(crate) fn digest(&self, node: usize) -> u64 {
+        self.digests.get(&node).copied().unwrap_or_default()
+    }
+
+    pub(crate) fn leaf(&self, node: usize) -> impl Iterator<Item = (&str, &State)> {
+        let keys = self.leaves.get(&node).into_iter().flatten();
+        keys.map(|(name, state)| (&**name, state))
+    }
+}

@@ -1,0 +1,174 @@
+//! Runs real replicas on a fake network and clock.
+
+use std::collections::{BTreeSet, VecDeque};
+use std::time::Duration;
+
+use super::below;
+use crate::base::limits;
+use crate::base::rng::Rng;
+use crate::crdt::error::CrdtError;
+use crate::crdt::key::Key;
+use crate::crdt::proto::replica::{Config, Event, Replica};
+use crate::crdt::proto::store::Store;
+use crate::crdt::types::{Crdt, Replicated, transact};
+use crate::remote::NodeId;
+
+pub(super) struct Sim {
+    pub(super) rng: Rng,
+    pub(super) now: Duration,
+    pub(super) ids: Vec<NodeId>,
+    pub(super) replicas: Vec<Replica>,
+    pub(super) completed: BTreeSet<u64>,
+    pub(super) network: VecDeque<(NodeId, NodeId, Vec<u8>)>,
+    /// Bit `i` is the side of the partition that node `i` is on.
+    sides: u64,
+    config: Config,
+}
+
+impl Sim {
+    pub(super) fn new(nodes: u16, mut rng: Rng) -> Self {
+        let config = Config {
+            min_replicas: nodes.into(),
+            max_keys: limits::CRDT_KEYS,
+            forget_after: limits::CRDT_FORGET_AFTER,
+            prune_after: limits::CRDT_PRUNE_AFTER,
+        };
+        let id = |port| NodeId {
+            addr: ([127, 0, 0, 1], port).into(),
+            incarnation: 0,
+        };
+        let replica = |_| Replica::new(config, Store::default(), Rng::seeded(rng.next_u64()));
+        let mut sim = Self {
+            replicas: (0..nodes).map(replica).collect(),
+            ids: (0..nodes).map(id).collect(),
+            rng,
+            now: Duration::from_secs(1_800_000_000),
+            completed: BTreeSet::new(),
+            network: VecDeque::new(),
+            sides: 0,
+            config,
+        };
+        sim.partition(0);
+        sim
+    }
+
+    fn can_reach(&self, a: usize, b: usize) -> bool {
+        (self.sides >> a) & 1 == (self.sides >> b) & 1
+    }
+
+    /// Splits the nodes by the bits of `sides`. Each side marks the other down.
+    pub(super) fn partition(&mut self, sides: u64) {
+        self.sides = sides;
+        for a in 0..self.ids.len() {
+            for b in (0..self.ids.len()).filter(|b| *b != a) {
+                if self.can_reach(a, b) {
+                    self.replicas[a].connect(self.ids[b]);
+                } else {
+                    self.replicas[a].disconnect(self.ids[b], self.now);
+                }
+            }
+        }
+    }
+
+    /// Replaces a node with a new incarnation that has loaded `store`.
+    pub(super) fn restart(&mut self, node: usize, store: Store) {
+        self.ids[node].incarnation += 1;
+        self.replicas[node] = Replica::new(self.config, store, Rng::seeded(self.rng.next_u64()));
+        self.partition(self.sides);
+    }
+
+    pub(super) fn update<T: Crdt, R>(
+        &mut self,
+        node: usize,
+        key: &Key<T>,
+        update: impl FnOnce(&mut Replicated<'_, T>) -> R,
+    ) -> Result<R, CrdtError> {
+        let replica = &mut self.replicas[node];
+        let writer = replica.writer(key.name(), self.now);
+        let base = replica.store.typed(key.name(), &key.type_name)?;
+        let (result, delta) = transact(key, base, writer, self.now, update)?;
+        replica.commit(key.name(), &delta).map(|()| result)
+    }
+
+    pub(super) fn value<T: Crdt>(&self, node: usize, key: &Key<T>) -> T::Value {
+        super::laws::value::<T>(self.replicas[node].store.get(key.name()))
+    }
+
+    /// Moves the replicas' output to the network.
+    pub(super) fn collect(&mut self) {
+        for (replica, from) in self.replicas.iter_mut().zip(&self.ids) {
+            for to in std::mem::take(&mut replica.roster.ready) {
+                while let Some(chunk) = replica.roster.poll_chunk(to) {
+                    self.network.push_back((*from, to, chunk));
+                }
+            }
+            for event in replica.events.drain(..) {
+                if let Event::Completed(id) = event {
+                    assert!(self.completed.insert(id));
+                }
+            }
+        }
+    }
+
+    fn deliver(&mut self, (from, to, chunk): (NodeId, NodeId, Vec<u8>)) {
+        let index = |node| self.ids.iter().position(|id| *id == node);
+        if let (Some(a), Some(b)) = (index(from), index(to))
+            && self.can_reach(a, b)
+        {
+            self.replicas[b].receive(from, &chunk);
+        }
+        self.collect();
+    }
+
+    /// Picks `steps` chunks at random, and loses or repeats some of them.
+    pub(super) fn run_faulty(&mut self, steps: usize) {
+        self.collect();
+        for _ in 0..steps {
+            let index = below(&mut self.rng, self.network.len().max(1));
+            let Some(packet) = self.network.swap_remove_back(index) else {
+                return;
+            };
+            match below(&mut self.rng, 10) {
+                0 => continue,
+                1 => self.network.push_back(packet.clone()),
+                _ => {}
+            }
+            self.deliver(packet);
+        }
+    }
+
+    /// Delivers everything in order, and returns the number of bytes.
+    pub(super) fn run(&mut self) -> usize {
+        self.collect();
+        let mut bytes = 0;
+        while let Some(packet) = self.network.pop_front() {
+            bytes += packet.2.len();
+            self.deliver(packet);
+        }
+        bytes
+    }
+
+    pub(super) fn tick(&mut self) {
+        self.now += Duration::from_secs(1);
+        self.replicas
+            .iter_mut()
+            .for_each(|replica| replica.tick(self.now));
+    }
+
+    /// Heals the partition and runs anti-entropy until all stores are equal.
+    pub(super) fn converge(&mut self) {
+        self.partition(0);
+        for _ in 0..50 {
+            self.tick();
+            self.run();
+            if self
+                .replicas
+                .iter()
+                .all(|replica| replica.store == self.replicas[0].store)
+            {
+                return;
+            }
+        }
+        panic!("the replicas did not converge");
+    }
+}

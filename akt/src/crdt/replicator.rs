@@ -1,0 +1,206 @@
+//! [`Replicator`]: reads and writes replicated data.
+
+use std::fmt;
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::cluster::Cluster;
+use crate::cluster::service::Host;
+use crate::crdt::builder::ReplicatorBuilder;
+use crate::crdt::driver::Driver;
+use crate::crdt::error::{CrdtError, SnapshotError};
+use crate::crdt::key::Key;
+use crate::crdt::proto::replica::Operation;
+use crate::crdt::proto::roster::Consistency;
+use crate::crdt::proto::state::State;
+use crate::crdt::subscription::Subscription;
+use crate::crdt::types::{Crdt, Replicated, transact};
+use crate::remote::NodeId;
+
+/// A handle to this node's replica. Clones are cheap, and dropping them does not stop it.
+///
+/// The closures of [`read`](Self::read) and [`update`](Self::update) run while the replica is
+/// locked. They must not block or use the replicator.
+#[derive(Clone)]
+pub struct Replicator {
+    pub(super) driver: Arc<Driver>,
+    pub(super) host: Arc<Host>,
+}
+
+impl Replicator {
+    /// Returns a builder. A node can run one replicator.
+    pub fn builder(cluster: &Cluster) -> ReplicatorBuilder {
+        ReplicatorBuilder::new(cluster)
+    }
+
+    /// Returns a key's value, after merging the state of as many replicas as `level` requires.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the level is not reached, or the key has another type or was deleted.
+    pub async fn get<T: Crdt>(
+        &self,
+        key: &Key<T>,
+        level: Consistency,
+    ) -> Result<T::Value, CrdtError> {
+        self.read(key, level, |value| value.value()).await
+    }
+
+    /// Like [`get`](Self::get), but lets `read` look up part of a large value.
+    ///
+    /// # Errors
+    ///
+    /// See [`get`](Self::get).
+    pub async fn read<T: Crdt, R>(
+        &self,
+        key: &Key<T>,
+        level: Consistency,
+        read: impl FnOnce(&Replicated<'_, T>) -> R,
+    ) -> Result<R, CrdtError> {
+        self.driver.with(|core| {
+            core.admit(level)?;
+            core.replica
+                .store
+                .typed(key.name(), &key.type_name)
+                .map(drop)
+        })?;
+        self.reach(Operation::Read, key.name(), level).await?;
+        let core = self.driver.core.lock();
+        let base = core.replica.store.typed(key.name(), &key.type_name)?;
+        let read = || transact(key, base, 0, Duration::ZERO, |value| read(value));
+        Ok(self.driver.cluster.system().enter(read)?.0)
+    }
+
+    /// Applies `update` atomically to the local value, then waits until as many replicas as `level`
+    /// requires have it in memory. Returns the closure's result.
+    ///
+    /// # Errors
+    ///
+    /// After [`CrdtError::NotReached`], the update stays applied; to wait again, call this with a
+    /// closure that does nothing. After any other error or a panic, nothing has changed.
+    ///
+    /// # Cancellation
+    ///
+    /// The update is applied when the future is first polled. Dropping it ends only the wait.
+    pub async fn update<T: Crdt, R>(
+        &self,
+        key: &Key<T>,
+        level: Consistency,
+        update: impl FnOnce(&mut Replicated<'_, T>) -> R,
+    ) -> Result<R, CrdtError> {
+        let (system, now) = (self.driver.cluster.system(), self.driver.now());
+        let result = self.driver.with(|core| {
+            core.admit(level)?;
+            let writer = core.replica.writer(key.name(), now);
+            let base = core.replica.store.typed(key.name(), &key.type_name)?;
+            let (result, delta) = system.enter(|| transact(key, base, writer, now, update))?;
+            core.replica.commit(key.name(), &delta).map(|()| result)
+        })?;
+        self.reach(Operation::Write, key.name(), level).await?;
+        Ok(result)
+    }
+
+    /// Deletes a key permanently, overriding concurrent updates. Deleting it again succeeds.
+    ///
+    /// # Errors
+    ///
+    /// See [`update`](Self::update).
+    pub async fn delete<T: Crdt>(&self, key: &Key<T>, level: Consistency) -> Result<(), CrdtError> {
+        self.driver.with(|core| {
+            core.admit(level)?;
+            match core.replica.store.typed(key.name(), &key.type_name) {
+                Ok(_) | Err(CrdtError::Deleted) => {
+                    core.replica.commit(key.name(), &State::tombstone())
+                }
+                Err(error) => Err(error),
+            }
+        })?;
+        self.reach(Operation::Write, key.name(), level).await
+    }
+
+    async fn reach(
+        &self,
+        operation: fn(String, Consistency) -> Operation,
+        name: &str,
+        level: Consistency,
+    ) -> Result<(), CrdtError> {
+        if level == Consistency::Local {
+            return Ok(());
+        }
+        self.host.refresh();
+        self.driver
+            .request(operation(name.to_owned(), level), self.driver.timeout)
+            .await
+    }
+
+    /// Subscribes to a key's local value, starting with the current one if the key exists.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the key is invalid or has another type, or the system has shut down.
+    pub fn subscribe<T: Crdt>(&self, key: &Key<T>) -> Result<Subscription<T>, CrdtError> {
+        Subscription::new(self, key)
+    }
+
+    /// Returns the sorted replicas that count toward a [`Consistency`] level. They include this
+    /// node, and replicas that are down but not yet forgotten.
+    #[must_use]
+    pub fn replicas(&self) -> Vec<NodeId> {
+        self.host.refresh();
+        let mut nodes = vec![self.driver.cluster.local_node()];
+        nodes.extend(self.driver.core.lock().replica.roster.nodes());
+        nodes.sort();
+        nodes
+    }
+
+    /// Makes this node stop counting a replica that will not return. Returns `false`, and does
+    /// nothing, unless the replica is down.
+    pub fn forget(&self, node: NodeId) -> bool {
+        self.host.refresh();
+        self.driver.with(|core| core.replica.forget(node))
+    }
+
+    /// Saves a snapshot with all earlier updates, and waits until it is on disk.
+    ///
+    /// # Errors
+    ///
+    /// Fails if there is no [snapshot file](ReplicatorBuilder::snapshot_file) or writing it fails.
+    pub async fn snapshot(&self) -> Result<(), SnapshotError> {
+        Arc::clone(&self.driver).save(false).await
+    }
+
+    /// Returns this replica's metrics.
+    #[must_use]
+    pub fn stats(&self) -> ReplicatorStats {
+        let replica = &self.driver.core.lock().replica;
+        ReplicatorStats {
+            keys: replica.store.keys - replica.store.tombstones,
+            tombstones: replica.store.tombstones,
+            digest: replica.store.digest(0),
+            bytes_sent: replica.roster.bytes_sent,
+            dropped: replica.roster.dropped,
+        }
+    }
+}
+
+impl fmt::Debug for Replicator {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "Replicator({})", self.driver.cluster.local_node())
+    }
+}
+
+/// The metrics of one replica.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ReplicatorStats {
+    /// The number of keys that are not deleted.
+    pub keys: usize,
+    /// The number of deleted keys.
+    pub tombstones: usize,
+    /// A hash of all data. It is equal on replicas that have converged.
+    pub digest: u64,
+    /// The bytes sent to other replicas, excluding the overhead of remoting.
+    pub bytes_sent: u64,
+    /// The protocol messages that were malformed or did not fit a queue.
+    pub dropped: u64,
+}
