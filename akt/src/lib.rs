@@ -143,6 +143,8 @@ pub mod cluster;
 pub mod crdt;
 #[cfg(feature = "cluster")]
 pub mod grain;
+#[cfg(feature = "pubsub")]
+pub mod pubsub;
 
 #[cfg(feature = "cluster")]
 pub mod node;

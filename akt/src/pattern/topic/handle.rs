@@ -11,6 +11,7 @@ use crate::actor::{
 use crate::pattern::topic::members::{Key, Ring, Sent, Subject, Subscriber};
 use crate::pattern::topic::name::Pattern;
 use crate::pattern::topic::registry::{Inner, Registry, TopicError, Topics};
+use crate::pattern::topic::relay::Relay;
 use crate::system::ActorSystem;
 
 impl ActorSystem {
@@ -23,12 +24,7 @@ impl ActorSystem {
     /// Fails if the name is invalid or there are [too many](crate::base::limits::TOPICS) topics of
     /// this type.
     pub fn topic<M: Clone + Send + 'static>(&self, name: &str) -> Result<Topic<M>, TopicError> {
-        let registry = Topics::of::<M>(self);
-        Ok(Topic {
-            inner: registry.topic(name)?,
-            registry,
-            system: self.clone(),
-        })
+        Topic::new(self, Topics::of(self), name, None)
     }
 
     /// Returns a handle to all current and future topics of type `M` that match `pattern`.
@@ -43,12 +39,7 @@ impl ActorSystem {
         &self,
         pattern: &str,
     ) -> Result<TopicPattern<M>, TopicError> {
-        let invalid = || TopicError::PatternInvalid(pattern.to_owned());
-        Ok(TopicPattern {
-            pattern: Pattern::parse(pattern).ok_or_else(invalid)?,
-            registry: Topics::of::<M>(self),
-            system: self.clone(),
-        })
+        TopicPattern::new(self, Topics::of(self), pattern)
     }
 
     /// Returns the sorted names of the current topics of type `M`.
@@ -62,9 +53,9 @@ fn key<P: Accepts<M>, M>(actor: &ActorRef<P>) -> Key {
     (actor.is_local(), actor.uid())
 }
 
-/// A named, process-local publish-subscribe topic for messages of type `M`.
+/// A named publish-subscribe topic for messages of type `M`.
 ///
-/// Returned by [`ActorSystem::topic`]. It is cheap to clone.
+/// [`ActorSystem::topic`] returns one that is local to the process. It is cheap to clone.
 ///
 /// ```
 /// use akt::prelude::*;
@@ -83,11 +74,26 @@ fn key<P: Accepts<M>, M>(actor: &ActorRef<P>) -> Key {
 /// ```
 pub struct Topic<M> {
     inner: Arc<Inner<M>>,
+    relay: Option<Arc<dyn Relay<M>>>,
     registry: Arc<Registry<M>>,
     system: ActorSystem,
 }
 
 impl<M: Clone + Send + 'static> Topic<M> {
+    pub(super) fn new(
+        system: &ActorSystem,
+        registry: Arc<Registry<M>>,
+        name: &str,
+        relay: Option<Arc<dyn Relay<M>>>,
+    ) -> Result<Self, TopicError> {
+        Ok(Self {
+            inner: registry.topic(name)?,
+            relay,
+            registry,
+            system: system.clone(),
+        })
+    }
+
     /// Returns the topic's name.
     #[must_use]
     pub fn name(&self) -> &str {
@@ -109,8 +115,28 @@ impl<M: Clone + Send + 'static> Topic<M> {
     ///
     /// Panics if cloning the message panics. Earlier subscribers have already received it.
     pub fn publish(&self, message: M) -> Published {
-        let routes = self.registry.routes(&self.inner);
+        match &self.relay {
+            Some(relay) => relay.publish(self, message),
+            None => {
+                self.count_published(0);
+                self.deliver(message, |_| true)
+            }
+        }
+    }
+
+    /// Counts a message, and the other nodes for which it was dropped.
+    pub(crate) fn count_published(&self, dropped: usize) {
         self.inner.published.fetch_add(1, Ordering::Relaxed);
+        if dropped > 0 {
+            self.inner
+                .dropped
+                .fetch_add(dropped as u64, Ordering::Relaxed);
+        }
+    }
+
+    /// Sends a message to this node's subscribers, and to the groups whose ID is selected.
+    pub(crate) fn deliver(&self, message: M, is_selected: impl Fn(u64) -> bool) -> Published {
+        let routes = self.registry.routes(&self.inner);
         let mut published = Published {
             taken: 0,
             dropped: 0,
@@ -125,7 +151,7 @@ impl<M: Clone + Send + 'static> Topic<M> {
                 }
             }
         }
-        for group in &routes.groups {
+        for group in routes.groups.iter().filter(|group| is_selected(group.id)) {
             self.publish_to(group, message.clone(), &mut published);
         }
         published
@@ -261,6 +287,7 @@ impl<M> Clone for Topic<M> {
     fn clone(&self) -> Self {
         Self {
             inner: Arc::clone(&self.inner),
+            relay: self.relay.clone(),
             registry: Arc::clone(&self.registry),
             system: self.system.clone(),
         }
@@ -291,6 +318,19 @@ pub struct TopicPattern<M> {
 }
 
 impl<M: Clone + Send + 'static> TopicPattern<M> {
+    pub(super) fn new(
+        system: &ActorSystem,
+        registry: Arc<Registry<M>>,
+        pattern: &str,
+    ) -> Result<Self, TopicError> {
+        let invalid = || TopicError::PatternInvalid(pattern.to_owned());
+        Ok(Self {
+            pattern: Pattern::parse(pattern).ok_or_else(invalid)?,
+            registry,
+            system: system.clone(),
+        })
+    }
+
     /// Returns `true` if the pattern matches `name`.
     #[must_use]
     pub fn matches(&self, name: &str) -> bool {

@@ -7,6 +7,7 @@ use std::sync::{Arc, OnceLock};
 use crate::actor::{Recipient, SendFault};
 use crate::dispatch::task;
 use crate::pattern::topic::name::Pattern;
+use crate::pattern::topic::relay::Filter;
 
 /// Identifies an actor by whether it is local and by its UID.
 pub(super) type Key = (bool, u64);
@@ -92,6 +93,7 @@ impl<M> Drop for Subscriber<M> {
 
 /// A group: each message goes to one of its members.
 struct Group<M> {
+    id: u64,
     /// The round-robin counter, shared with the routes.
     turn: Arc<AtomicUsize>,
     members: BTreeMap<Key, Arc<Subscriber<M>>>,
@@ -137,6 +139,7 @@ impl<M> Members<M> {
             Some(name) => {
                 let group = self.groups.entry(Arc::clone(name));
                 let group = group.or_insert_with(|| Group {
+                    id: Filter::of(&subscriber).group_id().unwrap_or_default(),
                     turn: Arc::default(),
                     members: BTreeMap::new(),
                 });
@@ -173,6 +176,8 @@ pub(super) struct Routes<M> {
 
 /// A group, as publishers see it. Never empty.
 pub(super) struct Ring<M> {
+    /// See [`Filter::group_id`].
+    pub(super) id: u64,
     turn: Arc<AtomicUsize>,
     members: Vec<Arc<Subscriber<M>>>,
 }
@@ -200,6 +205,7 @@ impl<M> Routes<M> {
                 singles.entry(*key).or_insert_with(|| Arc::clone(single));
             }
             groups.extend(members.groups.values().map(|group| Ring {
+                id: group.id,
                 turn: Arc::clone(&group.turn),
                 members: group.members.values().cloned().collect(),
             }));

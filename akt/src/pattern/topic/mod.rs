@@ -1,4 +1,5 @@
-//! Topics: publish and subscribe by name, among the actors of one process.
+//! Topics: publish and subscribe by name, among the actors of one process. The `pubsub` feature
+//! adds topics that span a cluster.
 //!
 //! ```text
 //!  topic("orders.eu").publish(order) ─┬─▶ each subscriber of `orders.eu`
@@ -21,6 +22,7 @@ mod handle;
 mod members;
 mod name;
 mod registry;
+pub(crate) mod relay;
 
 pub use handle::{Published, Topic, TopicPattern, TopicStats, TopicSubscriber};
 pub use registry::TopicError;

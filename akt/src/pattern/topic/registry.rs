@@ -15,6 +15,7 @@ use parking_lot::{Mutex, RwLock};
 use crate::actor::Recipient;
 use crate::pattern::topic::members::{Key, Members, Routes, Subject, Subscriber};
 use crate::pattern::topic::name::{Pattern, is_name};
+use crate::pattern::topic::relay::{Filter, Observer};
 use crate::system::{ActorSystem, Bounds, Phase};
 
 /// An error from creating a topic, pattern or subscription.
@@ -45,6 +46,9 @@ pub enum TopicError {
     /// The system has shut down.
     #[error("cannot subscribe: the system has shut down")]
     ShutDown,
+    /// Two message types of cluster topics on this node have the same wire name.
+    #[error("two message types have the wire name `{0}`; rename one with `#[message(name = …)]`")]
+    WireNameTaken(String),
 }
 
 /// The topics of one system, by message type.
@@ -88,7 +92,7 @@ impl Topics {
             }
         }
         let place = topics.registries.entry(TypeId::of::<M>());
-        let registry = place.or_insert_with(|| Arc::new(Registry::<M>::new(system.bounds())));
+        let registry = place.or_insert_with(|| Arc::new(Registry::<M>::new(system.bounds(), None)));
         let registry = Arc::clone(registry.value());
         // Check after inserting, so that either this sees `closed` or `close` sees the registry.
         if topics.closed.load(Ordering::SeqCst) {
@@ -115,6 +119,7 @@ pub(super) struct Registry<M> {
     state: Mutex<State<M>>,
     bounds: Bounds,
     next: AtomicU64,
+    observer: Option<Observer>,
 }
 
 struct State<M> {
@@ -196,8 +201,9 @@ struct Stale<M> {
 }
 
 impl<M: Send + 'static> Registry<M> {
-    fn new(bounds: Bounds) -> Self {
+    pub(super) fn new(bounds: Bounds, observer: Option<Observer>) -> Self {
         Self {
+            observer,
             bounds,
             state: Mutex::new(State {
                 topics: BTreeMap::new(),
@@ -337,6 +343,7 @@ impl<M: Send + 'static> Registry<M> {
             return Err(TopicError::TooManySubscribers(topic_subscribers));
         }
         members.add(Arc::clone(subscriber));
+        self.report(subscriber, 1);
         if let Subject::Name(name) = subject
             && let Some(place) = state.topics.get_mut(name)
         {
@@ -360,6 +367,9 @@ impl<M: Send + 'static> Registry<M> {
         if taken.is_empty() {
             return false;
         }
+        for subscriber in &taken {
+            self.report(subscriber, -1);
+        }
         let is_empty = members.len() == 0;
         let stale = state.stale(subject);
         let mut kept = None;
@@ -379,8 +389,14 @@ impl<M: Send + 'static> Registry<M> {
         true
     }
 
+    fn report(&self, subscriber: &Subscriber<M>, change: i64) {
+        if let Some(observer) = &self.observer {
+            observer(Filter::of(subscriber), change);
+        }
+    }
+
     /// Removes all subscribers and rejects new ones.
-    fn close(&self) {
+    pub(super) fn close(&self) {
         let mut state = self.state.lock();
         state.closed = true;
         let patterns = std::mem::take(&mut state.patterns);

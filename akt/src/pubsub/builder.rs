@@ -1,0 +1,72 @@
+//! Configures and starts [`PubSub`].
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::actor::SpawnError;
+use crate::base::limits;
+use crate::cluster::Cluster;
+use crate::cluster::service::Host;
+use crate::pubsub::driver::{Config, Driver};
+use crate::pubsub::handle::PubSub;
+use crate::system::Phase;
+
+const NAME: &str = "akt-pubsub";
+
+/// A builder for [`PubSub`].
+#[derive(Debug)]
+#[must_use = "call `start` to start pub/sub"]
+pub struct PubSubBuilder {
+    cluster: Cluster,
+    config: Config,
+}
+
+impl PubSubBuilder {
+    pub(super) fn new(cluster: &Cluster) -> Self {
+        Self {
+            cluster: cluster.clone(),
+            config: Config {
+                timeout: limits::PUBSUB_TIMEOUT,
+                queue_limit: limits::PUBSUB_QUEUE_BYTES,
+                dedup_window: limits::PUBSUB_DEDUP_WINDOW,
+            },
+        }
+    }
+
+    /// Sets how long `sync` and acknowledged publishes wait. See [`limits::PUBSUB_TIMEOUT`].
+    pub fn timeout(mut self, timeout: Duration) -> Self {
+        self.config.timeout = timeout;
+        self
+    }
+
+    /// Sets the size of the queue for each node. See [`limits::PUBSUB_QUEUE_BYTES`].
+    pub fn queue_limit(mut self, bytes: usize) -> Self {
+        self.config.queue_limit = bytes;
+        self
+    }
+
+    /// Sets how many message IDs this node remembers. See [`limits::PUBSUB_DEDUP_WINDOW`].
+    pub fn dedup_window(mut self, ids: usize) -> Self {
+        self.config.dedup_window = ids;
+        self
+    }
+
+    /// Starts pub/sub, which runs until the system shuts down.
+    ///
+    /// Waits up to [`limits::SERVICE_START_TIMEOUT`] for the subscriptions of the other members.
+    ///
+    /// # Errors
+    ///
+    /// Fails if this node already runs pub/sub or is shutting down.
+    pub async fn start(self) -> Result<PubSub, SpawnError> {
+        let driver = Arc::new(Driver::new(&self.cluster, self.config));
+        let host = Host::start(&self.cluster, NAME, Arc::<Driver>::clone(&driver)).await?;
+        let (system, leaving) = (self.cluster.system(), Arc::clone(&driver));
+        // The hook is refused only if the system is already shutting down.
+        drop(system.on_shutdown_of_part(Phase::LEAVE, NAME, || leaving.flush()));
+        if let Err(error) = driver.sync(limits::SERVICE_START_TIMEOUT).await {
+            tracing::warn!(%error, "pub/sub started without the subscriptions of some members");
+        }
+        Ok(PubSub { driver, host })
+    }
+}

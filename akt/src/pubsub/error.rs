@@ -1,0 +1,19 @@
+//! Errors of cluster-wide topics.
+
+use crate::remote::NodeId;
+use crate::wire::EncodeError;
+
+/// An error from [`PubSub::sync`](crate::pubsub::PubSub::sync) or an acknowledged publish.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum PubSubError {
+    /// These members did not reply in time. The subscriptions are kept, and reach them later.
+    #[error("timed out exchanging subscriptions with {0:?}; check these nodes or raise `timeout`")]
+    Timeout(Vec<NodeId>),
+    /// The message could not be serialized. No subscriber received it.
+    #[error(transparent)]
+    Encode(#[from] EncodeError),
+    /// The system has shut down.
+    #[error("pub/sub has shut down")]
+    ShutDown,
+}

@@ -1,0 +1,76 @@
+//! Deserializes messages from other nodes and delivers them to this node's subscribers.
+
+use std::any::Any;
+use std::sync::atomic::Ordering::Relaxed;
+
+use crate::base::panic;
+use crate::cluster::service::framing::Reader;
+use crate::pattern::topic::relay::Namespace;
+use crate::pubsub::driver::Driver;
+use crate::pubsub::record::Publication;
+use crate::wire::{AlignedBuffer, Wire, fingerprint};
+
+/// Delivers the messages of one topic. Returns whether a message was accepted, or `None` if it
+/// could not be deserialized.
+type Sink = Box<dyn FnMut(&Driver, &Publication<'_>) -> Option<bool>>;
+
+/// The cluster topics of one message type.
+pub(super) trait AnyNamespace: Any + Send + Sync {
+    fn sink(&self, topic: &str) -> Option<Sink>;
+    fn close(&self);
+}
+
+impl<M: Wire + Clone> AnyNamespace for Namespace<M> {
+    fn sink(&self, topic: &str) -> Option<Sink> {
+        let topic = self.topic(topic, None).ok()?;
+        let (ours, mut aligned, mut has_warned) = (fingerprint::<M>(), AlignedBuffer::new(), false);
+        Some(Box::new(move |driver, publication| {
+            let message = match publication.fingerprint {
+                None => M::decode_named(publication.payload, None),
+                Some(theirs) if theirs == ours => {
+                    aligned.clear();
+                    aligned.extend_from_slice(publication.payload);
+                    M::decode(aligned.as_slice())
+                }
+                Some(_) => return None,
+            };
+            if let Err(error) = &message
+                && !std::mem::replace(&mut has_warned, true)
+            {
+                tracing::warn!(?topic, %error, "failed to deserialize a published message");
+            }
+            let published =
+                driver.deliver(&topic, message.ok()?, publication.id, &publication.groups);
+            Some(published.taken > 0)
+        }))
+    }
+
+    fn close(&self) {
+        Self::close(self);
+    }
+}
+
+/// Delivers a batch and returns its acknowledgments.
+pub(super) fn receive(driver: &Driver, mut input: Reader<'_>) -> Option<Vec<u8>> {
+    let (mut acks, mut current, mut sink) = (Vec::new(), None, None);
+    let mut received = 0;
+    while !input.0.is_empty() {
+        let publication = Publication::decode(&mut input)?;
+        let topic = (publication.type_id, publication.topic);
+        if current.replace(topic) != Some(topic) {
+            let namespace = driver.namespaces.lock().get(&publication.type_id).cloned();
+            sink = namespace.and_then(|namespace| namespace.sink(publication.topic));
+        }
+        let mut accepted = None;
+        panic::contain(|| accepted = sink.as_mut().and_then(|sink| sink(driver, &publication)));
+        if accepted.is_none() {
+            driver.counters.dropped.fetch_add(1, Relaxed);
+        }
+        if publication.wants_ack {
+            acks.push(accepted.unwrap_or_default().into());
+        }
+        received += 1;
+    }
+    driver.counters.received.fetch_add(received, Relaxed);
+    Some(acks)
+}

@@ -1,0 +1,269 @@
+//! [`ClusterTopic`]: publishes to the nodes that have subscribers.
+
+use std::cell::Cell;
+use std::collections::BTreeMap;
+use std::fmt;
+use std::ops::Deref;
+use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
+
+use arc_swap::{ArcSwap, Guard};
+use tokio::sync::oneshot;
+use xxhash_rust::xxh3::xxh3_128_with_seed;
+
+use crate::base::{limits, time};
+use crate::pattern::topic::relay::{Namespace, Relay};
+use crate::pattern::topic::{Published, Topic, TopicError};
+use crate::pubsub::driver::Driver;
+use crate::pubsub::error::PubSubError;
+use crate::pubsub::record::Publication;
+use crate::pubsub::route::Route;
+use crate::remote::NodeId;
+use crate::wire::{AlignedBuffer, EncodeError, Wire, fingerprint, stable_id};
+
+/// A [`Topic`] that spans the cluster, returned by [`PubSub::topic`](crate::pubsub::PubSub::topic).
+///
+/// In the result of [`Topic::publish`], each other node counts as one subscriber, which has taken
+/// the message once it is queued. [`Topic::stats`] and [`Topic::subscribers`] describe this node.
+#[derive(Clone)]
+pub struct ClusterTopic<M> {
+    topic: Topic<M>,
+    publisher: Arc<Publisher>,
+}
+
+/// The outcome of an acknowledged publish. Both lists are sorted and can include this node.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Receipt {
+    /// The nodes on which at least one subscriber's mailbox accepted the message.
+    pub accepted: Vec<NodeId>,
+    /// The nodes that dropped the message or did not reply in time. The latter may still deliver it.
+    pub failed: Vec<NodeId>,
+}
+
+impl<M: Wire + Clone> ClusterTopic<M> {
+    pub(super) fn new(
+        driver: &Arc<Driver>,
+        type_id: u64,
+        namespace: &Namespace<M>,
+        name: &str,
+    ) -> Result<Self, TopicError> {
+        let publisher = Arc::new(Publisher {
+            driver: Arc::clone(driver),
+            type_id,
+            fingerprint: fingerprint::<M>(),
+            route: ArcSwap::default(),
+        });
+        let topic = namespace.topic(name, Some(Arc::<Publisher>::clone(&publisher)))?;
+        Ok(Self { topic, publisher })
+    }
+
+    /// Publishes a message and waits, up to the [timeout](crate::pubsub::PubSubBuilder::timeout),
+    /// for each node with subscribers to acknowledge it.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the message cannot be serialized or the system has shut down.
+    ///
+    /// # Cancellation
+    ///
+    /// The message is published when the future is first polled. Dropping it ends only the wait.
+    pub async fn publish_acked(&self, message: M) -> Result<Receipt, PubSubError> {
+        self.acked(message, None).await
+    }
+
+    /// Like [`publish_acked`](Self::publish_acked), but safe to retry, also from another node.
+    ///
+    /// A node that has [recently](crate::pubsub::PubSubBuilder::dedup_window) accepted this ID on
+    /// this topic acknowledges the message without delivering it again.
+    ///
+    /// # Errors
+    ///
+    /// See [`publish_acked`](Self::publish_acked).
+    pub async fn publish_with_id(
+        &self,
+        id: impl AsRef<[u8]>,
+        message: M,
+    ) -> Result<Receipt, PubSubError> {
+        let id = xxh3_128_with_seed(id.as_ref(), self.publisher.type_id ^ stable_id(self.name()));
+        self.acked(message, Some(id)).await
+    }
+
+    async fn acked(&self, message: M, id: Option<u128>) -> Result<Receipt, PubSubError> {
+        let driver = &self.publisher.driver;
+        if driver.is_closed() {
+            return Err(PubSubError::ShutDown);
+        }
+        let (mut acks, mut receipt) = (Vec::new(), Receipt::default());
+        self.publisher.send(self, message, id, Some(&mut acks))?;
+        let deadline = time::later(time::now(), driver.config.timeout);
+        for (node, ack) in acks {
+            match time::within(deadline.saturating_duration_since(time::now()), ack).await {
+                Some(Ok(true)) => receipt.accepted.push(node),
+                _ => receipt.failed.push(node),
+            }
+        }
+        Ok(receipt)
+    }
+
+    /// Returns the number of matching subscriptions on each node that has any, without network I/O.
+    #[must_use]
+    pub fn subscriptions(&self) -> BTreeMap<NodeId, u64> {
+        let route = self.publisher.route(self.name());
+        route
+            .targets
+            .iter()
+            .map(|(node, target)| (*node, target.subscriptions))
+            .collect()
+    }
+}
+
+impl<M> Deref for ClusterTopic<M> {
+    type Target = Topic<M>;
+
+    fn deref(&self) -> &Topic<M> {
+        &self.topic
+    }
+}
+
+impl<M> fmt::Debug for ClusterTopic<M> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "Cluster{:?}", self.topic)
+    }
+}
+
+thread_local! {
+    static BUFFER: Cell<AlignedBuffer> = Cell::default();
+}
+
+struct Publisher {
+    driver: Arc<Driver>,
+    type_id: u64,
+    fingerprint: u64,
+    route: ArcSwap<Route>,
+}
+
+impl Publisher {
+    fn route(&self, name: &str) -> Guard<Arc<Route>> {
+        let (cached, version) = (self.route.load(), self.driver.version());
+        if cached.version == version {
+            return cached;
+        }
+        let (members, directory) = (self.driver.cluster.members(), self.driver.directory.lock());
+        let route = Arc::new(Route::new(
+            &directory,
+            &members,
+            self.type_id,
+            name,
+            version,
+        ));
+        self.route.store(Arc::clone(&route));
+        Guard::from_inner(route)
+    }
+
+    /// Serializes a message if other nodes subscribe. Returns its fingerprint if all of them have
+    /// the same schema, and otherwise uses the named encoding.
+    fn encode(
+        &self,
+        message: &impl Wire,
+        route: &Route,
+        out: &mut AlignedBuffer,
+    ) -> Result<Option<u64>, EncodeError> {
+        if route.targets.values().all(|target| target.outbox.is_none()) {
+            return Ok(None);
+        }
+        out.clear();
+        out.set_limit(limits::PUBSUB_MESSAGE_BYTES);
+        self.driver.cluster.system().enter(|| {
+            if route
+                .targets
+                .values()
+                .all(|target| target.fingerprint == self.fingerprint)
+            {
+                message.encode(out).map(|()| Some(self.fingerprint))
+            } else {
+                message.encode_named(None, out).map(|()| None)
+            }
+        })
+    }
+
+    fn send<M: Wire + Clone>(
+        &self,
+        topic: &Topic<M>,
+        message: M,
+        id: Option<u128>,
+        mut acks: Option<&mut Vec<(NodeId, oneshot::Receiver<bool>)>>,
+    ) -> Result<Published, EncodeError> {
+        let route = self.route(topic.name());
+        let mut buffer = BUFFER.try_with(Cell::take).unwrap_or_default();
+        let fingerprint = self.encode(&message, &route, &mut buffer)?;
+        let picks: Vec<_> = route
+            .groups
+            .iter()
+            .map(|group| (group.pick(id), group.id))
+            .collect();
+        let (mut taken, mut dropped, mut local) = (0, 0, None);
+        for (node, target) in &route.targets {
+            let picked = picks.iter().filter(|(pick, _)| *pick == Some(*node));
+            let groups: Vec<_> = picked.map(|(_, group)| *group).collect();
+            if !target.wants_all && groups.is_empty() {
+                continue;
+            }
+            let ack = acks.as_mut().map(|acks| {
+                let (sender, receiver) = oneshot::channel();
+                acks.push((*node, receiver));
+                sender
+            });
+            let Some(outbox) = &target.outbox else {
+                local = Some((groups, ack));
+                continue;
+            };
+            let publication = Publication {
+                wants_ack: ack.is_some(),
+                type_id: self.type_id,
+                topic: topic.name(),
+                fingerprint,
+                id,
+                groups,
+                payload: buffer.as_slice(),
+            };
+            if outbox.push(&publication, ack, self.driver.config.queue_limit) {
+                taken += 1;
+            } else {
+                dropped += 1;
+            }
+        }
+        if buffer.capacity() <= limits::SERVICE_BATCH_BYTES {
+            let _ = BUFFER.try_with(|kept| kept.set(buffer));
+        }
+        self.count(topic, dropped);
+        if let Some((groups, ack)) = local {
+            let here = self.driver.deliver(topic, message, id, &groups);
+            let _ = ack.map(|ack| ack.send(here.taken > 0));
+            (taken, dropped) = (taken + here.taken, dropped + here.dropped);
+        }
+        Ok(Published { taken, dropped })
+    }
+
+    fn count<M: Wire + Clone>(&self, topic: &Topic<M>, dropped: usize) {
+        topic.count_published(dropped);
+        if dropped > 0 {
+            self.driver
+                .counters
+                .dropped
+                .fetch_add(dropped as u64, Relaxed);
+        }
+    }
+}
+
+impl<M: Wire + Clone> Relay<M> for Publisher {
+    fn publish(&self, topic: &Topic<M>, message: M) -> Published {
+        self.send(topic, message, None, None)
+            .unwrap_or_else(|error| {
+                tracing::warn!(?topic, %error, "failed to serialize a published message");
+                let dropped = self.route(topic.name()).targets.len();
+                self.count(topic, dropped);
+                Published { taken: 0, dropped }
+            })
+    }
+}
