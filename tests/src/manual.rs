@@ -38,6 +38,12 @@ mod discovery {}
 #[doc = include_str!("../../docs/grains.md")]
 mod grains {}
 
+#[doc = include_str!("../../docs/pubsub.md")]
+mod pubsub {}
+
+#[doc = include_str!("../../docs/replicated-data.md")]
+mod replicated_data {}
+
 #[doc = include_str!("../../docs/testing.md")]
 mod testing {}
 

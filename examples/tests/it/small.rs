@@ -85,6 +85,18 @@ mod examples {
     }
 
     #[test]
+    fn chat_prints_what_it_promises() {
+        let printed = printed(env!("CARGO_BIN_EXE_chat"));
+        assert_eq!(printed, promised("chat.rs"));
+    }
+
+    #[test]
+    fn shopping_cart_prints_what_it_promises() {
+        let printed = printed(env!("CARGO_BIN_EXE_shopping_cart"));
+        assert_eq!(printed, promised("shopping_cart.rs"));
+    }
+
+    #[test]
     fn routers_prints_what_it_promises() {
         let printed = printed(env!("CARGO_BIN_EXE_routers"));
         assert_eq!(printed, promised("routers.rs"));

@@ -1,0 +1,5 @@
+//! Replicated data and cluster-wide topics, on nodes connected by QUIC over loopback.
+
+mod crdt;
+mod pubsub;
+mod snapshot;
