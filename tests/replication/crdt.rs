@@ -73,12 +73,7 @@ fn crashed_replica_blocks_all_but_not_majority() {
     let (key, crashed) = (Key::<GCounter>::new("count"), c.remote.node());
     assert!(!first.forget(crashed));
     c.kill();
-    let mut all = Box::pin(first.update(&key, All, |count| count.increment(1)));
-    assert!(a.run(akt_tests::is_pending(&mut all)));
-    a.run(first.update(&key, Majority, |count| count.increment(1)))
-        .unwrap();
-    assert_eq!(b.run(second.get(&key, Local)), Ok(2));
-
+    // `kill` does not wait for the runtime, so the node could still acknowledge a write.
     a.run(async {
         let mut events = a.cluster.events();
         while a.cluster.members().len() > 2 {
@@ -86,6 +81,11 @@ fn crashed_replica_blocks_all_but_not_majority() {
         }
     });
     assert_eq!(first.replicas().len(), 3);
+    let mut all = Box::pin(first.update(&key, All, |count| count.increment(1)));
+    assert!(a.run(akt_tests::is_pending(&mut all)));
+    a.run(first.update(&key, Majority, |count| count.increment(1)))
+        .unwrap();
+    assert_eq!(b.run(second.get(&key, Local)), Ok(2));
     assert!(a.run(akt_tests::is_pending(&mut all)));
     assert!(first.forget(crashed));
     assert_eq!(a.run(all), Ok(()));
