@@ -97,6 +97,18 @@ mod examples {
     }
 
     #[test]
+    fn singleton_prints_what_it_promises() {
+        let printed = printed(env!("CARGO_BIN_EXE_singleton"));
+        assert_eq!(printed, promised("singleton.rs"));
+    }
+
+    #[test]
+    fn simulation_prints_what_it_promises() {
+        let printed = printed(env!("CARGO_BIN_EXE_simulation"));
+        assert_eq!(printed, promised("simulation.rs"));
+    }
+
+    #[test]
     fn routers_prints_what_it_promises() {
         let printed = printed(env!("CARGO_BIN_EXE_routers"));
         assert_eq!(printed, promised("routers.rs"));
