@@ -32,6 +32,9 @@ mod remoting {}
 #[doc = include_str!("../../docs/clustering.md")]
 mod clustering {}
 
+#[doc = include_str!("../../docs/consistency.md")]
+mod consistency {}
+
 #[doc = include_str!("../../docs/discovery.md")]
 mod discovery {}
 
