@@ -230,7 +230,12 @@ impl Replica {
         match self.requests.remove(&id).map(|request| request.operation) {
             Some(Operation::Prune(name, floor)) => {
                 let delta = self.store.get(&name).prune(floor);
-                self.broadcast(&name, &delta);
+                // The delta omits current entries but removes those that they replaced, so it is
+                // safe only for this state. Each peer pulls its own difference.
+                if self.merge(&name, &delta) {
+                    let message = offer(&name, self.store.get(&name), Purpose::Replicate);
+                    self.roster.send(&self.roster.connected(), &message);
+                }
             }
             _ => self.events.push(Event::Completed(id)),
         }

@@ -8,6 +8,7 @@ use crate::base::limits;
 use crate::base::rng::Rng;
 use crate::crdt::error::CrdtError;
 use crate::crdt::key::Key;
+use crate::crdt::proto::dots;
 use crate::crdt::proto::message::{Message, Purpose};
 use crate::crdt::proto::replica::{Config, Operation, Replica};
 use crate::crdt::proto::roster::Consistency::{All, Majority};
@@ -303,4 +304,21 @@ fn corrupt_chunks_are_counted_without_a_panic() {
         }
         assert!(sim.replicas[1].roster.dropped > 0);
     }
+}
+
+#[test]
+fn pruning_keeps_the_count_on_a_replica_that_missed_a_delta() {
+    let (mut sim, _, counter) = three();
+    sim.update(0, &counter, |counter| counter.increment(100))
+        .unwrap();
+    sim.converge();
+    sim.partition(1);
+    sim.update(0, &counter, |counter| counter.increment(1))
+        .unwrap();
+    sim.partition(0);
+    sim.replicas[0].request(Operation::Prune("counter".into(), dots::writer(1, 0)));
+    sim.run();
+    sim.restart(0, Store::default());
+    sim.converge();
+    assert_eq!(sim.value(1, &counter), 101);
 }
