@@ -237,3 +237,23 @@ async fn subscribers_get_the_latest_value_and_the_deletion() {
     assert!(matches!(next(), Some(Ok(Change::Deleted { key: deleted })) if deleted == key));
     assert!(next().is_none());
 }
+
+#[message]
+struct Page<T> {
+    items: Vec<T>,
+}
+
+#[tokio::test(start_paused = true)]
+async fn type_arguments_are_part_of_the_key_type() {
+    let cluster = single_node();
+    let data = Replicator::builder(&cluster).start().await.unwrap();
+    let numbers = Key::<LWWRegister<Page<u8>>>::new("page");
+    data.update(&numbers, Local, |page| page.set(&Page { items: vec![1] }))
+        .await
+        .unwrap();
+    let texts = Key::<LWWRegister<Page<String>>>::new("page");
+    let result = data
+        .update(&texts, Local, |page| page.set(&Page { items: Vec::new() }))
+        .await;
+    assert!(matches!(result, Err(CrdtError::WrongType { .. })));
+}

@@ -1,13 +1,12 @@
 //! [`PubSub`]: creates cluster topics and patterns.
 
-use std::any::{Any, type_name};
+use std::any::Any;
 use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
-use crate::actor::type_arguments;
 use crate::cluster::Cluster;
-use crate::cluster::service::Host;
+use crate::cluster::service::{Host, full_wire_name};
 use crate::pattern::topic::relay::Namespace;
 use crate::pattern::topic::{TopicError, TopicPattern};
 use crate::pubsub::builder::PubSubBuilder;
@@ -16,7 +15,7 @@ use crate::pubsub::error::PubSubError;
 use crate::pubsub::inbound::AnyNamespace;
 use crate::pubsub::record::Interest;
 use crate::pubsub::topic::ClusterTopic;
-use crate::wire::{Wire, fingerprint, stable_id, wire_name};
+use crate::wire::{Wire, fingerprint, stable_id};
 
 /// A handle to this node's cluster topics. Clones are cheap, and dropping them stops nothing.
 ///
@@ -56,11 +55,7 @@ impl PubSub {
     }
 
     fn namespace<M: Wire + Clone>(&self) -> Result<(u64, Arc<Namespace<M>>), TopicError> {
-        let mut name = wire_name::<M>();
-        // The wire name of a generic message does not include its parameters.
-        if !name.ends_with('>') {
-            name += &type_arguments(type_name::<M>());
-        }
+        let name = full_wire_name::<M>();
         let type_id = stable_id(&name);
         let mut namespaces = self.driver.namespaces.lock();
         if self.driver.is_closed() {

@@ -6,19 +6,30 @@
 pub(crate) mod framing;
 mod link;
 
+use std::any::type_name;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
 
-use crate::actor::SpawnError;
+use crate::actor::{SpawnError, type_arguments};
 use crate::cluster::{Cluster, Member, MemberEvent};
 use crate::dispatch::task::{self, TaskHandle};
 use crate::remote::NodeId;
 use crate::system::Phase;
+use crate::wire::{Wire, wire_name};
 
 pub(crate) use link::{Link, LinkError};
+
+/// Returns the wire name of `T`, followed by its type arguments if it is a generic message.
+pub(crate) fn full_wire_name<T: Wire>() -> String {
+    let mut name = wire_name::<T>();
+    if !name.ends_with('>') {
+        name += &type_arguments(type_name::<T>());
+    }
+    name
+}
 
 pub(crate) trait Service: Send + Sync + 'static {
     /// Returns `false` for members that the service must not contact.

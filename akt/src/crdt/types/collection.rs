@@ -4,9 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::marker::PhantomData;
 
 use crate::cluster::service::framing::Reader;
+use crate::cluster::service::full_wire_name;
 use crate::crdt::proto::state::Entry;
 use crate::crdt::types::{Crdt, Entries, Flag, Replicated};
-use crate::wire::{DecodeError, Wire, wire_name};
+use crate::wire::{DecodeError, Wire};
 
 fn segment(entry: &Entry, depth: usize) -> Option<&[u8]> {
     Reader(entry.path.get(depth..)?).bytes()
@@ -30,7 +31,7 @@ impl<T: Wire + Ord> Crdt for GSet<T> {
     type Value = BTreeSet<T>;
 
     fn type_name() -> String {
-        format!("GSet<{}>", wire_name::<T>())
+        format!("GSet<{}>", full_wire_name::<T>())
     }
 
     fn read(entries: Entries<'_>) -> Result<Self::Value, DecodeError> {
@@ -59,7 +60,7 @@ impl<T: Wire + Ord> Crdt for ORSet<T> {
     type Value = BTreeSet<T>;
 
     fn type_name() -> String {
-        format!("ORSet<{}>", wire_name::<T>())
+        format!("ORSet<{}>", full_wire_name::<T>())
     }
 
     fn read(entries: Entries<'_>) -> Result<Self::Value, DecodeError> {
@@ -103,7 +104,7 @@ impl<K: Wire + Ord, V: Crdt> Crdt for ORMap<K, V> {
     type Value = BTreeMap<K, V::Value>;
 
     fn type_name() -> String {
-        format!("ORMap<{}, {}>", wire_name::<K>(), V::type_name())
+        format!("ORMap<{}, {}>", full_wire_name::<K>(), V::type_name())
     }
 
     fn read(entries: Entries<'_>) -> Result<Self::Value, DecodeError> {

@@ -2,9 +2,10 @@
 
 use std::marker::PhantomData;
 
+use crate::cluster::service::full_wire_name;
 use crate::crdt::proto::state::Entry;
 use crate::crdt::types::{Crdt, Entries, Replicated};
-use crate::wire::{DecodeError, Wire, wire_name};
+use crate::wire::{DecodeError, Wire};
 
 /// A boolean that starts disabled. Enabling wins over concurrent disabling.
 #[derive(Debug, Clone)]
@@ -51,7 +52,7 @@ impl<T: Wire> Crdt for LWWRegister<T> {
     type Value = Option<T>;
 
     fn type_name() -> String {
-        format!("LWWRegister<{}>", wire_name::<T>())
+        format!("LWWRegister<{}>", full_wire_name::<T>())
     }
 
     fn read(entries: Entries<'_>) -> Result<Self::Value, DecodeError> {
@@ -79,7 +80,7 @@ impl<T: Wire> Crdt for MVRegister<T> {
     type Value = Vec<T>;
 
     fn type_name() -> String {
-        format!("MVRegister<{}>", wire_name::<T>())
+        format!("MVRegister<{}>", full_wire_name::<T>())
     }
 
     fn read(entries: Entries<'_>) -> Result<Self::Value, DecodeError> {
@@ -115,7 +116,7 @@ impl<T: Merge> Crdt for Custom<T> {
     type Value = T;
 
     fn type_name() -> String {
-        format!("Custom<{}>", wire_name::<T>())
+        format!("Custom<{}>", full_wire_name::<T>())
     }
 
     fn read(entries: Entries<'_>) -> Result<T, DecodeError> {
