@@ -296,3 +296,21 @@ fn bad_input_is_a_typed_error() {
         Err(PubSubError::ShutDown)
     );
 }
+
+#[test]
+fn retry_reaches_a_group_on_a_node_that_knows_the_id() {
+    let [a, b, _c] = members();
+    let publish = || {
+        a.node
+            .run(a.topic().publish_with_id("7", Order { id: 7 }))
+            .unwrap()
+    };
+    let first = b.inbox(|inbox| b.topic().subscribe_group("first", inbox));
+    assert_eq!(publish().failed, []);
+    let second = b.inbox(|inbox| b.topic().subscribe_group("second", inbox));
+    for _ in 0..2 {
+        assert_eq!(publish().failed, []);
+    }
+    assert_eq!(b.ids(&first), [7]);
+    assert_eq!(b.ids(&second), [7]);
+}

@@ -126,21 +126,25 @@ impl Driver {
         id: Option<u128>,
         groups: &[u64],
     ) -> Published {
-        if id.is_some_and(|id| !self.delivered.lock().insert(id)) {
+        let insertion = id.and_then(|id| self.delivered.lock().insert(id, groups));
+        if id.is_some() && insertion.is_none() {
             self.counters.duplicates.fetch_add(1, Relaxed);
             return Published {
                 taken: 1,
                 dropped: 0,
             };
         }
+        let groups = insertion
+            .as_ref()
+            .map_or(groups, |new| new.groups.as_slice());
         let published = topic.deliver(message, |group| groups.contains(&group));
         if published.taken == 0 || published.dropped > 0 {
             self.counters
                 .dropped
                 .fetch_add(published.dropped.max(1) as u64, Relaxed);
         }
-        if let (0, Some(id)) = (published.taken, id) {
-            self.delivered.lock().remove(id);
+        if let (0, Some(insertion)) = (published.taken, &insertion) {
+            self.delivered.lock().remove(insertion);
         }
         published
     }
