@@ -257,3 +257,19 @@ async fn type_arguments_are_part_of_the_key_type() {
         .await;
     assert!(matches!(result, Err(CrdtError::WrongType { .. })));
 }
+
+#[tokio::test]
+async fn replicas_are_selected_by_role() {
+    let node = akt::Node::builder("test")
+        .roles(["data"])
+        .start()
+        .await
+        .unwrap();
+    let start = |role: &'static str| Replicator::builder(node.cluster()).role(role).start();
+    assert!(matches!(
+        start("web").await,
+        Err(ReplicatorError::NotAReplica)
+    ));
+    start("data").await.unwrap();
+    node.shutdown().await;
+}

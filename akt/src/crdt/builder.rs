@@ -51,7 +51,13 @@ impl ReplicatorBuilder {
         }
     }
 
-    /// Replicates only among the members that `select` accepts, such as those with a role.
+    /// Replicates only among the members with this [role](Member::roles).
+    pub fn role(self, role: impl Into<String>) -> Self {
+        let role: String = role.into();
+        self.replicas(move |member| member.has_role(&role))
+    }
+
+    /// Replicates only among the members that `select` accepts. Replaces [`role`](Self::role).
     pub fn replicas(mut self, select: impl Fn(&Member) -> bool + Send + Sync + 'static) -> Self {
         self.is_replica = Box::new(select);
         self
