@@ -180,6 +180,7 @@ impl ReplicatorBuilder {
         }
         task::spawn_on(system.runtime(), async move {
             tokio::select! {
+                biased;
                 () = running.tick_every(self.anti_entropy_interval) => {}
                 () = running.save_every(self.snapshot_interval), if has_file => {}
                 _ = running.cluster.system().terminated() => {}

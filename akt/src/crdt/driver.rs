@@ -1,6 +1,6 @@
 //! Connects the protocol to the network, the clock, the snapshot file and waiting callers.
 
-use std::collections::HashMap;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
 
@@ -32,9 +32,9 @@ pub(super) struct Driver {
 
 pub(super) struct Core {
     pub(super) replica: Replica,
-    pub(super) watchers: HashMap<String, watch::Sender<()>>,
-    waiters: HashMap<u64, oneshot::Sender<()>>,
-    links: HashMap<NodeId, Arc<Notify>>,
+    pub(super) watchers: BTreeMap<String, watch::Sender<()>>,
+    waiters: BTreeMap<u64, oneshot::Sender<()>>,
+    links: BTreeMap<NodeId, Arc<Notify>>,
     is_closed: bool,
 }
 
@@ -42,9 +42,9 @@ impl Core {
     pub(super) fn new(replica: Replica) -> Self {
         Self {
             replica,
-            watchers: HashMap::new(),
-            waiters: HashMap::new(),
-            links: HashMap::new(),
+            watchers: BTreeMap::new(),
+            waiters: BTreeMap::new(),
+            links: BTreeMap::new(),
             is_closed: false,
         }
     }

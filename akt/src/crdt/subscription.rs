@@ -89,8 +89,9 @@ impl<T: Crdt> Subscription<T> {
         let actor = actor.clone();
         task::spawn_on(&runtime, async move {
             tokio::select! {
-                () = self.forward(&actor) => {}
+                biased;
                 _ = actor.stopped(), if actor.is_local() => {}
+                () = self.forward(&actor) => {}
             }
         });
     }

@@ -1,6 +1,6 @@
 //! The state that a node's cluster topics share, and the task that sends to each member.
 
-use std::collections::HashMap;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::{Acquire, Relaxed, Release};
 use std::sync::atomic::{AtomicBool, AtomicU64};
@@ -43,7 +43,7 @@ pub(super) struct Driver {
     pub(super) cluster: Cluster,
     pub(super) config: Config,
     pub(super) counters: Counters,
-    pub(super) namespaces: Mutex<HashMap<u64, Arc<dyn AnyNamespace>>>,
+    pub(super) namespaces: Mutex<BTreeMap<u64, Arc<dyn AnyNamespace>>>,
     /// Locked after a topic registry, and before an outbox.
     pub(super) directory: Mutex<Directory>,
     version: AtomicU64,

@@ -98,6 +98,7 @@ impl Host {
         let (mut events, mut changes) = (self.cluster.events(), self.cluster.changes());
         loop {
             tokio::select! {
+                biased;
                 Some(event) = events.recv() => {
                     self.refresh();
                     if let MemberEvent::Left(member) = event {
