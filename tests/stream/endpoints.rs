@@ -2,11 +2,12 @@
 
 use std::collections::VecDeque;
 
-use akt::actor::SendFault;
+use akt::actor::{MailboxKind, SendFault};
 use akt::prelude::*;
 use akt::stream::codec::{LinesCodec, LinesCodecError};
 use akt::stream::{ErrorKind, Source, sink};
 use tokio::sync::mpsc;
+use tokio::time::timeout;
 
 use crate::support::*;
 
@@ -138,5 +139,20 @@ fn frames_are_flushed_before_a_failure_and_limited_in_size() {
             written.await.unwrap_err().downcast_ref(),
             Some(LinesCodecError::Io(_))
         ));
+    });
+}
+
+#[test]
+fn an_ask_without_demand_does_not_hold_mailbox_capacity() {
+    check(async |kit| {
+        let spawn = kit.spawn(Queue::default()).mailbox(MailboxKind::bounded(1));
+        let queue = spawn.await.unwrap();
+        let positions = of(0..50).ask(16, queue.clone(), |queue, n| queue.push(n));
+        let handle = positions.run(
+            kit.system(),
+            sink::actor(queue.clone(), |queue, n| queue.push(n)),
+        );
+        timeout(SECOND, handle).await.unwrap().unwrap();
+        assert_eq!(queue.push(0).await.unwrap(), 100);
     });
 }

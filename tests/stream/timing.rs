@@ -2,6 +2,7 @@
 
 use std::sync::Barrier;
 
+use akt::pattern::throttle::Throttle;
 use akt::stream::Source;
 use tokio::time::timeout;
 
@@ -86,5 +87,15 @@ fn par_map_uses_several_threads() {
             n
         });
         assert_eq!(all(&kit, together).await, [0, 1, 2]);
+    });
+}
+
+#[test]
+fn a_stage_without_demand_does_not_block_a_shared_throttle() {
+    check(async |kit| {
+        let throttle = Throttle::new(1, SECOND, 1).unwrap();
+        let merged = of(0..3).throttle_with(throttle.clone()).merge(of(3..6));
+        let seen = all(&kit, merged.boxed().throttle_with(throttle));
+        assert_eq!(timeout(60 * SECOND, seen).await.unwrap().len(), 6);
     });
 }

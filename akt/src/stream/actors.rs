@@ -2,12 +2,13 @@
 
 use std::fmt::{Debug, Display};
 
-use futures_util::{TryStreamExt, stream};
+use futures_util::{FutureExt, TryStreamExt, stream};
 use tokio::sync::mpsc;
 
 use crate::actor::{ActorRef, Ask, Call, MailboxKind, Protocol, Recipient};
 use crate::pattern::fn_actor::actor_async_fn;
 use crate::pattern::topic::Topic;
+use crate::stream::engine::task::spawned;
 use crate::stream::error::{Error, check_size};
 use crate::stream::source::{Elements, Source};
 use crate::system::ActorSystem;
@@ -120,9 +121,17 @@ impl<T: Send + 'static, S: Elements<T>> Source<T, S> {
             move |element| call(&target(&element), element).into_future()
         }
         // Otherwise, the next ask could overtake one that is waiting for mailbox capacity.
-        async fn sent<U, E>(mut ask: Ask<U, E>) -> Result<Ask<U, E>, Error> {
-            ask.sent().await;
-            Ok(ask)
+        async fn sent<U: Send + 'static, E: Send + Sync + 'static>(
+            mut ask: Ask<U, E>,
+        ) -> Result<Ask<U, E>, Error> {
+            if ask.sent().now_or_never().is_some() {
+                return Ok(ask);
+            }
+            spawned(async move {
+                ask.sent().await;
+                Ok(ask)
+            })
+            .await
         }
         self.map(start(target, call))
             .transform(|asks| asks.and_then(sent))

@@ -68,8 +68,8 @@ pub(crate) struct Task<T> {
     scope: Arc<Scope>,
 }
 
-impl Task<()> {
-    pub(crate) fn spawn(future: BoxFuture<'static, ()>) -> Self {
+impl<T: Send + 'static> Task<T> {
+    pub(crate) fn spawn(future: BoxFuture<'static, T>) -> Self {
         let scope = Scope::new(current_metrics(), None);
         let handle = task::spawn(SCOPE.scope(Arc::clone(&scope), future.in_current_span()));
         Self { handle, scope }
@@ -82,6 +82,18 @@ impl<T> Drop for Task<T> {
         let _ = SCOPE.try_with(|scope| self.scope.parent.set(Arc::clone(scope)));
         self.handle.abort();
     }
+}
+
+/// Runs `future` in its own task, so that it progresses while there is no demand.
+///
+/// Use it to wait in a shared FIFO queue, where a waiter that is not polled blocks the others.
+pub(crate) async fn spawned<T: Send + 'static>(
+    future: impl Future<Output = Result<T, Error>> + Send + 'static,
+) -> Result<T, Error> {
+    let mut task = Task::spawn(catch_panic(future).boxed());
+    (&mut task.handle)
+        .await
+        .unwrap_or_else(|_| Err(ErrorKind::Aborted.into()))
 }
 
 /// Runs `job` on the blocking pool. Once it has started, a canceled stream waits for it.

@@ -5,11 +5,12 @@ use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
-use futures_util::{Stream, TryStreamExt};
+use futures_util::{FutureExt, Stream, TryStreamExt};
 
 use crate::base::time::{self, Instant, Sleep};
 use crate::pattern::throttle::Throttle;
 use crate::stream::engine::operator::{Input, Next, Operator};
+use crate::stream::engine::task::spawned;
 use crate::stream::error::{Error, ErrorKind};
 use crate::stream::operators::concurrent::paired_with;
 use crate::stream::source::{Elements, Source};
@@ -49,12 +50,19 @@ impl<T: Send + 'static, S: Elements<T>> Source<T, S> {
     /// Emits at most `rate` elements every `period`, evenly spaced. A zero period fails with
     /// [`ErrorKind::ZeroPeriod`].
     pub fn throttle(mut self, rate: u32, period: Duration) -> Source<T, impl Elements<T>> {
+        async fn admit<T>((element, throttle): (T, Throttle)) -> Result<T, Error> {
+            throttle.acquire().await.map_err(Error::new)?;
+            Ok(element)
+        }
         if period.is_zero() {
             self.fail(ErrorKind::ZeroPeriod.into());
         }
         self.checked("throttle rate", rate as usize);
         match Throttle::new(rate.max(1), period.max(Duration::from_nanos(1)), 1) {
-            Ok(throttle) => self.throttle_with(throttle),
+            Ok(throttle) => Source::new(
+                self.stream.map_ok(paired_with(throttle)).and_then(admit),
+                self.links,
+            ),
             Err(_) => unreachable!("invariant: no argument is zero"),
         }
     }
@@ -63,7 +71,13 @@ impl<T: Send + 'static, S: Elements<T>> Source<T, S> {
     /// stream fails if the throttle rejects it.
     pub fn throttle_with(self, throttle: Throttle) -> Source<T, impl Elements<T>> {
         async fn admit<T>((element, throttle): (T, Throttle)) -> Result<T, Error> {
-            throttle.acquire().await.map_err(Error::new)?;
+            let immediate = throttle.acquire().now_or_never();
+            match immediate {
+                Some(result) => result.map_err(Error::new)?,
+                None => {
+                    spawned(async move { throttle.acquire().await.map_err(Error::new) }).await?
+                }
+            }
             Ok(element)
         }
         Source::new(
