@@ -182,3 +182,30 @@ fn a_flow_restarts_with_fresh_state() {
         assert_eq!(all(&kit, restarting).await, [0, 1, 3, 7]);
     });
 }
+
+#[test]
+fn stop_and_shutdown_reach_the_sources_of_a_restarting_flow() {
+    check(async |kit| {
+        let heartbeats =
+            Flow::new(|input: Source<u64>| input.merge(Source::tick(SECOND).map(|_| 0_u64)));
+        let start = || {
+            collect(
+                kit.system(),
+                of([7]).via_restarting(1, BACKOFF, &heartbeats),
+            )
+        };
+        let (stopped, truncated) = (start(), start());
+        kit.settle().await;
+        stopped.stop();
+        kit.settle().await;
+        assert!(stopped.is_finished());
+        assert_eq!(stopped.await.unwrap(), [7]);
+
+        kit.system().shutdown().await;
+        assert!(matches!(
+            truncated.await.unwrap_err().kind(),
+            ErrorKind::Shutdown
+        ));
+        assert!(kit.time().elapsed() < SECOND);
+    });
+}

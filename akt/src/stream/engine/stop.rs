@@ -58,6 +58,20 @@ impl StopSignal {
         self.waker.register(cx.waker());
         self.observe()
     }
+
+    /// Passes a stop on to sources that were created at run time, and records whether shutdown
+    /// ended one of them early. Call it after each poll of those sources.
+    pub(crate) fn forward(&self, inner: &StopSignals, cx: &Context<'_>) {
+        self.waker.register(cx.waker());
+        inner.stop(match self.state.load(Ordering::Relaxed) {
+            RUNNING => return,
+            state if state == StopCause::Shutdown as u8 => StopCause::Shutdown,
+            _ => StopCause::Request,
+        });
+        if inner.check_complete().is_err() {
+            self.observed.store(true, Ordering::Relaxed);
+        }
+    }
 }
 
 /// A set of signals, keyed by address because the branches of a fan-out can rejoin.

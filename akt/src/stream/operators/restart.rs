@@ -60,7 +60,8 @@ impl<T: Send + 'static, S: Elements<T>> Source<T, S> {
         backoff: Backoff,
         flow: &Flow<T, U>,
     ) -> Source<U> {
-        let (links, flow) = (self.links.clone(), flow.clone());
+        let (signal, links) = StopSignal::new();
+        let (links, flow) = (self.links.clone().join(links), flow.clone());
         let recorder = links.recorder.clone();
         let input = Arc::new(Mutex::new(SharedInput {
             source: self.boxed(),
@@ -70,7 +71,11 @@ impl<T: Send + 'static, S: Elements<T>> Source<T, S> {
         let mut restarts = Restarts::new(max_restarts, backoff);
         let elements = stream::poll_fn(move |cx| {
             loop {
-                match ready!(restarts.poll(cx, || SharedInput::reader(&input).via(&flow))) {
+                let next = restarts.poll(cx, || SharedInput::reader(&input).via(&flow));
+                if let Some((source, _)) = &restarts.running {
+                    signal.forward(&source.links.stops, cx);
+                }
+                match ready!(next) {
                     Some(Err(error)) if input.lock().revoke() => restarts.schedule(error)?,
                     next => return Poll::Ready(next),
                 }
