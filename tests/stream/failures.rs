@@ -209,3 +209,15 @@ fn stop_and_shutdown_reach_the_sources_of_a_restarting_flow() {
         assert!(kit.time().elapsed() < SECOND);
     });
 }
+
+#[test]
+fn a_flow_does_not_restart_after_its_input_has_ended() {
+    check(async |kit| {
+        let sum = Flow::new(|input: Source<u64>| input.fold(0_u64, |sum, n| sum + n).map(panicky));
+        let restarting = of([1, 1]).via_restarting(1, BACKOFF, &sum);
+        assert!(matches!(
+            error(&kit, restarting).await.kind(),
+            ErrorKind::Panicked(_)
+        ));
+    });
+}

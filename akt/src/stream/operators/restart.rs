@@ -51,7 +51,8 @@ impl<T: Send + 'static> Source<T> {
 
 impl<T: Send + 'static, S: Elements<T>> Source<T, S> {
     /// Applies a flow, and restarts it with fresh state when it fails or panics. Elements inside
-    /// the failed flow are lost. An upstream failure still fails the stream.
+    /// the failed flow are lost. An upstream failure still fails the stream, and so does a failure
+    /// after the flow has read the end of its input.
     ///
     /// The limits work as in [`restart`](Source::restart).
     pub fn via_restarting<U: Send + 'static>(
@@ -66,7 +67,7 @@ impl<T: Send + 'static, S: Elements<T>> Source<T, S> {
         let input = Arc::new(Mutex::new(SharedInput {
             source: self.boxed(),
             generation: 0,
-            failed: false,
+            ended: false,
         }));
         let mut restarts = Restarts::new(max_restarts, backoff);
         let elements = stream::poll_fn(move |cx| {
@@ -91,7 +92,8 @@ struct SharedInput<T> {
     source: Source<T>,
     /// Identifies the current reader. A task of a failed instance may still be running.
     generation: u64,
-    failed: bool,
+    /// Whether the source has completed or failed.
+    ended: bool,
 }
 
 impl<T: Send + 'static> SharedInput<T> {
@@ -104,7 +106,7 @@ impl<T: Send + 'static> SharedInput<T> {
                 return Poll::Ready(Some(Err(ErrorKind::Aborted.into())));
             }
             let next = ready!(poll_catching(Pin::new(&mut input.source), cx));
-            input.failed = matches!(next, Some(Err(_)));
+            input.ended = !matches!(next, Some(Ok(_)));
             Poll::Ready(next)
         });
         Source::new(elements, input.source.links.clone()).boxed()
@@ -113,7 +115,7 @@ impl<T: Send + 'static> SharedInput<T> {
     /// Disconnects the current reader. Returns `true` if another can take over.
     fn revoke(&mut self) -> bool {
         self.generation += 1;
-        !self.failed
+        !self.ended
     }
 }
 
