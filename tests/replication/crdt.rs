@@ -273,3 +273,19 @@ async fn replicas_are_selected_by_role() {
     start("data").await.unwrap();
     node.shutdown().await;
 }
+
+#[test]
+fn update_made_after_leaving_is_replicated() {
+    let [a, b, _c] = three(|grains| grains);
+    let (first, second, key) = (start(&a), start(&b), || Key::<GCounter>::new("count"));
+    b.system
+        .on_shutdown(akt::system::Phase::DRAIN, "update", move || async move {
+            second
+                .update(&key(), Local, |count| count.increment(1))
+                .await
+                .unwrap();
+        })
+        .unwrap();
+    assert!(b.run(b.system.shutdown()).is_clean());
+    assert_eq!(a.run(first.get(&key(), Local)), Ok(1));
+}

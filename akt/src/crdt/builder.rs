@@ -171,8 +171,9 @@ impl ReplicatorBuilder {
         let host = Host::start(&self.cluster, NAME, Arc::<Driver>::clone(&driver)).await?;
 
         // A hook is refused only if the system is already shutting down.
-        let [leaving, saving, running] = [&driver; 3].map(Arc::clone);
+        let [leaving, closing, saving, running] = [&driver; 4].map(Arc::clone);
         drop(system.on_shutdown_of_part(Phase::LEAVE, NAME, || leaving.flush()));
+        drop(system.on_shutdown_of_part(Phase::CLOSE, NAME, || closing.finish()));
         if has_file {
             drop(system.on_shutdown_of_part(Phase::FLUSH, NAME, || async {
                 saving.save_or_log(true).await;

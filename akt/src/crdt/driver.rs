@@ -1,6 +1,6 @@
 //! Connects the protocol to the network, the clock, the snapshot file and waiting callers.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
 
@@ -35,6 +35,8 @@ pub(super) struct Core {
     pub(super) watchers: BTreeMap<String, watch::Sender<()>>,
     waiters: BTreeMap<u64, oneshot::Sender<()>>,
     links: BTreeMap<NodeId, Arc<Notify>>,
+    /// The peers that have not accepted everything queued for them.
+    sending: BTreeSet<NodeId>,
     is_closed: bool,
 }
 
@@ -45,6 +47,7 @@ impl Core {
             watchers: BTreeMap::new(),
             waiters: BTreeMap::new(),
             links: BTreeMap::new(),
+            sending: BTreeSet::new(),
             is_closed: false,
         }
     }
@@ -61,6 +64,14 @@ impl Core {
         }
     }
 
+    fn poll_chunk(&mut self, node: NodeId) -> Option<Vec<u8>> {
+        let chunk = self.replica.roster.poll_chunk(node);
+        if chunk.is_none() {
+            self.sending.remove(&node);
+        }
+        chunk
+    }
+
     /// Wakes the tasks that the protocol has output for.
     fn notify(&mut self) {
         for event in self.replica.events.drain(..) {
@@ -75,6 +86,7 @@ impl Core {
         }
         for node in self.replica.roster.ready.drain(..) {
             if let Some(link) = self.links.get(&node) {
+                self.sending.insert(node);
                 link.notify_one();
             }
         }
@@ -142,6 +154,17 @@ impl Driver {
         let peers = self.with(|core| core.replica.roster.connected());
         let flush = |node| self.request(Operation::Sync(node), limits::SERVICE_FLUSH_TIMEOUT);
         join_all(peers.into_iter().map(flush)).await;
+    }
+
+    /// Refuses further updates, and sends those that were made since the node left the cluster.
+    pub(super) async fn finish(self: Arc<Self>) {
+        self.core.lock().is_closed = true;
+        let sent = async {
+            while self.with(|core| !core.sending.is_empty()) {
+                time::sleep(Duration::from_millis(2)).await;
+            }
+        };
+        time::within(limits::SERVICE_FLUSH_TIMEOUT, sent).await;
     }
 
     pub(super) async fn tick_every(&self, interval: Duration) {
@@ -216,7 +239,7 @@ impl Service for Driver {
             // An empty chunk announces this replica and finds out whether the member is one.
             self.send(&mut link, Bytes::new()).await;
             loop {
-                match self.with(|core| core.replica.roster.poll_chunk(node)) {
+                match self.with(|core| core.poll_chunk(node)) {
                     Some(chunk) => self.send(&mut link, chunk.into()).await,
                     None => ready.notified().await,
                 }
@@ -227,18 +250,22 @@ impl Service for Driver {
     fn disconnect(&self, node: NodeId) {
         self.with(|core| {
             core.links.remove(&node);
+            core.sending.remove(&node);
             core.replica.disconnect(node, self.now());
         });
     }
 
     fn left(&self, node: NodeId) {
-        self.with(|core| core.replica.forget(node));
+        self.with(|core| core.replica.left(node));
     }
 
     fn receive(&self, from: NodeId, chunk: &[u8]) -> Option<Vec<u8>> {
         self.with(|core| {
-            core.links.get(&from)?;
-            core.replica.receive(from, chunk);
+            if core.links.contains_key(&from) {
+                core.replica.receive(from, chunk);
+            } else {
+                core.replica.receive_departed(from, chunk)?;
+            }
             Some(Vec::new())
         })
     }

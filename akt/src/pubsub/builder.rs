@@ -61,9 +61,16 @@ impl PubSubBuilder {
     pub async fn start(self) -> Result<PubSub, SpawnError> {
         let driver = Arc::new(Driver::new(&self.cluster, self.config));
         let host = Host::start(&self.cluster, NAME, Arc::<Driver>::clone(&driver)).await?;
-        let (system, leaving) = (self.cluster.system(), Arc::clone(&driver));
-        // The hook is refused only if the system is already shutting down.
-        drop(system.on_shutdown_of_part(Phase::LEAVE, NAME, || leaving.flush()));
+        // Actors can still publish after the node has left.
+        for phase in [Phase::LEAVE, Phase::CLOSE] {
+            let driver = Arc::clone(&driver);
+            // The hook is refused only if the system is already shutting down.
+            drop(
+                self.cluster
+                    .system()
+                    .on_shutdown_of_part(phase, NAME, || driver.flush()),
+            );
+        }
         if let Err(error) = driver.sync(limits::SERVICE_START_TIMEOUT).await {
             tracing::warn!(%error, "pub/sub started without the subscriptions of some members");
         }

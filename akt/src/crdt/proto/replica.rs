@@ -17,7 +17,7 @@
 //! key, a replica reads it from all others.
 
 use std::borrow::Cow;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
 use crate::base::limits::{CRDT_CONCURRENT_PRUNES, CRDT_RECENT_WRITERS};
@@ -34,6 +34,7 @@ use crate::remote::NodeId;
 
 /// The number of messages that follow the first one in an anti-entropy round.
 const ROUND_HOPS: u8 = 5;
+const DEPARTED_MAX: usize = 256;
 
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Config {
@@ -77,6 +78,8 @@ pub(crate) struct Replica {
     requests: BTreeMap<u64, Request>,
     /// The keys that may have writers to prune.
     prunable: BTreeSet<String>,
+    /// The members that left most recently. Their actors can make updates until they stop.
+    departed: VecDeque<(NodeId, Channel)>,
 }
 
 impl Replica {
@@ -92,6 +95,7 @@ impl Replica {
             writer_expires: Duration::ZERO,
             requests: BTreeMap::new(),
             prunable: BTreeSet::new(),
+            departed: VecDeque::new(),
         }
     }
 
@@ -313,6 +317,26 @@ impl Replica {
         if let Some(peer) = peers.into_iter().min_by_key(|_| self.rng.next_u64()) {
             self.roster.send(&[peer], &digests(&self.store, 0..1));
         }
+    }
+
+    /// Records that a member has left gracefully.
+    pub(crate) fn left(&mut self, node: NodeId) {
+        self.forget(node);
+        self.departed.push_front((node, Channel::default()));
+        self.departed.truncate(DEPARTED_MAX);
+    }
+
+    /// Applies the last updates of a member that has left. Returns `None` for any other node.
+    pub(crate) fn receive_departed(&mut self, from: NodeId, chunk: &[u8]) -> Option<()> {
+        let (_, channel) = self.departed.iter_mut().find(|(node, _)| *node == from)?;
+        let batch = channel.receive(chunk).unwrap_or_default();
+        let mut input = Reader(&batch);
+        while let Some(bytes) = input.bytes() {
+            if let Some(Message::Delta { name, delta, .. }) = Message::decode(bytes) {
+                self.merge(name, &delta);
+            }
+        }
+        Some(())
     }
 
     /// Handles a chunk from a live member.

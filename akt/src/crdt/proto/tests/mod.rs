@@ -1,4 +1,4 @@
-//! Tests of the data types and the protocol. `AKT_SEED` sets the first seed, and `AKT_SEEDS` the
+//! Tests of the data types and the protocol. `AKT_SEED` sets the first seed, and `AKT_RUNS` the
 //! number of seeds.
 
 mod laws;
@@ -11,7 +11,7 @@ use crate::base::rng::Rng;
 fn seeds(count: u64) -> impl Iterator<Item = Rng> {
     let var = |name| std::env::var(name).ok().map(|text| text.parse().unwrap());
     let first: u64 = var("AKT_SEED").unwrap_or(0);
-    (first..first + var("AKT_SEEDS").unwrap_or(count)).map(|seed| {
+    (first..first + var("AKT_RUNS").unwrap_or(count)).map(|seed| {
         println!("AKT_SEED={seed}");
         Rng::seeded(seed)
     })
