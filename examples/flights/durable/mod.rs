@@ -27,7 +27,7 @@ use crate::replay::Replayed;
 use crate::row::Flight;
 
 /// The maximum distance between the oldest unacknowledged flight and the newest.
-const WINDOW: usize = 16_384;
+const WINDOW: usize = 2048;
 const KILLS: u16 = 3;
 const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 const RETRY_TIMEOUT: Duration = Duration::from_secs(60);
