@@ -40,6 +40,9 @@ pub(super) enum Staff<M> {
 struct Hand<M> {
     key: WorkerKey,
     jobs: Jobs<M>,
+    /// `None` once the worker has been removed.
+    demand: Option<usize>,
+    is_reachable: bool,
 }
 
 pub(super) struct PoolTask<M> {
@@ -160,6 +163,9 @@ impl<M: Send + Sync + 'static> PoolTask<M> {
                 self.queue.handle_outcome(time::now(), worker, seq, outcome);
                 self.forget_finished(worker);
             }
+            FromWorker::Reachable(worker, is_reachable) => {
+                self.update(worker, |hand| hand.is_reachable = is_reachable)
+            }
             FromWorker::Stopped(worker) => {
                 // If the worker is added again, a new task rechecks whether it has stopped.
                 self.queue.remove_worker(worker);
@@ -191,8 +197,7 @@ impl<M: Send + Sync + 'static> PoolTask<M> {
             }
             Staff::Remove { key, answer } => {
                 if let Some(id) = self.ids.get(&key).copied() {
-                    self.queue.remove_worker(id);
-                    self.forget_finished(id);
+                    self.update(id, |hand| hand.demand = None);
                 }
                 let _ = answer.send(());
             }
@@ -206,10 +211,10 @@ impl<M: Send + Sync + 'static> PoolTask<M> {
         });
         if let Some(id) = known {
             // Reuse the ID so that assigned jobs still count toward the demand.
-            self.queue.add_worker(id, demand);
+            self.update(id, |hand| hand.demand = Some(demand));
             return Ok(());
         }
-        if self.queue.workers() >= DELIVERY_WORKERS_MAX {
+        if self.queue.workers().max(self.workers.len()) >= DELIVERY_WORKERS_MAX {
             return Err(DeliveryFault::PoolFull);
         }
         self.hired += 1;
@@ -217,7 +222,15 @@ impl<M: Send + Sync + 'static> PoolTask<M> {
         let (name, pool) = (Arc::clone(&self.name), self.to_pool.clone());
         let (jobs, ended) = hire(id, pool, name, self.log);
         self.ids.insert(key, id);
-        self.workers.insert(id, Hand { key, jobs });
+        self.workers.insert(
+            id,
+            Hand {
+                key,
+                jobs,
+                demand: Some(demand),
+                is_reachable: true,
+            },
+        );
         self.ends.push(join(ready(id), ended));
         self.queue.add_worker(id, demand);
         Ok(())
@@ -232,8 +245,25 @@ impl<M: Send + Sync + 'static> PoolTask<M> {
         }
     }
 
+    fn update(&mut self, id: WorkerId, change: impl FnOnce(&mut Hand<M>)) {
+        let Some(hand) = self.workers.get_mut(&id) else {
+            return;
+        };
+        change(hand);
+        match hand.demand.filter(|_| hand.is_reachable) {
+            Some(demand) => self.queue.add_worker(id, demand),
+            None => self.queue.remove_worker(id),
+        }
+        self.forget_finished(id);
+    }
+
     fn forget_finished(&mut self, id: WorkerId) {
-        if !self.queue.has_worker(id) {
+        if !self.queue.has_worker(id)
+            && self
+                .workers
+                .get(&id)
+                .is_some_and(|hand| hand.demand.is_none())
+        {
             self.forget(id);
         }
     }

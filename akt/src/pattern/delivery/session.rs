@@ -27,6 +27,8 @@ pub(super) struct Session<K, E> {
     /// The current attempts of the first unanswered asks.
     sent: VecDeque<Contained<Ask<(), E>>>,
     pause: Option<Pin<Box<Sleep>>>,
+    /// The asks below this number have been sent, so they may have been handled.
+    attempted: u64,
 }
 
 impl<K, E> Session<K, E> {
@@ -37,6 +39,7 @@ impl<K, E> Session<K, E> {
             unanswered: VecDeque::new(),
             sent: VecDeque::new(),
             pause: None,
+            attempted: 0,
         }
     }
 
@@ -64,7 +67,11 @@ impl<K, E> Session<K, E> {
     ) -> Poll<(K, Result<(), AskError<E>>)> {
         let result = loop {
             if is_gone && self.sent.is_empty() {
-                break Err(AskError::Stopped);
+                break Err(if self.base < self.attempted {
+                    AskError::Lost("the worker's node was lost".into())
+                } else {
+                    AskError::Stopped
+                });
             }
             if let Some(pause) = &mut self.pause {
                 ready!(pause.as_mut().poll(cx));
@@ -81,6 +88,7 @@ impl<K, E> Session<K, E> {
             };
             match ready!(context.enter(|| Pin::new(&mut **first).poll(cx))) {
                 Err(AskError::Lost(_) | AskError::Timeout | AskError::Unreachable(_)) => {
+                    self.attempted = self.base + self.sent.len() as u64;
                     self.sent.clear();
                     self.pause = Some(Box::pin(time::sleep(RESEND_DELAY)));
                 }

@@ -10,6 +10,7 @@ use std::task::{Context, Poll};
 use tokio::sync::{mpsc, oneshot};
 
 use crate::actor::{Accepts, ActorRef};
+use crate::actor::{Protocol, StopReason};
 use crate::base::limits::DELIVERY_WINDOW_MAX;
 use crate::dispatch::task;
 use crate::pattern::delivery::asks::{Answer, Asks};
@@ -26,6 +27,8 @@ pub(super) enum FromWorker {
     },
     /// The worker has stopped: it takes no more jobs. Outcomes of those that it had may still come.
     Stopped(WorkerId),
+    /// The worker's node was lost, or is back.
+    Reachable(WorkerId, bool),
 }
 
 /// The job channel to a worker. The pool never exceeds the worker's current demand.
@@ -49,13 +52,7 @@ where
     Box::new(move |id, pool, name, log| {
         let (to_worker, jobs) = mpsc::channel(DELIVERY_WINDOW_MAX);
         let (alive, ended) = oneshot::channel();
-        let watched = actor.clone();
-        let stopped: Pin<Box<dyn Future<Output = ()> + Send>> =
-            if actor.is_local() || actor.is_remote_actor() {
-                Box::pin(async move { drop(watched.stopped().await) })
-            } else {
-                Box::pin(pending())
-            };
+        let stopped = Box::pin(watch(actor.clone(), true));
         let worker = Worker {
             id,
             actor,
@@ -74,6 +71,17 @@ where
     })
 }
 
+/// Returns whether the actor is reachable once that changes, or `None` once it has stopped.
+async fn watch<P: Protocol + Send>(actor: ActorRef<P>, is_reachable: bool) -> Option<bool> {
+    if !is_reachable {
+        return actor.reconnected()?.await.then_some(true);
+    }
+    if !actor.is_local() && !actor.is_remote_actor() {
+        return pending().await;
+    }
+    (actor.stopped().await.reason == StopReason::NodeLost).then_some(false)
+}
+
 struct Worker<M, P: Accepts<Delivery<M>>> {
     id: WorkerId,
     actor: ActorRef<P>,
@@ -81,7 +89,7 @@ struct Worker<M, P: Accepts<Delivery<M>>> {
     /// The pool sends no more jobs.
     dismissed: bool,
     asks: Asks<u64, P::Err>,
-    stopped: Pin<Box<dyn Future<Output = ()> + Send>>,
+    stopped: Pin<Box<dyn Future<Output = Option<bool>> + Send>>,
     is_stopped: bool,
     pool: mpsc::Sender<FromWorker>,
     name: Arc<str>,
@@ -93,6 +101,7 @@ struct Worker<M, P: Accepts<Delivery<M>>> {
 enum Input<M> {
     Job(Option<Assignment<Kept<M>>>),
     Answer(u64, Answer),
+    Reachable(bool),
     Stopped,
 }
 
@@ -122,6 +131,11 @@ where
                     self.asks.ask(seq, &self.actor, delivery);
                     continue;
                 }
+                Input::Reachable(is_reachable) => {
+                    self.asks.is_gone = !is_reachable;
+                    self.stopped = Box::pin(watch(self.actor.clone(), is_reachable));
+                    FromWorker::Reachable(self.id, is_reachable)
+                }
                 Input::Stopped => {
                     (self.is_stopped, self.asks.is_gone) = (true, true);
                     FromWorker::Stopped(self.id)
@@ -129,7 +143,9 @@ where
                 Input::Answer(seq, answer) => {
                     let outcome = match answer {
                         Answer::Outcome(outcome) => outcome,
-                        Answer::Stopped if self.is_stopped => Outcome::NotHandled,
+                        Answer::Stopped if self.is_stopped || self.asks.is_gone => {
+                            Outcome::NotHandled
+                        }
                         Answer::Stopped => {
                             // Report the stop first, so that the job goes to another worker.
                             self.is_stopped = true;
@@ -160,8 +176,10 @@ where
         {
             return Poll::Ready(Input::Job(job));
         }
-        if !self.is_stopped && self.stopped.as_mut().poll(cx).is_ready() {
-            return Poll::Ready(Input::Stopped);
+        if !self.is_stopped
+            && let Poll::Ready(change) = self.stopped.as_mut().poll(cx)
+        {
+            return Poll::Ready(change.map_or(Input::Stopped, Input::Reachable));
         }
         Poll::Pending
     }
