@@ -347,33 +347,17 @@ async fn senders_wait_for_room_on_the_way_to_a_grain_of_another_node() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_full_grain_answers_asks_of_another_node_and_drops_its_tells() {
+async fn a_full_grain_returns_tells_and_delays_asks_on_every_node() {
     let [(one, _), (two, _)] = two().await;
     one.grain::<Narrow>(0).pass().send().await.unwrap();
-    // Only tells on the owning node are returned to the caller. Remote tells become dead letters.
-    let dead = || one.dead_letter_count() + two.dead_letter_count();
-    let deadline = tokio::time::Instant::now() + PATIENCE;
-    while !HELD[0].load(Ordering::Relaxed) {
-        assert!(tokio::time::Instant::now() < deadline, "nobody passes");
-        tokio::task::yield_now().await;
+    akt_tests::support::until("the grain is busy", || HELD[0].load(Ordering::Relaxed)).await;
+    let mut asks = Vec::new();
+    for system in [&one, &two] {
+        let grain = system.grain::<Narrow>(0);
+        akt_tests::support::until("a tell is returned", || grain.write(0).tell().is_err()).await;
+        asks.push(grain.write(0).timeout(PATIENCE).into_future());
     }
-    while dead() == 0 {
-        assert!(tokio::time::Instant::now() < deadline, "no tell is dropped");
-        for system in [&one, &two] {
-            // Ignore the result, because the test checks the dead letters.
-            let _ = system.grain::<Narrow>(0).write(0).tell();
-        }
-        tokio::task::yield_now().await;
-    }
-    let asked = |system: &ActorSystem| system.grain::<Narrow>(0).write(0).into_future();
-    // A local ask on the owning node waits for capacity.
-    let first = async {
-        tokio::select! {
-            answer = asked(&one) => answer,
-            answer = asked(&two) => answer,
-        }
-    };
-    let refused = tokio::time::timeout(PATIENCE, first).await.unwrap();
-    assert_eq!(refused, Err(AskError::MailboxFull));
     GATES[0].add_permits(1);
+    futures_util::future::try_join_all(asks).await.unwrap();
+    assert_eq!(one.dead_letter_count() + two.dead_letter_count(), 0);
 }

@@ -1,13 +1,11 @@
 //! Host names, and nodes that are reached at another address than they advertise.
 
 use std::net::SocketAddr;
-use std::time::Duration;
 
-use akt::prelude::*;
 use akt::remote::{ConnectionEvent, LookupError};
-use akt_tests::support::{Latch, until};
+use akt_tests::support::until;
 
-use crate::{Account, AccountRef, TestResult, builder, node, soon, spawn, start};
+use crate::{Account, TestResult, builder, node, spawn, start};
 
 /// Forwards one client's packets to `to`, like a NAT gateway.
 async fn forwarder(to: SocketAddr) -> std::io::Result<SocketAddr> {
@@ -30,7 +28,7 @@ async fn forwarder(to: SocketAddr) -> std::io::Result<SocketAddr> {
 #[tokio::test]
 async fn two_addresses_of_a_node_share_one_connection() -> TestResult {
     let (here, there) = (node().await?, node().await?);
-    let mut events = there
+    let events = there
         .system
         .events()
         .subscribe::<ConnectionEvent>(akt::system::Subscribe::lagging(8));

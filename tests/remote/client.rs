@@ -1,15 +1,14 @@
 //! Calling a cluster from a process that is not a member.
 
 use std::net::SocketAddr;
-use std::time::Duration;
 
 use akt::grain::GrainKind;
 use akt::node::{Balancing, NodeBuilder};
 use akt::prelude::*;
 use akt::{Client, Node};
-use akt_tests::support::{Latch, until};
+use akt_tests::support::until;
 
-use crate::{Account, AccountRef, TestResult, builder, node, soon, spawn, start};
+use crate::{Account, TestResult};
 
 #[grain(key = u64, name = "client.Counter")]
 #[derive(Default)]

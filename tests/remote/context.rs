@@ -1,8 +1,8 @@
 //! Context propagation, cancellation and deadlock detection across nodes.
 
-use crate::{Account, AccountRef, TestResult, builder, node, soon, spawn, start};
+use crate::{TestResult, builder, node, soon, start};
 use akt::prelude::*;
-use akt_tests::support::{Latch, until};
+use akt_tests::support::Latch;
 use std::time::Duration;
 
 use akt::actor::MessageContext;

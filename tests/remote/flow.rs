@@ -1,14 +1,12 @@
 //! Backpressure from remote mailboxes, large messages and compression.
 
-use std::time::Duration;
-
 use akt::actor::SendFault;
 use akt::prelude::*;
 use akt::remote::Compression;
-use akt_tests::support::{Latch, until};
+use akt_tests::support::Latch;
 use futures_util::FutureExt;
 
-use crate::{Account, AccountRef, TestResult, builder, node, soon, spawn, start};
+use crate::{Account, AccountRef, TestResult, builder, node, soon, start};
 
 #[grain(key = u64, name = "flow.Slow", mailbox = bounded(4), factory)]
 struct Slow {
@@ -214,5 +212,82 @@ async fn compression_applies_above_the_threshold() -> TestResult {
             );
         }
     }
+    Ok(())
+}
+
+impl akt::remote::Spawnable for Named {
+    type Args = ();
+}
+
+#[actor(remote, mailbox = bounded(4))]
+struct Named(u64);
+
+#[handlers]
+impl Named {
+    #[handler]
+    pub fn take(&mut self, _padding: bytes::Bytes) {
+        self.0 += 1;
+    }
+
+    #[handler]
+    pub fn count(&self) -> u64 {
+        self.0
+    }
+}
+
+/// The client picks a member by the hash of the name, so some of these calls are forwarded.
+#[tokio::test]
+async fn full_mailbox_pauses_a_client_through_any_member() -> TestResult {
+    let host = crate::client::member(None)
+        .actor(akt::remote::ActorKind::new(|()| Named(0)))
+        .start()
+        .await?;
+    let other = crate::client::member(Some(&host)).start().await?;
+    let client = akt::Client::builder("shop")
+        .contacts([other.cluster().local_node().addr])
+        .identity(Identity::development("p")?)
+        .remote(|remote| remote.bind("127.0.0.1:0"))
+        .start()
+        .await?;
+    for name in ["a", "b", "c", "d", "e", "f"] {
+        host.spawn::<Named>(()).name(name).await?;
+        let (actor, mut sent) = (client.lookup_global::<Named>(name).await?, 0);
+        host.system().suspend(name);
+        while actor.take(vec![0; 20_000].into()).tell().is_ok() {
+            client
+                .remote()
+                .ping(other.cluster().local_node().addr)
+                .await?;
+            sent += 1;
+            assert!(sent < 1000, "the client was never paused");
+        }
+        host.system().reinstate(name);
+        soon(actor.take(bytes::Bytes::new()).send()).await?;
+        assert_eq!(soon(actor.count()).await?, sent + 1);
+    }
+    Ok(())
+}
+
+#[tokio::test]
+async fn reply_that_does_not_fit_the_queue_fails_its_ask() -> TestResult {
+    let (here, there) = (node().await?, node().await?);
+    there.account().await?;
+    let account = here
+        .remote
+        .lookup::<Account>(there.addr(), "account")
+        .await?;
+    let asks = (0..120).map(|_| account.blow_up(1 << 20).into_future());
+    let failures: Vec<_> = soon(futures_util::future::join_all(asks))
+        .await
+        .into_iter()
+        .filter_map(Result::err)
+        .collect();
+    assert!(
+        failures
+            .iter()
+            .all(|error| matches!(error, AskError::ReplyNotSent(_))),
+        "{failures:?}"
+    );
+    assert_eq!(there.remote.stats().answers_dropped, failures.len() as u64);
     Ok(())
 }

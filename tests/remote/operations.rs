@@ -6,10 +6,10 @@ use akt::pattern::delivery::WorkPool;
 use akt::pattern::router::{Group, Router};
 use akt::prelude::*;
 use akt::remote::{ActorKind, OperationError, Spawnable};
-use akt_tests::support::{Latch, until};
+use akt_tests::support::until;
 
 use crate::processes::Sink;
-use crate::{Account, AccountRef, TestResult, builder, node, soon, spawn, start};
+use crate::{Account, TestResult, builder, node, soon, start};
 
 impl Spawnable for Account {
     type Args = u64;

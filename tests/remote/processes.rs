@@ -1,8 +1,7 @@
 //! Delivery guarantees between processes under packet loss, a one-way partition, a pause and a kill.
 
-use crate::{Account, AccountRef, TestResult, builder, node, soon, spawn, start};
+use crate::{builder, spawn, start};
 use akt::prelude::*;
-use akt_tests::support::{Latch, until};
 use std::time::Duration;
 
 use akt::pattern::delivery::Delivery;

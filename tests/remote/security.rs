@@ -1,8 +1,7 @@
 //! Authorization by certificate, and limits on connections.
 
-use crate::{Account, AccountRef, TestResult, builder, node, soon, spawn, start};
+use crate::{Account, TestResult, builder, soon, start};
 use akt::prelude::*;
-use akt_tests::support::{Latch, until};
 use std::time::Duration;
 
 use crate::operations::accounts;

@@ -23,6 +23,7 @@ use crate::grain::spec::{Grain, kind_of};
 use crate::grain::{handoff, named};
 use crate::remote::{InboundGrain, NAMED, NodeId, STOP, hash_of};
 use crate::system::{ActorSystem, Phase};
+use std::net::SocketAddr;
 
 pub(super) type NewHost = Box<dyn FnOnce(Router) -> Arc<dyn AnyHost> + Send + Sync>;
 
@@ -260,6 +261,16 @@ struct Inbound {
 }
 
 impl InboundGrain for Inbound {
+    fn next_hop(&self, kind: u64, key: &[u8]) -> Option<SocketAddr> {
+        let service = self.service.upgrade()?;
+        let node = if kind == NAMED {
+            service.directory.remote_host(str::from_utf8(key).ok()?)
+        } else {
+            service.router.owner(kind, hash_of(kind, key))
+        }?;
+        (node != service.coordinator().me).then_some(node.addr)
+    }
+
     fn call(&self, from: NodeId, kind: u64, key: &[u8], call: InboundCall) -> Option<InboundCall> {
         match self.service.upgrade() {
             Some(service) => service.call(from, kind, key, call),

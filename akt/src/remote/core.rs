@@ -49,6 +49,11 @@ pub(crate) trait InboundGrain: Send + Sync + 'static {
     /// Returns the call if the grain's mailbox reported backpressure.
     fn call(&self, from: NodeId, kind: u64, key: &[u8], call: InboundCall) -> Option<InboundCall>;
 
+    /// Returns the other node that a call would be sent to now.
+    fn next_hop(&self, _kind: u64, _key: &[u8]) -> Option<SocketAddr> {
+        None
+    }
+
     /// Returns the grain's activation on this node.
     fn activation(&self, _kind: u64, _key: &[u8]) -> Option<AnyRef> {
         None

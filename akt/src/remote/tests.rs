@@ -9,13 +9,13 @@ use bytes::Bytes;
 
 use super::proto::frame::{Frame, Header, Kind, frame};
 use super::*;
-use crate::actor::WhenFull;
 use crate::actor::{
     ActorPath, ActorRef, AskError, AskFault, Call, InboundCall, MethodInfo, Outbound, PendingReply,
     Protocol, RefTarget, RejectedCall, RemoteYes, Reply, SendFault, Signal, StopKind, Unsent,
-    WireProtocol, send_call,
+    WhenFull, WireProtocol, send_call,
 };
 use crate::base::{limits, time};
+use crate::remote::call::caller::Caller;
 use crate::remote::call::inbound::Inbound;
 use crate::remote::call::retry::RetryOnce;
 use crate::system::ActorSystem;
@@ -301,7 +301,7 @@ async fn a_call_that_cannot_be_passed_on_is_given_back() {
 async fn an_answer_is_that_of_the_run_whose_connection_brought_it() {
     let (a, b) = (node().await, node().await);
     let peer = a.core.peer(b.local_addr());
-    let answer = peer.control(&frame(Header::new(Kind::Ping), &[], &[]));
+    let answer = peer.control_on(peer.lane(None), &frame(Header::new(Kind::Ping), &[], &[]));
     let earlier = NodeId {
         addr: b.local_addr(),
         incarnation: 1,

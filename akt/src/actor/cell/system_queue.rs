@@ -5,6 +5,7 @@ use std::any::Any;
 use super::{Phase, SystemMessage};
 use crate::actor::cell::log;
 use crate::actor::cell::turn::Turn;
+#[cfg(feature = "remote")]
 use crate::actor::remoting::codec::Remoting;
 use crate::actor::traits::Actor;
 use crate::base::panic::{catch, discard};

@@ -125,7 +125,7 @@ pub(crate) enum WhenFull {
 pub(crate) struct CallExtras {
     pub(crate) context: Option<MessageContext>,
     /// Counts toward the sender's backlog until the call is decoded or dropped.
-    pub(crate) charges: Vec<Box<dyn Send + Sync>>,
+    pub(crate) charges: Vec<Box<dyn std::any::Any + Send + Sync>>,
 }
 
 impl InboundCall {

@@ -23,6 +23,10 @@ impl Reroute for Gateway {
 }
 
 impl InboundGrain for Gateway {
+    fn next_hop(&self, kind: u64, key: &[u8]) -> Option<SocketAddr> {
+        self.route(kind, key)
+    }
+
     /// Sends a call that was made through a protocol reference.
     fn call(&self, from: NodeId, kind: u64, key: &[u8], call: InboundCall) -> Option<InboundCall> {
         let members = self

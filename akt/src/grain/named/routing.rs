@@ -59,6 +59,13 @@ impl Directory {
         self.usable(name, cached, view)
     }
 
+    pub(in crate::grain) fn remote_host(self: &Arc<Self>, path: &str) -> Option<NodeId> {
+        match self.locate(root(path), &self.coordinator().view())? {
+            Location::At(node) => Some(node),
+            Location::Here(_) => None,
+        }
+    }
+
     fn usable(&self, name: &str, host: Option<NodeId>, view: &View) -> Option<Location> {
         if let Some(hosted) = self
             .hosted

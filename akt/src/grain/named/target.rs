@@ -193,9 +193,7 @@ impl<P: WireProtocol + Send> RefTarget<P> for NamedTarget {
     }
 
     fn pace(&self) -> Option<BoxFuture<'static, ()>> {
-        let Location::At(node) = self.locate()? else {
-            return None;
-        };
+        let node = self.directory.remote_host(&self.path)?;
         self.directory
             .router
             .remote()?

@@ -127,16 +127,17 @@ impl PeerSink {
         }
     }
 
-    fn send(&self, frame: &mut AlignedBuffer) {
+    fn send(&self, kind: Kind, frame: &mut AlignedBuffer) -> bool {
         let caller = &self.caller;
-        caller
-            .peer
-            .answer(Some(self.key).filter(|key| *key != 0), frame);
+
         if caller.has_asks.load(Ordering::Acquire) {
             let mut asks = caller.asks.lock();
             asks.remove(&self.correlation);
             caller.has_asks.store(!asks.is_empty(), Ordering::Release);
         }
+        caller
+            .peer
+            .answer(Some(self.key).filter(|key| *key != 0), kind, frame)
     }
 }
 
@@ -148,7 +149,10 @@ impl ReplySink for PeerSink {
         let (mut buffer, peer) = (take_buffer(), &self.caller.peer);
         let header = self.header(Kind::Reply);
         match peer.within(|| write_frame(&mut buffer, header, &[], peer.message_limit(), encode)) {
-            Ok(()) => self.send(&mut buffer),
+            Ok(()) if self.send(Kind::Reply, &mut buffer) => {}
+            Ok(()) => self.fault(AskFault::reply_not_sent(
+                "the queue to the caller's node is full",
+            )),
             Err(error) => self.fault(AskFault::reply_not_sent(error)),
         }
         give_buffer(buffer);
@@ -157,7 +161,7 @@ impl ReplySink for PeerSink {
     fn fault(self: Box<Self>, fault: AskFault) {
         let mut buffer = AlignedBuffer::new();
         buffer.extend_from_slice(&fault_frame(self.header(Kind::Fault), &fault));
-        self.send(&mut buffer);
+        self.send(Kind::Fault, &mut buffer);
     }
 
     fn late(self: Box<Self>) {

@@ -150,7 +150,7 @@ async fn follow(remote: Remote, caller: Arc<Caller>, probe: Probe) -> Option<Vec
         *probe.visited.first()?,
     );
     let callee = match &probe.edge.callee {
-        Callee::Actor(uid) => core.export(*uid)?,
+        Callee::Actor(uid) => core.export(*uid).filter(|actor| caller.may_see(actor))?,
         Callee::Grain(kind, key) => core.grain_handler()?.activation(*kind, key)?,
     };
     let search = || {

@@ -10,7 +10,7 @@ use bytes::Bytes;
 
 use crate::actor::call::timeouts::Told;
 use crate::actor::{
-    AnyRef, AskFault, DeadLetterReason, InboundCall, ReplySink, SendFault, StopKind, WhenFull,
+    AnyRef, AskFault, DeadLetterReason, InboundCall, SendFault, StopKind, WhenFull,
 };
 use crate::base::time::now;
 use crate::remote::NodeId;
@@ -409,7 +409,7 @@ impl Inbound {
     fn send(&self, frame: &[u8]) {
         let mut buffer = AlignedBuffer::new();
         buffer.extend_from_slice(frame);
-        self.peer.answer(None, &mut buffer);
+        self.peer.answer(None, Kind::Pong, &mut buffer);
     }
 }
 

@@ -6,6 +6,7 @@ use std::cell::Cell;
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::actor::WhenFull;
 use crate::actor::cell::current;
 use crate::actor::remoting::transport::Encode;
 use crate::actor::reply::Handover;
@@ -101,6 +102,8 @@ struct OutboundCall<'a> {
     method_map: &'a MethodMap,
     /// Whether to retry the ask if its reply is lost.
     repeats: bool,
+    /// The origin of the call is paused instead of the call being refused.
+    may_overflow: bool,
     /// The remaining timeout. The receiver skips the ask once it expires.
     timeout: Duration,
     buffer: AlignedBuffer,
@@ -116,6 +119,7 @@ impl<'a> OutboundCall<'a> {
             target,
             method_map,
             repeats: false,
+            may_overflow: false,
             timeout: peer.options.ask_timeout,
             buffer: take_buffer(),
             context: MessageContext::current(),
@@ -131,7 +135,10 @@ impl<'a> OutboundCall<'a> {
         form: Encoding,
         encode: Encode<'_>,
     ) -> Result<(), SendFault> {
-        self.peer.admit()?;
+        match self.peer.admit() {
+            Err(SendFault::Backpressure) if self.may_overflow => {}
+            admitted => admitted?,
+        }
         if self.peer.flow.is_paused(self.lane_key)
             && !matches!(
                 self.target,
@@ -291,6 +298,7 @@ pub(crate) fn forward(
 ) -> Result<(), (SendFault, InboundCall)> {
     let mut outbound = OutboundCall::new(peer, target, &MethodMap::ALIKE);
     outbound.reroute = reroute;
+    outbound.may_overflow = call.when_full != WhenFull::Reject;
     outbound.context = call.context().or(outbound.context.take());
     if let Some(left) = call.time_left() {
         // Less than a millisecond is too short for a round trip, and 0 would mean no timeout.
@@ -317,6 +325,7 @@ pub(crate) fn forward(
                 })
             });
             outbound.commit(relay);
+            peer.relay_backpressure(&mut call, outbound.lane_key);
             Ok(())
         }
         Err(fault) => Err((fault, call)),
@@ -347,5 +356,30 @@ impl PendingReply for Relay {
             }),
             Err(fault) => self.sink.fault(fault),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::remote::proto::association::Why;
+    use crate::remote::tests::node;
+
+    #[tokio::test]
+    async fn a_tell_is_a_dead_letter_when_the_node_shuts_down_while_it_is_written() {
+        let (a, b) = (node().await, node().await);
+        let peer = a.core.peer(b.local_addr());
+        let target = Target::Actor {
+            uid: 1,
+            incarnation: 1,
+        };
+        let mut call = OutboundCall::new(&peer, target, &MethodMap::ALIKE);
+        call.write(MethodId::of("say"), 0, Encoding::Archived, &mut |_, _| {
+            Ok(())
+        })
+        .expect("it is open");
+        peer.close(&Why::from("a test"));
+        call.commit(None);
+        assert_eq!(a.stats().messages_lost, 1);
     }
 }

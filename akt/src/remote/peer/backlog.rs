@@ -12,10 +12,14 @@ use tokio::sync::Notify;
 
 use crate::actor::{InboundCall, WhenFull};
 use crate::base::limits;
+use crate::dispatch::task;
 use crate::remote::peer::Peer;
 use crate::remote::proto::association::CONTROL_LANE;
 use crate::remote::proto::frame::{Header, Kind};
 use crate::remote::proto::lane::Outgoing;
+
+/// The limit per actor once half of the limit per peer is used.
+const SCARCE_BYTES: usize = 1 << 20;
 
 #[derive(Default)]
 struct Account {
@@ -94,11 +98,50 @@ impl Peer {
             }));
     }
 
+    /// Pauses the origin of a call that was forwarded to this peer, for as long as `key` has no capacity here.
+    pub(in crate::remote) fn relay_backpressure(
+        self: &Arc<Self>,
+        call: &mut InboundCall,
+        key: u64,
+    ) {
+        let mut charges = call
+            .extras
+            .take()
+            .map(|extras| extras.charges)
+            .unwrap_or_default();
+        if charges.is_empty() || self.admit_to(key).is_ok() {
+            return;
+        }
+        for charge in charges
+            .iter_mut()
+            .filter_map(|charge| charge.downcast_mut::<Charge>())
+        {
+            charge.overflowed += 1;
+            charge
+                .peer
+                .update_account(charge.key, |account| account.overflowed += 1);
+        }
+        if let Some(core) = self.core.upgrade() {
+            let peer = Arc::clone(self);
+            task::spawn_on(core.system().runtime(), async move {
+                let _ = peer.capacity(key).await;
+                drop(charges);
+            });
+        }
+    }
+
     fn update_account(&self, key: u64, change: impl FnOnce(&mut Account)) {
         let mut accounts = self.backlog.accounts.lock();
         let account = accounts.entry(key).or_default();
         change(account);
-        let limit = limits::REMOTE_BACKLOG_BYTES / if account.is_paused { 2 } else { 1 };
+        // Pausing early keeps a few stalled actors from using up the peer's limit, which blocks its lanes.
+        let is_scarce =
+            self.backlog.bytes.load(Ordering::Relaxed) > limits::REMOTE_PEER_BACKLOG_BYTES / 2;
+        let limit = if is_scarce {
+            SCARCE_BYTES
+        } else {
+            limits::REMOTE_BACKLOG_BYTES
+        } / if account.is_paused { 2 } else { 1 };
         let is_paused = account.overflowed > 0 || account.bytes >= limit;
         if std::mem::replace(&mut account.is_paused, is_paused) != is_paused {
             self.signal_flow(key, is_paused);

@@ -13,6 +13,7 @@ use futures_util::future::Shared;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot};
 
+use crate::actor::{SendFault, Unsent};
 use crate::base::limits;
 use crate::remote::peer::Peer;
 use crate::remote::proto::frame::{Header, Kind};
@@ -84,6 +85,27 @@ impl Flow {
 }
 
 impl Peer {
+    /// Checks whether a call to `key` would be accepted now.
+    pub(in crate::remote) fn admit_to(&self, key: u64) -> Result<(), SendFault> {
+        self.admit()?;
+        if self.flow.is_paused(key) {
+            Err(SendFault::Backpressure)
+        } else {
+            Ok(())
+        }
+    }
+
+    /// Waits until a call to `key` would be accepted.
+    pub(in crate::remote) async fn capacity(&self, key: u64) -> Result<(), SendFault> {
+        let admit = |message| {
+            self.admit_to(key)
+                .map_err(|fault| Unsent { fault, message })
+        };
+        self.when_room(key, (), admit)
+            .await
+            .map_err(|unsent| unsent.fault)
+    }
+
     /// Counts a `send`, and returns what it must wait for.
     pub(in crate::remote) fn pace(&self, key: u64) -> Option<BoxFuture<'static, ()>> {
         let mut windows = self.flow.windows.lock();

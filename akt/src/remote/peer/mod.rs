@@ -363,11 +363,21 @@ impl Peer {
         sent.is_ok()
     }
 
-    /// Queues a reply, or drops it if even the capacity reserved for replies is exhausted.
-    pub(crate) fn answer(&self, target: Option<u64>, frame: &mut AlignedBuffer) {
+    /// Queues a reply, or returns `false` if even the capacity reserved for replies is exhausted.
+    pub(crate) fn answer(
+        &self,
+        target: Option<u64>,
+        kind: Kind,
+        frame: &mut AlignedBuffer,
+    ) -> bool {
         let (lane, sent) = self.with(|association| {
             let lane = target.map_or(CONTROL_LANE, |target| association.lane_of(target));
-            (lane, association.answer(lane, outgoing(frame)))
+            let queue = if kind == Kind::Reply {
+                Association::answer
+            } else {
+                Association::report
+            };
+            (lane, queue(association, lane, outgoing(frame)))
         });
         match sent {
             Ok(true) => self.wake(lane),
@@ -378,6 +388,7 @@ impl Peer {
                 }
             }
         }
+        sent != Err(NotQueued::Full)
     }
 
     /// Queues a frame if the peer is connected or connecting. Never dials.

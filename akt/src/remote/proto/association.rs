@@ -199,6 +199,15 @@ impl<R> Association<R> {
         }
     }
 
+    /// Queues an error or a pong. These have further capacity, so that callers learn of dropped replies.
+    pub(crate) fn report(&mut self, lane: usize, frame: Outgoing<'_>) -> Result<bool, NotQueued> {
+        if self.over(2 * limits::REMOTE_REPLY_FACTOR) {
+            Err(NotQueued::Full)
+        } else {
+            self.send(lane, frame)
+        }
+    }
+
     /// Connects although nothing is to be sent.
     pub(crate) fn demand(&mut self) {
         if let Some(ticket) = self.link.demand() {

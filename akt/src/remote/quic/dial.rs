@@ -96,7 +96,19 @@ impl Core {
         if is_client(peer.addr) {
             return Err(Why::from("the client is not connected to this node"));
         }
-        let connection = self.connect(peer).await?;
+        let (connection, is_direct) = self.connect(peer, true).await?;
+        match self.introduce(connection).await {
+            opened if is_direct => return opened,
+            Ok(opened) if opened.hello.node.addr == peer.addr => return Ok(opened),
+            Ok(other) => other.connection.close(CLOSE_CODE, b"duplicate connection"),
+            Err(why) if why.reason.is_some_and(RefusalReason::is_routine) => {}
+            Err(why) => return Err(why),
+        }
+        // The other address can be shared with other nodes, which says nothing about this peer.
+        self.introduce(self.connect(peer, false).await?.0).await
+    }
+
+    async fn introduce(&self, connection: quinn::Connection) -> Result<Established, Why> {
         let introduced = async {
             let (_, permissions) = self.authorize(&connection)?;
             if permissions != Permissions::MEMBER {
@@ -120,7 +132,12 @@ impl Core {
     }
 
     /// Dials the advertised address and, if that is slow to answer, the peer's other address too.
-    async fn connect(&self, peer: &Peer) -> Result<quinn::Connection, Why> {
+    /// Also returns whether the advertised address answered.
+    async fn connect(
+        &self,
+        peer: &Peer,
+        tries_other: bool,
+    ) -> Result<(quinn::Connection, bool), Why> {
         let endpoint = self
             .endpoint
             .lock()
@@ -128,7 +145,7 @@ impl Core {
             .ok_or_else(|| Why::from("this node is shut down"))?;
         let via = peer.route.lock().via.clone();
         let fallback = async {
-            let via = via?;
+            let via = via.filter(|_| tries_other)?;
             time::sleep(limits::REMOTE_REDIAL.min(self.options.dial_timeout / 8)).await;
             let others = dns::resolve(&via)
                 .await
@@ -139,14 +156,14 @@ impl Core {
             if dials.is_empty() {
                 return None;
             }
-            Some(select_ok(dials).await.ok()?.0)
+            Some((select_ok(dials).await.ok()?.0, false))
         };
         let fallback = fallback.shared();
         tokio::select! {
             biased;
             direct = endpoint.dial(peer.addr) => match direct {
                 Err(why) => fallback.await.ok_or(why),
-                direct => direct,
+                Ok(direct) => Ok((direct, true)),
             },
             Some(connection) = fallback.clone() => Ok(connection),
         }

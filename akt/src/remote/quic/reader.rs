@@ -70,6 +70,7 @@ impl Readers {
             parked: VecDeque::new(),
             parked_bytes: 0,
             blocked: HashMap::new(),
+            barriers: 0,
             count: 0,
         };
         // A member's control lane carries no calls, and must not wait for them.
@@ -125,6 +126,8 @@ struct Lane<'a> {
     parked_bytes: usize,
     /// The number of parked frames by ordering key.
     blocked: HashMap<u64, usize>,
+    /// The number of parked frames that no other may overtake.
+    barriers: usize,
     /// Frames that are not in the metrics yet.
     count: u64,
 }
@@ -210,13 +213,14 @@ impl Lane<'_> {
 
     fn route(&mut self, frame: Frame, context: Option<Frame>) -> Result<(), String> {
         // Pings and grain control requests have the key 0, and confirm everything before them.
-        let is_blocked = |key| key == 0 || self.blocked.contains_key(&key);
+        let is_blocked = |key| key == 0 || self.barriers > 0 || self.blocked.contains_key(&key);
         if frame.header.kind != Kind::Bulk
             && (self.parked.is_empty() || !is_blocked(frame.ordering_key()))
         {
             return self.deliver(frame, context);
         }
         *self.blocked.entry(frame.ordering_key()).or_default() += 1;
+        self.barriers += usize::from(is_barrier(&frame));
         self.parked_bytes += size(&frame, context.as_ref());
         self.parked.push_back((frame, context));
         Ok(())
@@ -248,6 +252,7 @@ impl Lane<'_> {
 
     fn pop(&mut self) -> Option<(Frame, Option<Frame>)> {
         let (frame, context) = self.parked.pop_front()?;
+        self.barriers -= usize::from(is_barrier(&frame));
         self.parked_bytes -= size(&frame, context.as_ref());
         if let Some(count @ 2..) = self.blocked.remove(&frame.ordering_key()) {
             self.blocked.insert(frame.ordering_key(), count - 1);
@@ -258,4 +263,9 @@ impl Lane<'_> {
 
 fn size(frame: &Frame, context: Option<&Frame>) -> usize {
     frame.bytes.len() + context.map_or(0, |context| context.bytes.len())
+}
+
+/// A grain control request, such as a stop, can concern any grain of its lane.
+fn is_barrier(frame: &Frame) -> bool {
+    frame.header.kind == Kind::Call && frame.ordering_key() == 0
 }

@@ -141,6 +141,7 @@ impl<R: ContractRef> MessageCodec<R> for NarrowReference {
             } => find(node, run, uid, path, told)?,
             Address::Grain { kind, key } => ActorRef::from_target(Arc::new(UntypedGrain {
                 node: Arc::downgrade(&reading()?),
+                overflow: Arc::default(),
                 kind,
                 key,
                 timeouts: told.of(<R::Contract as Contract>::Messages::methods),

@@ -7,7 +7,9 @@ use std::any::Any;
 use std::fmt;
 use std::marker::PhantomData;
 use std::sync::{Arc, Weak};
+use std::time::Duration;
 
+use futures_core::future::BoxFuture;
 use xxhash_rust::const_xxh3::xxh3_64_with_seed;
 
 use crate::actor::call::timeouts::Timeouts;
@@ -16,10 +18,13 @@ use crate::actor::refs::target::OptionsSource;
 use crate::actor::remoting::loopback::Way;
 use crate::actor::{
     ActorPath, ActorRef, InboundCall, MessageContext, RefTarget, SendFault, StopKind, Unsent,
-    WireProtocol,
+    WhenFull, WireProtocol,
 };
+use crate::base::time;
 use crate::remote::Remote;
 use crate::remote::core::Core;
+use crate::remote::peer::Peer;
+use crate::remote::proto::frame::grain_lane;
 use crate::remote::refs::actor::within;
 use crate::wire::{Encoding, MethodId, stable_id};
 
@@ -50,7 +55,18 @@ pub(in crate::remote) struct UntypedGrain<P> {
     pub(in crate::remote) kind: u64,
     pub(in crate::remote) key: Vec<u8>,
     pub(in crate::remote) timeouts: Timeouts,
+    /// Shared with each call that has overflowed a mailbox on this node, until it is handled.
+    pub(in crate::remote) overflow: Arc<()>,
     pub(in crate::remote) protocol: PhantomData<fn(P)>,
+}
+
+impl<P> UntypedGrain<P> {
+    /// Returns the peer that calls go to, and their ordering key.
+    fn next_hop(&self) -> Option<(Arc<Peer>, u64)> {
+        let core = self.node.upgrade()?;
+        let addr = core.grain_handler()?.next_hop(self.kind, &self.key)?;
+        Some((core.peer(addr), grain_lane(self.kind, &self.key)))
+    }
 }
 
 impl<P: WireProtocol> RefTarget<P> for UntypedGrain<P> {
@@ -63,6 +79,17 @@ impl<P: WireProtocol> RefTarget<P> for UntypedGrain<P> {
             let fault = SendFault::NoGrains;
             return Err(Unsent { fault, message });
         };
+        let hop = self.next_hop();
+        let has_capacity = match &hop {
+            Some((peer, key)) => peer.admit_to(*key) != Err(SendFault::Backpressure),
+            None => Arc::strong_count(&self.overflow) == 1,
+        };
+        if !has_capacity {
+            return Err(Unsent {
+                fault: SendFault::Backpressure,
+                message,
+            });
+        }
         let mut call = match message.into_inbound() {
             Ok(call) => *call,
             Err(message) => {
@@ -74,8 +101,43 @@ impl<P: WireProtocol> RefTarget<P> for UntypedGrain<P> {
         if let Some(context) = MessageContext::current() {
             call.extras.get_or_insert_default().context = Some(context);
         }
-        grains.call(core.id, self.kind, &self.key, call);
+        call.when_full = WhenFull::Report;
+        if let Some(mut call) = grains.call(core.id, self.kind, &self.key, call) {
+            // A serialized call cannot be returned, so it is accepted, and the next one waits for it.
+            call.when_full = WhenFull::Accept;
+            call.extras
+                .get_or_insert_default()
+                .charges
+                .push(Box::new(Arc::clone(&self.overflow)));
+            grains.call(core.id, self.kind, &self.key, call);
+        }
         Ok(())
+    }
+
+    fn deliver_waiting(&self, mut message: P) -> crate::actor::Waiting<'_, P>
+    where
+        P: Send,
+    {
+        Box::pin(async move {
+            loop {
+                if let Some((peer, key)) = self.next_hop() {
+                    if let Err(fault) = peer.capacity(key).await {
+                        return Err(Unsent { fault, message });
+                    }
+                } else {
+                    time::sleep(Duration::from_millis(1)).await;
+                }
+                match self.deliver(message) {
+                    Err(unsent) if unsent.fault.is_full() => message = unsent.message,
+                    done => return done,
+                }
+            }
+        })
+    }
+
+    fn pace(&self) -> Option<BoxFuture<'static, ()>> {
+        let (peer, key) = self.next_hop()?;
+        peer.pace(key)
     }
 
     fn path(&self) -> ActorPath {
@@ -107,8 +169,11 @@ impl<P: WireProtocol> RefTarget<P> for UntypedGrain<P> {
 
     /// A protocol reference cannot stop the grain.
     fn stop(&self, how: StopKind) {
-        if !P::DECLARED {
-            let _ = self.deliver(P::from_inbound(Box::new(stop_call(how))));
+        if !P::DECLARED
+            && let Some(core) = self.node.upgrade()
+            && let Some(grains) = core.grain_handler()
+        {
+            grains.call(core.id, self.kind, &self.key, stop_call(how));
         }
     }
 }
@@ -135,6 +200,7 @@ pub(crate) fn untyped_reference<P: WireProtocol>(
         kind,
         key,
         timeouts: Timeouts::default(),
+        overflow: Arc::default(),
         protocol: PhantomData,
     }))
 }

@@ -137,28 +137,3 @@ impl<P: WireProtocol> RefTarget<P> for RemoteActor<P> {
         let _ = self.peer.request(Some(self.uid), &mut buffer, None);
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::remote::proto::association::Why;
-    use crate::remote::tests::node;
-
-    #[tokio::test]
-    async fn a_tell_is_a_dead_letter_when_the_node_shuts_down_while_it_is_written() {
-        let (a, b) = (node().await, node().await);
-        let peer = a.core.peer(b.local_addr());
-        let target = Target::Actor {
-            uid: 1,
-            incarnation: 1,
-        };
-        let mut call = OutboundCall::new(&peer, target, &MethodMap::ALIKE);
-        call.write(MethodId::of("say"), 0, Encoding::Archived, &mut |_, _| {
-            Ok(())
-        })
-        .expect("it is open");
-        peer.close(&Why::from("a test"));
-        call.commit(None);
-        assert_eq!(a.stats().messages_lost, 1);
-    }
-}

@@ -6,7 +6,7 @@ use crate::base::rng::Rng;
 use crate::remote::proto::frame::{
     FRAME_ALIGN, FrameError, HEADER_BYTES, Header, Kind, frame, set_correlation,
 };
-use crate::remote::proto::handshake::{FEATURES, Hello, RefusalReason, VERSIONS, format_id};
+use crate::remote::proto::handshake::{FEATURES, Hello, RefusalReason, Terms, VERSIONS, format_id};
 use crate::remote::proto::reader::{FrameReader, Read};
 
 const SEED: u64 = 0x00a4_7f4a_3e00_0001;
