@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures_core::future::BoxFuture;
 
 use crate::base::limits;
 use crate::cluster::discovery::{Discovery, Provider, Static};
@@ -199,23 +200,31 @@ impl ClusterBuilder {
     ///
     /// # Cancellation
     /// Dropping the future cancels the join.
-    pub async fn start(mut self, remote: &Remote) -> Result<Cluster, JoinError> {
-        let disk = self.prepare(remote.cluster_id()).await?;
-        self.settings.may_be_seed = !remote.is_ephemeral();
-        let port = remote.gossip();
-        let inbound = port.recv.clone();
-        let link = Link {
-            me: remote.node(),
-            cluster_id: remote.cluster_id().to_owned(),
-            carrier: Arc::new(port),
-            inbound,
-        };
-        let running = launch(self.settings, link)
-            .await
-            .map_err(|error| explain(error, remote))?;
-        let cluster = Cluster::joined(remote, running, disk);
-        cluster.control().restore().await?;
-        Ok(cluster)
+    pub async fn start(self, remote: &Remote) -> Result<Cluster, JoinError> {
+        self.start_boxed(remote).await
+    }
+
+    // An `async fn` would be compiled again in every crate that awaits it.
+    #[inline(never)]
+    fn start_boxed(mut self, remote: &Remote) -> BoxFuture<'_, Result<Cluster, JoinError>> {
+        Box::pin(async move {
+            let disk = self.prepare(remote.cluster_id()).await?;
+            self.settings.may_be_seed = !remote.is_ephemeral();
+            let port = remote.gossip();
+            let inbound = port.recv.clone();
+            let link = Link {
+                me: remote.node(),
+                cluster_id: remote.cluster_id().to_owned(),
+                carrier: Arc::new(port),
+                inbound,
+            };
+            let running = launch(self.settings, link)
+                .await
+                .map_err(|error| explain(error, remote))?;
+            let cluster = Cluster::joined(remote, running, disk);
+            cluster.control().restore().await?;
+            Ok(cluster)
+        })
     }
 }
 

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_core::future::BoxFuture;
 use parking_lot::Mutex;
 
 use crate::base::limits;
@@ -150,45 +151,53 @@ impl ReplicatorBuilder {
     /// Fails if a setting is invalid, the snapshot cannot be loaded, or this node already runs a
     /// replicator.
     pub async fn start(self) -> Result<Replicator, ReplicatorError> {
-        self.validate()?;
-        let system = self.cluster.system();
-        let mut opened = None;
-        if let Some(path) = self.snapshot_file {
-            let opening =
-                task::spawn_blocking_on(system.runtime(), move || SnapshotFile::open(&path));
-            opened = Some(opening.await.unwrap_or(Err(SnapshotError::NotOpen))?);
-        }
-        let (file, store) = opened.unzip();
-        let has_file = file.is_some();
-        let replica = Replica::new(self.config, store.unwrap_or_default(), Rng::from_os());
-        let driver = Arc::new(Driver {
-            cluster: self.cluster.clone(),
-            is_replica: self.is_replica,
-            timeout: self.timeout,
-            core: Mutex::new(Core::new(replica)),
-            snapshot: Mutex::new(file),
-        });
-        let host = Host::start(&self.cluster, NAME, Arc::<Driver>::clone(&driver)).await?;
+        self.start_boxed().await
+    }
 
-        // A hook is refused only if the system is already shutting down.
-        let [leaving, closing, saving, running] = [&driver; 4].map(Arc::clone);
-        drop(system.on_shutdown_of_part(Phase::LEAVE, NAME, || leaving.flush()));
-        drop(system.on_shutdown_of_part(Phase::CLOSE, NAME, || closing.finish()));
-        if has_file {
-            drop(system.on_shutdown_of_part(Phase::FLUSH, NAME, || async {
-                saving.save_or_log(true).await;
-            }));
-        }
-        task::spawn_on(system.runtime(), async move {
-            tokio::select! {
-                biased;
-                () = running.tick_every(self.anti_entropy_interval) => {}
-                () = running.save_every(self.snapshot_interval), if has_file => {}
-                _ = running.cluster.system().terminated() => {}
+    // An `async fn` would be compiled again in every crate that awaits it.
+    #[inline(never)]
+    fn start_boxed(self) -> BoxFuture<'static, Result<Replicator, ReplicatorError>> {
+        Box::pin(async move {
+            self.validate()?;
+            let system = self.cluster.system();
+            let mut opened = None;
+            if let Some(path) = self.snapshot_file {
+                let opening =
+                    task::spawn_blocking_on(system.runtime(), move || SnapshotFile::open(&path));
+                opened = Some(opening.await.unwrap_or(Err(SnapshotError::NotOpen))?);
             }
-        });
-        driver.load_from_peers().await;
-        Ok(Replicator { driver, host })
+            let (file, store) = opened.unzip();
+            let has_file = file.is_some();
+            let replica = Replica::new(self.config, store.unwrap_or_default(), Rng::from_os());
+            let driver = Arc::new(Driver {
+                cluster: self.cluster.clone(),
+                is_replica: self.is_replica,
+                timeout: self.timeout,
+                core: Mutex::new(Core::new(replica)),
+                snapshot: Mutex::new(file),
+            });
+            let host = Host::start(&self.cluster, NAME, Arc::<Driver>::clone(&driver)).await?;
+
+            // A hook is refused only if the system is already shutting down.
+            let [leaving, closing, saving, running] = [&driver; 4].map(Arc::clone);
+            drop(system.on_shutdown_of_part(Phase::LEAVE, NAME, || leaving.flush()));
+            drop(system.on_shutdown_of_part(Phase::CLOSE, NAME, || closing.finish()));
+            if has_file {
+                drop(system.on_shutdown_of_part(Phase::FLUSH, NAME, || async {
+                    saving.save_or_log(true).await;
+                }));
+            }
+            task::spawn_on(system.runtime(), async move {
+                tokio::select! {
+                    biased;
+                    () = running.tick_every(self.anti_entropy_interval) => {}
+                    () = running.save_every(self.snapshot_interval), if has_file => {}
+                    _ = running.cluster.system().terminated() => {}
+                }
+            });
+            driver.load_from_peers().await;
+            Ok(Replicator { driver, host })
+        })
     }
 }
 

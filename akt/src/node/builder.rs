@@ -3,6 +3,8 @@
 use std::fmt;
 use std::time::Duration;
 
+use futures_core::future::BoxFuture;
+
 use crate::base::{limits, time};
 use crate::cluster::{Cluster, ClusterBuilder, JoinError};
 use crate::dispatch::task;
@@ -29,6 +31,8 @@ type Register = Box<dyn FnOnce(GrainsBuilder) -> GrainsBuilder + Send>;
 /// | `AKT_ROLES` | [`roles`](Self::roles), separated by commas |
 /// | `AKT_NODE_NAME` | [`node_name`](Self::node_name) |
 /// | `AKT_TLS_CA`, `AKT_TLS_CERT`, `AKT_TLS_KEY` | paths of the files for [`Identity::from_pem`] |
+/// | `AKT_TLS_CRL` | [`Identity::with_crl_file`] |
+/// | `AKT_STORE` | `store`, with the feature `persistence` |
 /// | `AKT_TLS_SERVER_NAME` | [`Identity::server_name`] |
 /// | `AKT_DEV_SECRET` | [`Identity::development`] |
 /// | `AKT_JOIN_TIMEOUT` | [`join_timeout`](Self::join_timeout), such as `30s` |
@@ -213,42 +217,50 @@ impl NodeBuilder {
     ///
     /// # Cancellation
     /// Dropping the future shuts down whatever has started.
-    pub async fn start(mut self) -> Result<Node, NodeError> {
-        if self.reads_env {
-            self.settings = self.settings.with_env()?;
-            #[cfg(feature = "persistence")]
-            if let Some(url) = super::settings::var("AKT_STORE")? {
-                self = self.store(url);
+    pub async fn start(self) -> Result<Node, NodeError> {
+        self.start_boxed().await
+    }
+
+    // An `async fn` would be compiled again in every crate that awaits it.
+    #[inline(never)]
+    fn start_boxed(mut self) -> BoxFuture<'static, Result<Node, NodeError>> {
+        Box::pin(async move {
+            if self.reads_env {
+                self.settings = self.settings.with_env()?;
+                #[cfg(feature = "persistence")]
+                if let Some(url) = super::settings::var("AKT_STORE")? {
+                    self = self.store(url);
+                }
             }
-        }
-        if let Some(timeout) = self.settings.shutdown_timeout {
-            self.system = self.system.shutdown_timeout(timeout);
-        }
-        let system = self.system.start()?;
-        let mut guard = ShutdownOnDrop(Some(&system));
-        let services = Box::pin(async {
-            let cluster = join(&system, &self.settings, self.remote, self.cluster).await?;
-            // Until now the node has nothing to hand off, so a signal may end the process.
-            if self.handles_signals {
-                drop(system.shutdown_on_signals().map_err(NodeError::Signals)?);
+            if let Some(timeout) = self.settings.shutdown_timeout {
+                self.system = self.system.shutdown_timeout(timeout);
             }
-            let kinds = self.kinds.into_iter();
-            let grains = kinds.fold(Grains::builder(&cluster), |grains, add| add(grains));
-            #[cfg(feature = "persistence")]
-            grains.check_store().await?;
-            let grains = grains.start()?;
-            let within = limits::GRAIN_HANDOFF_TIMEOUT;
-            time::within(within, grains.ready())
-                .await
-                .ok_or(JoinError::MemberUnreachable { within })?;
-            Ok(Node { grains })
-        });
-        let started = services.await;
-        guard.0 = None;
-        if started.is_err() {
-            system.shutdown().await;
-        }
-        started
+            let system = self.system.start()?;
+            let mut guard = ShutdownOnDrop(Some(&system));
+            let services = Box::pin(async {
+                let cluster = join(&system, &self.settings, self.remote, self.cluster).await?;
+                // Until now the node has nothing to hand off, so a signal may end the process.
+                if self.handles_signals {
+                    drop(system.shutdown_on_signals().map_err(NodeError::Signals)?);
+                }
+                let kinds = self.kinds.into_iter();
+                let grains = kinds.fold(Grains::builder(&cluster), |grains, add| add(grains));
+                #[cfg(feature = "persistence")]
+                grains.check_store().await?;
+                let grains = grains.start()?;
+                let within = limits::GRAIN_HANDOFF_TIMEOUT;
+                time::within(within, grains.ready())
+                    .await
+                    .ok_or(JoinError::MemberUnreachable { within })?;
+                Ok(Node { grains })
+            });
+            let started = services.await;
+            guard.0 = None;
+            if started.is_err() {
+                system.shutdown().await;
+            }
+            started
+        })
     }
 }
 

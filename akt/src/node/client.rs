@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use futures_core::future::BoxFuture;
 use futures_util::future::select_ok;
 
 use crate::actor::RemoteFacet;
@@ -84,32 +85,40 @@ impl ClientBuilder {
     /// # Errors
     /// Fails if a setting is invalid or no contact point accepts the connection.
     pub async fn start(self) -> Result<Client, NodeError> {
-        if self.contacts.is_empty()
-            || !self
+        self.start_boxed().await
+    }
+
+    // An `async fn` would be compiled again in every crate that awaits it.
+    #[inline(never)]
+    fn start_boxed(self) -> BoxFuture<'static, Result<Client, NodeError>> {
+        Box::pin(async move {
+            if self.contacts.is_empty()
+                || !self
+                    .contacts
+                    .iter()
+                    .all(|contact| dns::is_host_port(contact))
+            {
+                return Err(invalid(
+                    "contacts",
+                    format!("{:?}: expected one or more host:port", self.contacts),
+                ));
+            }
+            let system = ActorSystem::new(self.name)?;
+            let mut guard = ShutdownOnDrop(Some(&system));
+            let remote = self.remote.client().start(&system).await?;
+            let dials: Vec<_> = self
                 .contacts
                 .iter()
-                .all(|contact| dns::is_host_port(contact))
-        {
-            return Err(invalid(
-                "contacts",
-                format!("{:?}: expected one or more host:port", self.contacts),
-            ));
-        }
-        let system = ActorSystem::new(self.name)?;
-        let mut guard = ShutdownOnDrop(Some(&system));
-        let remote = self.remote.client().start(&system).await?;
-        let dials: Vec<_> = self
-            .contacts
-            .iter()
-            .map(|contact| Box::pin(remote.connect(contact)))
-            .collect();
-        let first = select_ok(dials).await?.0;
-        let members = Members::start(&remote, self.contacts, first).await;
-        guard.0 = None;
-        Ok(Client {
-            members,
-            balancing: self.balancing,
-            turn: Arc::default(),
+                .map(|contact| Box::pin(remote.connect(contact)))
+                .collect();
+            let first = select_ok(dials).await?.0;
+            let members = Members::start(&remote, self.contacts, first).await;
+            guard.0 = None;
+            Ok(Client {
+                members,
+                balancing: self.balancing,
+                turn: Arc::default(),
+            })
         })
     }
 }

@@ -3,6 +3,8 @@
 use std::fmt;
 use std::sync::Arc;
 
+use futures_core::future::BoxFuture;
+
 use super::{MemoryStore, Store, StoreError, StoreErrorKind};
 use crate::system::ActorSystemBuilder;
 
@@ -41,31 +43,41 @@ impl StoreSource {
     /// # Errors
     /// Fails if the URL is invalid or the store cannot be opened.
     pub async fn open(&self) -> Result<Arc<dyn Store>, StoreError> {
-        let url = match &self.0 {
-            Source::Open(store) => return Ok(Arc::clone(store)),
-            Source::Url(url) => url.trim(),
-        };
-        // Errors do not quote the URL, which may contain a password.
-        let problem = match url.split_once(':') {
-            Some(("memory", "")) => return Ok(Arc::new(MemoryStore::new())),
-            #[cfg(feature = "sqlite")]
-            Some(("sqlite", path)) => {
-                let path = path.strip_prefix("//").unwrap_or(path);
-                return Ok(Arc::new(super::SqliteStore::open(path).await?));
-            }
-            #[cfg(not(feature = "sqlite"))]
-            Some(("sqlite", _)) => "the embedded store requires akt's `sqlite` feature",
-            #[cfg(feature = "postgres")]
-            Some(("postgres" | "postgresql", _)) => {
-                return Ok(Arc::new(
-                    Box::pin(super::PostgresStore::connect(url)).await?,
-                ));
-            }
-            #[cfg(not(feature = "postgres"))]
-            Some(("postgres" | "postgresql", _)) => "PostgreSQL requires akt's `postgres` feature",
-            _ => "the store URL must be `sqlite:PATH`, `postgres://…` or `memory:`",
-        };
-        Err(StoreError::new(StoreErrorKind::Config, problem))
+        self.open_boxed().await
+    }
+
+    // An `async fn` would be compiled again in every crate that awaits it.
+    #[inline(never)]
+    fn open_boxed(&self) -> BoxFuture<'_, Result<Arc<dyn Store>, StoreError>> {
+        Box::pin(async move {
+            let url = match &self.0 {
+                Source::Open(store) => return Ok(Arc::clone(store)),
+                Source::Url(url) => url.trim(),
+            };
+            // Errors do not quote the URL, which may contain a password.
+            let problem = match url.split_once(':') {
+                Some(("memory", "")) => return Ok(Arc::new(MemoryStore::new())),
+                #[cfg(feature = "sqlite")]
+                Some(("sqlite", path)) => {
+                    let path = path.strip_prefix("//").unwrap_or(path);
+                    return Ok(Arc::new(super::SqliteStore::open(path).await?));
+                }
+                #[cfg(not(feature = "sqlite"))]
+                Some(("sqlite", _)) => "the embedded store requires akt's `sqlite` feature",
+                #[cfg(feature = "postgres")]
+                Some(("postgres" | "postgresql", _)) => {
+                    return Ok(Arc::new(
+                        Box::pin(super::PostgresStore::connect(url)).await?,
+                    ));
+                }
+                #[cfg(not(feature = "postgres"))]
+                Some(("postgres" | "postgresql", _)) => {
+                    "PostgreSQL requires akt's `postgres` feature"
+                }
+                _ => "the store URL must be `sqlite:PATH`, `postgres://…` or `memory:`",
+            };
+            Err(StoreError::new(StoreErrorKind::Config, problem))
+        })
     }
 }
 

@@ -3,6 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_core::future::BoxFuture;
+
 use crate::actor::SpawnError;
 use crate::base::limits;
 use crate::cluster::Cluster;
@@ -59,21 +61,29 @@ impl PubSubBuilder {
     ///
     /// Fails if this node already runs pub/sub or is shutting down.
     pub async fn start(self) -> Result<PubSub, SpawnError> {
-        let driver = Arc::new(Driver::new(&self.cluster, self.config));
-        let host = Host::start(&self.cluster, NAME, Arc::<Driver>::clone(&driver)).await?;
-        // Actors can still publish after the node has left.
-        for phase in [Phase::LEAVE, Phase::CLOSE] {
-            let driver = Arc::clone(&driver);
-            // The hook is refused only if the system is already shutting down.
-            drop(
-                self.cluster
-                    .system()
-                    .on_shutdown_of_part(phase, NAME, || driver.flush()),
-            );
-        }
-        if let Err(error) = driver.sync(limits::SERVICE_START_TIMEOUT).await {
-            tracing::warn!(%error, "pub/sub started without the subscriptions of some members");
-        }
-        Ok(PubSub { driver, host })
+        self.start_boxed().await
+    }
+
+    // An `async fn` would be compiled again in every crate that awaits it.
+    #[inline(never)]
+    fn start_boxed(self) -> BoxFuture<'static, Result<PubSub, SpawnError>> {
+        Box::pin(async move {
+            let driver = Arc::new(Driver::new(&self.cluster, self.config));
+            let host = Host::start(&self.cluster, NAME, Arc::<Driver>::clone(&driver)).await?;
+            // Actors can still publish after the node has left.
+            for phase in [Phase::LEAVE, Phase::CLOSE] {
+                let driver = Arc::clone(&driver);
+                // The hook is refused only if the system is already shutting down.
+                drop(
+                    self.cluster
+                        .system()
+                        .on_shutdown_of_part(phase, NAME, || driver.flush()),
+                );
+            }
+            if let Err(error) = driver.sync(limits::SERVICE_START_TIMEOUT).await {
+                tracing::warn!(%error, "pub/sub started without the subscriptions of some members");
+            }
+            Ok(PubSub { driver, host })
+        })
     }
 }
