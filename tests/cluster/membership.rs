@@ -122,7 +122,7 @@ async fn as_many_hooks_as_there_may_be_leave_room_for_those_of_a_node() {
         names.join(", ")
     };
     assert_eq!(hooks(Phase::LEAVE), "grains, cluster");
-    assert_eq!(hooks(Phase::CLOSE), "grains, remoting");
+    assert_eq!(hooks(Phase::CLOSE), "grains, control log, remoting");
     assert!(report.is_clean(), "{report}");
 }
 

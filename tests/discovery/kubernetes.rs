@@ -71,7 +71,10 @@ async fn follows_the_pod_lifecycle(api: &Api) {
     assert_eq!(watch.next().await.unwrap(), [address(1)]);
 
     let named = first(&provider.clone().port_name("akt")).await;
-    assert_eq!(named.unwrap(), ["127.0.0.1:7100".parse().unwrap()]);
+    assert_eq!(
+        named.unwrap(),
+        ["127.0.0.1:7100".parse::<std::net::SocketAddr>().unwrap()]
+    );
     assert!(first(&provider.port_name("none")).await.unwrap().is_empty());
 }
 

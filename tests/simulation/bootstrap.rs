@@ -7,7 +7,6 @@ use std::sync::{Arc, Mutex};
 use akt::cluster::JoinError;
 use akt::cluster::discovery::{Addresses, Discovery, DiscoveryError, Registration};
 use akt::node::NodeError;
-use akt::prelude::*;
 use akt::testkit::sim::Simulation;
 use futures_core::future::BoxFuture;
 

@@ -1,5 +1,6 @@
 //! Cluster-wide names, relocation, and the stored format that they are kept in.
 
+use akt::pattern::delivery::{Delivery, WorkPool};
 use akt::prelude::*;
 use akt::testkit::sim::Simulation;
 
@@ -29,6 +30,7 @@ impl Worker {
             return Err(StartError::new("wrong node"));
         }
         if self.label == "parent" {
+            ctx.spawn(Ticker(self.log.clone())).name("ticker").start()?;
             ctx.spawn(Self {
                 node: self.node,
                 label: "child".into(),
@@ -47,6 +49,11 @@ impl Worker {
             self.label.clone(),
             ctx.dependency::<u8>().is_some(),
         )
+    }
+
+    #[handler(message)]
+    pub fn job(&self, job: Delivery<u64>) {
+        self.note(*job);
     }
 
     #[handler]
@@ -296,4 +303,132 @@ async fn data_directory_of_format_1_opens() {
     std::fs::write(&file, "damaged").unwrap();
     assert!(start("golden").await.is_err());
     assert_eq!(std::fs::read(&file).unwrap(), b"damaged");
+}
+
+/// Returns the fencing token of a grain, after `node` has spawned an actor.
+fn use_log(sim: &mut Simulation, node: usize, name: &'static str) -> u64 {
+    sim.run_on(node, move |node| {
+        node.spawn::<Worker>(name.into())
+            .name(name)
+            .relocatable()
+            .into_future()
+    })
+    .unwrap();
+    crate::control::read(sim, node, 0).1
+}
+
+#[test]
+fn second_log_is_merged_whether_or_not_the_first_has_a_leader() {
+    for nodes in [3, 5] {
+        let mut sim = Simulation::new(seed(), nodes, |node, builder| {
+            workers(Log::default())(node, builder).grain::<crate::control::Counter>()
+        });
+        sim.set_step(SECOND / 50);
+        sim.start_all();
+        use_log(&mut sim, 0, "old");
+        crate::voters(&mut sim, 0, nodes);
+        sim.partition(&[0, 1]);
+        sim.start(0);
+        sim.start(1);
+        let token = use_log(&mut sim, 0, "new");
+        sim.heal();
+        crate::voters(&mut sim, 0, nodes);
+        sim.run_for(2 * SECOND);
+        assert!(crate::control::read(&mut sim, 2, 0).1 > token);
+        for name in ["old", "new"] {
+            assert_eq!(describe(&mut sim, 2, name).unwrap().1, name);
+        }
+    }
+}
+
+#[actor]
+struct Ticker(Log);
+
+#[handlers]
+impl Ticker {
+    #[handler]
+    fn tick(&self) {
+        self.0.add("tick");
+    }
+}
+
+#[test]
+fn child_handles_nothing_after_the_lease_of_its_parent() {
+    let log = Log::default();
+    let mut sim = Simulation::new(seed(), 1, workers(log.clone()));
+    sim.start_all();
+    let child = sim.run_on(0, |node| async move {
+        node.spawn::<Worker>("parent".into())
+            .name("a")
+            .await
+            .unwrap();
+        let child = node.system().find::<Ticker>("a/ticker").unwrap();
+        child.tick().await.unwrap();
+        child
+    });
+    sim.pause(0);
+    sim.run_for(6 * SECOND);
+    child.tick().tell().unwrap();
+    sim.resume(0);
+    sim.run_for(SECOND);
+    assert_eq!(log.count("tick"), 1);
+}
+
+#[test]
+fn forced_shutdown_keeps_relocatable_actors() {
+    let mut sim = Simulation::new(seed(), 3, workers(Log::default()));
+    sim.start_all();
+    sim.run_on(0, |node| {
+        node.spawn::<Worker>("a".into())
+            .name("a")
+            .placement(Placement::Local)
+            .relocatable()
+            .into_future()
+    })
+    .unwrap();
+    crate::voters(&mut sim, 0, 3);
+    sim.run_on(0, |node| async move { node.system().shutdown_now().await });
+    sim.run_for(10 * SECOND);
+    assert_eq!(describe(&mut sim, 1, "a").unwrap().1, "a");
+}
+
+#[test]
+fn pool_uses_a_remote_worker_again_after_a_partition() {
+    let mut sim = Simulation::new(seed(), 2, workers(Log::default()));
+    sim.start_all();
+    sim.run_on(1, |node| async move {
+        node.system()
+            .spawn(Worker {
+                node: 1,
+                label: String::new(),
+                log: Log::default(),
+            })
+            .name("a")
+            .await
+            .unwrap()
+    });
+    let addr = sim.addr(1);
+    let pool = sim.run_on(0, move |node| async move {
+        let pool = WorkPool::<u64>::named("jobs")
+            .start(node.system())
+            .await
+            .unwrap();
+        pool.add(
+            &node
+                .remote()
+                .unwrap()
+                .lookup::<Worker>(addr, "a")
+                .await
+                .unwrap(),
+        )
+        .await
+        .unwrap();
+        pool
+    });
+    sim.partition(&[1]);
+    sim.run_for(30 * SECOND);
+    sim.heal();
+    assert!(sim.run_on(0, |_| async move {
+        pool.send(1).await.is_ok() && pool.flush().await.is_ok()
+    }));
 }

@@ -4,7 +4,6 @@ use std::os::unix::fs::FileExt;
 use std::sync::Arc;
 
 use akt::Node;
-use akt::prelude::*;
 use akt_tests::harness::{Harness, History};
 use futures_core::future::BoxFuture;
 

@@ -62,7 +62,11 @@ fn no_test_is_ignored(workspace: &Workspace) -> Vec<Violation> {
 /// Tests must wait for a condition with a timeout, or sleep in virtual time.
 fn tests_do_not_sleep(workspace: &Workspace) -> Vec<Violation> {
     let mut found = Vec::new();
-    for file in workspace.rust() {
+    // Everything in this file runs on the simulator's clock.
+    for file in workspace
+        .rust()
+        .filter(|file| file.path != "tests/simulation/consistency.rs")
+    {
         let code = file.code();
         for (at, word) in words(code).filter(|(at, _)| *at >= file.tests_from()) {
             let call = after(code, at, word).starts_with('(') && !before(code, at).ends_with("fn");

@@ -15,6 +15,7 @@ use crate::actor::cell::current;
 use crate::actor::context::Ctx;
 use crate::actor::error::AskFault;
 use crate::base::time;
+use std::cell::RefCell;
 
 /// One generation of a node's lease. Once it has expired, it is never valid again.
 #[derive(Debug)]
@@ -66,13 +67,36 @@ pub(crate) struct Grant {
     pub(crate) epoch: u64,
 }
 
-/// Returns the grant of the actor that is running on this thread.
+thread_local! {
+    /// The grant of the actor whose task or held message is being polled.
+    static INHERITED: RefCell<Option<Arc<Grant>>> = const { RefCell::new(None) };
+}
+
+/// Returns the grant of the actor that this thread is working for.
 pub(crate) fn current() -> Option<Arc<Grant>> {
-    message_context::is_fenced()
-        .then(current::actor)??
-        .base()
-        .grant()
-        .cloned()
+    match message_context::is_fenced().then(current::actor)? {
+        Some(actor) => actor.base().grant().cloned(),
+        None => INHERITED.with_borrow(Clone::clone),
+    }
+}
+
+/// Makes the sends of `work` check the current grant and carry its epoch.
+pub(crate) fn inherit<T: 'static>(mut work: BoxFuture<'static, T>) -> BoxFuture<'static, T> {
+    struct Restore(Option<Arc<Grant>>);
+    impl Drop for Restore {
+        fn drop(&mut self) {
+            INHERITED.set(self.0.take());
+        }
+    }
+
+    let Some(grant) = current() else { return work };
+    Box::pin(std::future::poll_fn(move |cx| {
+        let _entered = (
+            Fenced::enter(),
+            Restore(INHERITED.replace(Some(Arc::clone(&grant)))),
+        );
+        work.as_mut().poll(cx)
+    }))
 }
 
 /// Returns `true` if the running actor must have no more effects.
@@ -81,14 +105,8 @@ pub(crate) fn is_revoked() -> bool {
     message_context::is_fenced() && has_expired()
 }
 
-#[inline(never)]
 fn has_expired() -> bool {
-    current::actor().is_some_and(|actor| {
-        actor
-            .base()
-            .grant()
-            .is_some_and(|grant| !grant.lease.is_valid())
-    })
+    current().is_some_and(|grant| !grant.lease.is_valid())
 }
 
 pub(crate) fn lease_lost() -> AskFault {
@@ -98,6 +116,7 @@ pub(crate) fn lease_lost() -> AskFault {
 /// Stops polling a task of the running actor when its lease expires.
 pub(crate) fn while_valid(mut task: BoxFuture<'static, ()>) -> BoxFuture<'static, ()> {
     let Some(grant) = current() else { return task };
+    task = inherit(task);
     Box::pin(std::future::poll_fn(move |cx| {
         if grant.lease.is_valid() {
             task.as_mut().poll(cx)
@@ -126,6 +145,7 @@ impl Drop for Fenced {
 
 impl<A> Ctx<A> {
     /// Returns the fencing token of a strict grain, singleton or actor with a cluster-wide name.
+    /// Their descendants have the same token.
     ///
     /// The token increases whenever ownership moves or a lease is lost. An external system that
     /// rejects tokens below the highest it has seen for this actor is safe from a previous owner.

@@ -124,10 +124,17 @@ impl Contacts {
     }
 
     /// Returns the number of nodes that the cluster is known to have.
-    pub(super) fn size(&self) -> usize {
+    fn size(&self) -> usize {
         self.settings
             .expected_size
             .unwrap_or(self.settings.remembered.size.max(self.settings.seed_hosts))
+    }
+
+    /// Like `size`, but a first seed that may found the cluster alone cannot found its control log alone.
+    pub(super) fn initial_size(&self) -> usize {
+        self.settings
+            .expected_size
+            .unwrap_or(self.size().max(self.settings.seeds.len()))
     }
 
     /// Returns the waiting nodes that count toward a majority, and how many are needed.

@@ -170,7 +170,9 @@ pub(super) async fn launch(settings: Settings, link: Link) -> Result<Running, Jo
         gossip_interval: settings.gossip_interval,
     };
     let membership = Arc::new(Membership::new(me, Arc::clone(&name)));
-    membership.size.store(contacts.size(), Ordering::Relaxed);
+    membership
+        .size
+        .store(contacts.initial_size(), Ordering::Relaxed);
     let mut view = View::new(me, name, detection);
     view.metadata = settings.metadata;
     let driver = Driver {

@@ -42,9 +42,16 @@ sink!(Available, AvailableRef, grain(key = u64));
 sink!(Strict, StrictRef, grain(key = u64, consistency = strict));
 
 pub async fn run(target: String, server: Option<String>) {
-    let builder = akt::Node::builder("bench").listen("127.0.0.1:0").identity(Identity::development("a phrase for benches").unwrap());
+    let builder = akt::Node::builder("bench")
+        .listen("127.0.0.1:0")
+        .identity(Identity::development("a phrase for benches").unwrap());
     let Some(server) = server else {
-        let node = builder.grain::<Available>().grain::<Strict>().start().await.unwrap();
+        let node = builder
+            .grain::<Available>()
+            .grain::<Strict>()
+            .start()
+            .await
+            .unwrap();
         node.system().spawn(Plain(0)).name("sink").await.unwrap();
         return serve_at(node.remote().unwrap().local_addr()).await;
     };
@@ -52,6 +59,15 @@ pub async fn run(target: String, server: Option<String>) {
     match target.as_str() {
         "grain" => measure(node.grain::<Available>(0)).await,
         "strict" => measure(node.grain::<Strict>(0)).await,
-        _ => measure(node.remote().unwrap().lookup::<Plain>(server.parse().unwrap(), "sink").await.unwrap()).await,
+        _ => {
+            measure(
+                node.remote()
+                    .unwrap()
+                    .lookup::<Plain>(server.parse().unwrap(), "sink")
+                    .await
+                    .unwrap(),
+            )
+            .await
+        }
     }
 }

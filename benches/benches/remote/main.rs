@@ -22,18 +22,37 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 const ROUNDS: usize = 5;
-const COLUMNS: [&str; 7] = ["akt", "grain", "strict", "quinn", "ractor", "kameo", "goakt"];
-const ROWS: [&str; 5] = ["Tell, 64 B", "Tell, 1 KiB", "Tell, 64 KiB", "Ask, sequential", "Ask, 64 in flight"];
+const COLUMNS: [&str; 7] = [
+    "akt", "grain", "strict", "quinn", "ractor", "kameo", "goakt",
+];
+const ROWS: [&str; 5] = [
+    "Tell, 64 B",
+    "Tell, 1 KiB",
+    "Tell, 64 KiB",
+    "Ask, sequential",
+    "Ask, 64 in flight",
+];
 
 fn build(column: &str) -> Option<PathBuf> {
     let out = Path::new(env!("CARGO_TARGET_TMPDIR")).join("remote/");
     let (folder, tool, args, program) = match column {
-        "ractor" | "kameo" => ("remote", "cargo", "build -q --locked --release --target-dir", "release/remote-peers"),
+        "ractor" | "kameo" => (
+            "remote",
+            "cargo",
+            "build -q --locked --release --target-dir",
+            "release/remote-peers",
+        ),
         "goakt" => ("goakt/remote", "go", "build -o", "remote"),
         _ => return std::env::current_exe().ok(),
     };
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("peers").join(folder);
-    let status = Command::new(tool).args(args.split(' ')).arg(&out).current_dir(folder).status();
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR"))
+        .join("peers")
+        .join(folder);
+    let status = Command::new(tool)
+        .args(args.split(' '))
+        .arg(&out)
+        .current_dir(folder)
+        .status();
     if !status.is_ok_and(|status| status.success()) {
         println!("skipping {column}: `{tool} build` failed");
         return None;
@@ -43,13 +62,28 @@ fn build(column: &str) -> Option<PathBuf> {
 
 fn round(column: &str, program: &Path) -> Vec<f64> {
     let mut command = Command::new(program);
-    command.args(["run", column]).stdin(Stdio::piped()).stdout(Stdio::piped());
+    command
+        .args(["run", column])
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped());
     let mut server = command.spawn().unwrap();
-    let address = BufReader::new(server.stdout.take().unwrap()).lines().next().unwrap().unwrap();
-    let output = command.arg(address).stderr(Stdio::inherit()).output().unwrap();
+    let address = BufReader::new(server.stdout.take().unwrap())
+        .lines()
+        .next()
+        .unwrap()
+        .unwrap();
+    let output = command
+        .arg(address)
+        .stderr(Stdio::inherit())
+        .output()
+        .unwrap();
     server.wait().unwrap();
     assert!(output.status.success(), "{column} failed");
-    output.stdout.lines().map(|rate| rate.unwrap().parse().unwrap()).collect()
+    output
+        .stdout
+        .lines()
+        .map(|rate| rate.unwrap().parse().unwrap())
+        .collect()
 }
 
 #[tokio::main(worker_threads = 2)]
@@ -58,15 +92,21 @@ async fn run(column: String, server: Option<String>) {
         ("quinn", None) => tokio::spawn(raw::serve()),
         ("quinn", Some(server)) => tokio::spawn(raw::call(server)),
         (_, server) => tokio::spawn(actors::run(column, server)),
-    }.await.unwrap();
+    }
+    .await
+    .unwrap();
 }
 
 fn main() {
-    let args: Vec<_> = std::env::args().skip(1).filter(|arg| !arg.starts_with("--")).collect();
+    let args: Vec<_> = std::env::args()
+        .skip(1)
+        .filter(|arg| !arg.starts_with("--"))
+        .collect();
     if args.first().is_some_and(|arg| arg == "run") {
         return run(args[1].clone(), args.get(2).cloned());
     }
-    let mut columns: Vec<_> = COLUMNS.into_iter()
+    let mut columns: Vec<_> = COLUMNS
+        .into_iter()
         .filter(|column| args.is_empty() || args.iter().any(|arg| arg == column))
         .filter_map(|column| Some((column, build(column)?, Vec::new())))
         .collect();
@@ -76,7 +116,11 @@ fn main() {
         }
     }
     let names: Vec<_> = columns.iter().map(|column| column.0).collect();
-    println!("| Thousands per second | {} |\n|---|{}", names.join(" | "), "--:|".repeat(names.len()));
+    println!(
+        "| Thousands per second | {} |\n|---|{}",
+        names.join(" | "),
+        "--:|".repeat(names.len())
+    );
     for (row, name) in ROWS.iter().enumerate() {
         print!("| {name} |");
         for (_, _, rounds) in &mut columns {

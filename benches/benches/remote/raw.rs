@@ -29,7 +29,10 @@ impl Caller for Channel {
 
 pub async fn serve() {
     let key = rcgen::generate_simple_self_signed(["akt".to_owned()]).unwrap();
-    let config = quinn::ServerConfig::with_single_cert(vec![key.cert.der().clone()], key.signing_key.serialize_der().try_into().unwrap());
+    let config = quinn::ServerConfig::with_single_cert(
+        vec![key.cert.der().clone()],
+        key.signing_key.serialize_der().try_into().unwrap(),
+    );
     let endpoint = quinn::Endpoint::server(config.unwrap(), ([127, 0, 0, 1], 0).into()).unwrap();
     let address = serde_json::json!([endpoint.local_addr().unwrap(), key.cert.der().to_vec()]);
     tokio::spawn(async move {
@@ -41,7 +44,9 @@ pub async fn serve() {
             if size == 0 {
                 send.write_u64(count).await.unwrap();
             } else {
-                recv.read_exact(&mut message[..size as usize]).await.unwrap();
+                recv.read_exact(&mut message[..size as usize])
+                    .await
+                    .unwrap();
                 count += u64::from(message[0]);
             }
             if recv.buffer().is_empty() {
@@ -58,10 +63,15 @@ pub async fn call(server: String) {
     roots.add(certificate.into()).unwrap();
     let config = quinn::ClientConfig::with_root_certificates(Arc::new(roots)).unwrap();
     let endpoint = quinn::Endpoint::client(([127, 0, 0, 1], 0).into()).unwrap();
-    let connection = endpoint.connect_with(config, address, "akt").unwrap().await.unwrap();
+    let connection = endpoint
+        .connect_with(config, address, "akt")
+        .unwrap()
+        .await
+        .unwrap();
     let (send, recv) = connection.open_bi().await.unwrap();
     let (mut send, mut recv) = (BufWriter::with_capacity(BUFFER, send), BufReader::new(recv));
-    let ((queue, mut queued), (waiting, mut callers)) = (mpsc::channel(1024), mpsc::unbounded_channel());
+    let ((queue, mut queued), (waiting, mut callers)) =
+        (mpsc::channel(1024), mpsc::unbounded_channel());
     let channel = Channel(queue);
     tokio::spawn(async move {
         let mut batch = Vec::new();
@@ -70,7 +80,9 @@ pub async fn call(server: String) {
                 if let Some(reply) = reply {
                     waiting.send(reply).unwrap();
                 }
-                send.write_u32(message.len().try_into().unwrap()).await.unwrap();
+                send.write_u32(message.len().try_into().unwrap())
+                    .await
+                    .unwrap();
                 send.write_all(&message).await.unwrap();
             }
             send.flush().await.unwrap();

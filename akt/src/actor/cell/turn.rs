@@ -109,13 +109,19 @@ pub(super) unsafe fn run<A: Actor>(head: NonNull<TaskHead>, pace: Pace) -> After
         wants_thread: false,
     };
     #[cfg(feature = "cluster")]
-    let _fenced = (<A::Remoting as crate::actor::Remoting>::REMOTE
-        && turn.base().grant().is_some())
-    .then(crate::actor::grant::Fenced::enter);
+    let fenced = turn
+        .base()
+        .grant()
+        .map(|_| crate::actor::grant::Fenced::enter());
     if turn.base().gate.begin() {
         turn.system_lane();
     }
     turn.check_fence();
+    // A local actor can have its parent's grant.
+    #[cfg(feature = "cluster")]
+    if !<A::Remoting as crate::actor::Remoting>::REMOTE && fenced.is_some() {
+        turn.kill_if_superseded();
+    }
     loop {
         match catch(|| turn.advance()) {
             Ok(Exit::Released) => return After::Released,

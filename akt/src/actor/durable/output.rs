@@ -91,6 +91,8 @@ impl DeferredSend {
         if let Some(context) = MessageContext::current() {
             send = Box::pin(context.scope(send));
         }
+        #[cfg(feature = "cluster")]
+        let send = crate::actor::grant::inherit(send);
         ticket.hold(Output::Send(send));
     }
 }

@@ -371,7 +371,10 @@ impl<'a, A: Actor, S: Source<A>> Spawn<'a, A, S> {
         let (mut named, mut identity, mut handoff) = (None, None, None);
         let (mut owner, mut slot) = (None, None);
         #[cfg(feature = "cluster")]
-        let grant = given.as_ref().and_then(|given| given.grant.clone());
+        let grant = given
+            .as_ref()
+            .and_then(|given| given.grant.clone())
+            .or_else(|| above?.base().grant().cloned());
         if let Some(given) = given {
             (owner, slot) = (given.owner, given.slot);
             named = given.path;

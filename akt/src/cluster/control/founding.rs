@@ -1,4 +1,4 @@
-//! Creates the log on first use, and replaces it after a permanent loss of quorum.
+//! Creates the log on first use.
 //!
 //! Raft needs one initial voter. Each member nominates at most one node, and only if it has never
 //! heard of a log. The node that a majority of the cluster's known size nominates is that voter.
@@ -18,28 +18,12 @@ use crate::cluster::disk::{Change, DiskError};
 use crate::dispatch::task;
 use crate::remote::{NodeId, Request};
 
-/// More epochs than the lost voters can have granted beyond the surviving copy.
-const EPOCH_GAP: u64 = 1 << 32;
-
-/// An error returned by [`Cluster::recover_quorum`](crate::cluster::Cluster::recover_quorum).
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
-pub enum RecoveryError {
-    /// The log has a leader, so nothing was changed.
-    #[error("the control log has a quorum and needs no recovery")]
-    HasQuorum,
-    /// A member did not send its copy of the log, so nothing was changed.
-    #[error("member {0} did not respond; retry once it does or is marked down")]
-    Unreachable(NodeId),
-    /// The data directory could not be written.
-    #[error("cannot write the new control log: {0}")]
-    Storage(String),
-}
-
 /// Asks what a member knows. A leader also announces itself this way.
-#[derive(Serialize, Deserialize)]
+#[derive(Default, Serialize, Deserialize)]
 pub(super) struct Status {
     pub(super) leader: Option<Term>,
+    /// A second log that the leader has imported.
+    pub(super) replaces: Option<LogId>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -59,6 +43,9 @@ impl Served for Status {
         Box::pin(async move {
             let mut local = control.local.lock().await;
             if let Some(term @ (log, ..)) = self.leader {
+                if local.known.log == self.replaces {
+                    local.known.log = None;
+                }
                 let _ = control
                     .adopt(&mut local, log, None)
                     .await
@@ -84,11 +71,12 @@ pub(super) struct Nominate {
 
 impl Request for Nominate {
     const NAME: &'static str = "akt.control.nominate";
-    type Response = bool;
+    /// The node that the member has nominated.
+    type Response = Option<u64>;
 }
 
 impl Served for Nominate {
-    fn serve(self, control: Arc<Control>, _: NodeId) -> BoxFuture<'static, bool> {
+    fn serve(self, control: Arc<Control>, _: NodeId) -> BoxFuture<'static, Option<u64>> {
         Box::pin(async move {
             let mut local = control.local.lock().await;
             if local.known.log.is_none() && local.known.nominee.is_none() {
@@ -106,7 +94,7 @@ impl Served for Nominate {
                     local.known = known;
                 }
             }
-            local.known.nominee == Some(self.voter)
+            local.known.nominee
         })
     }
 }
@@ -135,8 +123,12 @@ impl Served for Found {
                     )
                     .await
                 {
-                    Some(true) => nominations += 1,
-                    Some(false) if nominations == 0 => return,
+                    Some(Some(nominee)) if nominee == control.disk.id => nominations += 1,
+                    Some(Some(rival)) if nominations == 0 && control.member(rival).is_some() => {
+                        return;
+                    }
+                    // The member knows a log.
+                    Some(None) => return,
                     _ => {}
                 }
                 if nominations >= control.majority() {
@@ -151,55 +143,12 @@ impl Served for Found {
     }
 }
 
-/// Asks for a member's copy of the log, for a recovery.
-#[derive(Serialize, Deserialize)]
-pub(super) struct Export {}
-
-#[derive(Default, Serialize, Deserialize)]
-pub(super) struct Exported {
-    log: Option<LogId>,
-    term: u64,
-    epoch: u64,
-    catalog: Catalog,
-}
-
-impl Request for Export {
-    const NAME: &'static str = "akt.control.export";
-    type Response = Exported;
-}
-
-impl Served for Export {
-    fn serve(self, control: Arc<Control>, _: NodeId) -> BoxFuture<'static, Exported> {
-        Box::pin(async move {
-            let local = control.local.lock().await;
-            let Some((replica, _)) = &local.replica else {
-                return Exported {
-                    log: local.known.log,
-                    ..Exported::default()
-                };
-            };
-            let mut applied = replica.machine.applied.borrow().clone();
-            replica.store.replay(&mut applied);
-            let (term, index) = applied
-                .meta
-                .last_log_id
-                .map_or((0, 0), |id| (id.leader_id.term, id.index));
-            Exported {
-                log: local.known.log,
-                term,
-                epoch: applied.state.base.unwrap_or(0) + index,
-                catalog: applied.state.catalog,
-            }
-        })
-    }
-}
-
 impl Control {
     fn majority(&self) -> usize {
         self.membership.size.load(Ordering::Relaxed) / 2 + 1
     }
 
-    fn oldest_first(&self) -> Vec<NodeId> {
+    pub(super) fn oldest_first(&self) -> Vec<NodeId> {
         let mut nodes: Vec<_> = self
             .members()
             .iter()
@@ -218,7 +167,7 @@ impl Control {
         let reports = join_all(
             nodes
                 .iter()
-                .map(|node| self.call(node.addr, Status { leader: None })),
+                .map(|node| self.call(node.addr, Status::default())),
         )
         .await;
         let reports: Vec<_> = nodes
@@ -256,7 +205,7 @@ impl Control {
         .await;
     }
 
-    async fn found(
+    pub(super) async fn found(
         self: &Arc<Self>,
         recoveries: u64,
         min_epoch: u64,
@@ -287,25 +236,5 @@ impl Control {
         )
         .await?;
         self.start_replica(&mut local, log).await
-    }
-
-    pub(in crate::cluster) async fn recover(self: &Arc<Self>) -> Result<(), RecoveryError> {
-        // Failing takes longer than a lease, so all leases of the old log have expired afterwards.
-        if self.ask(super::Query::Quorum).await.is_ok() {
-            return Err(RecoveryError::HasQuorum);
-        }
-        let mut best = Exported::default();
-        for node in self.oldest_first() {
-            let copy = self
-                .call(node.addr, Export {})
-                .await
-                .ok_or(RecoveryError::Unreachable(node))?;
-            best = std::cmp::max_by_key(best, copy, |copy| (copy.log, copy.term, copy.epoch));
-        }
-        best.catalog.names.retain(|_, spec| spec.is_relocatable);
-        let recoveries = best.log.map_or(0, |log| log.recoveries) + 1;
-        self.found(recoveries, best.epoch + EPOCH_GAP, best.catalog)
-            .await
-            .map_err(|error| RecoveryError::Storage(error.0))
     }
 }

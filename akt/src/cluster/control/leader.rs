@@ -185,14 +185,8 @@ impl Leader {
                     .map(|renewed| *renewed = time::now())
                     .is_some();
                 confirm().await?;
-                if is_live
-                    && machine
-                        .applied
-                        .borrow()
-                        .state
-                        .sessions
-                        .contains_key(&session)
-                {
+                let state = &machine.applied.borrow().state;
+                if is_live && state.is_renewable(session) {
                     Answer::Done
                 } else {
                     Answer::NotFound

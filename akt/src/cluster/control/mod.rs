@@ -12,12 +12,11 @@
 mod founding;
 mod leader;
 mod raft;
+mod recovery;
 mod session;
 mod shards;
 pub(crate) mod state;
 mod storage;
-#[cfg(test)]
-mod tests;
 mod voters;
 
 use std::cmp::Reverse;
@@ -32,9 +31,10 @@ use futures_util::future::select;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
-use self::founding::{Export, Found, Nominate, Status};
+use self::founding::{Found, Nominate, Status};
 use self::leader::{Answer, Leader, Query, ToLeader};
 use self::raft::{Replica, ToReplica};
+use self::recovery::Export;
 use self::storage::{Applied, LogStore};
 use crate::base::{limits, time};
 use crate::cluster::disk::{Change, Disk, DiskError};
@@ -45,7 +45,7 @@ use crate::dispatch::task::TaskHandle;
 use crate::remote::{NodeId, OperationError, Remote, Request};
 use crate::system::{ActorSystem, Phase};
 
-pub use self::founding::RecoveryError;
+pub use self::recovery::RecoveryError;
 pub(crate) use self::session::{Session, Sessions};
 pub(crate) use self::shards::ShardLock;
 
@@ -78,7 +78,7 @@ pub struct Quorum {
     pub missing: usize,
 }
 
-/// Identifies a log. The greater one replaces the other: a recovered one, or else the older.
+/// Identifies a log. Of two logs with leaders, the greater remains: a recovered one, or else the older.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 struct LogId {
     recoveries: u64,
@@ -263,20 +263,26 @@ impl Control {
         }
     }
 
-    /// Switches to `log` if it replaces the known one.
+    /// Switches to `log` if there is none yet, or if it is a recovery of the known one.
     async fn adopt(
         &self,
         local: &mut Local,
         log: LogId,
         init: Option<state::Command>,
     ) -> Result<(), DiskError> {
-        if !local.is_open || local.known.log >= Some(log) {
+        if !local.is_open
+            || local
+                .known
+                .log
+                .is_some_and(|known| known.recoveries >= log.recoveries)
+        {
             return Ok(());
         }
         if local.known.log.is_some() {
             tracing::warn!("the control log was replaced; discarding the previous one");
         }
         self.stop_replica(local).await;
+        self.announced.send_replace(None);
         let (known, mut changes) = (
             Known {
                 log: Some(log),
@@ -323,17 +329,21 @@ impl Control {
         }
     }
 
-    async fn ask(self: &Arc<Self>, query: Query) -> Result<Answer, NoQuorum> {
-        let asking = async {
-            loop {
-                if let Some(answer) = self.try_ask(self.log().await, query.clone()).await {
-                    return answer;
+    // An `async fn` would be compiled again in every crate that awaits it.
+    #[inline(never)]
+    fn ask(self: &Arc<Self>, query: Query) -> BoxFuture<'_, Result<Answer, NoQuorum>> {
+        Box::pin(async move {
+            let asking = async {
+                loop {
+                    if let Some(answer) = self.try_ask(self.log().await, query.clone()).await {
+                        return answer;
+                    }
                 }
-            }
-        };
-        time::within(limits::CONTROL_TIMEOUT, Box::pin(asking))
-            .await
-            .ok_or(NoQuorum)
+            };
+            time::within(limits::CONTROL_TIMEOUT, Box::pin(asking))
+                .await
+                .ok_or(NoQuorum)
+        })
     }
 
     /// Returns `None` if the name is not registered, and `Some(None)` while it has no host.
@@ -358,25 +368,29 @@ impl Control {
     }
 
     /// Hands this node's vote and leadership to others before it leaves.
-    pub(super) async fn retire(self: &Arc<Self>) {
-        self.is_eligible.store(false, Ordering::Relaxed);
-        if self.local.lock().await.known.log.is_none() {
-            return;
-        }
-        let retired = async {
-            while self.members().len() > 1
-                && !matches!(
-                    self.try_ask(self.log().await, Query::Retire).await,
-                    Some(Answer::Done)
-                )
-            {}
-        };
-        if time::within(limits::LEASE_TTL, Box::pin(retired))
-            .await
-            .is_none()
-        {
-            tracing::warn!("leaving without a response from the control log's leader");
-        }
+    // An `async fn` would be compiled again in every crate that awaits it.
+    #[inline(never)]
+    pub(super) fn retire(self: &Arc<Self>) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            self.is_eligible.store(false, Ordering::Relaxed);
+            if self.local.lock().await.known.log.is_none() {
+                return;
+            }
+            let retired = async {
+                while self.members().len() > 1
+                    && !matches!(
+                        self.try_ask(self.log().await, Query::Retire).await,
+                        Some(Answer::Done)
+                    )
+                {}
+            };
+            if time::within(limits::LEASE_TTL, Box::pin(retired))
+                .await
+                .is_none()
+            {
+                tracing::warn!("leaving without a response from the control log's leader");
+            }
+        })
     }
 
     /// Runs `duties` with the applied state whenever this node is the leader.
@@ -404,3 +418,6 @@ impl Control {
 fn log_failure(error: &DiskError) {
     tracing::error!(%error, "control log storage failed");
 }
+
+#[cfg(test)]
+mod tests;

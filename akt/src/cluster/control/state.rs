@@ -12,6 +12,9 @@ use serde::{Deserialize, Serialize};
 use crate::base::limits;
 use crate::remote::NodeId;
 
+/// More epochs than a log can have granted beyond any copy of it.
+pub(super) const EPOCH_GAP: u64 = 1 << 32;
+
 /// A kind and a shard number.
 pub(crate) type Shard = (u64, u64);
 
@@ -19,6 +22,8 @@ pub(crate) type Shard = (u64, u64);
 pub(crate) enum Command {
     /// The first command of a log, with the entries that a recovery has saved.
     Init { base: u64, catalog: Catalog },
+    /// Adds the entries of a second log, and continues above its epochs.
+    Import { epoch: u64, catalog: Catalog },
     /// Opens a session, and closes the node's earlier ones.
     Open { node: NodeId, generation: u64 },
     /// If `term` is set, the session has expired in the view of that term's leader.
@@ -35,6 +40,7 @@ impl fmt::Display for Command {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::Init { .. } => "init",
+            Self::Import { .. } => "import",
             Self::Open { .. } => "open",
             Self::Close { .. } => "close",
             Self::Batch { .. } => "batch",
@@ -181,6 +187,11 @@ pub(crate) struct State {
 }
 
 impl State {
+    /// A session from before an import must end, so that its grants are replaced by higher epochs.
+    pub(super) fn is_renewable(&self, session: u64) -> bool {
+        self.sessions.contains_key(&session) && Some(session) >= self.base
+    }
+
     pub(crate) fn host(&self, name: &str) -> Option<NodeId> {
         Some(self.sessions.get(&self.hosts.get(name)?.0)?.node)
     }
@@ -227,6 +238,15 @@ impl State {
                     .or_insert(record)
                     .outcomes
                     .clone()
+            }
+            Command::Import { epoch, mut catalog } => {
+                catalog.names.append(&mut self.catalog.names);
+                catalog.schedules.append(&mut self.catalog.schedules);
+                self.catalog = catalog;
+                if self.base < Some(epoch + EPOCH_GAP / 2) {
+                    self.base = Some(epoch + EPOCH_GAP);
+                }
+                Vec::new()
             }
             Command::Init { .. } | Command::Close { .. } => Vec::new(),
         }

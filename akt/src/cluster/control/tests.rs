@@ -1,13 +1,14 @@
 //! Tests of the state machine, the choice of voters and the stored format.
 
 use openraft::StorageError;
-use openraft::storage::{RaftLogStorage, RaftLogStorageExt, RaftStateMachine};
 use openraft::testing::log::{StoreBuilder, Suite};
 
 use super::raft::Types;
 use super::state::{Catalog, Command, Op, Rejection, State};
 use super::storage::{LogStore, Machine};
 use super::voters::plan;
+use crate::cluster::disk::Disk;
+use crate::remote::NodeId;
 
 struct OnDisk;
 

@@ -96,7 +96,7 @@ impl Leader {
     }
 
     async fn announce_to(self: Arc<Self>, control: Arc<Control>, node: NodeId) {
-        let (log, mut delay) = (self.replica.log, RETRY / 8);
+        let (log, mut delay, mut replaces) = (self.replica.log, RETRY / 8, None);
         loop {
             delay = (delay * 2).min(ANNOUNCE_INTERVAL);
             if let Some(report) = control
@@ -104,12 +104,19 @@ impl Leader {
                     node.addr,
                     Status {
                         leader: Some((log, self.term, control.disk.id)),
+                        replaces: replaces.take(),
                     },
                 )
                 .await
             {
-                if let Some(newer) = report.log.filter(|theirs| *theirs > log) {
-                    return control.learn(newer).await;
+                match report.log {
+                    Some(other) if other.recoveries > log.recoveries => {
+                        return control.learn(other).await;
+                    }
+                    Some(other) if other != log => {
+                        replaces = self.import(&control, node, other).await
+                    }
+                    _ => {}
                 }
                 let is_eligible = report.is_eligible && report.log == Some(log);
                 if self.voters.eligible.lock().insert(node, is_eligible) != Some(is_eligible) {

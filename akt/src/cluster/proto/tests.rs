@@ -86,7 +86,7 @@ impl World {
             .peers
             .iter()
             .map(|&(node, phase, beating)| Observation {
-                metadata: std::sync::Arc::default(),
+                metadata: Arc::default(),
                 node,
                 name: name(node),
                 phase,

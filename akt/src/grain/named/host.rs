@@ -99,8 +99,7 @@ pub(super) async fn serve(
     request: HostActor,
 ) -> Result<(), OperationError> {
     let directory = directory.ok_or(OperationError::NoNode)?;
-    let leaving = directory.leaving.subscribe();
-    if *leaving.borrow() {
+    if *directory.leaving.borrow() {
         return Err(OperationError::NoNode);
     }
     let HostActor {
@@ -130,6 +129,8 @@ pub(super) async fn serve(
         Ok(actor) => {
             let hosted = Arc::new(Hosted { actor, grant });
             directory.hosted.insert(name.clone(), Arc::clone(&hosted));
+            // A leaving node does not wait for a start hook. Closing its lease ends that actor.
+            let leaving = directory.leaving.subscribe();
             task::spawn(directory.supervise(session, (name, spec.is_relocatable), hosted, leaving));
             Ok(())
         }
@@ -239,7 +240,8 @@ impl Directory {
                 .run(Op::Vacate {
                     name,
                     epoch: hosted.grant.epoch,
-                    relocates: is_leaving && is_relocatable,
+                    relocates: is_relocatable
+                        && (is_leaving || self.router.system().is_shutting_down()),
                 })
                 .await;
         }

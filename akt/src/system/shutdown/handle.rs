@@ -71,6 +71,11 @@ impl ActorSystem {
         self.add_shutdown_hook(phase, hook)
     }
 
+    #[cfg(feature = "cluster")]
+    pub(crate) fn is_shutting_down(&self) -> bool {
+        self.core.shutdown.has_begun()
+    }
+
     /// Returns how long actors may take to stop before they are killed.
     #[cfg(feature = "cluster")]
     pub(crate) fn shutdown_timeout(&self) -> Duration {

@@ -71,6 +71,11 @@ impl Shutdown {
         report.map(Arc::unwrap_or_clone).unwrap_or_default()
     }
 
+    #[cfg(feature = "cluster")]
+    pub(super) fn has_begun(&self) -> bool {
+        *self.begun.lock()
+    }
+
     fn begin(&self) -> bool {
         !std::mem::replace(&mut *self.begun.lock(), true)
     }

@@ -249,10 +249,14 @@ impl<A: Actor> Turn<A> {
     /// Kills a grain whose state may have been superseded on another node.
     #[inline]
     pub(super) fn check_fence(&mut self) {
-        if <A::Remoting as Remoting>::REMOTE
-            && self.base().is_superseded()
-            && self.engine().stop != Some(StopKind::Kill)
-        {
+        if <A::Remoting as Remoting>::REMOTE {
+            self.kill_if_superseded();
+        }
+    }
+
+    #[inline]
+    pub(super) fn kill_if_superseded(&mut self) {
+        if self.base().is_superseded() && self.engine().stop != Some(StopKind::Kill) {
             self.stop_asked(StopKind::Kill);
         }
     }

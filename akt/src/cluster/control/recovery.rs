@@ -1,0 +1,152 @@
+//! Replaces the log after a permanent loss of quorum, and merges two logs.
+//!
+//! There can be two if nodes without their data have founded one while the others were unreachable.
+
+use std::sync::Arc;
+
+use futures_core::future::BoxFuture;
+use serde::{Deserialize, Serialize};
+
+use super::leader::{Leader, Query};
+use super::state::{Catalog, Command, EPOCH_GAP};
+use super::{Control, LogId, REQUEST_TIMEOUT, RETRY, Served};
+use crate::base::{limits, time};
+use crate::remote::{NodeId, Request};
+
+/// An error returned by [`Cluster::recover_quorum`](crate::cluster::Cluster::recover_quorum).
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum RecoveryError {
+    /// The log has a leader, so nothing was changed.
+    #[error("the control log has a quorum and needs no recovery")]
+    HasQuorum,
+    /// A member did not send its copy of the log, so nothing was changed.
+    #[error("member {0} did not respond; retry once it does or is marked down")]
+    Unreachable(NodeId),
+    /// The data directory could not be written.
+    #[error("cannot write the new control log: {0}")]
+    Storage(String),
+}
+
+/// Asks for a member's copy of the log.
+#[derive(Serialize, Deserialize)]
+pub(super) struct Export {}
+
+#[derive(Default, Serialize, Deserialize)]
+pub(super) struct Exported {
+    log: Option<LogId>,
+    has_leader: bool,
+    term: u64,
+    epoch: u64,
+    catalog: Catalog,
+}
+
+impl Request for Export {
+    const NAME: &'static str = "akt.control.export";
+    type Response = Exported;
+}
+
+impl Served for Export {
+    fn serve(self, control: Arc<Control>, _: NodeId) -> BoxFuture<'static, Exported> {
+        Box::pin(async move {
+            let Some(log) = control.local.lock().await.known.log else {
+                return Exported::default();
+            };
+            let has_leader = time::within(REQUEST_TIMEOUT / 4, control.try_ask(log, Query::Quorum))
+                .await
+                .flatten()
+                .is_some();
+            let local = control.local.lock().await;
+            let Some((replica, _)) = &local.replica else {
+                return Exported {
+                    log: local.known.log,
+                    has_leader,
+                    epoch: log.founded.0,
+                    ..Exported::default()
+                };
+            };
+            let mut applied = replica.machine.applied.borrow().clone();
+            replica.store.replay(&mut applied);
+            applied
+                .state
+                .catalog
+                .names
+                .retain(|_, spec| spec.is_relocatable);
+            let (term, index) = applied
+                .meta
+                .last_log_id
+                .map_or((0, 0), |id| (id.leader_id.term, id.index));
+            Exported {
+                log: local.known.log,
+                has_leader,
+                term,
+                epoch: applied.state.base.unwrap_or(0) + index,
+                catalog: applied.state.catalog,
+            }
+        })
+    }
+}
+
+impl Control {
+    // An `async fn` would be compiled again in every crate that awaits it.
+    #[inline(never)]
+    pub(in crate::cluster) fn recover(
+        self: &Arc<Self>,
+    ) -> BoxFuture<'_, Result<(), RecoveryError>> {
+        Box::pin(async move {
+            // Failing takes longer than a lease, so all leases of the old log have expired afterwards.
+            if self.ask(Query::Quorum).await.is_ok() {
+                return Err(RecoveryError::HasQuorum);
+            }
+            let (mut best, mut epoch, mut recoveries) = (Exported::default(), 0, 0);
+            for node in self.oldest_first() {
+                let copy = self
+                    .call(node.addr, Export {})
+                    .await
+                    .ok_or(RecoveryError::Unreachable(node))?;
+                epoch = copy.epoch.max(epoch);
+                recoveries = copy.log.map_or(0, |log| log.recoveries).max(recoveries);
+                best = std::cmp::max_by_key(best, copy, |copy| {
+                    (copy.term > 0, copy.log, copy.term, copy.epoch)
+                });
+            }
+            self.found(recoveries + 1, epoch + EPOCH_GAP, best.catalog)
+                .await
+                .map_err(|error| RecoveryError::Storage(error.0))
+        })
+    }
+}
+
+impl Leader {
+    /// Imports a member's copy of `other`, unless that log has priority and a leader of its own.
+    pub(super) async fn import(
+        &self,
+        control: &Arc<Control>,
+        node: NodeId,
+        other: LogId,
+    ) -> Option<LogId> {
+        let (began, has_priority) = (time::now(), other > self.replica.log);
+        loop {
+            let Exported {
+                log,
+                has_leader,
+                epoch,
+                catalog,
+                ..
+            } = control.call(node.addr, Export {}).await?;
+            if log != Some(other) || (has_priority && has_leader) {
+                return None;
+            }
+            if !has_priority || began.elapsed() > limits::CONTROL_TIMEOUT {
+                self.replica
+                    .raft
+                    .client_write(Command::Import { epoch, catalog })
+                    .await
+                    .ok()?;
+                tracing::warn!(%node, "merged a second control log; use data directories and a correct `expected_size`");
+                return log;
+            }
+            time::sleep(RETRY * 5).await;
+        }
+    }
+}
