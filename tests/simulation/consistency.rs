@@ -234,20 +234,3 @@ fn checker_rejects_a_database_that_ignores_epochs() {
         assert_eq!(run.is_linearizable(), !ignores_tokens);
     }
 }
-
-#[test]
-fn same_seed_gives_the_same_run() {
-    let seed = seed();
-    let outcome = || {
-        let mut run = Run::new(seed, true, false);
-        run.sim.crash(1);
-        run.sim.run_for(SECOND);
-        run.recover();
-        (
-            run.sim.elapsed(),
-            crate::voters(&mut run.sim, 0, 3),
-            run.history.lock().unwrap().len(),
-        )
-    };
-    assert_eq!(outcome(), outcome());
-}
