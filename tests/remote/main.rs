@@ -15,6 +15,7 @@ mod faults;
 mod flow;
 mod narrowed;
 mod operations;
+mod priority;
 mod processes;
 mod protobuf;
 mod room;

@@ -23,8 +23,8 @@ pub use crate::actor::{
     StoredState, Terminated, Ticket, TravelsBetweenNodes, TypedRef, Unsent, WireMethod, WireName,
     WireProtocol, WithStates, assert_future_fits, assert_orders_by_urgency, capacity,
     declared_argument, declared_reply, declared_view, decode_implemented, dispatch_carried,
-    dispatch_inbound, duplicate_carried, future_bytes, is_hidden, local_only, send_call, show,
-    unwrap_carried, unwritten,
+    dispatch_inbound, duplicate_carried, future_bytes, inbound_priority, is_hidden, local_only,
+    send_call, show, unwrap_carried, unwritten,
 };
 pub use crate::base::limits;
 #[cfg(feature = "cluster")]

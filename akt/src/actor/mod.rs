@@ -107,7 +107,7 @@ pub use self::{
         CalledByOthers, ForOtherNodes, MakesRequests, Reentrant, Requirement, WithStates,
         assert_orders_by_urgency,
     },
-    protocol::facet::{Facet, Implemented, RemoteFacet, decode_implemented},
+    protocol::facet::{Facet, Implemented, RemoteFacet, decode_implemented, inbound_priority},
     protocol::narrow::{
         Agreement, DeclaredArgument, DeclaredReply, DeclaredView, Side, declared_argument,
         declared_reply, declared_view,

@@ -8,7 +8,7 @@ use syn::spanned::Spanned;
 use syn::{Attribute, Type};
 
 use crate::diagnostic::Code;
-use crate::expand::handlers::context::Block;
+use crate::expand::handlers::context::{Block, method_name};
 use crate::model::handlers::{Handler, ReplyMode};
 use crate::span::at;
 use crate::validate::options::otherwise_without_use;
@@ -37,17 +37,42 @@ pub(crate) fn option_items(block: &Block<'_>, handlers: &[Handler]) -> TokenStre
         quote!(#conditions #protocol::#variant { .. } => #dispatch_options,)
     });
     let (any_enabled, timeouts) = (any_enabled(&configured), timeouts(&configured));
+    let inbound = inbound_priority(block, &configured);
     quote! {
         const MANNERS: ::core::primitive::bool = #any_enabled;
         #timeouts
         fn manner(&self) -> #akt::Manner {
             match self {
                 #(#arms)*
+                #inbound
                 #protocol::__Carried(__carried) => #akt::Protocol::manner(&__carried.0),
                 _ => #akt::Manner::PLAIN,
             }
         }
     }
+}
+
+/// Generates the match arm that gives a remote call its priority before it is deserialized.
+fn inbound_priority(block: &Block<'_>, configured: &[&Handler]) -> Option<TokenStream> {
+    let (akt, protocol) = (block.akt, block.protocol);
+    let entries: Vec<TokenStream> = configured
+        .iter()
+        .filter_map(|handler| {
+            let (_, priority) = handler.dispatch_options.raised_priority()?;
+            let priority = Literal::u8_unsuffixed(*priority);
+            let (conditions, name) = (&handler.method.forwarded.conditions, &handler.name);
+            let method = if handler.is_remote() {
+                let method = method_name(handler);
+                quote!(Some(#method))
+            } else {
+                quote!(None)
+            };
+            Some(quote!(#conditions (#name, ::core::option::Option::#method, #priority)))
+        })
+        .collect();
+    (!entries.is_empty()).then(|| {
+        quote!(#protocol::__Inbound(__call) => #akt::inbound_priority::<Self>(__call, &[#(#entries),*]),)
+    })
 }
 
 /// Generates `Protocol::TIMEOUTS`, for looking up a timeout without a message.

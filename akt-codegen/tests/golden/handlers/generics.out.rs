@@ -187,6 +187,20 @@ const _: () = {
                             3
                         })
                 }
+                __CacheProtocol::__Inbound(__call) => {
+                    ::akt::__private::inbound_priority::<
+                        Self,
+                    >(
+                        __call,
+                        &[
+                            (
+                                "drop_all",
+                                ::core::option::Option::Some(__method_drop_all),
+                                3,
+                            ),
+                        ],
+                    )
+                }
                 __CacheProtocol::__Carried(__carried) => {
                     ::akt::__private::Protocol::manner(&__carried.0)
                 }

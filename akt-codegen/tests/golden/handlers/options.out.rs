@@ -180,6 +180,17 @@ const _: () = {
                 __DoorProtocol::State { .. } => {
                     ::akt::__private::Manner::PLAIN.reentrant().priority({ 255 })
                 }
+                __DoorProtocol::__Inbound(__call) => {
+                    ::akt::__private::inbound_priority::<
+                        Self,
+                    >(
+                        __call,
+                        &[
+                            ("slam", ::core::option::Option::Some(__method_slam), 3),
+                            ("state", ::core::option::Option::Some(__method_state), 255),
+                        ],
+                    )
+                }
                 __DoorProtocol::__Carried(__carried) => {
                     ::akt::__private::Protocol::manner(&__carried.0)
                 }

@@ -8,6 +8,7 @@ use std::any::{Any, TypeId, type_name};
 use std::fmt;
 
 use crate::actor::call::timeouts::Timeouts;
+use crate::actor::options::HandlerOptions;
 use crate::actor::protocol::narrow::{Contract, Implements, narrowed_to, widened};
 use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::refs::any::AnyRef;
@@ -275,6 +276,21 @@ pub fn decode_implemented<P: WireProtocol>(call: InboundCall) -> Result<P, Rejec
         Some((protocol, _)) => (protocol.open)(call),
         None => Err(call.unknown_method()),
     }
+}
+
+/// Returns options with the priority of the handler that will handle `call`. `handlers` lists the
+/// name, own wire method and priority of each handler that has one.
+#[doc(hidden)]
+#[must_use]
+pub fn inbound_priority<P: WireProtocol>(
+    call: &InboundCall,
+    handlers: &[(&str, Option<&Method>, u8)],
+) -> HandlerOptions {
+    let declared = declaring::<P>(call.method).map(|(_, name)| name);
+    let handler = handlers.iter().find(|(name, own, _)| {
+        declared == Some(name) || own.is_some_and(|own| own.answers(call.method))
+    });
+    HandlerOptions::PLAIN.priority(handler.map_or(0, |(_, _, priority)| *priority))
 }
 
 /// Returns the name of the handler or protocol method with this ID.
