@@ -261,6 +261,9 @@ impl<G: Grain> RefTarget<G::Protocol> for GrainTarget<G> {
     }
 
     fn pace(&self) -> Option<BoxFuture<'static, ()>> {
+        if self.entry.get().is_some_and(|entry| !entry.is_removed()) {
+            return None;
+        }
         let ((host, bytes), kind) = (self.host_and_key().ok()?, kind_of::<G>().id);
         let remote = host.router.remote()?;
         let owner = host

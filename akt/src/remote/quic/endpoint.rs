@@ -8,8 +8,8 @@ use std::time::Duration;
 use futures_util::future::select;
 use quinn::crypto::rustls::{QuicClientConfig, QuicServerConfig};
 use quinn::{
-    ClientConfig, ConnectionError, Endpoint, EndpointConfig, IdleTimeout, ServerConfig,
-    TransportConfig, VarInt,
+    ClientConfig, ConnectionError, Endpoint, EndpointConfig, IdleTimeout, MtuDiscoveryConfig,
+    ServerConfig, TransportConfig, VarInt,
 };
 
 use crate::base::{limits, time};
@@ -18,7 +18,7 @@ use crate::remote::proto::association::Why;
 use crate::remote::proto::handshake::{Refusal, RefusalReason};
 use crate::remote::quic::abandoned::Unfinished;
 use crate::remote::quic::identity::{Identity, IdentityError};
-use crate::remote::quic::socket::{Socket, SocketEnd};
+use crate::remote::quic::socket::{MAX_UDP_PAYLOAD, Socket, SocketEnd};
 
 /// The ALPN identifier. It changes only if older nodes could not even refuse the handshake
 /// correctly.
@@ -203,6 +203,8 @@ fn endpoint_config(
     let reset_key = ring::hmac::Key::new(ring::hmac::HMAC_SHA256, derive("reset").as_ref());
     let id_key = xxhash_rust::xxh3::xxh3_64(derive("connection id").as_ref());
     let mut config = EndpointConfig::new(Arc::new(reset_key));
+    // This fails only for a size that UDP does not allow.
+    let _ = config.max_udp_payload_size(MAX_UDP_PAYLOAD);
     #[cfg(all(feature = "testkit", feature = "cluster"))]
     if let Some(machine) = crate::base::sim::machine() {
         config.rng_seed(Some([0; 32].map(|_: u8| machine.random().to_le_bytes()[0])));
@@ -218,7 +220,10 @@ fn transport_config(transport: Transport) -> TransportConfig {
     // An out-of-range duration must not disable the timeout.
     let idle = IdleTimeout::try_from(transport.idle_timeout)
         .unwrap_or_else(|_| VarInt::from_u32(u32::MAX).into());
+    let mut discovery = MtuDiscoveryConfig::default();
+    discovery.upper_bound(MAX_UDP_PAYLOAD);
     config
+        .mtu_discovery_config(Some(discovery))
         .max_idle_timeout(Some(idle))
         .keep_alive_interval(Some(transport.keep_alive))
         .max_concurrent_bidi_streams(VarInt::from_u32(BIDI_STREAMS))

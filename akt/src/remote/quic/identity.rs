@@ -11,7 +11,6 @@ use rcgen::{
 use ring::hmac;
 use rustls::CertificateError::{BadSignature, UnknownIssuer};
 use rustls::Error::InvalidCertificate;
-use rustls::RootCertStore;
 use rustls::client::WebPkiServerVerifier;
 use rustls::client::danger::ServerCertVerifier;
 use rustls::crypto::CryptoProvider;
@@ -22,6 +21,7 @@ use rustls::pki_types::{
 };
 use rustls::server::WebPkiClientVerifier;
 use rustls::server::danger::ClientCertVerifier;
+use rustls::{CipherSuite, RootCertStore};
 
 /// The name that the certificate of every node carries, unless [`Identity::server_name`] says
 /// otherwise.
@@ -347,7 +347,12 @@ impl Identity {
 
 /// Never the process's default: with two providers compiled in, rustls could not choose.
 fn provider() -> Arc<CryptoProvider> {
-    Arc::new(rustls::crypto::ring::default_provider())
+    let mut provider = rustls::crypto::ring::default_provider();
+    // AES-128 is faster than rustls's first choice, and as strong as the key exchange.
+    provider
+        .cipher_suites
+        .sort_by_key(|suite| suite.suite() != CipherSuite::TLS13_AES_128_GCM_SHA256);
+    Arc::new(provider)
 }
 
 fn unusable(error: impl Into<Box<dyn std::error::Error + Send + Sync>>) -> IdentityError {

@@ -12,6 +12,11 @@ use quinn::udp::{RecvMeta, Transmit};
 use quinn::{AsyncUdpSocket, UdpPoller};
 use tokio::sync::watch;
 
+/// The upper bound of path MTU discovery, which takes advantage of jumbo frames and loopback.
+pub(super) const MAX_UDP_PAYLOAD: u16 = 6500;
+/// The number of such packets that fit the 64 KiB of one segmented send.
+const MAX_SEGMENTS: usize = 10;
+
 /// A quinn socket and its drop signal. Field order matters: the socket must be dropped first.
 #[derive(Debug)]
 pub(crate) struct Socket {
@@ -70,7 +75,7 @@ impl AsyncUdpSocket for Socket {
     }
 
     fn max_transmit_segments(&self) -> usize {
-        self.inner.max_transmit_segments()
+        self.inner.max_transmit_segments().min(MAX_SEGMENTS)
     }
 
     fn max_receive_segments(&self) -> usize {
