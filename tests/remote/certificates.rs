@@ -147,6 +147,36 @@ async fn revocation_closes_only_the_revoked_connection() -> TestResult {
 }
 
 #[tokio::test]
+async fn expiry_closes_the_connection_unless_the_peer_has_renewed() -> TestResult {
+    let authority = Authority::new("one");
+    let server = with(authority.identity(1, |_| ())).await?;
+    let local = server.account().await?;
+    let short = |params: &mut CertificateParams| {
+        let now = Duration::from_secs(std::time::UNIX_EPOCH.elapsed().unwrap().as_secs());
+        params.not_after = date_time_ymd(1970, 1, 1) + now + Duration::from_secs(6);
+    };
+    let (renewing, expiring) = (
+        with(authority.identity(2, short)).await?,
+        with(authority.identity(3, short)).await?,
+    );
+    let account = renewing
+        .remote
+        .lookup::<Account>(server.addr(), "account")
+        .await?;
+    expiring.remote.ping(server.addr()).await?;
+    local.suspend()?;
+    let pending = account.deposit(1).into_future();
+
+    renewing
+        .remote
+        .set_identity(authority.identity(4, |_| ()))?;
+    until_refused(&expiring, &server).await;
+    local.reinstate()?;
+    assert_eq!(pending.await, Ok(1));
+    Ok(())
+}
+
+#[tokio::test]
 async fn changed_files_are_reloaded() -> TestResult {
     let (old, new, folder) = (
         Authority::new("old"),

@@ -22,6 +22,12 @@ impl Counter {
         self.0
     }
 
+    /// A call that is lost or out of order stops the count.
+    #[handler]
+    pub fn advance(&mut self, from: u64) {
+        self.0 += u64::from(self.0 == from);
+    }
+
     #[handler]
     pub fn itself(&self, ctx: &Ctx<Self>) -> CounterRef {
         ctx.this()
@@ -78,6 +84,43 @@ async fn client_follows_the_cluster_when_its_only_live_contact_leaves() -> TestR
     };
     tokio::join!(replace, count);
     assert_eq!(client.grain::<Counter>(99).itself().await?.add().await?, 1);
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn calls_stay_in_order_while_grains_move() -> TestResult {
+    let first = member(None).start().await?;
+    let client = Client::builder("shop")
+        .contacts([addr(&first)])
+        .identity(Identity::development_client("p", "web")?)
+        .remote(|remote| remote.bind("127.0.0.1:0"))
+        .start()
+        .await?;
+    let counters: Vec<_> = (0..16).map(|key| client.grain::<Counter>(key)).collect();
+    let (watched, seed) = (client.clone(), first.clone());
+    let churn = crate::spawn(async move {
+        for _ in 0..3 {
+            let other = member(Some(&seed)).start().await.unwrap();
+            until("the client finds the member", || {
+                watched.members().len() == 2
+            })
+            .await;
+            other.shutdown().await;
+            until("the client forgets it", || watched.members().len() == 1).await;
+        }
+    });
+    let mut sent = 0;
+    while !churn.is_finished() {
+        for counter in &counters {
+            counter.advance(sent).send().await?;
+        }
+        sent += 1;
+        tokio::task::yield_now().await;
+    }
+    churn.await?;
+    for counter in &counters {
+        assert_eq!(counter.add().await?, sent + 1);
+    }
     Ok(())
 }
 

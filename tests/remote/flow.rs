@@ -108,6 +108,49 @@ async fn full_mailbox_pauses_only_its_own_senders() -> TestResult {
 }
 
 #[tokio::test]
+async fn backlog_limit_applies_to_all_peers_together() -> TestResult {
+    let there = start(builder("p")?.backlog_limit(64 << 20)).await?;
+    let slow = Slow {
+        latch: Latch::default(),
+        seen: Vec::new(),
+    };
+    let local = there
+        .system
+        .spawn(slow)
+        .mailbox(MailboxKind::Unbounded)
+        .name("slow")
+        .await?;
+    there.account().await?;
+    local.suspend()?;
+    let (padding, mut accepted) = (bytes::Bytes::from(vec![0; 1 << 20]), Vec::new());
+    for _ in 0..10 {
+        let here = start(builder("p")?.lanes(1)).await?;
+        let slow = here.remote.lookup::<Slow>(there.addr(), "slow").await?;
+        let mut sent = 0;
+        while slow.take(0, padding.clone()).tell().is_ok() {
+            sent += 1;
+            let count = accepted.iter().sum::<u64>() + sent;
+            let has_arrived = || {
+                local
+                    .stats()
+                    .is_ok_and(|stats| stats.mailbox as u64 == count)
+            };
+            akt_tests::support::until("the call arrives", has_arrived).await;
+            // The pong follows any pause.
+            here.remote.ping(there.addr()).await?;
+        }
+        accepted.push(sent);
+        let other = here
+            .remote
+            .lookup::<Account>(there.addr(), "account")
+            .await?;
+        soon(other.deposit(1)).await?;
+    }
+    assert_eq!((accepted[0], accepted[9]), (4, 1), "{accepted:?}");
+    Ok(())
+}
+
+#[tokio::test]
 async fn full_grain_mailbox_pauses_remote_senders() -> TestResult {
     let latch = Latch::default();
     let shared = latch.clone();

@@ -313,11 +313,11 @@ pub const REMOTE_ASK_TIMEOUT: Duration = Duration::from_secs(30);
 /// Maximum number of remote watches that a node holds open. Further watchers poll once a second.
 pub const REMOTE_WATCHES: usize = 65_536;
 
-/// The approximate size of one peer's unhandled calls to one actor at which it is paused.
-pub const REMOTE_BACKLOG_BYTES: usize = 64 * 1024 * 1024;
+/// The default for the approximate size of all peers' unhandled calls at which a node stops reading.
+pub const REMOTE_BACKLOG_BYTES: usize = 1024 * 1024 * 1024;
 
-/// The approximate size of all of a peer's unhandled calls at which its lanes are no longer read.
-pub const REMOTE_PEER_BACKLOG_BYTES: usize = 512 * 1024 * 1024;
+/// How long a client holds new grain calls for earlier ones when their route changes.
+pub const CLIENT_REROUTE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The size from which a message is sent on a QUIC stream of its own.
 pub const REMOTE_BULK_BYTES: usize = 256 * 1024;
@@ -340,7 +340,8 @@ pub const REMOTE_CLIENTS: usize = 4096;
 /// The number of operations, such as spawns, that one connection can have in progress.
 pub const REMOTE_REQUESTS: usize = 4096;
 
-/// The number of reliable delivery sessions that a node deduplicates at a time.
+/// The number of reliable delivery sessions that a node deduplicates at a time. Clients can use half
+/// of them, and one certificate holder an eighth.
 pub const REMOTE_SESSIONS: usize = 65_536;
 
 /// The number of remote asks in the longest cycle that deadlock detection finds.

@@ -1,6 +1,5 @@
 //! Authorization of peers by their certificates.
 
-use std::net::SocketAddr;
 use std::ops::BitOr;
 
 use rustls::pki_types::CertificateDer;
@@ -49,10 +48,12 @@ pub struct PeerCertificate {
 
 impl PeerCertificate {
     pub(super) fn of(connection: &quinn::Connection, identity: &Identity) -> Option<Self> {
-        let chain = connection
-            .peer_identity()?
-            .downcast::<Vec<CertificateDer<'static>>>()
-            .ok()?;
+        let chain = chain_of(connection)?;
+        let is_node = connection.side().is_client() || identity.accepts_as_node(&chain);
+        Self::new(&chain, is_node)
+    }
+
+    pub(super) fn new(chain: &[CertificateDer<'_>], is_node: bool) -> Option<Self> {
         let der = chain.first()?;
         let leaf = webpki::EndEntityCert::try_from(der).ok()?;
         Some(Self {
@@ -63,7 +64,7 @@ impl PeerCertificate {
                 .chain(leaf.valid_uri_names())
                 .map(str::to_owned)
                 .collect(),
-            is_node: connection.side().is_client() || identity.accepts_as_node(&chain),
+            is_node,
         })
     }
 
@@ -87,18 +88,18 @@ impl PeerCertificate {
         }
     }
 
-    /// Hashes the holder's names, which survive a renewal, and the address that it claims.
-    pub(super) fn principal(&self, claimed: SocketAddr) -> u128 {
-        let digest = ring::digest::digest(
-            &ring::digest::SHA256,
-            &cbor::encode(&(&self.subject, &self.names, claimed)),
-        );
-        digest
-            .as_ref()
-            .first_chunk()
-            .copied()
-            .map_or(0, u128::from_le_bytes)
+    /// Hashes the holder's names, which survive a renewal.
+    pub(super) fn holder(&self) -> u64 {
+        let names = cbor::encode(&(&self.subject, &self.names));
+        let digest = ring::digest::digest(&ring::digest::SHA256, &names);
+        let first = digest.as_ref().first_chunk();
+        first.copied().map_or(0, u64::from_le_bytes)
     }
+}
+
+/// Returns the certificate chain that the peer presented in the TLS handshake.
+pub(super) fn chain_of(connection: &quinn::Connection) -> Option<Vec<CertificateDer<'static>>> {
+    Some(*connection.peer_identity()?.downcast().ok()?)
 }
 
 pub(super) type Authorize = dyn Fn(&PeerCertificate) -> Permissions + Send + Sync;

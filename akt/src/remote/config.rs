@@ -11,6 +11,7 @@ use crate::remote::authorize::{Authorize, PeerCertificate, Permissions};
 use crate::remote::call::context::Propagator;
 use crate::remote::core::Core;
 use crate::remote::node_id::client_addr;
+use crate::remote::peer::backlog;
 use crate::remote::proto::association::Bounds;
 use crate::remote::proto::compression::Compression;
 use crate::remote::proto::handshake::{FEATURES, Hello, Terms, VERSIONS, format_id};
@@ -112,6 +113,16 @@ impl RemoteBuilder {
     /// [`REMOTE_QUEUE_FRAMES`](crate::base::limits::REMOTE_QUEUE_FRAMES).
     pub fn queue_limit(mut self, bytes: usize, frames: usize) -> Self {
         (self.options.queue_bytes, self.options.queue_frames) = (bytes, frames);
+        self
+    }
+
+    /// Sets the approximate bytes of received calls that may wait in this node's mailboxes.
+    ///
+    /// One peer can use half of it, and its calls to one actor a sixteenth. Defaults to
+    /// [`REMOTE_BACKLOG_BYTES`](crate::base::limits::REMOTE_BACKLOG_BYTES), and must be at least
+    /// 16 MiB.
+    pub fn backlog_limit(mut self, bytes: usize) -> Self {
+        self.options.backlog_bytes = bytes;
         self
     }
 
@@ -247,8 +258,8 @@ impl RemoteBuilder {
             addr.set_port(bound.port());
         }
         if self.is_client {
-            let mut rng = Rng::from_os();
-            addr = client_addr(u128::from(rng.next_u64()) << 64);
+            let holder = identity.certificate().map_or(0, |own| own.holder());
+            addr = client_addr(holder, Rng::from_os().next_u64());
         }
         let host = self
             .advertise
@@ -281,6 +292,8 @@ impl RemoteBuilder {
         system.insert_extension(Arc::new(Door(Arc::downgrade(&remote.core))));
         remote.serve_operations();
         remote.serve_probes();
+        remote.serve_barriers();
+        remote.serve_renewals();
         let closing = Closing(remote.clone());
         let closing = move || async move { closing.0.shutdown().await };
         // If the system is past that phase, the hook is dropped, and this is closed at once.
@@ -318,6 +331,7 @@ pub(crate) struct Options {
     pub(crate) message_bytes: usize,
     pub(crate) queue_bytes: usize,
     pub(crate) queue_frames: usize,
+    pub(crate) backlog_bytes: usize,
     pub(crate) pending_asks: usize,
     pub(crate) ask_timeout: Duration,
     pub(crate) dial_timeout: Duration,
@@ -338,6 +352,7 @@ impl Default for Options {
             message_bytes: limits::REMOTE_MESSAGE_BYTES,
             queue_bytes: limits::REMOTE_QUEUE_BYTES,
             queue_frames: limits::REMOTE_QUEUE_FRAMES,
+            backlog_bytes: limits::REMOTE_BACKLOG_BYTES,
             pending_asks: limits::REMOTE_PENDING_ASKS,
             ask_timeout: limits::REMOTE_ASK_TIMEOUT,
             dial_timeout: limits::REMOTE_DIAL_TIMEOUT,
@@ -375,6 +390,12 @@ impl Options {
             limits::WIRE_MESSAGE_BYTES,
         )?;
         check("max_handshakes", self.max_handshakes, 1, usize::MAX)?;
+        check(
+            "backlog_limit",
+            self.backlog_bytes,
+            backlog::MIN_BYTES,
+            usize::MAX,
+        )?;
         check("queue_bytes", self.queue_bytes, 1, usize::MAX)?;
         check("queue_frames", self.queue_frames, 1, usize::MAX)?;
         check("pending_asks", self.pending_asks, 1, u32::MAX as usize)

@@ -24,6 +24,7 @@ use crate::remote::call::watch::Watches;
 use crate::remote::compat::registry::Protocols;
 use crate::remote::config::{Hooks, Options};
 use crate::remote::ops::Kinds;
+use crate::remote::peer::backlog::NodeBacklog;
 use crate::remote::peer::table::Peers;
 use crate::remote::peer::{Peer, now};
 use crate::remote::proto::association::Why;
@@ -93,6 +94,9 @@ pub(crate) struct Core {
     pub(super) services: Services,
     pub(super) sessions: Sessions,
     pub(super) epochs: Epochs,
+    pub(super) backlog: Arc<NodeBacklog>,
+    /// Whether the identity has been replaced. Notifies of each replacement.
+    pub(super) reloads: watch::Sender<bool>,
     pub(super) kinds: Kinds,
     closing: watch::Sender<bool>,
     connections: watch::Sender<usize>,
@@ -145,6 +149,8 @@ impl Core {
             services: Services::default(),
             sessions: Sessions::default(),
             epochs: Epochs::default(),
+            backlog: Arc::new(NodeBacklog::new(options.backlog_bytes)),
+            reloads: watch::Sender::new(false),
             kinds: Kinds::default(),
             closing: watch::Sender::new(false),
             connections: watch::Sender::new(0),

@@ -5,17 +5,16 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use arc_swap::ArcSwap;
 use futures_util::future::join_all;
-use parking_lot::Mutex;
+use parking_lot::{Mutex, RwLock};
 use tokio::sync::Notify;
 
+use super::routes::{Hosts, Routes};
 use super::{Gateway, REFRESH, WatchTopology};
 use crate::base::time;
-use crate::cluster::Placement;
 use crate::dispatch::task;
 use crate::dispatch::task::TaskHandle;
-use crate::remote::{NodeId, Remote, dns, hash_of};
+use crate::remote::{NodeId, Remote, dns};
 use crate::system::Phase;
 
 const RETRY: Duration = Duration::from_millis(250);
@@ -30,7 +29,10 @@ struct Report {
 pub(crate) struct Members {
     pub(crate) remote: Remote,
     reachable: Mutex<BTreeMap<SocketAddr, Report>>,
-    hosts: ArcSwap<BTreeMap<u64, Placement>>,
+    /// The latest report.
+    hosts: Mutex<Hosts>,
+    /// Follows `reachable` and `hosts`, one change at a time.
+    routes: RwLock<Routes>,
     changed: Notify,
     /// The last contact point that answered, for when no member is known to be reachable.
     fallback: Mutex<SocketAddr>,
@@ -46,7 +48,8 @@ impl Members {
         let members = Arc::new(Self {
             remote: remote.clone(),
             reachable: Mutex::default(),
-            hosts: ArcSwap::default(),
+            hosts: Mutex::default(),
+            routes: RwLock::default(),
             changed: Notify::new(),
             fallback: Mutex::new(first),
         });
@@ -66,6 +69,7 @@ impl Members {
             ),
         )
         .await;
+        drop(members.switch_routes());
         let tasks = [
             task::spawn(Arc::clone(&members).follow_all()),
             task::spawn(Arc::clone(&members).dial_contacts(contacts)),
@@ -95,28 +99,25 @@ impl Members {
         *self.fallback.lock()
     }
 
-    /// Returns the grain's owner if it is reachable, and otherwise a member that forwards to it.
-    /// The choice is stable, which keeps calls in order.
+    /// Calls `send` with the member for a grain. The route does not change until it returns.
+    pub(super) fn routed<R>(&self, kind: u64, key: &[u8], send: impl FnOnce(SocketAddr) -> R) -> R {
+        // Serializing or dropping a message runs user code, which may send another.
+        let routes = self.routes.read_recursive();
+        send(routes.route(kind, key).unwrap_or_else(|| self.fallback()))
+    }
+
     pub(super) fn route(&self, kind: u64, key: &[u8]) -> SocketAddr {
-        let (kind, hash) = crate::cluster::placement_key(kind, hash_of(kind, key), |kind| {
-            self.hosts.load().contains_key(&kind)
-        });
-        let owner = self
-            .hosts
-            .load()
-            .get(&kind)
-            .map(|hosts| hosts.owner(hash).addr);
-        let reachable = self.reachable.lock();
-        let any = || {
-            reachable
-                .keys()
-                .copied()
-                .max_by_key(|addr| hash_of(hash, addr.to_string().as_bytes()))
-        };
-        owner
-            .filter(|owner| reachable.contains_key(owner))
-            .or_else(any)
-            .unwrap_or_else(|| self.fallback())
+        self.routed(kind, key, |to| to)
+    }
+
+    /// Applies the latest reports. Returns the barrier between calls on the old and the new routes,
+    /// if one is needed.
+    fn switch_routes(&self) -> Option<impl Future<Output = ()> + Send + use<>> {
+        let hosts = self.hosts.lock().clone();
+        let reachable = self.reachable.lock().keys().copied().collect();
+        let mut routes = self.routes.write();
+        let diverts = routes.update(hosts, reachable);
+        diverts.then(|| self.remote.barrier(&routes.reachable))
     }
 
     fn known(&self) -> BTreeSet<SocketAddr> {
@@ -160,6 +161,9 @@ impl Members {
                     TaskHandle::new(&task::spawn(Arc::clone(&self).follow(addr)))
                 });
             }
+            if let Some(barrier) = self.switch_routes() {
+                barrier.await;
+            }
             self.changed.notified().await;
         }
     }
@@ -193,10 +197,7 @@ impl Members {
         };
         let topology = topology.unwrap_or_default();
         if let Some(hosts) = topology.hosts {
-            let placed = hosts.into_iter().filter_map(|(kind, nodes)| {
-                Some((kind, Placement::new(nodes.clone(), *nodes.first()?)))
-            });
-            self.hosts.store(Arc::new(placed.collect()));
+            *self.hosts.lock() = hosts;
         }
         reachable.insert(
             addr,

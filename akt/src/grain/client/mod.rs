@@ -1,6 +1,7 @@
 //! Calls from a process that is not a member: its view of the cluster, and its grain references.
 
 mod members;
+mod routes;
 mod target;
 
 pub(crate) use members::Members;

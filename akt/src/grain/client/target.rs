@@ -8,7 +8,9 @@ use futures_core::future::BoxFuture;
 
 use super::Members;
 use crate::actor::refs::address::Address;
-use crate::actor::{ActorPath, InboundCall, RefTarget, StopKind, Unsent, Waiting, WireProtocol};
+use crate::actor::{
+    ActorPath, InboundCall, RefTarget, SendFault, StopKind, Unsent, Waiting, WireProtocol,
+};
 use crate::grain::router::{grain, refuse_stranger};
 use crate::remote::{InboundGrain, NodeId, Reroute, Target, hash_of, stop_call};
 use crate::wire::{KeyBytes, KeyError};
@@ -33,10 +35,8 @@ impl InboundGrain for Gateway {
             .0
             .upgrade()
             .filter(|members| members.remote.node() == from)?;
-        let (fault, call) = members
-            .remote
-            .send_serialized(members.route(kind, key), kind, key, call)
-            .err()?;
+        let send = |to| members.remote.send_serialized(to, kind, key, call);
+        let (fault, call) = members.routed(kind, key, send).err()?;
         refuse_stranger(members.remote.system(), kind, key, fault, call);
         None
     }
@@ -57,29 +57,48 @@ impl ClientTarget {
             grain(self.kind, key),
         ))
     }
+
+    fn is_routed_to(&self, member: SocketAddr) -> bool {
+        self.route().is_ok_and(|(to, _)| to == member)
+    }
 }
 
 impl<P: WireProtocol + Send> RefTarget<P> for ClientTarget {
     fn deliver(&self, message: P) -> Result<(), Unsent<P>> {
-        match self.route() {
-            Ok((to, target)) => self.members.remote.send(to, target, message),
+        match &self.key {
+            Ok(key) => self.members.routed(self.kind, key.as_slice(), |to| {
+                self.members.remote.send(to, grain(self.kind, key), message)
+            }),
             Err(error) => Err(Unsent {
-                fault: error.into(),
+                fault: (*error).into(),
                 message,
             }),
         }
     }
 
-    fn deliver_waiting(&self, message: P) -> Waiting<'_, P> {
+    fn deliver_waiting(&self, mut message: P) -> Waiting<'_, P> {
         Box::pin(async move {
-            let (Ok((to, target)), remote) = (self.route(), &self.members.remote) else {
-                return self.deliver(message);
-            };
-            remote
-                .when_room(to, target, message, |message| {
-                    remote.send(to, target, message)
-                })
-                .await
+            loop {
+                let (Ok((to, target)), remote) = (self.route(), &self.members.remote) else {
+                    return self.deliver(message);
+                };
+                // The wait is for one member, so it must start over if the route has changed.
+                let send = |message| match self.deliver(message) {
+                    Err(unsent) if unsent.fault.is_full() && !self.is_routed_to(to) => {
+                        Err(Unsent {
+                            fault: SendFault::GrainMoving,
+                            ..unsent
+                        })
+                    }
+                    done => done,
+                };
+                match remote.when_room(to, target, message, send).await {
+                    Err(unsent) if unsent.fault == SendFault::GrainMoving => {
+                        message = unsent.message
+                    }
+                    done => return done,
+                }
+            }
         })
     }
 
@@ -110,11 +129,10 @@ impl<P: WireProtocol + Send> RefTarget<P> for ClientTarget {
     }
 
     fn stop(&self, how: StopKind) {
-        if let (Ok((to, _)), Ok(key)) = (self.route(), &self.key) {
-            let _ =
-                self.members
-                    .remote
-                    .send_serialized(to, self.kind, key.as_slice(), stop_call(how));
+        if let Ok(key) = &self.key {
+            let (remote, key) = (&self.members.remote, key.as_slice());
+            let stop = |to| remote.send_serialized(to, self.kind, key, stop_call(how));
+            let _ = self.members.routed(self.kind, key, stop);
         }
     }
 }

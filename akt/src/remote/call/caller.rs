@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use parking_lot::Mutex;
-use tokio::sync::Semaphore;
+use tokio::sync::{Semaphore, watch};
 
 use crate::actor::reply::{Handover, Holder};
 use crate::actor::{AnyRef, AskFault, ReplySink};
@@ -16,6 +16,7 @@ use crate::remote::call::error_code::fault_frame;
 use crate::remote::call::outbound::{give_buffer, take_buffer, write_frame};
 use crate::remote::peer::Peer;
 use crate::remote::proto::frame::{Header, Kind};
+use crate::remote::quic::renewal::Renewal;
 use crate::wire::{AlignedBuffer, EncodeError};
 
 /// What is known about an incoming ask. Most asks never get an entry.
@@ -38,6 +39,8 @@ pub(in crate::remote) struct Caller {
     pub(in crate::remote) node: NodeId,
     pub(in crate::remote) features: u64,
     pub(in crate::remote) permissions: Permissions,
+    /// The latest certificate that it has presented since the handshake, not verified yet.
+    pub(in crate::remote) renewal: watch::Sender<Option<Renewal>>,
     pub(super) requests: Arc<Semaphore>,
     /// By correlation ID.
     asks: Mutex<HashMap<u64, Status>>,
@@ -57,6 +60,7 @@ impl Caller {
             node,
             features,
             permissions,
+            renewal: watch::Sender::default(),
             requests: Arc::new(Semaphore::new(limits::REMOTE_REQUESTS)),
             asks: Mutex::default(),
             has_asks: AtomicBool::new(false),

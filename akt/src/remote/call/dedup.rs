@@ -15,6 +15,7 @@ use crate::actor::{AskFault, InboundCall, ReplySink};
 use crate::base::{limits, time};
 use crate::remote::NodeId;
 use crate::remote::call::caller::Caller;
+use crate::remote::node_id::client_holder;
 use crate::remote::peer::Peer;
 use crate::wire::{AlignedBuffer, EncodeError};
 
@@ -29,15 +30,68 @@ struct Session {
     next: u64,
     slots: BTreeMap<u64, Slot>,
     used: Instant,
+    _share: Option<Share>,
+}
+
+/// The number of sessions of each certificate holder that connects as a client.
+#[derive(Default)]
+struct Quota(Mutex<BTreeMap<u128, usize>>);
+
+/// Counts one session toward its holder's quota.
+struct Share(Arc<Quota>, u128);
+
+impl Quota {
+    fn take(self: &Arc<Self>, holder: u128) -> Option<Share> {
+        let mut used = self.0.lock();
+        let own = used.get(&holder).copied().unwrap_or_default();
+        let total: usize = used.values().sum();
+        (own < limits::REMOTE_SESSIONS / 8 && total < limits::REMOTE_SESSIONS / 2).then(|| {
+            used.insert(holder, own + 1);
+            Share(Arc::clone(self), holder)
+        })
+    }
+}
+
+impl Drop for Share {
+    fn drop(&mut self) {
+        let mut used = self.0.0.lock();
+        if let Some(count @ 2..) = used.remove(&self.1) {
+            used.insert(self.1, count - 1);
+        }
+    }
 }
 
 #[derive(Default)]
-pub(in crate::remote) struct Sessions(DashMap<(NodeId, u64), Arc<Mutex<Session>>>);
+pub(in crate::remote) struct Sessions {
+    all: DashMap<(NodeId, u64), Arc<Mutex<Session>>>,
+    clients: Arc<Quota>,
+}
 
 impl Sessions {
     pub(in crate::remote) fn expire(&self) {
-        self.0
+        self.all
             .retain(|_, session| session.lock().used.elapsed() < limits::DELIVERY_MEMORY);
+    }
+
+    /// Returns a session, creating it if the limits allow.
+    fn open(&self, node: NodeId, id: u64) -> Option<Arc<Mutex<Session>>> {
+        if let Some(session) = self.all.get(&(node, id)) {
+            return Some(Arc::clone(&session));
+        }
+        if self.all.len() >= limits::REMOTE_SESSIONS {
+            return None;
+        }
+        let share = match client_holder(node.addr) {
+            Some(holder) => Some(self.clients.take(holder)?),
+            None => None,
+        };
+        let session = Arc::new(Mutex::new(Session {
+            next: 0,
+            slots: BTreeMap::new(),
+            used: time::now(),
+            _share: share,
+        }));
+        Some(Arc::clone(&self.all.entry((node, id)).or_insert(session)))
     }
 
     /// Returns the call if it must be delivered now. `Lost` makes the sender try again.
@@ -47,19 +101,11 @@ impl Sessions {
         sequence: Sequence,
         mut call: InboundCall,
     ) -> Option<InboundCall> {
-        let (sink, id) = (call.sink.take()?, (caller.node, sequence.session));
-        if !self.0.contains_key(&id) && self.0.len() >= limits::REMOTE_SESSIONS {
+        let sink = call.sink.take()?;
+        let Some(shared) = self.open(caller.node, sequence.session) else {
             sink.fault(AskFault::Lost("too many delivery sessions".into()));
             return None;
-        }
-        let new = || {
-            Arc::new(Mutex::new(Session {
-                next: 0,
-                slots: BTreeMap::new(),
-                used: time::now(),
-            }))
         };
-        let shared = Arc::clone(&self.0.entry(id).or_insert_with(new));
         let mut session = shared.lock();
         (session.used, session.next) = (time::now(), session.next.max(sequence.base));
         session.slots = session.slots.split_off(&sequence.base);
@@ -141,5 +187,42 @@ impl ReplySink for Recorder {
             }
             fault => fault,
         }));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::remote::node_id::client_addr;
+
+    #[tokio::test(start_paused = true)]
+    async fn clients_cannot_use_up_the_sessions() {
+        let sessions = Sessions::default();
+        let node = |addr| NodeId {
+            addr,
+            incarnation: 1,
+        };
+        // Each session comes from another process of the same holder.
+        let fill = |holder: u64| {
+            let open = |id: &u64| {
+                sessions
+                    .open(node(client_addr(holder << 32, *id)), 0)
+                    .is_some()
+            };
+            (0..).take_while(open).count()
+        };
+        let eighth = limits::REMOTE_SESSIONS / 8;
+        assert_eq!(
+            [1, 2, 3, 4, 5].map(fill),
+            [eighth, eighth, eighth, eighth, 0]
+        );
+        assert!(
+            sessions
+                .open(node(([127, 0, 0, 1], 7000).into()), 0)
+                .is_some()
+        );
+        time::sleep(limits::DELIVERY_MEMORY).await;
+        sessions.expire();
+        assert_eq!(fill(5), eighth);
     }
 }

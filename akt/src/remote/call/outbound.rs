@@ -325,6 +325,7 @@ pub(crate) fn forward(
                 })
             });
             outbound.commit(relay);
+            peer.forwarded.add();
             peer.relay_backpressure(&mut call, outbound.lane_key);
             Ok(())
         }

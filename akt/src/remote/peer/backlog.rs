@@ -11,15 +11,18 @@ use parking_lot::Mutex;
 use tokio::sync::Notify;
 
 use crate::actor::{InboundCall, WhenFull};
-use crate::base::limits;
 use crate::dispatch::task;
 use crate::remote::peer::Peer;
 use crate::remote::proto::association::CONTROL_LANE;
 use crate::remote::proto::frame::{Header, Kind};
 use crate::remote::proto::lane::Outgoing;
 
-/// The limit per actor once half of the limit per peer is used.
+/// The limit per actor once half of the peer's or the node's limit is used.
 const SCARCE_BYTES: usize = 1 << 20;
+/// What each peer may use while the node is at its limit, so that others cannot block it.
+const RESERVED_BYTES: usize = 4 * SCARCE_BYTES;
+/// The smallest limit of a node.
+pub(in crate::remote) const MIN_BYTES: usize = 16 * SCARCE_BYTES;
 
 #[derive(Default)]
 struct Account {
@@ -28,21 +31,66 @@ struct Account {
     is_paused: bool,
 }
 
-#[derive(Default)]
-pub(in crate::remote) struct Backlog {
-    accounts: Mutex<BTreeMap<u64, Account>>,
+/// The unhandled calls of all peers.
+pub(in crate::remote) struct NodeBacklog {
+    limit: usize,
     bytes: AtomicUsize,
     drained: Notify,
 }
 
+impl NodeBacklog {
+    pub(in crate::remote) fn new(limit: usize) -> Self {
+        Self {
+            limit,
+            bytes: AtomicUsize::new(0),
+            drained: Notify::new(),
+        }
+    }
+}
+
+/// The unhandled calls of one peer, which may use half of the node's limit.
+pub(in crate::remote) struct Backlog {
+    accounts: Mutex<BTreeMap<u64, Account>>,
+    bytes: AtomicUsize,
+    node: Arc<NodeBacklog>,
+}
+
 impl Backlog {
+    pub(super) fn new(node: Arc<NodeBacklog>) -> Self {
+        Self {
+            accounts: Mutex::default(),
+            bytes: AtomicUsize::new(0),
+            node,
+        }
+    }
+
+    /// Returns the bytes of this peer and of the node.
+    fn used(&self) -> (usize, usize) {
+        (
+            self.bytes.load(Ordering::SeqCst),
+            self.node.bytes.load(Ordering::SeqCst),
+        )
+    }
+
     pub(in crate::remote) fn is_full(&self) -> bool {
-        self.bytes.load(Ordering::Relaxed) >= limits::REMOTE_PEER_BACKLOG_BYTES
+        let ((own, total), limit) = (self.used(), self.node.limit);
+        own >= limit / 2 || (total >= limit && own >= RESERVED_BYTES)
+    }
+
+    /// Returns the limit per actor. Lowering it early keeps a few stalled actors from using up the
+    /// peer's limit, which blocks its lanes.
+    fn actor_limit(&self) -> usize {
+        let ((own, total), limit) = (self.used(), self.node.limit);
+        if own > limit / 4 || total > limit / 2 {
+            SCARCE_BYTES
+        } else {
+            limit / 16
+        }
     }
 
     pub(in crate::remote) async fn drained(&self) {
         loop {
-            let drained = self.drained.notified();
+            let drained = self.node.drained.notified();
             if !self.is_full() {
                 return;
             }
@@ -64,11 +112,11 @@ impl Drop for Charge {
             account.bytes -= self.bytes;
             account.overflowed -= self.overflowed;
         });
-        let backlog = &self.peer.backlog;
-        if backlog.bytes.fetch_sub(self.bytes, Ordering::Relaxed)
-            >= limits::REMOTE_PEER_BACKLOG_BYTES
-        {
-            backlog.drained.notify_waiters();
+        let Backlog { bytes, node, .. } = &self.peer.backlog;
+        let own = bytes.fetch_sub(self.bytes, Ordering::SeqCst);
+        let total = node.bytes.fetch_sub(self.bytes, Ordering::SeqCst);
+        if own >= node.limit / 2 || total >= node.limit {
+            node.drained.notify_waiters();
         }
     }
 }
@@ -82,7 +130,8 @@ impl Peer {
         bytes: usize,
     ) {
         let overflowed = usize::from(call.when_full == WhenFull::Accept);
-        self.backlog.bytes.fetch_add(bytes, Ordering::Relaxed);
+        self.backlog.bytes.fetch_add(bytes, Ordering::SeqCst);
+        self.backlog.node.bytes.fetch_add(bytes, Ordering::SeqCst);
         self.update_account(key, |account| {
             account.bytes += bytes;
             account.overflowed += overflowed;
@@ -134,14 +183,7 @@ impl Peer {
         let mut accounts = self.backlog.accounts.lock();
         let account = accounts.entry(key).or_default();
         change(account);
-        // Pausing early keeps a few stalled actors from using up the peer's limit, which blocks its lanes.
-        let is_scarce =
-            self.backlog.bytes.load(Ordering::Relaxed) > limits::REMOTE_PEER_BACKLOG_BYTES / 2;
-        let limit = if is_scarce {
-            SCARCE_BYTES
-        } else {
-            limits::REMOTE_BACKLOG_BYTES
-        } / if account.is_paused { 2 } else { 1 };
+        let limit = self.backlog.actor_limit() / if account.is_paused { 2 } else { 1 };
         let is_paused = account.overflowed > 0 || account.bytes >= limit;
         if std::mem::replace(&mut account.is_paused, is_paused) != is_paused {
             self.signal_flow(key, is_paused);

@@ -1,6 +1,7 @@
 //! Per-peer state: the locked association and the wakeups for its I/O tasks.
 
-mod backlog;
+pub(super) mod backlog;
+mod barrier;
 mod flow;
 mod flush;
 pub(super) mod table;
@@ -11,7 +12,7 @@ use std::fmt;
 use std::net::SocketAddr;
 use std::pin::pin;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
-use std::sync::{Arc, OnceLock, Weak};
+use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
@@ -93,13 +94,12 @@ pub(crate) struct Peer {
     /// Cloned by each forwarded ask that waits for a reply from this peer.
     pub(super) relays: Arc<()>,
     pub(super) tells: flush::Tells,
+    pub(super) forwarded: barrier::Forwarded,
     /// Held until all readers of a connection have finished.
     pub(super) reading: Arc<tokio::sync::Mutex<()>>,
     /// Why the last dial was refused, if it was.
     pub(super) refusal: Mutex<Option<(RefusalReason, Arc<str>)>>,
     pub(super) route: Mutex<Route>,
-    /// Identifies the certificate that first used a client's address.
-    pub(super) principal: OnceLock<u128>,
     pub(super) flow: flow::Flow,
     pub(super) backlog: backlog::Backlog,
     pub(super) propagator: Option<Arc<dyn Propagator>>,
@@ -149,14 +149,14 @@ impl Peer {
             features: AtomicU64::new(0),
             relays: Arc::default(),
             route: Mutex::default(),
-            principal: OnceLock::new(),
             flow: flow::Flow::default(),
-            backlog: backlog::Backlog::default(),
+            backlog: backlog::Backlog::new(Arc::clone(&core.backlog)),
             propagator: core.hooks.propagator.clone(),
             message_limit: AtomicUsize::new(options.message_bytes),
             refusal: Mutex::default(),
             reading: Arc::default(),
             tells: flush::Tells::default(),
+            forwarded: barrier::Forwarded::default(),
             core: Arc::downgrade(core),
             association: Mutex::new(Association::new(core.id, options.bounds())),
             connections: Mutex::new(HashMap::new()),
@@ -435,11 +435,6 @@ impl Peer {
     /// Shortens the backoff between dials, for a node that is expected to restart.
     pub(crate) fn expect_restart(&self) {
         self.with(Association::reset_backoff);
-    }
-
-    /// Returns the connections that are open or in their handshake.
-    pub(super) fn connections(&self) -> Vec<quinn::Connection> {
-        self.connections.lock().values().cloned().collect()
     }
 
     /// Sends gossip as a datagram if it fits and a connection is open. Otherwise queues it, or

@@ -208,6 +208,18 @@ impl<R> Association<R> {
         }
     }
 
+    /// Stops transmitting a lane after the frames that are queued now.
+    pub(crate) fn hold(&mut self, lane: usize) {
+        if let Some(lane) = self.lanes.get_mut(lane) {
+            lane.hold();
+        }
+    }
+
+    /// Resumes a lane. Returns `true` if it was held.
+    pub(crate) fn release(&mut self, lane: usize) -> bool {
+        self.lanes.get_mut(lane).is_some_and(Lane::release)
+    }
+
     /// Connects although nothing is to be sent.
     pub(crate) fn demand(&mut self) {
         if let Some(ticket) = self.link.demand() {

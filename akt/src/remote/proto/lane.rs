@@ -55,6 +55,8 @@ pub(crate) struct Lane {
     taken: u64,
     /// Whether the writer waits to be woken.
     parked: bool,
+    /// The number of the last frame that may be dequeued.
+    held_after: Option<u64>,
 }
 
 impl Lane {
@@ -98,10 +100,22 @@ impl Lane {
         core::mem::take(&mut self.parked)
     }
 
+    /// Keeps frames that are appended from now on in the queue, until [`release`](Self::release).
+    pub(crate) fn hold(&mut self) {
+        self.seal();
+        self.held_after = Some(self.queued);
+    }
+
+    /// Ends a [`hold`](Self::hold). Returns `true` if there was one.
+    pub(crate) fn release(&mut self) -> bool {
+        self.held_after.take().is_some()
+    }
+
     /// Takes up to one batch, or marks the writer as parked.
     pub(crate) fn take(&mut self) -> Option<Transmit> {
         let mut out = Transmit::default();
-        while out.bytes < limits::REMOTE_BATCH_BYTES {
+        let last = self.held_after.unwrap_or(u64::MAX);
+        while out.bytes < limits::REMOTE_BATCH_BYTES && self.taken + out.frames < last {
             if self.sealed.is_empty() {
                 self.seal();
             }

@@ -11,7 +11,7 @@ use crate::dispatch::task;
 use crate::remote::authorize::{PeerCertificate, Permissions};
 use crate::remote::config::Options;
 use crate::remote::core::Core;
-use crate::remote::node_id::{client_addr, is_client};
+use crate::remote::node_id::{is_client, restricted_addr};
 use crate::remote::peer::Peer;
 use crate::remote::proto::association::Why;
 use crate::remote::proto::handshake::{Refusal, RefusalReason};
@@ -89,9 +89,14 @@ impl Core {
             .ok_or_else(|| Why::from("this node is shut down"))?;
         let certificate = PeerCertificate::of(connection, &identity)
             .ok_or_else(|| Why::from("invalid certificate"))?;
-        let mut permissions = Permissions::NONE;
-        contain(|| permissions = (self.hooks.authorize)(&certificate));
+        let permissions = self.permissions_of(&certificate);
         Ok((certificate, permissions))
+    }
+
+    pub(super) fn permissions_of(&self, certificate: &PeerCertificate) -> Permissions {
+        let mut permissions = Permissions::NONE;
+        contain(|| permissions = (self.hooks.authorize)(certificate));
+        permissions
     }
 
     async fn handshake(
@@ -169,10 +174,8 @@ impl Core {
         }
         self.hello.judge(&opened.hello)?;
         let node = &mut opened.hello.node;
-        let principal = certificate.principal(node.addr);
-        if opened.permissions != Permissions::MEMBER && !is_client(node.addr) {
-            // The address that it claims may be a member's.
-            node.addr = client_addr(principal);
+        if opened.permissions != Permissions::MEMBER {
+            node.addr = restricted_addr(certificate.holder(), node.addr);
         }
         let slots = if is_client(node.addr) {
             &capacity.clients
@@ -183,9 +186,6 @@ impl Core {
             .try_acquire_owned()
             .map_err(|_| overloaded())?;
         let peer = self.admitted(node.addr).ok_or_else(overloaded)?;
-        if is_client(node.addr) && *peer.principal.get_or_init(|| principal) != principal {
-            return Err(unauthorized());
-        }
         let ticket = peer.hello(*node, &opened.connection)?;
         Ok((peer, ticket, permit))
     }

@@ -55,7 +55,6 @@ pub(super) async fn run(
         permissions,
     } = established;
     let node = hello.node;
-    core.recheck(&connection);
     peer.negotiated(&hello);
     let caller = Arc::new(Caller::new(
         Arc::clone(&peer),
@@ -77,6 +76,7 @@ pub(super) async fn run(
         // Protocols registered during the handshake were not announced, since no connection was open.
         shared.peer.announce(&served);
     }
+    task::spawn(shared.clone().watch_certificates());
     shared.peer.repeat_pauses();
     let mut writers = vec![task::spawn(write_lane(
         shared.clone(),

@@ -58,7 +58,6 @@ pub(crate) struct QuicEndpoint {
     client: ClientConfig,
     transport: Arc<TransportConfig>,
     pub(super) identity: Identity,
-    pub(super) is_reloaded: bool,
     is_client: bool,
     end: SocketEnd,
     pub(crate) unfinished: Unfinished,
@@ -97,7 +96,6 @@ impl QuicEndpoint {
             client,
             transport,
             identity: identity.clone(),
-            is_reloaded: false,
             is_client,
             end,
             unfinished: Unfinished::default(),
@@ -109,7 +107,7 @@ impl QuicEndpoint {
         let (server, client) = configs(&identity, Arc::clone(&self.transport))?;
         self.endpoint
             .set_server_config((!self.is_client).then_some(server));
-        (self.client, self.identity, self.is_reloaded) = (client, identity, true);
+        (self.client, self.identity) = (client, identity);
         Ok(())
     }
 

@@ -3,13 +3,14 @@
 
 use std::fmt;
 use std::sync::Arc;
+use std::time::Duration;
 
 use rcgen::{
     BasicConstraints, CertificateParams, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair,
     KeyUsagePurpose, PKCS_ED25519, SanType,
 };
 use ring::hmac;
-use rustls::CertificateError::{BadSignature, UnknownIssuer};
+use rustls::CertificateError::{BadSignature, ExpiredContext, UnknownIssuer};
 use rustls::Error::InvalidCertificate;
 use rustls::client::WebPkiServerVerifier;
 use rustls::client::danger::ServerCertVerifier;
@@ -21,7 +22,9 @@ use rustls::pki_types::{
 };
 use rustls::server::WebPkiClientVerifier;
 use rustls::server::danger::ClientCertVerifier;
-use rustls::{CipherSuite, RootCertStore};
+use rustls::{CipherSuite, RootCertStore, SignatureScheme};
+
+use crate::remote::PeerCertificate;
 
 /// The name that the certificate of every node carries, unless [`Identity::server_name`] says
 /// otherwise.
@@ -322,6 +325,42 @@ impl Identity {
         verifier
             .verify_client_cert(leaf, rest, UnixTime::now())
             .is_ok()
+            || self.accepts_as_node(chain)
+    }
+
+    /// Returns the time until the first certificate of `chain` is invalid.
+    pub(super) fn time_left(&self, chain: &[CertificateDer<'_>]) -> Duration {
+        // rustls reveals the expiry time only in its error.
+        let far_future = UnixTime::since_unix_epoch(Duration::from_secs(1 << 40));
+        let verdict = chain.first().zip(self.client_verifier().ok());
+        match verdict.map(|(leaf, verifier)| verifier.verify_client_cert(leaf, &[], far_future)) {
+            Some(Err(InvalidCertificate(ExpiredContext { not_after, .. }))) => Duration::from_secs(
+                (not_after.as_secs() + 1).saturating_sub(UnixTime::now().as_secs()),
+            ),
+            _ => Duration::MAX,
+        }
+    }
+
+    pub(super) fn chain(&self) -> &[CertificateDer<'static>] {
+        &self.parts.chain
+    }
+
+    /// Returns this node's certificate as its peers see it.
+    pub(in crate::remote) fn certificate(&self) -> Option<PeerCertificate> {
+        PeerCertificate::new(self.chain(), self.accepts_as_node(self.chain()))
+    }
+
+    /// Signs a message with this node's key. See [`is_signed_by`].
+    pub(super) fn sign(&self, message: &[u8]) -> Option<(SignatureScheme, Vec<u8>)> {
+        let provider = provider();
+        let key = provider
+            .key_provider
+            .load_private_key(self.parts.key.clone_key());
+        let schemes = provider
+            .signature_verification_algorithms
+            .supported_schemes();
+        let signer = key.ok()?.choose_scheme(&schemes)?;
+        Some((signer.scheme(), signer.sign(message).ok()?))
     }
 
     pub(in crate::remote) fn accepts_as_node(&self, chain: &[CertificateDer<'_>]) -> bool {
@@ -343,6 +382,25 @@ impl Identity {
         }
         Ok(Arc::new(roots))
     }
+}
+
+/// Returns `true` if `signature` was made over `message` with the key of `certificate`.
+pub(super) fn is_signed_by(
+    certificate: &CertificateDer<'_>,
+    message: &[u8],
+    scheme: SignatureScheme,
+    signature: &[u8],
+) -> bool {
+    let mut known = provider().signature_verification_algorithms.mapping.iter();
+    let algorithm = known
+        .find(|(known, _)| *known == scheme)
+        .and_then(|(_, algorithms)| algorithms.first());
+    webpki::EndEntityCert::try_from(certificate).is_ok_and(|leaf| {
+        algorithm.is_some_and(|algorithm| {
+            leaf.verify_signature(*algorithm, message, signature)
+                .is_ok()
+        })
+    })
 }
 
 /// Never the process's default: with two providers compiled in, rustls could not choose.
@@ -416,6 +474,15 @@ mod tests {
         let (a, _) = derived_authority("a shared phrase").unwrap();
         let (b, _) = derived_authority("a shared phrase").unwrap();
         assert_eq!(a, b);
+    }
+
+    #[test]
+    fn a_signature_is_valid_only_for_its_key_and_message() {
+        let [own, other] = ["p"; 2].map(|phrase| Identity::development(phrase).unwrap());
+        let (scheme, signature) = own.sign(b"one").unwrap();
+        assert!(is_signed_by(&own.chain()[0], b"one", scheme, &signature));
+        assert!(!is_signed_by(&own.chain()[0], b"two", scheme, &signature));
+        assert!(!is_signed_by(&other.chain()[0], b"one", scheme, &signature));
     }
 
     #[test]

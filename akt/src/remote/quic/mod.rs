@@ -9,5 +9,6 @@ pub(crate) mod handshake;
 pub(crate) mod identity;
 mod reader;
 pub(super) mod reload;
+pub(super) mod renewal;
 pub(crate) mod socket;
 mod writer;

@@ -3,9 +3,6 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use rustls::pki_types::CertificateDer;
-
-use super::endpoint::CLOSE_CODE;
 use super::identity::{Identity, IdentityError};
 use crate::base::limits::CERTIFICATE_POLL_INTERVAL;
 use crate::base::time;
@@ -89,7 +86,8 @@ impl Identity {
 }
 
 impl Remote {
-    /// Uses `identity` for new connections, and closes those whose peers it does not trust.
+    /// Uses `identity` for new connections and presents it on the open ones. Closes those whose
+    /// peers it does not trust.
     ///
     /// # Errors
     /// Fails, and changes nothing, if the new certificate is not valid.
@@ -97,11 +95,7 @@ impl Remote {
         if let Some(endpoint) = &mut *self.core.endpoint.lock() {
             endpoint.set_identity(identity)?;
         }
-        for peer in self.core.all_peers() {
-            for connection in peer.connections() {
-                self.core.close_if_untrusted(&connection);
-            }
-        }
+        self.core.reloads.send_replace(true);
         Ok(())
     }
 }
@@ -109,30 +103,6 @@ impl Remote {
 impl Core {
     pub(super) fn identity(&self) -> Option<Identity> {
         Some(self.endpoint.lock().as_ref()?.identity.clone())
-    }
-
-    fn close_if_untrusted(&self, connection: &quinn::Connection) {
-        let chain = connection
-            .peer_identity()
-            .and_then(|chain| chain.downcast::<Vec<CertificateDer<'static>>>().ok());
-        if let (Some(identity), Some(chain)) = (self.identity(), chain)
-            && !identity.trusts(&chain)
-        {
-            tracing::warn!(peer = %connection.remote_address(), "closing a connection: certificate no longer trusted");
-            connection.close(CLOSE_CODE, b"the certificate is no longer trusted");
-        }
-    }
-
-    /// Checks a connection whose handshake may have begun before the identity was replaced.
-    pub(super) fn recheck(&self, connection: &quinn::Connection) {
-        if self
-            .endpoint
-            .lock()
-            .as_ref()
-            .is_some_and(|endpoint| endpoint.is_reloaded)
-        {
-            self.close_if_untrusted(connection);
-        }
     }
 
     pub(in crate::remote) async fn reload_certificates(self: Arc<Self>) {

@@ -35,10 +35,11 @@ pub(super) async fn write_lane(shared: Shared, lane: usize, mut stream: Option<S
         let _ = control.set_priority(CONTROL_PRIORITY);
     }
     let mut closed = pin!(connection.closed());
-    let mut transfers = Vec::new();
+    let (mut transfers, mut written) = (Vec::new(), 0);
     loop {
         if let Some(mut transmit) = peer.transmit(*ticket, lane) {
             peer.tells.written(transmit.tells);
+            written += transmit.frames;
             if stream.is_none() {
                 stream = connection.open_uni().await.ok();
             }
@@ -51,13 +52,15 @@ pub(super) async fn write_lane(shared: Shared, lane: usize, mut stream: Option<S
             {
                 break;
             }
-        } else if core.is_closing()
-            || matches!(
-                select(pin!(peer.woken(lane)), &mut closed).await,
-                Either::Right(_)
-            )
-        {
+        } else if core.is_closing() {
+            if !peer.release(lane) {
+                break;
+            }
+        } else if let Either::Right(_) = select(pin!(peer.woken(lane)), &mut closed).await {
             break;
+        } else if std::mem::take(&mut written) > 1 {
+            // The lane is busy, so other ready tasks are likely to add to this batch.
+            tokio::task::yield_now().await;
         }
     }
     // The wakeup may have been intended for the next connection's writer.

@@ -1,0 +1,107 @@
+//! Keeps a client's grain calls in order when their route changes.
+//!
+//! A call to a grain's new owner could overtake one that the old owner has yet to forward. So the
+//! client holds new calls in its lanes until each member has read the earlier ones, and has
+//! confirmed that those it forwarded have arrived.
+
+use std::collections::BTreeSet;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use futures_util::future::join_all;
+use serde::{Deserialize, Serialize};
+
+use crate::base::{limits, time};
+use crate::remote::peer::Peer;
+use crate::remote::proto::frame::{Header, Kind};
+use crate::remote::{Permissions, Remote, Request};
+
+/// Waits until the calls that the node has forwarded so far have arrived.
+#[derive(Serialize, Deserialize)]
+struct FlushForwarded;
+
+impl Request for FlushForwarded {
+    const NAME: &'static str = "akt.client.flush";
+    const REQUIRES: Permissions = Permissions::CALL;
+    type Response = ();
+}
+
+/// Running totals of the calls forwarded to one peer.
+#[derive(Default)]
+pub(in crate::remote) struct Forwarded {
+    queued: AtomicU64,
+    flushed: AtomicU64,
+}
+
+impl Forwarded {
+    pub(in crate::remote) fn add(&self) {
+        self.queued.fetch_add(1, Ordering::Release);
+    }
+}
+
+/// Holds a peer's message lanes until it is dropped.
+struct Hold(Arc<Peer>);
+
+impl Drop for Hold {
+    fn drop(&mut self) {
+        for lane in 1..=self.0.options.lanes {
+            self.0.release(lane);
+            self.0.wake(lane);
+        }
+    }
+}
+
+impl Peer {
+    /// Resumes a lane. Returns `true` if it was held.
+    pub(in crate::remote) fn release(&self, lane: usize) -> bool {
+        self.association.lock().release(lane)
+    }
+
+    async fn flush_forwarded(&self) {
+        let Forwarded { queued, flushed } = &self.forwarded;
+        let queued = queued.load(Ordering::Acquire);
+        if queued > flushed.load(Ordering::Relaxed) {
+            // Calls to an unreachable peer are lost, so they need no second attempt.
+            time::within(limits::CLIENT_REROUTE_TIMEOUT, self.flush()).await;
+            flushed.fetch_max(queued, Ordering::Relaxed);
+        }
+    }
+}
+
+impl Remote {
+    /// Holds the calls that are sent to `members` from now on. The returned future releases them
+    /// once the earlier calls have reached their grains' owners. Only one may exist at a time.
+    pub(crate) fn barrier(
+        &self,
+        members: &BTreeSet<SocketAddr>,
+    ) -> impl Future<Output = ()> + Send + use<> {
+        let (mut holds, mut confirmations) = (Vec::new(), Vec::new());
+        for &addr in members {
+            let (peer, remote) = (self.core.peer(addr), self.clone());
+            let ping_and_hold = |lane| {
+                let pong = peer.control_on(lane, &Header::new(Kind::Ping).encode());
+                peer.association.lock().hold(lane);
+                pong
+            };
+            let pongs: Vec<_> = (1..=peer.options.lanes).map(ping_and_hold).collect();
+            holds.push(Hold(peer));
+            confirmations.push(async move {
+                join_all(pongs).await;
+                // If this fails, the member is gone, and so are the calls that it had to forward.
+                let _ = remote.request(addr, &FlushForwarded).await;
+            });
+        }
+        async move {
+            time::within(limits::CLIENT_REROUTE_TIMEOUT, join_all(confirmations)).await;
+            drop(holds);
+        }
+    }
+
+    pub(in crate::remote) fn serve_barriers(&self) {
+        self.handle_with(|remote, _, FlushForwarded| async move {
+            let peers = remote.core.all_peers();
+            join_all(peers.iter().map(|peer| peer.flush_forwarded())).await;
+        });
+    }
+}
