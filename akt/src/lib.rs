@@ -64,6 +64,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
 //! | `dns`, `mdns`, `kubernetes`, `consul`, `etcd`, `nats` | discovery providers in `integration`; each includes `cluster` |
 //! | `crdt`, `pubsub` | replicated data; cluster-wide topics; each includes `cluster` and `macros` |
 //! | `cron` | cron schedules in any time zone |
+//! | `metrics`, `opentelemetry` | metrics in `telemetry`; traces and OTLP export, which include `metrics` and `cluster` |
 //! | `persistence` | durable actors and grains; file-backed queues for reliable delivery |
 //! | `sqlite`, `postgres` | the stores of durable actors; each includes `persistence` |
 //! | `stream` | reactive streams; includes `macros` |
@@ -87,7 +88,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
 //! | 6 | `persistence`, `remote`, `stream` | durable state and its stores; the sans-I/O association protocol and its QUIC driver; reactive streams |
 //! | 7 | `cluster` | membership, failure suspicion, placement |
 //! | 8 | `grain`, `pubsub`, `crdt` | services over the cluster |
-//! | 9 | `telemetry` | spans and metrics exporters |
+//! | 9 | `telemetry` | metrics and trace propagation |
 //! | 10 | `admin`, `integration` | health and dashboards; third-party integrations |
 //! | 11 | `node` | `Node`, which starts the layers below |
 //! | 12 | `testkit` | probes, virtual time, the simulated cluster |
@@ -145,6 +146,9 @@ pub mod crdt;
 pub mod grain;
 #[cfg(feature = "pubsub")]
 pub mod pubsub;
+
+#[cfg(feature = "metrics")]
+pub mod telemetry;
 
 #[cfg(feature = "cluster")]
 pub mod node;

@@ -82,6 +82,42 @@ pub enum DeadLetterReason {
     Expired,
 }
 
+impl DeadLetterReason {
+    #[cfg(feature = "metrics")]
+    pub(crate) const ALL: [Self; 12] = [
+        Self::Stopped,
+        Self::LeftInMailbox,
+        Self::Undeliverable,
+        Self::Refused,
+        Self::Undecodable,
+        Self::MailboxFull,
+        Self::LeftInStash,
+        Self::StashFull,
+        Self::WrongState,
+        Self::Dropped,
+        Self::NoRoom,
+        Self::Expired,
+    ];
+
+    /// Returns the value of the `reason` label in metrics.
+    pub(crate) fn label(self) -> &'static str {
+        match self {
+            Self::Stopped => "stopped",
+            Self::LeftInMailbox => "left_in_mailbox",
+            Self::Undeliverable => "undeliverable",
+            Self::Refused => "refused",
+            Self::Undecodable => "undecodable",
+            Self::MailboxFull => "mailbox_full",
+            Self::LeftInStash => "left_in_stash",
+            Self::StashFull => "stash_full",
+            Self::WrongState => "wrong_state",
+            Self::Dropped => "dropped",
+            Self::NoRoom => "no_room",
+            Self::Expired => "expired",
+        }
+    }
+}
+
 impl fmt::Display for DeadLetterReason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {

@@ -27,6 +27,7 @@ pub(crate) mod grant;
 mod macro_support;
 mod mailbox;
 mod message;
+pub(crate) mod meter;
 pub(crate) mod metrics;
 mod options;
 mod path;

@@ -12,6 +12,21 @@ use crate::base::backoff::Backoff;
 /// microseconds.
 pub const THROUGHPUT: u32 = 32;
 
+/// Maximum number of handlers with their own metrics. Others share the label `<other>`.
+pub const METRIC_SERIES: usize = 2048;
+
+/// After a handler call that is shorter than this, metrics time only a sample of the calls.
+pub const METRIC_FAST_HANDLER: Duration = Duration::from_micros(20);
+
+/// Metrics time one in this many calls of a [fast](METRIC_FAST_HANDLER) handler.
+pub const METRIC_SAMPLE_PERIOD: u64 = 16;
+
+/// Maximum number of actors that a metrics scrape scans itself. More are scanned in the background.
+pub const METRIC_INLINE_SCAN: u64 = 20_000;
+
+/// Maximum size of the formatted arguments in an OpenTelemetry span.
+pub const TRACE_ARGUMENT_BYTES: usize = 1024;
+
 /// How long a worker runs actors before yielding to tokio, which keeps I/O, timers and other tasks
 /// responsive.
 pub const SLICE: Duration = Duration::from_micros(50);

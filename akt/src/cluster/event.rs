@@ -27,6 +27,19 @@ pub enum MemberEvent {
 }
 
 impl MemberEvent {
+    pub(super) const LABELS: [&str; 5] = ["up", "suspected", "recovered", "left", "down"];
+
+    /// Returns the value of the `event` label in metrics.
+    pub(super) fn label(&self) -> &'static str {
+        match self {
+            Self::Up(_) => "up",
+            Self::Suspected(_) => "suspected",
+            Self::Recovered(_) => "recovered",
+            Self::Left(_) => "left",
+            Self::Down(_) => "down",
+        }
+    }
+
     /// Returns the affected member.
     #[must_use]
     pub fn member(&self) -> &Member {

@@ -4,7 +4,7 @@
 //! and the resulting snapshot are published under one lock, so a new subscriber sees each change
 //! exactly once.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::time::Duration;
@@ -38,6 +38,7 @@ pub(crate) struct Membership {
     current: ArcSwap<Snapshot>,
     events: Mutex<Option<broadcast::Sender<MemberEvent>>>,
     changes: watch::Sender<u64>,
+    pub(super) event_counts: Mutex<BTreeMap<&'static str, u64>>,
 }
 
 impl Membership {
@@ -56,6 +57,7 @@ impl Membership {
             current: ArcSwap::from_pointee(snapshot),
             events: Mutex::new(Some(broadcast::channel(limits::EVENT_BUFFER).0)),
             changes: watch::Sender::new(0),
+            event_counts: Mutex::new(MemberEvent::LABELS.map(|label| (label, 0)).into()),
         }
     }
 
@@ -90,6 +92,9 @@ impl Membership {
     ) {
         let events = self.events.lock();
         let happened: Vec<_> = happened.into_iter().collect();
+        for event in &happened {
+            *self.event_counts.lock().entry(event.label()).or_default() += 1;
+        }
         let left = happened
             .iter()
             .filter(|event| matches!(event, MemberEvent::Left(member) if member.node != self.me))

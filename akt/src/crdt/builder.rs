@@ -177,6 +177,7 @@ impl ReplicatorBuilder {
                 snapshot: Mutex::new(file),
             });
             let host = Host::start(&self.cluster, NAME, Arc::<Driver>::clone(&driver)).await?;
+            system.expose(&driver, Driver::stats);
 
             // A hook is refused only if the system is already shutting down.
             let [leaving, closing, saving, running] = [&driver; 4].map(Arc::clone);

@@ -9,6 +9,7 @@ use futures_util::future::{BoxFuture, join_all};
 use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot, watch};
 
+use crate::actor::meter::Measure;
 use crate::base::{limits, time};
 use crate::cluster::service::{Link, LinkError, Service};
 use crate::cluster::{Cluster, Member};
@@ -171,6 +172,8 @@ impl Driver {
         loop {
             time::sleep(interval).await;
             self.with(|core| core.replica.tick(self.now()));
+            let system = self.cluster.system();
+            system.count(Measure::CrdtAntiEntropyRound, "", 1);
         }
     }
 
@@ -260,6 +263,8 @@ impl Service for Driver {
     }
 
     fn receive(&self, from: NodeId, chunk: &[u8]) -> Option<Vec<u8>> {
+        let system = self.cluster.system();
+        system.count(Measure::CrdtBytesReceived, "", chunk.len());
         self.with(|core| {
             if core.links.contains_key(&from) {
                 core.replica.receive(from, chunk);

@@ -4,6 +4,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::actor::meter::Measure;
 use crate::cluster::Cluster;
 use crate::cluster::service::Host;
 use crate::crdt::builder::ReplicatorBuilder;
@@ -64,7 +65,8 @@ impl Replicator {
                 .typed(key.name(), &key.type_name)
                 .map(drop)
         })?;
-        self.reach(Operation::Read, key.name(), level).await?;
+        self.reach(Measure::CrdtRead, Operation::Read, key.name(), level)
+            .await?;
         let core = self.driver.core.lock();
         let base = core.replica.store.typed(key.name(), &key.type_name)?;
         let read = || transact(key, base, 0, Duration::ZERO, |value| read(value));
@@ -96,7 +98,8 @@ impl Replicator {
             let (result, delta) = system.enter(|| transact(key, base, writer, now, update))?;
             core.replica.commit(key.name(), &delta).map(|()| result)
         })?;
-        self.reach(Operation::Write, key.name(), level).await?;
+        self.reach(Measure::CrdtWrite, Operation::Write, key.name(), level)
+            .await?;
         Ok(result)
     }
 
@@ -115,22 +118,28 @@ impl Replicator {
                 Err(error) => Err(error),
             }
         })?;
-        self.reach(Operation::Write, key.name(), level).await
+        self.reach(Measure::CrdtWrite, Operation::Write, key.name(), level)
+            .await
     }
 
     async fn reach(
         &self,
+        measure: Measure,
         operation: fn(String, Consistency) -> Operation,
         name: &str,
         level: Consistency,
     ) -> Result<(), CrdtError> {
+        let system = self.driver.cluster.system();
         if level == Consistency::Local {
+            system.count(measure, "local", 1);
             return Ok(());
         }
+        system.count(measure, "coordinated", 1);
         self.host.refresh();
         self.driver
             .request(operation(name.to_owned(), level), self.driver.timeout)
             .await
+            .inspect_err(|_| system.count(Measure::CrdtQuorumFailure, "", 1))
     }
 
     /// Subscribes to a key's local value, starting with the current one if the key exists.
@@ -172,7 +181,13 @@ impl Replicator {
     /// Returns this replica's metrics.
     #[must_use]
     pub fn stats(&self) -> ReplicatorStats {
-        let replica = &self.driver.core.lock().replica;
+        self.driver.stats()
+    }
+}
+
+impl Driver {
+    pub(super) fn stats(&self) -> ReplicatorStats {
+        let replica = &self.core.lock().replica;
         ReplicatorStats {
             keys: replica.store.keys - replica.store.tombstones,
             tombstones: replica.store.tombstones,

@@ -62,6 +62,12 @@ impl Grains {
         self.service.hosts.values().map(|host| host.active()).sum()
     }
 
+    /// Returns how often this node has discarded all of its activations.
+    #[cfg(feature = "metrics")]
+    pub(crate) fn fences(&self) -> u32 {
+        self.service.coordinator().fence.generation()
+    }
+
     /// Waits until all members know this node's kinds, and this node knows theirs.
     ///
     /// Calls made earlier are held until then.

@@ -15,6 +15,7 @@ use futures_util::future::BoxFuture;
 use tokio::sync::Notify;
 
 use crate::actor::cell::services::Owner;
+use crate::actor::meter::Measure;
 use crate::actor::refs::target::Activations;
 use crate::actor::{InboundCall, Protocol, SendFault, StopKind, Unsent};
 use crate::base::limits;
@@ -247,6 +248,7 @@ impl<G: Grain> Host<G> {
             entry.is_moving.store(false, Ordering::Relaxed);
             Live::spawn(self.router.system(), grain, Arc::clone(entry) as _, grant)
         });
+        self.count(Measure::GrainActivation, live.is_ok());
         live.map_err(|fault| {
             self.active.fetch_sub(1, Ordering::Relaxed);
             self.forget(entry);
@@ -299,8 +301,15 @@ impl<G: Grain> Host<G> {
             .refuse::<G>(entry.bytes().as_slice(), fault.clone(), parcel);
     }
 
+    fn count(&self, measure: Measure, has_happened: bool) {
+        if let Some(meter) = self.router.system().meter().filter(|_| has_happened) {
+            meter.count(measure, kind_of::<G>().text, 1);
+        }
+    }
+
     /// Handles the end of an activation.
     pub(super) fn ended(&self, entry: &Arc<Entry<G>>) {
+        self.count(Measure::GrainMove, entry.is_moving.load(Ordering::Relaxed));
         if !self.advance(entry, None) {
             resolve(&self.router.coordinator, Arc::clone(entry) as _);
         }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use tracing::debug;
 
 use crate::actor::call::message_context::{Scope, carry};
+use crate::actor::meter::Measure;
 use crate::actor::protocol::facet::method_name;
 use crate::actor::reply::unhandled_since;
 use crate::actor::{
@@ -86,7 +87,9 @@ impl Router {
     ) -> Result<(), (SendFault, InboundCall)> {
         match self.remote() {
             Some(remote) if call.hops < limits::GRAIN_HOPS => {
-                remote.forward(owner.addr, kind, key, call)
+                remote.forward(owner.addr, kind, key, call)?;
+                self.system().count(Measure::GrainForward, "", 1);
+                Ok(())
             }
             _ => Err((SendFault::GrainMoving, call)),
         }

@@ -44,6 +44,8 @@ pub struct NodeBuilder {
     system: ActorSystemBuilder,
     remote: RemoteBuilder,
     cluster: ClusterBuilder,
+    #[cfg(feature = "metrics")]
+    pub(super) telemetry: super::telemetry::Telemetry,
     kinds: Vec<Register>,
     reads_env: bool,
     handles_signals: bool,
@@ -56,6 +58,8 @@ impl NodeBuilder {
             remote: Remote::builder().cluster_id(&name),
             system: ActorSystem::builder(name),
             cluster: Cluster::builder(),
+            #[cfg(feature = "metrics")]
+            telemetry: Default::default(),
             kinds: Vec::new(),
             reads_env: true,
             handles_signals: true,
@@ -238,6 +242,8 @@ impl NodeBuilder {
             let system = self.system.start()?;
             let mut guard = ShutdownOnDrop(Some(&system));
             let services = Box::pin(async {
+                #[cfg(feature = "metrics")]
+                self.telemetry.start(&system).await?;
                 let cluster = join(&system, &self.settings, self.remote, self.cluster).await?;
                 // Until now the node has nothing to hand off, so a signal may end the process.
                 if self.handles_signals {

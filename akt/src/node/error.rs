@@ -19,6 +19,10 @@ pub enum NodeError {
         /// What is wrong with it.
         reason: String,
     },
+    /// An `OTEL_*` variable is invalid.
+    #[cfg(feature = "opentelemetry")]
+    #[error(transparent)]
+    Otlp(#[from] crate::integration::otlp::OtlpError),
     /// The actor system did not start.
     #[error(transparent)]
     System(#[from] SystemError),

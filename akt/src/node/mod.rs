@@ -4,6 +4,8 @@ mod builder;
 mod client;
 mod error;
 mod settings;
+#[cfg(feature = "metrics")]
+mod telemetry;
 
 pub use builder::NodeBuilder;
 pub use client::{Balancing, Client, ClientBuilder};

@@ -70,6 +70,7 @@ impl PubSubBuilder {
         Box::pin(async move {
             let driver = Arc::new(Driver::new(&self.cluster, self.config));
             let host = Host::start(&self.cluster, NAME, Arc::<Driver>::clone(&driver)).await?;
+            self.cluster.system().expose(&driver, Driver::stats);
             // Actors can still publish after the node has left.
             for phase in [Phase::LEAVE, Phase::CLOSE] {
                 let driver = Arc::clone(&driver);

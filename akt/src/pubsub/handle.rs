@@ -93,7 +93,13 @@ impl PubSub {
     /// Returns this node's metrics across all cluster topics.
     #[must_use]
     pub fn stats(&self) -> PubSubStats {
-        let counters = &self.driver.counters;
+        self.driver.stats()
+    }
+}
+
+impl Driver {
+    pub(super) fn stats(&self) -> PubSubStats {
+        let counters = &self.counters;
         PubSubStats {
             sent: counters.sent.load(Relaxed),
             received: counters.received.load(Relaxed),

@@ -290,6 +290,7 @@ impl RemoteBuilder {
         };
         // If a system has several nodes, the last one started deserializes references.
         system.insert_extension(Arc::new(Door(Arc::downgrade(&remote.core))));
+        system.expose(&remote.core, Core::snapshot);
         remote.serve_operations();
         remote.serve_probes();
         remote.serve_barriers();

@@ -288,6 +288,10 @@ impl Core {
         self.peers.forget(now(), dormant_for)
     }
 
+    pub(super) fn snapshot(&self) -> super::RemoteStats {
+        self.stats.snapshot(self.connections(), self.peers())
+    }
+
     pub(crate) fn peers(&self) -> usize {
         self.peers.len()
     }

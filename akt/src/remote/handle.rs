@@ -169,8 +169,7 @@ impl Remote {
     /// Returns a snapshot of the remoting metrics.
     #[must_use]
     pub fn stats(&self) -> RemoteStats {
-        let core = &self.core;
-        core.stats.snapshot(core.connections(), core.peers())
+        self.core.snapshot()
     }
 
     /// Shuts down remoting: rejects new messages, flushes queues, notifies peers and closes the

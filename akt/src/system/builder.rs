@@ -160,10 +160,11 @@ impl ActorSystemBuilder {
     ///
     /// The span is named `akt.message`, has level `info`, and has the fields `actor.path`, `method`
     /// and `uid`. It is entered on every poll of the handler and closed when the handler completes.
-    /// It has no parent, because the sender may have terminated or be on another node. To correlate
-    /// messages, use a [context](crate::actor::MessageContext), which propagates with them.
+    ///
+    /// With OpenTelemetry, messages in a trace have spans regardless of this setting, and it makes
+    /// every other message start a trace. Without OpenTelemetry, the span has no parent.
     pub fn message_spans(mut self, on: bool) -> Self {
-        self.settings.observation.spans = on;
+        self.settings.observation.inspects = on;
         self
     }
 

@@ -14,6 +14,7 @@ use crate::actor::cell::Observation;
 use crate::actor::cell::services::{
     Alarm, AnyActivationSlot, RootFailurePolicy, Services, Tally, Tenant,
 };
+use crate::actor::meter::{Measure, Meter};
 use crate::actor::{ActorPath, AnyRef, DeadLetter, Declared, Lifecycle, StopKind};
 use crate::base::panic::contain;
 use crate::base::rng::Rng;
@@ -28,6 +29,7 @@ use crate::system::dispatchers::{self, Dispatchers};
 use crate::system::events::{EventStream, Publisher};
 use crate::system::extensions::Extensions;
 use crate::system::inspect::Tallies;
+use crate::system::metering::Metering;
 use crate::system::names::Names;
 use crate::system::roots::RootActors;
 use crate::system::scheduler::Schedules;
@@ -44,7 +46,9 @@ pub(super) struct Core {
     pub(super) schedules: Schedules,
     pub(super) roots: RootActors,
     pub(super) tallies: Tallies,
+    /// As configured, so `inspects` means message spans.
     observation: Observation,
+    pub(super) metering: Metering,
     /// Notified when the last top-level actor terminates.
     pub(super) empty: Notify,
     pub(super) names: Names,
@@ -92,6 +96,7 @@ impl Core {
             roots: RootActors::default(),
             tallies: Tallies::new(),
             observation: settings.observation,
+            metering: Metering::default(),
             empty: Notify::new(),
             names: Names::default(),
             wire_names: WireNames::default(),
@@ -165,12 +170,18 @@ impl Owner for Core {
     }
 
     fn blocked(&self, address: usize, worker: usize, since: Duration) {
+        if let Some(meter) = self.metering.meter() {
+            meter.count(Measure::WorkerBlocked, "", 1);
+        }
         self.handler_blocks(address, worker, since);
     }
 }
 
 impl Services for Core {
     fn dead_letter(&self, letter: DeadLetter) {
+        if let Some(meter) = self.metering.meter() {
+            meter.count(Measure::DeadLetter, letter.reason.label(), 1);
+        }
         self.office.post(letter);
     }
 
@@ -180,6 +191,14 @@ impl Services for Core {
 
     fn observation(&self) -> Observation {
         self.observation
+    }
+
+    fn instruments(&self) -> (Option<&Meter>, bool) {
+        (self.metering.meter(), self.observation.inspects)
+    }
+
+    fn add_home(&self, home: &Arc<Home>) {
+        self.metering.add_home(home);
     }
 
     fn always_serializes(&self) -> bool {

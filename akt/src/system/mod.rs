@@ -16,6 +16,7 @@ mod eviction;
 mod extensions;
 mod handle;
 mod inspect;
+mod metering;
 mod names;
 mod roots;
 mod runtime;
@@ -37,6 +38,8 @@ pub use eviction::Eviction;
 pub use handle::{ActorSystem, SystemExt};
 pub use inspect::{ActorSnapshot, Snapshot, SnapshotLimit, SystemStats};
 #[allow(unused_imports, reason = "only used by remoting")]
+#[cfg(feature = "opentelemetry")]
+pub(crate) use metering::WeakSystem;
 pub(crate) use names::NameObserver;
 pub use runtime::block_on;
 pub use scheduler::{

@@ -12,6 +12,7 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::actor::call::trace;
 use crate::actor::context::Ctx;
 use crate::actor::traits::Protocol;
 use crate::base::limits::{BAGGAGE_BYTES, BAGGAGE_ENTRIES};
@@ -74,6 +75,8 @@ const HAS_CONTEXT: u8 = 1;
 const IS_GATED: u8 = 2;
 /// An actor with a grant is running.
 const IS_FENCED: u8 = 4;
+/// A span is entered, and is not [hidden](trace::HiddenSpans).
+const IN_SPAN: u8 = 8;
 
 thread_local! {
     /// The flags share a byte, which every send checks.
@@ -89,13 +92,20 @@ impl MessageContext {
     }
 
     /// Returns the context of the current message or the enclosing scope.
+    ///
+    /// With OpenTelemetry tracing, its trace is the current span, unless a scope inside that span
+    /// has set another.
     #[must_use]
     pub fn current() -> Option<Self> {
         if !is_set() {
             return None;
         }
         let current = CONTEXT.try_with(|current| current.borrow().clone());
-        current.ok().flatten()
+        let current = current.ok().flatten();
+        if cfg!(feature = "opentelemetry") && FLAGS.get() & IN_SPAN != 0 {
+            return trace::with_current_span(current);
+        }
+        current
     }
 
     /// Adds a baggage entry, replacing any with the same key.
@@ -137,6 +147,12 @@ impl MessageContext {
     pub fn with_trace_state(mut self, state: impl Into<Arc<str>>) -> Self {
         Arc::make_mut(&mut self.0).trace_state =
             Some(state.into()).filter(|state| state.len() <= BAGGAGE_BYTES);
+        self
+    }
+
+    pub(super) fn untraced(mut self) -> Self {
+        let inner = Arc::make_mut(&mut self.0);
+        (inner.trace, inner.trace_state) = (None, None);
         self
     }
 
@@ -270,16 +286,23 @@ impl fmt::Debug for MessageContext {
 /// A guard that restores the thread's previous context on drop.
 pub(crate) struct Scope {
     before: Option<MessageContext>,
+    #[cfg(feature = "opentelemetry")]
+    _spans: Option<trace::HiddenSpans>,
 }
 
 impl Scope {
     pub(crate) fn enter(context: Option<MessageContext>) -> Self {
         let is_set = context.is_some();
+        // A context without a trace joins that of the enclosing span.
+        #[cfg(feature = "opentelemetry")]
+        let hides = context.as_ref().is_none_or(|own| own.trace().is_some());
         // The thread-local may already be destroyed during thread exit.
         let before = CONTEXT.try_with(|current| current.replace(context));
         set_flag(HAS_CONTEXT, is_set && before.is_ok());
         Self {
             before: before.ok().flatten(),
+            #[cfg(feature = "opentelemetry")]
+            _spans: hides.then(trace::HiddenSpans::new),
         }
     }
 }
@@ -291,7 +314,7 @@ impl Drop for Scope {
     }
 }
 
-/// Returns `true` if this thread has a context or runs a durable step.
+/// Returns `true` if this thread has a context, is in a span or runs a durable step.
 #[inline]
 pub(crate) fn is_set() -> bool {
     FLAGS.get() != 0
@@ -321,6 +344,10 @@ pub(crate) fn is_fenced() -> bool {
 #[cfg(feature = "cluster")]
 pub(crate) fn set_fenced(is_fenced: bool) {
     set_flag(IS_FENCED, is_fenced);
+}
+
+pub(super) fn set_in_span(is_in_span: bool) {
+    set_flag(IN_SPAN, is_in_span);
 }
 
 fn set_flag(flag: u8, value: bool) {

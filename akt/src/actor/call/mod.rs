@@ -10,3 +10,4 @@ pub(crate) mod message_context;
     allow(dead_code, reason = "used only by remoting")
 )]
 pub(crate) mod timeouts;
+pub(crate) mod trace;

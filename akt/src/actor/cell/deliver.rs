@@ -27,7 +27,7 @@ use crate::actor::dead_letter::{DeadLetter, DeadLetterReason};
 use crate::actor::durable::{Access, ENVELOPE, is_durable};
 use crate::actor::error::AskFault;
 use crate::actor::message::Signal;
-use crate::actor::remoting::codec::decode_inbound;
+use crate::actor::remoting::codec::{Remoting, decode_inbound};
 use crate::actor::reply::{refused, unhandled};
 use crate::actor::traits::{Actor, Protocol};
 use crate::base::panic::contain;
@@ -186,10 +186,34 @@ impl<A: Actor> Turn<A> {
         }
     }
 
-    fn run_handler(&mut self, message: A::Protocol) {
-        self.engine().activity = Activity::Message;
-        let observed = self.engine().observed;
-        let entered = observed.then(|| self.observe(&message));
+    /// Decodes a remote call as the actor would, so that its method and arguments are known.
+    fn decoded(&mut self, message: A::Protocol) -> Option<A::Protocol> {
+        let mut decoded = None;
+        match message.into_inbound() {
+            Ok(call) => self.with_state(|_, ctx| decoded = decode_inbound(*call, ctx)),
+            Err(message) => decoded = Some(message),
+        }
+        decoded
+    }
+
+    fn run_handler(&mut self, mut message: A::Protocol) {
+        let engine = self.engine();
+        engine.activity = Activity::Message;
+        let mut running = None;
+        // A message with a context may belong to a trace.
+        if engine.observed || (cfg!(feature = "opentelemetry") && engine.carries) {
+            if const { <A::Remoting as Remoting>::REMOTE && !is_durable::<A>() } {
+                let Some(decoded) = self.decoded(message) else {
+                    let base = self.base();
+                    return base.processed.store(base.processed() + 1, Relaxed);
+                };
+                message = decoded;
+            }
+            running = self.observe(&message);
+            if const { is_durable::<A>() } {
+                self.trace_step(running.as_ref());
+            }
+        }
         let base = self.base();
         base.processed.store(base.processed() + 1, Relaxed);
         let waker = waker(self.base_ptr());
@@ -205,14 +229,13 @@ impl<A: Actor> Turn<A> {
         } = unsafe { &mut *self.body() };
         // SAFETY: the flag belongs to this cell.
         let Some(actor) = (unsafe { state.get(&engine.present) }) else {
-            drop(entered);
+            drop(running);
             return self.without_state(message);
         };
         let step = actor.dispatch(message, ctx, Slot::new(place, &waker));
         drop(step);
-        drop(entered);
-        if observed && self.pending().is_none() {
-            self.observed();
+        if let Some(running) = running {
+            self.polled_first(running);
         }
     }
 

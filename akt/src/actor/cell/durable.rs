@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::future::Outcome;
+use super::observation::{CommitTrace, Running};
 use super::turn::{Attend, Turn};
 use super::{Activity, HookSlot, Phase, Start, Step, log};
 use crate::actor::context::Ctx;
@@ -31,6 +32,8 @@ pub(super) struct Session {
     open: Option<(u64, Access)>,
     /// Why a named actor's state could not be reloaded. It rejects messages until the next attempt.
     outage: Option<StoreError>,
+    /// Set if the running step is traced and may change the state.
+    trace: Option<Box<CommitTrace>>,
 }
 
 impl<A: Actor> Ctx<A> {
@@ -60,6 +63,7 @@ pub(super) fn recover<'a, A: Actor>(
         gate,
         open: None,
         outage: None,
+        trace: None,
     }));
     slot.run_on_any_thread(async move { Ok(recovery.await?) })
 }
@@ -94,6 +98,15 @@ impl<A: Actor> Turn<A> {
         if access != Access::Read {
             let gate = Arc::clone(&session.gate);
             self.with_state(|actor, _| gate.before_change((durability.state)(actor), access));
+        }
+    }
+
+    /// Gives the commit of the running step a span, if its handler has one.
+    pub(super) fn trace_step(&mut self, running: Option<&Running>) {
+        if let (Some(session), Some(running)) = (self.session(), running)
+            && let Some((step, Access::Write)) = session.open
+        {
+            session.trace = running.trace_commit(Arc::clone(&session.gate), step);
         }
     }
 
@@ -174,6 +187,9 @@ impl<A: Actor> Turn<A> {
             self.roll_back(Some(AskFault::NoReply));
             return outcome;
         }
+        if let Some(trace) = self.session().and_then(|session| session.trace.take()) {
+            trace.start();
+        }
         let mut committed = Ok(());
         self.with_state(|actor, _| committed = gate.commit((durability.state)(actor), access));
         if let Err(error) = &committed {
@@ -190,6 +206,7 @@ impl<A: Actor> Turn<A> {
         if let Some(session) = self.session()
             && session.open.take().is_some()
         {
+            session.trace = None;
             Arc::clone(&session.gate).roll_back(failure);
         }
     }

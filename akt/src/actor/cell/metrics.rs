@@ -21,19 +21,18 @@
 use std::ptr::NonNull;
 use std::sync::atomic::Ordering::Relaxed;
 
-use tracing::Span;
-
 use super::{Base, Head};
 use crate::actor::cell::deadlock::refused::drop_refused;
-use crate::actor::cell::log;
-use crate::actor::cell::turn::{Attend, Exit, Turn};
+use crate::actor::cell::observation::{Handling, InSpan, Running};
+use crate::actor::cell::services::Tenant;
+use crate::actor::cell::turn::{Attend, Turn};
 use crate::actor::durable::is_durable;
 use crate::actor::macro_support::debug_probe::Shown;
+use crate::actor::meter::Measure;
 use crate::actor::metrics::{ActorStats, MetricsLevel};
 use crate::actor::options::BehaviorState;
 use crate::actor::traits::{Actor, Protocol};
-use crate::base::panic::{catch, discard};
-use crate::base::time::{self, Instant};
+use crate::base::time;
 
 /// How many messages wait in the mailbox.
 ///
@@ -70,6 +69,25 @@ impl Base {
         } else if let Some(cold) = self.cold.get() {
             cold.stashed.store(0, Relaxed);
         }
+    }
+
+    pub(crate) fn stashed(&self) -> usize {
+        self.cold.get().map_or(0, |cold| {
+            usize::try_from(cold.stashed.load(Relaxed)).unwrap_or(usize::MAX)
+        })
+    }
+
+    /// Counts an event for the actor's kind, if metrics are on.
+    #[cold]
+    pub(super) fn count(&self, measure: Measure) {
+        if let (Some(meter), _) = self.services().instruments() {
+            meter.count(measure, (self.vtable().name)().text, 1);
+        }
+    }
+
+    /// Returns `true` if metrics or spans need every message of this actor.
+    pub(super) fn is_instrumented(&self) -> bool {
+        Tenant::observing(self.home()).1.inspects || self.clocked().is_some()
     }
 
     /// Publishes the number of deferred messages.
@@ -117,9 +135,7 @@ impl Base {
             failures: shared.failures(),
             // SAFETY: guaranteed by the caller.
             mailbox: unsafe { Self::mailbox_len(base) },
-            stashed: cold.map_or(0, |cold| {
-                usize::try_from(cold.stashed.load(Relaxed)).unwrap_or(usize::MAX)
-            }),
+            stashed: shared.stashed(),
             children: shared.child_count(),
             state: (vtable.state_name)(shared.state.load(Relaxed)),
             suspended: shared.is_suspended(),
@@ -133,39 +149,31 @@ impl Base {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(crate) struct Observation {
     pub(crate) metrics: MetricsLevel,
-    pub(crate) spans: bool,
+    /// Whether the system has metrics or message spans.
+    pub(crate) inspects: bool,
 }
 
 impl Observation {
     /// Returns `true` if each message must be inspected.
     pub(crate) fn is_needed(self) -> bool {
-        self.spans || self.metrics == MetricsLevel::Timing
+        self.inspects || self.metrics == MetricsLevel::Timing
     }
 }
 
-/// Observes the messages of one actor.
+/// What an observed actor must remember between turns. It is freed as soon as it is idle.
+#[derive(Default)]
 pub(super) struct Observer {
-    what: Observation,
     /// The number of refused messages not found yet.
     pub(super) refused: u32,
-    /// When handling of the current message began.
-    start: Option<Instant>,
-    span: Span,
+    /// The handler call whose future is pending.
+    pending: Option<Box<Handling>>,
+    /// Whether the actor's extras were allocated only for `pending`.
+    owns_extras: bool,
 }
 
 impl Observer {
-    pub(super) fn new(what: Observation) -> Box<Self> {
-        Box::new(Self {
-            what,
-            refused: 0,
-            start: None,
-            span: Span::none(),
-        })
-    }
-
-    /// Returns `true` if per-message inspection is no longer needed.
     pub(super) fn is_idle(&self) -> bool {
-        self.refused == 0 && !self.what.is_needed()
+        self.refused == 0 && self.pending.is_none()
     }
 }
 
@@ -175,7 +183,7 @@ impl<A: Actor> Turn<A> {
     pub(super) fn observe_next(&mut self) -> Attend {
         if self.budget == 0 {
             self.give_back();
-            return Attend::Exit(Exit::Again);
+            return Attend::Exit(self.spent());
         }
         // SAFETY: this turn owns the actor.
         let Some(message) = (unsafe { self.head().lane.pop() }) else {
@@ -196,85 +204,84 @@ impl<A: Actor> Turn<A> {
             drop_refused(unsafe { message.take() });
             return Attend::Again;
         }
-        // Special messages are observed when they are unwrapped.
-        let method = (!peeked.is_special() && !is_durable::<A>()).then(|| peeked.method());
-        let before = self.base().processed();
-        let entered = method.and_then(|_| self.observe(peeked));
+        // Special and deferred messages are observed when they are delivered.
+        let runs_now = !peeked.is_special()
+            && !is_durable::<A>()
+            && (!A::Protocol::MANNERS || self.admits(peeked.manner(), 0));
+        let running = if runs_now { self.observe(peeked) } else { None };
         // SAFETY: this turn has not used the queue since the pop, and other threads can only push.
         unsafe { self.handle(message) };
-        drop(entered);
+        if let Some(running) = running {
+            self.polled_first(running);
+        }
         if self.pending().is_some() {
             return Attend::Phase;
-        }
-        if method.is_some() && self.base().processed() > before {
-            self.observed();
-        } else {
-            self.forget_observed();
         }
         if A::Protocol::MANNERS && self.wants_thread {
             return Attend::Exit(self.want_thread());
         }
-        if self.until.is_some_and(|until| time::cpu_now() >= until) {
-            // The time slice has expired, so forfeit the remaining budget.
-            self.budget = 0;
-        }
+        self.mind_time();
         Attend::Again
     }
 
-    /// Starts the timing and span of a message.
-    pub(super) fn observe(&mut self, message: &A::Protocol) -> Option<tracing::span::EnteredSpan> {
-        if !self.engine().observed {
-            return None;
-        }
-        let observer = self.rare_if_any()?.observer.as_mut()?;
-        let what = observer.what;
-        observer.start = (what.metrics == MetricsLevel::Timing).then(time::now);
-        if !what.spans {
-            return None;
-        }
-        // Formatting arguments runs user code. If it panics, the message is handled without a span.
-        match catch(|| self.span_of(message)) {
-            Ok(span) => {
-                self.rare_if_any()?.observer.as_mut()?.span = span.clone();
-                Some(span.entered())
-            }
-            Err(payload) => {
-                discard(payload);
-                None
-            }
-        }
+    pub(super) fn observer(&mut self) -> Option<&mut Observer> {
+        self.rare_if_any()?.observer.as_deref_mut()
     }
 
-    fn span_of(&self, message: &A::Protocol) -> Span {
-        log::message_span(self.base(), message.method(), &Shown(message))
+    /// Counts a message, and starts its timing and span.
+    pub(super) fn observe(&mut self, message: &A::Protocol) -> Option<Running> {
+        let has_context = self.engine().carries;
+        Running::begin(self.base(), message.method(), &Shown(message), has_context)
+    }
+
+    /// Finishes observing a handler, or keeps observing it if its future is pending.
+    #[inline(never)]
+    pub(super) fn polled_first(&mut self, running: Running) {
+        let handling = running.exit();
+        if self.pending().is_none() {
+            return handling.finish(self.base());
+        }
+        let owns_extras = self.rare_if_any().is_none();
+        let observer = self.rare().observer.get_or_insert_default();
+        (observer.pending, observer.owns_extras) = (Some(handling), owns_extras);
+        self.engine().observes();
     }
 
     /// Enters the span of the message whose handler is polled.
-    pub(super) fn observe_poll(&mut self) -> Option<tracing::span::EnteredSpan> {
+    pub(super) fn observe_poll(&mut self) -> Option<InSpan> {
         if !self.engine().observed {
             return None;
         }
-        let observer = self.rare_if_any()?.observer.as_ref()?;
-        Some(observer.span.clone().entered())
+        Some(self.observer()?.pending.as_ref()?.enter())
     }
 
     /// Closes the span and records the handling time.
     pub(super) fn observed(&mut self) {
-        let Some(observer) = self.rare_if_any().and_then(|rare| rare.observer.as_mut()) else {
-            return;
-        };
-        observer.span = Span::none();
-        let start = observer.start.take();
-        if let (Some(start), Some(clocked)) = (start, self.base().clocked()) {
-            clocked.note(start, time::now());
+        if self.observer().is_some() {
+            self.finish_observing();
         }
     }
 
-    /// Discards the span and timing of a message that was skipped or canceled.
+    #[inline(never)]
+    fn finish_observing(&mut self) {
+        let Some(observer) = self.observer() else {
+            return;
+        };
+        let owns_extras = std::mem::take(&mut observer.owns_extras);
+        if let Some(handling) = observer.pending.take() {
+            handling.finish(self.base());
+        }
+        self.observe_less();
+        if owns_extras {
+            self.shed();
+        }
+    }
+
+    /// Discards the span and timing of a handler that was canceled.
     pub(super) fn forget_observed(&mut self) {
-        if let Some(observer) = self.rare_if_any().and_then(|rare| rare.observer.as_mut()) {
-            observer.span = Span::none();
-            observer.start = None;
+        if let Some(observer) = self.observer() {
+            (observer.pending, observer.owns_extras) = (None, false);
+            self.observe_less();
         }
     }
 }

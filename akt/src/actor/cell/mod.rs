@@ -34,6 +34,7 @@ mod future;
 mod lifecycle;
 mod log;
 mod metrics;
+mod observation;
 mod owned_extras;
 pub(crate) mod pending;
 pub(crate) mod services;
@@ -122,6 +123,9 @@ pub(crate) enum SystemMessage {
     Leave(Leave),
     /// An ask failed with a deadlock error, and its queued message must be discarded.
     Refused,
+    /// Metrics were turned on after the actor was spawned.
+    #[cfg(feature = "metrics")]
+    Observe,
     /// Runs a function between two messages, to spawn a child for another node.
     #[cfg(feature = "remote")]
     Run(Box<dyn FnOnce(&mut Ctx) + Send>),

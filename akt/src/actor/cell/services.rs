@@ -4,12 +4,15 @@ use std::any::{Any, TypeId};
 use std::future::Future;
 use std::pin::Pin;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use crate::actor::cell::{Observation, SystemMessage};
 use crate::actor::dead_letter::DeadLetter;
 use crate::actor::durable::StoreError;
 use crate::actor::event::Lifecycle;
 use crate::actor::message::{Signal, StopReason};
+use crate::actor::meter::Meter;
+use crate::actor::metrics::MetricsLevel;
 use crate::actor::path::ActorPath;
 use crate::actor::refs::any::AnyRef;
 use crate::actor::refs::target::Activations;
@@ -165,8 +168,9 @@ pub enum RootFailurePolicy {
 /// This layer's data in a [`Home`]: the system that its actors belong to.
 pub(crate) struct Tenant {
     services: Arc<dyn Services>,
-    /// The default instrumentation for actors.
-    observation: Observation,
+    /// The fields of the default [`Observation`] for actors.
+    metrics: MetricsLevel,
+    inspects: AtomicBool,
 }
 
 impl Tenant {
@@ -180,14 +184,22 @@ impl Tenant {
         let observation = services.observation();
         let tenant = Box::new(Self {
             services,
-            observation,
+            metrics: observation.metrics,
+            inspects: AtomicBool::new(observation.inspects),
         });
-        Arc::new(Home {
+        let home = Arc::new(Home {
             dispatcher,
             fairness,
             pinned,
             tenant,
-        })
+        });
+        Self::of(&home).add_home(&home);
+        home
+    }
+
+    /// Makes the actors that are spawned in `home` from now on observe their messages.
+    pub(crate) fn inspect_messages(home: &Home) {
+        Self::find(home).inspects.store(true, Ordering::Relaxed);
     }
 
     /// Returns the system of `home`.
@@ -200,7 +212,11 @@ impl Tenant {
     #[inline]
     pub(crate) fn observing(home: &Home) -> (&dyn Services, Observation) {
         let tenant = Self::find(home);
-        (&*tenant.services, tenant.observation)
+        let observation = Observation {
+            metrics: tenant.metrics,
+            inspects: tenant.inspects.load(Ordering::Relaxed),
+        };
+        (&*tenant.services, observation)
     }
 
     #[inline]
@@ -256,6 +272,16 @@ pub(crate) trait Services: Send + Sync + 'static {
     /// The default instrumentation for actors.
     fn observation(&self) -> Observation {
         Observation::default()
+    }
+
+    /// Returns the meter if metrics are on, and whether every message gets a span.
+    fn instruments(&self) -> (Option<&Meter>, bool) {
+        (None, false)
+    }
+
+    /// Registers a new home of this system.
+    fn add_home(&self, home: &Arc<Home>) {
+        let _ = home;
     }
 
     /// Registers a type's wire name, idempotently. On conflict, returns the type that owns the

@@ -15,6 +15,7 @@ use crate::actor::cell::deadlock::Waits;
 use crate::actor::cell::services::Owner;
 use crate::actor::cell::services::Tally;
 use crate::actor::cell::weak::WeakPlace;
+use crate::actor::meter::Measure;
 use crate::actor::metrics::{Clocked, MetricsLevel};
 use crate::actor::path::ActorPath;
 use crate::actor::refs::any::AnyRef;
@@ -242,6 +243,16 @@ impl Base {
         family.lock().children.values().cloned().collect()
     }
 
+    /// Returns up to `limit` children in spawn order, starting at the incarnation `uid`.
+    #[cfg(feature = "metrics")]
+    pub(crate) fn children_from(&self, uid: u64, limit: usize) -> Vec<AnyRef> {
+        self.family_if_any().map_or_else(Vec::new, |family| {
+            let family = family.lock();
+            let children = family.children.range(uid..).take(limit);
+            children.map(|(_, child)| child.clone()).collect()
+        })
+    }
+
     /// How many children have not ended.
     pub(crate) fn child_count(&self) -> usize {
         let family = self.family_if_any();
@@ -309,6 +320,7 @@ impl Base {
     pub(super) fn count_restart(&self) {
         self.cold.made().restarts.fetch_add(1, Ordering::Relaxed);
         self.services().tally(self.uid, Tally::Restarted);
+        self.count(Measure::ActorRestart);
     }
 
     /// How often the actor was restarted.
@@ -321,6 +333,7 @@ impl Base {
     pub(super) fn count_failure(&self) {
         self.cold.made().failures.fetch_add(1, Ordering::Relaxed);
         self.services().tally(self.uid, Tally::Failed);
+        self.count(Measure::ActorFailure);
     }
 
     /// How often the actor has failed.

@@ -74,6 +74,8 @@ impl<A: Actor> Turn<A> {
             SystemMessage::Late { id } => self.answered(id, None),
             SystemMessage::Leave(what) => self.leave(what),
             SystemMessage::Refused => self.expect_refused(),
+            #[cfg(feature = "metrics")]
+            SystemMessage::Observe => self.engine().observes(),
         }
     }
 }

@@ -308,7 +308,7 @@ impl<A: Actor> Turn<A> {
     /// Forfeits the remaining budget if the time slice has expired, or if a woken task would
     /// otherwise wait behind a possibly slow message.
     #[cfg_attr(not(debug_assertions), inline(always))]
-    fn mind_time(&mut self) {
+    pub(super) fn mind_time(&mut self) {
         if let Some(until) = self.until
             && (dispatch::woke_task() || cpu_now() >= until)
         {

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use crate::actor::call::ask::Call;
 use crate::actor::call::message_context::{MessageContext, Scope, carry};
+use crate::actor::call::trace::periodic_context;
 use crate::actor::cell::services::Alarm;
 use crate::actor::cell::{Action, Timer};
 use crate::actor::context::Ctx;
@@ -135,7 +136,7 @@ impl<A: Actor> TimerSetup<'_, A> {
     where
         F: for<'r> FnMut(&'r A::Ref) -> Call<'r, A::Protocol, T, E> + Send + 'static,
     {
-        let (me, context) = (self.ctx.this(), MessageContext::current());
+        let (me, context) = (self.ctx.this(), periodic_context());
         let make = move || {
             let _scope = Scope::enter(context.clone());
             carry(call(&me).into_message())
@@ -162,7 +163,7 @@ impl<A: Actor> TimerSetup<'_, A> {
         interval: Duration,
         mut run: impl FnMut(&mut A, &mut Ctx<A>) + Send + 'static,
     ) {
-        let context = MessageContext::current();
+        let context = periodic_context();
         let run = move |actor: &mut A, ctx: &mut Ctx<A>| {
             let _scope = Scope::enter(context.clone());
             run(actor, ctx);

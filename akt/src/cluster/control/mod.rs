@@ -16,6 +16,7 @@ mod recovery;
 mod session;
 mod shards;
 pub(crate) mod state;
+pub(crate) mod stats;
 mod storage;
 mod voters;
 
@@ -147,6 +148,7 @@ impl Control {
             leading: watch::Sender::default(),
             is_eligible: AtomicBool::new(false),
         });
+        system.expose(&control, Self::stats);
         let closing = Arc::downgrade(&control);
         drop(
             system.on_shutdown_of_part(Phase::CLOSE, "control log", || async move {

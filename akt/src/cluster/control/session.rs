@@ -13,6 +13,7 @@ use super::shards::Shards;
 use super::state::{Command, Op, Outcome, Rejection};
 use super::{Control, LogId, NoQuorum};
 use crate::actor::grant::{Grant, Lease};
+use crate::actor::meter::Measure;
 use crate::base::{limits, time};
 
 const BATCH_OPS: usize = 1024;
@@ -106,6 +107,7 @@ impl Sessions {
             tracing::warn!(
                 "lease lost; stopping strict grains and cluster-wide actors on this node"
             );
+            self.control.system.count(Measure::LeaseLoss, "", 1);
             lost();
         }
     }

@@ -8,6 +8,7 @@ use futures_util::future::join_all;
 use tokio::time::Instant;
 
 use crate::actor::StopKind;
+use crate::actor::meter::Measure;
 use crate::base::{limits, time};
 use crate::grain::handoff::coordinator::RETRY;
 use crate::grain::handoff::{AnyEntry, Coordinator, View};
@@ -75,7 +76,12 @@ async fn run_epoch(service: &Service, view: &View) {
             drain_deadline = Some(time::now() + limits::GRAIN_DRAIN);
         }
         let is_clean = moving.as_mut().is_some_and(|moving| {
+            let was_moving = !moving.is_empty();
             moving.retain(|entry| !entry.is_removed());
+            if let Some(began) = throttle.began.filter(|_| was_moving && moving.is_empty()) {
+                let system = coordinator.cluster.system();
+                system.time(Measure::GrainRebalance, "", began);
+            }
             // A drain waits for pipes and deferred replies, which may depend on a held message.
             if drain_deadline
                 .take_if(|deadline| *deadline <= time::now())

@@ -8,6 +8,7 @@ use tokio::sync::Semaphore;
 
 use super::host::HostActor;
 use super::{Directory, Placement};
+use crate::actor::meter::Measure;
 use crate::base::time;
 use crate::dispatch::task;
 use crate::dispatch::task::TaskHandle;
@@ -85,7 +86,11 @@ async fn find_host(
         let nodes = directory
             .rank(&request.spec, &name, Placement::RoundRobin)
             .await;
-        let Err(error) = directory.place(nodes, request).await else {
+        let placed = directory.place(nodes, request).await;
+        let outcome = if placed.is_ok() { "ok" } else { "failed" };
+        let system = directory.coordinator().cluster.system();
+        system.count(Measure::Relocation, outcome, 1);
+        let Err(error) = placed else {
             return;
         };
         drop(slot);

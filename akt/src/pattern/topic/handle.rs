@@ -5,6 +5,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
+use crate::actor::meter::Measure;
 use crate::actor::{
     Accepts, ActorPath, ActorRef, DeadLetter, DeadLetterReason, Recipient, SendFault,
 };
@@ -127,7 +128,9 @@ impl<M: Clone + Send + 'static> Topic<M> {
     /// Counts a message, and the other nodes for which it was dropped.
     pub(crate) fn count_published(&self, dropped: usize) {
         self.inner.published.fetch_add(1, Ordering::Relaxed);
+        self.system.count(Measure::TopicPublish, "", 1);
         if dropped > 0 {
+            self.system.count(Measure::TopicDrop, "", dropped);
             self.inner
                 .dropped
                 .fetch_add(dropped as u64, Ordering::Relaxed);
@@ -184,6 +187,7 @@ impl<M: Clone + Send + 'static> Topic<M> {
     #[cold]
     fn missed(&self, subscriber: &Subscriber<M>, fault: &SendFault) {
         subscriber.count_dropped();
+        self.system.count(Measure::TopicDrop, "", 1);
         self.inner.dropped.fetch_add(1, Ordering::Relaxed);
         let reason = match fault {
             SendFault::MailboxFull => DeadLetterReason::MailboxFull,

@@ -13,9 +13,11 @@ use super::{Entity, State};
 use crate::actor::call::message_context::Scope;
 use crate::actor::durable::output::{Output, Verdict};
 use crate::actor::durable::ticket::Gated;
+use crate::actor::meter::Measure;
 use crate::actor::reply::refused;
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::panic::contain;
+use crate::base::time;
 use crate::dispatch::task;
 use crate::persistence::store::{Write, WriteOutcome};
 
@@ -71,7 +73,9 @@ impl Entity {
                     bytes,
                     last_step,
                 } => {
+                    let start = time::now();
                     let result = self.write(*write, bytes).await;
+                    self.time(Measure::StoreWrite, start);
                     self.written(result, last_step);
                     has_written = true;
                 }
@@ -170,6 +174,9 @@ impl Entity {
             let error = self.named(&error);
             if error.kind() == StoreErrorKind::Superseded {
                 tracing::warn!(%error, "dropping a superseded activation");
+                self.system.count(Measure::StoreError, "conflict", 1);
+            } else {
+                self.system.count(Measure::StoreError, "write", 1);
             }
             self.state.lock().failure = Some((error, last_step));
             return self.actor.wake();

@@ -31,10 +31,12 @@ use super::store::{EntityId, Record, Snapshot};
 use super::{DurableOptions, StoreError, StoreErrorKind};
 use crate::actor::durable::output::{Output, Verdict};
 use crate::actor::durable::{Access, Gate, Status};
+use crate::actor::meter::Measure;
 use crate::actor::{ActorPath, AnyRef, AskFault, InboundCall, StoredState};
 use crate::base::limits::{
     DURABLE_OUTPUTS_MAX, DURABLE_PENDING_BYTES, DURABLE_PENDING_OUTPUTS, GRAIN_KEY_BYTES,
 };
+use crate::base::time;
 use crate::system::ActorSystem;
 
 pub(crate) struct Entity {
@@ -146,6 +148,10 @@ impl Entity {
             .map_or_else(|| self.actor.path(), |owner| owner.path())
     }
 
+    fn time(&self, measure: Measure, start: time::Instant) {
+        self.system.time(measure, self.actor.type_name(), start);
+    }
+
     /// Adds the entity's name to an error.
     fn named(&self, error: &StoreError) -> StoreError {
         StoreError::new(
@@ -233,7 +239,11 @@ impl Gate for Entity {
         fields: &mut dyn StoredState,
     ) -> BoxFuture<'_, Result<(), StoreError>> {
         Box::pin(async move {
-            self.load(fields).await.map_err(|error| {
+            let start = time::now();
+            let loaded = self.load(fields).await;
+            self.time(Measure::StoreLoad, start);
+            loaded.map_err(|error| {
+                self.system.count(Measure::StoreError, "load", 1);
                 let error = self.named(&error).unwritten();
                 self.state.lock().failure = Some((error.clone(), 0));
                 error

@@ -44,6 +44,10 @@ impl Schedules {
         }
     }
 
+    pub(in crate::system) fn len(&self) -> usize {
+        self.count.load(Ordering::Relaxed)
+    }
+
     pub(super) fn is_closed(&self) -> bool {
         self.closed.load(Ordering::Acquire)
     }

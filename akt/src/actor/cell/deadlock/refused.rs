@@ -13,7 +13,6 @@
 //! Only the turn that owns the actor checks whether the queue is empty, and only between messages.
 
 use crate::actor::cell::deadlock::Cycle;
-use crate::actor::cell::metrics::{Observation, Observer};
 use crate::actor::cell::turn::Turn;
 use crate::actor::cell::{Engine, OwnedExtras};
 use crate::actor::context::Ctx;
@@ -22,7 +21,7 @@ use crate::base::panic::contain;
 
 impl Engine {
     /// Enables per-message inspection.
-    fn observes(&mut self) {
+    pub(in crate::actor::cell) fn observes(&mut self) {
         self.observed = true;
         self.attention = true;
     }
@@ -31,9 +30,7 @@ impl Engine {
 impl<A: Actor> OwnedExtras<A> {
     /// Records that one more queued message must be discarded.
     fn expect_refused(&mut self) {
-        self.observer
-            .get_or_insert_with(|| Observer::new(Observation::default()))
-            .refused += 1;
+        self.observer.get_or_insert_default().refused += 1;
     }
 }
 
@@ -74,6 +71,9 @@ impl<A: Actor> Turn<A> {
 
     /// Ends the search if no messages remain. Any not found were dequeued before their asks failed.
     pub(in crate::actor::cell) fn forget_refused(&mut self) {
+        if self.observer().is_none() {
+            return;
+        }
         let is_kept = self
             .work_if_any()
             .is_some_and(|work| !work.messages.is_empty());
@@ -89,7 +89,7 @@ impl<A: Actor> Turn<A> {
     }
 
     /// Returns to the fast path if inspection is no longer needed.
-    fn observe_less(&mut self) {
+    pub(in crate::actor::cell) fn observe_less(&mut self) {
         let Some(rare) = self.rare_if_any() else {
             return;
         };
@@ -98,7 +98,7 @@ impl<A: Actor> Turn<A> {
             .take_if(|observer| observer.is_idle())
             .is_some()
         {
-            self.engine().observed = false;
+            self.engine().observed = self.base().is_instrumented();
         }
     }
 }

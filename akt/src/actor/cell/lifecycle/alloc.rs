@@ -22,7 +22,7 @@ use std::sync::atomic::AtomicU64;
 
 use crate::actor::cell::services::Handoff;
 use crate::actor::cell::{
-    Activity, Base, Body, Cell, CellVTable, Engine, Head, Idle, LazyExtras, Observation, Observer,
+    Activity, Base, Body, Cell, CellVTable, Engine, Head, Idle, LazyExtras, Observation,
     OwnedExtras, Phase, Present, Start, State, SystemMessage, VTableOf,
 };
 use crate::actor::context::Ctx;
@@ -71,7 +71,6 @@ impl<A: Actor> CellInit<A> {
             && self.handoff.is_none()
             && self.options.is_none()
             && self.idle.is_none()
-            && !self.observation.is_needed()
     }
 
     /// Returns `true` if the actor needs an initial turn, either for startup work or to order its
@@ -104,7 +103,6 @@ pub(crate) fn create<A: Actor>(birth: CellInit<A>) -> NonNull<Head<A::Protocol>>
             spawner: birth.spawner,
             handoff: birth.handoff,
             idle: birth.idle,
-            observer: observed.then(|| Observer::new(birth.observation)),
             ..OwnedExtras::default()
         }))
     };

@@ -45,6 +45,7 @@ use crate::actor::cell::waker::waker;
 use crate::actor::durable::{Access, is_durable};
 use crate::actor::error::StartError;
 use crate::actor::event::Lifecycle;
+use crate::actor::meter::Measure;
 use crate::actor::refs::any::AnyRef;
 use crate::actor::refs::target::StopKind;
 use crate::actor::remoting::codec::Remoting;
@@ -223,12 +224,12 @@ impl<A: Actor> Turn<A> {
         }
     }
 
-    /// Frees the extras if only startup needed them. They are larger than the rest of an idle
-    /// actor.
-    fn shed(&mut self) {
+    /// Frees the extras if only a completed hook or handler needed them. They are larger than the
+    /// rest of an idle actor.
+    pub(super) fn shed(&mut self) {
         if self.rare_if_any().is_some_and(|rare| rare.is_vacant()) {
-            // SAFETY: the hook has completed, ending its context's borrows, and the borrow above
-            // has ended too.
+            // SAFETY: the hook or handler has completed, ending its context's borrows, and the
+            // borrow above has ended too.
             unsafe { (*self.body()).rare = None };
         }
     }
@@ -440,6 +441,7 @@ impl<A: Actor> Turn<A> {
         }
         let base = self.base();
         base.suspended.store(false, Ordering::Release);
+        base.count(Measure::ActorReinstatement);
         base.event(|path, uid| Lifecycle::Reinstated { path, uid });
         self.touch_idle();
         let Some(rare) = self.rare_if_any() else {

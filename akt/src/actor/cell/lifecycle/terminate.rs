@@ -222,6 +222,8 @@ impl<A: Actor> Turn<A> {
                 | SystemMessage::Late { .. }
                 | SystemMessage::Leave(_)
                 | SystemMessage::Refused => {}
+                #[cfg(feature = "metrics")]
+                SystemMessage::Observe => {}
                 // User destructors may panic.
                 SystemMessage::Answer { answer, .. } => drop(contain(|| drop(answer))),
                 #[cfg(feature = "remote")]

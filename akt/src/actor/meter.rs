@@ -1,0 +1,294 @@
+//! A system's counters and histograms, which the `telemetry` module reads.
+//!
+//! Series are found without locks, by the addresses of their static names. Each is striped by
+//! thread, so workers rarely share a cache line, and reading one takes the same time for any number
+//! of actors.
+
+#![cfg_attr(not(feature = "metrics"), allow(dead_code))]
+
+use std::cell::Cell;
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize};
+use std::time::Duration;
+
+use once_cell::race::OnceBox;
+
+use crate::base::limits::{METRIC_FAST_HANDLER, METRIC_SAMPLE_PERIOD, METRIC_SERIES};
+
+/// The inclusive upper bounds of the histogram buckets, in microseconds.
+pub(crate) const BOUNDS: [u64; 18] = [
+    1, 5, 25, 100, 250, 500, 1_000, 2_500, 5_000, 10_000, 25_000, 50_000, 100_000, 250_000,
+    500_000, 1_000_000, 2_500_000, 10_000_000,
+];
+
+const STRIPES: usize = 16;
+
+/// The number of calls that each stripe times before it starts sampling.
+const EXACT_CALLS: u64 = 64;
+
+/// A table is at most half full, which keeps probe sequences short.
+const SLOTS: usize = 2 * METRIC_SERIES;
+
+/// 2^64 divided by the golden ratio. Its multiples are evenly spread and have no short period.
+const GOLDEN: u64 = 0x9e37_79b9_7f4a_7c15;
+
+/// An event that a subsystem counts or times, with one label.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[allow(dead_code, reason = "most subsystems are optional")]
+pub(crate) enum Measure {
+    ActorFailure,
+    ActorReinstatement,
+    ActorRestart,
+    CrdtAntiEntropyRound,
+    CrdtBytesReceived,
+    CrdtQuorumFailure,
+    CrdtRead,
+    CrdtWrite,
+    DeadLetter,
+    GrainActivation,
+    GrainForward,
+    GrainMove,
+    GrainRebalance,
+    LeaseLoss,
+    Relocation,
+    StoreError,
+    StoreLoad,
+    StoreWrite,
+    TopicDrop,
+    TopicPublish,
+    WorkerBlocked,
+}
+
+/// The series of one system.
+pub(crate) struct Meter {
+    handlers: Table<&'static str>,
+    measures: Table<Option<Measure>>,
+}
+
+/// A handler call that was chosen for timing.
+#[derive(Clone, Copy)]
+pub(crate) struct Sample {
+    slot: usize,
+    /// The number of calls that it represents.
+    weight: u64,
+}
+
+/// The sums over a series' stripes.
+#[derive(Default)]
+pub(crate) struct Totals {
+    pub(crate) count: u64,
+    /// Not cumulative. The last holds the durations beyond all [`BOUNDS`].
+    pub(crate) buckets: [u64; BOUNDS.len() + 1],
+    pub(crate) sum: Duration,
+}
+
+impl Meter {
+    pub(crate) fn new() -> Self {
+        Self {
+            handlers: Table::new(OVERFLOW),
+            measures: Table::new(None),
+        }
+    }
+
+    /// Counts a handler call, and decides whether to time it. `kind_id` identifies the actor type.
+    #[inline]
+    pub(crate) fn count_message(
+        &self,
+        kind_id: usize,
+        kind: impl FnOnce() -> &'static str,
+        method: &'static str,
+    ) -> Option<Sample> {
+        let (slot, series) = self.handlers.find(kind_id, kind, method);
+        let stripe = series.stripe();
+        let calls = stripe.count.fetch_add(1, Relaxed);
+        if calls < EXACT_CALLS || !stripe.is_fast.load(Relaxed) {
+            return Some(Sample { slot, weight: 1 });
+        }
+        // A fixed stride could always hit the same step of a periodic workload.
+        let weight = METRIC_SAMPLE_PERIOD;
+        (calls.wrapping_mul(GOLDEN) < u64::MAX / weight).then_some(Sample { slot, weight })
+    }
+
+    pub(crate) fn time_message(&self, sample: Sample, elapsed: Duration) {
+        let stripe = self.handlers.at(sample.slot).stripe();
+        stripe.is_fast.store(elapsed < METRIC_FAST_HANDLER, Relaxed);
+        stripe.record(elapsed, sample.weight);
+    }
+
+    pub(crate) fn count(&self, measure: Measure, label: &'static str, count: u64) {
+        self.measure(measure, label).count.fetch_add(count, Relaxed);
+    }
+
+    pub(crate) fn time(&self, measure: Measure, label: &'static str, elapsed: Duration) {
+        self.measure(measure, label).record(elapsed, 1);
+    }
+
+    fn measure(&self, measure: Measure, label: &'static str) -> &Stripe {
+        let (_, series) = self
+            .measures
+            .find(measure as usize, || Some(measure), label);
+        series.stripe()
+    }
+
+    /// Returns each handler's series by kind and method. A pair of names can occur more than once.
+    pub(crate) fn handlers(&self) -> impl Iterator<Item = ([&'static str; 2], &Series)> {
+        let entries = self.handlers.entries();
+        entries.map(|entry| ([entry.owner, entry.label], &entry.series))
+    }
+
+    /// Returns the series of a measure by label. A label can occur more than once.
+    pub(crate) fn series(&self, measure: Measure) -> impl Iterator<Item = (&'static str, &Series)> {
+        let entries = self.measures.entries();
+        entries
+            .filter(move |entry| entry.owner == Some(measure))
+            .map(|entry| (entry.label, &entry.series))
+    }
+}
+
+/// The labels of the series that takes the handlers beyond [`METRIC_SERIES`].
+const OVERFLOW: &str = "<other>";
+
+/// An insert-only hash table with linear probing.
+struct Table<T> {
+    slots: Box<[OnceBox<Entry<T>>]>,
+    len: AtomicUsize,
+    overflow: Box<Entry<T>>,
+}
+
+struct Entry<T> {
+    owner_id: usize,
+    owner: T,
+    label: &'static str,
+    series: Series,
+}
+
+impl<T> Entry<T> {
+    #[cold]
+    fn new(owner_id: usize, owner: T, label: &'static str) -> Box<Self> {
+        Box::new(Self {
+            owner_id,
+            owner,
+            label,
+            series: Series::default(),
+        })
+    }
+}
+
+impl<T> Table<T> {
+    fn new(overflow: T) -> Self {
+        Self {
+            slots: (0..SLOTS).map(|_| OnceBox::new()).collect(),
+            len: AtomicUsize::new(0),
+            overflow: Entry::new(0, overflow, OVERFLOW),
+        }
+    }
+
+    /// Returns a series and its slot, creating it if necessary.
+    #[inline]
+    fn find(
+        &self,
+        owner_id: usize,
+        owner: impl FnOnce() -> T,
+        label: &'static str,
+    ) -> (usize, &Series) {
+        let key = (owner_id as u64).rotate_left(24) ^ label.as_ptr().addr() as u64;
+        let first = usize::try_from(key.wrapping_mul(GOLDEN) >> 40).unwrap_or_default();
+        let is_match =
+            |entry: &Entry<T>| entry.owner_id == owner_id && std::ptr::eq(entry.label, label);
+        for slot in (first..first + SLOTS).map(|slot| slot % SLOTS) {
+            match self.slots.get(slot).and_then(OnceBox::get) {
+                Some(entry) if is_match(entry) => return (slot, &entry.series),
+                Some(_) => {}
+                None if self.len.load(Relaxed) >= METRIC_SERIES => break,
+                None => return self.insert(slot, Entry::new(owner_id, owner(), label)),
+            }
+        }
+        (SLOTS, &self.overflow.series)
+    }
+
+    /// Uses the first free slot from `first` on. Racing threads may each insert the same series,
+    /// which readers merge.
+    #[cold]
+    fn insert(&self, first: usize, mut entry: Box<Entry<T>>) -> (usize, &Series) {
+        self.len.fetch_add(1, Relaxed);
+        let slots = self.slots.iter().enumerate().cycle();
+        for (index, slot) in slots.skip(first).take(SLOTS) {
+            match slot.set(entry) {
+                Ok(()) => return (index, self.at(index)),
+                Err(rejected) => entry = rejected,
+            }
+        }
+        (SLOTS, &self.overflow.series)
+    }
+
+    fn at(&self, slot: usize) -> &Series {
+        let entry = self.slots.get(slot).and_then(OnceBox::get);
+        &entry.unwrap_or(&self.overflow).series
+    }
+
+    fn entries(&self) -> impl Iterator<Item = &Entry<T>> {
+        let is_full = self.len.load(Relaxed) >= METRIC_SERIES;
+        let entries = self.slots.iter().filter_map(OnceBox::get);
+        entries.chain(is_full.then_some(&*self.overflow))
+    }
+}
+
+/// A counter and a histogram.
+#[derive(Default)]
+pub(crate) struct Series([Stripe; STRIPES]);
+
+#[derive(Default)]
+#[repr(C, align(128))]
+struct Stripe {
+    count: AtomicU64,
+    /// Whether the last timed call was short enough for sampling.
+    is_fast: AtomicBool,
+    nanos: AtomicU64,
+    /// Whole seconds are separate, so that many slow concurrent calls do not overflow `nanos`.
+    seconds: AtomicU64,
+    buckets: [AtomicU64; BOUNDS.len() + 1],
+}
+
+thread_local! {
+    static STRIPE: Cell<usize> = const { Cell::new(usize::MAX) };
+}
+
+impl Series {
+    #[inline]
+    fn stripe(&self) -> &Stripe {
+        static THREADS: AtomicUsize = AtomicUsize::new(0);
+        loop {
+            if let Some(stripe) = self.0.get(STRIPE.get()) {
+                return stripe;
+            }
+            STRIPE.set(THREADS.fetch_add(1, Relaxed) % STRIPES);
+        }
+    }
+
+    pub(crate) fn add_to(&self, totals: &mut Totals) {
+        for stripe in &self.0 {
+            totals.count += stripe.count.load(Relaxed);
+            totals.sum += Duration::from_secs(stripe.seconds.load(Relaxed))
+                + Duration::from_nanos(stripe.nanos.load(Relaxed));
+            for (total, bucket) in totals.buckets.iter_mut().zip(&stripe.buckets) {
+                *total += bucket.load(Relaxed);
+            }
+        }
+    }
+}
+
+impl Stripe {
+    fn record(&self, elapsed: Duration, weight: u64) {
+        let nanos = u64::try_from(elapsed.as_nanos()).unwrap_or(u64::MAX);
+        let index = BOUNDS.partition_point(|micros| micros * 1_000 < nanos);
+        if let Some(bucket) = self.buckets.get(index) {
+            bucket.fetch_add(weight, Relaxed);
+        }
+        let subsecond = u64::from(elapsed.subsec_nanos());
+        self.nanos.fetch_add(subsecond * weight, Relaxed);
+        if elapsed.as_secs() > 0 {
+            let seconds = elapsed.as_secs().saturating_mul(weight);
+            self.seconds.fetch_add(seconds, Relaxed);
+        }
+    }
+}

@@ -1,0 +1,28 @@
+//! The state of the cluster that metrics report.
+
+#![cfg_attr(not(feature = "metrics"), allow(dead_code))]
+
+use std::collections::BTreeMap;
+
+use super::Control;
+use crate::cluster::member::MemberStatus;
+
+pub(crate) struct ClusterStats {
+    pub(crate) up: usize,
+    pub(crate) suspected: usize,
+    pub(crate) is_leader: bool,
+    pub(crate) events: BTreeMap<&'static str, u64>,
+}
+
+impl Control {
+    pub(super) fn stats(&self) -> ClusterStats {
+        let members = self.members();
+        let count = |status| members.iter().filter(|m| m.status == status).count();
+        ClusterStats {
+            up: count(MemberStatus::Up),
+            suspected: count(MemberStatus::Suspected),
+            is_leader: self.leading.borrow().is_some(),
+            events: self.membership.event_counts.lock().clone(),
+        }
+    }
+}

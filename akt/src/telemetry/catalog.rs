@@ -1,0 +1,298 @@
+//! The definitions of all metrics.
+//!
+//! To add one, define it here and run the `telemetry` tests with `BLESS=1`, which updates the manual.
+//! Its value can come from a `Measure` that the subsystem counts or times, or from statistics that
+//! it exposes; see `system::metering`.
+
+use crate::actor::DeadLetterReason;
+use crate::actor::meter::Measure;
+#[cfg(feature = "cluster")]
+use crate::cluster::control::stats::ClusterStats;
+#[cfg(feature = "crdt")]
+use crate::crdt::ReplicatorStats;
+#[cfg(feature = "cluster")]
+use crate::grain::Grains;
+#[cfg(feature = "pubsub")]
+use crate::pubsub::PubSubStats;
+#[cfg(feature = "remote")]
+use crate::remote::RemoteStats;
+#[cfg(any(feature = "cluster", feature = "stream"))]
+use crate::telemetry::scrape::labeled;
+use crate::telemetry::scrape::{Rows, Scrape, single};
+use crate::telemetry::{Family, Kind, Sample};
+
+/// The description of a metric.
+#[derive(Debug)]
+pub struct Definition {
+    /// The Prometheus name.
+    pub name: &'static str,
+    /// The metric's type.
+    pub kind: Kind,
+    /// The names of its labels.
+    pub labels: &'static [&'static str],
+    /// A one-line description.
+    pub help: &'static str,
+    rows: fn(&Scrape<'_>) -> Rows,
+}
+
+impl Definition {
+    pub(super) fn read(&self, scrape: &Scrape<'_>) -> Family {
+        let mut rows = (self.rows)(scrape);
+        rows.sort_by_key(|(labels, _)| *labels);
+        let samples = rows.into_iter().map(|(values, value)| {
+            let labels = self.labels.iter().copied().zip(values.map(str::to_owned));
+            let labels = labels.collect();
+            Sample { labels, value }
+        });
+        Family {
+            name: self.name,
+            help: self.help,
+            kind: self.kind,
+            samples: samples.collect(),
+        }
+    }
+}
+
+/// Returns the metrics of the enabled cargo features.
+pub fn catalog() -> impl Iterator<Item = &'static Definition> {
+    const ALL: &[&[Definition]] = &[
+        ACTORS,
+        #[cfg(feature = "remote")]
+        REMOTE,
+        #[cfg(feature = "cluster")]
+        CLUSTER,
+        #[cfg(feature = "persistence")]
+        PERSISTENCE,
+        #[cfg(feature = "pubsub")]
+        PUBSUB,
+        #[cfg(feature = "crdt")]
+        CRDT,
+        #[cfg(feature = "stream")]
+        STREAMS,
+    ];
+    ALL.iter().copied().flatten()
+}
+
+/// Expands entries of the form `Kind name(labels) "help" => rows;`.
+macro_rules! metrics {
+    ($($kind:ident $name:ident($($label:ident),*) $help:literal => $rows:expr;)*) => {
+        &[$(Definition {
+            name: stringify!($name),
+            kind: Kind::$kind,
+            labels: &[$(stringify!($label)),*],
+            help: $help,
+            rows: $rows,
+        }),*]
+    };
+}
+
+const ACTORS: &[Definition] = metrics! {
+    Counter akt_messages_total(kind, method) "Messages passed to a handler."
+        => |s| s.messages();
+    Histogram akt_handler_duration_seconds(kind, method)
+        "Time from the start of a handler to its completion, including awaits. Sampled for fast handlers."
+        => |s| s.handler_durations();
+    Gauge akt_actors(kind) "Live actors, including grains."
+        => |s| s.census(|kind| kind.actors);
+    Gauge akt_actors_suspended(kind) "Suspended actors."
+        => |s| s.census(|kind| kind.suspended);
+    Gauge akt_mailbox_messages(kind) "Messages waiting in all mailboxes."
+        => |s| s.census(|kind| kind.queued);
+    Gauge akt_mailbox_max_messages(kind) "Messages waiting in the longest mailbox."
+        => |s| s.census(|kind| kind.longest_queue);
+    Gauge akt_stashed_messages(kind) "Messages in all stashes."
+        => |s| s.census(|kind| kind.stashed);
+    Counter akt_actors_spawned_total() "Actors spawned, including grain activations."
+        => |s| single(s.stats.spawned as f64);
+    Counter akt_actors_stopped_total() "Actors that terminated for any reason."
+        => |s| single(s.stats.ended as f64);
+    Counter akt_actors_failed_total() "Actors that terminated because of a failure."
+        => |s| single(s.stats.ended_by_failure as f64);
+    Counter akt_actors_passivated_total() "Actors that terminated by passivation or eviction."
+        => |s| single(s.stats.passivated as f64);
+    Counter akt_actor_failures_total(kind)
+        "Panics and other failures, whether or not a restart followed."
+        => |s| s.count_by_kind(Measure::ActorFailure);
+    Counter akt_actor_restarts_total(kind) "Restarts."
+        => |s| s.count_by_kind(Measure::ActorRestart);
+    Counter akt_actor_reinstatements_total(kind) "Suspended actors that were reinstated."
+        => |s| s.count_by_kind(Measure::ActorReinstatement);
+    Counter akt_dead_letters_total(reason) "Messages that reached no handler."
+        => |s| s.counts(Measure::DeadLetter, DeadLetterReason::ALL.map(DeadLetterReason::label));
+    Gauge akt_workers() "Workers of the default dispatcher."
+        => |s| single(s.system.workers() as f64);
+    Counter akt_workers_blocked_total()
+        "Handlers that the watchdog reported for blocking a worker."
+        => |s| s.count(Measure::WorkerBlocked);
+    Gauge akt_timers() "Pending timers and timeouts."
+        => |s| single(s.stats.alarms as f64);
+    Gauge akt_schedules() "Active schedules."
+        => |s| single(s.system.schedule_count() as f64);
+    Gauge akt_uptime_seconds() "Time since the actor system started."
+        => |s| single(s.stats.uptime.as_secs_f64());
+    Counter akt_topic_published_total()
+        "Messages published on this node, to local and cluster topics."
+        => |s| s.count(Measure::TopicPublish);
+    Counter akt_topic_dropped_total()
+        "Copies of published messages that were dropped for a subscriber or node."
+        => |s| s.count(Measure::TopicDrop);
+};
+
+#[cfg(feature = "remote")]
+const REMOTE: &[Definition] = metrics! {
+    Gauge akt_remote_connections() "Open connections."
+        => |s| s.exposed(|stats: RemoteStats| stats.connections as u64);
+    Gauge akt_remote_peers() "Known peers, connected or not."
+        => |s| s.exposed(|stats: RemoteStats| stats.peers as u64);
+    Counter akt_remote_sent_frames_total() "Calls, replies and control frames sent."
+        => |s| s.exposed(|stats: RemoteStats| stats.messages_sent);
+    Counter akt_remote_received_frames_total() "Calls, replies and control frames received."
+        => |s| s.exposed(|stats: RemoteStats| stats.messages_received);
+    Counter akt_remote_sent_bytes_total() "Bytes sent, excluding QUIC overhead."
+        => |s| s.exposed(|stats: RemoteStats| stats.bytes_sent);
+    Counter akt_remote_received_bytes_total() "Bytes received, excluding QUIC overhead."
+        => |s| s.exposed(|stats: RemoteStats| stats.bytes_received);
+    Counter akt_remote_lost_messages_total()
+        "Tells that were accepted and then lost, or unconfirmed when a connection closed."
+        => |s| s.exposed(|stats: RemoteStats| stats.messages_lost);
+    Counter akt_remote_dropped_replies_total()
+        "Replies dropped because the peer was not reading them."
+        => |s| s.exposed(|stats: RemoteStats| stats.answers_dropped);
+    Counter akt_remote_expired_asks_total() "Incoming asks that expired before they were handled."
+        => |s| s.exposed(|stats: RemoteStats| stats.asks_late);
+    Counter akt_remote_dropped_gossip_total() "Gossip messages dropped."
+        => |s| s.exposed(|stats: RemoteStats| stats.gossip_dropped);
+    Counter akt_remote_schema_mismatches_total() "Protocols whose schema differs on a peer."
+        => |s| s.exposed(|stats: RemoteStats| stats.protocols_differing);
+    Counter akt_remote_refused_connections_total()
+        "Incoming connections refused during certificate validation or the handshake."
+        => |s| s.exposed(|stats: RemoteStats| stats.refused);
+    Counter akt_remote_denied_messages_total()
+        "Messages that the sender's certificate does not permit."
+        => |s| s.exposed(|stats: RemoteStats| stats.denied);
+};
+
+#[cfg(feature = "cluster")]
+const CLUSTER: &[Definition] = metrics! {
+    Gauge akt_cluster_members(status) "Members as this node sees them, up or suspected."
+        => members;
+    Counter akt_cluster_member_events_total(event)
+        "Membership changes seen: up, suspected, recovered, left or down."
+        => member_events;
+    Gauge akt_cluster_leader() "1 if this node leads the control log, otherwise 0."
+        => |s| s.exposed(|stats: ClusterStats| stats.is_leader.into());
+    Counter akt_cluster_leases_lost_total()
+        "Times that this node lost its lease and stopped its strict grains and cluster-wide actors."
+        => |s| s.count(Measure::LeaseLoss);
+    Counter akt_cluster_relocations_total(outcome)
+        "Attempts by this leader to restart a cluster-wide actor on another node, ok or failed."
+        => |s| s.counts(Measure::Relocation, ["ok", "failed"]);
+    Gauge akt_grains(kind) "Active grains."
+        => |s| labeled(grains(s).into_iter().map(|(kind, count)| (kind, count as f64)));
+    Counter akt_grain_activations_total(kind) "Grains activated."
+        => |s| s.counts(Measure::GrainActivation, grains(s).into_keys());
+    Counter akt_grain_moves_total(kind) "Grains that stopped here to move to another node."
+        => |s| s.counts(Measure::GrainMove, grains(s).into_keys());
+    Histogram akt_grain_rebalance_duration_seconds()
+        "Time that this node took to release its grains after a membership change."
+        => |s| s.durations(Measure::GrainRebalance);
+    Counter akt_grain_forwarded_calls_total()
+        "Calls from other nodes that were passed on to the current owner."
+        => |s| s.count(Measure::GrainForward);
+    Counter akt_grain_fences_total()
+        "Times that this node discarded all of its grains because it was paused or declared down."
+        => |s| labeled(Grains::of(s.system).map(|grains| ("", grains.fences().into())));
+};
+
+#[cfg(feature = "persistence")]
+const PERSISTENCE: &[Definition] = metrics! {
+    Histogram akt_store_load_duration_seconds(kind)
+        "Time to load a durable actor, including queueing and event replay."
+        => |s| s.durations(Measure::StoreLoad);
+    Histogram akt_store_write_duration_seconds(kind)
+        "Time to commit one durable actor's changes, including queueing."
+        => |s| s.durations(Measure::StoreWrite);
+    Counter akt_store_errors_total(operation)
+        "Failed loads and writes. A conflict is a write by a superseded activation."
+        => |s| s.counts(Measure::StoreError, ["load", "write", "conflict"]);
+};
+
+#[cfg(feature = "pubsub")]
+const PUBSUB: &[Definition] = metrics! {
+    Counter akt_pubsub_sent_total() "Copies that other nodes have confirmed."
+        => |s| s.exposed(|stats: PubSubStats| stats.sent);
+    Counter akt_pubsub_received_total() "Messages received from other nodes."
+        => |s| s.exposed(|stats: PubSubStats| stats.received);
+    Counter akt_pubsub_dropped_total() "Copies dropped or unconfirmed, for another node or a local subscriber."
+        => |s| s.exposed(|stats: PubSubStats| stats.dropped);
+    Counter akt_pubsub_duplicates_total() "Messages suppressed as duplicates."
+        => |s| s.exposed(|stats: PubSubStats| stats.duplicates);
+};
+
+#[cfg(feature = "crdt")]
+const CRDT: &[Definition] = metrics! {
+    Gauge akt_crdt_keys() "Live replicated keys."
+        => |s| s.exposed(|stats: ReplicatorStats| stats.keys as u64);
+    Gauge akt_crdt_tombstones() "Deleted keys that are still stored."
+        => |s| s.exposed(|stats: ReplicatorStats| stats.tombstones as u64);
+    Counter akt_crdt_reads_total(scope) "Reads, local or coordinated with other replicas."
+        => |s| s.counts(Measure::CrdtRead, ["local", "coordinated"]);
+    Counter akt_crdt_writes_total(scope)
+        "Updates and deletions, local or coordinated with other replicas."
+        => |s| s.counts(Measure::CrdtWrite, ["local", "coordinated"]);
+    Counter akt_crdt_quorum_failures_total()
+        "Coordinated reads and writes that did not reach enough replicas."
+        => |s| s.count(Measure::CrdtQuorumFailure);
+    Counter akt_crdt_anti_entropy_rounds_total() "Anti-entropy rounds started."
+        => |s| s.count(Measure::CrdtAntiEntropyRound);
+    Counter akt_crdt_sent_bytes_total() "Bytes sent to other replicas."
+        => |s| s.exposed(|stats: ReplicatorStats| stats.bytes_sent);
+    Counter akt_crdt_received_bytes_total() "Bytes received from other replicas."
+        => |s| s.count(Measure::CrdtBytesReceived);
+    Counter akt_crdt_dropped_total()
+        "Protocol messages that were malformed or did not fit a queue."
+        => |s| s.exposed(|stats: ReplicatorStats| stats.dropped);
+};
+
+#[cfg(feature = "stream")]
+const STREAMS: &[Definition] = metrics! {
+    Counter akt_stream_received_elements_total(stage) "Elements that a named stage received."
+        => |s| stages(s, |stage| stage.elements_in as f64);
+    Counter akt_stream_emitted_elements_total(stage) "Elements that a named stage emitted."
+        => |s| stages(s, |stage| stage.elements_out as f64);
+    Counter akt_stream_dropped_elements_total(stage)
+        "Elements that a named stage discarded, other than by filtering."
+        => |s| stages(s, |stage| stage.dropped as f64);
+    Counter akt_stream_errors_total(stage) "Errors in a named stage."
+        => |s| stages(s, |stage| stage.errors as f64);
+    Counter akt_stream_backpressure_seconds_total(stage)
+        "Time that a named stage waited for demand."
+        => |s| stages(s, |stage| stage.backpressure.as_secs_f64());
+};
+
+#[cfg(feature = "cluster")]
+fn members(scrape: &Scrape<'_>) -> Rows {
+    let stats = scrape.system.exposed::<ClusterStats>();
+    let counts = stats.map(|stats| [("up", stats.up), ("suspected", stats.suspected)]);
+    let counts = counts.into_iter().flatten();
+    labeled(counts.map(|(status, count)| (status, count as f64)))
+}
+
+#[cfg(feature = "cluster")]
+fn member_events(scrape: &Scrape<'_>) -> Rows {
+    let stats = scrape.system.exposed::<ClusterStats>();
+    let events = stats.into_iter().flat_map(|stats| stats.events);
+    labeled(events.map(|(event, count)| (event, count as f64)))
+}
+
+#[cfg(feature = "cluster")]
+fn grains(scrape: &Scrape<'_>) -> std::collections::BTreeMap<&'static str, usize> {
+    let grains = Grains::of(scrape.system);
+    grains.map_or_else(Default::default, |grains| grains.count_by_kind())
+}
+
+#[cfg(feature = "stream")]
+fn stages(scrape: &Scrape<'_>, read: fn(crate::stream::StageMetrics) -> f64) -> Rows {
+    let stages = scrape.system.stream_metrics().into_iter();
+    labeled(stages.map(|(name, stage)| (name, read(stage))))
+}

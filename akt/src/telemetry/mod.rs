@@ -1,0 +1,27 @@
+//! Layer 9: metrics of all subsystems, and distributed traces.
+//!
+//! | Task | See |
+//! |---|---|
+//! | read metrics, or serve them to Prometheus | [`Metrics`] |
+//! | list the metrics | [`catalog()`] |
+//! | export metrics and traces over OTLP (feature `opentelemetry`) | `NodeBuilder::opentelemetry`, `integration::otlp` |
+//! | use your own OpenTelemetry providers (feature `opentelemetry`) | `Metrics::register`, `TraceLayer` |
+//!
+//! `docs/observability.md` is the manual.
+
+mod catalog;
+mod census;
+mod family;
+#[cfg(feature = "opentelemetry")]
+mod instruments;
+mod metrics;
+mod prometheus;
+mod scrape;
+#[cfg(feature = "opentelemetry")]
+mod trace;
+
+pub use catalog::{Definition, catalog};
+pub use family::{Family, Kind, Sample, Value};
+pub use metrics::Metrics;
+#[cfg(feature = "opentelemetry")]
+pub use trace::TraceLayer;

@@ -1,0 +1,49 @@
+# Alert rules for akt nodes. docs/observability.md describes them; adjust the thresholds to your load.
+groups:
+  - name: akt
+    rules:
+      - alert: AktMemberSuspected
+        expr: akt_cluster_members{status="suspected"} > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: A cluster member is not responding
+      - alert: AktMemberDown
+        expr: increase(akt_cluster_member_events_total{event="down"}[10m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: A cluster member was declared down
+      - alert: AktNodeLostOwnership
+        expr: increase(akt_cluster_leases_lost_total[10m]) > 0 or increase(akt_grain_fences_total[10m]) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: A node stopped its grains after a pause or a partition
+      - alert: AktStoreErrors
+        expr: rate(akt_store_errors_total{operation!="conflict"}[2m]) > 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: Durable actors cannot load or commit their state
+      - alert: AktRestartLoop
+        expr: rate(akt_actor_restarts_total[5m]) > 0.1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: Actors keep restarting
+      - alert: AktMailboxBacklog
+        expr: akt_mailbox_max_messages > 1000
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: An actor is not keeping up with its messages
+      - alert: AktDeadLetters
+        expr: rate(akt_dead_letters_total[5m]) > 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: Messages are not reaching their handlers
+      - alert: AktWorkerBlocked
+        expr: increase(akt_workers_blocked_total[10m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: A handler blocked a worker

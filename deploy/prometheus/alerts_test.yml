@@ -1,0 +1,83 @@
+# Run with `promtool test rules alerts_test.yml`. Each alert must fire for one node and not for the other.
+rule_files: [alerts.yml]
+tests:
+  - interval: 1m
+    input_series:
+      - { series: 'akt_cluster_members{status="suspected",instance="faulty"}', values: 1x20 }
+      - { series: 'akt_cluster_members{status="suspected",instance="healthy"}', values: 0x20 }
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: AktMemberSuspected
+        exp_alerts:
+          - exp_labels: { status: suspected, instance: faulty, severity: warning }
+            exp_annotations: { summary: A cluster member is not responding }
+  - interval: 1m
+    input_series:
+      - { series: 'akt_cluster_member_events_total{event="down",instance="faulty"}', values: 0x10 1x10 }
+      - { series: 'akt_cluster_member_events_total{event="down",instance="healthy"}', values: 1x20 }
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: AktMemberDown
+        exp_alerts:
+          - exp_labels: { event: down, instance: faulty, severity: warning }
+            exp_annotations: { summary: A cluster member was declared down }
+  - interval: 1m
+    input_series:
+      - { series: 'akt_cluster_leases_lost_total{instance="faulty"}', values: 0x10 1x10 }
+      - { series: 'akt_cluster_leases_lost_total{instance="healthy"}', values: 1x20 }
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: AktNodeLostOwnership
+        exp_alerts:
+          - exp_labels: { instance: faulty, severity: critical }
+            exp_annotations: { summary: A node stopped its grains after a pause or a partition }
+  - interval: 1m
+    input_series:
+      - { series: 'akt_store_errors_total{operation="write",instance="faulty"}', values: 0+1x20 }
+      - { series: 'akt_store_errors_total{operation="write",instance="healthy"}', values: 5x20 }
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: AktStoreErrors
+        exp_alerts:
+          - exp_labels: { operation: write, instance: faulty, severity: critical }
+            exp_annotations: { summary: Durable actors cannot load or commit their state }
+  - interval: 1m
+    input_series:
+      - { series: 'akt_actor_restarts_total{kind="Cart",instance="faulty"}', values: 0+60x20 }
+      - { series: 'akt_actor_restarts_total{kind="Cart",instance="healthy"}', values: 0+1x20 }
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: AktRestartLoop
+        exp_alerts:
+          - exp_labels: { kind: Cart, instance: faulty, severity: warning }
+            exp_annotations: { summary: Actors keep restarting }
+  - interval: 1m
+    input_series:
+      - { series: 'akt_mailbox_max_messages{kind="Cart",instance="faulty"}', values: 5000x20 }
+      - { series: 'akt_mailbox_max_messages{kind="Cart",instance="healthy"}', values: 10x20 }
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: AktMailboxBacklog
+        exp_alerts:
+          - exp_labels: { kind: Cart, instance: faulty, severity: warning }
+            exp_annotations: { summary: An actor is not keeping up with its messages }
+  - interval: 1m
+    input_series:
+      - { series: 'akt_dead_letters_total{reason="stopped",instance="faulty"}', values: 0+600x20 }
+      - { series: 'akt_dead_letters_total{reason="stopped",instance="healthy"}', values: 0+1x20 }
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: AktDeadLetters
+        exp_alerts:
+          - exp_labels: { reason: stopped, instance: faulty, severity: warning }
+            exp_annotations: { summary: Messages are not reaching their handlers }
+  - interval: 1m
+    input_series:
+      - { series: 'akt_workers_blocked_total{instance="faulty"}', values: 0x10 1x10 }
+      - { series: 'akt_workers_blocked_total{instance="healthy"}', values: 1x20 }
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: AktWorkerBlocked
+        exp_alerts:
+          - exp_labels: { instance: faulty, severity: warning }
+            exp_annotations: { summary: A handler blocked a worker }

@@ -1,0 +1,19 @@
+//! Metrics, traces and their export.
+
+#![cfg(feature = "full")]
+
+mod fixtures;
+mod manual;
+mod metrics;
+mod otlp;
+mod prometheus;
+mod providers;
+mod receiver;
+mod subsystems;
+
+use std::alloc::System;
+
+use cap::Cap;
+
+#[global_allocator]
+static ALLOCATOR: Cap<System> = Cap::new(System, usize::MAX);
