@@ -1,7 +1,7 @@
 //! Registers that are cached in memory and written through to a fake database, and their checker.
 
-use std::collections::BTreeSet;
-use std::sync::Arc;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, OnceLock};
 
 use akt::Node;
 use akt::grain::GrainKind;
@@ -16,6 +16,7 @@ use crate::SECOND;
 /// Keys below this one are strict grains.
 pub const SINGLETON: u64 = 5;
 const NAMED: u64 = 6;
+const REGISTERS: u64 = NAMED + 1;
 
 pub trait Database: Send + Sync {
     /// Rejects lower tokens from now on, and reads the value.
@@ -37,7 +38,7 @@ macro_rules! register {
             fn factory(database: Arc<dyn Database>) -> impl Fn(&u64) -> Self {
                 move |key| Self {
                     database: database.clone(),
-                    key: *key,
+                    key: key % REGISTERS,
                     value: 0,
                 }
             }
@@ -47,6 +48,14 @@ macro_rules! register {
                 self.value = self
                     .database
                     .open(self.key, ctx.fencing_token().unwrap_or(0));
+            }
+
+            /// Makes one grain of a shared shard outlast the other in a handoff.
+            #[on(stop)]
+            async fn stop(&mut self) {
+                if self.key == 0 {
+                    tokio::time::sleep(SECOND).await;
+                }
             }
 
             /// Writes the value if there is one, and returns the current one.
@@ -89,8 +98,29 @@ pub fn configure(
         .actor(ActorKind::new(Named::factory(database)))
 }
 
+/// Returns the key of a register's strict grain. Registers 0 and 1 are in the same shard.
+fn grain_key(node: &Node, register: u64) -> u64 {
+    static SHARED: OnceLock<[u64; 2]> = OnceLock::new();
+    let shared = SHARED.get_or_init(|| {
+        let shard = |key| {
+            node.grains()
+                .explain::<Strict>(&key)
+                .unwrap()
+                .shard
+                .unwrap()
+        };
+        let mut seen = BTreeMap::new();
+        let mut pairs = (0..).step_by(REGISTERS as usize).filter_map(|key| {
+            seen.insert(shard(key), key);
+            Some([*seen.get(&shard(key + 1))?, key + 1])
+        });
+        pairs.next().unwrap()
+    });
+    *shared.get(register as usize).unwrap_or(&register)
+}
+
 /// A read or write that began at `began`. A write is also recorded before it is sent, without an end.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Record {
     pub key: u64,
     pub is_write: bool,
@@ -137,7 +167,7 @@ pub async fn load(node: Node, is_strict: bool, now: impl Fn() -> i64, record: im
                 }
                 (NAMED, Some(named)) => NamedRef::call(named, write).timeout(2 * SECOND).await,
                 _ => {
-                    node.grain::<Strict>(key)
+                    node.grain::<Strict>(grain_key(node, key))
                         .call(write)
                         .timeout(2 * SECOND)
                         .await

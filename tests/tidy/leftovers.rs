@@ -79,20 +79,22 @@ fn tests_do_not_sleep(workspace: &Workspace) -> Vec<Violation> {
     found
 }
 
-/// Returns whether the sleep at `at` is in virtual time or in an intentionally slow handler.
+/// Returns whether the sleep at `at` is in virtual time or in an intentionally slow handler or hook.
 fn may_sleep(code: &str, at: usize) -> bool {
     let before = before(code, at);
     // `thread::sleep` would block a runtime thread.
     if before.ends_with("thread::") {
         return false;
     }
-    let attributes = ["test(", "test]", "[handler]", "[handler("];
+    let attributes = ["test(", "test]", "[handler]", "[handler(", "[on("];
     let nearest = attributes
         .iter()
         .filter_map(|name| before.rfind(name))
         .max();
     let attribute = nearest.and_then(|from| before.get(from..)?.lines().next());
-    attribute.is_some_and(|line| line.contains("start_paused") || line.starts_with("[handler"))
+    attribute.is_some_and(|line| {
+        line.contains("start_paused") || line.starts_with("[handler") || line.starts_with("[on(")
+    })
 }
 
 fn is_written_by_hand(file: &File) -> bool {

@@ -3,8 +3,8 @@
 //! An activation keeps the grant that it started with. Each message, reply, send and background
 //! task checks that grant's lease, never the node's current one.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::task::Poll;
 use std::time::Duration;
 
@@ -61,10 +61,19 @@ impl Lease {
 #[derive(Debug)]
 pub(crate) struct Grant {
     pub(crate) lease: Arc<Lease>,
-    /// Identifies the shard or the name.
+    /// Identifies the shard, the grain or the name.
     pub(crate) scope: u64,
     /// Increases with each grant of the scope.
     pub(crate) epoch: u64,
+    /// For a single grain, the scope and epoch of its shard once the node holds that too.
+    pub(crate) widened: OnceLock<(u64, u64)>,
+}
+
+impl Grant {
+    /// Returns the scope and epoch that the actor's messages carry.
+    pub(crate) fn stamp(&self) -> (u64, u64) {
+        *self.widened.get().unwrap_or(&(self.scope, self.epoch))
+    }
 }
 
 thread_local! {

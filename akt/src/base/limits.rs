@@ -526,6 +526,10 @@ pub const LEASE_RENEWAL: Duration = Duration::from_secs(1);
 /// How long an operation waits for the control log's leader.
 pub const CONTROL_TIMEOUT: Duration = Duration::from_secs(10);
 
+/// The maximum number of strict grains that a node locks individually while their shards move.
+/// Calls to further ones wait for their whole shard.
+pub const GRAIN_LOCKS: usize = 4096;
+
 /// The maximum number of cluster-wide names, and of cluster-wide schedules.
 pub const CONTROL_ENTRIES: usize = 16_384;
 

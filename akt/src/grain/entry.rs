@@ -13,6 +13,7 @@ use crate::actor::cell::services::{Owner, OwnerParts};
 use crate::actor::refs::target::Activations;
 use crate::actor::{ActorPath, ActorRef, AnyRef, SendFault, StopKind};
 use crate::base::panic::contain;
+use crate::cluster::control::ShardLock;
 use crate::grain::activation::{Live, Parcel};
 use crate::grain::backlog::SlotHandoff;
 use crate::grain::handoff::{AnyEntry, Fence};
@@ -30,8 +31,7 @@ pub(super) struct Entry<G: Grain> {
     pub(super) host: Weak<Host<G>>,
     fence: Arc<Fence>,
     is_strict: bool,
-    /// Keeps a strict grain's shard on this node until the entry is removed.
-    pub(super) shard: Mutex<Option<Arc<crate::cluster::control::ShardLock>>>,
+    pub(super) shard: Mutex<Option<Arc<ShardLock>>>,
     current: Mutex<Option<AnyRef>>,
     /// The fence's generation when the activation was created.
     pub(super) generation: AtomicU32,
@@ -130,6 +130,14 @@ impl<G: Grain> AnyEntry for Entry<G> {
 
     fn activation(&self) -> Option<AnyRef> {
         self.current.lock().clone()
+    }
+
+    fn shard_lock(&self) -> &Mutex<Option<Arc<ShardLock>>> {
+        &self.shard
+    }
+
+    fn is_running(&self) -> bool {
+        self.slot.is_running()
     }
 
     fn kind(&self) -> u64 {

@@ -18,8 +18,8 @@ use crate::actor::cell::services::Owner;
 use crate::actor::meter::Measure;
 use crate::actor::refs::target::Activations;
 use crate::actor::{InboundCall, Protocol, SendFault, StopKind, Unsent};
-use crate::base::limits;
 use crate::base::panic::catch;
+use crate::base::{is_simulated, limits};
 use crate::cluster::shard_of;
 use crate::grain::activation::{Fault, Live, Parcel};
 use crate::grain::backlog::{FeedMarker, migration_failed};
@@ -232,14 +232,14 @@ impl<G: Grain> Host<G> {
         let mut generation = generation.ok_or(Fault::Held)?;
         let mut grant = None;
         if self.is_strict() {
-            let lock = self
-                .router
-                .coordinator
-                .sessions
+            let (sessions, mut own) = (&self.router.coordinator.sessions, entry.shard.lock());
+            // The shard's lock comes first, so that the fencing token never decreases.
+            let lock = sessions
                 .held((entry.kind(), shard_of(entry.hash)))
+                .or_else(|| own.clone().filter(|lock| lock.admits_grain()))
                 .ok_or(Fault::Held)?;
             (generation, grant) = (0, Some(Arc::clone(&lock.grant)));
-            *entry.shard.lock() = Some(lock);
+            *own = Some(lock);
         }
         // Counted first, because the activation can end on another worker before `spawn` returns.
         self.active.fetch_add(1, Ordering::Relaxed);
@@ -356,11 +356,16 @@ impl<G: Grain> Host<G> {
     }
 
     fn all(&self) -> Vec<Arc<Entry<G>>> {
-        self.entries
+        let mut all: Vec<_> = self
+            .entries
             .iter()
             .map(|entry| Arc::clone(&entry))
-            .chain(self.workers.iter().flat_map(|host| host.all()))
-            .collect()
+            .collect();
+        if is_simulated() {
+            all.sort_unstable_by_key(|entry| entry.hash);
+        }
+        all.extend(self.workers.iter().flat_map(|host| host.all()));
+        all
     }
 }
 

@@ -148,7 +148,7 @@ fn invalid(reason: impl ToString) -> OperationError {
 async fn commit(service: &Service, op: Op) -> Result<bool, OperationError> {
     match service.coordinator().sessions.get().await?.run(op).await {
         Ok(_) => Ok(true),
-        Err(Rejection::Conflict) => Ok(false),
+        Err(Rejection::Conflict | Rejection::Split) => Ok(false),
         Err(Rejection::Full) => Err(OperationError::Full),
         Err(Rejection::NoSession) => Err(OperationError::NoQuorum),
     }

@@ -13,13 +13,14 @@ use std::time::Duration;
 use futures_core::future::BoxFuture;
 use futures_util::future::select;
 use openraft::async_runtime::WatchReceiver;
+use openraft::raft::linearizable_read::LinearizerOption;
 use openraft::{ReadPolicy, ServerState};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
 use super::raft::Replica;
-use super::state::{Command, Outcome, Rejection};
+use super::state::{Command, Outcome};
 use super::voters::Voters;
 use super::{Control, LogId, Quorum, RETRY, Served};
 use crate::base::{limits, time};
@@ -162,16 +163,18 @@ impl Leader {
     async fn answer(&self, control: &Control, from: NodeId, query: Query) -> Option<Answer> {
         let Replica { raft, machine, .. } = &*self.replica;
         let confirm = || async { raft.ensure_linearizable(ReadPolicy::ReadIndex).await.ok() };
-        Some(match query {
-            Query::Write {
-                command: Command::Batch { session, ops, .. },
-                is_retry: false,
-            } if ops
-                .iter()
-                .all(|op| machine.applied.borrow().state.is_blocked(session, op)) =>
-            {
-                Answer::Written(vec![Err(Rejection::Conflict); ops.len()])
+        if let Query::Write {
+            command: Command::Batch { session, ops, .. },
+            is_retry: false,
+        } = &query
+        {
+            let state = &machine.applied.borrow().state;
+            let rejections = ops.iter().map(|op| state.blocked(*session, op).map(Err));
+            if let Some(outcomes) = rejections.collect() {
+                return Some(Answer::Written(outcomes));
             }
+        }
+        Some(match query {
             Query::Write { command, .. } => {
                 Answer::Written(raft.client_write(command).await.ok()?.data)
             }
@@ -184,7 +187,9 @@ impl Leader {
                     .as_mut()
                     .map(|renewed| *renewed = time::now())
                     .is_some();
-                confirm().await?;
+                // Like `confirm`, but waits for the next regular heartbeat instead of sending one.
+                let next_heartbeat = LinearizerOption::new(Some(Duration::ZERO), false);
+                raft.ensure_linearizable(next_heartbeat).await.ok()?;
                 let state = &machine.applied.borrow().state;
                 if is_live && state.is_renewable(session) {
                     Answer::Done

@@ -1,7 +1,7 @@
 //! A node's side of its lease, and the operations that it commits under it.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use arc_swap::ArcSwapOption;
@@ -30,7 +30,7 @@ pub(crate) struct Session {
     control: Arc<Control>,
     log: LogId,
     id: u64,
-    /// Holds at most two operations per shard, and one per waiting caller.
+    /// Holds at most two operations per lock, and one per waiting caller.
     queue: mpsc::UnboundedSender<Queued>,
 }
 
@@ -190,6 +190,7 @@ impl Session {
             lease: Arc::clone(&self.lease),
             scope,
             epoch,
+            widened: OnceLock::new(),
         })
     }
 
@@ -206,7 +207,8 @@ impl Session {
             pause = match time::within(self.lease.remaining(), renewal).await {
                 Some((until, Some(Answer::Done))) => {
                     self.lease.extend(until);
-                    limits::LEASE_RENEWAL
+                    let elapsed = limits::LEASE_TTL.saturating_sub(self.lease.remaining());
+                    limits::LEASE_RENEWAL.saturating_sub(elapsed)
                 }
                 Some((_, None)) => Duration::ZERO,
                 _ => return,
@@ -229,10 +231,12 @@ impl Session {
                     None
                 };
             }
-            if ops
-                .iter()
-                .any(|op| matches!(op, Op::Release { .. } | Op::Vacate { .. }))
-            {
+            if ops.iter().any(|op| {
+                matches!(
+                    op,
+                    Op::Release { .. } | Op::ReleaseGrain(_) | Op::Vacate { .. }
+                )
+            }) {
                 self.flush().await;
             }
             let outcomes = self

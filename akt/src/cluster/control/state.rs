@@ -18,6 +18,9 @@ pub(super) const EPOCH_GAP: u64 = 1 << 32;
 /// A kind and a shard number.
 pub(crate) type Shard = (u64, u64);
 
+/// A shard and the hash of a key in it.
+pub(crate) type Grain = (Shard, u64);
+
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub(crate) enum Command {
     /// The first command of a log, with the entries that a recovery has saved.
@@ -55,6 +58,12 @@ pub(crate) enum Op {
         shard: Shard,
         epoch: u64,
     },
+    /// Locks one grain of a shard that no other session holds as a whole.
+    AcquireGrain(Grain),
+    /// Locks one grain of a shard that this session is about to release. The session does not wait
+    /// for the outcome, so only the log may reject it.
+    KeepGrain(Grain),
+    ReleaseGrain(Grain),
     Register {
         name: String,
         spec: NameSpec,
@@ -89,6 +98,8 @@ pub(crate) enum Op {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Rejection {
     Conflict,
+    /// The shard is free, except for grains that other sessions have locked.
+    Split,
     Full,
     NoSession,
 }
@@ -182,6 +193,9 @@ pub(crate) struct State {
     pub(super) base: Option<u64>,
     pub(super) sessions: BTreeMap<u64, SessionRecord>,
     shards: BTreeMap<Shard, Holder>,
+    /// The session that has locked each grain, and its number of locks.
+    #[serde(default)]
+    grains: BTreeMap<Grain, (u64, u32)>,
     hosts: BTreeMap<String, Holder>,
     pub(crate) catalog: Catalog,
 }
@@ -196,9 +210,24 @@ impl State {
         Some(self.sessions.get(&self.hosts.get(name)?.0)?.node)
     }
 
-    /// Returns `true` if `op` asks for a shard that another session holds.
-    pub(super) fn is_blocked(&self, session: u64, op: &Op) -> bool {
-        matches!(op, Op::Acquire(shard) if self.shards.get(shard).is_some_and(|holder| holder.0 != session))
+    /// Returns the rejection of `op` if it acquires something that another session holds.
+    pub(super) fn blocked(&self, session: u64, op: &Op) -> Option<Rejection> {
+        let (shard, hashes, rejection) = match *op {
+            Op::Acquire(shard) => (shard, (0, u64::MAX), Rejection::Split),
+            Op::AcquireGrain((shard, hash)) => (shard, (hash, hash), Rejection::Conflict),
+            _ => return None,
+        };
+        if self
+            .shards
+            .get(&shard)
+            .is_some_and(|held| held.0 != session)
+        {
+            return Some(Rejection::Conflict);
+        }
+        self.grains
+            .range((shard, hashes.0)..=(shard, hashes.1))
+            .any(|(_, held)| held.0 != session)
+            .then_some(rejection)
     }
 
     /// Returns one outcome per operation, or none if the command was ignored.
@@ -280,6 +309,7 @@ impl State {
     fn close(&mut self, session: u64) {
         self.sessions.remove(&session);
         self.shards.retain(|_, holder| holder.0 != session);
+        self.grains.retain(|_, holder| holder.0 != session);
         self.hosts.retain(|_, holder| holder.0 != session);
         self.catalog
             .names
@@ -296,11 +326,21 @@ impl State {
             ),
             _ => true,
         };
-        let is_blocked = self.is_blocked(session, &op);
+        if let Some(rejection) = self.blocked(session, &op) {
+            return Err(rejection);
+        }
         let Catalog { names, schedules } = &mut self.catalog;
         match op {
             _ if !fits => return Err(Rejection::Full),
-            Op::Acquire(shard) if !is_blocked => _ = self.shards.insert(shard, holder),
+            Op::Acquire(shard) => _ = self.shards.insert(shard, holder),
+            Op::AcquireGrain(grain) | Op::KeepGrain(grain) => {
+                self.grains.entry(grain).or_insert((session, 0)).1 += 1
+            }
+            Op::ReleaseGrain(grain) => match self.grains.get_mut(&grain) {
+                Some(&mut (owner, 1)) if owner == session => _ = self.grains.remove(&grain),
+                Some((owner, locks)) if *owner == session => *locks -= 1,
+                _ => return Err(Rejection::Conflict),
+            },
             Op::Release { shard, epoch } if self.shards.get(&shard) == Some(&(session, epoch)) => {
                 _ = self.shards.remove(&shard)
             }

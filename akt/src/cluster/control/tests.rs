@@ -75,6 +75,47 @@ fn shard_moves_only_after_a_release_or_an_expiry_in_the_same_term() {
 }
 
 #[test]
+fn split_shard_is_acquired_grain_by_grain() {
+    let (mut state, mut indexes) = (State::default(), 3..);
+    let catalog = Catalog::default();
+    state.apply(1, 0, Command::Init { base: 0, catalog });
+    let [a, b] = [1, 2].map(|port| {
+        let node = NodeId {
+            addr: ([127, 0, 0, 1], port).into(),
+            incarnation: 1,
+        };
+        let generation = 1;
+        state.apply(1, port.into(), Command::Open { node, generation })[0].unwrap()
+    });
+    let mut run = |session, op| {
+        let (number, ops) = (indexes.next().unwrap(), vec![op]);
+        let batch = Command::Batch {
+            session,
+            number,
+            ops,
+        };
+        state.apply(1, number, batch)[0]
+    };
+    let (shard, conflict) = ((1, 2), Err(Rejection::Conflict));
+    let (kept, moved) = ((shard, 7), (shard, 8));
+    let epoch = run(a, Op::Acquire(shard)).unwrap();
+    // Two keys can have the same hash.
+    run(a, Op::KeepGrain(kept)).unwrap();
+    run(a, Op::KeepGrain(kept)).unwrap();
+    assert_eq!(run(b, Op::AcquireGrain(moved)), conflict);
+    run(a, Op::Release { shard, epoch }).unwrap();
+    assert!(run(b, Op::AcquireGrain(moved)).unwrap() > epoch);
+    for _lock in 0..2 {
+        assert_eq!(run(b, Op::Acquire(shard)), Err(Rejection::Split));
+        assert_eq!(run(b, Op::AcquireGrain(kept)), conflict);
+        assert_eq!(run(b, Op::ReleaseGrain(kept)), conflict);
+        run(a, Op::ReleaseGrain(kept)).unwrap();
+    }
+    assert_eq!(run(a, Op::Acquire(shard)), Err(Rejection::Split));
+    run(b, Op::Acquire(shard)).unwrap();
+}
+
+#[test]
 fn voters_are_one_three_or_five() {
     let plan = |current: &[u64], candidates| {
         Vec::from_iter(plan(&current.iter().copied().collect(), candidates))

@@ -4,9 +4,12 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_util::future::{BoxFuture, join_all};
+use parking_lot::Mutex;
 
 use crate::actor::{ActorPath, AnyRef, SendFault, StopKind};
 use crate::base::{limits, time};
+use crate::cluster::control::ShardLock;
+use crate::cluster::shard_of;
 use crate::dispatch::task;
 use crate::grain::handoff::coordinator::RETRY;
 use crate::grain::handoff::{Coordinator, View};
@@ -20,6 +23,12 @@ pub(in crate::grain) trait AnyEntry: Send + Sync + 'static {
     fn hash(&self) -> u64;
     fn is_strict(&self) -> bool;
     fn activation(&self) -> Option<AnyRef>;
+
+    /// Keeps a strict grain on this node until the entry is removed.
+    fn shard_lock(&self) -> &Mutex<Option<Arc<ShardLock>>>;
+
+    /// Returns `true` if there is an activation that is not stopping.
+    fn is_running(&self) -> bool;
 
     fn key_bytes(&self) -> Vec<u8>;
 
@@ -89,12 +98,14 @@ async fn attempt(coordinator: &Coordinator, view: &View, entry: &Arc<dyn AnyEntr
         if Arc::clone(entry).activate(None) {
             return true;
         }
-        if entry.is_strict() {
-            let shard = (kind, crate::cluster::shard_of(entry.hash()));
-            if Box::pin(coordinator.sessions.acquire(shard)).await.is_err() {
+        let is_locked = (entry.shard_lock().lock().as_deref()).is_some_and(ShardLock::admits_grain);
+        if entry.is_strict() && !is_locked {
+            let (shard, hash) = ((kind, shard_of(entry.hash())), entry.hash());
+            let Ok(lock) = Box::pin(coordinator.sessions.acquire(shard, hash)).await else {
                 entry.reject(&SendFault::NoQuorum);
                 return true;
-            }
+            };
+            *entry.shard_lock().lock() = Some(lock);
             if Arc::clone(entry).activate(None) {
                 return true;
             }

@@ -1,7 +1,7 @@
 //! The background work of strict grains and singletons.
 //!
-//! They are placed and handed off like other grains, a shard at a time. That decides only who
-//! asks for a shard. Safety comes from the control log, which grants it to one lease at a time.
+//! They are placed by shard and handed off like other grains. That decides only which node asks
+//! for a lock. Safety comes from the control log, which grants it to one lease at a time.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,6 +12,8 @@ use crate::grain::proto::Status;
 use crate::grain::service::Service;
 
 const INTERVAL: Duration = Duration::from_millis(500);
+/// How long a stopping activation can delay the other grains of its shard.
+const SPLIT_AFTER: Duration = Duration::from_millis(100);
 
 /// Keeps the node's lease, and stops the actors of each one that is lost.
 pub(in crate::grain) async fn keep_lease(service: Arc<Service>) {
@@ -50,6 +52,28 @@ pub(in crate::grain) async fn follow_placement(service: Arc<Service>) {
                 .cloned()
                 .for_each(AnyHost::start_singletons);
         }
-        time::within(INTERVAL, coordinator.changed(epoch)).await;
+        let mut pause = INTERVAL;
+        if coordinator.sessions.is_moving() {
+            let began = time::now();
+            if !has_moved {
+                exchange_locks(&service).await;
+            }
+            // On a node with many grains, the scan takes at most a fifth of the time.
+            pause = SPLIT_AFTER.max(began.elapsed() * 4);
+        }
+        time::within(pause, coordinator.changed(epoch)).await;
+    }
+}
+
+/// Splits the shards that are slow to leave, and joins those that have arrived.
+async fn exchange_locks(service: &Service) {
+    for entry in service.entries().filter(|entry| entry.is_strict()) {
+        tokio::task::consume_budget().await;
+        let is_stopping = !entry.is_running();
+        if let Some(lock) = &mut *entry.shard_lock().lock()
+            && let Some(next) = lock.exchange(entry.hash(), is_stopping)
+        {
+            *lock = next;
+        }
     }
 }

@@ -117,7 +117,7 @@ pub(super) async fn serve(
         .await;
     let HostActor { name, spec, .. } = request;
     let epoch = outcome.map_err(|rejection| match rejection {
-        Rejection::Conflict => OperationError::NameTaken(name.clone()),
+        Rejection::Conflict | Rejection::Split => OperationError::NameTaken(name.clone()),
         Rejection::Full => OperationError::Full,
         Rejection::NoSession => OperationError::NoQuorum,
     })?;

@@ -88,7 +88,13 @@ impl Directory {
 
     /// Gives each actor a turn, in which it terminates if its lease has expired.
     pub(super) fn check_leases(&self) {
-        self.hosted.iter().for_each(|hosted| hosted.actor.wake());
+        let hosted = self.hosted.iter();
+        let mut actors: Vec<_> = hosted
+            .map(|hosted| (hosted.grant.scope, hosted.actor.clone()))
+            .collect();
+        // A simulation needs a repeatable order.
+        actors.sort_unstable_by_key(|(scope, _)| *scope);
+        actors.iter().for_each(|(_, actor)| actor.wake());
     }
 
     /// Drains the hosted actors, gives up their names, and forwards the calls held for them.

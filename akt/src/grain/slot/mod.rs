@@ -218,6 +218,10 @@ impl<M, A: Activation<M>> Slot<A, M> {
         )
     }
 
+    pub(super) fn is_running(&self) -> bool {
+        matches!(*self.state.lock(), State::Active(_) | State::Fed(..))
+    }
+
     pub(super) fn is_removed(&self) -> bool {
         matches!(*self.state.lock(), State::Removed)
     }

@@ -38,7 +38,7 @@ impl Epochs {
 pub(super) fn current() -> Option<Epoch> {
     #[cfg(feature = "cluster")]
     if let Some(grant) = crate::actor::grant::current() {
-        return Some((grant.scope, grant.epoch));
+        return Some(grant.stamp());
     }
     None
 }
