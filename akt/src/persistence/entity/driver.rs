@@ -21,6 +21,9 @@ use crate::base::time;
 use crate::dispatch::task;
 use crate::persistence::store::{Write, WriteOutcome};
 
+/// How often one write takes the epoch back. Each previous owner can raise it only once.
+const RECLAIMS: usize = 3;
+
 enum Job {
     Release(Output, Verdict),
     Write {
@@ -74,7 +77,7 @@ impl Entity {
                     last_step,
                 } => {
                     let start = time::now();
-                    let result = self.write(*write, bytes).await;
+                    let result = self.write_as_owner(*write, bytes).await;
                     self.time(Measure::StoreWrite, start);
                     self.written(result, last_step);
                     has_written = true;
@@ -134,7 +137,7 @@ impl Entity {
             last_event: state.last_event,
             delete_events_to: changes.delete_events_to,
             time: self.now(),
-            ..Write::new(self.id.clone(), state.epoch, state.sequence)
+            ..Write::new(self.id.clone(), state.write_epoch, state.sequence)
         });
         for (name, record) in changes.records {
             match record {
@@ -147,6 +150,29 @@ impl Entity {
             bytes,
             last_step: state.ended,
         }
+    }
+
+    /// Writes, and takes the epoch back if a previous owner's delayed load has raised it.
+    ///
+    /// That owner writes nothing, because it checks its lease after the load. An unchanged sequence
+    /// confirms that this activation's state is current.
+    async fn write_as_owner(&self, mut write: Write, bytes: usize) -> Result<(), StoreError> {
+        let is_owner = || self.is_exclusive() == Some(true);
+        for _ in (0..RECLAIMS).take_while(|_| is_owner()) {
+            let conflict = match self.write(write.clone(), bytes).await {
+                Err(error) if error.kind() == StoreErrorKind::Superseded && is_owner() => error,
+                result => return result,
+            };
+            let activations = &self.journal.connect().await?.activations;
+            let raised = activations.submit(self.id.clone(), self.id.clone(), 0);
+            let stored = raised.await.map_err(StoreError::unwritten)?;
+            if stored.sequence != write.sequence || !is_owner() {
+                return Err(conflict);
+            }
+            write.epoch = stored.epoch;
+            self.state.lock().write_epoch = stored.epoch;
+        }
+        self.write(write, bytes).await
     }
 
     pub(super) async fn write(&self, write: Write, bytes: usize) -> Result<(), StoreError> {

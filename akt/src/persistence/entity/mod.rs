@@ -56,7 +56,9 @@ pub(crate) struct Entity {
 struct State {
     /// The activation before a restart, until its writes have finished.
     previous: Option<Arc<Entity>>,
+    /// The epoch at which the state was loaded, and the one that writes must match.
     epoch: u64,
+    write_epoch: u64,
     sequence: u64,
     /// The numbers of the last event and of the last snapshot's event, including pending ones.
     last_event: u64,
@@ -150,6 +152,15 @@ impl Entity {
 
     fn time(&self, measure: Measure, start: time::Instant) {
         self.system.time(measure, self.actor.type_name(), start);
+    }
+
+    /// For an actor that runs under a lease, returns whether it is still the only activation.
+    fn is_exclusive(&self) -> Option<bool> {
+        #[cfg(feature = "cluster")]
+        if let Some(grant) = self.actor.base().grant() {
+            return Some(grant.lease.is_valid() && !self.actor.is_stopped());
+        }
+        None
     }
 
     /// Adds the entity's name to an error.

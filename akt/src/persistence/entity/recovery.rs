@@ -39,6 +39,10 @@ impl Entity {
             .activations
             .submit(self.id.clone(), self.id.clone(), 0)
             .await?;
+        // Otherwise, this epoch may be higher than that of the next owner.
+        if self.is_exclusive() == Some(false) {
+            return Err(unavailable("the node lost its lease while loading"));
+        }
         if let Some(state) = &stored.snapshot.state {
             format::load_state(fields, state).map_err(|reason| corrupt("state", &reason))?;
         }
@@ -48,6 +52,7 @@ impl Entity {
 
         let mut state = self.state.lock();
         (state.epoch, state.sequence, state.window) = (stored.epoch, stored.sequence, window);
+        state.write_epoch = stored.epoch;
         (state.last_event, state.snapshot_event) = (stored.last_event, stored.snapshot.event);
         Ok(())
     }
