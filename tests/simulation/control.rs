@@ -1,7 +1,10 @@
 //! The control log: voters, failover, rolling restarts and recovery.
 
+use std::sync::{Arc, Mutex};
+
 use akt::actor::SendFault;
 use akt::cluster::RecoveryError;
+use akt::persistence::{Fault, MemoryStore};
 use akt::prelude::*;
 use akt::testkit::sim::Simulation;
 
@@ -11,10 +14,21 @@ use crate::{SECOND, seed, voters};
 #[derive(Default)]
 pub struct Counter {
     count: u64,
+    starts: u64,
 }
 
 #[handlers]
 impl Counter {
+    #[on(start)]
+    fn start(&mut self) {
+        self.starts += 1;
+    }
+
+    #[handler]
+    pub fn starts(&self) -> u64 {
+        self.starts
+    }
+
     #[handler]
     pub fn add(&mut self) -> u64 {
         self.count += 1;
@@ -115,6 +129,39 @@ fn minority_gets_no_quorum_and_the_majority_takes_over() {
     assert_eq!(read(&mut sim, nodes[0], key).0, 1);
 }
 
+#[test]
+fn late_load_by_a_previous_owner_neither_writes_nor_displaces_the_owner() {
+    let store = MemoryStore::new();
+    let shared = store.clone();
+    let mut sim = Simulation::new(seed(), 3, move |_, node| {
+        node.store(shared.clone()).grain::<Counter>()
+    });
+    sim.start_all();
+    let [owner, stale, _] = voters(&mut sim, 0, 3)[..] else {
+        unreachable!()
+    };
+    let key = key_on(&sim, stale);
+    store.inject(Fault::Slow(SECOND));
+    sim.spawn(stale, move |node| async move {
+        node.grain::<Counter>(key).read().await
+    });
+    sim.run_for(SECOND / 2);
+    sim.pause(stale);
+    sim.partition(&[stale]);
+    store.heal();
+    read(&mut sim, owner, key);
+    assert_eq!(add(&mut sim, owner, key), Ok(1));
+    let commits = store.commits();
+    sim.resume(stale);
+    sim.run_for(SECOND);
+    assert_eq!(store.commits(), commits);
+    assert_eq!(add(&mut sim, owner, key), Ok(2));
+    let starts = sim.run_on(owner, move |node| {
+        node.grain::<Counter>(key).starts().into_future()
+    });
+    assert_eq!(starts, Ok(1));
+}
+
 /// Also prints the failover times, in virtual time. `AKT_RUNS` sets the number of crashes.
 #[test]
 fn voters_that_lose_their_disks_are_replaced() {
@@ -139,8 +186,56 @@ fn voters_that_lose_their_disks_are_replaced() {
     );
 }
 
+/// Collects the warnings and errors of this thread.
+#[derive(Clone, Default)]
+struct Warnings(Arc<Mutex<String>>);
+
+impl Warnings {
+    fn capture() -> (Self, impl Sized) {
+        let warnings = Self::default();
+        // While only one subscriber exists, a thread without it can disable a call site for all.
+        let [second, subscriber] = [(); 2].map(|()| {
+            let writer = warnings.clone();
+            tracing_subscriber::fmt()
+                .with_max_level(tracing::Level::WARN)
+                .with_writer(move || writer.clone())
+                .into()
+        });
+        let guard = tracing::dispatcher::set_default(&subscriber);
+        (warnings, (guard, second))
+    }
+
+    fn take(&self) -> String {
+        std::mem::take(&mut self.0.lock().unwrap())
+    }
+}
+
+impl std::io::Write for Warnings {
+    fn write(&mut self, bytes: &[u8]) -> std::io::Result<usize> {
+        *self.0.lock().unwrap() += &String::from_utf8_lossy(bytes);
+        Ok(bytes.len())
+    }
+
+    fn flush(&mut self) -> std::io::Result<()> {
+        Ok(())
+    }
+}
+
 #[test]
-fn rolling_restart_of_all_voters_fails_no_call() {
+fn unresponsive_voter_is_logged() {
+    let (warnings, _guard) = Warnings::capture();
+    let mut sim = cluster(3, false);
+    let follower = voters(&mut sim, 0, 3)[1];
+    sim.crash(follower);
+    sim.run_for(5 * SECOND);
+    let (logged, addr) = (warnings.take(), sim.addr(follower).to_string());
+    let names_it = |line: &str| line.contains("voter is not responding") && line.contains(&addr);
+    assert!(logged.lines().any(names_it), "{logged}");
+}
+
+#[test]
+fn rolling_restart_of_all_voters_fails_no_call_and_logs_no_warning() {
+    let (warnings, _guard) = Warnings::capture();
     for (nodes, has_disk) in [(2, false), (3, true), (5, false)] {
         let (mut sim, mut counts) = (cluster(nodes, has_disk), 0);
         for victim in 0..nodes {
@@ -169,6 +264,9 @@ fn rolling_restart_of_all_voters_fails_no_call() {
             stop.send(()).unwrap();
             counts = sim.join(load).unwrap();
         }
+        (0..nodes).for_each(|node| sim.shutdown(node));
+        let logged = warnings.take();
+        assert!(logged.is_empty(), "{nodes} nodes:\n{logged}");
     }
 }
 

@@ -13,6 +13,7 @@ mod founding;
 mod leader;
 mod raft;
 mod recovery;
+mod runtime;
 mod session;
 mod shards;
 pub(crate) mod state;

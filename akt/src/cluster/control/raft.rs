@@ -1,5 +1,6 @@
 //! A replica of the control log, and openraft's messages over akt's connections.
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -16,18 +17,19 @@ use openraft::raft::{
 use openraft::{
     AnyError, Config, EmptyNode, Raft, RaftNetworkFactory, RaftNetworkV2, Snapshot, SnapshotPolicy,
 };
+use parking_lot::Mutex;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+use super::runtime::{Runtime, quietly};
 use super::state::{Command, Outcome};
 use super::storage::{LogStore, Machine};
 use super::{Control, LogId, Served};
-use crate::base::is_simulated;
-use crate::base::rng::Rng;
+use crate::base::{limits, time};
 use crate::cluster::disk::DiskError;
 use crate::remote::{NodeId, Request, cbor};
 
-openraft::declare_raft_types!(pub(super) Types: D = Command, R = Vec<Outcome>, Node = EmptyNode);
+openraft::declare_raft_types!(pub(super) Types: D = Command, R = Vec<Outcome>, Node = EmptyNode, AsyncRuntime = Runtime);
 
 const HEARTBEAT_MILLIS: u64 = 250;
 /// An election starts after the upper bound plus a random timeout, well within a lease.
@@ -47,16 +49,10 @@ impl Replica {
         log: LogId,
         store: LogStore,
     ) -> Result<Self, DiskError> {
-        let (mut min, mut max) = ELECTION_MILLIS;
-        if is_simulated() {
-            // openraft's own choice is not seeded.
-            min += Rng::from_os().next_u64() % (max - min);
-            max = min + 1;
-        }
         let config = Config {
             heartbeat_interval: HEARTBEAT_MILLIS,
-            election_timeout_min: min,
-            election_timeout_max: max,
+            election_timeout_min: ELECTION_MILLIS.0,
+            election_timeout_max: ELECTION_MILLIS.1,
             enable_pre_vote: Some(true),
             // Each term must have one leader process, which alone tracks the leases.
             enable_leader_restore: Some(false),
@@ -73,15 +69,16 @@ impl Replica {
                 log,
                 target: 0,
                 addr: None,
+                unanswered: Arc::default(),
             },
         );
-        let raft = Box::pin(Raft::new(
+        let raft = quietly(Box::pin(Raft::new(
             control.disk.id,
             Arc::new(config),
             network,
             store.clone(),
             machine.clone(),
-        ))
+        )))
         .await;
         Ok(Self {
             log,
@@ -156,28 +153,41 @@ struct Network {
     target: u64,
     /// The last known address, since a voter can be reachable without being a member.
     addr: Option<SocketAddr>,
+    /// Since when each member has left requests unanswered, or `None` once that has been logged.
+    unanswered: Arc<Mutex<BTreeMap<NodeId, Option<time::Instant>>>>,
 }
 
 impl Network {
     async fn exchange(&mut self, rpc: Rpc) -> Option<Bytes> {
         let control = self.control.upgrade()?;
-        self.addr = control
-            .member(self.target)
-            .map(|node| node.addr)
-            .or(self.addr);
-        control
-            .remote
-            .as_ref()?
-            .request(
-                self.addr?,
-                &ToReplica {
-                    log: self.log,
-                    target: self.target,
-                    rpc,
-                },
-            )
-            .await
-            .ok()?
+        let member = control.member(self.target);
+        self.addr = member.map(|node| node.addr).or(self.addr);
+        if let Some(node) = member {
+            self.note_request(&control, node);
+        }
+        let request = ToReplica {
+            log: self.log,
+            target: self.target,
+            rpc,
+        };
+        let remote = control.remote.as_ref()?;
+        let response = remote.request(self.addr?, &request).await.ok()??;
+        if let Some(node) = member {
+            self.unanswered.lock().remove(&node);
+        }
+        Some(response)
+    }
+
+    /// Runs before a request, because openraft cancels one that times out.
+    fn note_request(&self, control: &Control, node: NodeId) {
+        let (members, mut unanswered) = (control.members(), self.unanswered.lock());
+        unanswered.retain(|node, _| members.iter().any(|member| member.node == *node));
+        let since = unanswered.entry(node).or_insert(Some(time::now()));
+        let is_overdue = |since: &mut time::Instant| since.elapsed() >= limits::SUSPECT_AFTER;
+        if since.take_if(is_overdue).is_some() {
+            drop(unanswered);
+            tracing::warn!(%node, "control log voter is not responding");
+        }
     }
 
     async fn send<T: DeserializeOwned>(&mut self, rpc: Rpc) -> Result<T, Unreachable<Types>> {

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use openraft::async_runtime::WatchReceiver;
-use openraft::{ChangeMembers, EmptyNode};
+use openraft::{ChangeMembers, EmptyNode, ReadPolicy};
 use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot};
 
@@ -192,6 +192,8 @@ impl Leader {
     /// Returns `Some` once the voters match the plan and this node may go on leading.
     async fn reconfigure(&self, control: &Control, retiring: &[NodeId]) -> Option<()> {
         let (raft, me) = (&self.replica.raft, control.disk.id);
+        // A new leader, or one that is handing over, would reject a change and log that as an error.
+        raft.ensure_linearizable(ReadPolicy::ReadIndex).await.ok()?;
         let metrics = raft.metrics().borrow_watched().clone();
         let config = metrics.membership_config.membership();
         (metrics.membership_config == metrics.committed_membership_config).then_some(())?;
