@@ -72,6 +72,55 @@ fn sole_seed_with_a_data_directory_does_not_found_a_second_cluster() {
 }
 
 #[test]
+fn only_the_first_seed_address_founds_a_cluster() {
+    let mut sim = Simulation::new(seed(), 3, |_, node| {
+        let seeds = [1, 2, 3].map(|host| SocketAddr::from(([10, 0, 0, host], 7000)));
+        node.seeds([""; 0])
+            .cluster(|cluster| cluster.seeds(seeds))
+            .join_timeout(6 * SECOND)
+    });
+    sim.partition(&[0]);
+    (0..3).for_each(|node| sim.start(node));
+    sim.run_for(7 * SECOND);
+    assert!(sim.node(0).is_some());
+    for node in [1, 2] {
+        assert!(matches!(
+            sim.start_error(node).as_deref(),
+            Some(NodeError::Join(JoinError::NoSeedAnswered { .. }))
+        ));
+    }
+    sim.heal();
+    sim.start_all();
+}
+
+#[test]
+fn known_size_falls_only_on_the_side_of_a_majority() {
+    let mut sim = Simulation::new(seed(), 5, |_, node| {
+        node.data_dir("data")
+            .join_timeout(6 * SECOND)
+            .cluster(|cluster| cluster.suspect_after(SECOND).down_after(SECOND))
+    });
+    sim.start_all();
+    sim.partition(&[1, 2]);
+    sim.run_for(15 * SECOND);
+    (0..5).for_each(|node| sim.crash(node));
+    sim.heal();
+    // Two of the three seeds, but still two of five.
+    sim.start(1);
+    sim.start(2);
+    sim.run_for(7 * SECOND);
+    assert!(matches!(
+        sim.start_error(1).as_deref(),
+        Some(NodeError::Join(JoinError::NoMajority { needed: 3, .. }))
+    ));
+    // Node 0 has the lowest address, so it is the one that decides.
+    sim.crash(1);
+    sim.start(0);
+    sim.start(2);
+    sees(&mut sim, &[0, 2], 2);
+}
+
+#[test]
 fn long_partition_heals_without_a_seed() {
     let mut sim = Simulation::new(seed(), 3, |_, node| {
         node.seeds(["10.0.0.1:7000"])

@@ -4,9 +4,12 @@ use std::os::unix::fs::FileExt;
 use std::sync::Arc;
 
 use akt::Node;
+use akt::crdt::Replicator;
+use akt::pubsub::PubSub;
 use akt_tests::harness::{Harness, History};
 use futures_core::future::BoxFuture;
 
+use crate::control::Counter;
 use crate::register::{Database, Record, all_written, is_linearizable};
 use crate::{SECOND, register};
 
@@ -153,4 +156,75 @@ fn twenty_processes_converge() {
     harness.until("all nodes see each other", |history| {
         (0..20).all(|node| history.count(node, "converged") == 1)
     });
+}
+
+/// Returns this process's CPU time in hundredths of a second, and its resident anonymous and
+/// file-backed memory in MiB.
+fn usage() -> [f64; 3] {
+    let field = |text: &str, index| -> f64 {
+        let mut fields = text.split_whitespace();
+        fields.nth(index).unwrap().parse().unwrap()
+    };
+    let [stat, status] =
+        ["/proc/self/stat", "/proc/self/status"].map(|path| std::fs::read_to_string(path).unwrap());
+    let stat = stat.rsplit_once(')').unwrap().1;
+    let memory = |name| field(status.split_once(name).unwrap().1, 0) / 1024.0;
+    [
+        field(stat, 11) + field(stat, 12),
+        memory("RssAnon:"),
+        memory("RssFile:"),
+    ]
+}
+
+/// Also prints each node's CPU and memory use. `AKT_IDLE_SECONDS`, at most 40, sets the period.
+#[test]
+#[cfg(target_os = "linux")]
+fn idle_nodes_do_not_spin() {
+    #[tokio::main]
+    async fn member(folder: &std::path::Path) {
+        let node = Node::builder("idle")
+            .data_dir(folder.join(std::env::var("AKT_LISTEN").unwrap()))
+            .store(format!("sqlite:{}", folder.join("store.db").display()))
+            .grain::<Counter>()
+            .start()
+            .await
+            .unwrap();
+        let cluster = node.cluster();
+        let _pubsub = PubSub::builder(cluster).start().await.unwrap();
+        let _replicator = Replicator::builder(cluster).start().await.unwrap();
+        cluster.wait_for_members(5, 60 * SECOND).await.unwrap();
+        let mut ticks = tokio::time::interval(SECOND);
+        for key in 0..20 {
+            while node.grain::<Counter>(key).add().await.is_err() {
+                ticks.tick().await;
+            }
+        }
+        let seconds = std::env::var("AKT_IDLE_SECONDS").map_or(3, |text| text.parse().unwrap());
+        ticks.reset_after(SECOND * seconds / 3);
+        ticks.tick().await;
+        let [before, ..] = usage();
+        ticks.reset_after(SECOND * seconds);
+        ticks.tick().await;
+        let [after, anonymous, file] = usage();
+        println!(
+            "idle: {:.2} % of a core, {:.1} MiB ({anonymous:.1} anonymous, {file:.1} file-backed)",
+            (after - before) / f64::from(seconds),
+            anonymous + file,
+        );
+        node.terminated().await;
+    }
+    let mut harness = Harness::new(member);
+    (0..5).for_each(|node| harness.spawn(node));
+    harness.until("all nodes have measured", |history| {
+        (0..5).all(|node| history.count(node, "idle: ") == 1)
+    });
+    let mut percents: Vec<f64> = Vec::new();
+    for (node, line) in &harness.history.lines {
+        if let Some((_, usage)) = line.split_once("idle: ") {
+            println!("node {node}: {usage}");
+            percents.push(usage.split_once(' ').unwrap().0.parse().unwrap());
+        }
+    }
+    percents.sort_by(f64::total_cmp);
+    assert!(percents[2] < 25.0, "the median of {percents:?}");
 }

@@ -44,8 +44,11 @@ impl ClusterBuilder {
     /// list, even if it includes their own address.
     ///
     /// A node that is *first* in its own list, or has no seeds, starts a new cluster if it finds
-    /// none, and so does a majority of the seeds. Every other node waits for a member to respond.
-    /// Prefer [`seed_hosts`](Self::seed_hosts), which is safe even if the first seed is cut off.
+    /// none. Every other node waits for a member to respond.
+    ///
+    /// A first seed that restarts while it is cut off therefore starts a second cluster, unless it has
+    /// a [data directory](Self::data_dir). Prefer [`seed_hosts`](Self::seed_hosts), or set
+    /// [`expected_size`](Self::expected_size), so that a majority is needed instead.
     pub fn seeds(mut self, seeds: impl IntoIterator<Item = SocketAddr>) -> Self {
         self.settings.seeds = seeds.into_iter().collect();
         self

@@ -24,6 +24,8 @@ const SEEDS_PER_TICK: usize = 4;
 /// One former member is contacted in this many ticks.
 const FORMER_INTERVAL: usize = 10;
 const FORMER_MAX: usize = 64;
+/// The multiple of `down_after` after which absent members no longer count toward the known size.
+const SHRINK_AFTER: u32 = 10;
 
 /// What a data directory records about the cluster.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -40,6 +42,8 @@ pub(super) struct Contacts {
     former: VecDeque<SocketAddr>,
     ticks: usize,
     majority_since: Option<Duration>,
+    /// The number of members, and when it last changed.
+    members: (usize, Duration),
 }
 
 impl Contacts {
@@ -62,6 +66,7 @@ impl Contacts {
             former,
             ticks: 0,
             majority_since: None,
+            members: (0, Duration::ZERO),
         }
     }
 
@@ -84,7 +89,12 @@ impl Contacts {
 
     /// Returns the addresses to gossip with in this tick. A restarted seed may know no other
     /// address, and must hear from the cluster before it founds a second one.
-    pub(super) fn next(&mut self, view: &View, carrier: &dyn Carrier) -> Vec<SocketAddr> {
+    pub(super) fn next(
+        &mut self,
+        view: &View,
+        is_quiet: bool,
+        carrier: &dyn Carrier,
+    ) -> Vec<SocketAddr> {
         self.ticks += 1;
         let members: BTreeSet<_> = view
             .peers()
@@ -114,11 +124,11 @@ impl Contacts {
             );
         }
         if is_simulated() && self.ticks.is_multiple_of(2) {
-            // Stands in for chitchat's own rounds with three random members.
+            // Stands in for chitchat's own rounds with random members.
             let (mut peers, mut rng): (Vec<_>, _) =
                 (view.peers().map(|node| node.addr).collect(), Rng::from_os());
             peers.sort_by_cached_key(|_| rng.next_u64());
-            chosen.extend(peers.into_iter().take(3));
+            chosen.extend(peers.into_iter().take(if is_quiet { 1 } else { 3 }));
         }
         chosen
     }
@@ -135,6 +145,20 @@ impl Contacts {
         self.settings
             .expected_size
             .unwrap_or(self.size().max(self.settings.seeds.len()))
+    }
+
+    /// Returns a lower known size once a majority of `known` has run without the rest for a while.
+    /// The rest is a minority, so it keeps the higher size. The configured size is a lower bound.
+    pub(super) fn shrink(&mut self, now: Duration, view: &View, known: usize) -> Option<usize> {
+        let (settings, members) = (&self.settings, view.peers().count() + 1);
+        if self.members.0 != members {
+            self.members = (members, now);
+        }
+        let seeds = settings.seed_hosts.max(settings.seeds.len());
+        let size = members.max(settings.expected_size.unwrap_or(seeds));
+        let delay = settings.down_after.max(settings.suspect_after);
+        let is_stable = now.saturating_sub(self.members.1) >= delay.saturating_mul(SHRINK_AFTER);
+        (size < known && members > known / 2 && is_stable).then_some(size)
     }
 
     /// Returns the waiting nodes that count toward a majority, and how many are needed.
@@ -157,14 +181,12 @@ impl Contacts {
         if self.settings.expected_size.is_some() || seed_count == 0 || waiting.len() < needed {
             return (waiting, needed);
         }
-        // As in version 0.1.0, the first of a list of socket addresses needs no other seed.
-        if self
-            .settings
-            .seeds
-            .first()
-            .is_some_and(|first| carrier.canonical(*first) == self.me)
-        {
-            return ([self.me].into(), 1);
+        // The first of a list of socket addresses needs no other seed. It may therefore be running
+        // behind a partition, so the others cannot found a cluster unless they remember one.
+        match self.settings.seeds.first() {
+            Some(first) if carrier.canonical(*first) == self.me => return ([self.me].into(), 1),
+            Some(_) if self.size() <= 1 => return (BTreeSet::new(), 1),
+            _ => {}
         }
         (&waiting & &seeds, seed_count / 2 + 1)
     }

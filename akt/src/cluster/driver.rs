@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::pin::pin;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use tokio::sync::{mpsc, oneshot};
@@ -121,7 +122,15 @@ impl Driver {
         let now = self.now();
         self.view.handle_observations(now, &observations);
         self.view.handle_tick(now);
-        for addr in self.contacts.next(&self.view, &*self.wire.carrier) {
+        let known = self.membership.size.load(Ordering::Relaxed);
+        if let Some(size) = self.contacts.shrink(now, &self.view, known) {
+            info!(size, "no longer counting absent members");
+            self.membership.set_size(size);
+        }
+        let is_quiet = self.view.is_quiet(now);
+        self.agent.set_quiet(is_quiet);
+        let carrier = &*self.wire.carrier;
+        for addr in self.contacts.next(&self.view, is_quiet, carrier) {
             self.agent.gossip_with(addr);
         }
     }

@@ -33,7 +33,8 @@ pub(crate) struct Membership {
     me: NodeId,
     name: Arc<str>,
     version: AtomicU64,
-    /// The most members seen or expected, less those that left gracefully. A partition does not lower it.
+    /// The most members seen or expected, less those that left gracefully or that a majority has
+    /// stopped counting.
     pub(super) size: AtomicUsize,
     current: ArcSwap<Snapshot>,
     events: Mutex<Option<broadcast::Sender<MemberEvent>>>,
@@ -82,6 +83,11 @@ impl Membership {
     /// Returns a receiver that is notified of new versions.
     pub(crate) fn changes(&self) -> watch::Receiver<u64> {
         self.changes.subscribe()
+    }
+
+    pub(super) fn set_size(&self, size: usize) {
+        self.size.store(size, Ordering::Relaxed);
+        self.changes.send_modify(|_| ());
     }
 
     /// Publishes `members` and the events that led to them.

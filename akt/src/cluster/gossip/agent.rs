@@ -90,9 +90,15 @@ impl Agent {
     /// Starts a round with `addr` now instead of waiting for the next one.
     pub(in crate::cluster) fn gossip_with(&self, addr: SocketAddr) {
         if let Some(handle) = &self.handle {
+            self.wire.rounds.lock().requested.push_back(addr);
             // An error means that the loop has stopped; `observe` restarts it.
             let _ = handle.gossip(addr);
         }
+    }
+
+    /// Limits each round to one partner while `is_quiet`.
+    pub(in crate::cluster) fn set_quiet(&self, is_quiet: bool) {
+        self.wire.rounds.lock().is_quiet = is_quiet;
     }
 
     /// Returns the gossiped state of the other nodes. Restarts gossip if it stopped unexpectedly.
@@ -119,6 +125,7 @@ impl Agent {
 
     async fn spawn(&mut self) {
         let config = &self.config;
+        self.wire.rounds.lock().requested.clear();
         // The generation must strictly increase, or peers ignore the restarted heartbeat counter.
         self.generation = time::unix_millis().max(self.generation + 1);
         let chitchat = ChitchatConfig {
@@ -161,6 +168,10 @@ impl Agent {
         match spawn_chitchat(chitchat, metadata.chain(said).collect(), &self.wire).await {
             Ok(handle) => self.handle = Some(handle),
             Err(error) => warn!(error = %error, "failed to start gossip"),
+        }
+        if is_simulated() {
+            // Lets chitchat's first tick pass, which it would order at random with other events.
+            time::sleep(Duration::from_millis(2)).await;
         }
     }
 

@@ -5,6 +5,7 @@
 
 mod agent;
 mod guard;
+mod rounds;
 mod socket;
 
 pub(super) use agent::{Agent, AgentConfig};

@@ -4,18 +4,22 @@
 //! sent or decoded are dropped, and the next round compensates. Sending never waits, even for a
 //! connection, because chitchat calls `send` from its only loop.
 
-use std::future::Future;
+use std::future::{Future, poll_fn};
 use std::net::SocketAddr;
-use std::pin::Pin;
+use std::pin::{Pin, pin};
 use std::sync::Arc;
+use std::task::Poll;
 
 use bytes::Bytes;
 use chitchat::transport::{Socket, Transport};
 use chitchat::{ChitchatMessage, Deserializable, Serializable};
+use parking_lot::Mutex;
 use tokio::sync::mpsc;
 use tracing::debug;
 
 use super::guard::Guard;
+use super::rounds::Rounds;
+use crate::base::is_simulated;
 use crate::remote::NodeId;
 
 type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
@@ -54,6 +58,7 @@ pub(in crate::cluster) struct Wire {
     notices: mpsc::Sender<Notice>,
     /// The filter for incoming gossip.
     pub(super) guard: Arc<Guard>,
+    pub(super) rounds: Arc<Mutex<Rounds>>,
 }
 
 /// A notice sent directly, because gossip rounds would be too slow.
@@ -79,6 +84,7 @@ impl Wire {
             inbound,
             notices,
             guard: Arc::default(),
+            rounds: Arc::default(),
         }
     }
 
@@ -177,6 +183,9 @@ impl Socket for WireSocket {
         's: 'f,
         Self: 'f,
     {
+        if matches!(message, ChitchatMessage::Syn { .. }) && !self.wire.rounds.lock().admit(to) {
+            return Box::pin(async { Ok(()) });
+        }
         let mut bytes = Vec::with_capacity(1 + message.serialized_len());
         bytes.push(TAG_GOSSIP);
         message.serialize(&mut bytes);
@@ -192,7 +201,16 @@ impl Socket for WireSocket {
     {
         Box::pin(async move {
             loop {
-                let Ok((from, bytes)) = self.wire.inbound.recv_async().await else {
+                let mut inbound = pin!(self.wire.inbound.recv_async());
+                // chitchat would choose at random between a message and a requested exchange. It
+                // calls this method again after each of those, so no wakeup is needed.
+                let next = poll_fn(|cx| {
+                    if is_simulated() && !self.wire.rounds.lock().requested.is_empty() {
+                        return Poll::Pending;
+                    }
+                    inbound.as_mut().poll(cx)
+                });
+                let Ok((from, bytes)) = next.await else {
                     // Remoting has stopped. This is not a gossip error.
                     return std::future::pending().await;
                 };

@@ -83,6 +83,11 @@ impl Silence {
         }
     }
 
+    /// Returns `true` if the node is far from being suspected.
+    pub(super) fn is_recent(&self, now: Duration, detection: &Detection) -> bool {
+        now.saturating_sub(self.last) < detection.suspect_after / 4
+    }
+
     /// A heartbeat was seen at `now`.
     pub(super) fn heard(&mut self, now: Duration) {
         let gap = now.saturating_sub(self.last).as_secs_f64();

@@ -137,6 +137,18 @@ impl View {
         })
     }
 
+    /// Returns `true` if this node is a member, no other is joining or down, and all heartbeats are
+    /// recent.
+    pub(crate) fn is_quiet(&self, now: Duration) -> bool {
+        let is_quiet = |peer: &Peer| match peer.standing {
+            Standing::Up => peer.silence.is_recent(now, &self.detection),
+            Standing::Seen => peer.silence.judge(now, &self.detection) != Judgement::Fine,
+            Standing::Suspected | Standing::Down => false,
+            Standing::Left => true,
+        };
+        self.phase == Phase::Up && self.peers.values().all(is_quiet)
+    }
+
     /// Returns the addresses of the other nodes that are running and waiting to join.
     pub(crate) fn joining(&self, now: Duration) -> impl Iterator<Item = SocketAddr> {
         let is_waiting = move |peer: &Peer| {
