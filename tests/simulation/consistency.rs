@@ -7,6 +7,8 @@ use std::time::Duration;
 
 use akt::testkit::sim::Simulation;
 use futures_core::future::BoxFuture;
+use futures_util::StreamExt;
+use futures_util::stream::FuturesUnordered;
 
 use crate::register::{Database, Record, all_written, is_linearizable};
 use crate::{SECOND, register, seed};
@@ -19,7 +21,7 @@ struct FakeDatabase {
     rows: Mutex<BTreeMap<u64, Row>>,
 }
 
-#[derive(Default, Clone, Copy)]
+#[derive(Debug, Default, Clone, Copy, PartialEq)]
 struct Row {
     token: u64,
     value: u64,
@@ -232,5 +234,45 @@ fn checker_rejects_a_database_that_ignores_epochs() {
             ended,
         });
         assert_eq!(run.is_linearizable(), !ignores_tokens);
+    }
+}
+
+/// `AKT_RUNS` sets the number of seeds.
+#[test]
+fn same_seed_gives_the_same_run() {
+    for _ in 0..std::env::var("AKT_RUNS").map_or(1, |runs| runs.parse().unwrap()) {
+        let seed = seed();
+        let replay = || {
+            let mut run = Run::new(seed, true, false);
+            for _ in 0..2 {
+                run.inject_fault();
+            }
+            run.recover();
+            // The order of calls to different actors depends on their IDs.
+            let replies = run.sim.run_on(0, |node| async move {
+                let calls = FuturesUnordered::new();
+                for key in 0..20 {
+                    let spawned = node.spawn::<register::Named>(key).await;
+                    calls.push(async move {
+                        let actor = spawned.ok()?;
+                        Some((key, register::NamedRef::call(&actor, None).await.ok()))
+                    });
+                }
+                calls.collect::<Vec<_>>().await
+            });
+            let history = run.history.lock().unwrap().clone();
+            (run, history, replies)
+        };
+        let (first, expected, expected_replies) = replay();
+        let (second, actual, replies) = replay();
+        let difference = std::iter::zip(&expected, &actual).position(|(a, b)| a != b);
+        assert_eq!((difference, expected.len()), (None, actual.len()));
+        assert_eq!(replies, expected_replies);
+        assert_eq!(first.sim.elapsed(), second.sim.elapsed());
+        // The rows have fencing tokens, which count the entries of the control log.
+        assert_eq!(
+            *first.database.rows.lock().unwrap(),
+            *second.database.rows.lock().unwrap()
+        );
     }
 }

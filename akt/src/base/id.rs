@@ -6,6 +6,9 @@ use std::sync::atomic::{AtomicU64, Ordering};
 /// The number of IDs that a thread reserves at once, to avoid contention on the global counter.
 pub(crate) const UIDS_IN_A_ROW: u64 = 64;
 
+/// IDs from here on belong to ranges that are large enough never to be exhausted.
+const LARGE_RANGES: u64 = 1 << 62;
+
 /// The start of the next unreserved range.
 static NEXT_ROW: AtomicU64 = AtomicU64::new(0);
 
@@ -18,12 +21,20 @@ thread_local! {
 #[inline]
 pub(crate) fn next_uid() -> u64 {
     let mut uid = NEXT_UID.get();
-    if uid.is_multiple_of(UIDS_IN_A_ROW) {
+    if uid.is_multiple_of(UIDS_IN_A_ROW) && uid < LARGE_RANGES {
         // 0 is reserved.
         uid = NEXT_ROW.fetch_add(UIDS_IN_A_ROW, Ordering::Relaxed).max(1);
     }
     NEXT_UID.set(uid + 1);
     uid
+}
+
+/// Makes the low 40 bits of this thread's next IDs independent of earlier ones and of other
+/// threads. Those bits select the lane of remote calls, and so affect their order.
+#[cfg(all(feature = "testkit", feature = "cluster"))]
+pub(crate) fn restart_uids() {
+    static NEXT_RANGE: AtomicU64 = AtomicU64::new(LARGE_RANGES);
+    NEXT_UID.set(NEXT_RANGE.fetch_add(1 << 40, Ordering::Relaxed));
 }
 
 /// Digits of the largest number in base 36.

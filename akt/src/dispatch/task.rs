@@ -92,6 +92,10 @@ where
     F: Future + Send + 'static,
     F::Output: Send + 'static,
 {
+    #[cfg(all(feature = "testkit", feature = "cluster"))]
+    if crate::base::is_simulated() {
+        return tokio::spawn(crate::base::sim::Ordered::new(Box::pin(future)));
+    }
     tokio::spawn(future)
 }
 
@@ -105,6 +109,10 @@ where
     F: Future + Send + 'static,
     F::Output: Send + 'static,
 {
+    #[cfg(all(feature = "testkit", feature = "cluster"))]
+    if crate::base::is_simulated() {
+        return runtime.spawn(crate::base::sim::Ordered::new(Box::pin(future)));
+    }
     runtime.spawn(future)
 }
 

@@ -29,7 +29,11 @@ impl Peers {
     }
 
     pub(in crate::remote) fn all(&self) -> Vec<Arc<Peer>> {
-        self.known.iter().map(|peer| Arc::clone(&peer)).collect()
+        let known = self.known.iter();
+        let mut all: Vec<_> = known.map(|peer| (*peer.key(), Arc::clone(&peer))).collect();
+        // A simulation needs a repeatable order.
+        all.sort_unstable_by_key(|(addr, _)| *addr);
+        all.into_iter().map(|(_, peer)| peer).collect()
     }
 
     pub(in crate::remote) fn len(&self) -> usize {

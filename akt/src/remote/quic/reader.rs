@@ -149,6 +149,7 @@ impl Lane<'_> {
             core.stats.received_frames(std::mem::take(&mut self.count));
             if !is_exempt && peer.backlog.is_full() {
                 tokio::select! {
+                    biased;
                     () = peer.backlog.drained() => {}
                     _ = connection.closed() => return Err(StreamEnd::Lost),
                 }

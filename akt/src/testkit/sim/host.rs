@@ -97,6 +97,7 @@ impl Host {
         let builder =
             builder.system(|system| system.watchdog(None).seed(seed).wall_clock_from(wall_time));
         let (started, node) = watch::channel(None);
+        let _entered = sim::enter(Arc::clone(&self.hardware) as _);
         task::spawn_on(runtime.handle(), async move {
             started.send_replace(Some(builder.start().await.map_err(Arc::new)));
         });

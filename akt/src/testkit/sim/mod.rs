@@ -5,10 +5,10 @@
 //!
 //! # Replay
 //!
-//! The seed determines faults, packet loss and delay, gossip partners, timeouts and the scheduling
-//! of actors. It does not control `HashMap` iteration or tokio's choice among tasks and `select!`
-//! branches that are ready at the same instant, so two runs can differ in the order of
-//! simultaneous events. Nodes must not use real I/O or threads.
+//! The seed determines faults, packet loss and delay, gossip partners, timeouts, and the order of
+//! actors and of akt's tasks. It does not control `HashMap` iteration, unbiased `select!` or
+//! `tokio::spawn` in your code, nor the bytes of packets. The manual's testing chapter lists all
+//! limits. Nodes must not use real I/O or threads.
 
 #![allow(
     clippy::panic,
@@ -35,6 +35,7 @@ use self::host::Host;
 use self::network::Network;
 use super::builder::{given_seed, tell_seed};
 use crate::base::rng::Rng;
+use crate::base::{id, sim};
 use crate::dispatch::task;
 use crate::node::{Node, NodeBuilder, NodeError};
 use crate::remote::Identity;
@@ -93,6 +94,7 @@ impl Simulation {
         configure: impl Fn(usize, NodeBuilder) -> NodeBuilder + 'static,
     ) -> Self {
         let seed = given_seed().unwrap_or(seed);
+        id::restart_uids();
         let (mut rng, network) = (Rng::seeded(seed), Arc::new(Mutex::new(Network::new(seed))));
         let addresses = (Ipv4Addr::new(10, 0, 0, 1)..=Ipv4Addr::BROADCAST).take(nodes);
         let hosts = addresses
@@ -244,6 +246,7 @@ impl Simulation {
             .as_ref()
             .expect("the node has been started");
         let mut started = process.node.clone();
+        let _entered = sim::enter(Arc::clone(&self.hosts[node].hardware) as _);
         SimTask(task::spawn_on(process.runtime.handle(), async move {
             let node = started
                 .wait_for(Option::is_some)

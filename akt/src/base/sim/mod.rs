@@ -5,6 +5,10 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::SystemTime;
 
+pub(crate) use self::ordered::Ordered;
+
+mod ordered;
+
 pub(crate) trait Machine {
     fn wall_time(&self) -> SystemTime;
     fn random(&self) -> u64;
