@@ -11,7 +11,7 @@ use crate::fake_http::serve;
 use crate::server::{Server, certificate, free_port, mutual_tls, shell, tls};
 use crate::watch::{Watch, address, assert_fails, check_membership, first, node, pair, within};
 
-const READY: &str = "client requests on";
+pub const READY: &str = "client requests on";
 const TLS: &str = "--cert-file server.crt --key-file server.key";
 const HOUR: Duration = Duration::from_secs(3600);
 
@@ -27,7 +27,7 @@ pub async fn start(scheme: &str, flags: &str) -> (Server, String) {
     (server, url)
 }
 
-fn etcdctl(url: &str, arguments: &str) -> String {
+pub fn etcdctl(url: &str, arguments: &str) -> String {
     let ca = certificate("ca.crt");
     shell(&format!(
         "etcdctl --dial-timeout 60s --command-timeout 60s --endpoints {url} --cacert {ca:?} {arguments}"

@@ -3,6 +3,7 @@
 //! Each ignored test starts its own server on loopback. `.ci/services` installs the servers,
 //! creates their certificates and runs those tests.
 
+mod cluster;
 mod config;
 mod consul;
 mod dns;
