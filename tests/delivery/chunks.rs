@@ -7,7 +7,7 @@ use tokio::sync::mpsc;
 
 use super::{Parcel, Plan, depot, parcel};
 
-/// Keeps what it weighs.
+/// Forwards each parcel to a channel.
 #[actor]
 struct Scale {
     notes: mpsc::UnboundedSender<Parcel>,
@@ -78,7 +78,7 @@ fn how_large_a_message_may_be_can_be_set() {
     });
 }
 
-/// The next run takes over while parts of the one before are on their way.
+/// A new incarnation starts while chunks of the previous one are in transit.
 #[test]
 fn a_stored_message_arrives_also_when_the_next_run_cuts_it_otherwise() {
     for (yields, size) in [(0, None), (2, None), (0, Some(1024)), (2, Some(1024))] {

@@ -1,5 +1,5 @@
-//! Values of users that panic wherever they are dropped: messages, errors of handlers, durable queues. A second panic
-//! while a thread unwinds would end the process.
+//! Messages, handler errors and durable queues that panic when dropped. A second panic during unwinding
+//! would abort the process.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -10,7 +10,7 @@ use akt::pattern::delivery::{
 use akt::prelude::*;
 use akt_tests::support::{Latch, in_virtual_time, on_every_runtime, soon, until};
 
-/// Counts where it ends, and panics there.
+/// Counts the drops that panic.
 #[derive(Clone)]
 struct Count(Arc<AtomicUsize>);
 
@@ -51,7 +51,7 @@ impl Drop for Dud {
     }
 }
 
-/// Refuses the first few shells.
+/// Rejects the first few messages.
 #[actor]
 struct Range {
     duds: usize,
@@ -134,7 +134,7 @@ impl DurableQueue<Shell> for Mine {
     async fn write(&mut self, epoch: u64, batch: &Batch<Shell>) -> Result<(), QueueError> {
         self.writes += 1;
         assert!(self.writes < 2, "planned: the second write");
-        // Nothing is kept here, so that the delivery is the last one that has the messages.
+        // The messages are not stored, so the producer drops them last.
         self.queue
             .write(epoch, &Batch::new(Vec::new(), batch.confirmed.clone()))
             .await

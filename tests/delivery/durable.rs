@@ -1,4 +1,4 @@
-//! Producers with a durable queue: what the next run finds, who may write, what a failing store does.
+//! Producers with a durable queue: recovery, fencing and store failures.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -17,7 +17,7 @@ use akt_tests::support::{
 
 use super::{Parcel, Plan, RETRY, depot, parcel};
 
-/// A path that is free, whose file is removed in the end.
+/// An unused path. Its file is removed on drop.
 struct File(PathBuf);
 
 impl File {
@@ -35,7 +35,7 @@ impl Drop for File {
     }
 }
 
-/// Runs `body` as a process would: with a runtime and a system of its own, of which nothing is left.
+/// Runs `body` on its own runtime and system, like a separate process.
 fn process<F: Future<Output = ()>>(body: impl FnOnce(ActorSystem) -> F) {
     quiet_planned_panics();
     one_thread().block_on(async {
@@ -113,7 +113,7 @@ fn while_the_consumer_lives_runs_of_a_durable_producer_deliver_once() {
             for number in 1..=5 {
                 parcels.send(parcel(run * 5 + number)).await.unwrap();
             }
-            // Stopped while one is with the handler, confirmed in the next run.
+            // It stops while a message is being handled, which the next incarnation confirms.
             latch.open(3);
             latch.reached().await;
             parcels.stop().await;
@@ -237,7 +237,7 @@ fn an_old_copy_of_a_queue_is_noticed_by_messages_that_wait_to_be_handled() {
         latch.reached().await;
         settle().await;
         let second = start(2).await.unwrap();
-        // Its number would be that of a message that the consumer holds.
+        // Its sequence number would equal that of a message that the consumer has.
         let _ = second.send(parcel(1000)).await;
         let fault = soon(second.ended()).await;
         assert_eq!(fault, DeliveryFault::QueueBehind { seen: 5 });
@@ -290,7 +290,7 @@ fn a_message_after_another_costs_one_write() {
             parcels.send_confirmed(parcel(number)).await.unwrap();
         }
         parcels.stop().await;
-        // The confirmations travel with the next message; the last one alone.
+        // Each confirmation is written with the next message, and the last one separately.
         let writes = writes.load(Ordering::Relaxed);
         assert!((50..=56).contains(&writes), "{writes}");
     });
@@ -367,7 +367,7 @@ fn a_store_that_panics_ends_its_delivery_alone() {
     });
 }
 
-/// A message that can be as deep as it likes.
+/// A message with unlimited nesting.
 #[message]
 #[derive(Debug, Clone)]
 pub struct Nest {
@@ -459,7 +459,7 @@ fn a_message_that_was_given_up_is_not_stored_any_more() {
     });
 }
 
-/// A queue whose calls go as a script says: by the number of the call, the next number of a load, or an error.
+/// A fake queue. A closure maps the index of each call to the next sequence number or an error.
 struct Script<F> {
     answer: F,
     calls: usize,
@@ -477,7 +477,7 @@ impl<F: FnMut(usize) -> Result<u64, QueueError> + Send + 'static> Script<F> {
     }
 
     async fn call(&mut self) -> Result<u64, QueueError> {
-        // As a disk does, it takes longer than a message.
+        // Like a disk, it is slower than a message.
         settle().await;
         self.calls += 1;
         (self.answer)(self.calls - 1)

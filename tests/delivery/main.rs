@@ -1,4 +1,4 @@
-//! Reliable delivery: what reaches handlers, what senders hear, what survives.
+//! Reliable delivery: ordering, confirmations and recovery.
 
 mod chunks;
 mod contained;
@@ -16,7 +16,7 @@ use akt::pattern::delivery::Delivery;
 use akt::prelude::*;
 use akt_tests::support::{Latch, Log};
 
-/// Waits between attempts that cost no real time on a paused clock.
+/// A retry backoff that takes no real time on a paused clock.
 const RETRY: Backoff = Backoff::fixed(Duration::from_millis(20));
 
 /// A numbered message with text, small or large.
@@ -32,11 +32,11 @@ fn parcel(number: u64) -> Parcel {
     Parcel { number, text }
 }
 
-/// Handles parcels as it is told to, and notes each attempt.
+/// Handles parcels as configured, and records each attempt.
 #[derive(Clone, Default)]
 struct Plan {
     log: Log,
-    /// Handlers wait here, if there is one.
+    /// If set, handlers wait for it.
     latch: Option<Latch>,
     /// The number whose handling fails, how often, and whether by a panic.
     failing: Option<(u64, Arc<AtomicUsize>, bool)>,
@@ -63,7 +63,7 @@ impl Plan {
         }
     }
 
-    /// What was handled with success, in order.
+    /// Returns the successfully handled messages, in order.
     fn handled(&self) -> Vec<u64> {
         let entries = self.log.all();
         let numbers = entries.iter().filter_map(|entry| entry.strip_prefix("ok "));

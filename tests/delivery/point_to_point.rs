@@ -197,7 +197,7 @@ fn a_consumer_that_stops_ends_the_delivery_and_gives_messages_back() {
         let refused = parcels.send(parcel(2)).await.unwrap_err();
         assert_eq!(refused.fault(), &DeliveryFault::ConsumerStopped);
         assert_eq!(refused.into_message(), Some(parcel(2)));
-        // It had stopped before the delivery begins.
+        // The consumer has stopped before the delivery starts.
         let late = Delivery::<Parcel>::to(&depot).start(&system).await.unwrap();
         assert_eq!(soon(late.ended()).await, DeliveryFault::ConsumerStopped);
     });
@@ -309,7 +309,7 @@ fn a_message_that_panics_when_it_is_dropped_ends_its_delivery_alone() {
     on_every_runtime(|system| async move {
         let bin = system.spawn(Bin).await.unwrap();
         let bombs = Delivery::to(&bin).start(&system).await.unwrap();
-        // Whoever drops the message last panics: the handler, or the delivery.
+        // The last drop of the message panics, in the handler or in the producer.
         let _ = bombs.send(akt_tests::support::Bomb).await;
         let plan = Plan::new();
         let depot = depot(&system, &plan).await;

@@ -1,4 +1,4 @@
-//! Work pulling: who gets what, what happens to the jobs of a worker that is lost.
+//! Work pulling: job assignment, and the jobs of a lost worker.
 
 use akt::pattern::delivery::{DeliveryFault, MemoryQueue, WorkPool};
 use akt::prelude::*;
@@ -50,7 +50,7 @@ fn jobs_of_a_worker_that_is_killed_in_the_middle_go_to_others() {
         handled.sort_unstable();
         assert_eq!(handled, (1..=10).collect::<Vec<_>>());
         assert_eq!(stuck.handled(), [] as [u64; 0]);
-        // What was in its mailbox surely was not handled; what it was at may have been.
+        // The jobs in its mailbox were certainly not handled. The current one may have been.
         assert_eq!(free.log.count("try 1.2"), 1);
         assert_eq!(free.log.count("try 2.1"), 1);
     });
@@ -115,7 +115,7 @@ fn a_busy_worker_that_is_added_again_gets_no_more_jobs() {
         let hand = depot(&system, &quick).await;
         jobs.add(&hand).await.unwrap();
         settle().await;
-        // Three at once was the most that it was ever to have.
+        // The slow worker never gets more than three jobs at once.
         assert_eq!((quick.handled().len(), jobs.unconfirmed()), (17, 3));
         latch.open(20);
         soon(jobs.flush()).await.unwrap();

@@ -1,4 +1,4 @@
-//! Runs of one producer after each other, and ends that come unheard.
+//! Successive incarnations of a producer, and terminations without a notification.
 
 use std::sync::mpsc::channel;
 use std::time::Duration;
@@ -12,7 +12,7 @@ use akt_tests::support::{
 
 use super::{DepotRef, Parcel, Plan, depot, parcel};
 
-/// Starts a run of the producer `p`.
+/// Starts an incarnation of the producer `p`.
 async fn run(system: &ActorSystem, depot: &DepotRef) -> Producer<Parcel> {
     let builder = Delivery::to(depot).named("p");
     builder.start(system).await.expect("it starts")
@@ -68,7 +68,7 @@ fn a_delivery_whose_runtime_has_ended_did_not_panic() {
     });
 }
 
-/// Who is always awake keeps virtual time from going on: then nothing comes of this.
+/// A task that never sleeps would keep virtual time from advancing, and this test would time out.
 #[test]
 fn an_idle_producer_sleeps_however_long_it_is_idle() {
     let (done, is_done) = channel();
@@ -91,7 +91,7 @@ fn an_idle_producer_sleeps_however_long_it_is_idle() {
     end.expect("virtual time goes on");
 }
 
-/// The widest window there is, all of it in the mailbox: nothing that is done for one message may walk over all.
+/// With the largest window in the mailbox, the work per message must not be linear in the window.
 #[test]
 fn the_widest_window_may_be_in_flight_at_once() {
     in_virtual_time(|system| async move {
