@@ -1,6 +1,7 @@
 //! Junctions and substreams.
 
 use akt::stream::{ErrorKind, Source};
+use futures_util::{FutureExt, StreamExt};
 
 use crate::support::*;
 
@@ -90,6 +91,29 @@ fn balance_gives_nothing_to_a_stalled_output() {
         stalled.expect_next(0).await;
         assert_eq!(all(&kit, active).await, Vec::from_iter(1..100));
         stalled.expect_complete().await;
+    });
+}
+
+#[test]
+fn balance_passes_on_the_element_of_a_canceled_output() {
+    check(async |kit| {
+        for count in [1, 100] {
+            let [mut canceled, active] = of(0..count).balance();
+            assert!(canceled.next().now_or_never().is_none());
+            kit.settle().await;
+            drop(canceled);
+            assert_eq!(all(&kit, active).await, Vec::from_iter(0..count));
+        }
+    });
+}
+
+#[test]
+fn merge_latest_ends_if_an_input_is_empty() {
+    check(async |kit| {
+        let tracker = Tracker::default();
+        let latest = Source::merge_latest([tracker.track(of(0..100_000)), of([])]);
+        assert!(all(&kit, latest).await.is_empty());
+        assert!(tracker.pulled() <= 1);
     });
 }
 

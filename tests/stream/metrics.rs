@@ -1,6 +1,6 @@
 //! The metrics and spans of named stages.
 
-use akt::stream::Flow;
+use akt::stream::{Flow, Source};
 use tracing::Span;
 
 use crate::support::*;
@@ -25,6 +25,31 @@ fn fused_stages_are_counted_separately() {
             ]
         });
         assert_eq!(counts, [[6, 3, 3, 3], [3, 2, 0, 1], [2, 2, 0, 0]]);
+    });
+}
+
+#[test]
+fn routed_elements_are_emitted_or_counted_as_dropped() {
+    type Build = fn(Source<u64>) -> Source<u64>;
+    check(async |kit| {
+        let stages: [(_, Build); 4] = [
+            ("balance", |s| Source::merge_all(s.balance_n(3))),
+            ("partition", |s| {
+                Source::merge_all(s.partition_n(2, |n| *n as usize % 2))
+            }),
+            ("group_by", |s| s.group_by(2, |n| n % 2, |_, group| group)),
+            ("split", |s| s.split_when(|n| n % 100 == 0, |part| part)),
+        ];
+        for (name, build) in stages {
+            let slow = of(0..).named(name, build).throttle(1, SECOND).boxed();
+            all(&kit, slow.take(5)).await;
+            let stage = kit.system().stream_metrics()[name];
+            assert_eq!(
+                stage.elements_in,
+                stage.elements_out + stage.dropped,
+                "{name}"
+            );
+        }
     });
 }
 

@@ -1,9 +1,13 @@
 //! Stream references between nodes, over QUIC, and asks of grains.
 
+use std::io::{BufRead, BufReader};
+use std::net::SocketAddr;
+use std::process::{Child, Command, Stdio};
+
 use akt::actor::StreamError;
 use akt::base::limits::{REMOTE_STREAM_CLAIM, STREAM_BUFFER};
 use akt::prelude::*;
-use akt::stream::{ErrorKind, SinkRef, Source};
+use akt::stream::{ErrorKind, SinkRef, Source, sink};
 use akt_tests::nodes::{Node, until};
 use akt_tests::support::{outside, soon, threads};
 use futures_util::TryStreamExt;
@@ -23,6 +27,21 @@ impl Exchange {
     }
 }
 
+/// Runs in a child process.
+#[actor(remote)]
+struct Echo(ActorSystem);
+
+#[handlers]
+impl Echo {
+    /// Returns an endless source, and a sink that forwards to `output`.
+    #[handler]
+    pub fn open(&self, output: SinkRef<u64>) -> (Streaming<u64>, SinkRef<u64>) {
+        let (input, received) = SinkRef::channel(&self.0).unwrap();
+        received.run(&self.0, output);
+        (of(0..).into_streaming(&self.0), input)
+    }
+}
+
 struct Host {
     system: ActorSystem,
     remote: Remote,
@@ -31,11 +50,15 @@ struct Host {
 
 impl Host {
     fn start() -> Self {
+        Self::bind("127.0.0.1:0")
+    }
+
+    fn bind(addr: &str) -> Self {
         let runtime = threads(1);
         let (system, remote) = runtime.block_on(async {
             let system = ActorSystem::new("host").unwrap();
             let remote = Remote::builder()
-                .bind("127.0.0.1:0")
+                .bind(addr)
                 .identity(Identity::development("a phrase that the tests share").unwrap())
                 .keep_alive(3 * SECOND, SECOND / 4)
                 .start(&system);
@@ -134,6 +157,99 @@ fn a_lost_node_fails_its_readers_and_writers() {
     let error = outside(collect(&client.system, shared.download)).unwrap_err();
     assert!(matches!(error.kind(), ErrorKind::Streaming(_)), "{error}");
     assert!(outside(upload).is_err());
+}
+
+/// A node in a child process, which shuts down when its stdin closes.
+struct Server {
+    process: Child,
+    addr: SocketAddr,
+}
+
+impl Server {
+    const BIND: &str = "AKT_TEST_STREAM_BIND";
+
+    fn spawn(addr: &str) -> Self {
+        let mut process = Command::new(std::env::current_exe().unwrap())
+            .args([
+                "--exact",
+                "remote::references_fail_when_a_process_ends_under_load",
+                "--nocapture",
+            ])
+            .env(Self::BIND, addr)
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .spawn()
+            .unwrap();
+        let mut lines = BufReader::new(process.stdout.as_mut().unwrap()).lines();
+        let addr = lines.find_map(|line| line.unwrap().split_once("listening on ")?.1.parse().ok());
+        Self {
+            process,
+            addr: addr.unwrap(),
+        }
+    }
+
+    fn main(addr: &str) {
+        let host = Host::bind(addr);
+        outside(host.system.spawn(Echo(host.system.clone())).name("echo")).unwrap();
+        println!("listening on {}", host.remote.local_addr());
+        std::io::stdin().read_line(&mut String::new()).unwrap();
+        outside(host.system.shutdown());
+    }
+}
+
+impl Drop for Server {
+    fn drop(&mut self) {
+        self.process.kill().unwrap();
+        self.process.wait().unwrap();
+    }
+}
+
+#[test]
+fn references_fail_when_a_process_ends_under_load() {
+    if let Ok(addr) = std::env::var(Server::BIND) {
+        return Server::main(&addr);
+    }
+    let (client, mut server) = (Host::start(), Server::spawn("127.0.0.1:0"));
+    let addr = server.addr;
+    for (is_graceful, restarts) in [(false, true), (true, true), (false, false)] {
+        let (output, echoed) = SinkRef::channel(&client.system).unwrap();
+        let (download, input) = client.runtime.block_on(soon(async {
+            // The first attempts after a restart can still use the old connection.
+            loop {
+                match client.remote.lookup::<Echo>(addr, "echo").await {
+                    Ok(echo) => break echo.open(output).await.unwrap(),
+                    Err(_) => tokio::task::yield_now().await,
+                }
+            }
+        }));
+        let upload = of(0..).run(&client.system, input);
+        let readers = [Source::try_from_stream(download).boxed(), echoed].map(|source| {
+            let (tracker, mut expected) = (Tracker::default(), 0..);
+            let in_order = sink::for_each(move |n: u64| assert_eq!(Some(n), expected.next()));
+            (tracker.track(source).run(&client.system, in_order), tracker)
+        });
+        until("the streams are under load", || {
+            readers
+                .iter()
+                .all(|(_, tracker)| tracker.pulled() > 4 * STREAM_BUFFER)
+        });
+
+        if is_graceful {
+            // `wait` closes stdin.
+            assert!(server.process.wait().unwrap().success());
+        }
+        server.process.kill().unwrap();
+        server.process.wait().unwrap();
+        if restarts {
+            server = Server::spawn(&addr.to_string());
+        }
+        for (reader, _) in readers {
+            let error = outside(reader).unwrap_err();
+            assert!(matches!(error.kind(), ErrorKind::Streaming(_)), "{error}");
+        }
+        let error = outside(upload).unwrap_err();
+        assert!(matches!(error.kind(), ErrorKind::SinkClosed), "{error}");
+    }
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use akt::base::limits::SHUTDOWN_TIMEOUT;
-use akt::stream::{ErrorKind, Source, sink};
+use akt::stream::{Error, ErrorKind, Source, sink};
 use akt::testkit::TestKit;
 use akt_tests::support::until;
 use futures_util::{StreamExt, TryStreamExt};
@@ -87,6 +87,59 @@ fn shutdown_drains_streams_and_reports_truncation() {
             error(&kit, of([1])).await.kind(),
             ErrorKind::Shutdown
         ));
+    });
+}
+
+#[test]
+fn shutdown_is_reported_wherever_a_fan_out_output_is_read() {
+    fn inner(source: Source<u64>) -> Source<u64> {
+        // `take` ends the outer source, so that shutdown does not cut it short itself.
+        Source::iter([source])
+            .take(1)
+            .flat_map_concat(|inner| inner)
+            .boxed()
+    }
+    let readers: [fn(_) -> _; 6] = [
+        inner,
+        |source| {
+            Source::iter([source])
+                .flat_map_merge(2, |inner| inner)
+                .boxed()
+        },
+        |source| inner(inner(source).async_boundary()).async_boundary(),
+        |source| {
+            inner(inner(source).fold(0, u64::max).async_boundary())
+                .take(1)
+                .boxed()
+        },
+        |source| inner(source).group_by(1, |_| (), |(), group| group),
+        |source| of([0]).transform(|first| first.chain(source)).boxed(),
+    ];
+    check(async move |kit| {
+        let mut outputs = Source::tick(SECOND)
+            .map(|_| 1_u64)
+            .broadcast_n(readers.len() + 3);
+        let mut output = || outputs.pop().unwrap();
+        let mut handles = Vec::from(readers.map(|read| collect(kit.system(), read(output()))));
+        handles.push(collect(kit.system(), output()));
+        let reference = inner(output()).into_streaming(kit.system());
+        let polled = output();
+        kit.time().advance(3 * SECOND).await;
+        kit.system().shutdown().await;
+
+        for (index, handle) in handles.into_iter().enumerate() {
+            let result = handle.await;
+            assert!(
+                matches!(
+                    result.as_ref().map_err(Error::kind),
+                    Err(ErrorKind::Shutdown)
+                ),
+                "{index}: {result:?}"
+            );
+        }
+        assert!(reference.try_collect::<Vec<_>>().await.is_err());
+        let error = polled.try_collect::<Vec<_>>().await.unwrap_err();
+        assert!(matches!(error.kind(), ErrorKind::Shutdown));
     });
 }
 

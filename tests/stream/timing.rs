@@ -4,7 +4,8 @@ use std::sync::Barrier;
 
 use akt::pattern::throttle::Throttle;
 use akt::stream::Source;
-use tokio::time::timeout;
+use futures_util::FutureExt;
+use tokio::time::{advance, timeout};
 
 use crate::support::*;
 
@@ -38,6 +39,19 @@ fn a_batch_times_out_from_its_first_element() {
         }
         input.fail("planned");
         assert_eq!(output.expect_error().await.to_string(), "planned");
+    });
+}
+
+#[test]
+fn a_batch_times_out_while_its_source_is_always_ready() {
+    check(async |kit| {
+        // The first poll moves the clock, so each element takes a second without waiting.
+        let slow = of(0..6).map(|n| {
+            advance(SECOND).now_or_never();
+            n
+        });
+        let batches = slow.boxed().batch_within(100, 2 * SECOND);
+        assert_eq!(all(&kit, batches).await, [[0, 1, 2], [3, 4, 5]]);
     });
 }
 

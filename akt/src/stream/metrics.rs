@@ -25,8 +25,8 @@ pub struct StageMetrics {
     pub elements_in: u64,
     /// The number of elements emitted.
     pub elements_out: u64,
-    /// The number of elements discarded by an overflow, a skipped error, or routing to a canceled
-    /// partition or substream. Filtering does not count.
+    /// The number of elements discarded by an overflow, a skipped error, or the cancellation of a
+    /// substream or an output of `partition` or `balance`. Filtering does not count.
     pub dropped: u64,
     /// The number of errors that were skipped, recovered or restarted from, or failed the stage.
     pub errors: u64,

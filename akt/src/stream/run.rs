@@ -12,7 +12,7 @@ use tracing::Instrument;
 
 use crate::dispatch::task;
 use crate::stream::engine::shutdown::{self, State};
-use crate::stream::engine::stop::{StopCause, StopSignals};
+use crate::stream::engine::stop::{StopCause, StopSignals, Truncation};
 use crate::stream::engine::task::{catch_panic, scoped};
 use crate::stream::error::{Error, ErrorKind};
 use crate::stream::metrics::Registry;
@@ -26,15 +26,17 @@ impl<T: Send + 'static, S: Elements<T>> Source<T, S> {
     /// In the `drain` phase of shutdown, the stream is [stopped](StreamControl::stop), and aborted
     /// if it exceeds the shutdown timeout. If that cuts it short, or it starts later, its result is
     /// [`ErrorKind::Shutdown`].
-    pub fn run<K: Sink<T>>(self, system: &ActorSystem, sink: K) -> StreamHandle<K::Output> {
+    pub fn run<K: Sink<T>>(mut self, system: &ActorSystem, sink: K) -> StreamHandle<K::Output> {
+        let truncation = Truncation::new(&mut self.links);
         let stops = self.links.stops.clone();
-        start(system, stops, Box::pin(sink.consume(self)))
+        start(system, stops, truncation, Box::pin(sink.consume(self)))
     }
 }
 
 fn start<R: Send + 'static>(
     system: &ActorSystem,
     stops: StopSignals,
+    truncation: Truncation,
     stream: BoxFuture<'static, Result<R, Error>>,
 ) -> StreamHandle<R> {
     let control = StreamControl {
@@ -59,7 +61,7 @@ fn start<R: Send + 'static>(
                 Either::Right((result, _)) => result,
             }
         });
-        let result = scoped(metrics, controlled).await;
+        let result = scoped(metrics, truncation.scope(controlled)).await;
         let result = result.and_then(|output| control.stops.check_complete().map(|()| output));
         if let Err(Err(error)) = sender.send(result) {
             log_unobserved(&error);

@@ -7,7 +7,8 @@ use std::sync::{Arc, LazyLock};
 
 use futures_util::future::BoxFuture;
 
-use crate::stream::engine::queue::{Capacity, Sender, queue};
+use crate::stream::engine::queue::{Capacity, Sender, Unread, queues};
+use crate::stream::engine::stop::Truncation;
 use crate::stream::engine::task::{Task, catch_panic};
 use crate::stream::error::Error;
 use crate::stream::source::Source;
@@ -22,28 +23,35 @@ where
     U: Send + 'static,
     F: Future<Output = Result<(), Error>> + Send + 'static,
 {
-    with_outputs(source, 1, capacity, |source, mut outputs| {
-        produce(source, outputs.remove(0))
-    })
+    with_outputs(
+        source,
+        1,
+        capacity,
+        Unread::Discard,
+        |source, mut outputs| produce(source, outputs.remove(0)),
+    )
     .remove(0)
 }
 
 /// Returns the `count` outputs of `produce`.
 pub(crate) fn with_outputs<T, U, F>(
-    source: Source<T>,
+    mut source: Source<T>,
     count: usize,
     capacity: Capacity,
+    unread: Unread,
     produce: impl FnOnce(Source<T>, Vec<Arc<Sender<U>>>) -> F,
 ) -> Vec<Source<U>>
 where
     U: Send + 'static,
     F: Future<Output = Result<(), Error>> + Send + 'static,
 {
+    let truncation = Truncation::new(&mut source.links);
     let links = source.links.clone();
-    let (senders, receivers): (Vec<_>, Vec<_>) = (0..count).map(|_| queue(capacity)).unzip();
+    let (senders, receivers) = queues(count, capacity, unread, &links.recorder);
     let senders: Vec<_> = senders.into_iter().map(Arc::new).collect();
     let start = lazy_task(finishing(
         Box::pin(produce(source, senders.clone())),
+        truncation,
         senders,
     ));
     let receivers = receivers.into_iter();
@@ -54,10 +62,11 @@ where
 
 fn finishing<U: Send + 'static>(
     produce: BoxFuture<'static, Result<(), Error>>,
+    truncation: Truncation,
     outputs: Vec<Arc<Sender<U>>>,
 ) -> BoxFuture<'static, ()> {
     Box::pin(async move {
-        let outcome = catch_panic(produce).await;
+        let outcome = truncation.scope(catch_panic(produce)).await;
         for output in outputs {
             output.finish(&outcome);
         }

@@ -18,7 +18,9 @@ use crate::base::limits::STREAM_BUFFER;
 use crate::base::time;
 use crate::dispatch::task::{self, Handle};
 use crate::stream::engine::operator::{Cooperative, Next};
+use crate::stream::engine::stop::UpstreamStops;
 use crate::stream::error::{Error, ErrorKind};
+use crate::stream::metrics::Recorder;
 use crate::stream::source::{Links, Source};
 
 /// The time between wakeups of a sender above which waking another thread costs little.
@@ -34,6 +36,18 @@ pub(crate) enum Capacity {
     /// One element, and only while the receiver is waiting for it.
     OnDemand,
 }
+
+/// What happens to the elements that are left in a queue when its receiver is dropped.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Unread {
+    Discard,
+    /// They are counted as dropped.
+    Count,
+    /// They move to another of the [`queues`], and are counted as dropped if none is left.
+    Redistribute,
+}
+
+type Shared<T> = Arc<Mutex<State<T>>>;
 
 struct State<T> {
     elements: VecDeque<T>,
@@ -61,7 +75,8 @@ fn unlock_and_wake<T>(waker: Option<Waker>, state: MutexGuard<'_, State<T>>) {
     }
 }
 
-pub(crate) fn queue<T>(capacity: Capacity) -> (Sender<T>, Receiver<T>) {
+/// Creates a queue that counts its unread elements as dropped in `recorder`.
+pub(crate) fn queue<T>(capacity: Capacity, recorder: Recorder) -> (Sender<T>, Receiver<T>) {
     let state = Arc::new(Mutex::new(State {
         elements: VecDeque::new(),
         capacity,
@@ -76,11 +91,68 @@ pub(crate) fn queue<T>(capacity: Capacity) -> (Sender<T>, Receiver<T>) {
             state,
             batch: VecDeque::new(),
             woke_sender: None,
+            siblings: None,
+            recorder,
         },
     )
 }
 
-pub(crate) struct Sender<T>(Arc<Mutex<State<T>>>);
+/// Creates the queues for the outputs of one task.
+pub(crate) fn queues<T>(
+    count: usize,
+    capacity: Capacity,
+    unread: Unread,
+    recorder: &Recorder,
+) -> (Vec<Sender<T>>, Vec<Receiver<T>>) {
+    let recorder = match unread {
+        Unread::Discard => Recorder::default(),
+        Unread::Count | Unread::Redistribute => recorder.clone(),
+    };
+    let (senders, mut receivers): (Vec<Sender<T>>, Vec<Receiver<T>>) = (0..count)
+        .map(|_| queue(capacity, recorder.clone()))
+        .unzip();
+    if unread == Unread::Redistribute {
+        let all: Arc<[_]> = senders.iter().map(|sender| Arc::clone(&sender.0)).collect();
+        for receiver in &mut receivers {
+            receiver.siblings = Some(Arc::clone(&all));
+        }
+    }
+    (senders, receivers)
+}
+
+/// An element on its way to one of several queues. It is counted as dropped unless one takes it.
+pub(crate) struct Routed<'a, T> {
+    element: Option<T>,
+    recorder: &'a Recorder,
+}
+
+impl<'a, T> Routed<'a, T> {
+    pub(crate) fn new(element: T, recorder: &'a Recorder) -> Self {
+        Self {
+            element: Some(element),
+            recorder,
+        }
+    }
+
+    /// See [`Sender::poll_send`].
+    pub(crate) fn poll_send(&mut self, output: &Sender<T>, cx: &Context<'_>) -> Poll<bool> {
+        output.poll_send(&mut self.element, cx)
+    }
+
+    pub(crate) async fn send(mut self, output: &Sender<T>) {
+        poll_fn(|cx| self.poll_send(output, cx)).await;
+    }
+}
+
+impl<T> Drop for Routed<'_, T> {
+    fn drop(&mut self) {
+        if self.element.is_some() {
+            self.recorder.dropped();
+        }
+    }
+}
+
+pub(crate) struct Sender<T>(Shared<T>);
 
 impl<T> Sender<T> {
     /// Takes the element once there is capacity. Returns `false` if the receiver was dropped.
@@ -132,9 +204,12 @@ impl<T> Drop for Sender<T> {
 }
 
 pub(crate) struct Receiver<T> {
-    state: Arc<Mutex<State<T>>>,
+    state: Shared<T>,
     batch: VecDeque<T>,
     woke_sender: Option<Instant>,
+    /// The queues that take over the unread elements.
+    siblings: Option<Arc<[Shared<T>]>>,
+    recorder: Recorder,
 }
 
 impl<T: Send + 'static> Receiver<T> {
@@ -144,11 +219,15 @@ impl<T: Send + 'static> Receiver<T> {
         links: Links,
         on_empty: impl Fn() + Send + 'static,
     ) -> Source<T> {
+        let upstream = UpstreamStops(links.stops.clone());
         let elements = stream::poll_fn(move |cx| match self.batch.pop_front() {
             Some(element) => Poll::Ready(Some(Ok(element))),
             None => {
                 on_empty();
-                self.poll_shared(cx)
+                match self.poll_shared(cx) {
+                    Poll::Ready(None) => Poll::Ready(upstream.unreported_error().map(Err)),
+                    next => next,
+                }
             }
         });
         Source::new(elements, links)
@@ -202,7 +281,30 @@ impl<T> Drop for Receiver<T> {
         let mut state = self.state.lock();
         state.canceled = true;
         // Destructors are user code, so they run after the lock is released.
-        let _unread = mem::take(&mut state.elements);
+        let mut unread = mem::take(&mut state.elements);
         unlock_and_wake(state.sender.take(), state);
+        if let Some(siblings) = &self.siblings {
+            redistribute(&mut unread, siblings);
+        }
+        for _ in 0..unread.len() + self.batch.len() {
+            self.recorder.dropped();
+        }
+    }
+}
+
+/// Moves elements to a queue that is still read, preferably one with demand. This works after the
+/// sender has finished too, because elements come before the outcome.
+fn redistribute<T>(elements: &mut VecDeque<T>, queues: &[Shared<T>]) {
+    for needs_demand in [true, false] {
+        for queue in queues {
+            if elements.is_empty() {
+                return;
+            }
+            let mut state = queue.lock();
+            if !state.canceled && (!needs_demand || state.receiver.is_some()) {
+                state.elements.append(elements);
+                unlock_and_wake(state.receiver.take(), state);
+            }
+        }
     }
 }

@@ -1,4 +1,8 @@
 //! Graceful stop. A signal ends each source, and the end follows the elements to the sink.
+//!
+//! A stream that shutdown cut short must fail. Its links list the sources that were known when it
+//! was built. A fan-out can also be read through a source that they omit, such as the inner source
+//! of a flat-map, so each task has a [`Truncation`] flag that the queues that it reads can set.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -107,6 +111,53 @@ impl StopSignals {
             Err(ErrorKind::Shutdown.into())
         } else {
             Ok(())
+        }
+    }
+}
+
+tokio::task_local! {
+    static TRUNCATION: Truncation;
+}
+
+/// Records that a task has read from a source that shutdown ended early.
+#[derive(Clone)]
+pub(crate) struct Truncation(Arc<StopSignal>);
+
+impl Truncation {
+    /// Creates a flag that [`StopSignals::check_complete`] on `links` includes.
+    pub(crate) fn new(links: &mut Links) -> Self {
+        let (signal, own) = StopSignal::new();
+        links.stops.extend(own.stops);
+        Self(signal)
+    }
+
+    /// Makes this the flag of the queues that `future` reads.
+    pub(crate) fn scope<F: Future>(self, future: F) -> impl Future<Output = F::Output> {
+        TRUNCATION.scope(self, future)
+    }
+}
+
+/// The signals upstream of a queue. Sets the reading task's [`Truncation`] flag on drop, which
+/// comes before the next stage sees the end.
+pub(crate) struct UpstreamStops(pub(crate) StopSignals);
+
+impl UpstreamStops {
+    /// Returns the error to end with if the queue is polled outside of a stream's tasks.
+    pub(crate) fn unreported_error(&self) -> Option<Error> {
+        let is_outside = TRUNCATION.try_with(|_| ()).is_err();
+        self.0.check_complete().err().filter(|_| is_outside)
+    }
+}
+
+impl Drop for UpstreamStops {
+    fn drop(&mut self) {
+        if self.0.check_complete().is_err() {
+            let _ = TRUNCATION.try_with(|Truncation(signal)| {
+                signal
+                    .state
+                    .store(StopCause::Shutdown as u8, Ordering::Relaxed);
+                signal.observed.store(true, Ordering::Relaxed);
+            });
         }
     }
 }

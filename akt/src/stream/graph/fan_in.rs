@@ -1,7 +1,7 @@
 //! Junctions with several inputs and one output. They need no task or queue.
 
 use std::collections::VecDeque;
-use std::task::{Context, Poll};
+use std::task::{Context, Poll, ready};
 
 use futures_util::StreamExt;
 use futures_util::stream::{self, FusedStream};
@@ -94,16 +94,13 @@ impl<T: Send + 'static, S: Elements<T>> Source<T, S> {
         weighted(inputs.collect())
     }
 
-    /// Emits the latest element of every source whenever one emits, once all have emitted.
+    /// Emits the latest element of every source whenever one emits, once all have emitted. Ends
+    /// early if a source ends without an element.
     pub fn merge_latest(sources: impl IntoIterator<Item = Self>) -> Source<Vec<T>>
     where
         T: Clone,
     {
-        let sources = sources.into_iter().enumerate();
-        let indexed: Vec<_> = sources
-            .map(|(index, source)| source.map(move |element| (index, element)).boxed())
-            .collect();
-        latest(indexed)
+        latest(sources.into_iter().map(Self::boxed).collect())
     }
 
     /// Merges sources in the order of their elements' sequence numbers, which start at 0 and ascend
@@ -167,13 +164,29 @@ fn weighted<T: Send + 'static>(mut inputs: VecDeque<(usize, Source<T>)>) -> Sour
     })
 }
 
-fn latest<T: Clone + Send + 'static>(inputs: Vec<Source<(usize, T)>>) -> Source<Vec<T>> {
-    let mut latest = vec![None; inputs.len()];
-    let snapshots = Source::merge_all(inputs).filter_map(move |(index, element)| {
-        *latest.get_mut(index)? = Some(element);
-        latest.iter().cloned().collect()
+fn latest<T: Clone + Send + 'static>(inputs: Vec<Source<T>>) -> Source<Vec<T>> {
+    let mut latest: Vec<Option<T>> = vec![None; inputs.len()];
+    // `None` marks the end of an input.
+    let events = inputs.into_iter().enumerate().map(|(index, input)| {
+        let elements = input.map(move |element| (index, Some(element)));
+        elements
+            .transform(|elements| elements.chain(stream::iter([Ok((index, None))])))
+            .boxed()
     });
-    snapshots.boxed()
+    let mut events = Source::merge_all(events);
+    junction(events.links.clone(), move |cx| {
+        while let Some((index, element)) = ready!(events.poll_next_unpin(cx)?) {
+            match (latest.get_mut(index), element) {
+                (Some(slot), Some(element)) => *slot = Some(element),
+                (Some(None), None) => break,
+                _ => continue,
+            }
+            if let Some(row) = latest.iter().cloned().collect::<Option<Vec<T>>>() {
+                return Poll::Ready(Some(Ok(row)));
+            }
+        }
+        Poll::Ready(None)
+    })
 }
 
 fn in_sequence<T: Send + 'static>(

@@ -8,7 +8,7 @@ use futures_util::TryStreamExt;
 
 use crate::base::limits::STREAM_SIZE_MAX;
 use crate::stream::engine::producer::with_outputs;
-use crate::stream::engine::queue::{Capacity, Sender};
+use crate::stream::engine::queue::{Capacity, Routed, Sender, Unread};
 use crate::stream::error::{Error, ErrorKind};
 use crate::stream::source::{Elements, Source};
 
@@ -34,11 +34,20 @@ impl<T: Send + 'static, S: Elements<T>> Source<T, S> {
         T: Clone,
     {
         let outputs = self.checked("number of outputs", outputs);
-        with_outputs(self.boxed(), outputs, Capacity::Batched, broadcast)
+        with_outputs(
+            self.boxed(),
+            outputs,
+            Capacity::Batched,
+            Unread::Discard,
+            broadcast,
+        )
     }
 
     /// Sends each element to one of the outputs that have demand, round-robin. No elements queue up
     /// behind a slow output.
+    ///
+    /// If an output is dropped before it reads an element that it requested, another output emits
+    /// that element, possibly after later ones.
     pub fn balance<const N: usize>(self) -> [Source<T>; N] {
         array(self.balance_n(N))
     }
@@ -46,7 +55,13 @@ impl<T: Send + 'static, S: Elements<T>> Source<T, S> {
     /// Like [`balance`](Self::balance), with the number of outputs chosen at run time.
     pub fn balance_n(mut self, outputs: usize) -> Vec<Source<T>> {
         let outputs = self.checked("number of outputs", outputs);
-        with_outputs(self.boxed(), outputs, Capacity::OnDemand, balance)
+        with_outputs(
+            self.boxed(),
+            outputs,
+            Capacity::OnDemand,
+            Unread::Redistribute,
+            balance,
+        )
     }
 
     /// Sends each element to the output with the index that `select` returns, or fails with
@@ -68,7 +83,13 @@ impl<T: Send + 'static, S: Elements<T>> Source<T, S> {
     ) -> Vec<Source<T>> {
         let outputs = self.checked("number of outputs", outputs);
         let indexed = self.map(move |element| (select(&element), element));
-        with_outputs(indexed.boxed(), outputs, Capacity::Batched, partition)
+        with_outputs(
+            indexed.boxed(),
+            outputs,
+            Capacity::Batched,
+            Unread::Count,
+            partition,
+        )
     }
 }
 
@@ -111,10 +132,11 @@ async fn balance<T: Send + 'static>(
     outputs: Outputs<T>,
 ) -> Result<(), Error> {
     let mut rotation = outputs.iter().cycle();
-    while let mut element @ Some(_) = source.try_next().await? {
+    while let Some(element) = source.try_next().await? {
+        let mut element = Routed::new(element, &source.links.recorder);
         poll_fn(|cx| {
             let mut round = rotation.by_ref().take(outputs.len());
-            if round.any(|output| output.poll_send(&mut element, cx) == Poll::Ready(true)) {
+            if round.any(|output| element.poll_send(output, cx) == Poll::Ready(true)) {
                 Poll::Ready(())
             } else {
                 Poll::Pending
@@ -131,9 +153,9 @@ async fn partition<T: Send + 'static>(
 ) -> Result<(), Error> {
     while let Some((index, element)) = source.try_next().await? {
         let output = outputs.get(index).ok_or(ErrorKind::NoSuchOutput(index))?;
-        if !output.send(element).await {
-            source.links.recorder.dropped();
-        }
+        Routed::new(element, &source.links.recorder)
+            .send(output)
+            .await;
     }
     Ok(())
 }

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use futures_util::TryStreamExt;
 
 use crate::stream::engine::producer::with_output;
-use crate::stream::engine::queue::{Capacity, Sender, queue};
+use crate::stream::engine::queue::{Capacity, Routed, Sender, queue};
 use crate::stream::engine::task::catch_panic;
 use crate::stream::error::{Error, ErrorKind};
 use crate::stream::source::{Elements, Links, Source};
@@ -78,7 +78,7 @@ enum Cut {
 }
 
 fn open<T: Send + 'static>(links: &Links) -> (Sender<T>, Source<T>) {
-    let (sender, receiver) = queue(Capacity::Batched);
+    let (sender, receiver) = queue(Capacity::Batched, links.recorder.clone());
     (sender, receiver.into_source(links.clone(), || ()))
 }
 
@@ -96,6 +96,7 @@ where
     let outcome = catch_panic(async {
         let mut indices = HashMap::new();
         while let Some((key, element)) = source.try_next().await? {
+            let element = Routed::new(element, &source.links.recorder);
             let index = match indices.entry(key) {
                 Entry::Occupied(entry) => *entry.get(),
                 Entry::Vacant(_) if senders.len() == max_keys => {
@@ -108,10 +109,8 @@ where
                     *entry.insert(senders.len() - 1)
                 }
             };
-            if let Some(sender) = senders.get(index)
-                && !sender.send(element).await
-            {
-                source.links.recorder.dropped();
+            if let Some(sender) = senders.get(index) {
+                element.send(sender).await;
             }
         }
         Ok(())
@@ -130,6 +129,7 @@ async fn split<T: Send + 'static>(
     let mut current: Option<Sender<T>> = None;
     let outcome = catch_panic(async {
         while let Some((cut, element)) = source.try_next().await? {
+            let element = Routed::new(element, &source.links.recorder);
             if let Some(sender) = current.take_if(|_| cut == Some(Cut::Before)) {
                 sender.finish(&Ok(()));
             }
@@ -141,9 +141,7 @@ async fn split<T: Send + 'static>(
                     none.insert(sender)
                 }
             };
-            if !sender.send(element).await {
-                source.links.recorder.dropped();
-            }
+            element.send(sender).await;
             if let Some(sender) = current.take_if(|_| cut == Some(Cut::After)) {
                 sender.finish(&Ok(()));
             }

@@ -17,13 +17,16 @@ use crate::stream::source::{Elements, Source};
 
 impl<T: Send + 'static, S: Elements<T>> Source<T, S> {
     /// Groups elements into batches of `size`. A partial batch is emitted when the source ends or
-    /// fails.
+    /// returns an error.
     pub fn batch(self, size: usize) -> Source<Vec<T>, impl Elements<Vec<T>>> {
         self.batched(size, None)
     }
 
     /// Like [`batch`](Self::batch), but also emits a partial batch `max_wait` after its first
     /// element. Batches are never empty.
+    ///
+    /// The time is checked when an element arrives and while upstream waits or yields. Put an
+    /// [`async_boundary`](Self::async_boundary) first if upstream computes for long between elements.
     pub fn batch_within(
         self,
         size: usize,
@@ -124,10 +127,13 @@ impl<T: Send + 'static> Operator<T> for Batch<T> {
         while self.elements.len() < self.size {
             match input.as_mut().poll_next(cx) {
                 Poll::Ready(Some(Ok(element))) => {
-                    if self.elements.is_empty() {
-                        self.deadline = self.max_wait.map(|wait| time::later(time::now(), wait));
-                    }
                     self.elements.push(element);
+                    if let Some(wait) = self.max_wait {
+                        let now = time::now();
+                        if now >= *self.deadline.get_or_insert_with(|| time::later(now, wait)) {
+                            break;
+                        }
+                    }
                 }
                 Poll::Ready(end) => {
                     let error = end.and_then(Result::err);
