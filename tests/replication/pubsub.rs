@@ -74,6 +74,27 @@ impl Member {
         self.inbox(|inbox| self.topic().subscribe(inbox))
     }
 
+    /// Spawns a suspended inbox with a mailbox for one message.
+    fn suspended_inbox(&self) -> InboxRef {
+        let spawn = self
+            .node
+            .system
+            .spawn(Inbox::default())
+            .mailbox(MailboxKind::bounded(1));
+        let inbox = self.node.run(async { spawn.await.unwrap() });
+        inbox.suspend().unwrap();
+        until("the subscriber is suspended", || inbox.is_suspended());
+        inbox
+    }
+
+    fn full_inbox(&self) -> InboxRef {
+        let inbox = self.suspended_inbox();
+        let filler = self.node.system.topic::<String>("filler").unwrap();
+        filler.subscribe(&inbox).unwrap();
+        assert_eq!(filler.publish(String::new()).taken, 1);
+        inbox
+    }
+
     fn ids(&self, inbox: &InboxRef) -> Vec<u64> {
         self.node.run(async { inbox.ids().await.unwrap() })
     }
@@ -215,14 +236,7 @@ fn paused_node_does_not_block_others() {
 #[test]
 fn message_that_a_full_mailbox_dropped_can_be_retried() {
     let [a, b, _c] = members();
-    let spawn = b
-        .node
-        .system
-        .spawn(Inbox::default())
-        .mailbox(MailboxKind::bounded(1));
-    let slow = b.node.run(async { spawn.await.unwrap() });
-    slow.suspend().unwrap();
-    until("the subscriber is suspended", || slow.is_suspended());
+    let slow = b.suspended_inbox();
     b.inbox(|_| b.topic().subscribe(&slow));
     let publish = |id: u64| {
         a.node
@@ -298,19 +312,45 @@ fn bad_input_is_a_typed_error() {
 }
 
 #[test]
-fn retry_reaches_a_group_on_a_node_that_knows_the_id() {
+fn retry_reaches_only_the_groups_that_lack_the_message() {
     let [a, b, _c] = members();
     let publish = || {
         a.node
             .run(a.topic().publish_with_id("7", Order { id: 7 }))
             .unwrap()
     };
+    let auditor = b.subscriber();
     let first = b.inbox(|inbox| b.topic().subscribe_group("first", inbox));
+    let full = b.full_inbox();
+    b.inbox(|_| b.topic().subscribe_group("second", &full));
     assert_eq!(publish().failed, []);
-    let second = b.inbox(|inbox| b.topic().subscribe_group("second", inbox));
+    let [second, third] =
+        ["second", "third"].map(|group| b.inbox(|inbox| b.topic().subscribe_group(group, inbox)));
     for _ in 0..2 {
         assert_eq!(publish().failed, []);
     }
-    assert_eq!(b.ids(&first), [7]);
-    assert_eq!(b.ids(&second), [7]);
+    assert_eq!(
+        [auditor, first, second, third].map(|inbox| b.ids(&inbox)),
+        [[7]; 4]
+    );
+}
+
+#[test]
+fn concurrent_attempts_are_not_acknowledged_unless_one_is_delivered() {
+    let a = Member::start(Node::start("one", &[], |grains| grains));
+    let full = a.full_inbox();
+    a.topic().subscribe(&full).unwrap();
+    let attempts = || {
+        let topic = a.topic();
+        for _ in 0..2000 {
+            let receipt = a.node.run(topic.publish_with_id("7", Order { id: 7 }));
+            assert_eq!(receipt.unwrap().accepted, []);
+        }
+    };
+    std::thread::scope(|scope| {
+        for _ in 0..4 {
+            scope.spawn(attempts);
+        }
+    });
+    assert_eq!(a.pubsub.stats().duplicates, 0);
 }

@@ -2,18 +2,13 @@
 
 use std::collections::{HashMap, VecDeque};
 
+use crate::pattern::topic::relay::Audience;
+
 pub(super) struct Window {
     capacity: usize,
     order: VecDeque<u128>,
-    /// The groups that each message was delivered to.
-    ids: HashMap<u128, Vec<u64>>,
-}
-
-/// What an insertion added to the window.
-pub(super) struct Insertion {
-    id: u128,
-    is_new_id: bool,
-    pub(super) groups: Vec<u64>,
+    /// The audiences in which a mailbox accepted each message.
+    ids: HashMap<u128, Vec<Audience>>,
 }
 
 impl Window {
@@ -25,38 +20,22 @@ impl Window {
         }
     }
 
-    /// Returns `None` if the ID is known for all of `groups`.
-    pub(super) fn insert(&mut self, id: u128, groups: &[u64]) -> Option<Insertion> {
-        let is_new_id = !self.ids.contains_key(&id);
+    pub(super) fn get(&self, id: u128) -> &[Audience] {
+        self.ids.get(&id).map_or(&[], Vec::as_slice)
+    }
+
+    pub(super) fn insert(&mut self, id: u128, audience: Audience) {
         let known = self.ids.entry(id).or_default();
-        let mut groups = groups.to_vec();
-        groups.retain(|group| !known.contains(group));
-        known.extend_from_slice(&groups);
-        if is_new_id {
+        if known.is_empty() {
             self.order.push_back(id);
+        }
+        if !known.contains(&audience) {
+            known.push(audience);
         }
         if self.order.len() > self.capacity
             && let Some(oldest) = self.order.pop_front()
         {
             self.ids.remove(&oldest);
-        }
-        (is_new_id || !groups.is_empty()).then_some(Insertion {
-            id,
-            is_new_id,
-            groups,
-        })
-    }
-
-    /// Undoes a recent insertion.
-    pub(super) fn remove(&mut self, insertion: &Insertion) {
-        let id = insertion.id;
-        if insertion.is_new_id
-            && let Some(index) = self.order.iter().rposition(|known| *known == id)
-        {
-            self.order.remove(index);
-            self.ids.remove(&id);
-        } else if let Some(known) = self.ids.get_mut(&id) {
-            known.retain(|group| !insertion.groups.contains(group));
         }
     }
 }

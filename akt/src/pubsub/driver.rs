@@ -15,6 +15,7 @@ use crate::base::{limits, time};
 use crate::cluster::Cluster;
 use crate::cluster::service::framing::Reader;
 use crate::cluster::service::{Link, LinkError, Service};
+use crate::pattern::topic::relay::Audience;
 use crate::pattern::topic::{Published, Topic};
 use crate::pubsub::dedup::Window;
 use crate::pubsub::directory::Directory;
@@ -49,6 +50,8 @@ pub(super) struct Driver {
     version: AtomicU64,
     /// Signals that the directory changed or a request finished.
     progress: watch::Sender<()>,
+    /// Held while a message with an ID is delivered, so that another attempt sees the outcome.
+    /// Locked before a topic registry.
     delivered: Mutex<Window>,
     is_closed: AtomicBool,
 }
@@ -118,7 +121,8 @@ impl Driver {
         self.wait(limits::SERVICE_FLUSH_TIMEOUT, is_idle).await;
     }
 
-    /// Delivers a message to this node's subscribers. A duplicate counts as taken.
+    /// Delivers a message to this node's subscribers, except to the audiences that have accepted
+    /// its ID before. These count as having taken it.
     pub(super) fn deliver<M: Clone + Send + 'static>(
         &self,
         topic: &Topic<M>,
@@ -126,25 +130,27 @@ impl Driver {
         id: Option<u128>,
         groups: &[u64],
     ) -> Published {
-        let insertion = id.and_then(|id| self.delivered.lock().insert(id, groups));
-        if id.is_some() && insertion.is_none() {
-            self.counters.duplicates.fetch_add(1, Relaxed);
-            return Published {
-                taken: 1,
-                dropped: 0,
-            };
-        }
-        let groups = insertion
-            .as_ref()
-            .map_or(groups, |new| new.groups.as_slice());
-        let published = topic.deliver(message, |group| groups.contains(&group));
+        let is_selected = |audience: Audience| audience.is_none_or(|group| groups.contains(&group));
+        let published = if let Some(id) = id {
+            let mut window = self.delivered.lock();
+            let known = window.get(id).to_vec();
+            let mut published = topic.deliver(
+                message,
+                |audience| is_selected(audience) && !known.contains(&audience),
+                |audience| window.insert(id, audience),
+            );
+            if known.into_iter().any(is_selected) {
+                self.counters.duplicates.fetch_add(1, Relaxed);
+                published.taken += 1;
+            }
+            published
+        } else {
+            topic.deliver(message, is_selected, |_| ())
+        };
         if published.taken == 0 || published.dropped > 0 {
             self.counters
                 .dropped
                 .fetch_add(published.dropped.max(1) as u64, Relaxed);
-        }
-        if let (0, Some(insertion)) = (published.taken, &insertion) {
-            self.delivered.lock().remove(insertion);
         }
         published
     }

@@ -75,7 +75,8 @@ impl<M: Wire + Clone> ClusterTopic<M> {
     /// Like [`publish_acked`](Self::publish_acked), but safe to retry, also from another node.
     ///
     /// A node that has [recently](crate::pubsub::PubSubBuilder::dedup_window) accepted this ID on
-    /// this topic acknowledges the message without delivering it again.
+    /// this topic acknowledges the message without delivering it again. It keeps track of each
+    /// group separately, so a retry still reaches a group that lacks the message.
     ///
     /// # Errors
     ///

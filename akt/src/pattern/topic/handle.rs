@@ -12,7 +12,7 @@ use crate::actor::{
 use crate::pattern::topic::members::{Key, Ring, Sent, Subject, Subscriber};
 use crate::pattern::topic::name::Pattern;
 use crate::pattern::topic::registry::{Inner, Registry, TopicError, Topics};
-use crate::pattern::topic::relay::Relay;
+use crate::pattern::topic::relay::{Audience, Relay};
 use crate::system::ActorSystem;
 
 impl ActorSystem {
@@ -120,7 +120,7 @@ impl<M: Clone + Send + 'static> Topic<M> {
             Some(relay) => relay.publish(self, message),
             None => {
                 self.count_published(0);
-                self.deliver(message, |_| true)
+                self.deliver(message, |_| true, |_| ())
             }
         }
     }
@@ -137,16 +137,25 @@ impl<M: Clone + Send + 'static> Topic<M> {
         }
     }
 
-    /// Sends a message to this node's subscribers, and to the groups whose ID is selected.
-    pub(crate) fn deliver(&self, message: M, is_selected: impl Fn(u64) -> bool) -> Published {
+    /// Sends a message to the selected audiences on this node. Calls `on_taken` for each copy that
+    /// a mailbox accepts.
+    pub(crate) fn deliver(
+        &self,
+        message: M,
+        is_selected: impl Fn(Audience) -> bool,
+        mut on_taken: impl FnMut(Audience),
+    ) -> Published {
         let routes = self.registry.routes(&self.inner);
         let mut published = Published {
             taken: 0,
             dropped: 0,
         };
-        for subscriber in &routes.singles {
+        for subscriber in routes.singles.iter().take_while(|_| is_selected(None)) {
             match subscriber.send(message.clone()) {
-                Sent::Taken => published.taken += 1,
+                Sent::Taken => {
+                    published.taken += 1;
+                    on_taken(None);
+                }
                 Sent::Gone(_) => self.forget(subscriber),
                 Sent::Refused(fault, _) => {
                     published.dropped += 1;
@@ -154,8 +163,16 @@ impl<M: Clone + Send + 'static> Topic<M> {
                 }
             }
         }
-        for group in routes.groups.iter().filter(|group| is_selected(group.id)) {
+        for group in routes
+            .groups
+            .iter()
+            .filter(|group| is_selected(Some(group.id)))
+        {
+            let before = published.taken;
             self.publish_to(group, message.clone(), &mut published);
+            if published.taken > before {
+                on_taken(Some(group.id));
+            }
         }
         published
     }

@@ -18,6 +18,9 @@ pub(crate) trait Relay<M>: Send + Sync {
 /// Called under the registry's lock with 1 for a new subscription, and -1 for one that ended.
 pub(crate) type Observer = Box<dyn Fn(Filter, i64) + Send + Sync>;
 
+/// The ID of a group, or `None` for all subscribers outside of groups.
+pub(crate) type Audience = Option<u64>;
+
 /// A subscription without its actor.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Filter {
