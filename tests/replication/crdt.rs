@@ -1,5 +1,6 @@
 //! Consistency levels, membership changes, subscriptions and errors of replicated data.
 
+use std::marker::PhantomData;
 use std::panic::AssertUnwindSafe;
 use std::time::Duration;
 
@@ -9,9 +10,12 @@ use akt::crdt::{
     ReplicatorError,
 };
 use akt::prelude::*;
-use akt_tests::nodes::{Node, PATIENCE, three, until};
+use akt::wire::Wire;
+use akt_tests::nodes::{Node, PATIENCE, three};
 use futures_util::FutureExt;
 use tokio::sync::mpsc;
+
+use crate::pubsub::{Order, OrderV2};
 
 fn builder(node: &Node) -> ReplicatorBuilder {
     Replicator::builder(&node.cluster).timeout(PATIENCE)
@@ -89,25 +93,6 @@ fn crashed_replica_blocks_all_but_not_majority() {
     assert!(a.run(akt_tests::is_pending(&mut all)));
     assert!(first.forget(crashed));
     assert_eq!(a.run(all), Ok(()));
-}
-
-#[test]
-fn only_selected_members_are_replicas() {
-    let [a, b, c] = three(|grains| grains);
-    let start = |node: &Node| {
-        node.run(
-            builder(node)
-                .replicas(|member| &*member.name != "three")
-                .start(),
-        )
-    };
-    assert!(matches!(start(&c), Err(ReplicatorError::NotAReplica)));
-    c.kill();
-    let (first, second) = (start(&a).unwrap(), start(&b).unwrap());
-    assert_eq!(first.replicas().len(), 2);
-    a.run(first.delete(&Key::<GCounter>::new("key"), Local))
-        .unwrap();
-    until("the deletion arrives", || second.stats().tombstones == 1);
 }
 
 #[tokio::test(start_paused = true)]
@@ -238,40 +223,64 @@ async fn subscribers_get_the_latest_value_and_the_deletion() {
     assert!(next().is_none());
 }
 
-#[message]
+#[message(name = "test.Page")]
 struct Page<T> {
     items: Vec<T>,
 }
 
+#[message(name = "test.Id")]
+struct Id<T: Send + Sync + 'static>(u64, PhantomData<T>);
+
+mod other {
+    #[akt::message(name = "test.OtherOrder")]
+    pub struct Order(u8);
+}
+
 #[tokio::test(start_paused = true)]
 async fn type_arguments_are_part_of_the_key_type() {
+    fn key<T: Wire>() -> String {
+        format!("{:?}", Key::<LWWRegister<T>>::new("key"))
+    }
     let cluster = single_node();
     let data = Replicator::builder(&cluster).start().await.unwrap();
-    let numbers = Key::<LWWRegister<Page<u8>>>::new("page");
-    data.update(&numbers, Local, |page| page.set(&Page { items: vec![1] }))
+    let numbers = Key::<LWWRegister<Vec<Page<u8>>>>::new("pages");
+    data.update(&numbers, Local, |pages| pages.set(&Vec::new()))
         .await
         .unwrap();
-    let texts = Key::<LWWRegister<Page<String>>>::new("page");
-    let result = data
-        .update(&texts, Local, |page| page.set(&Page { items: Vec::new() }))
-        .await;
-    assert!(matches!(result, Err(CrdtError::WrongType { .. })));
+    let texts = Key::<LWWRegister<Vec<Page<String>>>>::new("pages");
+    let error = CrdtError::WrongType {
+        expected: "LWWRegister<list<test.Page<string>>>".into(),
+        found: "LWWRegister<list<test.Page<u8>>>".into(),
+    };
+    assert_eq!(data.get(&texts, Local).await.err(), Some(error));
+
+    // These names are stored in snapshots.
+    for (key, name) in [
+        (key::<Page<Order>>(), "test.Page<test.Order>"),
+        (key::<Page<OrderV2>>(), "test.Page<test.Order>"),
+        (key::<Page<other::Order>>(), "test.Page<test.OtherOrder>"),
+        (
+            key::<Option<Page<(u8, Page<[u8; 4]>)>>>(),
+            "option<test.Page<tuple<u8, test.Page<array<u8, 4>>>>>",
+        ),
+        (key::<Vec<Id<Duration>>>(), "list<test.Id<Duration>>"),
+    ] {
+        assert_eq!(key, format!("Key<LWWRegister<{name}>>(key)"));
+    }
 }
 
 #[tokio::test]
 async fn replicas_are_selected_by_role() {
-    let node = akt::Node::builder("test")
-        .roles(["data"])
-        .start()
-        .await
-        .unwrap();
-    let start = |role: &'static str| Replicator::builder(node.cluster()).role(role).start();
-    assert!(matches!(
-        start("web").await,
-        Err(ReplicatorError::NotAReplica)
-    ));
-    start("data").await.unwrap();
-    node.shutdown().await;
+    for (role, is_client) in [("data", false), ("web", true)] {
+        let node = akt::Node::builder("test")
+            .roles(["data"])
+            .start()
+            .await
+            .unwrap();
+        let data = Replicator::builder(node.cluster()).role(role).start();
+        assert_eq!(data.await.unwrap().is_client(), is_client);
+        node.shutdown().await;
+    }
 }
 
 #[test]

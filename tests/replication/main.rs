@@ -1,5 +1,6 @@
 //! Replicated data and cluster-wide topics, on nodes connected by QUIC over loopback.
 
+mod client;
 mod crdt;
 mod pubsub;
 mod snapshot;

@@ -233,6 +233,14 @@ pub const CRDT_TRANSFER_BYTES: usize = 1 << 30;
 /// Bytes queued for one replica at which further messages are dropped and left to anti-entropy.
 pub const CRDT_QUEUE_BYTES: usize = 32 << 20;
 
+/// How long a client of the replicas keeps a key after its last use. Set by
+/// `ReplicatorBuilder::cache_for`.
+pub const CRDT_CACHE_FOR: Duration = Duration::from_secs(60);
+
+/// Number of evicted keys that a client remembers having written. Beyond it, the client becomes a
+/// new writer.
+pub const CRDT_CLIENT_WRITTEN_KEYS: usize = 65_536;
+
 /// Maximum number of reads and writes that wait for other replicas.
 pub const CRDT_PENDING_REQUESTS: usize = 65_536;
 

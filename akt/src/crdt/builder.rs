@@ -30,6 +30,7 @@ pub struct ReplicatorBuilder {
     is_replica: Selector,
     timeout: Duration,
     anti_entropy_interval: Duration,
+    cache_for: Duration,
     snapshot_file: Option<PathBuf>,
     snapshot_interval: Duration,
 }
@@ -47,12 +48,14 @@ impl ReplicatorBuilder {
             is_replica: Box::new(|_| true),
             timeout: limits::CRDT_TIMEOUT,
             anti_entropy_interval: limits::CRDT_ANTI_ENTROPY_INTERVAL,
+            cache_for: limits::CRDT_CACHE_FOR,
             snapshot_file: None,
             snapshot_interval: limits::CRDT_SNAPSHOT_INTERVAL,
         }
     }
 
-    /// Replicates only among the members with this [role](Member::roles).
+    /// Replicates only among the members with this [role](Member::roles). The others are
+    /// [clients](Replicator#clients).
     pub fn role(self, role: impl Into<String>) -> Self {
         let role: String = role.into();
         self.replicas(move |member| member.has_role(&role))
@@ -102,7 +105,14 @@ impl ReplicatorBuilder {
         self
     }
 
-    /// Loads the data from this file at startup, and saves it periodically and at shutdown.
+    /// Sets how long a client keeps a key after its last use. See [`limits::CRDT_CACHE_FOR`].
+    pub fn cache_for(mut self, duration: Duration) -> Self {
+        self.cache_for = duration;
+        self
+    }
+
+    /// Loads the data from this file at startup, and saves it periodically and at shutdown. A
+    /// client ignores the file.
     pub fn snapshot_file(mut self, path: impl Into<PathBuf>) -> Self {
         self.snapshot_file = Some(path.into());
         self
@@ -134,11 +144,14 @@ impl ReplicatorBuilder {
                 return Err(ReplicatorError::InvalidSetting { setting, min });
             }
         }
+        Ok(())
+    }
+
+    fn is_client(&self) -> bool {
         let (members, me) = (self.cluster.members(), self.cluster.local_node());
-        let is_replica = members
+        !members
             .iter()
-            .any(|member| member.node == me && (self.is_replica)(member));
-        is_replica.then_some(()).ok_or(ReplicatorError::NotAReplica)
+            .any(|member| member.node == me && (self.is_replica)(member))
     }
 
     /// Starts the replicator, which runs until the system shuts down.
@@ -159,19 +172,24 @@ impl ReplicatorBuilder {
     fn start_boxed(self) -> BoxFuture<'static, Result<Replicator, ReplicatorError>> {
         Box::pin(async move {
             self.validate()?;
-            let system = self.cluster.system();
+            let (system, is_client) = (self.cluster.system(), self.is_client());
             let mut opened = None;
-            if let Some(path) = self.snapshot_file {
+            if let Some(path) = self.snapshot_file.filter(|_| !is_client) {
                 let opening =
                     task::spawn_blocking_on(system.runtime(), move || SnapshotFile::open(&path));
                 opened = Some(opening.await.unwrap_or(Err(SnapshotError::NotOpen))?);
             }
             let (file, store) = opened.unzip();
             let has_file = file.is_some();
-            let replica = Replica::new(self.config, store.unwrap_or_default(), Rng::from_os());
+            let replica = if is_client {
+                Replica::client(self.config, self.cache_for, Rng::from_os())
+            } else {
+                Replica::new(self.config, store.unwrap_or_default(), Rng::from_os())
+            };
             let driver = Arc::new(Driver {
                 cluster: self.cluster.clone(),
                 is_replica: self.is_replica,
+                is_client,
                 timeout: self.timeout,
                 core: Mutex::new(Core::new(replica)),
                 snapshot: Mutex::new(file),

@@ -25,6 +25,8 @@ pub(super) type Selector = Box<dyn Fn(&Member) -> bool + Send + Sync>;
 pub(super) struct Driver {
     pub(super) cluster: Cluster,
     pub(super) is_replica: Selector,
+    /// Whether this node is outside the selected replicas.
+    pub(super) is_client: bool,
     pub(super) timeout: Duration,
     pub(super) core: Mutex<Core>,
     /// Locked before `core`, and only on blocking threads.
@@ -99,13 +101,35 @@ struct Pending<'a>(&'a Driver, u64);
 
 impl Drop for Pending<'_> {
     fn drop(&mut self) {
-        let mut core = self.0.core.lock();
-        core.waiters.remove(&self.1);
-        let _ = core.replica.cancel(self.1);
+        self.0.with(|core| {
+            core.waiters.remove(&self.1);
+            let _ = core.replica.cancel(self.1);
+        });
+    }
+}
+
+/// Keeps a client from evicting a key.
+pub(super) struct CacheGuard(Arc<Driver>, Box<str>);
+
+impl Drop for CacheGuard {
+    fn drop(&mut self) {
+        let replica = &mut self.0.core.lock().replica;
+        if let Some(cache) = &mut replica.cache {
+            cache.release(&self.1, &replica.store);
+        }
     }
 }
 
 impl Driver {
+    /// Returns `None` on a replica, which evicts nothing.
+    pub(super) fn retain(self: &Arc<Self>, name: &str) -> Option<CacheGuard> {
+        if !self.is_client {
+            return None;
+        }
+        self.core.lock().replica.cache.as_mut()?.retain(name);
+        Some(CacheGuard(Arc::clone(self), name.into()))
+    }
+
     pub(super) fn now(&self) -> Duration {
         let now = self.cluster.system().wall_time();
         now.duration_since(UNIX_EPOCH).unwrap_or_default()
@@ -171,9 +195,18 @@ impl Driver {
     pub(super) async fn tick_every(&self, interval: Duration) {
         loop {
             time::sleep(interval).await;
-            self.with(|core| core.replica.tick(self.now()));
-            let system = self.cluster.system();
-            system.count(Measure::CrdtAntiEntropyRound, "", 1);
+            self.with(|core| {
+                core.replica.tick(self.now());
+                if self.is_client {
+                    core.watchers
+                        .keys()
+                        .for_each(|name| core.replica.refresh(name));
+                }
+            });
+            if !self.is_client {
+                let system = self.cluster.system();
+                system.count(Measure::CrdtAntiEntropyRound, "", 1);
+            }
         }
     }
 
@@ -228,19 +261,25 @@ impl Driver {
 }
 
 impl Service for Driver {
-    fn admits(&self, member: &Member) -> bool {
-        (self.is_replica)(member)
+    fn is_client(&self, member: &Member) -> bool {
+        !(self.is_replica)(member)
     }
 
-    fn connect(self: Arc<Self>, mut link: Link) -> BoxFuture<'static, ()> {
+    fn connect(self: Arc<Self>, mut link: Link, is_client: bool) -> BoxFuture<'static, ()> {
         let (node, ready) = (link.node, Arc::new(Notify::new()));
         self.with(|core| {
             core.links.insert(node, Arc::clone(&ready));
-            core.replica.connect(node);
+            if is_client {
+                core.replica.connect_client(node);
+            } else {
+                core.replica.connect(node);
+            }
         });
         Box::pin(async move {
-            // An empty chunk announces this replica and finds out whether the member is one.
-            self.send(&mut link, Bytes::new()).await;
+            // An empty chunk announces this replicator and finds out whether the member runs one.
+            if !(self.is_client && is_client) {
+                self.send(&mut link, Bytes::new()).await;
+            }
             loop {
                 match self.with(|core| core.poll_chunk(node)) {
                     Some(chunk) => self.send(&mut link, chunk.into()).await,

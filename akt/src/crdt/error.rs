@@ -19,11 +19,16 @@ pub enum CrdtError {
         "consistency level not reached ({acknowledged} of {required} replicas); a write stays applied and keeps replicating"
     )]
     NotReached {
-        /// The number of replicas that replied, including this one.
+        /// The number of replicas that replied, including this node if it is one.
         acknowledged: usize,
         /// The number that the level requires.
         required: usize,
     },
+    /// A client could not read the key that it was about to change.
+    #[error(
+        "no replica replied, so nothing was changed; check that the selected members run a replicator"
+    )]
+    NoReplica,
     /// The key was created with another type.
     #[error("the key has type `{found}`, not `{expected}`; use that type or another key")]
     WrongType {
@@ -78,9 +83,6 @@ pub enum ReplicatorError {
         /// The smallest valid value.
         min: std::time::Duration,
     },
-    /// This node is not among the selected replicas.
-    #[error("this node is not a replica; start the replicator only on the selected members")]
-    NotAReplica,
     /// The snapshot could not be loaded.
     #[error(transparent)]
     Snapshot(#[from] SnapshotError),

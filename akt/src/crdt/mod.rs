@@ -1,8 +1,8 @@
 //! Layer 8: replicated data, as conflict-free replicated data types (CRDTs).
 //!
-//! Every node that runs a [`Replicator`] holds all keys in memory and accepts updates, also during a
-//! partition. Concurrent updates merge by the rules of the [`Key`]'s type. [`Replicated`] lists the
-//! operations of each type, and `docs/replicated-data.md` is the manual.
+//! Start with [`Replicator`]. Every replica holds all keys in memory and accepts updates, also
+//! during a partition. Concurrent updates merge by the rules of the [`Key`]'s type. [`Replicated`]
+//! lists the operations of each type, and `docs/replicated-data.md` is the manual.
 //!
 //! All types are views of one delta-state CRDT, a dot store with a causal context (Almeida, Shoker
 //! and Baquero, "Delta State Replicated Data Types", 2018). A node can therefore merge, repair and

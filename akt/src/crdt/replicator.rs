@@ -8,7 +8,7 @@ use crate::actor::meter::Measure;
 use crate::cluster::Cluster;
 use crate::cluster::service::Host;
 use crate::crdt::builder::ReplicatorBuilder;
-use crate::crdt::driver::Driver;
+use crate::crdt::driver::{CacheGuard, Driver};
 use crate::crdt::error::{CrdtError, SnapshotError};
 use crate::crdt::key::Key;
 use crate::crdt::proto::replica::Operation;
@@ -22,6 +22,13 @@ use crate::remote::NodeId;
 ///
 /// The closures of [`read`](Self::read) and [`update`](Self::update) run while the replica is
 /// locked. They must not block or use the replicator.
+///
+/// # Clients
+///
+/// On a member that is not [selected](ReplicatorBuilder::role) as a replica, the replicator is a
+/// client of the replicas. It has the same methods, but holds only the keys that it has
+/// [recently](ReplicatorBuilder::cache_for) used, and does not count toward a [`Consistency`] level.
+/// Each operation waits for at least one replica, and a write first reads the key from one.
 #[derive(Clone)]
 pub struct Replicator {
     pub(super) driver: Arc<Driver>,
@@ -58,16 +65,19 @@ impl Replicator {
         level: Consistency,
         read: impl FnOnce(&Replicated<'_, T>) -> R,
     ) -> Result<R, CrdtError> {
-        self.driver.with(|core| {
-            core.admit(level)?;
-            core.replica
-                .store
-                .typed(key.name(), &key.type_name)
-                .map(drop)
-        })?;
-        self.reach(Measure::CrdtRead, Operation::Read, key.name(), level)
+        let _cached = self.driver.retain(key.name());
+        self.fetch(key.name(), &key.type_name, self.effective(level))
             .await?;
+        self.read_local(key, read)
+    }
+
+    pub(super) fn read_local<T: Crdt, R>(
+        &self,
+        key: &Key<T>,
+        read: impl FnOnce(&Replicated<'_, T>) -> R,
+    ) -> Result<R, CrdtError> {
         let core = self.driver.core.lock();
+        core.admit(Consistency::Local)?;
         let base = core.replica.store.typed(key.name(), &key.type_name)?;
         let read = || transact(key, base, 0, Duration::ZERO, |value| read(value));
         Ok(self.driver.cluster.system().enter(read)?.0)
@@ -83,13 +93,16 @@ impl Replicator {
     ///
     /// # Cancellation
     ///
-    /// The update is applied when the future is first polled. Dropping it ends only the wait.
+    /// The update is applied when the future is first polled, or on a client once it has read the
+    /// key. After that, dropping the future ends only the wait.
     pub async fn update<T: Crdt, R>(
         &self,
         key: &Key<T>,
         level: Consistency,
         update: impl FnOnce(&mut Replicated<'_, T>) -> R,
     ) -> Result<R, CrdtError> {
+        let level = self.effective(level);
+        let _cached = self.prepare_write(key.name(), &key.type_name).await?;
         let (system, now) = (self.driver.cluster.system(), self.driver.now());
         let result = self.driver.with(|core| {
             core.admit(level)?;
@@ -109,6 +122,8 @@ impl Replicator {
     ///
     /// See [`update`](Self::update).
     pub async fn delete<T: Crdt>(&self, key: &Key<T>, level: Consistency) -> Result<(), CrdtError> {
+        let level = self.effective(level);
+        let _cached = self.prepare_write(key.name(), &key.type_name).await?;
         self.driver.with(|core| {
             core.admit(level)?;
             match core.replica.store.typed(key.name(), &key.type_name) {
@@ -120,6 +135,48 @@ impl Replicator {
         })?;
         self.reach(Measure::CrdtWrite, Operation::Write, key.name(), level)
             .await
+    }
+
+    fn effective(&self, level: Consistency) -> Consistency {
+        match level {
+            Consistency::Local if self.driver.is_client => Consistency::AtLeast(1),
+            level => level,
+        }
+    }
+
+    /// Merges the state of as many replicas as `level` requires.
+    async fn fetch(
+        &self,
+        name: &str,
+        type_name: &Arc<str>,
+        level: Consistency,
+    ) -> Result<(), CrdtError> {
+        self.driver.with(|core| {
+            core.admit(level)?;
+            match core.replica.store.typed(name, type_name) {
+                // The cached state may be outdated.
+                Err(CrdtError::WrongType { .. }) if self.driver.is_client => Ok(()),
+                state => state.map(drop),
+            }
+        })?;
+        self.reach(Measure::CrdtRead, Operation::Read, name, level)
+            .await
+    }
+
+    /// Gives a client a replica's state of the key, so that the write starts from it.
+    async fn prepare_write(
+        &self,
+        name: &str,
+        type_name: &Arc<str>,
+    ) -> Result<Option<CacheGuard>, CrdtError> {
+        let Some(cached) = self.driver.retain(name) else {
+            return Ok(None);
+        };
+        match self.fetch(name, type_name, Consistency::AtLeast(1)).await {
+            Ok(()) | Err(CrdtError::Deleted) => Ok(Some(cached)),
+            Err(CrdtError::NotReached { .. }) => Err(CrdtError::NoReplica),
+            Err(error) => Err(error),
+        }
     }
 
     async fn reach(
@@ -144,6 +201,8 @@ impl Replicator {
 
     /// Subscribes to a key's local value, starting with the current one if the key exists.
     ///
+    /// A client polls a replica at every [interval](ReplicatorBuilder::anti_entropy_interval).
+    ///
     /// # Errors
     ///
     /// Fails if the key is invalid or has another type, or the system has shut down.
@@ -151,13 +210,19 @@ impl Replicator {
         Subscription::new(self, key)
     }
 
+    /// Returns `true` if this node is a [client](Self#clients) rather than a replica.
+    #[must_use]
+    pub fn is_client(&self) -> bool {
+        self.driver.is_client
+    }
+
     /// Returns the sorted replicas that count toward a [`Consistency`] level. They include this
-    /// node, and replicas that are down but not yet forgotten.
+    /// node unless it is a client, and replicas that are down but not yet forgotten.
     #[must_use]
     pub fn replicas(&self) -> Vec<NodeId> {
         self.host.refresh();
-        let mut nodes = vec![self.driver.cluster.local_node()];
-        nodes.extend(self.driver.core.lock().replica.roster.nodes());
+        let mut nodes: Vec<_> = self.driver.core.lock().replica.roster.nodes().collect();
+        nodes.extend((!self.is_client()).then(|| self.driver.cluster.local_node()));
         nodes.sort();
         nodes
     }
@@ -204,7 +269,7 @@ impl fmt::Debug for Replicator {
     }
 }
 
-/// The metrics of one replica.
+/// The metrics of one replica. On a client, they describe the keys that it holds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct ReplicatorStats {

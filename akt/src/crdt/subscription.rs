@@ -5,6 +5,7 @@ use std::fmt;
 use tokio::sync::watch;
 
 use crate::actor::{Accepts, ActorRef, SendFault};
+use crate::crdt::driver::CacheGuard;
 use crate::crdt::error::CrdtError;
 use crate::crdt::key::Key;
 use crate::crdt::proto::roster::Consistency;
@@ -38,28 +39,34 @@ pub struct Subscription<T: Crdt> {
     key: Key<T>,
     /// `None` once the deletion has been reported.
     changes: Option<watch::Receiver<()>>,
+    _cached: Option<CacheGuard>,
 }
 
 impl<T: Crdt> Subscription<T> {
     pub(super) fn new(replicator: &Replicator, key: &Key<T>) -> Result<Self, CrdtError> {
-        let mut core = replicator.driver.core.lock();
-        core.admit(Consistency::Local)?;
-        let exists = match core.replica.store.typed(key.name(), &key.type_name) {
-            Err(CrdtError::Deleted) => true,
-            state => *state? != EMPTY,
-        };
-        let mut changes = core
-            .watchers
-            .entry(key.name().to_owned())
-            .or_default()
-            .subscribe();
-        if exists {
-            changes.mark_changed();
-        }
+        let cached = replicator.driver.retain(key.name());
+        let changes = replicator.driver.with(|core| {
+            core.admit(Consistency::Local)?;
+            let exists = match core.replica.store.typed(key.name(), &key.type_name) {
+                Err(CrdtError::Deleted) => true,
+                state => *state? != EMPTY,
+            };
+            let mut changes = core
+                .watchers
+                .entry(key.name().to_owned())
+                .or_default()
+                .subscribe();
+            if exists {
+                changes.mark_changed();
+            }
+            core.replica.refresh(key.name());
+            Ok::<_, CrdtError>(changes)
+        })?;
         Ok(Self {
             replicator: replicator.clone(),
             key: key.clone(),
             changes: Some(changes),
+            _cached: cached,
         })
     }
 
@@ -72,7 +79,7 @@ impl<T: Crdt> Subscription<T> {
     pub async fn recv(&mut self) -> Option<Result<Change<T>, CrdtError>> {
         self.changes.as_mut()?.changed().await.ok()?;
         let key = self.key.clone();
-        match self.replicator.get(&key, Consistency::Local).await {
+        match self.replicator.read_local(&key, |value| value.value()) {
             Err(CrdtError::ShutDown) => None,
             Err(CrdtError::Deleted) => {
                 self.changes = None;

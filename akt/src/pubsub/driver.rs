@@ -184,7 +184,7 @@ impl Driver {
 }
 
 impl Service for Driver {
-    fn connect(self: Arc<Self>, mut link: Link) -> BoxFuture<'static, ()> {
+    fn connect(self: Arc<Self>, mut link: Link, _: bool) -> BoxFuture<'static, ()> {
         let outbox = self.update(|directory| directory.connect(link.node));
         Box::pin(async move {
             loop {

@@ -34,7 +34,7 @@ pub use id::{Method, MethodId, stable_id};
 pub use key::{GrainKey, KeyBytes, KeyReader, KeyWriter};
 pub use named::{NamedError, NamedParts, NamedReader, NamedWriter, Part, PartWriter, part_of};
 #[cfg(any(feature = "crdt", feature = "pubsub"))]
-pub(crate) use schema::wire_name;
+pub(crate) use schema::WireType;
 pub use schema::{FieldWriter, Schema, SchemaWriter, Travels, VariantWriter};
 pub use times::UnixTime;
 pub use view::{Archived, ReadInPlace, View};

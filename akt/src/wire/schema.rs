@@ -5,7 +5,7 @@
 //! visit and as a back-reference afterward, so the traversal terminates on recursive types and is
 //! linear in the number of types.
 
-use core::any::TypeId;
+use core::any::{TypeId, type_name};
 
 use rkyv::{Archive, Deserialize, Serialize, bytecheck::CheckBytes};
 
@@ -110,38 +110,63 @@ pub struct SchemaWriter {
     /// Whether values can exceed the depth limit, because a type is recursive or nested that
     /// deeply.
     deep: bool,
-    /// Collects the type's wire name. While it is set, fields and variants are not visited.
-    name: Option<String>,
+    /// While it is set, the parts of a type are listed here instead of being described.
+    outline: Option<Outline>,
 }
 
-/// Returns a name for `T` that schema evolution does not change: the wire name of a message, or the
-/// name of a standard type with those of its parameters.
-#[cfg(any(feature = "crdt", feature = "pubsub"))]
-pub(crate) fn wire_name<T: Wire>() -> String {
-    let mut schema = SchemaWriter {
-        name: Some(String::new()),
-        ..SchemaWriter::default()
-    };
-    schema.visit::<T>();
-    schema.name.unwrap_or_default()
+/// A wire type, as a value.
+#[derive(Debug, Clone, Copy)]
+#[cfg_attr(not(any(feature = "crdt", feature = "pubsub")), allow(dead_code))]
+pub(crate) struct WireType {
+    pub(crate) rust_name: &'static str,
+    describe: fn(&mut SchemaWriter),
+}
+
+/// The top level of a type's description.
+#[derive(Debug, Default)]
+#[cfg_attr(not(any(feature = "crdt", feature = "pubsub")), allow(dead_code))]
+pub(crate) struct Outline {
+    /// The wire name, without type arguments. Empty for a wrapper that adds nothing to its part.
+    pub(crate) name: String,
+    /// `false` for primitives and standard containers.
+    pub(crate) is_message: bool,
+    /// The types of a message's fields, or of a container's contents.
+    pub(crate) parts: Vec<WireType>,
+    /// The length of an array.
+    pub(crate) length: Option<u64>,
+}
+
+impl WireType {
+    pub(crate) fn of<T: Wire>() -> Self {
+        Self {
+            rust_name: type_name::<T>(),
+            describe: T::describe_wire,
+        }
+    }
+
+    #[cfg(any(feature = "crdt", feature = "pubsub"))]
+    pub(crate) fn outline(self) -> Outline {
+        let mut schema = SchemaWriter {
+            outline: Some(Outline::default()),
+            ..SchemaWriter::default()
+        };
+        (self.describe)(&mut schema);
+        schema.outline.unwrap_or_default()
+    }
 }
 
 impl SchemaWriter {
     /// Describes a struct: its name without module path, then its fields in order.
     pub fn structure(&mut self, name: &str, fields: impl FnOnce(&mut FieldWriter<'_>)) {
         self.named(Tag::Structure, name);
-        if self.name.is_none() {
-            fields(&mut FieldWriter { schema: self });
-        }
+        fields(&mut FieldWriter { schema: self });
         self.tag(Tag::End);
     }
 
     /// Describes an enum: its name without module path, then its variants in order.
     pub fn enumeration(&mut self, name: &str, variants: impl FnOnce(&mut VariantWriter<'_>)) {
         self.named(Tag::Enumeration, name);
-        if self.name.is_none() {
-            variants(&mut VariantWriter { schema: self });
-        }
+        variants(&mut VariantWriter { schema: self });
         self.tag(Tag::End);
     }
 
@@ -162,7 +187,7 @@ impl SchemaWriter {
 
     /// Describes a primitive type by its stable name.
     pub(crate) fn primitive(&mut self, name: &str) {
-        self.extend_name(&[name]);
+        self.outline_name(name, false);
         self.tag(Tag::Primitive);
         self.text(name);
     }
@@ -170,18 +195,24 @@ impl SchemaWriter {
     /// Opens a container such as a list by its fixed name; its parts follow through
     /// [`visit`](Self::visit), then [`end`](Self::end).
     pub(crate) fn generic(&mut self, name: &str) {
-        self.extend_name(&[name, "<"]);
+        self.outline_name(name, false);
         self.tag(Tag::Generic);
         self.text(name);
     }
 
     pub(crate) fn end(&mut self) {
-        self.extend_name(&[">"]);
         self.tag(Tag::End);
     }
 
-    /// Describes a number that belongs to the type, such as the length of an array.
-    pub(crate) fn number(&mut self, number: u64) {
+    /// Describes the length of an array.
+    pub(crate) fn length(&mut self, length: u64) {
+        if let Some(outline) = &mut self.outline {
+            outline.length = Some(length);
+        }
+        self.number(length);
+    }
+
+    fn number(&mut self, number: u64) {
         self.out.extend_from_slice(&number.to_le_bytes());
     }
 
@@ -192,11 +223,8 @@ impl SchemaWriter {
 
     /// Describes `T`, or refers to where it was described already.
     pub(crate) fn visit<T: Wire>(&mut self) {
-        if let Some(name) = &mut self.name {
-            if !name.is_empty() && !name.ends_with('<') {
-                name.push_str(", ");
-            }
-            return T::describe_wire(self);
+        if let Some(outline) = &mut self.outline {
+            return outline.parts.push(WireType::of::<T>());
         }
         let id = TypeId::of::<T>();
         if let Some(first) = self.seen.iter().position(|seen| *seen == id) {
@@ -222,14 +250,17 @@ impl SchemaWriter {
         self.out
     }
 
-    fn extend_name(&mut self, parts: &[&str]) {
-        if let Some(name) = &mut self.name {
-            name.extend(parts.iter().copied());
+    fn outline_name(&mut self, name: &str, is_message: bool) {
+        // A field can describe itself without a visit, so only the first name is the type's.
+        if let Some(outline) = &mut self.outline
+            && outline.name.is_empty()
+        {
+            (outline.name, outline.is_message) = (name.to_owned(), is_message);
         }
     }
 
     fn named(&mut self, tag: Tag, name: &str) {
-        self.extend_name(&[name]);
+        self.outline_name(name, true);
         if let Some(id) = self.current.take() {
             self.seen.push(id);
         }

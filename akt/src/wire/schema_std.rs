@@ -354,7 +354,7 @@ impl<T: Schema, const N: usize> Schema for [T; N] {
     fn describe(schema: &mut SchemaWriter) {
         schema.generic("array");
         schema.visit::<T>();
-        schema.number(N as u64);
+        schema.length(N as u64);
         schema.end();
     }
 

@@ -5,40 +5,32 @@
 
 pub(crate) mod framing;
 mod link;
+mod type_name;
 
-use std::any::type_name;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
 
-use crate::actor::{SpawnError, type_arguments};
+use crate::actor::SpawnError;
 use crate::cluster::{Cluster, Member, MemberEvent};
 use crate::dispatch::task::{self, TaskHandle};
 use crate::remote::NodeId;
 use crate::system::Phase;
-use crate::wire::{Wire, wire_name};
 
 pub(crate) use link::{Link, LinkError};
-
-/// Returns the wire name of `T`, followed by its type arguments if it is a generic message.
-pub(crate) fn full_wire_name<T: Wire>() -> String {
-    let mut name = wire_name::<T>();
-    if !name.ends_with('>') {
-        name += &type_arguments(type_name::<T>());
-    }
-    name
-}
+pub(crate) use type_name::full_wire_name;
 
 pub(crate) trait Service: Send + Sync + 'static {
-    /// Returns `false` for members that the service must not contact.
-    fn admits(&self, _: &Member) -> bool {
-        true
+    /// Returns `true` for members that use the service without holding its data. A member is
+    /// connected again if this changes.
+    fn is_client(&self, _: &Member) -> bool {
+        false
     }
 
     /// Adds a member. The returned future runs until the member is disconnected.
-    fn connect(self: Arc<Self>, link: Link) -> BoxFuture<'static, ()>;
+    fn connect(self: Arc<Self>, link: Link, is_client: bool) -> BoxFuture<'static, ()>;
 
     /// Removes a member that is down or has left.
     fn disconnect(&self, node: NodeId);
@@ -66,7 +58,8 @@ pub(crate) struct Host {
 struct Links {
     /// The membership version that `tasks` reflects.
     version: u64,
-    tasks: BTreeMap<NodeId, TaskHandle>,
+    /// Keyed by the member and whether it is a client.
+    tasks: BTreeMap<(NodeId, bool), TaskHandle>,
 }
 
 impl Host {
@@ -121,22 +114,19 @@ impl Host {
         if std::mem::replace(&mut links.version, snapshot.version) == snapshot.version {
             return;
         }
-        let is_peer = |member: &&Member| {
-            member.node.addr != remote.local_addr() && self.service.admits(member)
-        };
         let peers: Vec<_> = snapshot
             .members
             .iter()
-            .filter(is_peer)
-            .map(|member| member.node)
+            .filter(|member| member.node.addr != remote.local_addr())
+            .map(|member| (member.node, self.service.is_client(member)))
             .collect();
-        for (node, _) in links.tasks.extract_if(.., |node, _| !peers.contains(node)) {
+        for ((node, _), _) in links.tasks.extract_if(.., |peer, _| !peers.contains(peer)) {
             self.service.disconnect(node);
         }
-        for node in peers {
-            links.tasks.entry(node).or_insert_with(|| {
+        for (node, is_client) in peers {
+            links.tasks.entry((node, is_client)).or_insert_with(|| {
                 let link = Link::new(remote.clone(), node, self.name);
-                let run = Arc::clone(&self.service).connect(link);
+                let run = Arc::clone(&self.service).connect(link, is_client);
                 TaskHandle::new(&task::spawn_on(self.cluster.system().runtime(), run))
             });
         }
@@ -145,7 +135,7 @@ impl Host {
     fn close(&self) {
         let links = self.links.lock().take();
         if let Some(links) = links {
-            for node in links.tasks.into_keys() {
+            for (node, _) in links.tasks.into_keys() {
                 self.service.disconnect(node);
             }
             self.service.close();

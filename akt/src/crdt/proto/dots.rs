@@ -52,6 +52,11 @@ impl Context {
         self.last_from(dot).is_some_and(|range| dot < range.end)
     }
 
+    pub(crate) fn covers(&self, dots: Range<Dot>) -> bool {
+        self.last_from(dots.start)
+            .is_some_and(|range| dots.end <= range.end)
+    }
+
     pub(crate) fn insert(&mut self, mut new: Range<Dot>) {
         if new.is_empty() {
             return;

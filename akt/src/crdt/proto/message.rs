@@ -49,6 +49,8 @@ pub(super) enum Message<'a> {
         request: u64,
         hops: u8,
     },
+    /// Precedes the reply to a client's read of a key that the replica has no capacity to create.
+    Full(&'a str),
 }
 
 fn put_header(out: &mut Vec<u8>, tag: u8, name: &str, purpose: Purpose) {
@@ -117,6 +119,10 @@ impl<'a> Message<'a> {
                 out.put_u64_le(*request);
                 out.put_u8(*hops);
             }
+            Self::Full(name) => {
+                out.put_u8(6);
+                put_bytes(&mut out, name);
+            }
         }
         out
     }
@@ -149,6 +155,7 @@ impl<'a> Message<'a> {
                 request: input.u64()?,
                 hops: input.u8()?,
             },
+            6 => Self::Full(input.str()?),
             _ => return None,
         })
     }

@@ -20,10 +20,11 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
-use crate::base::limits::{CRDT_CONCURRENT_PRUNES, CRDT_RECENT_WRITERS};
+use crate::base::limits::{CRDT_CLIENT_WRITTEN_KEYS, CRDT_CONCURRENT_PRUNES, CRDT_RECENT_WRITERS};
 use crate::base::rng::Rng;
 use crate::cluster::service::framing::Reader;
 use crate::crdt::error::CrdtError;
+use crate::crdt::proto::cache::Cache;
 use crate::crdt::proto::channel::Channel;
 use crate::crdt::proto::dots::{self, Dot};
 use crate::crdt::proto::message::{Message, Purpose};
@@ -69,6 +70,8 @@ pub(crate) enum Event {
 pub(crate) struct Replica {
     pub(crate) store: Store,
     pub(crate) roster: Roster,
+    /// Set on a client.
+    pub(crate) cache: Option<Cache>,
     /// The driver drains it.
     pub(crate) events: Vec<Event>,
     config: Config,
@@ -88,6 +91,7 @@ impl Replica {
         Self {
             store,
             roster: Roster::default(),
+            cache: None,
             events: Vec::new(),
             config,
             rng,
@@ -99,29 +103,73 @@ impl Replica {
         }
     }
 
+    /// Creates a client, which evicts the keys that it has not used for `keep_for`.
+    pub(crate) fn client(config: Config, keep_for: Duration, rng: Rng) -> Self {
+        Self {
+            cache: Some(Cache::new(keep_for)),
+            ..Self::new(config, Store::default(), rng)
+        }
+    }
+
     /// Returns the writer ID for an update of this key.
     pub(crate) fn writer(&mut self, name: &str, now: Duration) -> Dot {
-        if now >= self.writer_expires {
-            self.writer = dots::writer(now.as_secs(), self.rng.next_u64());
+        let is_stale = |cache: &Cache| {
+            cache.lacks_own_writes(name, self.writer, &self.store.get(name).context)
+        };
+        if now >= self.writer_expires || self.cache.as_ref().is_some_and(is_stale) {
+            self.replace_writer(now.as_secs());
             self.writer_expires = now.saturating_add(self.config.prune_after / 4);
         }
         let context = &self.store.get(name).context;
         // The ID is in the pruned range if this node's clock is far behind.
-        if context.contains(self.writer)
-            && let Some(newest) = context.ranges().last()
-        {
-            self.writer = dots::writer(dots::start_of(newest.end), self.rng.next_u64());
+        let newest = context
+            .contains(self.writer)
+            .then(|| context.ranges().last());
+        if let Some(newest) = newest.flatten() {
+            self.replace_writer(dots::start_of(newest.end));
         }
         self.writer
     }
 
+    fn replace_writer(&mut self, start: u64) {
+        self.writer = dots::writer(start, self.rng.next_u64());
+        if let Some(cache) = &mut self.cache {
+            cache.written.clear();
+        }
+    }
+
     /// Applies a local update and sends it to the peers.
     pub(crate) fn commit(&mut self, name: &str, delta: &State) -> Result<(), CrdtError> {
-        if self.store.keys >= self.config.max_keys && *self.store.get(name) == EMPTY {
+        if self.cannot_create(name) {
             return Err(CrdtError::TooManyKeys(self.config.max_keys));
         }
         self.broadcast(name, delta);
         Ok(())
+    }
+
+    fn cannot_create(&self, name: &str) -> bool {
+        let usage = self.cache.as_ref().and_then(|cache| cache.keys.get(name));
+        (self.store.keys >= self.config.max_keys || usage.is_some_and(|usage| usage.is_refused))
+            && *self.store.get(name) == EMPTY
+    }
+
+    /// Pulls a key from a random replica, if this node is a client.
+    pub(crate) fn refresh(&mut self, name: &str) {
+        if self.cache.is_some()
+            && let Some(peer) = self
+                .available()
+                .into_iter()
+                .min_by_key(|_| self.rng.next_u64())
+        {
+            self.roster
+                .send(&[peer], &pull(&self.store, name, Purpose::Replicate));
+        }
+    }
+
+    fn available(&mut self) -> Vec<NodeId> {
+        let mut peers = self.roster.connected();
+        peers.retain(|node| self.roster.is_available(*node));
+        peers
     }
 
     fn broadcast(&mut self, name: &str, delta: &State) {
@@ -142,7 +190,7 @@ impl Replica {
         let is_changed = self.store.merge(name, delta);
         if is_changed {
             self.events.push(Event::Changed(name.to_owned()));
-            if self.prune_floor(name).is_some() {
+            if self.cache.is_none() && self.prune_floor(name).is_some() {
                 self.prunable.insert(name.to_owned());
             }
         }
@@ -173,28 +221,54 @@ impl Replica {
 
     /// Cancels an operation. Returns an error unless it had completed.
     pub(crate) fn cancel(&mut self, id: u64) -> Result<(), CrdtError> {
-        self.requests.remove(&id).map_or(Ok(()), |request| {
-            let (acknowledged, required) = self.progress(&request);
-            Err(CrdtError::NotReached {
-                acknowledged,
-                required,
-            })
+        let Some(request) = self.requests.remove(&id) else {
+            return Ok(());
+        };
+        let (acknowledged, required) = self.progress(&request);
+        if let (Operation::Write(name, _), 0) = (request.operation, acknowledged) {
+            self.retry_write(name);
+        }
+        Err(CrdtError::NotReached {
+            acknowledged,
+            required,
         })
+    }
+
+    /// Repeats a client's write until a replica has it, since anti-entropy does not.
+    fn retry_write(&mut self, name: String) {
+        if *self.store.get(&name) == EMPTY {
+            return;
+        }
+        let id = self.request(Operation::Write(name.clone(), Consistency::AtLeast(1)));
+        if let Some(usage) = self
+            .cache
+            .as_mut()
+            .and_then(|cache| cache.keys.get_mut(&*name))
+            && let Some(earlier) = usage.retry.replace(id)
+        {
+            self.requests.remove(&earlier);
+        }
     }
 
     /// Returns how many replicas have acknowledged a request, and how many must.
     fn progress(&self, request: &Request) -> (usize, usize) {
-        let replicas = self.config.min_replicas.max(1 + self.roster.nodes().len());
+        let own = usize::from(self.cache.is_none());
+        let replicas = self
+            .config
+            .min_replicas
+            .max(own + self.roster.nodes().len());
         let required = match &request.operation {
-            Operation::Read(_, level) | Operation::Write(_, level) => level.required(replicas),
+            Operation::Read(_, level) | Operation::Write(_, level) => {
+                level.required(replicas).max(1)
+            }
             Operation::Prune(..) => replicas,
-            Operation::Sync(node) => 1 + usize::from(self.roster.connected().contains(node)),
+            Operation::Sync(node) => own + usize::from(self.roster.connected().contains(node)),
         };
         let peers = self
             .roster
             .nodes()
             .filter(|node| request.acknowledged.contains(node));
-        (1 + peers.count(), required)
+        (own + peers.count(), required)
     }
 
     fn transmit(&mut self, id: u64, mut to: Vec<NodeId>) {
@@ -209,7 +283,9 @@ impl Replica {
             Operation::Write(name, _) => offer(name, self.store.get(name), Purpose::Write(id)),
             Operation::Sync(peer) => {
                 to.retain(|node| node == peer);
-                self.roster.send(&to, &digests(&self.store, 0..1));
+                if self.cache.is_none() {
+                    self.roster.send(&to, &digests(&self.store, 0..1));
+                }
                 Message::Barrier {
                     request: id,
                     hops: ROUND_HOPS,
@@ -265,6 +341,12 @@ impl Replica {
         }
     }
 
+    /// Adds a live member that is not a replica.
+    pub(crate) fn connect_client(&mut self, node: NodeId) {
+        let channel = Channel::new(self.rng.next_u64());
+        self.roster.clients.insert(node, channel);
+    }
+
     pub(crate) fn disconnect(&mut self, node: NodeId, now: Duration) {
         self.roster.disconnect(node, now);
         self.roster_changed();
@@ -285,6 +367,7 @@ impl Replica {
     }
 
     /// Repeats overdue requests, and starts pruning and an anti-entropy round with a random peer.
+    /// A client evicts keys instead.
     pub(crate) fn tick(&mut self, now: Duration) {
         if self
             .roster
@@ -292,8 +375,7 @@ impl Replica {
         {
             self.roster_changed();
         }
-        let mut peers = self.roster.connected();
-        peers.retain(|node| self.roster.is_available(*node));
+        let peers = self.available();
         let mut prunes = 0;
         for id in self.pending() {
             if let Some(request) = self.requests.get_mut(&id) {
@@ -302,6 +384,16 @@ impl Replica {
                     self.transmit(id, peers.clone());
                 }
             }
+        }
+        if let Some(cache) = &mut self.cache {
+            cache.evict(&mut self.store, self.writer, now, |id| {
+                self.requests.contains_key(&id)
+            });
+            if cache.written.len() > CRDT_CLIENT_WRITTEN_KEYS {
+                cache.written.clear();
+                self.writer_expires = Duration::ZERO;
+            }
+            return;
         }
         while prunes < CRDT_CONCURRENT_PRUNES
             && let Some(name) = self.prunable.pop_first()
@@ -332,7 +424,8 @@ impl Replica {
         let batch = channel.receive(chunk).unwrap_or_default();
         let mut input = Reader(&batch);
         while let Some(bytes) = input.bytes() {
-            if let Some(Message::Delta { name, delta, .. }) = Message::decode(bytes) {
+            let message = Message::decode(bytes).filter(|message| self.admits(message));
+            if let Some(Message::Delta { name, delta, .. }) = message {
                 self.merge(name, &delta);
             }
         }
@@ -350,9 +443,33 @@ impl Replica {
         let mut input = Reader(batch.as_deref().unwrap_or_default());
         while let Some(bytes) = input.bytes() {
             match Message::decode(bytes) {
-                Some(message) => self.handle(from, message),
+                Some(message) if self.admits(&message) => self.handle(from, message),
+                Some(_) => {}
                 None => self.roster.dropped += 1,
             }
+        }
+    }
+
+    fn admits(&self, message: &Message<'_>) -> bool {
+        self.cache
+            .as_ref()
+            .is_none_or(|cache| cache.admits(message))
+    }
+
+    /// Tells a client that it must not create a key, because merges ignore `max_keys`.
+    fn report_if_full(&mut self, to: NodeId, name: &str) {
+        if self.roster.clients.contains_key(&to) && self.cannot_create(name) {
+            self.roster.send(&[to], &Message::Full(name));
+        }
+    }
+
+    fn refuse(&mut self, name: &str) {
+        if let Some(usage) = self
+            .cache
+            .as_mut()
+            .and_then(|cache| cache.keys.get_mut(name))
+        {
+            usage.is_refused = true;
         }
     }
 
@@ -376,6 +493,7 @@ impl Replica {
                 digest,
                 seen,
             } => {
+                self.report_if_full(from, name);
                 let state = self.store.get(name);
                 let delta = (state.digest() != digest).then(|| state.diff(&seen));
                 let delta = Cow::Owned(delta.unwrap_or_default());
@@ -407,6 +525,7 @@ impl Replica {
                 hops: hops - 1,
             },
             Message::Digests { first, digests } => return self.compare(from, first, digests),
+            Message::Full(name) => return self.refuse(name),
         };
         self.roster.send(&[from], &reply);
     }

@@ -11,11 +11,12 @@ use crate::crdt::proto::channel::Channel;
 use crate::crdt::proto::message::Message;
 use crate::remote::NodeId;
 
-/// How many replicas, including this one, must take part in a read or write.
+/// How many replicas must take part in a read or write. This node counts if it is a replica.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Consistency {
-    /// Only this replica. Never waits; a write is replicated in the background.
+    /// Only this replica. Never waits; a write is replicated in the background. On a client, this
+    /// means `AtLeast(1)`.
     Local,
     /// At least this many replicas.
     AtLeast(usize),
@@ -51,6 +52,8 @@ enum Status {
 #[derive(Default)]
 pub(crate) struct Roster {
     peers: BTreeMap<SocketAddr, Peer>,
+    /// The live members that are not replicas. They are sent only replies.
+    pub(super) clients: BTreeMap<NodeId, Channel>,
     /// The peers whose queue has become non-empty. The driver drains it.
     pub(crate) ready: Vec<NodeId>,
     pub(crate) bytes_sent: u64,
@@ -77,6 +80,9 @@ impl Roster {
     }
 
     pub(super) fn channel(&mut self, node: NodeId) -> Option<&mut Channel> {
+        if self.clients.contains_key(&node) {
+            return self.clients.get_mut(&node);
+        }
         match &mut self.peer(node)?.status {
             Status::Connected(channel) => Some(channel),
             Status::DownSince(_) => None,
@@ -108,6 +114,7 @@ impl Roster {
     }
 
     pub(super) fn disconnect(&mut self, node: NodeId, now: Duration) {
+        self.clients.remove(&node);
         if let Some(peer) = self.peer(node) {
             peer.status = Status::DownSince(now);
         }
@@ -115,6 +122,9 @@ impl Roster {
 
     /// Records that the member runs no replicator. Returns `false` if it is known to run one.
     pub(super) fn absent(&mut self, node: NodeId, now: Duration) -> bool {
+        if self.clients.contains_key(&node) {
+            return true;
+        }
         match self.peer(node).map(|peer| peer.confirmed) {
             Some(Some(confirmed)) if confirmed == node => return false,
             // A replica has restarted, and is expected to start its replicator again.

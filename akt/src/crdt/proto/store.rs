@@ -25,6 +25,10 @@ fn leaf_of(name: &str) -> usize {
     LEAVES.start + usize::try_from(index).unwrap_or_default()
 }
 
+fn key_digest(name: &str, state: &State) -> u64 {
+    xxh3_64_with_seed(name.as_bytes(), state.digest())
+}
+
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Store {
     leaves: BTreeMap<usize, BTreeMap<Box<str>, State>>,
@@ -68,17 +72,36 @@ impl Store {
             .or_default()
             .entry(name.into())
             .or_default();
-        let digest = |state: &State| xxh3_64_with_seed(name.as_bytes(), state.digest());
         let is_new = *state == EMPTY;
-        let before = if is_new { 0 } else { digest(state) };
+        let before = if is_new { 0 } else { key_digest(name, state) };
         self.keys += usize::from(is_new);
         self.tombstones += usize::from(delta.is_deleted && !state.is_deleted);
         state.merge(delta);
-        let change = before ^ digest(state);
+        let change = before ^ key_digest(name, state);
+        self.update_digests(leaf, change);
+        change != 0
+    }
+
+    /// Evicts a key, without leaving a tombstone.
+    pub(crate) fn remove(&mut self, name: &str) -> State {
+        let leaf = leaf_of(name);
+        let Some(state) = self
+            .leaves
+            .get_mut(&leaf)
+            .and_then(|keys| keys.remove(name))
+        else {
+            return State::default();
+        };
+        self.keys -= 1;
+        self.tombstones -= usize::from(state.is_deleted);
+        self.update_digests(leaf, key_digest(name, &state));
+        state
+    }
+
+    fn update_digests(&mut self, leaf: usize, change: u64) {
         for node in [leaf, (leaf - 1) / FANOUT, 0] {
             *self.digests.entry(node).or_default() ^= change;
         }
-        change != 0
     }
 
     pub(crate) fn digest(&self, node: usize) -> u64 {
