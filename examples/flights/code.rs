@@ -87,6 +87,10 @@ impl<const N: usize> GrainKey for Code<N> {
     fn fmt_key(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.as_str())
     }
+
+    fn parse_key(text: &str) -> Option<Self> {
+        Self::new(text.as_bytes())
+    }
 }
 
 impl<'de, const N: usize> Deserialize<'de> for Code<N> {

@@ -17,6 +17,7 @@ pub(crate) fn grain_key(model: &GrainKey) -> TokenStream {
     let (declared, used, clause) =
         generics::split(&generics::bounded(&model.generics, &quote!(#akt::GrainKey)));
     let (encoded, decoded, shown) = bodies(model);
+    let parsed = parser(model);
     quote! {
         #conditions
         #[automatically_derived]
@@ -33,7 +34,26 @@ pub(crate) fn grain_key(model: &GrainKey) -> TokenStream {
                 #shown
                 ::core::result::Result::Ok(())
             }
+            fn parse_key(__text: &::core::primitive::str) -> ::core::option::Option<Self> {
+                #parsed
+            }
         }
+    }
+}
+
+/// The body of `parse_key`.
+fn parser(model: &GrainKey) -> TokenStream {
+    let akt = &model.akt;
+    let (mut counted, mut parsed) = (TokenStream::new(), TokenStream::new());
+    for field in model.fields.iter().flatten() {
+        let (conditions, member, ty) = (&field.conditions, &field.member, &field.ty);
+        let key = at(ty.span(), quote!(<#ty as #akt::GrainKey>));
+        counted.extend(quote!(#conditions (),));
+        parsed.extend(quote!(#conditions #member: __fields.parse(#key::parse_key)?,));
+    }
+    quote! {
+        let __fields = &mut #akt::KeyFields::new(__text, &[#counted]);
+        ::core::option::Option::Some(Self { #parsed })
     }
 }
 

@@ -39,9 +39,9 @@ pub use crate::system::block_on;
 pub use crate::wire::{
     ArchivedCoded, ArchivedEq, ArchivedHash, ArchivedOrd, Arguments, BorrowedDefault, Cbor, Coded,
     CodedResolver, DecodeError, Directly, FieldWriter, GrainKey, HashKey, Json, KeyError,
-    KeyReader, KeyWriter, Lends, Lent, MessageCodec, Method, MethodId, NamedError, NamedReader,
-    NamedWriter, NotRead, NotTime, NotTravelling, Offered, Offers, OrdKey, Protobuf, Schema,
-    SchemaWriter, StandIn, TimeProbe, TravelProbe, Travels, VariantWriter, Wire,
+    KeyFields, KeyReader, KeyWriter, Lends, Lent, MessageCodec, Method, MethodId, NamedError,
+    NamedReader, NamedWriter, NotRead, NotTime, NotTravelling, Offered, Offers, OrdKey, Protobuf,
+    Schema, SchemaWriter, StandIn, TimeProbe, TravelProbe, Travels, VariantWriter, Wire,
     assert_protocol_apart, assert_unique_methods, describe_coded, part_by, part_of, put_coded,
     resolve_coded, serialize_coded, stable_id, take_coded, text,
 };

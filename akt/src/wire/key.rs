@@ -46,6 +46,45 @@ pub trait GrainKey: Clone + Eq + Hash + Send + Sync + 'static {
     ///
     /// Fails only if the formatter does.
     fn fmt_key(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result;
+
+    /// Parses the output of [`fmt_key`](Self::fmt_key), so that operators can look up a grain.
+    ///
+    /// The default accepts nothing. In a compound key, only the last string can contain `/`.
+    #[must_use]
+    fn parse_key(text: &str) -> Option<Self> {
+        let _ = text;
+        None
+    }
+}
+
+/// Splits the text of a compound key into its fields.
+#[doc(hidden)]
+#[derive(Debug)]
+pub struct KeyFields<'a> {
+    rest: &'a str,
+    left: usize,
+}
+
+impl<'a> KeyFields<'a> {
+    /// `fields` has an element per field, so that generated code can apply each field's `cfg`.
+    #[must_use]
+    pub fn new(rest: &'a str, fields: &[()]) -> Self {
+        let left = fields.len();
+        Self { rest, left }
+    }
+
+    /// Parses the next field from the shortest valid prefix. The last field takes all the rest.
+    pub fn parse<K>(&mut self, parse: fn(&str) -> Option<K>) -> Option<K> {
+        self.left = self.left.checked_sub(1)?;
+        if self.left == 0 {
+            return parse(self.rest);
+        }
+        let text = self.rest;
+        text.match_indices('/').find_map(|(at, _)| {
+            self.rest = text.get(at + 1..)?;
+            parse(text.get(..at)?)
+        })
+    }
 }
 
 /// The canonical bytes of a key.
@@ -183,6 +222,10 @@ macro_rules! number_keys {
             fn fmt_key(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
                 fmt::Display::fmt(self, f)
             }
+
+            fn parse_key(text: &str) -> Option<Self> {
+                text.parse().ok()
+            }
         }
     )*};
 }
@@ -216,6 +259,10 @@ impl GrainKey for bool {
     fn fmt_key(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         fmt::Display::fmt(self, f)
     }
+
+    fn parse_key(text: &str) -> Option<Self> {
+        text.parse().ok()
+    }
 }
 
 impl GrainKey for char {
@@ -229,6 +276,10 @@ impl GrainKey for char {
 
     fn fmt_key(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         fmt::Display::fmt(self, f)
+    }
+
+    fn parse_key(text: &str) -> Option<Self> {
+        text.parse().ok()
     }
 }
 
@@ -245,6 +296,10 @@ impl GrainKey for String {
 
     fn fmt_key(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self)
+    }
+
+    fn parse_key(text: &str) -> Option<Self> {
+        text.parse().ok()
     }
 }
 
@@ -267,6 +322,12 @@ macro_rules! tuple_keys {
                 $first.fmt_key(f)?;
                 $(f.write_str("/")?; $rest.fmt_key(f)?;)*
                 Ok(())
+            }
+
+            fn parse_key(text: &str) -> Option<Self> {
+                let left = [stringify!($first) $(, stringify!($rest))*].len();
+                let mut fields = KeyFields { rest: text, left };
+                Some((fields.parse($first::parse_key)?, $(fields.parse($rest::parse_key)?,)*))
             }
         }
     )*};

@@ -31,6 +31,8 @@ pub use coded::{Cbor, CodecError, Coded, Json, MessageCodec, Protobuf};
 pub use error::{DecodeError, EncodeError, KeyError, WireFailure};
 pub use fingerprint::{fingerprint, fold_fingerprint};
 pub use id::{Method, MethodId, stable_id};
+#[doc(hidden)]
+pub use key::KeyFields;
 pub use key::{GrainKey, KeyBytes, KeyReader, KeyWriter};
 pub use named::{NamedError, NamedParts, NamedReader, NamedWriter, Part, PartWriter, part_of};
 #[cfg(any(feature = "crdt", feature = "pubsub"))]

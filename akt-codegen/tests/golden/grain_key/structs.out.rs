@@ -19,6 +19,12 @@ impl ::akt::__private::GrainKey for AccountId {
         <u64 as ::akt::__private::GrainKey>::fmt_key(&self.0, __formatter)?;
         ::core::result::Result::Ok(())
     }
+    fn parse_key(__text: &::core::primitive::str) -> ::core::option::Option<Self> {
+        let __fields = &mut ::akt::__private::KeyFields::new(__text, &[()]);
+        ::core::option::Option::Some(Self {
+            0: __fields.parse(<u64 as ::akt::__private::GrainKey>::parse_key)?,
+        })
+    }
 }
 #[derive(GrainKey)]
 #[grain_key(crate = other)]
@@ -48,6 +54,13 @@ impl other::__private::GrainKey for SeatId {
         __formatter.write_str("/")?;
         <u16 as other::__private::GrainKey>::fmt_key(&self.r#type, __formatter)?;
         ::core::result::Result::Ok(())
+    }
+    fn parse_key(__text: &::core::primitive::str) -> ::core::option::Option<Self> {
+        let __fields = &mut other::__private::KeyFields::new(__text, &[(), ()]);
+        ::core::option::Option::Some(Self {
+            flight: __fields.parse(<String as other::__private::GrainKey>::parse_key)?,
+            r#type: __fields.parse(<u16 as other::__private::GrainKey>::parse_key)?,
+        })
     }
 }
 #[derive(GrainKey)]
@@ -82,5 +95,12 @@ where
         __formatter.write_str("/")?;
         <B as ::akt::__private::GrainKey>::fmt_key(&self.1, __formatter)?;
         ::core::result::Result::Ok(())
+    }
+    fn parse_key(__text: &::core::primitive::str) -> ::core::option::Option<Self> {
+        let __fields = &mut ::akt::__private::KeyFields::new(__text, &[(), ()]);
+        ::core::option::Option::Some(Self {
+            0: __fields.parse(<A as ::akt::__private::GrainKey>::parse_key)?,
+            1: __fields.parse(<B as ::akt::__private::GrainKey>::parse_key)?,
+        })
     }
 }
