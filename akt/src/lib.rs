@@ -69,8 +69,9 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
 //! | `sqlite`, `postgres` | the stores of durable actors; each includes `persistence` |
 //! | `stream` | reactive streams; includes `macros` |
 //! | `json`, `cbor`, `protobuf`, `uuid` | JSON, CBOR and Protocol Buffers serialization; `Uuid` in messages |
+//! | `admin`, `dashboard`, `cli` | health checks and a JSON API over HTTP; the web dashboard; the `akt` command |
 //! | `testkit` | the test kit; for `[dev-dependencies]` |
-//! | `full` | all except the discovery providers and `sqlite` (a program can link only one SQLite) |
+//! | `full` | all except telemetry, administration, the discovery providers and `sqlite` (a program can link only one SQLite) |
 //!
 //! # Layers
 //!
@@ -149,6 +150,9 @@ pub mod pubsub;
 
 #[cfg(feature = "metrics")]
 pub mod telemetry;
+
+#[cfg(feature = "admin")]
+pub mod admin;
 
 #[cfg(feature = "cluster")]
 pub mod node;

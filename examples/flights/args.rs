@@ -11,6 +11,9 @@ use clap::{CommandFactory, Parser};
 /// More nodes than this bring no benefit on one machine.
 const MAX_NODES: u16 = 16;
 
+/// Makes the replay last about three minutes, which is long enough to watch it.
+const DASHBOARD_RATE: Option<NonZeroU32> = NonZeroU32::new(2000);
+
 /// Replays all flights that left New York in 2013 through a cluster of actors.
 ///
 /// Each aircraft, airport and carrier is a grain (a virtual actor) on one of the nodes. Their
@@ -26,7 +29,7 @@ pub(crate) struct Args {
     #[arg(long, value_name = "N", value_parser = rows)]
     pub(crate) rows: Option<NonZeroU64>,
 
-    /// Replay at most N flights per second [default: unlimited].
+    /// Replay at most N flights per second [default: unlimited, or 2000 with --dashboard].
     #[arg(long, value_name = "N", value_parser = rate)]
     pub(crate) rate: Option<NonZeroU32>,
 
@@ -42,6 +45,12 @@ pub(crate) struct Args {
     /// temporary SQLite file].
     #[arg(long, value_name = "URL")]
     pub(crate) store: Option<String>,
+
+    /// Serve the dashboard and the admin API on this address, such as 127.0.0.1:7900, until Ctrl-C.
+    ///
+    /// With --chaos, a killed node stays down until its grains have moved.
+    #[arg(long, value_name = "IP:PORT")]
+    pub(crate) dashboard: Option<SocketAddr>,
 
     /// Write the full result to FILE as JSON, replacing the file if it exists.
     #[arg(long, value_name = "FILE")]
@@ -81,6 +90,10 @@ pub(crate) struct NodeArgs {
     /// Whether the first node has other nodes killed.
     #[arg(long)]
     pub(crate) chaos: bool,
+
+    /// The address of the dashboard, which the first node serves.
+    #[arg(long)]
+    pub(crate) dashboard: Option<SocketAddr>,
 
     /// The UDP address to listen on.
     #[arg(long)]
@@ -126,8 +139,9 @@ impl Args {
         Self::parse().checked().unwrap_or_else(|error| error.exit())
     }
 
-    /// Validates combinations of options.
-    fn checked(self) -> Result<Self, clap::Error> {
+    /// Validates combinations of options, and applies the defaults that depend on others.
+    fn checked(mut self) -> Result<Self, clap::Error> {
+        self.rate = self.rate.or(self.dashboard.and(DASHBOARD_RATE));
         if self.chaos && self.nodes < 2 {
             let message = "--chaos needs at least 2 nodes, since the first reads the flights";
             return Err(Self::command().error(ErrorKind::ArgumentConflict, message));

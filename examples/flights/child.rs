@@ -71,19 +71,21 @@ impl Nodes {
         Ok(nodes)
     }
 
-    /// Kills a node with `SIGKILL` and starts it again on `addr`.
-    pub(crate) async fn restart(
-        &mut self,
-        args: &Args,
-        number: u16,
-        addr: SocketAddr,
-    ) -> io::Result<()> {
-        let index = usize::from(number - 1);
-        let old = self.nodes.remove(index);
-        old.kill.notify_one();
-        let _ = old.exited.await;
+    /// Kills a node with `SIGKILL` and waits until it has exited.
+    pub(crate) async fn kill(&mut self, number: u16) {
+        if let Some(node) = self.nodes.get_mut(usize::from(number - 1)) {
+            node.kill.notify_one();
+            let _ = (&mut node.exited).await;
+            node.running = false;
+        }
+    }
+
+    /// Starts a killed node again on `addr`.
+    pub(crate) fn restart(&mut self, args: &Args, number: u16, addr: SocketAddr) -> io::Result<()> {
         let node = self.spawn(args, number, addr)?;
-        self.nodes.insert(index, node);
+        if let Some(old) = self.nodes.get_mut(usize::from(number - 1)) {
+            *old = node;
+        }
         Ok(())
     }
 
@@ -97,6 +99,9 @@ impl Nodes {
             .args(args.chaos.then_some("--chaos"));
         if let Some(data) = &args.data {
             command.arg("--data").arg(data);
+        }
+        if let Some(address) = args.dashboard {
+            command.arg(format!("--dashboard={address}"));
         }
         if let Some(rows) = args.rows {
             command.arg(format!("--rows={rows}"));

@@ -108,13 +108,32 @@ impl fmt::Display for Phase {
     }
 }
 
+/// The nodes that keep running after the replay, for `--dashboard`.
+#[derive(Debug)]
+pub(crate) struct Serving {
+    nodes: Nodes,
+    interrupt: Interrupt,
+    _store: Option<tempfile::TempDir>,
+}
+
+impl Serving {
+    /// Waits for a signal, or until all nodes have exited.
+    pub(crate) async fn wait(mut self) {
+        tokio::select! {
+            () = self.interrupt.wait() => {}
+            () = async { while self.nodes.next().await.is_some() {} } => {}
+        }
+        self.nodes.end(END).await;
+    }
+}
+
 /// Replays `total` flights with one process per node.
 pub(crate) async fn replay(
     args: &Args,
     total: u64,
     progress: &mut Progress,
     mut interrupt: Interrupt,
-) -> Result<Replayed, ReplayError> {
+) -> Result<(Replayed, Option<Serving>), ReplayError> {
     let folder = (args.chaos && args.store.is_none())
         .then(tempfile::tempdir)
         .transpose()
@@ -138,9 +157,17 @@ pub(crate) async fn replay(
             replayed = coordinator.coordinate(total, progress) => replayed.map_err(ReplayError::from),
         }
     };
+    if result.is_ok() && args.dashboard.is_some() {
+        let serving = Serving {
+            nodes,
+            interrupt,
+            _store: folder,
+        };
+        return Ok((result?, Some(serving)));
+    }
     // After a successful run, all nodes have already exited.
     nodes.end(END).await;
-    result
+    Ok((result?, None))
 }
 
 struct Coordinator<'a> {
@@ -160,7 +187,7 @@ impl Coordinator<'_> {
     ) -> Result<Replayed, LaunchError> {
         progress.note(&format!("starting {} nodes", self.args.nodes));
         let mut waiting: BTreeSet<u16> = (1..=self.args.nodes).collect();
-        match tokio::time::timeout(READY, self.gather(&mut waiting)).await {
+        match tokio::time::timeout(READY, self.gather(&mut waiting, progress)).await {
             Ok(gathered) => gathered?,
             Err(_late) => {
                 let waiting: Vec<String> = waiting.into_iter().map(node::name).collect();
@@ -173,6 +200,9 @@ impl Coordinator<'_> {
         let replayed = self.run(progress).await?;
         self.phase = Phase::Leave;
         debug_assert_eq!(replayed.rows, total, "the same file was read");
+        if self.args.dashboard.is_some() {
+            return Ok(replayed);
+        }
         match tokio::time::timeout(LEAVE, self.leave()).await {
             Ok(left) => left.map(|()| replayed),
             Err(_late) => Err(LaunchError::NotLeft),
@@ -180,7 +210,11 @@ impl Coordinator<'_> {
     }
 
     /// Forms the cluster: the first node binds its port, then the others join it.
-    async fn gather(&mut self, waiting: &mut BTreeSet<u16>) -> Result<(), LaunchError> {
+    async fn gather(
+        &mut self,
+        waiting: &mut BTreeSet<u16>,
+        progress: &mut Progress,
+    ) -> Result<(), LaunchError> {
         self.join(FIRST).await;
         while !waiting.is_empty() {
             match self.heard().await? {
@@ -190,6 +224,7 @@ impl Coordinator<'_> {
                         self.join(number).await;
                     }
                 }
+                (_, Report::Dashboard(link)) => progress.print(&format!("dashboard: {link}")),
                 (number, Report::Ready) => _ = waiting.remove(&number),
                 _ => {}
             }
@@ -211,16 +246,12 @@ impl Coordinator<'_> {
         loop {
             match self.heard().await? {
                 (FIRST, Report::Progress { taken, at }) => progress.update(taken, at),
-                (
-                    FIRST,
-                    Report::Kill {
-                        number,
-                        addr,
-                        after_rows,
-                    },
-                ) => {
-                    self.nodes.restart(self.args, number, addr).await?;
+                (FIRST, Report::Restart { number, addr }) => {
+                    self.nodes.restart(self.args, number, addr)?;
                     self.join(number).await;
+                }
+                (FIRST, Report::Kill { number, after_rows }) => {
+                    self.nodes.kill(number).await;
                     progress.print(&format!(
                         "killed node {number} (-9) after {} flights",
                         grouped(after_rows)

@@ -10,6 +10,7 @@ use std::thread;
 use std::time::Duration;
 
 use akt::actor::ActorSpec;
+use akt::admin::{Admin, AdminError};
 use akt::cluster::{Cluster, JoinError, Member, MemberEvent, TooFewMembers};
 use akt::grain::{Grains, GrainsError};
 use akt::persistence::{StoreError, StoreSource};
@@ -68,6 +69,9 @@ pub(crate) enum NodeError {
     /// The secret is not a valid passphrase.
     #[error(transparent)]
     Identity(#[from] IdentityError),
+    /// The dashboard did not start.
+    #[error(transparent)]
+    Admin(#[from] AdminError),
     /// No seed node responded.
     #[error(transparent)]
     Join(#[from] JoinError),
@@ -218,24 +222,23 @@ async fn run(args: &NodeArgs, mut orders: mpsc::UnboundedReceiver<Order>) -> Res
         system = system.store(StoreSource::from(url).open().await?);
     }
     let system = system.start()?;
+    let admin = start_admin(&system, args).await?;
     let remote = open(&system, args, &secret).await?;
     say(&Report::Bound(remote.local_addr()));
-    let cluster = Cluster::builder()
-        .name(name(args.number))
-        .seeds(seed)
-        .gossip_interval(GOSSIP)
-        .suspect_after(NODE_TIMEOUT / 2)
-        .down_after(NODE_TIMEOUT)
-        .join_deadline(JOIN)
-        .start(&remote)
-        .await?;
+    let cluster = join(&remote, args, seed).await?;
     let desk = if store.is_some() {
         durable::grains::register(Grains::builder(&cluster), args.number).start()?;
         None
     } else {
         Some(start_grains(&system, &cluster, args.number).await?)
     };
+    if let Some((admin, grains)) = admin.as_ref().zip(Grains::of(&system)) {
+        admin.attach(&grains);
+    }
     cluster.wait_for_members(args.of.into(), JOIN).await?;
+    if let Some(link) = admin.and_then(|admin| admin.dashboard_url()) {
+        say(&Report::Dashboard(link));
+    }
     say(&Report::Ready);
     let work = async {
         loop {
@@ -260,6 +263,43 @@ async fn run(args: &NodeArgs, mut orders: mpsc::UnboundedReceiver<Order>) -> Res
     }
     system.shutdown().await;
     Ok(())
+}
+
+/// With `--dashboard`, the first node serves HTTP, and the others answer its queries.
+async fn start_admin(system: &ActorSystem, args: &NodeArgs) -> Result<Option<Admin>, NodeError> {
+    let mut admin = match args.dashboard {
+        None => return Ok(None),
+        Some(address) if args.number == 1 => Admin::builder().listen(address),
+        Some(_) => Admin::builder().without_listener(),
+    };
+    if let Ok(token) = std::env::var("AKT_ADMIN_TOKEN")
+        && !token.is_empty()
+    {
+        admin = admin.token(token);
+    }
+    Ok(Some(admin.start(system).await?))
+}
+
+async fn join(
+    remote: &Remote,
+    args: &NodeArgs,
+    seed: Option<SocketAddr>,
+) -> Result<Cluster, JoinError> {
+    // Only here is a killed node found by its heartbeats, instead of by its immediate restart.
+    let timeout = if args.chaos && args.dashboard.is_some() {
+        akt::base::limits::DOWN_AFTER
+    } else {
+        NODE_TIMEOUT
+    };
+    Cluster::builder()
+        .name(name(args.number))
+        .seeds(seed)
+        .gossip_interval(GOSSIP)
+        .suspect_after(timeout / 2)
+        .down_after(timeout)
+        .join_deadline(JOIN)
+        .start(remote)
+        .await
 }
 
 async fn open(system: &ActorSystem, args: &NodeArgs, secret: &Secret) -> Result<Remote, NodeError> {

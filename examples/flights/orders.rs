@@ -45,6 +45,8 @@ pub(crate) enum Order {
 pub(crate) enum Report {
     /// The port is bound.
     Bound(SocketAddr),
+    /// The link to the dashboard, including its token.
+    Dashboard(String),
     /// This node sees all nodes as members.
     Ready,
     /// Progress of the replay.
@@ -54,14 +56,19 @@ pub(crate) enum Report {
         /// The scheduled departure of the latest flight.
         at: Scheduled,
     },
-    /// Asks the launcher to kill a node and restart it.
+    /// Asks the launcher to kill a node.
     Kill {
+        /// The node number.
+        number: u16,
+        /// The number of flights acknowledged so far.
+        after_rows: u64,
+    },
+    /// Asks the launcher to start the killed node again.
+    Restart {
         /// The node number.
         number: u16,
         /// Its address.
         addr: SocketAddr,
-        /// The number of flights acknowledged so far.
-        after_rows: u64,
     },
     /// The cluster has recovered from a kill.
     Recovered {

@@ -10,7 +10,7 @@ use crate::args::Args;
 use crate::collect::{self, CollectError, NodeDesk};
 use crate::data::Flights;
 use crate::interrupt::Interrupt;
-use crate::launch::{self, LaunchError};
+use crate::launch::{self, LaunchError, Serving};
 use crate::node::{self, NodeError};
 use crate::progress::{Progress, Stopwatch};
 use crate::reader::{self, ReadError};
@@ -56,13 +56,24 @@ pub(crate) enum ReplayError {
     Interrupted,
 }
 
+/// A dashboard that is still served after the replay. Dropping it kills the nodes.
+#[derive(Debug)]
+pub(crate) struct Dashboard(Serving, tokio::runtime::Runtime);
+
+impl Dashboard {
+    /// Blocks until Ctrl-C.
+    pub(crate) fn wait(self) {
+        self.1.block_on(self.0.wait());
+    }
+}
+
 /// Replays all `flights`.
 pub(crate) fn replay(
     args: &Args,
     flights: Flights,
     progress: &mut Progress,
     mut interrupt: Interrupt,
-) -> Result<Replayed, ReplayError> {
+) -> Result<(Replayed, Option<Dashboard>), ReplayError> {
     let runtime = if args.nodes == 1 {
         tokio::runtime::Builder::new_multi_thread()
     } else {
@@ -72,16 +83,17 @@ pub(crate) fn replay(
     .enable_all()
     .build()
     .map_err(ReplayError::Runtime)?;
-    runtime.block_on(async {
-        if args.nodes > 1 || args.store.is_some() {
+    let (replayed, serving) = runtime.block_on(async {
+        if args.nodes > 1 || args.store.is_some() || args.dashboard.is_some() {
             // The launcher opens the data only to validate it; the first node reads it again.
             return launch::replay(args, flights.total(), progress, interrupt).await;
         }
         tokio::select! {
             () = interrupt.wait() => Err(ReplayError::Interrupted),
-            replayed = solo(args, flights, progress) => replayed,
+            replayed = solo(args, flights, progress) => replayed.map(|replayed| (replayed, None)),
         }
-    })
+    })?;
+    Ok((replayed, serving.map(|serving| Dashboard(serving, runtime))))
 }
 
 /// Replays in this process, without a network.

@@ -50,7 +50,7 @@ pub(crate) fn run(args: &Args, interrupt: Interrupt) -> Result<(), RunError> {
     let bar = (!args.no_progress && io::stderr().is_terminal())
         .then(|| Box::new(io::stderr()) as Box<dyn Write>);
     let mut progress = Progress::new(bar, flights.total());
-    let replayed = replay::replay(args, flights, &mut progress, interrupt)?;
+    let (replayed, dashboard) = replay::replay(args, flights, &mut progress, interrupt)?;
     // Clear the bar before printing anything else.
     drop(progress);
 
@@ -75,6 +75,11 @@ pub(crate) fn run(args: &Args, interrupt: Interrupt) -> Result<(), RunError> {
             "verified: the result matches the single-threaded reference"
         )
         .and_then(|()| out.flush());
+    }
+    if let (Some(dashboard), Ok(())) = (dashboard, &printed) {
+        printed = writeln!(out, "the dashboard stays up until you press Ctrl-C")
+            .and_then(|()| out.flush());
+        dashboard.wait();
     }
     match printed {
         // A reader such as `head` may close the pipe early.

@@ -53,6 +53,9 @@ mod testing {}
 #[doc = include_str!("../../docs/observability.md")]
 mod observability {}
 
+#[doc = include_str!("../../docs/admin.md")]
+mod admin {}
+
 #[doc = include_str!("../../docs/persistence.md")]
 mod persistence {}
 

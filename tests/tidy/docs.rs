@@ -96,7 +96,7 @@ fn links_lead_somewhere(workspace: &Workspace) -> Vec<Violation> {
                 .files
                 .iter()
                 .any(|file| file.path == path || file.path.starts_with(&format!("{path}/")));
-            if !elsewhere && !there {
+            if !elsewhere && !there && !workspace.binaries.contains(&path.as_str().into()) {
                 found.push(file.at(
                     at,
                     format!("the link leads to `{path}`, which does not exist"),

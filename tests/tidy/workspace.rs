@@ -2,7 +2,7 @@
 
 use std::fmt;
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::{LazyLock, OnceLock};
 
 use crate::source::{blank, line_of};
@@ -25,6 +25,8 @@ pub(crate) struct File {
 #[derive(Debug)]
 pub(crate) struct Workspace {
     pub(crate) files: Vec<File>,
+    /// The paths of the binary files, relative to the root.
+    pub(crate) binaries: Vec<PathBuf>,
 }
 
 /// A rule violation and its suggested fix.
@@ -49,7 +51,7 @@ pub(crate) type Rule = fn(&Workspace) -> Vec<Violation>;
 impl Workspace {
     /// Reads every text file under `root`, except build output and version control data.
     pub(crate) fn read(root: &Path) -> Self {
-        let mut files = Vec::new();
+        let (mut files, mut binaries) = (Vec::new(), Vec::new());
         let mut folders = vec![root.to_path_buf()];
         while let Some(folder) = folders.pop() {
             let entries = fs::read_dir(&folder).expect("the folder can be read");
@@ -64,11 +66,13 @@ impl Workspace {
                     && let Some(file) = File::read(root, &path)
                 {
                     files.push(file);
+                } else {
+                    binaries.extend(path.strip_prefix(root).map(Path::to_path_buf));
                 }
             }
         }
         files.sort_by(|left, right| left.path.cmp(&right.path));
-        Self { files }
+        Self { files, binaries }
     }
 
     pub(crate) fn get(&self, path: &str) -> Option<&File> {

@@ -806,6 +806,27 @@ pub const REMINDER_RETRY: Duration = Duration::from_secs(5);
 /// How long a reminder or durable send is postponed after its handler failed.
 pub const REMINDER_FAILURE_DELAY: Duration = Duration::from_secs(30);
 
+/// The most connections that the admin server has open. Further clients wait to be accepted.
+pub const ADMIN_CONNECTIONS: usize = 256;
+
+/// How long the admin server waits for the head of a request.
+pub const ADMIN_HEADER_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// How long a request to the admin server may take, including the transfer of its response.
+pub const ADMIN_REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// How long the admin API waits for a member before it reports the member as unreachable.
+pub const ADMIN_QUERY_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The most rows in a page of the admin API.
+pub const ADMIN_PAGE_ROWS: usize = 1000;
+
+/// How many actors per ranking, dead letters and membership events a node keeps for the admin API.
+pub const ADMIN_RECENT_ROWS: usize = 100;
+
+/// How many samples of throughput and latency a node keeps, at one per second.
+pub const ADMIN_HISTORY_SAMPLES: usize = 300;
+
 // Names from version 0.1.0.
 #[doc(hidden)]
 pub const CIRCLE_ACTORS: usize = DEADLOCK_SEARCH_MAX;

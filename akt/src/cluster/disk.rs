@@ -33,7 +33,7 @@ const VOTER_ID: &str = "akt.voter";
 const HAS_DISK: &str = "akt.disk";
 
 impl Member {
-    pub(super) fn voter_id(&self) -> Option<u64> {
+    pub(crate) fn voter_id(&self) -> Option<u64> {
         self.metadata(VOTER_ID)?.parse().ok()
     }
 

@@ -30,7 +30,7 @@ impl MemberEvent {
     pub(super) const LABELS: [&str; 5] = ["up", "suspected", "recovered", "left", "down"];
 
     /// Returns the value of the `event` label in metrics.
-    pub(super) fn label(&self) -> &'static str {
+    pub(crate) fn label(&self) -> &'static str {
         match self {
             Self::Up(_) => "up",
             Self::Suspected(_) => "suspected",

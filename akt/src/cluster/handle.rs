@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
@@ -68,6 +69,7 @@ struct Shared {
     /// The kinds of the members that have announced theirs.
     hosted_kinds: ArcSwap<BTreeMap<NodeId, Vec<u64>>>,
     before_leave: Mutex<Option<BoxFuture<'static, ()>>>,
+    is_leaving: AtomicBool,
     left: OnceCell<()>,
     control: Arc<Control>,
     discovery: Mutex<Option<task::JoinHandle<()>>>,
@@ -112,6 +114,7 @@ impl Cluster {
                 max_pause: Duration::MAX,
                 hosted_kinds: ArcSwap::default(),
                 before_leave: Mutex::new(None),
+                is_leaving: AtomicBool::new(false),
                 left: OnceCell::new(),
             }),
         }
@@ -133,6 +136,7 @@ impl Cluster {
             max_pause: running.max_pause,
             hosted_kinds: ArcSwap::default(),
             before_leave: Mutex::new(None),
+            is_leaving: AtomicBool::new(false),
             left: OnceCell::new(),
         };
         let cluster = Self {
@@ -238,6 +242,7 @@ impl Cluster {
         let Some(commands) = self.shared.commands.clone() else {
             return;
         };
+        self.shared.is_leaving.store(true, Ordering::Relaxed);
         let shared = Arc::clone(&self.shared);
         let leaving = task::spawn_on(self.system().runtime(), async move {
             let leave = || async {
@@ -280,6 +285,12 @@ impl Cluster {
     /// Fails if the log has a leader, or the data directory cannot be written.
     pub async fn recover_quorum(&self) -> Result<(), RecoveryError> {
         self.control().recover().await
+    }
+
+    /// Returns `true` from the start of [`leave`](Self::leave) on.
+    #[cfg(feature = "admin")]
+    pub(crate) fn is_leaving(&self) -> bool {
+        self.shared.is_leaving.load(Ordering::Relaxed)
     }
 
     pub(crate) fn control(&self) -> &Arc<Control> {

@@ -129,6 +129,12 @@ impl Placement {
             .map(|(position, candidate)| (position, candidate.node))
     }
 
+    /// Sorts `nodes` by their weight for `hash`, the owner first.
+    #[cfg(feature = "admin")]
+    pub(crate) fn rank(nodes: &mut [NodeId], hash: u64) {
+        nodes.sort_by_cached_key(|node| (std::cmp::Reverse(weigh(hash, seed_of(*node))), *node));
+    }
+
     pub(crate) fn nodes(&self) -> impl Iterator<Item = NodeId> {
         self.candidates.iter().map(|candidate| candidate.node)
     }

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use thiserror::Error;
 
-use crate::actor::{Ctx, TypedRef, WireNameTaken, WireProtocol};
+use crate::actor::{ActorPath, Ctx, TypedRef, WireNameTaken, WireProtocol};
 use crate::base::{limits, time};
 use crate::cluster::{Cluster, shard_of, strict_kind};
 use crate::grain::explain::Explanation;
@@ -87,13 +87,22 @@ impl Grains {
     /// # Errors
     /// Fails if the key is invalid.
     pub fn explain<G: Grain>(&self, key: &G::Key) -> Result<Explanation, KeyError> {
-        let (bytes, kind) = (KeyBytes::of(key)?, kind_of::<G>().id);
+        let bytes = KeyBytes::of(key)?;
+        Ok(self.explain_encoded(kind_of::<G>().id, &bytes, path_of_key::<G>(key)))
+    }
+
+    pub(super) fn explain_encoded(
+        &self,
+        kind: u64,
+        bytes: &KeyBytes,
+        path: ActorPath,
+    ) -> Explanation {
         let (view, hash) = (
             self.service.coordinator().view(),
             hash_of(kind, bytes.as_slice()),
         );
-        Ok(Explanation {
-            path: path_of_key::<G>(key),
+        Explanation {
+            path,
             owner: view.layout.owner(kind, hash),
             hosts: view.layout.hosts_of(kind).collect(),
             shard: view
@@ -106,7 +115,7 @@ impl Grains {
                 .service
                 .entry(kind, bytes.as_slice())
                 .is_some_and(|entry| entry.activation().is_some()),
-        })
+        }
     }
 
     /// Returns the cluster that hosts the grains.

@@ -60,6 +60,10 @@ pub(super) trait AnyHost: Any + Send + Sync {
 
     fn entry(&self, key: &[u8]) -> Option<Arc<dyn AnyEntry>>;
 
+    /// Returns the encoding and the path of a key that is given as text.
+    #[cfg(feature = "admin")]
+    fn parse_key(&self, text: &str) -> Option<(KeyBytes, crate::actor::ActorPath)>;
+
     /// Accepts a serialized call, or returns it if the mailbox reports backpressure.
     fn receive(self: Arc<Self>, key: &[u8], call: InboundCall) -> Option<InboundCall>;
 
@@ -457,6 +461,15 @@ impl<G: Grain> AnyHost for Host<G> {
     fn entry(&self, key: &[u8]) -> Option<Arc<dyn AnyEntry>> {
         let key = KeyBytes::decode::<G::Key>(key).ok()?;
         Some(self.find(&KeyBytes::of(&key).ok()?)?)
+    }
+
+    #[cfg(feature = "admin")]
+    fn parse_key(&self, text: &str) -> Option<(KeyBytes, crate::actor::ActorPath)> {
+        let key = <G::Key as crate::wire::GrainKey>::parse_key(text)?;
+        Some((
+            KeyBytes::of(&key).ok()?,
+            super::spec::path_of_key::<G>(&key),
+        ))
     }
 
     fn receive(self: Arc<Self>, key: &[u8], call: InboundCall) -> Option<InboundCall> {

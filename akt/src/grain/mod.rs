@@ -32,6 +32,8 @@ mod explain;
 mod handle;
 mod handoff;
 mod host;
+#[cfg(feature = "admin")]
+pub(crate) mod inspect;
 mod kind;
 pub(crate) mod named;
 mod proto;

@@ -38,6 +38,7 @@ type Register = Box<dyn FnOnce(GrainsBuilder) -> GrainsBuilder + Send>;
 /// | `AKT_JOIN_TIMEOUT` | [`join_timeout`](Self::join_timeout), such as `30s` |
 /// | `AKT_DOWN_AFTER` | [`ClusterBuilder::down_after`]; members are suspected after half of it |
 /// | `AKT_SHUTDOWN_TIMEOUT` | [`ActorSystemBuilder::shutdown_timeout`] |
+/// | `AKT_ADMIN_LISTEN`, `AKT_ADMIN_TOKEN`, `AKT_ADMIN_TOKEN_FILE` | `admin`, with the feature `admin` |
 #[must_use = "the node does not run until `start` is awaited"]
 pub struct NodeBuilder {
     settings: Settings,
@@ -49,6 +50,8 @@ pub struct NodeBuilder {
     kinds: Vec<Register>,
     reads_env: bool,
     handles_signals: bool,
+    #[cfg(feature = "admin")]
+    pub(super) admin: Option<crate::admin::AdminBuilder>,
 }
 
 impl NodeBuilder {
@@ -63,6 +66,8 @@ impl NodeBuilder {
             kinds: Vec::new(),
             reads_env: true,
             handles_signals: true,
+            #[cfg(feature = "admin")]
+            admin: None,
         }
     }
 
@@ -244,7 +249,11 @@ impl NodeBuilder {
             let services = Box::pin(async {
                 #[cfg(feature = "metrics")]
                 self.telemetry.start(&system).await?;
+                #[cfg(feature = "admin")]
+                let admin = super::admin::start(self.admin, self.reads_env, &system).await?;
                 let cluster = join(&system, &self.settings, self.remote, self.cluster).await?;
+                #[cfg(feature = "admin")]
+                admin.iter().for_each(|admin| admin.joined(&cluster));
                 // Until now the node has nothing to hand off, so a signal may end the process.
                 if self.handles_signals {
                     drop(system.shutdown_on_signals().map_err(NodeError::Signals)?);
@@ -258,7 +267,13 @@ impl NodeBuilder {
                 time::within(within, grains.ready())
                     .await
                     .ok_or(JoinError::MemberUnreachable { within })?;
-                Ok(Node { grains })
+                #[cfg(feature = "admin")]
+                admin.iter().for_each(|admin| admin.attach(&grains));
+                Ok(Node {
+                    grains,
+                    #[cfg(feature = "admin")]
+                    admin,
+                })
             });
             let started = services.await;
             guard.0 = None;

@@ -41,6 +41,10 @@ pub enum NodeError {
     /// A client could not connect to any of its contact points.
     #[error(transparent)]
     Connect(#[from] crate::remote::LookupError),
+    /// The admin server did not start.
+    #[cfg(feature = "admin")]
+    #[error(transparent)]
+    Admin(#[from] crate::admin::AdminError),
     /// The signal handlers could not be installed.
     #[error("failed to install signal handlers")]
     Signals(#[source] io::Error),

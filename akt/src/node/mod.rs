@@ -1,5 +1,7 @@
 //! Layer 11: [`Node`], which starts an actor system, remoting, membership and grains in one step.
 
+#[cfg(feature = "admin")]
+mod admin;
 mod builder;
 mod client;
 mod error;
@@ -38,6 +40,8 @@ use crate::system::{ActorSystem, ShutdownReport};
 #[derive(Debug, Clone)]
 pub struct Node {
     grains: Grains,
+    #[cfg(feature = "admin")]
+    admin: Option<crate::admin::Admin>,
 }
 
 impl Node {

@@ -187,6 +187,12 @@ impl ActorSystem {
         self.core.roots.all()
     }
 
+    /// Returns a batch of top-level actors with their positions, and the next position.
+    #[cfg(feature = "admin")]
+    pub(crate) fn roots_from(&self, from: u64, slots: usize) -> (Vec<(u64, AnyRef)>, Option<u64>) {
+        self.core.roots.range(from, slots)
+    }
+
     /// Returns the default dispatcher, for manual stepping.
     #[cfg(feature = "testkit")]
     pub(crate) fn dispatcher(&self) -> &crate::dispatch::Dispatcher {

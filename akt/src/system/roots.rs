@@ -169,6 +169,26 @@ impl RootActors {
         Vec::new()
     }
 
+    /// Returns the actors in up to `slots` slots from position `from` on, with their positions, and
+    /// the position to continue from. A position is the shard in the high half and the index.
+    #[cfg(feature = "admin")]
+    pub(super) fn range(&self, from: u64, slots: usize) -> (Vec<(u64, AnyRef)>, Option<u64>) {
+        let (number, index) = ((from >> 32) as usize, (from & 0xffff_ffff) as usize);
+        let Some(shard) = self.shards.get(number) else {
+            return (Vec::new(), None);
+        };
+        let held = shard.places.lock();
+        let places = held.places.get(index..).unwrap_or_default();
+        let found = (from..).zip(places.iter().take(slots));
+        let found = found.filter_map(|(at, actor)| Some((at, actor.clone()?)));
+        let next = if places.len() > slots {
+            from + slots as u64
+        } else {
+            (number as u64 + 1) << 32
+        };
+        (found.collect(), Some(next))
+    }
+
     /// Returns all live actors, in spawn order per spawning thread. They are sorted because shard
     /// placement depends on other spawns in the process, which must not affect a seeded run.
     pub(super) fn all(&self) -> Vec<AnyRef> {

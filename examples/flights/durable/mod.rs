@@ -13,7 +13,7 @@ use std::time::Duration;
 use akt::prelude::*;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use tokio::sync::watch;
-use tokio::time::{MissedTickBehavior, interval};
+use tokio::time::{Instant, MissedTickBehavior, interval, sleep_until};
 
 use self::collect::Keys;
 use self::grains::Aircraft;
@@ -29,6 +29,8 @@ use crate::row::Flight;
 /// The maximum distance between the oldest unacknowledged flight and the newest.
 const WINDOW: usize = 2048;
 const KILLS: u16 = 3;
+/// With `--dashboard`, how long a killed node stays away after it is marked down.
+const DOWNTIME: Duration = Duration::from_secs(10);
 const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 const RETRY_TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -124,11 +126,13 @@ impl Reader<'_> {
         self.reach(after_rows).await;
         let old = find().ok_or_else(|| NodeError::Missing(name.clone()))?;
         let (mut events, watch) = (self.cluster.events(), Stopwatch::start());
-        node::say(&Report::Kill {
-            number,
-            addr: old.addr,
-            after_rows,
-        });
+        node::say(&Report::Kill { number, after_rows });
+        if self.args.dashboard.is_some() {
+            while find().is_some() && events.recv().await.is_some() {}
+            sleep_until(Instant::now() + DOWNTIME).await;
+        }
+        let addr = old.addr;
+        node::say(&Report::Restart { number, addr });
         while find().is_none_or(|node| node == old) && events.recv().await.is_some() {}
         self.reach(self.sent.get()).await;
         node::say(&Report::Recovered {

@@ -1,0 +1,111 @@
+//! The options of an admin server.
+
+use std::fmt;
+use std::sync::Arc;
+
+use futures_core::future::BoxFuture;
+use tokio::net::TcpListener;
+
+use crate::admin::http::{self, Token};
+use crate::admin::state::State;
+use crate::admin::{Admin, AdminError, sampler};
+use crate::dispatch::task::{self, TaskHandle};
+use crate::system::{ActorSystem, Phase};
+
+/// Options for an admin server. Pass them to
+/// [`NodeBuilder::admin`](crate::node::NodeBuilder::admin).
+#[derive(Clone)]
+#[must_use]
+pub struct AdminBuilder {
+    listen: Option<String>,
+    token: Option<String>,
+}
+
+impl Default for AdminBuilder {
+    fn default() -> Self {
+        Self {
+            listen: Some("127.0.0.1:7900".into()),
+            token: None,
+        }
+    }
+}
+
+impl AdminBuilder {
+    /// Sets the TCP address, as `host:port`. Defaults to `127.0.0.1:7900`.
+    ///
+    /// The server speaks plain HTTP, so expose it only to a trusted network.
+    pub fn listen(mut self, address: impl ToString) -> Self {
+        self.listen = Some(address.to_string());
+        self
+    }
+
+    /// Opens no port. The node still answers the admin servers of other members, and
+    /// [`Admin::router`] can be mounted in another server.
+    pub fn without_listener(mut self) -> Self {
+        self.listen = None;
+        self
+    }
+
+    /// Sets the API's bearer token, of 16 to 512 printable ASCII characters. Defaults to a random
+    /// one, which [`Admin::token`] returns.
+    pub fn token(mut self, token: impl Into<String>) -> Self {
+        self.token = Some(token.into());
+        self
+    }
+
+    /// Starts the server and the collection of metrics, for a node that is assembled without
+    /// [`Node`](crate::Node). It reports that it is starting until [`Admin::attach`] is called, and
+    /// stops with the system.
+    ///
+    /// # Errors
+    /// Fails if the token is invalid or the address cannot be bound.
+    pub async fn start(self, system: &ActorSystem) -> Result<Admin, AdminError> {
+        self.start_boxed(system).await
+    }
+
+    // An `async fn` would be compiled again in every crate that awaits it.
+    #[inline(never)]
+    fn start_boxed(self, system: &ActorSystem) -> BoxFuture<'_, Result<Admin, AdminError>> {
+        Box::pin(async move {
+            let token = Token::new(self.token)?;
+            let listener = match self.listen {
+                Some(address) => match TcpListener::bind(&address).await {
+                    Ok(listener) => Some(listener),
+                    Err(error) => return Err(AdminError::Bind { address, error }),
+                },
+                None => None,
+            };
+            let address = listener.as_ref().and_then(|tcp| tcp.local_addr().ok());
+            let state = Arc::new(State::new(system, token));
+            let runtime = system.runtime();
+            let mut tasks = vec![task::spawn_on(runtime, sampler::run(Arc::clone(&state)))];
+            if let Some(listener) = listener {
+                tasks.push(task::spawn_on(
+                    runtime,
+                    http::serve(listener, Arc::clone(&state)),
+                ));
+            }
+            let running: Vec<_> = tasks.iter().map(TaskHandle::new).collect();
+            let stop = || async move {
+                drop(running);
+                // Waiting frees the port before the shutdown returns.
+                futures_util::future::join_all(tasks).await;
+            };
+            system
+                .on_shutdown_of_part(Phase::FLUSH, "admin", stop)
+                .map_err(|_| AdminError::ShuttingDown)?;
+            if let Some(address) = address {
+                tracing::info!(%address, "admin server listening");
+            }
+            Ok(Admin { state, address })
+        })
+    }
+}
+
+impl fmt::Debug for AdminBuilder {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("AdminBuilder")
+            .field("listen", &self.listen)
+            .finish_non_exhaustive()
+    }
+}

@@ -1,0 +1,91 @@
+// Requests to the admin API.
+
+import { h, render } from "./dom.js";
+
+/** @typedef {Record<string, any>} Row */
+/** @typedef {{key: string, label: string, format: string}} Column */
+/** @typedef {{name: string, title: string, description: string, columns: Column[], scope: "each_member" | "cluster"}} Table */
+/** @typedef {{columns: Column[], rows: Row[], next: ?string, sort?: string, notes?: Row[], missing?: Row[]}} Page */
+
+export class ApiError extends Error {
+  /**
+   * @param {number} status
+   * @param {string} message
+   */
+  constructor(status, message) {
+    super(message);
+    this.status = status;
+  }
+}
+
+const TIMEOUT = 8000;
+const TOKEN_KEY = `akt.token:${location.pathname}`;
+
+/**
+ * Keeps the token for this tab only.
+ * @param {string} token
+ */
+export function setToken(token) {
+  sessionStorage.setItem(TOKEN_KEY, token);
+}
+
+/** @returns {boolean} */
+export function hasToken() {
+  return sessionStorage.getItem(TOKEN_KEY) != null;
+}
+
+/**
+ * @param {string} path
+ * @param {Record<string, unknown>} [params] Null values are left out.
+ * @returns {Promise<any>}
+ */
+export async function get(path, params = {}) {
+  const token = sessionStorage.getItem(TOKEN_KEY) ?? "";
+  if (!/^[!-~]+$/.test(token)) throw new ApiError(401, "missing or wrong bearer token");
+  const query = new URLSearchParams();
+  for (const [name, value] of Object.entries(params)) if (value != null) query.set(name, String(value));
+  const response = await fetch(`api/v1/${path}?${query}`, {
+    headers: { authorization: `Bearer ${token}` },
+    signal: AbortSignal.timeout(TIMEOUT),
+  });
+  if (response.ok) return response.json();
+  const body = await response.json().catch(() => ({}));
+  throw new ApiError(response.status, body.error ?? `HTTP ${response.status}`);
+}
+
+/**
+ * Runs `load` repeatedly while the tab is visible, until `signal` aborts. Runs never overlap.
+ * @param {AbortSignal} signal
+ * @param {?Element} target Shows an error of the API. After a network error, it keeps its content.
+ * @param {() => Promise<unknown>} load
+ * @param {number} [pause] Milliseconds between runs.
+ * @returns {() => void} Starts the next run at once.
+ */
+export function poll(signal, target, load, pause = 1000) {
+  let isDue = false;
+  let wake = () => {};
+  (async () => {
+    while (!signal.aborted) {
+      isDue = false;
+      try {
+        if (!document.hidden) await load();
+      } catch (error) {
+        if (error instanceof ApiError) target && render(target, h("p.error", {}, error.message));
+        else if (!isNetworkError(error)) console.error(error);
+      }
+      if (!isDue) await new Promise((done) => setTimeout((wake = () => done(null)), pause));
+    }
+  })();
+  return () => {
+    isDue = true;
+    wake();
+  };
+}
+
+/**
+ * @param {unknown} error
+ * @returns {boolean}
+ */
+function isNetworkError(error) {
+  return error instanceof DOMException || (error instanceof TypeError && /fetch|load failed/i.test(error.message));
+}

@@ -1,0 +1,84 @@
+// Formats the values of the API.
+
+import { h } from "./dom.js";
+
+/** @import { Child } from "./dom.js" */
+
+const COLORS = 8;
+const WHOLE = new Intl.NumberFormat("en", { maximumFractionDigits: 0 });
+const COMPACT = new Intl.NumberFormat("en", { notation: "compact", maximumSignificantDigits: 3 });
+
+/** @type {Record<string, string>} */
+const TONES = { up: "good", recovered: "good", ok: "good", down: "bad", unreachable: "bad", left: "neutral" };
+
+/** @type {Map<string, number>} */
+const colors = new Map();
+
+/**
+ * Returns the CSS class of a node's color, which stays the same while the page is open.
+ * @param {string} name
+ * @returns {string}
+ */
+export function color(name) {
+  if (!colors.has(name)) colors.set(name, colors.size % COLORS);
+  return `color-${colors.get(name)}`;
+}
+
+/** @type {(value: number) => string} */
+export const count = (value) => WHOLE.format(value);
+
+/** @type {(value: number) => string} */
+export const compact = (value) => COMPACT.format(value);
+
+/** @type {(value: number) => string} */
+export const rate = (value) => (value > 0 && value < 10 ? value.toFixed(1) : count(value));
+
+/** @type {(millis: number) => string} */
+export const clock = (millis) => new Date(millis).toLocaleTimeString("en-GB");
+
+/**
+ * @param {number} value
+ * @returns {string}
+ */
+export function seconds(value) {
+  const whole = (/** @type {number} */ unit) => Math.floor(value / unit);
+  if (value >= 86400) return `${whole(86400)}d ${whole(3600) % 24}h`;
+  if (value >= 3600) return `${whole(3600)}h ${whole(60) % 60}m`;
+  if (value >= 60) return `${whole(60)}m ${whole(1) % 60}s`;
+  const [scale, unit] = value >= 1 || value === 0 ? [1, "s"] : value >= 1e-3 ? [1e3, "ms"] : value >= 1e-6 ? [1e6, "µs"] : [1e9, "ns"];
+  return `${Number((value * scale).toPrecision(3))} ${unit}`;
+}
+
+/** @type {(name: string) => HTMLElement} */
+export const node = (name) => h(`span.node.${color(name)}`, {}, name);
+
+/** @type {(word: string) => HTMLElement} */
+export const status = (word) => h(`span.status.${Object.hasOwn(TONES, word) ? TONES[word] : "warn"}`, {}, word);
+
+/**
+ * Shows a path. A grain's path links to its placement.
+ * @param {string} text
+ * @param {string} [kind]
+ * @returns {HTMLElement}
+ */
+export function path(text, kind = text.split("/")[2]) {
+  const prefix = `/grain/${kind}/`;
+  if (!text.startsWith(prefix)) return h("span.path", { title: text }, text);
+  return h("a.path", { href: `#grains?${new URLSearchParams({ kind, key: text.slice(prefix.length) })}`, title: text }, text);
+}
+
+/**
+ * Formats a cell. An unknown format is shown as text.
+ * @param {string} format
+ * @param {any} value
+ * @param {string} [kind]
+ * @returns {Child}
+ */
+export function cell(format, value, kind) {
+  if (value == null || value === "") return h("span.faint", {}, "–");
+  if (format === "path") return path(value, kind);
+  /** @type {Record<string, (value: any) => Child>} */
+  const formats = { count, rate, seconds, time: clock, node, status };
+  const shown = (formats[format] ?? String)(value);
+  return value === 0 ? h("span.faint", {}, shown) : shown;
+}

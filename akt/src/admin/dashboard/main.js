@@ -1,0 +1,120 @@
+// Signs in, monitors the connection, and shows the view that the URL's fragment names.
+
+import { actorTree } from "./actors.js";
+import { ApiError, get, hasToken, poll, setToken } from "./api.js";
+import { form, h, render } from "./dom.js";
+import { clock, color } from "./format.js";
+import { grainsView } from "./grains.js";
+import { overview } from "./overview.js";
+import { tableView } from "./table.js";
+
+/** @import { Table } from "./api.js" */
+
+const THEME_KEY = "akt.theme";
+
+/** These tables have a view of their own. Every other table gets a tab. */
+const SHOWN_ELSEWHERE = ["members", "grains"];
+
+/** @type {(selector: string) => HTMLElement} */
+const $ = (selector) => /** @type {HTMLElement} */ (document.querySelector(selector));
+
+/** @type {?Table[]} Null until the server has accepted the token. */
+let tables = null;
+let view = new AbortController();
+let lastContact = Date.now();
+/** @type {((params: URLSearchParams) => void) | null} Set while the view of grains is open. */
+let locate = null;
+
+/**
+ * Stops the current view, and returns the empty container and the signal of the next one.
+ * @returns {[HTMLElement, AbortSignal]}
+ */
+function clear() {
+  view.abort();
+  locate = null;
+  view = new AbortController();
+  $("main").replaceChildren();
+  return [$("main"), view.signal];
+}
+
+function route() {
+  const [name, query] = location.hash.slice(1).split("?");
+  const token = new URLSearchParams(name).get("token");
+  if (token != null) {
+    setToken(token);
+    history.replaceState(null, "", "#overview");
+    return route();
+  }
+  if (!tables) return;
+  const tabs = [
+    ["overview", "Overview"], ["grains", "Grains"], ["actors", "Actor tree"],
+    ...tables.filter((table) => !SHOWN_ELSEWHERE.includes(table.name)).map((table) => [`table/${table.name}`, table.title]),
+  ];
+  render($("nav"), tabs.map(([tab, title]) => h("a", { href: `#${tab}`, "aria-current": tab === (name || "overview") && "page" }, title)));
+  const table = tables.find((one) => name === `table/${one.name}`);
+  if (table) tableView(...clear(), table);
+  else if (name === "grains") (locate ??= grainsView(...clear()))(new URLSearchParams(query));
+  else if (name === "actors") actorTree(...clear(), { id: "actors", title: "Actor tree", grains: false });
+  else overview(...clear(), tables);
+}
+
+function signIn() {
+  tables = null;
+  render($("nav"));
+  render($("#connection"));
+  if (!$("#token")) {
+    const input = h("input", { id: "token", type: "password", autocomplete: "off", required: true });
+    const submit = () => {
+      setToken(input.value.trim());
+      reconnect();
+    };
+    clear()[0].append(h("section.panel.sign-in.span-12", {}, h("h2", {}, "Sign in"),
+      form(submit, h("label", { for: "token" }, "Admin token"), input, h("button", {}, "Continue")), h("p.error", { id: "rejected" })));
+    input.focus();
+  }
+  render($("#rejected"), hasToken() && "The token was rejected.");
+}
+
+/** @param {?string} text */
+function banner(text) {
+  render($("#banner"), text);
+  $("#banner").hidden = !text;
+  document.body.classList.toggle("stale", Boolean(text));
+}
+
+async function connect() {
+  let node;
+  try {
+    node = await get("node");
+  } catch (error) {
+    if (error instanceof ApiError && error.status === 401) {
+      banner(null);
+      return signIn();
+    }
+    render($("#connection"), h("span.status.bad", {}, "offline"));
+    return banner(error instanceof ApiError
+      ? `Waiting for the admin server: ${error.message}.`
+      : `Cannot reach the admin server. The data below is from ${clock(lastContact)}. Retrying.`);
+  }
+  lastContact = Date.now();
+  // Assigns the colors in the order of the names.
+  node.members.forEach(color);
+  document.title = `${node.cluster} · akt`;
+  render($("#cluster"), node.cluster);
+  render($("#connection"), `via ${node.node}`, h("span.status.good", {}, "live"));
+  banner(node.is_member ? null : `${node.node} has left the cluster, so its view is out of date. Open the dashboard of a member.`);
+  if (!tables) {
+    tables = node.tables;
+    route();
+  }
+}
+
+const root = document.documentElement.dataset;
+root.theme = localStorage.getItem(THEME_KEY) ?? "";
+$("#theme").onclick = () => {
+  const isDark = root.theme ? root.theme === "dark" : matchMedia("(prefers-color-scheme: dark)").matches;
+  localStorage.setItem(THEME_KEY, (root.theme = isDark ? "light" : "dark"));
+};
+addEventListener("hashchange", route);
+route();
+const reconnect = poll(new AbortController().signal, null, connect, 2000);

@@ -1,0 +1,86 @@
+//! [`Admin`]: the handle of a running admin server.
+
+use std::fmt;
+use std::net::SocketAddr;
+use std::sync::Arc;
+
+use crate::admin::state::State;
+use crate::admin::{AdminBuilder, http, peers, tables};
+use crate::cluster::Cluster;
+use crate::dispatch::task;
+use crate::grain::Grains;
+
+/// A handle to a node's admin server, which runs until the node has shut down.
+#[derive(Clone)]
+pub struct Admin {
+    pub(super) state: Arc<State>,
+    pub(super) address: Option<SocketAddr>,
+}
+
+impl Admin {
+    /// Returns the default options: `127.0.0.1:7900` and a random token.
+    pub fn builder() -> AdminBuilder {
+        AdminBuilder::default()
+    }
+
+    /// Returns the bound address, or `None` [without a listener](AdminBuilder::without_listener).
+    #[must_use]
+    pub fn local_addr(&self) -> Option<SocketAddr> {
+        self.address
+    }
+
+    /// Returns the API's bearer token.
+    #[must_use]
+    pub fn token(&self) -> &str {
+        self.state.token.expose()
+    }
+
+    /// Returns a link to the dashboard, or `None` without a listener.
+    ///
+    /// The link's fragment contains the token, so keep it out of logs.
+    #[cfg(feature = "dashboard")]
+    #[must_use]
+    pub fn dashboard_url(&self) -> Option<String> {
+        use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+
+        use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
+
+        let mut address = self.address?;
+        match address.ip() {
+            IpAddr::V4(Ipv4Addr::UNSPECIFIED) => address.set_ip(Ipv4Addr::LOCALHOST.into()),
+            IpAddr::V6(Ipv6Addr::UNSPECIFIED) => address.set_ip(Ipv6Addr::LOCALHOST.into()),
+            _ => {}
+        }
+        let token = utf8_percent_encode(self.token(), NON_ALPHANUMERIC);
+        Some(format!("http://{address}/dashboard#token={token}"))
+    }
+
+    /// Returns the server's routes, to merge into or nest in an axum 0.8 router.
+    pub fn router<S: Clone + Send + Sync + 'static>(&self) -> axum::Router<S> {
+        http::routes(&self.state).with_state(Arc::clone(&self.state))
+    }
+
+    /// Marks the node as started, and serves its cluster and grains. [`Node`](crate::Node) does this
+    /// itself. Later calls have no effect.
+    pub fn attach(&self, grains: &Grains) {
+        self.joined(grains.cluster());
+        self.state.grains.get_or_init(|| grains.clone());
+    }
+
+    /// Starts to answer other members.
+    pub(crate) fn joined(&self, cluster: &Cluster) {
+        if self.state.cluster.set(cluster.clone()).is_ok() {
+            peers::serve(&self.state, cluster);
+            let recording = tables::members::record(Arc::downgrade(&self.state), cluster.events());
+            task::spawn_on(self.state.system.runtime(), recording);
+        }
+    }
+}
+
+impl fmt::Debug for Admin {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Admin")
+            .field("address", &self.address)
+            .finish_non_exhaustive()
+    }
+}

@@ -1,0 +1,183 @@
+//! The routes under `/api/v1`.
+
+use std::sync::Arc;
+
+use axum::extract::rejection::{JsonRejection, PathRejection, QueryRejection};
+use axum::extract::{DefaultBodyLimit, Path, Query};
+use axum::http::StatusCode;
+use axum::routing::{get, post};
+use axum::{Json, Router};
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use super::Shared;
+use crate::admin::error::{ApiError, ApiResult};
+use crate::admin::state::State;
+use crate::admin::tables::{self, Paging};
+use crate::admin::tree::{self, Browse};
+use crate::admin::{explain, peers};
+use crate::base::{limits, time};
+use crate::cluster::RecoveryError;
+use crate::dispatch::task;
+use crate::remote::NodeId;
+
+const BODY_BYTES: usize = 4096;
+
+type Reply = ApiResult<Json<Value>>;
+type Params<T> = Result<Query<T>, QueryRejection>;
+type Body<T> = Result<Json<T>, JsonRejection>;
+
+macro_rules! rejections {
+    ($($rejection:ty),*) => {$(
+        impl From<$rejection> for ApiError {
+            fn from(rejection: $rejection) -> Self {
+                Self::new(rejection.status(), rejection.body_text())
+            }
+        }
+    )*};
+}
+
+rejections!(JsonRejection, PathRejection, QueryRejection);
+
+pub(super) fn routes() -> Router<Arc<State>> {
+    Router::new()
+        .route("/node", get(node))
+        .route("/tables/{name}", get(table))
+        .route("/history", get(history))
+        .route("/actors", get(actors))
+        .route("/explain", get(locate))
+        .route("/quorum", get(quorum))
+        .route("/quorum/recover", post(recover))
+        .route("/drain", post(drain))
+        .route_layer(DefaultBodyLimit::max(BODY_BYTES))
+}
+
+async fn node(state: Shared) -> Reply {
+    let cluster = state.cluster()?;
+    let (me, members) = (cluster.local_node(), peers::members(&state)?);
+    Ok(Json(json!({
+        "cluster": state.system.name(),
+        "node": cluster.name(),
+        "address": me.addr,
+        "is_member": members.iter().any(|member| member.node == me),
+        "members": members.iter().map(|member| &*member.name).collect::<Vec<_>>(),
+        "tables": tables::TABLES,
+    })))
+}
+
+async fn table(
+    state: Shared,
+    name: Result<Path<String>, PathRejection>,
+    paging: Params<Paging>,
+) -> Reply {
+    tables::find(&name?.0)?
+        .page(&state, paging?.0)
+        .await
+        .map(Json)
+}
+
+#[derive(Deserialize)]
+struct Period {
+    seconds: Option<u64>,
+}
+
+async fn history(state: Shared, period: Params<Period>) -> Reply {
+    let query = peers::Query::History {
+        seconds: period?.0.seconds.unwrap_or(u64::MAX),
+    };
+    let members = peers::members(&state)?;
+    let (results, missing) = peers::gather(&state, &members, &query).await;
+    let nodes = results
+        .into_iter()
+        .map(|(member, points)| peers::of_member(member, points));
+    Ok(Json(
+        json!({ "time": time::unix_millis(), "nodes": nodes.collect::<Vec<_>>(), "missing": missing }),
+    ))
+}
+
+async fn actors(state: Shared, browse: Params<Browse>) -> Reply {
+    let (browse, me) = (browse?.0, state.cluster()?.local_node().addr.to_string());
+    let member = peers::find(&state, browse.node.as_ref().unwrap_or(&me))?;
+    let page = peers::ask(&state, &member, &peers::Query::Actors(browse)).await;
+    let mut page = page.map_err(|why| why.into_error(&member))?;
+    if let Some(fields) = page.as_object_mut() {
+        fields.insert("columns".into(), json!(tree::COLUMNS));
+    }
+    Ok(Json(peers::of_member(&member, page)))
+}
+
+#[derive(Deserialize)]
+struct GrainName {
+    kind: String,
+    key: String,
+}
+
+async fn locate(state: Shared, grain: Params<GrainName>) -> Reply {
+    let GrainName { kind, key } = grain?.0;
+    explain::explain(&state, kind, key).await.map(Json)
+}
+
+async fn quorum(state: Shared) -> Reply {
+    let cluster = state.cluster()?;
+    let named = |node: &NodeId| match cluster.members().iter().find(|member| member.node == *node) {
+        Some(member) => peers::of_member(member, json!({})),
+        None => json!({ "node": node.addr, "address": node.addr }),
+    };
+    Ok(Json(
+        match time::within(limits::ADMIN_QUERY_TIMEOUT, cluster.quorum()).await {
+            Some(Ok(None)) => json!({ "status": "unused" }),
+            Some(Ok(Some(quorum))) => json!({
+                "status": "ok",
+                "leader": named(&quorum.leader),
+                "voters": quorum.voters.iter().map(named).collect::<Vec<_>>(),
+                "missing_voters": quorum.missing,
+            }),
+            Some(Err(_)) | None => json!({ "status": "no_leader" }),
+        },
+    ))
+}
+
+#[derive(Deserialize)]
+struct Recovery {
+    missing_voters_are_stopped: bool,
+}
+
+async fn recover(state: Shared, body: Body<Recovery>) -> Reply {
+    if !body?.0.missing_voters_are_stopped {
+        return Err(ApiError::invalid(
+            "stop the missing voters before a recovery",
+        ));
+    }
+    let cluster = state.cluster()?.clone();
+    tracing::warn!("recovering the quorum at the request of the admin API");
+    // The recovery must finish even if the client disconnects.
+    let recovery = task::spawn_on(state.system.runtime(), async move {
+        cluster.recover_quorum().await
+    });
+    match recovery.await.map_err(ApiError::internal)? {
+        Ok(()) => Ok(Json(json!({ "status": "recovered" }))),
+        Err(error @ RecoveryError::HasQuorum) => Err(ApiError::conflict(error)),
+        Err(error) => Err(ApiError::unavailable(error)),
+    }
+}
+
+#[derive(Deserialize)]
+struct Target {
+    node: String,
+}
+
+async fn drain(state: Shared, target: Body<Target>) -> ApiResult<(StatusCode, Json<Value>)> {
+    let member = peers::find(&state, &target?.0.node)?;
+    if state.cluster()?.members().len() == 1 {
+        return Err(ApiError::conflict(
+            "the only member has nowhere to move its grains; stop it instead",
+        ));
+    }
+    let accepted = peers::ask(&state, &member, &peers::Query::Drain).await;
+    accepted.map_err(|why| why.into_error(&member))?;
+    let fields = json!({ "status": "draining", "incarnation": member.node.incarnation });
+    Ok((
+        StatusCode::ACCEPTED,
+        Json(peers::of_member(&member, fields)),
+    ))
+}

@@ -1,0 +1,56 @@
+//! The built-in listener. Unlike `axum::serve`, it limits the number and duration of connections,
+//! each of which carries one request.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use hyper::server::conn::http1;
+use hyper_util::rt::{TokioIo, TokioTimer};
+use hyper_util::service::TowerToHyperService;
+use tokio::net::TcpListener;
+use tokio::task::JoinSet;
+
+use crate::admin::state::State;
+use crate::base::{limits, time};
+
+/// The pause after a failed `accept`, for example when no file descriptor is left.
+const RETRY: Duration = Duration::from_millis(100);
+
+/// The limit of a request's head, and of each connection's buffers.
+const BUFFER_BYTES: usize = 64 << 10;
+
+/// Dropping the future closes the listener and all connections.
+pub(in crate::admin) async fn serve(listener: TcpListener, state: Arc<State>) {
+    let routes = super::routes(&state);
+    #[cfg(feature = "dashboard")]
+    let routes = routes.route(
+        "/",
+        axum::routing::get(async || axum::response::Redirect::to("dashboard")),
+    );
+    let router: axum::Router = routes.with_state(state);
+    let mut connections = JoinSet::new();
+    loop {
+        while connections.try_join_next().is_some() {}
+        if connections.len() >= limits::ADMIN_CONNECTIONS {
+            connections.join_next().await;
+        }
+        match listener.accept().await {
+            Ok((stream, _)) => {
+                let connection = http1::Builder::new()
+                    .keep_alive(false)
+                    .timer(TokioTimer::new())
+                    .header_read_timeout(limits::ADMIN_HEADER_TIMEOUT)
+                    .max_buf_size(BUFFER_BYTES)
+                    .serve_connection(
+                        TokioIo::new(stream),
+                        TowerToHyperService::new(router.clone()),
+                    );
+                connections.spawn(time::within(limits::ADMIN_REQUEST_TIMEOUT, connection));
+            }
+            Err(error) => {
+                tracing::debug!(%error, "admin server failed to accept a connection");
+                time::sleep(RETRY).await;
+            }
+        }
+    }
+}

@@ -1,0 +1,30 @@
+//! Layer 10: the admin server, with health checks, Prometheus metrics, a JSON API and, with the
+//! feature `dashboard`, a web page.
+//!
+//! ```no_run
+//! use akt::Node;
+//! use akt::admin::Admin;
+//!
+//! # async fn run() -> Result<(), Box<dyn std::error::Error>> {
+//! let node = Node::builder("shop").admin(Admin::builder()).start().await?;
+//! node.terminated().await;
+//! # Ok(()) }
+//! ```
+//!
+//! The node that receives a request queries the other members over QUIC, so only one node needs an
+//! HTTP port. No request sends a message to an actor.
+
+mod builder;
+mod error;
+mod explain;
+mod handle;
+mod http;
+mod peers;
+mod sampler;
+mod state;
+mod tables;
+mod tree;
+
+pub use builder::AdminBuilder;
+pub use error::AdminError;
+pub use handle::Admin;

@@ -1,0 +1,242 @@
+//! Samples the node's metrics in the background, so that requests only read recent results.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde::Serialize;
+use serde_json::{Value as Json, json};
+
+use crate::admin::state::State;
+use crate::base::limits;
+use crate::base::time::{self, Instant};
+use crate::grain::Grains;
+use crate::telemetry::{Family, Sample, Value};
+
+const INTERVAL: Duration = Duration::from_secs(1);
+
+/// The pause after a sample is at least this many times its duration, which bounds the CPU share.
+const PAUSE_FACTOR: u32 = 50;
+
+/// The number of intervals over which quantiles and the rates of handlers are computed.
+const WINDOW: usize = 5;
+
+/// The totals of a handler, or their growth.
+#[derive(Default, Clone)]
+struct Totals {
+    messages: f64,
+    /// Upper bounds in seconds and cumulative counts.
+    buckets: Vec<(f64, u64)>,
+    timed: u64,
+}
+
+impl Totals {
+    fn combine(&mut self, other: &Self, counts: fn(u64, u64) -> u64) {
+        if self.buckets.is_empty() {
+            self.buckets
+                .extend(other.buckets.iter().map(|(bound, _)| (*bound, 0)));
+        }
+        for (own, other) in self.buckets.iter_mut().zip(&other.buckets) {
+            own.1 = counts(own.1, other.1);
+        }
+        self.timed = counts(self.timed, other.timed);
+    }
+
+    /// Interpolates within a bucket, as Prometheus does. Returns `None` if nothing was timed.
+    fn quantile(&self, share: f64) -> Option<f64> {
+        if self.timed == 0 {
+            return None;
+        }
+        let (rank, mut floor, mut below) = (share * self.timed as f64, 0.0, 0.0);
+        for &(bound, count) in self.buckets.iter().filter(|(bound, _)| bound.is_finite()) {
+            let count = count as f64;
+            if count >= rank {
+                return Some(floor + (bound - floor) * (rank - below) / (count - below));
+            }
+            (floor, below) = (bound, count);
+        }
+        Some(floor)
+    }
+}
+
+/// The metrics at one instant.
+struct Reading {
+    at: Instant,
+    /// By kind and method.
+    handlers: BTreeMap<(String, String), Totals>,
+    /// The live actors and the restarts of each kind.
+    kinds: BTreeMap<String, (f64, f64)>,
+}
+
+impl Reading {
+    fn new(at: Instant, families: &[Family]) -> Self {
+        let mut handlers = BTreeMap::<_, Totals>::new();
+        let mut kinds = BTreeMap::<_, (f64, f64)>::new();
+        for family in families {
+            for sample in &family.samples {
+                let kind = || label(sample, "kind");
+                let handler = || (kind(), label(sample, "method"));
+                match (family.name, &sample.value) {
+                    ("akt_messages_total", Value::Number(count)) => {
+                        handlers.entry(handler()).or_default().messages += count;
+                    }
+                    ("akt_handler_duration_seconds", Value::Histogram { buckets, count, .. }) => {
+                        let totals = handlers.entry(handler()).or_default();
+                        (totals.buckets, totals.timed) = (buckets.clone(), *count);
+                    }
+                    ("akt_actors", Value::Number(count)) => {
+                        kinds.entry(kind()).or_default().0 += count
+                    }
+                    ("akt_actor_restarts_total", Value::Number(count)) => {
+                        kinds.entry(kind()).or_default().1 += count;
+                    }
+                    _ => {}
+                }
+            }
+        }
+        Self {
+            at,
+            handlers,
+            kinds,
+        }
+    }
+
+    fn messages(&self) -> f64 {
+        self.handlers.values().map(|totals| totals.messages).sum()
+    }
+
+    /// Returns how a handler's totals have grown since `earlier`, with messages per second.
+    fn growth(&self, earlier: &Self, key: &(String, String), totals: &Totals) -> Totals {
+        let mut grown = totals.clone();
+        if let Some(before) = earlier.handlers.get(key) {
+            grown.messages -= before.messages;
+            grown.combine(before, u64::saturating_sub);
+        }
+        grown.messages = per_second(grown.messages, self.at - earlier.at);
+        grown
+    }
+}
+
+fn label(sample: &Sample, name: &str) -> String {
+    let found = sample.labels.iter().find(|(label, _)| *label == name);
+    found.map(|(_, value)| value.clone()).unwrap_or_default()
+}
+
+fn per_second(count: f64, elapsed: Duration) -> f64 {
+    if elapsed.is_zero() || count <= 0.0 {
+        return 0.0;
+    }
+    (count / elapsed.as_secs_f64() * 10.0).round() / 10.0
+}
+
+/// A point in the node's charts.
+#[derive(Default, Clone, Copy, Serialize)]
+pub(super) struct Point {
+    /// Milliseconds since the Unix epoch.
+    time: u64,
+    pub(super) rate: f64,
+    pub(super) p50: Option<f64>,
+    pub(super) p99: Option<f64>,
+    grains: usize,
+}
+
+#[derive(Default)]
+pub(super) struct Samples {
+    readings: VecDeque<Reading>,
+    points: VecDeque<Point>,
+}
+
+impl Samples {
+    fn push(&mut self, reading: Reading, grains: usize) {
+        if let (Some(first), Some(last)) = (self.readings.front(), self.readings.back()) {
+            let mut all = Totals::default();
+            for (key, totals) in &reading.handlers {
+                all.combine(&reading.growth(first, key, totals), u64::saturating_add);
+            }
+            if self.points.len() == limits::ADMIN_HISTORY_SAMPLES {
+                self.points.pop_front();
+            }
+            self.points.push_back(Point {
+                time: time::unix_millis(),
+                rate: per_second(reading.messages() - last.messages(), reading.at - last.at),
+                p50: all.quantile(0.5),
+                p99: all.quantile(0.99),
+                grains,
+            });
+        }
+        if self.readings.len() > WINDOW {
+            self.readings.pop_front();
+        }
+        self.readings.push_back(reading);
+    }
+
+    pub(super) fn latest(&self) -> Point {
+        self.points.back().copied().unwrap_or_default()
+    }
+
+    pub(super) fn history(&self, seconds: u64) -> Json {
+        let since = time::unix_millis().saturating_sub(seconds.saturating_mul(1000));
+        let points: Vec<_> = self
+            .points
+            .iter()
+            .filter(|point| point.time >= since)
+            .collect();
+        json!({ "points": points })
+    }
+
+    pub(super) fn handlers(&self) -> Vec<Json> {
+        let (Some(first), Some(last)) = (self.readings.front(), self.readings.back()) else {
+            return Vec::new();
+        };
+        let used = last
+            .handlers
+            .iter()
+            .filter(|(_, totals)| totals.messages > 0.0);
+        let rows = used.map(|(key, totals)| {
+            let grown = last.growth(first, key, totals);
+            json!({
+                "kind": key.0,
+                "method": key.1,
+                "rate": grown.messages,
+                "p50": grown.quantile(0.5),
+                "p99": grown.quantile(0.99),
+                "messages": whole(totals.messages),
+            })
+        });
+        rows.collect()
+    }
+
+    pub(super) fn kinds(&self) -> Vec<Json> {
+        let kinds = self
+            .readings
+            .back()
+            .into_iter()
+            .flat_map(|last| &last.kinds);
+        let rows = kinds.map(|(kind, (actors, restarts))| {
+            json!({ "kind": kind, "actors": whole(*actors), "restarts": whole(*restarts) })
+        });
+        rows.collect()
+    }
+}
+
+#[expect(clippy::cast_possible_truncation, reason = "counts have no fraction")]
+fn whole(count: f64) -> u64 {
+    count as u64
+}
+
+pub(super) async fn run(state: Arc<State>) {
+    loop {
+        let shared = Arc::clone(&state);
+        let sample = state.blocking(move || {
+            let (at, began) = (time::now(), time::cpu_now());
+            let reading = Reading::new(at, &shared.metrics.collect());
+            let grains = shared.grains.get().map_or(0, Grains::count);
+            shared.samples.lock().push(reading, grains);
+            shared.dead_letters.update();
+            time::cpu_since(began)
+        });
+        let took = sample.await.unwrap_or_default();
+        // A sample that was preempted must not leave a long gap in the charts.
+        time::sleep((took * PAUSE_FACTOR).clamp(INTERVAL, INTERVAL * 3)).await;
+    }
+}

@@ -1,0 +1,72 @@
+//! The state that a node's admin tasks and requests share.
+
+use std::sync::OnceLock;
+
+use parking_lot::Mutex;
+
+use crate::admin::error::{ApiError, ApiResult};
+use crate::admin::http::Token;
+use crate::admin::sampler::Samples;
+use crate::admin::tables::dead_letters::RecentDeadLetters;
+use crate::admin::tables::members::MemberLog;
+use crate::admin::tables::rankings::Rankings;
+use crate::cluster::Cluster;
+use crate::dispatch::task;
+use crate::grain::Grains;
+use crate::system::ActorSystem;
+use crate::telemetry::Metrics;
+
+pub(super) struct State {
+    pub(super) system: ActorSystem,
+    pub(super) token: Token,
+    pub(super) metrics: Metrics,
+    /// Set once the node has joined.
+    pub(super) cluster: OnceLock<Cluster>,
+    /// Set once the node has started.
+    pub(super) grains: OnceLock<Grains>,
+    pub(super) samples: Mutex<Samples>,
+    pub(super) member_log: Mutex<MemberLog>,
+    pub(super) dead_letters: RecentDeadLetters,
+    pub(super) rankings: Rankings,
+}
+
+impl State {
+    pub(super) fn new(system: &ActorSystem, token: Token) -> Self {
+        Self {
+            system: system.clone(),
+            token,
+            metrics: Metrics::of(system),
+            cluster: OnceLock::new(),
+            grains: OnceLock::new(),
+            samples: Mutex::default(),
+            member_log: Mutex::default(),
+            dead_letters: RecentDeadLetters::new(system),
+            rankings: Rankings::default(),
+        }
+    }
+
+    pub(super) fn cluster(&self) -> ApiResult<&Cluster> {
+        let joining = || ApiError::unavailable("the node has not joined its cluster yet");
+        self.cluster.get().ok_or_else(joining)
+    }
+
+    /// Returns why the node should get no traffic, or `None` if it is ready.
+    pub(super) fn unready(&self) -> Option<&'static str> {
+        if self.system.is_shutting_down() || self.cluster.get().is_some_and(Cluster::is_leaving) {
+            return Some("draining");
+        }
+        match self.grains.get() {
+            None => Some("starting"),
+            Some(grains) => (!grains.is_routing()).then_some("rejoining"),
+        }
+    }
+
+    /// Runs `work` on the blocking pool, so that it does not occupy a thread that runs actors.
+    pub(super) async fn blocking<T: Send + 'static>(
+        &self,
+        work: impl FnOnce() -> T + Send + 'static,
+    ) -> ApiResult<T> {
+        let work = task::spawn_blocking_on(self.system.runtime(), work);
+        work.await.map_err(ApiError::internal)
+    }
+}

@@ -1,0 +1,61 @@
+//! The tables of counters by kind and method.
+
+use serde_json::json;
+
+use super::{Column, Format, NODE, Rows, Scope, Table};
+
+const KIND: Column = Column::new("kind", "Kind", Format::Text);
+
+pub(super) const GRAINS: Table = Table {
+    name: "grains",
+    title: "Grains",
+    description: "Active grains by kind and node.",
+    columns: &[KIND, NODE, Column::new("active", "Active", Format::Count)],
+    sort: "kind",
+    scope: Scope::EachMember,
+    rows: |state| {
+        let counts = state
+            .grains
+            .get()
+            .into_iter()
+            .flat_map(|grains| grains.count_by_kind());
+        Rows::ready(
+            counts
+                .map(|(kind, active)| json!({ "kind": kind, "active": active }))
+                .collect(),
+        )
+    },
+};
+
+pub(super) const HANDLERS: Table = Table {
+    name: "handlers",
+    title: "Handlers",
+    description: "Throughput and handler time by method, over the last five samples.",
+    columns: &[
+        KIND,
+        Column::new("method", "Method", Format::Text),
+        NODE,
+        Column::new("rate", "Msg/s", Format::Rate),
+        Column::new("p50", "p50", Format::Seconds),
+        Column::new("p99", "p99", Format::Seconds),
+        Column::new("messages", "Total", Format::Count),
+    ],
+    sort: "rate",
+    scope: Scope::EachMember,
+    rows: |state| Rows::ready(state.samples.lock().handlers()),
+};
+
+pub(super) const KINDS: Table = Table {
+    name: "kinds",
+    title: "Actors by kind",
+    description: "Live actors, counted by a background scan on large nodes, and all restarts.",
+    columns: &[
+        KIND,
+        NODE,
+        Column::new("actors", "Actors", Format::Count),
+        Column::new("restarts", "Restarts", Format::Count),
+    ],
+    sort: "actors",
+    scope: Scope::EachMember,
+    rows: |state| Rows::ready(state.samples.lock().kinds()),
+};

@@ -1,0 +1,38 @@
+//! Read-only access to the grain service for the admin API, which has no Rust types.
+
+use crate::actor::AnyRef;
+use crate::cluster::{Placement, placement_key};
+use crate::grain::{Explanation, Grains};
+use crate::remote::hash_of;
+
+pub(crate) enum Located {
+    /// This node does not host the kind.
+    UnknownKind,
+    InvalidKey,
+    /// The hosts are in the order in which they would own the grain.
+    Found(Explanation, Option<AnyRef>),
+}
+
+impl Grains {
+    /// Explains a grain by its kind name and the text of its key, and finds its local activation.
+    pub(crate) fn locate(&self, kind: &str, key: &str) -> Located {
+        let mut hosts = self.service.hosts.iter();
+        let Some((&kind, host)) = hosts.find(|(_, host)| host.name() == kind) else {
+            return Located::UnknownKind;
+        };
+        let Some((bytes, path)) = host.parse_key(key) else {
+            return Located::InvalidKey;
+        };
+        let mut found = self.explain_encoded(kind, &bytes, path);
+        let hash = hash_of(kind, bytes.as_slice());
+        let (_, hash) = placement_key(kind, hash, |_| found.shard.is_some());
+        Placement::rank(&mut found.hosts, hash);
+        let entry = host.entry(bytes.as_slice());
+        Located::Found(found, entry.and_then(|entry| entry.activation()))
+    }
+
+    /// Returns `false` while this node holds all calls because it does not know the other hosts.
+    pub(crate) fn is_routing(&self) -> bool {
+        self.service.coordinator().view().is_joined
+    }
+}

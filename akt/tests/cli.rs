@@ -1,0 +1,218 @@
+//! Runs the `akt` command against nodes that use the certificates it creates.
+#![cfg(test)]
+#![cfg(unix)]
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt;
+use std::path::Path;
+use std::process::Command;
+use std::time::Duration;
+
+use akt::Node;
+use akt::admin::Admin;
+use akt::node::NodeError;
+use akt::prelude::*;
+use serde_json::Value;
+use tokio::runtime::{Builder, Runtime};
+
+const TOKEN: &str = "the-token-of-this-test";
+
+#[grain(key = String, name = "Seat", consistency = strict)]
+#[derive(Default)]
+struct Seat;
+
+#[handlers]
+impl Seat {
+    #[handler]
+    pub(crate) fn book(&self) {}
+}
+
+struct Akt<'a> {
+    dir: &'a Path,
+    url: String,
+}
+
+impl Akt<'_> {
+    /// Returns the exit code, and stdout followed by stderr.
+    fn run(&self, words: &str) -> (i32, String) {
+        let output = Command::new(env!("CARGO_BIN_EXE_akt"))
+            .args(words.split(' '))
+            .current_dir(self.dir)
+            .env_clear()
+            .envs([
+                ("AKT_ADMIN_URL", self.url.as_str()),
+                ("AKT_ADMIN_TOKEN", TOKEN),
+            ])
+            .output()
+            .unwrap();
+        let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+        (output.status.code().unwrap(), text)
+    }
+
+    #[track_caller]
+    fn expect(&self, words: &str, code: i32, text: &str) -> String {
+        let (exited, printed) = self.run(words);
+        assert!(
+            exited == code && printed.contains(text),
+            "{words}: {exited}\n{printed}"
+        );
+        printed
+    }
+
+    /// For results that depend on a sample, or on a member's response time.
+    #[track_caller]
+    fn eventually(&self, words: &str, code: i32, text: &str) -> String {
+        for _ in 0..600 {
+            let (exited, printed) = self.run(words);
+            if exited == code && printed.contains(text) {
+                return printed;
+            }
+            std::thread::park_timeout(Duration::from_millis(100));
+        }
+        self.expect(words, code, text)
+    }
+}
+
+/// Each node has its own runtime, so that it can be killed.
+fn start(dir: &Path, name: &str, seed: Option<&Node>) -> Result<(Node, Runtime), NodeError> {
+    let runtime = Builder::new_multi_thread()
+        .worker_threads(1)
+        .enable_all()
+        .build()
+        .unwrap();
+    let [ca, certificate, key] = [
+        "ca.crt".into(),
+        format!("{name}.crt"),
+        format!("{name}.key"),
+    ]
+    .map(|file| dir.join(file));
+    let node = Node::builder("shop")
+        .read_env(false)
+        .handle_signals(false)
+        .node_name(name)
+        .listen("127.0.0.1:0")
+        .seeds(seed.map(|seed| seed.cluster().local_node().addr))
+        .identity(Identity::from_files(ca, certificate, key).unwrap())
+        .grain::<Seat>()
+        .admin(Admin::builder().listen("127.0.0.1:0").token(TOKEN));
+    Ok((runtime.block_on(node.start())?, runtime))
+}
+
+fn wait_for_three_voters(node: &Node, runtime: &Runtime) {
+    let has_three = |_| {
+        std::thread::park_timeout(Duration::from_millis(100));
+        let quorum = runtime.block_on(node.cluster().quorum()).unwrap().unwrap();
+        (quorum.voters.len(), quorum.missing) == (3, 0)
+    };
+    assert!((0..600).any(has_three));
+}
+
+#[test]
+fn cert_never_overwrites_and_protects_keys() {
+    let dir = tempfile::tempdir().unwrap();
+    let (dir, url) = (dir.path(), String::new());
+    let akt = Akt { dir, url };
+    akt.expect("cert node one", 1, "akt cert ca");
+    akt.expect("cert ca", 0, "ca.key");
+    akt.expect("cert client web --json", 0, r#""key":"./web.key""#);
+    let read = |name| fs::read(dir.join(name)).unwrap();
+    let keys = ["ca.key", "web.key"].map(read);
+    for words in ["cert ca", "cert node web", "cert node ca"] {
+        akt.expect(words, 1, "exists");
+    }
+    assert_eq!(["ca.key", "web.key"].map(read), keys);
+    for key in ["ca.key", "web.key"] {
+        assert_eq!(
+            fs::metadata(dir.join(key)).unwrap().permissions().mode() & 0o777,
+            0o600
+        );
+    }
+    assert!(start(dir, "web", None).is_err(), "a client is not a member");
+
+    fs::write(dir.join("old.crt"), "kept").unwrap();
+    akt.expect("cert node old", 1, "exists");
+    assert!(read("old.crt") == b"kept" && !dir.join("old.key").exists());
+    akt.expect("cert node ../one", 2, "DNS name");
+    akt.expect("cert ca --dir other", 0, "other/ca.crt");
+    fs::copy(dir.join("other/ca.crt"), dir.join("ca.crt")).unwrap();
+    akt.expect("cert node one", 1, "not created together");
+}
+
+#[test]
+fn inspects_drains_and_recovers_a_cluster() {
+    let dir = tempfile::tempdir().unwrap();
+    let (dir, url) = (dir.path(), String::new());
+    let mut akt = Akt { dir, url };
+    for words in [
+        "cert ca",
+        "cert node a",
+        "cert node b",
+        "cert node c",
+        "cert node d",
+    ] {
+        akt.expect(words, 0, "wrote");
+    }
+    let (node, runtime) = start(dir, "a", None).unwrap();
+    let others = ["b", "c", "d"].map(|name| start(dir, name, Some(&node)).unwrap());
+    akt.url = format!("http://{}", node.admin().unwrap().local_addr().unwrap());
+
+    fs::write(dir.join("wrong"), "wrong").unwrap();
+    akt.expect("members --token-file wrong", 4, "rejected");
+    let printed = akt.expect(
+        &format!("members --url {}/#token={TOKEN}", akt.url),
+        2,
+        "URL",
+    );
+    assert!(!printed.contains(TOKEN));
+    akt.expect("get nothing", 1, "no table");
+    akt.expect("get", 0, "dead-letters");
+    akt.eventually("get events", 0, "Z  d ");
+
+    let key = "12/\x1b[2J";
+    runtime
+        .block_on(async {
+            node.grain::<Seat>(key.into())
+                .book()
+                .timeout(Duration::from_secs(60))
+                .await
+        })
+        .unwrap();
+    let members: Value = serde_json::from_str(&akt.eventually("members --json", 0, "")).unwrap();
+    assert_eq!(members["rows"].as_array().unwrap().len(), 4);
+    akt.eventually("grains", 0, " 1\n");
+    akt.eventually("top", 0, "book");
+    let printed = akt.eventually(
+        &format!("explain Seat {key}"),
+        0,
+        r"/grain/Seat/12/\u{1b}[2J",
+    );
+    assert!(printed.contains("shard") && !printed.contains('\x1b'));
+
+    akt.expect("drain nobody", 1, "no member");
+    let own = others[2].0.admin().unwrap().local_addr().unwrap();
+    akt.expect(&format!("drain d --url http://{own}"), 0, "d has left");
+    akt.eventually("members", 0, "left");
+    akt.expect("quorum recover", 2, "--missing-voters-are-stopped");
+    akt.expect(
+        "quorum recover --missing-voters-are-stopped",
+        1,
+        "needs no recovery",
+    );
+    wait_for_three_voters(&node, &runtime);
+
+    others
+        .into_iter()
+        .for_each(|(_, runtime)| runtime.shutdown_background());
+    // On a very slow machine, they can be marked down before the command runs.
+    let (code, printed) = akt.run("members");
+    assert!(
+        (code == 5 && printed.contains("no response from")) || printed.matches("down").count() == 2,
+        "{printed}"
+    );
+    akt.eventually("quorum", 5, "no reachable leader");
+    akt.eventually("quorum recover --missing-voters-are-stopped", 0, "replaced");
+    akt.eventually("quorum", 0, "Leader:   a");
+
+    runtime.block_on(node.shutdown());
+    akt.expect("members", 3, "cannot reach");
+}

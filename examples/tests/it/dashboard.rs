@@ -1,0 +1,80 @@
+//! The admin servers of `flights` and `bank`.
+#![cfg(test)]
+
+use std::io::{BufRead, BufReader, Read, Write};
+use std::net::TcpStream;
+use std::process::{Child, Command, Stdio};
+
+struct KillOnDrop(Child);
+
+impl Drop for KillOnDrop {
+    fn drop(&mut self) {
+        let _ = self.0.kill();
+        let _ = self.0.wait();
+    }
+}
+
+#[test]
+fn flights_serves_the_printed_link_until_it_is_interrupted() {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_flights"));
+    command.args(["--dashboard", "127.0.0.1:0", "--rows", "500", "--verify"]);
+    let mut flights = KillOnDrop(command.stdout(Stdio::piped()).spawn().unwrap());
+    let mut lines = BufReader::new(flights.0.stdout.take().unwrap())
+        .lines()
+        .map(Result::unwrap);
+    let first = lines.next().unwrap();
+    let link = first.strip_prefix("dashboard: http://").unwrap();
+    let (address, token) = link.split_once("/dashboard#token=").unwrap();
+    assert!(lines.any(|line| line.starts_with("verified")));
+    assert!(lines.next().unwrap().contains("Ctrl-C"));
+
+    let get = |path: &str| {
+        let (mut stream, mut response) = (TcpStream::connect(address).unwrap(), String::new());
+        let request = format!("GET {path} HTTP/1.0\r\nAuthorization: Bearer {token}\r\n\r\n");
+        stream.write_all(request.as_bytes()).unwrap();
+        stream.read_to_string(&mut response).unwrap();
+        response
+    };
+    assert!(get("/dashboard").contains("<!doctype html>"));
+    assert!(get("/api/v1/tables/members").contains(r#""node":"node 3""#));
+    assert!(
+        get("/api/v1/explain?kind=flights.Airport&key=JFK")
+            .contains(r#""path":"/grain/flights.Airport/JFK""#)
+    );
+
+    let interrupt = format!("kill -INT {}", flights.0.id());
+    assert!(
+        Command::new("sh")
+            .args(["-c", &interrupt])
+            .status()
+            .unwrap()
+            .success()
+    );
+    assert_eq!(flights.0.wait().unwrap().code(), Some(130));
+    assert!(TcpStream::connect(address).is_err());
+}
+
+#[test]
+fn bank_names_an_invalid_admin_variable() {
+    let folder = tempfile::tempdir().unwrap();
+    std::fs::write(folder.path().join("token"), "hunter2\n").unwrap();
+    for (name, value, reason) in [
+        ("AKT_ADMIN_LISTEN", "7900", "cannot listen"),
+        ("AKT_ADMIN_TOKEN", "hunter2", "16 to 512"),
+        ("AKT_ADMIN_TOKEN_FILE", "token", "16 to 512"),
+        ("AKT_ADMIN_TOKEN_FILE", "missing", "No such file"),
+    ] {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_bank"));
+        command.arg("127.0.0.1:0").current_dir(folder.path());
+        let output = command
+            .env("AKT_ADMIN_LISTEN", "none")
+            .env(name, value)
+            .output()
+            .unwrap();
+        let error = String::from_utf8(output.stderr).unwrap();
+        assert!(
+            error.contains(name) && error.contains(reason) && !error.contains("hunter2"),
+            "{error}"
+        );
+    }
+}

@@ -1,0 +1,82 @@
+//! The probes during the life of a node.
+
+use std::net::SocketAddr;
+
+use akt::Node;
+use akt::admin::{Admin, AdminError};
+use akt::node::NodeError;
+use akt::remote::Identity;
+use akt::system::Phase;
+use akt_tests::support::{Latch, threads};
+
+use crate::fixtures::{Api, TOKEN};
+use crate::http::{eventually, send};
+
+fn probes(address: SocketAddr) -> Option<String> {
+    let probe = |path| {
+        let response = send(address, &format!("GET /{path}"), &[], "").ok()?;
+        Some(format!("{} {}", response.status, response.body.trim()))
+    };
+    Some([probe("live")?, probe("startup")?, probe("ready")?].join(", "))
+}
+
+#[test]
+fn probes_follow_joining_draining_and_shutdown() {
+    // The addresses must be known in advance, so each process uses loopback addresses of its own.
+    let [_, _, high, low] = std::process::id().to_be_bytes();
+    let address = |host, port| SocketAddr::from(([127, high, low, host], port));
+    let (first, second) = (address(21, 7900), address(22, 7900));
+    let runtime = threads(2);
+    let start = |host| {
+        let node = Node::builder("shop")
+            .read_env(false)
+            .handle_signals(false)
+            .listen(address(host, 7100))
+            .seeds([address(21, 7100), address(22, 7100)])
+            .identity(Identity::development("phrase").unwrap())
+            .admin(Admin::builder().listen(address(host, 7900)).token(TOKEN));
+        runtime.spawn(node.start())
+    };
+    let expect = |address, expected| {
+        eventually(|| probes(address), |seen| seen.as_deref() == Some(expected))
+    };
+
+    let joining = start(21);
+    expect(first, "200 live, 503 starting, 503 starting");
+    assert_eq!(Api(first).try_get("tables/members").status, 503);
+    assert_eq!(send(first, "GET /metrics", &[], "").unwrap().status, 200);
+    let [one, two] = [joining, start(22)].map(|node| runtime.block_on(node).unwrap().unwrap());
+    expect(first, "200 live, 200 started, 200 ready");
+    assert_eq!(one.admin().unwrap().local_addr(), Some(first));
+
+    let taken = Node::builder("shop")
+        .read_env(false)
+        .admin(Admin::builder().listen(first));
+    let taken = runtime.block_on(taken.start());
+    assert!(
+        matches!(taken, Err(NodeError::Admin(AdminError::Bind { .. }))),
+        "{taken:?}"
+    );
+
+    runtime.block_on(two.cluster().leave());
+    assert_eq!(
+        probes(second).unwrap(),
+        "200 live, 200 started, 503 draining"
+    );
+
+    let latch = Latch::default();
+    let held = latch.clone();
+    one.system()
+        .on_shutdown(Phase::BEFORE_STOP, "hold", async move || held.wait().await)
+        .unwrap();
+    let stopping = runtime.spawn(async move { one.shutdown().await });
+    runtime.block_on(latch.reached());
+    assert_eq!(
+        probes(first).unwrap(),
+        "200 live, 200 started, 503 draining"
+    );
+    latch.open(1);
+    runtime.block_on(stopping).unwrap();
+    assert_eq!(probes(first), None);
+    runtime.block_on(two.shutdown());
+}

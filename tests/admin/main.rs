@@ -1,0 +1,10 @@
+//! Tests of the admin server, its API and the dashboard. The `akt` command is tested in `akt/tests`.
+
+mod access;
+mod actors;
+mod browser;
+mod cluster;
+mod fixtures;
+mod health;
+mod http;
+mod webdriver;
