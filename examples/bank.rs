@@ -8,10 +8,12 @@
 //! ```
 //!
 //! The first argument sets the HTTP address. `AKT_STORE` selects a store other than
-//! `akt-data/bank.db`, and the other `AKT_*` variables form a cluster.
+//! `akt-data/bank.db`, `AKT_ADMIN_LISTEN` starts the admin server, and the other `AKT_*` variables
+//! form a cluster. In Kubernetes, `BANK_POD_SELECTOR` finds the other pods; see `deploy/kubernetes`.
 #![allow(clippy::print_stdout, unreachable_pub, reason = "an example")]
 
 use akt::Node;
+use akt::integration::kubernetes::Kubernetes;
 use akt::prelude::*;
 use axum::extract::{Path, State};
 use axum::http::{HeaderMap, StatusCode};
@@ -101,7 +103,11 @@ async fn transfer(
 
 #[tokio::main]
 async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    let node = Node::builder("bank").grain::<Account>().start().await?;
+    let mut node = Node::builder("bank").grain::<Account>();
+    if let Ok(selector) = std::env::var("BANK_POD_SELECTOR") {
+        node = node.discovery(Kubernetes::new(selector).port_name("akt"));
+    }
+    let node = node.start().await?;
     let app = axum::Router::new()
         .route("/{id}", get(balance))
         .route("/{id}/deposit/{amount}", post(deposit))

@@ -146,13 +146,13 @@ fn pod(app: &str, name_field: &str, name: &str) -> Value {
     })
 }
 
-struct Api {
+pub struct Api {
     server: Server,
-    port: u16,
+    pub port: u16,
 }
 
 impl Api {
-    fn new(etcd: &str) -> Self {
+    pub fn new(etcd: &str) -> Self {
         let port = free_port();
         let server = Server::new(format!(
             "kube-apiserver --etcd-servers {etcd} --bind-address 127.0.0.1 --secure-port {port} \
@@ -166,12 +166,12 @@ impl Api {
         Self { server, port }
     }
 
-    fn url(&self, path: &str) -> String {
+    pub fn url(&self, path: &str) -> String {
         format!("https://127.0.0.1:{}/{path}", self.port)
     }
 
     /// Starts the server with `token` as the provider's only valid token.
-    async fn start(&mut self, token: &str) {
+    pub async fn start(&mut self, token: &str) {
         let tokens = format!("admin,admin,1,system:masters\n{token},akt,2\n");
         self.server.write("tokens.csv", &tokens);
         self.server.write("token", token);
