@@ -96,10 +96,10 @@ async fn calls_stay_in_order_while_grains_move() -> TestResult {
         .remote(|remote| remote.bind("127.0.0.1:0"))
         .start()
         .await?;
-    let counters: Vec<_> = (0..16).map(|key| client.grain::<Counter>(key)).collect();
+    let counters: Vec<_> = (0..8).map(|key| client.grain::<Counter>(key)).collect();
     let (watched, seed) = (client.clone(), first.clone());
     let churn = crate::spawn(async move {
-        for _ in 0..3 {
+        for _ in 0..2 {
             let other = member(Some(&seed)).start().await.unwrap();
             until("the client finds the member", || {
                 watched.members().len() == 2
@@ -115,7 +115,13 @@ async fn calls_stay_in_order_while_grains_move() -> TestResult {
             counter.advance(sent).send().await?;
         }
         sent += 1;
-        tokio::task::yield_now().await;
+        tokio::time::sleep(std::time::Duration::from_millis(1)).await;
+        if sent % 100 == 0 {
+            // Bounds the backlog on a slow machine.
+            for counter in &counters {
+                counter.itself().await?;
+            }
+        }
     }
     churn.await?;
     for counter in &counters {

@@ -339,9 +339,6 @@ pub const REMOTE_WATCHES: usize = 65_536;
 /// The default for the approximate size of all peers' unhandled calls at which a node stops reading.
 pub const REMOTE_BACKLOG_BYTES: usize = 1024 * 1024 * 1024;
 
-/// How long a client holds new grain calls for earlier ones when their route changes.
-pub const CLIENT_REROUTE_TIMEOUT: Duration = Duration::from_secs(1);
-
 /// The size from which a message is sent on a QUIC stream of its own.
 pub const REMOTE_BULK_BYTES: usize = 256 * 1024;
 

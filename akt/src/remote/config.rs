@@ -293,7 +293,6 @@ impl RemoteBuilder {
         system.expose(&remote.core, Core::snapshot);
         remote.serve_operations();
         remote.serve_probes();
-        remote.serve_barriers();
         remote.serve_renewals();
         let closing = Closing(remote.clone());
         let closing = move || async move { closing.0.shutdown().await };

@@ -10,7 +10,7 @@ use parking_lot::{Mutex, RwLock};
 use tokio::sync::Notify;
 
 use super::routes::{Hosts, Routes};
-use super::{Gateway, REFRESH, WatchTopology};
+use super::{FlushForwarded, Gateway, Leaving, REFRESH, WatchTopology};
 use crate::base::time;
 use crate::dispatch::task;
 use crate::dispatch::task::TaskHandle;
@@ -24,15 +24,17 @@ const RETRY: Duration = Duration::from_millis(250);
 struct Report {
     load: u64,
     members: Vec<NodeId>,
+    hosts: Option<Hosts>,
+    /// The incarnation that has announced that it is leaving.
+    leaving: Option<NodeId>,
 }
 
 pub(crate) struct Members {
     pub(crate) remote: Remote,
     reachable: Mutex<BTreeMap<SocketAddr, Report>>,
-    /// The latest report.
-    hosts: Mutex<Hosts>,
-    /// Follows `reachable` and `hosts`, one change at a time.
+    /// Follows the reports, one change at a time.
     routes: RwLock<Routes>,
+    switching: tokio::sync::Mutex<()>,
     changed: Notify,
     /// The last contact point that answered, for when no member is known to be reachable.
     fallback: Mutex<SocketAddr>,
@@ -48,8 +50,8 @@ impl Members {
         let members = Arc::new(Self {
             remote: remote.clone(),
             reachable: Mutex::default(),
-            hosts: Mutex::default(),
             routes: RwLock::default(),
+            switching: tokio::sync::Mutex::default(),
             changed: Notify::new(),
             fallback: Mutex::new(first),
         });
@@ -69,7 +71,23 @@ impl Members {
             ),
         )
         .await;
-        drop(members.switch_routes());
+        members.switch_routes().await;
+        let weak = Arc::downgrade(&members);
+        remote.handle(move |node, Leaving| {
+            let members = weak.upgrade();
+            async move {
+                if let Some(members) = members {
+                    members.refresh(node.addr, 0).await;
+                    members
+                        .reachable
+                        .lock()
+                        .entry(node.addr)
+                        .or_default()
+                        .leaving = Some(node);
+                    members.switch_routes().await;
+                }
+            }
+        });
         let tasks = [
             task::spawn(Arc::clone(&members).follow_all()),
             task::spawn(Arc::clone(&members).dial_contacts(contacts)),
@@ -110,14 +128,31 @@ impl Members {
         self.routed(kind, key, |to| to)
     }
 
-    /// Applies the latest reports. Returns the barrier between calls on the old and the new routes,
-    /// if one is needed.
-    fn switch_routes(&self) -> Option<impl Future<Output = ()> + Send + use<>> {
-        let hosts = self.hosts.lock().clone();
-        let reachable = self.reachable.lock().keys().copied().collect();
-        let mut routes = self.routes.write();
-        let diverts = routes.update(hosts, reachable);
-        diverts.then(|| self.remote.barrier(&routes.reachable))
+    /// Applies the latest reports, and waits until the calls on the old routes have arrived.
+    async fn switch_routes(&self) {
+        let _turn = self.switching.lock().await;
+        let barrier = {
+            let reports = self.reachable.lock();
+            let staying = reports
+                .iter()
+                .filter(|(_, report)| report.leaving.is_none());
+            let usable = staying.map(|(addr, _)| *addr).collect();
+            let reachable = reports.keys().copied().collect();
+            // Alternating between two members' views would reorder calls. An outdated view only
+            // costs a hop.
+            let mut views = reports.values().filter_map(|report| report.hosts.as_ref());
+            let hosts = views
+                .next()
+                .filter(|first| views.all(|view| view == *first))
+                .cloned();
+            drop(reports);
+            let mut routes = self.routes.write();
+            let diverts = routes.update(hosts, usable, &reachable);
+            diverts.then(|| self.remote.barrier::<FlushForwarded>(&reachable))
+        };
+        if let Some(barrier) = barrier {
+            barrier.await;
+        }
     }
 
     fn known(&self) -> BTreeSet<SocketAddr> {
@@ -161,9 +196,7 @@ impl Members {
                     TaskHandle::new(&task::spawn(Arc::clone(&self).follow(addr)))
                 });
             }
-            if let Some(barrier) = self.switch_routes() {
-                barrier.await;
-            }
+            self.switch_routes().await;
             self.changed.notified().await;
         }
     }
@@ -196,16 +229,12 @@ impl Members {
             return 0;
         };
         let topology = topology.unwrap_or_default();
-        if let Some(hosts) = topology.hosts {
-            *self.hosts.lock() = hosts;
+        let report = reachable.entry(addr).or_default();
+        (report.members, report.hosts) = (topology.members, topology.hosts);
+        if let Ok(info) = info {
+            report.load = info.load;
+            report.leaving.take_if(|node| *node != info.node);
         }
-        reachable.insert(
-            addr,
-            Report {
-                load: info.map_or(0, |info| info.load),
-                members: topology.members,
-            },
-        );
         topology.version
     }
 }

@@ -4,6 +4,18 @@ mod members;
 mod routes;
 mod target;
 
+use std::collections::BTreeMap;
+use std::sync::Weak;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use serde::{Deserialize, Serialize};
+
+use crate::base::time;
+use crate::grain::handoff::{Coordinator, flush_forwarded};
+use crate::grain::service::Service;
+use crate::remote::{NodeId, Permissions, Remote, Request};
+
 pub(crate) use members::Members;
 pub(super) use target::{ClientTarget, Gateway};
 
@@ -30,17 +42,54 @@ impl Request for WatchTopology {
     type Response = Topology;
 }
 
-use std::collections::BTreeMap;
-use std::sync::Weak;
-use std::time::Duration;
+/// Waits until the calls that the member has received for other members' grains have reached them.
+#[derive(Default, Serialize, Deserialize)]
+struct FlushForwarded;
 
-use serde::{Deserialize, Serialize};
+impl Request for FlushForwarded {
+    const NAME: &'static str = "akt.client.flush";
+    const REQUIRES: Permissions = Permissions::CALL;
+    type Response = ();
+}
 
-use crate::base::time;
-use crate::grain::service::Service;
-use crate::remote::{NodeId, Permissions, Remote, Request};
+/// Tells a client to stop sending grain calls to the member. It replies once its earlier calls have
+/// reached their owners.
+#[derive(Serialize, Deserialize)]
+struct Leaving;
+
+impl Request for Leaving {
+    const NAME: &'static str = "akt.client.leaving";
+    type Response = ();
+}
+
+/// Waits until no client has grain calls on their way to this draining node.
+pub(super) async fn divert_clients(coordinator: &Coordinator) {
+    let Some(remote) = coordinator.cluster.remote() else {
+        return;
+    };
+    let clients = remote.clients();
+    if !clients.is_empty() {
+        // Otherwise a client could still learn the old owners from another member.
+        coordinator.barrier().await;
+        join_all(
+            clients
+                .into_iter()
+                .map(|client| remote.request(client, &Leaving)),
+        )
+        .await;
+    }
+}
 
 pub(super) fn serve_topology(remote: &Remote, service: Weak<Service>) {
+    let weak = service.clone();
+    remote.handle(move |_, FlushForwarded| {
+        let service = weak.upgrade();
+        async move {
+            if let Some(service) = service {
+                flush_forwarded(service.coordinator()).await;
+            }
+        }
+    });
     remote.handle(move |_, WatchTopology { version }| {
         let service = service.upgrade();
         async move {

@@ -6,12 +6,14 @@ use std::time::Duration;
 
 use arc_swap::{ArcSwap, Guard};
 use parking_lot::Mutex;
+use slab::Slab;
 use tokio::sync::{Notify, watch};
 
 use crate::base::time;
 use crate::cluster::Cluster;
 use crate::cluster::control::Sessions;
 use crate::grain::handoff::Fence;
+use crate::grain::handoff::resolve::Resolving;
 use crate::grain::proto::{Layout, Request, Response, Roster, Status};
 use crate::remote::{ControlError, NodeId};
 
@@ -78,6 +80,8 @@ pub(in crate::grain) struct Coordinator {
     /// The number of rounds started.
     pub(super) rounds: AtomicU64,
     pub(super) round_wanted: Notify,
+    /// The entries whose calls are held.
+    pub(super) resolving: Mutex<Slab<Weak<Resolving>>>,
     view: ArcSwap<View>,
     /// The membership version that the view reflects.
     members_version: AtomicU64,
@@ -101,6 +105,7 @@ impl Coordinator {
             progress: watch::Sender::default(),
             rounds: AtomicU64::new(0),
             round_wanted: Notify::new(),
+            resolving: Mutex::default(),
             view: ArcSwap::default(),
             members_version: AtomicU64::new(0),
         };

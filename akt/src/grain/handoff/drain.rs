@@ -6,6 +6,7 @@ use futures_util::future::join_all;
 
 use crate::actor::StopKind;
 use crate::base::{limits, time};
+use crate::grain::client::divert_clients;
 use crate::grain::handoff::Coordinator;
 use crate::grain::handoff::coordinator::RETRY;
 use crate::grain::handoff::round::{move_out, probe_all};
@@ -39,6 +40,7 @@ async fn drain_grains(service: &Service) {
         };
         let _ = time::within(limits::GRAIN_DRAIN, settled).await;
         coordinator.update(|roster, _| roster.status = Status::Draining(kinds.clone()));
+        time::within(limits::GRAIN_DRAIN, divert_clients(coordinator)).await;
         if kinds.contains(&crate::remote::NAMED) {
             // Afterwards, callers hold their calls instead of sending them here.
             time::within(limits::GRAIN_DRAIN, coordinator.barrier()).await;

@@ -62,15 +62,35 @@ pub(in crate::grain) trait AnyEntry: Send + Sync + 'static {
     fn reject(&self, fault: &SendFault);
 }
 
+/// An entry whose calls are held. It exists until they are delivered, forwarded or rejected.
+pub(super) struct Resolving {
+    entry: Arc<dyn AnyEntry>,
+    /// Whether another node owned the grain when the first call was held.
+    was_foreign: bool,
+}
+
+fn is_foreign(coordinator: &Coordinator, entry: &dyn AnyEntry) -> bool {
+    coordinator.view().layout.owner(entry.kind(), entry.hash()) != Some(coordinator.me)
+}
+
 /// Starts the task that resolves an entry whose calls are held. Each such entry has exactly one.
 pub(in crate::grain) fn resolve(coordinator: &Arc<Coordinator>, entry: Arc<dyn AnyEntry>) {
     let runtime = coordinator.cluster.system().runtime();
     let coordinator = Arc::clone(coordinator);
+    let resolving = Arc::new(Resolving {
+        was_foreign: is_foreign(&coordinator, &*entry),
+        entry,
+    });
+    let slot = coordinator
+        .resolving
+        .lock()
+        .insert(Arc::downgrade(&resolving));
     task::spawn_on(runtime, async move {
+        let entry = &resolving.entry;
         let resolved = async {
             loop {
                 let view = coordinator.barrier().await;
-                let attempt = attempt(&coordinator, &view, &entry);
+                let attempt = attempt(&coordinator, &view, entry);
                 match coordinator.during(view.epoch, attempt).await {
                     Some(true) => return,
                     Some(false) => time::sleep(RETRY).await,
@@ -85,7 +105,31 @@ pub(in crate::grain) fn resolve(coordinator: &Arc<Coordinator>, entry: Arc<dyn A
             tracing::warn!(grain = %entry.grain_path(), "grain handoff timed out; failing held calls");
             entry.reject(&SendFault::GrainMoving);
         }
+        coordinator.resolving.lock().try_remove(slot);
     });
+}
+
+/// Waits until the calls received so far for grains of other nodes have reached those nodes.
+pub(in crate::grain) async fn flush_forwarded(coordinator: &Coordinator) {
+    let mut held: Vec<_> = coordinator
+        .resolving
+        .lock()
+        .iter()
+        .map(|(_, entry)| entry.clone())
+        .collect();
+    // If the grain has returned to this node, later calls may be forwarded here and take precedence.
+    let must_forward =
+        |held: Arc<Resolving>| held.was_foreign || is_foreign(coordinator, &*held.entry);
+    loop {
+        held.retain(|entry| entry.upgrade().is_some_and(must_forward));
+        if held.is_empty() {
+            break;
+        }
+        time::sleep(RETRY).await;
+    }
+    if let Some(remote) = coordinator.cluster.remote() {
+        remote.flush_forwarded().await;
+    }
 }
 
 async fn attempt(coordinator: &Coordinator, view: &View, entry: &Arc<dyn AnyEntry>) -> bool {

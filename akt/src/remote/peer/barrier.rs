@@ -10,22 +10,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use futures_util::future::join_all;
-use serde::{Deserialize, Serialize};
 
-use crate::base::{limits, time};
+use crate::remote::node_id::is_client;
 use crate::remote::peer::Peer;
 use crate::remote::proto::frame::{Header, Kind};
-use crate::remote::{Permissions, Remote, Request};
-
-/// Waits until the calls that the node has forwarded so far have arrived.
-#[derive(Serialize, Deserialize)]
-struct FlushForwarded;
-
-impl Request for FlushForwarded {
-    const NAME: &'static str = "akt.client.flush";
-    const REQUIRES: Permissions = Permissions::CALL;
-    type Response = ();
-}
+use crate::remote::{Remote, Request};
 
 /// Running totals of the calls forwarded to one peer.
 #[derive(Default)]
@@ -61,9 +50,8 @@ impl Peer {
     async fn flush_forwarded(&self) {
         let Forwarded { queued, flushed } = &self.forwarded;
         let queued = queued.load(Ordering::Acquire);
-        if queued > flushed.load(Ordering::Relaxed) {
-            // Calls to an unreachable peer are lost, so they need no second attempt.
-            time::within(limits::CLIENT_REROUTE_TIMEOUT, self.flush()).await;
+        // Dialing a member that has crashed would stall the client, and its calls are lost anyway.
+        if queued > flushed.load(Ordering::Relaxed) && self.is_linked() && self.flush().await {
             flushed.fetch_max(queued, Ordering::Relaxed);
         }
     }
@@ -71,11 +59,12 @@ impl Peer {
 
 impl Remote {
     /// Holds the calls that are sent to `members` from now on. The returned future releases them
-    /// once the earlier calls have reached their grains' owners. Only one may exist at a time.
-    pub(crate) fn barrier(
+    /// once the earlier calls have been read and each member has replied to a subsequent `R`. Only one
+    /// may exist at a time.
+    pub(crate) fn barrier<R: Request + Default>(
         &self,
         members: &BTreeSet<SocketAddr>,
-    ) -> impl Future<Output = ()> + Send + use<> {
+    ) -> impl Future<Output = ()> + Send + use<R> {
         let (mut holds, mut confirmations) = (Vec::new(), Vec::new());
         for &addr in members {
             let (peer, remote) = (self.core.peer(addr), self.clone());
@@ -87,21 +76,33 @@ impl Remote {
             let pongs: Vec<_> = (1..=peer.options.lanes).map(ping_and_hold).collect();
             holds.push(Hold(peer));
             confirmations.push(async move {
-                join_all(pongs).await;
-                // If this fails, the member is gone, and so are the calls that it had to forward.
-                let _ = remote.request(addr, &FlushForwarded).await;
+                // If these fail, the member is gone, and so are the calls that it had to forward.
+                if join_all(pongs)
+                    .await
+                    .iter()
+                    .all(|pong| matches!(pong, Ok(Ok(_))))
+                {
+                    let reply = remote.request(addr, &R::default());
+                    let _ = reply.await;
+                }
             });
         }
         async move {
-            time::within(limits::CLIENT_REROUTE_TIMEOUT, join_all(confirmations)).await;
+            join_all(confirmations).await;
             drop(holds);
         }
     }
 
-    pub(in crate::remote) fn serve_barriers(&self) {
-        self.handle_with(|remote, _, FlushForwarded| async move {
-            let peers = remote.core.all_peers();
-            join_all(peers.iter().map(|peer| peer.flush_forwarded())).await;
-        });
+    /// Returns the addresses of the connected clients.
+    pub(crate) fn clients(&self) -> Vec<SocketAddr> {
+        let peers = self.core.all_peers().into_iter();
+        let clients = peers.filter(|peer| is_client(peer.addr) && peer.is_linked());
+        clients.map(|peer| peer.addr).collect()
+    }
+
+    /// Waits until the calls that this node has forwarded so far have arrived.
+    pub(crate) async fn flush_forwarded(&self) {
+        let peers = self.core.all_peers();
+        join_all(peers.iter().map(|peer| peer.flush_forwarded())).await;
     }
 }
