@@ -2,6 +2,7 @@
 
 #![cfg(feature = "full")]
 
+mod cardinality;
 mod fixtures;
 mod manual;
 mod metrics;

@@ -41,8 +41,11 @@ async fn run_node(role: &str) {
         let desk = remote.lookup::<Desk>(seed, "desk").await.unwrap();
         let order = node.grain::<Order>(7);
         let pay = move || {
-            async move { order.pay(250, CARD.into(), desk).await.unwrap() }
-                .instrument(info_span!("GET /pay"))
+            async move {
+                order.pay(250, CARD.into(), desk).await.unwrap();
+                order.add().idempotency_key("once").await.unwrap();
+            }
+            .instrument(info_span!("GET /pay"))
         };
         addr = serve(axum::Router::new().route("/pay", axum::routing::get(pay))).await;
     }
@@ -95,7 +98,7 @@ fn one_trace_spans_three_nodes_and_a_commit() {
 
 fn check_trace(received: &Received) {
     let names: Vec<_> = received.spans.iter().map(|(_, span)| &span.name).collect();
-    assert_eq!(names.len(), 4, "{names:?}");
+    assert_eq!(names.len(), 6, "{names:?}");
     let find = |service, name: &str| {
         let found = received.spans.iter().find(|(_, span)| span.name == name);
         let (resource, span) = found.unwrap_or_else(|| panic!("{name} in {names:?}"));
@@ -108,8 +111,9 @@ fn check_trace(received: &Received) {
         find("orders", "akt.store.commit"),
         find("shop", "Desk/file"),
     );
+    let keyed = find("orders", "Order/add");
     assert!(request.parent_span_id.is_empty());
-    for (child, parent) in [(pay, request), (commit, pay), (file, pay)] {
+    for (child, parent) in [(pay, request), (commit, pay), (file, pay), (keyed, request)] {
         assert_eq!(child.trace_id, request.trace_id, "{}", child.name);
         assert_eq!(child.parent_span_id, parent.span_id, "{}", child.name);
     }
@@ -152,7 +156,10 @@ fn check_metrics(received: &Received) {
         "le",
         "+Inf",
     );
-    assert_eq!(writes, (one, false));
+    assert_eq!(
+        writes,
+        (Some(number_data_point::Value::AsDouble(2.0)), false)
+    );
 }
 
 fn exporting() -> NodeBuilder {

@@ -3,17 +3,20 @@
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use akt::Node;
 use akt::actor::MessageContext;
+use akt::persistence::{Fault, MemoryStore, Store};
 use akt::prelude::*;
 use akt::telemetry::{Metrics, TraceLayer};
 use akt_tests::support::{Latch, quiet_planned_panics};
 use opentelemetry::metrics::MeterProvider;
-use opentelemetry::trace::{Status, TracerProvider};
+use opentelemetry::trace::{SpanId, Status, TracerProvider};
 use opentelemetry_sdk::error::OTelSdkResult;
 use opentelemetry_sdk::metrics::data::{AggregatedMetrics, MetricData, ResourceMetrics};
 use opentelemetry_sdk::metrics::exporter::PushMetricExporter;
 use opentelemetry_sdk::metrics::{SdkMeterProvider, Temporality};
 use opentelemetry_sdk::trace::{SdkTracerProvider, SpanData, SpanExporter};
+use tracing::level_filters::LevelFilter;
 use tracing::{Instrument, info_span};
 use tracing_subscriber::prelude::*;
 
@@ -75,20 +78,52 @@ async fn each_collection_reads_current_values() {
     system.shutdown().await;
 }
 
-/// Runs in its own process, because a subscriber is global.
+/// Installs a global subscriber, so the test must run in its own process.
+fn record_spans() -> Recorder {
+    let recorder = Recorder::default();
+    let provider = SdkTracerProvider::builder()
+        .with_simple_exporter(recorder.clone())
+        .build();
+    let layer = tracing_opentelemetry::layer().with_tracer(provider.tracer("app"));
+    let layer = layer
+        .and_then(TraceLayer::new())
+        .with_filter(LevelFilter::INFO);
+    tracing::subscriber::set_global_default(tracing_subscriber::registry().with(layer)).unwrap();
+    recorder
+}
+
+#[tokio::test]
+async fn message_spans_start_traces_and_failed_commits_are_errors() {
+    if role().is_none() {
+        return Process::start("traced", "", &[]).finish();
+    }
+    let (recorder, memory) = (record_spans(), Arc::new(MemoryStore::new()));
+    let store: Arc<dyn Store> = memory.clone();
+    let builder = Node::builder("shop").store(store).grain::<Order>();
+    let node = builder
+        .system(|system| system.message_spans(true))
+        .start()
+        .await
+        .unwrap();
+    memory.inject(Fault::Full);
+    node.grain::<Order>(1).add().await.unwrap_err();
+    node.shutdown().await;
+
+    let spans = recorder.spans.lock().unwrap();
+    let find = |name| spans.iter().find(|span| span.name == name).unwrap();
+    let (handler, commit) = (find("Order/add"), find("akt.store.commit"));
+    assert_eq!(handler.parent_span_id, SpanId::INVALID);
+    assert_eq!(commit.parent_span_id, handler.span_context.span_id());
+    assert!(matches!(commit.status, Status::Error { .. }), "{commit:?}");
+}
+
 #[tokio::test]
 async fn local_messages_continue_the_innermost_trace() {
     if role().is_none() {
         return Process::start("traced", "", &[]).finish();
     }
     quiet_planned_panics();
-    let recorder = Recorder::default();
-    let provider = SdkTracerProvider::builder()
-        .with_simple_exporter(recorder.clone())
-        .build();
-    let layer = tracing_opentelemetry::layer().with_tracer(provider.tracer("app"));
-    let subscriber = tracing_subscriber::registry().with(layer.and_then(TraceLayer::new()));
-    tracing::subscriber::set_global_default(subscriber).unwrap();
+    let recorder = record_spans();
     let (system, latch) = (ActorSystem::new("test").unwrap(), Latch::default());
     let own = latch.clone();
     let desk = system.spawn_with(move || Desk(own.clone())).await.unwrap();

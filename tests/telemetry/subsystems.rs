@@ -43,6 +43,11 @@ pub async fn exercised_node() -> Node {
     let (here, there) = (Metrics::of(first.system()), Metrics::of(second.system()));
     let rebalances = || number(&here, "akt_grain_rebalance_duration_seconds", &[]);
     until("rebalanced", || rebalances() >= Some(1)).await;
+    let is_placed = |key| {
+        let place = first.grains().explain::<Order>(&key).unwrap();
+        place.is_active_here == (place.owner == Some(first.cluster().local_node()))
+    };
+    until("moved", || (0..40).all(is_placed)).await;
     for key in 0..40 {
         first.grain::<Order>(key).add().await.unwrap();
     }

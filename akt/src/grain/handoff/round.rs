@@ -54,9 +54,19 @@ pub(in crate::grain) async fn run_rounds(service: Arc<Service>) {
     }
 }
 
+/// Records the duration of a rebalance when it completes or a new view interrupts it.
+struct Rebalance<'a>(&'a Coordinator, Instant);
+
+impl Drop for Rebalance<'_> {
+    fn drop(&mut self) {
+        let system = self.0.cluster.system();
+        system.time(Measure::GrainRebalance, "", self.1);
+    }
+}
+
 async fn run_epoch(service: &Service, view: &View) {
     let coordinator = service.coordinator();
-    let mut moving = None;
+    let (mut moving, mut rebalance) = (None, None);
     if view.is_unordered {
         moving = Some(move_out(service, view, StopKind::Drain).await);
     }
@@ -68,7 +78,8 @@ async fn run_epoch(service: &Service, view: &View) {
         if outcome >= Outcome::Agrees {
             coordinator.agree(view.epoch, round, outcome == Outcome::Clean);
             if moving.is_none() {
-                moving = Some(throttle.begin(service, view).await);
+                let entries = moving.insert(throttle.begin(service, view).await);
+                rebalance = (!entries.is_empty()).then(|| Rebalance(coordinator, time::now()));
                 drain_deadline = Some(time::now() + limits::GRAIN_DRAIN);
             }
         }
@@ -76,12 +87,7 @@ async fn run_epoch(service: &Service, view: &View) {
             drain_deadline = Some(time::now() + limits::GRAIN_DRAIN);
         }
         let is_clean = moving.as_mut().is_some_and(|moving| {
-            let was_moving = !moving.is_empty();
             moving.retain(|entry| !entry.is_removed());
-            if let Some(began) = throttle.began.filter(|_| was_moving && moving.is_empty()) {
-                let system = coordinator.cluster.system();
-                system.time(Measure::GrainRebalance, "", began);
-            }
             // A drain waits for pipes and deferred replies, which may depend on a held message.
             if drain_deadline
                 .take_if(|deadline| *deadline <= time::now())
@@ -94,6 +100,7 @@ async fn run_epoch(service: &Service, view: &View) {
             moving.is_empty()
         });
         if is_clean {
+            drop(rebalance.take());
             coordinator
                 .progress
                 .send_modify(|progress| progress.clean_epoch = view.epoch);
