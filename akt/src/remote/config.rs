@@ -288,18 +288,23 @@ impl RemoteBuilder {
         let remote = Remote {
             core: Core::start(endpoint, hello, self.options, self.hooks, system.clone()),
         };
-        // If a system has several nodes, the last one started deserializes references.
-        system.insert_extension(Arc::new(Door(Arc::downgrade(&remote.core))));
-        system.expose(&remote.core, Core::snapshot);
-        remote.serve_operations();
-        remote.serve_probes();
-        remote.serve_renewals();
-        let closing = Closing(remote.clone());
-        let closing = move || async move { closing.0.shutdown().await };
-        // If the system is past that phase, the hook is dropped, and this is closed at once.
-        drop(system.on_shutdown_of_part(Phase::CLOSE, "remoting", closing));
+        attach(&remote, system);
         Ok(remote)
     }
+}
+
+/// Registers a started node with its system, and starts its built-in services.
+fn attach(remote: &Remote, system: &ActorSystem) {
+    // If a system has several nodes, the last one started deserializes references.
+    system.insert_extension(Arc::new(Door(Arc::downgrade(&remote.core))));
+    system.expose(&remote.core, Core::snapshot);
+    remote.serve_operations();
+    remote.serve_probes();
+    remote.serve_renewals();
+    let closing = Closing(remote.clone());
+    let closing = move || async move { closing.0.shutdown().await };
+    // If the system is past that phase, the hook is dropped, and this is closed at once.
+    drop(system.on_shutdown_of_part(Phase::CLOSE, "remoting", closing));
 }
 
 /// Aborts remoting if its shutdown hook is dropped, as in a forced shutdown or when the runtime
