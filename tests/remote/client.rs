@@ -109,13 +109,15 @@ async fn calls_stay_in_order_while_grains_move() -> TestResult {
             until("the client forgets it", || watched.members().len() == 1).await;
         }
     });
+    let mut pace = tokio::time::interval(std::time::Duration::from_millis(2));
+    pace.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     let mut sent = 0;
     while !churn.is_finished() {
         for counter in &counters {
             counter.advance(sent).send().await?;
         }
         sent += 1;
-        tokio::time::sleep(std::time::Duration::from_millis(1)).await;
+        pace.tick().await;
         if sent % 100 == 0 {
             // Bounds the backlog on a slow machine.
             for counter in &counters {
