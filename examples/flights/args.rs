@@ -52,6 +52,10 @@ pub(crate) struct Args {
     #[arg(long, value_name = "IP:PORT")]
     pub(crate) dashboard: Option<SocketAddr>,
 
+    /// Collect metrics without serving them, to measure their cost.
+    #[arg(long)]
+    pub(crate) metrics: bool,
+
     /// Write the full result to FILE as JSON, replacing the file if it exists.
     #[arg(long, value_name = "FILE")]
     pub(crate) json: Option<PathBuf>,
@@ -90,6 +94,10 @@ pub(crate) struct NodeArgs {
     /// Whether the first node has other nodes killed.
     #[arg(long)]
     pub(crate) chaos: bool,
+
+    /// Whether to collect metrics.
+    #[arg(long)]
+    pub(crate) metrics: bool,
 
     /// The address of the dashboard, which the first node serves.
     #[arg(long)]

@@ -96,6 +96,7 @@ impl Nodes {
             .arg(format!("--number={number}"))
             .arg(format!("--of={}", args.nodes))
             .arg(format!("--bind={addr}"))
+            .args(args.metrics.then_some("--metrics"))
             .args(args.chaos.then_some("--chaos"));
         if let Some(data) = &args.data {
             command.arg("--data").arg(data);

@@ -222,6 +222,7 @@ async fn run(args: &NodeArgs, mut orders: mpsc::UnboundedReceiver<Order>) -> Res
         system = system.store(StoreSource::from(url).open().await?);
     }
     let system = system.start()?;
+    let _metrics = args.metrics.then(|| akt::telemetry::Metrics::of(&system));
     let admin = start_admin(&system, args).await?;
     let remote = open(&system, args, &secret).await?;
     say(&Report::Bound(remote.local_addr()));
