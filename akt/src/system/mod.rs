@@ -37,9 +37,9 @@ pub use events::{
 pub use eviction::Eviction;
 pub use handle::{ActorSystem, SystemExt};
 pub use inspect::{ActorSnapshot, Snapshot, SnapshotLimit, SystemStats};
-#[allow(unused_imports, reason = "only used by remoting")]
 #[cfg(feature = "opentelemetry")]
 pub(crate) use metering::WeakSystem;
+#[allow(unused_imports, reason = "only used by remoting")]
 pub(crate) use names::NameObserver;
 pub use runtime::block_on;
 pub use scheduler::{
