@@ -103,6 +103,9 @@ async fn transfer(
 
 #[tokio::main]
 async fn main() -> Result<(), Box<dyn std::error::Error>> {
+    tracing_subscriber::fmt()
+        .with_writer(std::io::stderr)
+        .init();
     let mut node = Node::builder("bank").grain::<Account>();
     if let Ok(selector) = std::env::var("BANK_POD_SELECTOR") {
         node = node.discovery(Kubernetes::new(selector).port_name("akt"));
