@@ -203,6 +203,7 @@ fn settings_disable_export_or_are_rejected() {
     for (name, value, outcome) in [
         ("OTEL_SDK_DISABLED", "true", "started"),
         ("OTEL_METRICS_EXPORTER", "none", "started"),
+        ("OTEL_TRACES_SAMPLER", "ratio", "or traceidratio"),
         ("OTEL_TRACES_EXPORTER", "zipkin", "expected otlp or none"),
         (
             "OTEL_EXPORTER_OTLP_PROTOCOL",

@@ -88,6 +88,7 @@ where
         let disabled = tracing_subscriber::layer::Identity::new();
         return Ok(disabled.with_filter(filter).boxed());
     }
+    settings::check_sampler()?;
     let provider = TRACES.get_or_try_init(|| tracer_provider(service)).await?;
     // The spans of these dependencies describe background work, and some never end.
     let noisy = ["chitchat", "openraft", "quinn"].map(|target| (target, LevelFilter::OFF));

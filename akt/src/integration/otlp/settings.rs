@@ -100,6 +100,28 @@ impl Signal {
     }
 }
 
+/// Rejects sampler settings that the SDK would ignore, recording every trace.
+pub(super) fn check_sampler() -> Result<(), OtlpError> {
+    let Some(sampler) = var("OTEL_TRACES_SAMPLER".to_owned()) else {
+        return Ok(());
+    };
+    let is_ratio = |text: &str| {
+        text.parse()
+            .is_ok_and(|ratio: f64| (0.0..=1.0).contains(&ratio))
+    };
+    match sampler.1.strip_prefix("parentbased_").unwrap_or(&sampler.1) {
+        "always_on" | "always_off" => Ok(()),
+        "traceidratio" => match var("OTEL_TRACES_SAMPLER_ARG".to_owned()) {
+            Some(ratio) if !is_ratio(&ratio.1) => Err(invalid(ratio, "a number from 0 to 1")),
+            _ => Ok(()),
+        },
+        _ => Err(invalid(
+            sampler,
+            "always_on, always_off or traceidratio, optionally after parentbased_",
+        )),
+    }
+}
+
 /// Describes the `number`th system of this process. The variables override the defaults.
 pub(super) fn resource(service: &str, number: u32) -> Resource {
     static PROCESS: LazyLock<u64> = LazyLock::new(|| Rng::from_os().next_u64());
