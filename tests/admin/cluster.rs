@@ -101,3 +101,26 @@ fn reports_members_grains_and_a_crash() {
     assert_eq!(api.try_get("actors?node=one").status, 409);
     again.kill();
 }
+
+#[test]
+fn draining_keeps_one_member_and_a_drained_node_refuses_to_act() {
+    let nodes = three(carts);
+    let apis = nodes.each_ref().map(serve);
+    let drain = |via: usize, node: usize| {
+        apis[via]
+            .post("drain", json!({ "node": nodes[node].addr() }))
+            .status
+    };
+    assert_eq!(drain(0, 0), 202);
+    eventually(
+        || apis[0].try_get("tables/members").status,
+        |status| *status == 503,
+    );
+    assert_eq!(apis[0].get("tables/events")["rows"][0]["event"], "left");
+    assert_eq!((drain(0, 1), apis[0].try_get("quorum").status), (503, 503));
+    assert_eq!(
+        nodes[0].run(nodes[0].cluster.recover_quorum()),
+        Err(akt::cluster::RecoveryError::NotAMember)
+    );
+    assert_eq!((drain(1, 2), drain(1, 1)), (202, 409));
+}

@@ -80,3 +80,26 @@ fn probes_follow_joining_draining_and_shutdown() {
     assert_eq!(probes(first), None);
     runtime.block_on(two.shutdown());
 }
+
+#[test]
+fn idle_connections_make_way_for_a_probe() {
+    let runtime = threads(2);
+    let node = Node::builder("shop").read_env(false).handle_signals(false);
+    let node = node.admin(Admin::builder().listen("127.0.0.1:0"));
+    let node = runtime.block_on(node.start()).unwrap();
+    let address = node.admin().unwrap().local_addr().unwrap();
+    let connect = |_| std::net::TcpStream::connect(address).unwrap();
+    let idle: Vec<_> = (0..akt::base::limits::ADMIN_CONNECTIONS)
+        .map(connect)
+        .collect();
+    assert_eq!(send(address, "GET /live", &[], "").unwrap().status, 200);
+    // Only the oldest is closed, so the probe did not wait for them to time out.
+    let is_open = |stream: &&std::net::TcpStream| {
+        stream.set_nonblocking(true).unwrap();
+        stream
+            .peek(&mut [0])
+            .is_err_and(|error| error.kind() == std::io::ErrorKind::WouldBlock)
+    };
+    assert!(idle.iter().filter(is_open).count() > idle.len() / 2);
+    runtime.block_on(node.shutdown());
+}

@@ -15,6 +15,7 @@
 //! HTTP port. No request sends a message to an actor.
 
 mod builder;
+mod drain;
 mod error;
 mod explain;
 mod handle;

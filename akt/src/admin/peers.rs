@@ -10,10 +10,9 @@ use serde_json::{Value, json};
 use crate::actor::{AskFault, SendFault};
 use crate::admin::error::{ApiError, ApiResult};
 use crate::admin::state::State;
-use crate::admin::{explain, tables, tree};
+use crate::admin::{drain, explain, tables, tree};
 use crate::base::{limits, time};
 use crate::cluster::{Cluster, Member, MemberStatus};
-use crate::dispatch::task;
 use crate::remote::Request;
 
 #[derive(Clone, Serialize, Deserialize)]
@@ -34,6 +33,8 @@ pub(super) enum Query {
         key: String,
     },
     Drain,
+    /// Whether the node could take over the grains of another.
+    IsStaying,
 }
 
 impl Request for Query {
@@ -42,7 +43,10 @@ impl Request for Query {
 
     /// Small queries use the control lane, so that a busy node is not reported as unreachable.
     fn key(&self) -> u64 {
-        u64::from(!matches!(self, Self::Status | Self::Drain))
+        u64::from(!matches!(
+            self,
+            Self::Status | Self::Drain | Self::IsStaying
+        ))
     }
 }
 
@@ -104,12 +108,8 @@ fn answer(state: Arc<State>, query: Query) -> BoxFuture<'static, ApiResult<Value
                 state.blocking(move || browse.page(&system)).await?
             }
             Query::Locate { kind, key } => Ok(explain::locate(&state, &kind, &key)),
-            Query::Drain => {
-                let cluster = state.cluster()?.clone();
-                tracing::info!("draining at the request of the admin API");
-                task::spawn_on(state.system.runtime(), async move { cluster.leave().await });
-                Ok(Value::Null)
-            }
+            Query::Drain => drain::begin(&state).await.map(|()| Value::Null),
+            Query::IsStaying => Ok(drain::is_staying(&state).into()),
         }
     })
 }
@@ -184,7 +184,7 @@ pub(super) fn members(state: &State) -> ApiResult<Vec<Member>> {
 
 /// Finds a member by its address or its name.
 pub(super) fn find(state: &State, node: &str) -> ApiResult<Member> {
-    let members = state.cluster()?.members();
+    let members = state.current_cluster()?.members();
     if let Some(member) = members
         .iter()
         .find(|member| node.parse() == Ok(member.node.addr))

@@ -1,6 +1,7 @@
 //! The state that a node's admin tasks and requests share.
 
 use std::sync::OnceLock;
+use std::sync::atomic::AtomicUsize;
 
 use parking_lot::Mutex;
 
@@ -28,6 +29,8 @@ pub(super) struct State {
     pub(super) member_log: Mutex<MemberLog>,
     pub(super) dead_letters: RecentDeadLetters,
     pub(super) rankings: Rankings,
+    /// The requests to drain this node that are being checked or were accepted.
+    pub(super) drains: AtomicUsize,
 }
 
 impl State {
@@ -42,12 +45,29 @@ impl State {
             member_log: Mutex::default(),
             dead_letters: RecentDeadLetters::new(system),
             rankings: Rankings::default(),
+            drains: AtomicUsize::new(0),
         }
     }
 
     pub(super) fn cluster(&self) -> ApiResult<&Cluster> {
         let joining = || ApiError::unavailable("the node has not joined its cluster yet");
         self.cluster.get().ok_or_else(joining)
+    }
+
+    /// Like [`cluster`](Self::cluster), but fails once this node has left and its view is outdated.
+    pub(super) fn current_cluster(&self) -> ApiResult<&Cluster> {
+        let cluster = self.cluster()?;
+        if cluster
+            .members()
+            .iter()
+            .any(|member| member.node == cluster.local_node())
+        {
+            Ok(cluster)
+        } else {
+            Err(ApiError::unavailable(
+                "this node has left the cluster; use a member's admin server",
+            ))
+        }
     }
 
     /// Returns why the node should get no traffic, or `None` if it is ready.

@@ -282,13 +282,15 @@ impl Cluster {
     /// strict grains can run on both sides until the partition heals.
     ///
     /// # Errors
-    /// Fails if the log has a leader, or the data directory cannot be written.
+    /// Fails if the log has a leader, this node has left, or the data directory cannot be written.
     pub async fn recover_quorum(&self) -> Result<(), RecoveryError> {
+        if self.is_leaving() {
+            return Err(RecoveryError::NotAMember);
+        }
         self.control().recover().await
     }
 
     /// Returns `true` from the start of [`leave`](Self::leave) on.
-    #[cfg(feature = "admin")]
     pub(crate) fn is_leaving(&self) -> bool {
         self.shared.is_leaving.load(Ordering::Relaxed)
     }

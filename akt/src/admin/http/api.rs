@@ -70,10 +70,13 @@ async fn table(
     name: Result<Path<String>, PathRejection>,
     paging: Params<Paging>,
 ) -> Reply {
-    tables::find(&name?.0)?
-        .page(&state, paging?.0)
-        .await
-        .map(Json)
+    let Path(name) = name?;
+    let table = tables::find(&name)?;
+    // A client that drains the serving node reads the outcome from its events.
+    if name != "events" {
+        state.current_cluster()?;
+    }
+    table.page(&state, paging?.0).await.map(Json)
 }
 
 #[derive(Deserialize)]
@@ -82,6 +85,7 @@ struct Period {
 }
 
 async fn history(state: Shared, period: Params<Period>) -> Reply {
+    state.current_cluster()?;
     let query = peers::Query::History {
         seconds: period?.0.seconds.unwrap_or(u64::MAX),
     };
@@ -114,11 +118,12 @@ struct GrainName {
 
 async fn locate(state: Shared, grain: Params<GrainName>) -> Reply {
     let GrainName { kind, key } = grain?.0;
+    state.current_cluster()?;
     explain::explain(&state, kind, key).await.map(Json)
 }
 
 async fn quorum(state: Shared) -> Reply {
-    let cluster = state.cluster()?;
+    let cluster = state.current_cluster()?;
     let named = |node: &NodeId| match cluster.members().iter().find(|member| member.node == *node) {
         Some(member) => peers::of_member(member, json!({})),
         None => json!({ "node": node.addr, "address": node.addr }),
@@ -148,7 +153,7 @@ async fn recover(state: Shared, body: Body<Recovery>) -> Reply {
             "stop the missing voters before a recovery",
         ));
     }
-    let cluster = state.cluster()?.clone();
+    let cluster = state.current_cluster()?.clone();
     tracing::warn!("recovering the quorum at the request of the admin API");
     // The recovery must finish even if the client disconnects.
     let recovery = task::spawn_on(state.system.runtime(), async move {
@@ -168,13 +173,14 @@ struct Target {
 
 async fn drain(state: Shared, target: Body<Target>) -> ApiResult<(StatusCode, Json<Value>)> {
     let member = peers::find(&state, &target?.0.node)?;
-    if state.cluster()?.members().len() == 1 {
-        return Err(ApiError::conflict(
-            "the only member has nowhere to move its grains; stop it instead",
-        ));
-    }
     let accepted = peers::ask(&state, &member, &peers::Query::Drain).await;
-    accepted.map_err(|why| why.into_error(&member))?;
+    accepted.map_err(|why| match why {
+        peers::Missing::Unreachable(why) => ApiError::unavailable(format!(
+            "{} is unreachable ({why}); it may still drain once it responds",
+            member.name
+        )),
+        why => why.into_error(&member),
+    })?;
     let fields = json!({ "status": "draining", "incarnation": member.node.incarnation });
     Ok((
         StatusCode::ACCEPTED,

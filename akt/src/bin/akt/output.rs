@@ -38,7 +38,8 @@ pub(crate) fn write(text: &str) -> Result {
 pub(crate) fn printable(text: &str) -> String {
     let mut out = String::new();
     for char in text.chars() {
-        if char.is_control() {
+        // These reverse the direction of the text that follows.
+        if char.is_control() || matches!(char, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}') {
             out.extend(char.escape_default());
         } else {
             out.push(char);

@@ -20,6 +20,9 @@ pub enum RecoveryError {
     /// The log has a leader, so nothing was changed.
     #[error("the control log has a quorum and needs no recovery")]
     HasQuorum,
+    /// This node is leaving the cluster or has left it, so nothing was changed.
+    #[error("this node is leaving or has left the cluster; recover on a member")]
+    NotAMember,
     /// A member did not send its copy of the log, so nothing was changed.
     #[error("member {0} did not respond; retry once it does or is marked down")]
     Unreachable(NodeId),
@@ -104,6 +107,9 @@ impl Control {
                     .call(node.addr, Export {})
                     .await
                     .ok_or(RecoveryError::Unreachable(node))?;
+                if copy.has_leader {
+                    return Err(RecoveryError::HasQuorum);
+                }
                 epoch = copy.epoch.max(epoch);
                 recoveries = copy.log.map_or(0, |log| log.recoveries).max(recoveries);
                 best = std::cmp::max_by_key(best, copy, |copy| {

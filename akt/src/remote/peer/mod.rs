@@ -437,6 +437,12 @@ impl Peer {
         self.with(Association::reset_backoff);
     }
 
+    /// Returns the connections that are open or in their handshake.
+    #[cfg(test)]
+    pub(super) fn connections(&self) -> Vec<quinn::Connection> {
+        self.connections.lock().values().cloned().collect()
+    }
+
     /// Sends gossip as a datagram if it fits and a connection is open. Otherwise queues it, or
     /// drops it if there is a backlog.
     pub(crate) fn gossip(&self, payload: &Bytes) {
