@@ -48,6 +48,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
 //! | start a cluster node in one step (feature `cluster`) | `Node` |
 //! | manage cluster membership and call grains (feature `cluster`) | `cluster::Cluster`, `grain::Grains` |
 //! | keep state across crashes (feature `sqlite` or `postgres`) | `persistence` |
+//! | run workflows that survive crashes and undo their steps (feature `saga`) | `saga` |
 //! | schedule delayed or periodic messages | [`Scheduler`](system::Scheduler); `cron::Cron` (feature `cron`) |
 //! | test actors, with virtual time, probes and mocks (feature `testkit`) | `testkit` |
 //! | look up defaults and limits | [`base::limits`] |
@@ -67,6 +68,8 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
 //! | `metrics`, `opentelemetry` | metrics in `telemetry`; traces and OTLP export, which include `metrics` and `cluster` |
 //! | `persistence` | durable actors and grains; file-backed queues for reliable delivery |
 //! | `sqlite`, `postgres` | the stores of durable actors; each includes `persistence` |
+//! | `encryption` | encryption at rest; includes `persistence` |
+//! | `saga` | sagas; includes `cluster`, `macros` and `persistence` |
 //! | `stream` | reactive streams; includes `macros` |
 //! | `json`, `cbor`, `protobuf`, `uuid` | JSON, CBOR and Protocol Buffers serialization; `Uuid` in messages |
 //! | `admin`, `dashboard`, `cli` | health checks and a JSON API over HTTP; the web dashboard; the `akt` command |
@@ -89,7 +92,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
 //! | 6 | `persistence`, `remote`, `stream` | durable state and its stores; the sans-I/O association protocol and its QUIC driver; reactive streams |
 //! | 7 | `cluster` | membership, failure suspicion, placement |
 //! | 8 | `grain`, `pubsub`, `crdt` | services over the cluster |
-//! | 9 | `telemetry` | metrics and trace propagation |
+//! | 9 | `saga`, `telemetry` | durable workflows; metrics and trace propagation |
 //! | 10 | `admin`, `integration` | health and dashboards; third-party integrations |
 //! | 11 | `node` | `Node`, which starts the layers below |
 //! | 12 | `testkit` | probes, virtual time, the simulated cluster |
@@ -148,6 +151,8 @@ pub mod grain;
 #[cfg(feature = "pubsub")]
 pub mod pubsub;
 
+#[cfg(feature = "saga")]
+pub mod saga;
 #[cfg(feature = "metrics")]
 pub mod telemetry;
 

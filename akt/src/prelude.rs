@@ -17,6 +17,8 @@ pub use crate::cluster::Cluster;
 pub use crate::grain::{GrainExt, Grains};
 #[cfg(feature = "remote")]
 pub use crate::remote::{Identity, Remote};
+#[cfg(feature = "saga")]
+pub use crate::saga::SagaExt;
 pub use crate::system::{ActorSystem, SystemExt};
 pub use crate::wire::{Archived, GrainKey, View};
 #[cfg(feature = "macros")]

@@ -216,3 +216,50 @@ fn inspects_drains_and_recovers_a_cluster() {
     runtime.block_on(node.shutdown());
     akt.expect("members", 3, "cannot reach");
 }
+
+/// Panics until the system has an extension of type `u8`.
+#[message]
+struct Booking;
+
+impl akt::saga::Saga for Booking {
+    const NAME: &'static str = "Booking";
+    type Output = ();
+    type Error = ();
+
+    async fn run(self, ctx: &mut akt::saga::SagaCtx) -> Result<(), ()> {
+        assert!(ctx.system().extension::<u8>().is_some(), "not configured");
+        ctx.sleep(Duration::from_hours(1)).await;
+        Ok(())
+    }
+}
+
+#[test]
+fn lists_and_resumes_suspended_sagas() {
+    let (dir, runtime) = (tempfile::tempdir().unwrap(), Runtime::new().unwrap());
+    let node = Node::builder("shop")
+        .read_env(false)
+        .handle_signals(false)
+        .store("memory:")
+        .saga::<Booking>()
+        .admin(Admin::builder().listen("127.0.0.1:0").token(TOKEN));
+    let node = runtime.block_on(node.start()).unwrap();
+    let url = format!("http://{}", node.admin().unwrap().local_addr().unwrap());
+    let dir = dir.path();
+    let akt = Akt { dir, url };
+    akt.expect("sagas", 0, "no saga is suspended");
+    for id in ["-1", "b\x1b"] {
+        let start = async { node.saga(id).start(Booking).await };
+        assert_eq!(runtime.block_on(start), Ok(true));
+    }
+    let printed = akt.expect("sagas", 0, r"b\u{1b}  suspended");
+    assert_eq!(printed.matches("panicked: not configured").count(), 2);
+    akt.expect("sagas resume Booking other", 1, "no Booking has the ID");
+    akt.expect("sagas resume Other -1", 1, "does not host");
+
+    node.system().insert_extension(std::sync::Arc::new(0_u8));
+    akt.expect("sagas resume Booking -1", 0, "running  sleep");
+    akt.expect("sagas cancel Booking -1", 0, "compensated");
+    akt.expect("sagas abandon Booking b\x1b", 0, "abandoned");
+    akt.expect("sagas status Booking -1 --json", 0, r#""compensated""#);
+    akt.expect("sagas", 0, "no saga is suspended");
+}

@@ -59,5 +59,11 @@ mod admin {}
 #[doc = include_str!("../../docs/persistence.md")]
 mod persistence {}
 
+#[doc = include_str!("../../docs/sagas.md")]
+mod sagas {}
+
+#[doc = include_str!("../../docs/encryption.md")]
+mod encryption {}
+
 #[doc = include_str!("../../docs/tutorial.md")]
 mod tutorial {}

@@ -86,6 +86,10 @@ fn may_sleep(code: &str, at: usize) -> bool {
     if before.ends_with("thread::") {
         return false;
     }
+    // A saga's durable sleep is the subject of its test.
+    if before.ends_with("ctx.") {
+        return true;
+    }
     let attributes = ["test(", "test]", "[handler]", "[handler(", "[on("];
     let nearest = attributes
         .iter()

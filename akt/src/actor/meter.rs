@@ -51,6 +51,7 @@ pub(crate) enum Measure {
     GrainRebalance,
     LeaseLoss,
     Relocation,
+    Saga,
     StoreError,
     StoreLoad,
     StoreWrite,

@@ -803,6 +803,31 @@ pub const REMINDER_RETRY: Duration = Duration::from_secs(5);
 /// How long a reminder or durable send is postponed after its handler failed.
 pub const REMINDER_FAILURE_DELAY: Duration = Duration::from_secs(30);
 
+/// Maximum number of data keys that an encrypted store keeps in memory.
+pub const KEY_CACHE: usize = 262_144;
+
+/// How often one entity can be erased. It is part of the stored format.
+pub const ERASURES_MAX: u32 = (1 << 23) - 1;
+
+/// Maximum number of reminders and durable sends that an erasure deletes at once. Any others are
+/// unreadable, and are deleted when they are due.
+pub const ERASURE_RECORDS: usize = 4096;
+
+/// Maximum number of steps of a saga, not counting compensations.
+pub const SAGA_STEPS: usize = 1024;
+
+/// The size of a saga's recorded steps at which it takes no more.
+pub const SAGA_JOURNAL_BYTES: usize = 1 << 20;
+
+/// Default number of failed attempts at one step after which a saga is suspended.
+pub const SAGA_ATTEMPTS: u32 = 10;
+
+/// Default time that a saga waits for one attempt at a step.
+pub const SAGA_STEP_TIMEOUT: Duration = Duration::from_secs(600);
+
+/// Maximum number of callers that wait for the result of one saga. Any others poll.
+pub const SAGA_WAITERS: usize = 256;
+
 /// The most connections that the admin server has open. Further clients wait to be accepted.
 pub const ADMIN_CONNECTIONS: usize = 256;
 

@@ -257,6 +257,11 @@ impl GrainsBuilder {
         self
     }
 
+    #[cfg(feature = "saga")]
+    pub(crate) fn system(&self) -> &ActorSystem {
+        self.cluster.system()
+    }
+
     /// Opens the store if a kind is durable, and checks that its other hosts use the same one.
     #[cfg(feature = "persistence")]
     pub(crate) async fn check_store(&self) -> Result<(), crate::actor::StoreError> {

@@ -4,7 +4,11 @@
 mod admin;
 mod builder;
 mod client;
+#[cfg(feature = "encryption")]
+mod encryption;
 mod error;
+#[cfg(feature = "saga")]
+mod saga;
 mod settings;
 #[cfg(feature = "metrics")]
 mod telemetry;

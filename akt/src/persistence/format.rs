@@ -5,14 +5,31 @@
 
 use bytes::Bytes;
 
+use super::store::EntityId;
 use super::{StoreError, StoreErrorKind};
 use crate::actor::WhenFull;
 use crate::actor::durable::ENVELOPE;
-use crate::actor::{InboundCall, ReplySink, StoredState};
+use crate::actor::remoting::loopback::Way;
+use crate::actor::{InboundCall, ReplySink, SendFault, StoredState, WireProtocol};
 use crate::base::limits::{DURABLE_NAME_BYTES, DURABLE_RECORD_BYTES, DURABLE_STATE_BYTES};
-use crate::wire::{AlignedBuffer, EncodeError, Encoding, MethodId, NamedReader, NamedWriter, Wire};
+use crate::wire::{
+    AlignedBuffer, Arguments, EncodeError, Encoding, MethodId, NamedReader, NamedWriter, Wire,
+};
 
 const VERSION: u8 = 1;
+
+/// The version byte of an encrypted value.
+pub(super) const ENCRYPTED: u8 = 0xE1;
+
+/// The kind of the entity that marks a store as encrypted, with a record that is always due.
+pub(super) const ENCRYPTION_KIND: &str = "akt.encryption";
+
+/// Replaces the version byte of a value that could not be decrypted. The reason follows. It is
+/// never stored.
+const UNREADABLE: u8 = 0xE0;
+
+/// The method of a stored call that wraps another, together with the address for its response.
+const REQUEST: MethodId = MethodId::of("akt.durable.request");
 
 /// The first byte of a record's name. Due records are handled in the order of their names.
 pub(super) const KEY_PREFIX: u8 = b'k';
@@ -36,7 +53,7 @@ pub(crate) fn check_name(what: &str, name: &[u8]) -> Result<(), StoreError> {
 fn write(
     what: &str,
     limit: usize,
-    write: &dyn Fn(&mut AlignedBuffer) -> Result<(), EncodeError>,
+    write: &mut dyn FnMut(&mut AlignedBuffer) -> Result<(), EncodeError>,
 ) -> Result<Bytes, StoreError> {
     let mut buffer = AlignedBuffer::with_limit(limit);
     match write(&mut buffer) {
@@ -49,13 +66,23 @@ fn write(
 }
 
 pub(crate) fn encode(value: &impl Wire) -> Result<Bytes, StoreError> {
-    write("event or message", DURABLE_RECORD_BYTES, &|out| {
-        value.encode_named(None, out)
-    })
+    encode_with(&mut |out| value.encode_named(None, out))
+}
+
+pub(crate) fn encode_with(
+    encode: &mut dyn FnMut(&mut AlignedBuffer) -> Result<(), EncodeError>,
+) -> Result<Bytes, StoreError> {
+    write("event or message", DURABLE_RECORD_BYTES, encode)
+}
+
+/// Returns a value that fails to decode, with `reason`.
+#[cfg(feature = "encryption")]
+pub(super) fn unreadable(reason: &str) -> Bytes {
+    [&[UNREADABLE], reason.as_bytes()].concat().into()
 }
 
 pub(crate) fn encode_state(state: &dyn StoredState) -> Result<Bytes, StoreError> {
-    write("state", DURABLE_STATE_BYTES, &|out| {
+    write("state", DURABLE_STATE_BYTES, &mut |out| {
         let mut writer = NamedWriter::new(out, None);
         state.save(&mut writer);
         writer.finish()?;
@@ -66,6 +93,13 @@ pub(crate) fn encode_state(state: &dyn StoredState) -> Result<Bytes, StoreError>
 fn payload(stored: &[u8]) -> Result<&[u8], String> {
     match stored.split_first() {
         Some((&VERSION, payload)) => Ok(payload),
+        Some((&ENCRYPTED, _)) => {
+            Err("it is encrypted; start the node with `encryption` and the right keys".to_owned())
+        }
+        Some((&UNREADABLE, reason)) => Err(format!(
+            "decryption failed: {}",
+            String::from_utf8_lossy(reason)
+        )),
         Some((version, _)) => Err(format!("unknown format version {version}")),
         None => Err("the value is empty".to_owned()),
     }
@@ -93,20 +127,69 @@ pub(crate) struct StoredCall {
     pub(crate) interval_millis: Option<u64>,
     /// An expression and a time zone.
     pub(crate) cron: Option<(String, String)>,
+    /// The grain that is sent the [`Response`], and a number by which it recognizes it.
+    pub(crate) respond_to: Option<(EntityId, u64)>,
 }
 
+/// The encoded reply to a stored call. Otherwise, whether the handler's changes were committed, and
+/// why there is no reply.
+pub(crate) type Response = Result<Bytes, (bool, String)>;
+
 impl StoredCall {
-    pub(crate) fn encode(self) -> Result<Bytes, StoreError> {
+    pub(crate) fn new(method: MethodId, body: Bytes) -> Self {
+        Self {
+            method,
+            body,
+            interval_millis: None,
+            cron: None,
+            respond_to: None,
+        }
+    }
+
+    pub(crate) fn of(message: impl WireProtocol) -> Result<Self, StoreError> {
+        let (method, mut way) = (message.method(), Way::new(Encoding::Named));
+        message
+            .encode(&mut way)
+            .map_err(|unsent| match unsent.fault {
+                SendFault::LocalOnly => rejected(format!(
+                    "the handler `{method}` must be `pub` and not `local`"
+                )),
+                fault => rejected(fault),
+            })?;
+        let call = way.into_call();
+        Ok(Self::new(call.method, call.body.clone()))
+    }
+
+    /// Returns a call of the handler `respond(token: u64, response: Response)`.
+    pub(super) fn respond(token: u64, response: Response) -> Result<Self, StoreError> {
+        static ARGUMENTS: Arguments = Arguments::new(&["token", "response"]);
+        let mut body = AlignedBuffer::new();
+        let encoded = (token, response).encode_named(Some(&ARGUMENTS), &mut body);
+        encoded.map_err(rejected)?;
+        Ok(Self::new(MethodId::of("respond"), body.into_bytes()))
+    }
+
+    pub(crate) fn encode(mut self) -> Result<Bytes, StoreError> {
+        if let Some((EntityId { kind, key }, token)) = self.respond_to {
+            self.body = encode(&(self.method.0, self.body, kind.to_string(), key, token))?;
+            self.method = REQUEST;
+        }
         encode(&(self.method.0, self.body, self.interval_millis, self.cron))
     }
 
     pub(super) fn decode(stored: &[u8]) -> Result<Self, String> {
-        let (method, body, interval_millis, cron) = decode(stored)?;
+        let (method, body, interval_millis, cron): (_, Bytes, _, _) = decode(stored)?;
+        if MethodId(method) == REQUEST {
+            let (method, body, kind, key, token): (_, _, String, Bytes, _) = decode(&body)?;
+            return Ok(Self {
+                respond_to: Some((EntityId::new(kind, key), token)),
+                ..Self::new(MethodId(method), body)
+            });
+        }
         Ok(Self {
-            method: MethodId(method),
-            body,
             interval_millis,
             cron,
+            ..Self::new(MethodId(method), body)
         })
     }
 }
@@ -123,6 +206,8 @@ pub(crate) enum Envelope {
     Wake { now: u64 },
     /// Keeps a due record's place in the mailbox of the activation that read it.
     Due { epoch: u64, token: u64 },
+    /// Makes the activation write, which ends it if it was superseded.
+    Probe,
 }
 
 impl Envelope {
@@ -143,6 +228,7 @@ impl Envelope {
             Self::Due { epoch, token } => {
                 [&[2][..], &epoch.to_be_bytes(), &token.to_be_bytes()].concat()
             }
+            Self::Probe => vec![3],
         };
         named_call(ENVELOPE, body.into(), sink)
     }
@@ -165,12 +251,13 @@ impl Envelope {
                 epoch: body.try_get_u64().ok()?,
                 token: body.try_get_u64().ok()?,
             },
+            3 => Self::Probe,
             _ => return None,
         })
     }
 }
 
-pub(super) fn named_call(
+pub(crate) fn named_call(
     method: MethodId,
     body: Bytes,
     sink: Option<Box<dyn ReplySink>>,

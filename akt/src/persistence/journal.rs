@@ -17,6 +17,8 @@ use crate::system::ActorSystem;
 
 pub(crate) struct Journal {
     source: StoreSource,
+    #[cfg(feature = "encryption")]
+    encryption: Option<Arc<super::encryption::Encryption>>,
     connection: OnceCell<Connection>,
     pub(super) recoveries: Semaphore,
     pub(crate) grains: OnceLock<Arc<dyn DurableGrains>>,
@@ -44,13 +46,31 @@ impl Journal {
                 Some(source) => StoreSource::clone(&source),
                 None => StoreSource::default_for(system.name()),
             };
+            #[cfg(feature = "encryption")]
+            let encryption = system.extension();
             system.extension_or(|| Self {
                 source,
+                #[cfg(feature = "encryption")]
+                encryption,
                 connection: OnceCell::new(),
                 recoveries: Semaphore::new(STORE_RECOVERIES),
                 grains: OnceLock::new(),
             })
         })
+    }
+
+    /// Wraps the store if encryption is configured, and otherwise checks that it never was.
+    async fn with_encryption(&self, store: Arc<dyn Store>) -> Result<Arc<dyn Store>, StoreError> {
+        #[cfg(feature = "encryption")]
+        if let Some(encryption) = &self.encryption {
+            return encryption.wrap(store).await;
+        }
+        let marker = EntityId::new(super::format::ENCRYPTION_KIND, Vec::new());
+        if store.due(&marker, 0, 1).await?.is_empty() {
+            return Ok(store);
+        }
+        let detail = "the store is encrypted; configure `encryption` with its keys";
+        Err(StoreError::new(StoreErrorKind::Config, detail))
     }
 
     /// Opens the store, unless it is open. A failure is retried by the next call.
@@ -60,6 +80,7 @@ impl Journal {
         }
         let open = || async {
             let store = self.source.open().await?;
+            let store = self.with_encryption(store).await?;
             let writers = store.concurrent_commits().max(1);
             Ok(Connection {
                 // With one worker, a canceled activation cannot overtake its successor.

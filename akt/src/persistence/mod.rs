@@ -10,6 +10,7 @@
 //! | emit events; delete state | [`Ctx::emit`](crate::actor::Ctx::emit), [`Ctx::delete_state`](crate::actor::Ctx::delete_state) |
 //! | retry a call safely | [`Call::idempotency_key`](crate::actor::Call::idempotency_key) |
 //! | send durably; set reminders (feature `cluster`) | `Ctx::send_durable`, `Ctx::reminder` |
+//! | encrypt the store; erase an entity (feature `encryption`) | `encryption` |
 //! | inject faults in tests | [`MemoryStore`] |
 //! | write a store | [`store`] |
 
@@ -17,6 +18,8 @@
 #![cfg_attr(not(feature = "cluster"), allow(dead_code))]
 
 mod batch;
+#[cfg(feature = "encryption")]
+pub mod encryption;
 pub(crate) mod entity;
 pub(crate) mod format;
 pub(crate) mod journal;

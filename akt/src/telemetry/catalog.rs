@@ -63,6 +63,8 @@ pub fn catalog() -> impl Iterator<Item = &'static Definition> {
         CLUSTER,
         #[cfg(feature = "persistence")]
         PERSISTENCE,
+        #[cfg(feature = "saga")]
+        SAGA,
         #[cfg(feature = "pubsub")]
         PUBSUB,
         #[cfg(feature = "crdt")]
@@ -215,6 +217,12 @@ const PERSISTENCE: &[Definition] = metrics! {
     Counter akt_store_errors_total(operation)
         "Failed loads and writes. A conflict is a write by a superseded activation."
         => |s| s.counts(Measure::StoreError, ["load", "write", "conflict"]);
+};
+
+#[cfg(feature = "saga")]
+const SAGA: &[Definition] = metrics! {
+    Counter akt_sagas_total(event) "Sagas that started, ended or were suspended."
+        => |s| s.counts(Measure::Saga, ["started", "completed", "compensated", "suspended", "abandoned"]);
 };
 
 #[cfg(feature = "pubsub")]

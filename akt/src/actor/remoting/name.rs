@@ -42,6 +42,15 @@ impl WireName {
             .entry(ty)
             .or_insert_with(|| Self::new(name().leak()))
     }
+
+    /// Sets the name of a generic actor, before its first use.
+    #[cfg(feature = "saga")]
+    pub(crate) fn assign<A: ActorSpec>(text: &'static str) {
+        let ty = TypeId::of::<A>();
+        if !CONCRETE.read().contains_key(&ty) {
+            CONCRETE.write().insert(ty, Self::new(text));
+        }
+    }
 }
 
 /// Returns the type arguments of `ty` without module paths, which are not part of a wire name.

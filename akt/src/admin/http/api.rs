@@ -40,7 +40,10 @@ macro_rules! rejections {
 rejections!(JsonRejection, PathRejection, QueryRejection);
 
 pub(super) fn routes() -> Router<Arc<State>> {
-    Router::new()
+    let routes = Router::new();
+    #[cfg(feature = "saga")]
+    let routes = routes.merge(super::sagas::routes());
+    routes
         .route("/node", get(node))
         .route("/tables/{name}", get(table))
         .route("/history", get(history))

@@ -4,6 +4,8 @@ mod api;
 mod auth;
 #[cfg(feature = "dashboard")]
 mod dashboard;
+#[cfg(feature = "saga")]
+mod sagas;
 mod server;
 
 use std::sync::Arc;

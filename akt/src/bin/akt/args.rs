@@ -97,6 +97,11 @@ pub(crate) enum ClusterCommand {
         #[arg(long, default_value = "2m", value_parser = humantime::parse_duration)]
         timeout: Duration,
     },
+    /// List the suspended sagas, or act on one saga.
+    Sagas {
+        #[command(subcommand)]
+        command: Option<crate::sagas::SagaCommand>,
+    },
     /// Show the leader and the voters of the control log.
     Quorum {
         #[command(subcommand)]

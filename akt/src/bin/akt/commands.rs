@@ -65,6 +65,7 @@ pub(crate) async fn run(client: &Client, command: ClusterCommand, output: Output
         }
         ClusterCommand::Explain { kind, key } => explain(client, &kind, &key, output).await,
         ClusterCommand::Drain { node, timeout } => drain(client, &node, timeout, output).await,
+        ClusterCommand::Sagas { command } => crate::sagas::run(client, command, output).await,
         ClusterCommand::Quorum { command: None } => quorum(client, output).await,
         ClusterCommand::Quorum {
             command:

@@ -6,6 +6,7 @@ mod client;
 mod commands;
 mod error;
 mod output;
+mod sagas;
 
 use std::io::{self, Write};
 use std::process::ExitCode;

@@ -6,14 +6,12 @@ use std::time::{Duration, SystemTime};
 use bytes::Bytes;
 
 use crate::actor::refs::address::Address;
-use crate::actor::remoting::loopback::Way;
-use crate::actor::{Actor, Call, Ctx, SendFault, StoreError, WireProtocol};
+use crate::actor::{Actor, Call, Ctx, StoreError, WireProtocol};
 use crate::grain::Grain;
 use crate::persistence::Durable;
 use crate::persistence::format::{REMINDER_PREFIX, StoredCall, check_name, rejected};
 use crate::persistence::journal::{millis, unix_millis};
 use crate::persistence::store::EntityId;
-use crate::wire::Encoding;
 
 impl<A: Actor> Ctx<A> {
     /// Sends a call to a durable grain, exactly once if this handler's changes are committed and
@@ -30,7 +28,7 @@ impl<A: Actor> Ctx<A> {
     {
         let (target, message) = call.into_parts();
         let stored = match (target.durable_kind(), target.address()) {
-            (Some(kind), Some(Address::Grain { key, .. })) => serialize(message)
+            (Some(kind), Some(Address::Grain { key, .. })) => StoredCall::of(message)
                 .and_then(StoredCall::encode)
                 .map(|data| (EntityId::new(kind, key), data)),
             _ => Err(rejected(format!(
@@ -124,7 +122,7 @@ impl<G: Actor> ReminderSetup<'_, G> {
     ) {
         let entity = self.ctx.entity();
         let (_, message) = call(&self.ctx.this()).into_parts();
-        let stored = serialize(message).and_then(|mut stored| {
+        let stored = StoredCall::of(message).and_then(|mut stored| {
             check_name("a reminder's name", self.name.as_bytes())?;
             Ok((schedule(&mut stored, entity.now())?, stored.encode()?))
         });
@@ -142,23 +140,4 @@ impl<G: Actor> fmt::Debug for ReminderSetup<'_, G> {
 
 fn record_name(name: &str) -> Bytes {
     [&[REMINDER_PREFIX], name.as_bytes()].concat().into()
-}
-
-fn serialize(message: impl WireProtocol) -> Result<StoredCall, StoreError> {
-    let (method, mut way) = (message.method(), Way::new(Encoding::Named));
-    message
-        .encode(&mut way)
-        .map_err(|unsent| match unsent.fault {
-            SendFault::LocalOnly => rejected(format!(
-                "the handler `{method}` must be `pub` and not `local`"
-            )),
-            fault => rejected(fault),
-        })?;
-    let call = way.into_call();
-    Ok(StoredCall {
-        method: call.method,
-        body: call.body.clone(),
-        interval_millis: None,
-        cron: None,
-    })
 }

@@ -3,6 +3,10 @@
 
 mod agreement;
 mod calls;
+#[cfg(any(feature = "encryption", feature = "saga"))]
+mod encoded;
+#[cfg(feature = "encryption")]
+mod erase;
 mod scanner;
 
 use std::collections::BTreeSet;

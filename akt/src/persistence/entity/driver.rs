@@ -182,11 +182,18 @@ impl Entity {
             .filter_map(|record| Some((record.entity.clone(), record.due?)));
         let due: Vec<_> = due.collect();
         let writes = &self.journal.connect().await?.writes;
-        if writes.submit(self.id.clone(), write, bytes).await? == WriteOutcome::Conflict {
-            return Err(StoreError::new(
-                StoreErrorKind::Superseded,
-                "the store has a later epoch",
-            ));
+        let refusal = match writes.submit(self.id.clone(), write, bytes).await? {
+            WriteOutcome::Committed => None,
+            WriteOutcome::Conflict => {
+                Some((StoreErrorKind::Superseded, "the store has a later epoch"))
+            }
+            WriteOutcome::NoKey => Some((
+                StoreErrorKind::Config,
+                "this node cannot read the key of the entity or of a recipient; see its log",
+            )),
+        };
+        if let Some((kind, detail)) = refusal {
+            return Err(StoreError::new(kind, detail));
         }
         if let Some(grains) = self.journal.grains.get() {
             due.iter()

@@ -81,23 +81,21 @@ impl State {
 impl Entity {
     /// Adds a durable send to the running step.
     pub(crate) fn send(&self, call: Result<(EntityId, Bytes), StoreError>) {
-        let mut state = self.state.lock();
+        let record = call.map(|(to, data)| self.send_record(&mut self.state.lock(), to, data));
+        self.stage(record, Changes::put);
+    }
+
+    pub(super) fn send_record(&self, state: &mut State, to: EntityId, data: Bytes) -> Record {
         // The names of one sender sort in the order of its sends.
         let numbers =
             [stable_id(&self.id.kind), state.epoch, state.inbox.next()].map(u64::to_be_bytes);
-        drop(state);
-        let name = [&[SEND_PREFIX], numbers.as_flattened(), &self.id.key]
-            .concat()
-            .into();
-        self.stage(
-            call.map(|(entity, data)| Record {
-                entity,
-                name,
-                data,
-                due: Some(0),
-            }),
-            Changes::put,
-        );
+        let name = [&[SEND_PREFIX], numbers.as_flattened(), &self.id.key];
+        Record {
+            entity: to,
+            name: name.concat().into(),
+            data,
+            due: Some(0),
+        }
     }
 
     /// Sets or replaces a reminder in the running step.
@@ -163,7 +161,7 @@ impl Entity {
     }
 
     pub(super) fn admit_due(
-        &self,
+        self: &Arc<Self>,
         epoch: u64,
         token: u64,
         decode: &mut dyn FnMut(InboundCall) -> bool,
@@ -178,12 +176,18 @@ impl Entity {
             return;
         };
         state.open.changes.delete(record.name.clone());
+        // The call was sent before this entity was erased.
+        if record.data.is_empty() {
+            return;
+        }
         state.open.record = Some(record.clone());
         drop(state);
         let next = StoredCall::decode(&record.data).and_then(|call| {
             let next = next_due(&call, record.due.unwrap_or_default(), self.now())?;
-            let is_decoded = decode(named_call(call.method, call.body, None));
-            is_decoded
+            let sink = call.respond_to.map(|to| self.responder(to));
+            // A sender that gets a response decides itself whether to retry.
+            let responds = sink.is_some();
+            (decode(named_call(call.method, call.body, sink)) || responds)
                 .then_some(next)
                 .ok_or_else(|| "no handler accepts the call".to_owned())
         });

@@ -12,6 +12,7 @@ mod driver;
 mod inbox;
 mod keys;
 mod recovery;
+mod respond;
 
 use std::any::Any;
 use std::collections::VecDeque;
@@ -32,7 +33,7 @@ use super::{DurableOptions, StoreError, StoreErrorKind};
 use crate::actor::durable::output::{Output, Verdict};
 use crate::actor::durable::{Access, Gate, Status};
 use crate::actor::meter::Measure;
-use crate::actor::{ActorPath, AnyRef, AskFault, InboundCall, StoredState};
+use crate::actor::{ActorPath, AnyRef, AskFault, InboundCall, ReplySink, StoredState};
 use crate::base::limits::{
     DURABLE_OUTPUTS_MAX, DURABLE_PENDING_BYTES, DURABLE_PENDING_OUTPUTS, GRAIN_KEY_BYTES,
 };
@@ -183,6 +184,24 @@ impl Entity {
         self.state.lock().open.deletes_state = true;
     }
 
+    /// Inserts or replaces a record in the running step. An error fails the step.
+    #[cfg(feature = "saga")]
+    pub(crate) fn put(&self, record: Result<Record, StoreError>) {
+        self.stage(record, Changes::put);
+    }
+
+    /// Makes the running step write, and reports the outcome.
+    fn probe(self: Arc<Self>, sink: Option<Box<dyn ReplySink>>) {
+        self.stage(Ok(Bytes::new()), Changes::delete);
+        let Some(sink) = sink else { return };
+        let report = move |verdict: Verdict| match verdict {
+            Ok(()) => sink.reply(&mut |_| Ok(())),
+            Err(fault) => sink.fault(fault),
+        };
+        let step = self.step();
+        self.hold(step, Output::Run(Box::new(report)));
+    }
+
     /// Adds a change to the running step. An error fails the step when it ends.
     fn stage<T>(&self, value: Result<T, StoreError>, add: fn(&mut Changes, T)) {
         let open = &mut self.state.lock().open;
@@ -305,7 +324,7 @@ impl Gate for Entity {
                 (!self.has_key(method, &key)).then(|| named_call(method, body, None))
             }
             Envelope::Due { epoch, token } => self.peek_due(epoch, token),
-            Envelope::Wake { .. } => None,
+            Envelope::Wake { .. } | Envelope::Probe => None,
         }
     }
 
@@ -323,6 +342,7 @@ impl Gate for Entity {
             }
             Some(Envelope::Due { epoch, token }) => self.admit_due(epoch, token, decode),
             Some(Envelope::Wake { now }) => self.state.lock().inbox.wake(now),
+            Some(Envelope::Probe) => return self.probe(envelope.sink.take()),
         }
         if let Some(sink) = envelope.sink.take() {
             sink.reply(&mut |_| Ok(()));
@@ -362,7 +382,7 @@ impl Gate for Entity {
         let mut state = self.state.lock();
         let open = std::mem::take(&mut state.open);
         if let (Some(record), Some(fault)) = (open.record, &failure) {
-            state.pending.put(self.postponed(record, fault));
+            self.not_handled(&mut state, record, fault);
         }
         state
             .rolled_back

@@ -78,6 +78,10 @@ impl Entity {
                 self.write(probe, 0).await?;
                 return Err(corrupt(format!("event {number}"), "it is missing"));
             };
+            if event.data.is_empty() {
+                let erased = "the entity was erased while it was loading";
+                return Err(StoreError::new(StoreErrorKind::Superseded, erased));
+            }
             format::apply_event(fields, &event.data)
                 .map_err(|reason| corrupt(format!("event {number}"), &reason))?;
         }

@@ -84,6 +84,13 @@ pub trait Store: Send + Sync + 'static {
         until: u64,
         limit: usize,
     ) -> StoreFuture<'a, Claimed>;
+
+    /// Destroys the key of `entity`, deletes its data and supersedes its activation. Only an
+    /// encrypted store can do this, so the default fails.
+    fn erase<'a>(&'a self, entity: &'a EntityId) -> StoreFuture<'a, ()> {
+        let detail = format!("erasing a `{}` requires `encryption`", entity.kind);
+        Box::pin(async { Err(StoreError::new(super::StoreErrorKind::Config, detail)) })
+    }
 }
 
 /// The identity of a durable grain or actor.
@@ -207,6 +214,8 @@ pub enum WriteOutcome {
     Committed,
     /// The epoch or the sequence did not match, and nothing was changed.
     Conflict,
+    /// An encrypted store cannot use a key that the write needs, and nothing was changed.
+    NoKey,
 }
 
 /// A named value that belongs to an entity.

@@ -3,6 +3,8 @@
 //! Every change is a single statement. It takes one round trip, and a paused client holds no locks.
 
 mod commit;
+#[cfg(feature = "encryption")]
+pub(in crate::persistence) mod keys;
 mod pool;
 mod tls;
 

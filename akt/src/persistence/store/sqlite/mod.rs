@@ -1,5 +1,7 @@
 //! The embedded store: connections, transactions and migration.
 
+#[cfg(feature = "encryption")]
+pub(in crate::persistence) mod keys;
 mod queries;
 
 use std::path::{Path, PathBuf};

@@ -1,0 +1,77 @@
+//! Encryption at rest, with a key per entity.
+//!
+//! Each entity's values are encrypted with its own data key. The data keys are kept in a
+//! [`KeyStore`], wrapped by a [`MasterKey`] that is never stored. Rotating the master key rewrites
+//! only the key store, and destroying a data key erases its entity, also from backups of the store.
+
+mod cipher;
+mod key_store;
+mod keyring;
+mod store;
+
+use std::fmt;
+use std::sync::Arc;
+
+pub use self::cipher::MasterKey;
+pub use self::key_store::{KeyStore, MemoryKeyStore, StoredKey};
+#[cfg(feature = "postgres")]
+pub use super::store::postgres::keys::PostgresKeyStore;
+#[cfg(feature = "sqlite")]
+pub use super::store::sqlite::keys::SqliteKeyStore;
+use super::{Store, StoreError};
+use crate::system::ActorSystemBuilder;
+
+/// The keys that encrypt a store. Pass it to [`ActorSystemBuilder::encryption`] or
+/// `NodeBuilder::encryption`.
+#[derive(Clone)]
+pub struct Encryption {
+    master: MasterKey,
+    others: Vec<MasterKey>,
+    keys: Arc<dyn KeyStore>,
+}
+
+impl Encryption {
+    /// Keeps the data keys in `keys`, wrapped by `master`. All nodes must share the key store.
+    pub fn new(master: MasterKey, keys: impl KeyStore) -> Self {
+        Self {
+            master,
+            others: Vec::new(),
+            keys: Arc::new(keys),
+        }
+    }
+
+    /// Also reads data keys that are wrapped by `master`, as needed during a rotation.
+    #[must_use]
+    pub fn also_accept(mut self, master: MasterKey) -> Self {
+        self.others.push(master);
+        self
+    }
+
+    /// Returns a store that encrypts the values that it writes to `store`.
+    ///
+    /// The builders call this. Call it yourself to use a store without an actor system.
+    ///
+    /// # Errors
+    /// Fails with [`Config`](super::StoreErrorKind::Config) if `store` was encrypted with other keys.
+    pub async fn wrap(&self, store: Arc<dyn Store>) -> Result<Arc<dyn Store>, StoreError> {
+        let store = store::Encrypted::new(store, self.clone());
+        store.check_keys().await.map_err(StoreError::unwritten)?;
+        Ok(Arc::new(store))
+    }
+}
+
+impl fmt::Debug for Encryption {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Encryption")
+            .field("master", &self.master)
+            .field("others", &self.others)
+            .finish_non_exhaustive()
+    }
+}
+
+impl ActorSystemBuilder {
+    /// Encrypts everything that durable actors and grains write to the store.
+    pub fn encryption(self, encryption: Encryption) -> Self {
+        self.extension::<Encryption>(encryption)
+    }
+}

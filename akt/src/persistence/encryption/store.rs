@@ -1,0 +1,374 @@
+//! The [`Store`] that encrypts the values of another.
+//!
+//! Erasure first destroys the entity's key, which raises its generation. The next activation finds
+//! that the stored data is older, and deletes it. The epochs that this store returns contain the
+//! generation, so an earlier activation can never write its state with the new key.
+//!
+//! Only an entity's own writes use a cached key. Reads, and records for other entities, consult the
+//! key store, so every node observes an erasure at once.
+//!
+//! A value that cannot be decrypted is replaced by the reason, which fails only its own entity.
+
+use std::collections::{BTreeSet, HashMap};
+use std::sync::Arc;
+
+use bytes::{Buf, Bytes};
+use parking_lot::Mutex;
+
+use super::Encryption;
+use super::cipher::{Cipher, DataKey, Nonces, Place, is_encrypted};
+use super::keyring::Keys;
+use crate::base::limits::{ERASURE_RECORDS, ERASURES_MAX, KEY_CACHE};
+use crate::persistence::format::{self, ENCRYPTION_KIND};
+use crate::persistence::journal::unavailable;
+use crate::persistence::store::{
+    Activation, Claimed, EntityId, Event, Record, Snapshot, Store, StoreFuture, Write, WriteOutcome,
+};
+use crate::persistence::{StoreError, StoreErrorKind};
+use crate::wire::stable_id;
+
+/// The record that holds the generation of an entity's data, unless it is 0.
+const GENERATION: &[u8] = b"\0generation";
+
+/// The bits of an epoch below the generation. The whole number fits an `i64`.
+const EPOCH_BITS: u32 = ERASURES_MAX.leading_zeros() + 31;
+
+/// How often a write of this store is repeated after another activation superseded it.
+const ATTEMPTS: usize = 32;
+
+pub(super) struct Encrypted {
+    inner: Arc<dyn Store>,
+    encryption: Encryption,
+    cache: Mutex<HashMap<EntityId, DataKey>>,
+}
+
+impl Encrypted {
+    pub(super) fn new(inner: Arc<dyn Store>, encryption: Encryption) -> Self {
+        Self {
+            inner,
+            encryption,
+            cache: Mutex::default(),
+        }
+    }
+
+    /// Marks the store as encrypted, or checks that the keys can read the mark.
+    pub(super) async fn check_keys(&self) -> Result<(), StoreError> {
+        let entity = EntityId::new(ENCRYPTION_KIND, Bytes::new());
+        for _ in 0..ATTEMPTS {
+            let found = self.activate(vec![entity.clone()]).await?.pop();
+            let found = found.unwrap_or_default();
+            if let Some(state) = found.snapshot.state {
+                return format::decode::<u64>(&state).map(drop).map_err(|reason| {
+                    let detail = format!("these keys do not belong to this store: {reason}");
+                    StoreError::new(StoreErrorKind::Config, detail)
+                });
+            }
+            let mut write = Write::new(entity.clone(), found.epoch, found.sequence);
+            let state = Some(format::encode(&self.inner.id())?);
+            write.snapshot = Some(Snapshot { state, event: 0 });
+            write.put.push(Record {
+                entity: entity.clone(),
+                name: ENCRYPTION_KIND.into(),
+                data: Bytes::new(),
+                due: Some(0),
+            });
+            if self.commit(vec![write]).await? == [WriteOutcome::Committed] {
+                return Ok(());
+            }
+        }
+        Err(unavailable("other nodes are opening the store"))
+    }
+
+    fn remember(&self, entity: &EntityId, key: DataKey) {
+        let mut cache = self.cache.lock();
+        if cache.len() >= KEY_CACHE {
+            cache.clear();
+        }
+        cache.insert(entity.clone(), key);
+    }
+
+    /// Decrypts an activation. Returns `false` if erased data could not be deleted, because a later
+    /// activation has superseded this one.
+    async fn open(
+        &self,
+        entity: &EntityId,
+        key: Result<DataKey, String>,
+        found: &mut Activation,
+    ) -> Result<bool, StoreError> {
+        let mut markers = found.records.extract_if(.., |r| r.name == GENERATION);
+        let stored = markers.next().map(|mut marker| marker.data.try_get_u32());
+        drop(markers);
+        let stored = stored.map_or(0, |stored| stored.unwrap_or(u32::MAX));
+        let key = match key {
+            Ok(key) if key.generation >= stored => key,
+            key => {
+                let reason = key.err();
+                let reason = reason.as_deref().unwrap_or("the key store is out of date");
+                found.snapshot.state = Some(format::unreadable(reason));
+                return Ok(true);
+            }
+        };
+        let cipher = key.cipher();
+        let is_current = key.generation == stored || self.wipe(entity, &key, found).await?;
+        let decrypt = |place: Place<'_>, value: &mut Bytes| {
+            *value = or_reason(cipher.decrypt(place, value));
+        };
+        if let Some(state) = &mut found.snapshot.state {
+            decrypt(Place::State(found.snapshot.event), state);
+        }
+        for record in &mut found.records {
+            decrypt(Place::Record(&record.name), &mut record.data);
+        }
+        found.epoch |= u64::from(key.generation) << EPOCH_BITS;
+        self.remember(entity, key);
+        Ok(is_current)
+    }
+
+    /// Deletes the data of earlier generations, from the store and from `found`.
+    async fn wipe(
+        &self,
+        entity: &EntityId,
+        key: &DataKey,
+        found: &mut Activation,
+    ) -> Result<bool, StoreError> {
+        let always = i64::MAX.cast_unsigned();
+        let mut erased = self.inner.due(entity, always, ERASURE_RECORDS).await?;
+        let cipher = key.cipher();
+        erased.retain(|record| cipher.is_erased(&record.data));
+        erased.append(&mut found.records);
+        found.snapshot = Snapshot {
+            state: None,
+            event: found.last_event,
+        };
+        let write = Write {
+            snapshot: Some(found.snapshot.clone()),
+            last_event: found.last_event,
+            delete_events_to: found.last_event,
+            put: vec![Record {
+                entity: entity.clone(),
+                name: GENERATION.into(),
+                data: key.generation.to_be_bytes().to_vec().into(),
+                due: None,
+            }],
+            delete: erased.into_iter().map(|record| record.name).collect(),
+            ..Write::new(entity.clone(), found.epoch, found.sequence)
+        };
+        found.sequence += 1;
+        Ok(self.inner.commit(vec![write]).await? == [WriteOutcome::Committed])
+    }
+
+    /// Activates entities, and returns `false` if any of them still has erased data.
+    async fn activate_all(
+        &self,
+        entities: Vec<EntityId>,
+    ) -> Result<(Vec<Activation>, bool), StoreError> {
+        // The keys are read second, so they are at least as new as the data.
+        let mut found = self.inner.activate(entities.clone()).await?;
+        let distinct = entities.iter().cloned().collect();
+        let keys = self.encryption.load_or_create(distinct).await?;
+        let mut is_current = true;
+        for (entity, found) in entities.iter().zip(&mut found) {
+            is_current &= self.open(entity, key_of(&keys, entity), found).await?;
+        }
+        Ok((found, is_current))
+    }
+
+    /// Returns the cached key of each write, and the keys that had to be loaded.
+    async fn keys_for(&self, writes: &[Write]) -> Result<(Vec<Option<DataKey>>, Keys), StoreError> {
+        let (mut cached, mut needed) = (Vec::new(), BTreeSet::new());
+        for write in writes {
+            let key = self.cache.lock().get(&write.entity).copied();
+            let key = key.filter(|key| is_key_of(key, write));
+            needed.extend(key.is_none().then(|| write.entity.clone()));
+            cached.push(key);
+            let owners = write.put.iter().map(|record| &record.entity);
+            needed.extend(owners.filter(|owner| **owner != write.entity).cloned());
+        }
+        Ok((cached, self.encryption.load_or_create(needed).await?))
+    }
+
+    /// Encrypts a write, or returns its outcome if it must not be committed.
+    fn encrypt(
+        &self,
+        mut write: Write,
+        cached: Option<DataKey>,
+        loaded: &Keys,
+        nonces: &mut Nonces,
+    ) -> Result<Write, WriteOutcome> {
+        let load = |entity: &EntityId| {
+            key_of(loaded, entity).map_err(|reason| {
+                tracing::error!(kind = %entity.kind, key = ?entity.key, %reason, "cannot encrypt");
+                WriteOutcome::NoKey
+            })
+        };
+        let key = match cached {
+            Some(key) => key,
+            None => load(&write.entity).inspect(|key| self.remember(&write.entity, *key))?,
+        };
+        if !is_key_of(&key, &write) {
+            return Err(WriteOutcome::Conflict);
+        }
+        write.epoch &= (1 << EPOCH_BITS) - 1;
+        let cipher = key.cipher();
+        if let Some(Snapshot {
+            state: Some(state),
+            event,
+        }) = &mut write.snapshot
+        {
+            *state = cipher.encrypt(nonces, Place::State(*event), state);
+        }
+        let encrypt =
+            |(number, event): (u64, &Bytes)| cipher.encrypt(nonces, Place::Event(number), event);
+        write.events = write.numbered_events().map(encrypt).collect();
+        for record in &mut write.put {
+            let place = Place::Record(&record.name);
+            if record.entity != write.entity {
+                let cipher = load(&record.entity)?.cipher();
+                record.data = cipher.encrypt(nonces, place, &record.data);
+            } else if record.due.is_none() || !is_encrypted(&record.data) {
+                record.data = cipher.encrypt(nonces, place, &record.data);
+            }
+        }
+        Ok(write)
+    }
+
+    async fn decrypt_events(&self, mut events: Vec<Event>) -> Result<Vec<Event>, StoreError> {
+        let entities = events.iter().map(|event| event.entity.clone()).collect();
+        let keys = self.encryption.load(&entities).await?;
+        for run in events.chunk_by_mut(|a, b| a.entity == b.entity) {
+            let reader = run.first().map(|event| Reader::new(&keys, &event.entity));
+            for (event, reader) in run.iter_mut().zip(reader.iter().cycle()) {
+                event.data = or_reason(reader.decrypt(Place::Event(event.number), &event.data));
+            }
+        }
+        Ok(events)
+    }
+}
+
+/// Decrypts the values of an entity, which has no key if it was last written without encryption.
+struct Reader(Result<Cipher, String>);
+
+impl Reader {
+    fn new(keys: &Keys, entity: &EntityId) -> Self {
+        Self(key_of(keys, entity).map(|key| key.cipher()))
+    }
+
+    fn decrypt(&self, place: Place<'_>, value: &Bytes) -> Result<Bytes, String> {
+        match &self.0 {
+            Ok(cipher) => cipher.decrypt(place, value),
+            Err(reason) if is_encrypted(value) => Err(reason.clone()),
+            Err(_) => Ok(value.clone()),
+        }
+    }
+}
+
+fn key_of(keys: &Keys, entity: &EntityId) -> Result<DataKey, String> {
+    let missing = || Err("the key store has no key for this entity".to_owned());
+    keys.get(entity).cloned().unwrap_or_else(missing)
+}
+
+fn is_key_of(key: &DataKey, write: &Write) -> bool {
+    u64::from(key.generation) == write.epoch >> EPOCH_BITS
+}
+
+fn or_reason(value: Result<Bytes, String>) -> Bytes {
+    value.unwrap_or_else(|reason| format::unreadable(&reason))
+}
+
+impl Store for Encrypted {
+    /// Differs from the inner store's, so that a cluster does not mix nodes with and without
+    /// encryption.
+    fn id(&self) -> u64 {
+        self.inner.id() ^ stable_id(ENCRYPTION_KIND)
+    }
+
+    fn concurrent_commits(&self) -> usize {
+        self.inner.concurrent_commits()
+    }
+
+    fn activate(&self, entities: Vec<EntityId>) -> StoreFuture<'_, Vec<Activation>> {
+        Box::pin(async move { Ok(self.activate_all(entities).await?.0) })
+    }
+
+    fn commit(&self, writes: Vec<Write>) -> StoreFuture<'_, Vec<WriteOutcome>> {
+        Box::pin(async move {
+            let keys = self.keys_for(&writes).await;
+            let ((cached, loaded), mut nonces) =
+                (keys.map_err(StoreError::unwritten)?, Nonces::new()?);
+            let (mut encrypted, mut refusals) = (Vec::with_capacity(writes.len()), Vec::new());
+            for (write, key) in writes.into_iter().zip(cached) {
+                let result = self.encrypt(write, key, &loaded, &mut nonces);
+                refusals.push(result.map(|write| encrypted.push(write)).err());
+            }
+            if encrypted.is_empty() {
+                return Ok(refusals.into_iter().flatten().collect());
+            }
+            let mut outcomes = self.inner.commit(encrypted).await?.into_iter();
+            let outcome = |refusal: Option<_>| refusal.or_else(|| outcomes.next());
+            Ok(refusals.into_iter().map_while(outcome).collect())
+        })
+    }
+
+    fn events<'a>(
+        &'a self,
+        entity: &'a EntityId,
+        after: u64,
+        limit: usize,
+    ) -> StoreFuture<'a, Vec<Event>> {
+        Box::pin(async move {
+            let events = self.inner.events(entity, after, limit).await?;
+            self.decrypt_events(events).await
+        })
+    }
+
+    fn slice_events(&self, slice: u16, after: u64, limit: usize) -> StoreFuture<'_, Vec<Event>> {
+        Box::pin(async move {
+            let events = self.inner.slice_events(slice, after, limit).await?;
+            self.decrypt_events(events).await
+        })
+    }
+
+    fn due<'a>(
+        &'a self,
+        entity: &'a EntityId,
+        now: u64,
+        limit: usize,
+    ) -> StoreFuture<'a, Vec<Record>> {
+        Box::pin(async move {
+            let mut records = self.inner.due(entity, now, limit).await?;
+            let owner = records.first().map(|_| entity.clone());
+            let keys = self.encryption.load(&owner.into_iter().collect()).await?;
+            let reader = Reader::new(&keys, entity);
+            for record in &mut records {
+                // An unreadable record stays encrypted, because its entity writes it back.
+                if let Ok(data) = reader.decrypt(Place::Record(&record.name), &record.data) {
+                    record.data = data;
+                }
+            }
+            Ok(records)
+        })
+    }
+
+    fn claim<'a>(
+        &'a self,
+        kind: &'a str,
+        now: u64,
+        until: u64,
+        limit: usize,
+    ) -> StoreFuture<'a, Claimed> {
+        self.inner.claim(kind, now, until, limit)
+    }
+
+    fn erase<'a>(&'a self, entity: &'a EntityId) -> StoreFuture<'a, ()> {
+        Box::pin(async move {
+            self.encryption.destroy(entity).await?;
+            for _ in 0..ATTEMPTS {
+                if self.activate_all(vec![entity.clone()]).await?.1 {
+                    return Ok(());
+                }
+            }
+            let detail = "the key is destroyed, but the entity is busy; erase it again";
+            Err(StoreError::new(StoreErrorKind::OutcomeUnknown, detail))
+        })
+    }
+}

@@ -1,0 +1,133 @@
+//! The key store in a PostgreSQL database.
+
+use std::fmt;
+
+use tokio_postgres::Row;
+
+use super::pool::Pool;
+use super::{bytes, entity, number, tls};
+use crate::actor::StoreError;
+use crate::persistence::encryption::{KeyStore, StoredKey};
+use crate::persistence::journal::unavailable;
+use crate::persistence::store::{EntityId, StoreFuture, int, migrations_after};
+
+/// Script `n` upgrades the schema from version `n`, and updates `akt_keys_meta.version`.
+const MIGRATIONS: &[&str] = &[r#"
+    CREATE TABLE akt_keys_meta (version BIGINT NOT NULL);
+    INSERT INTO akt_keys_meta VALUES (1);
+    CREATE TABLE akt_keys (
+        kind TEXT COLLATE "C" NOT NULL,
+        key BYTEA NOT NULL,
+        revision BIGINT NOT NULL,
+        wrapped BYTEA NOT NULL,
+        PRIMARY KEY (kind, key)
+    )"#];
+
+const CONNECTIONS: usize = 4;
+
+/// A [`KeyStore`] in a PostgreSQL database, with up to four connections.
+///
+/// A replaced key remains in the server's files until the table is vacuumed and the write-ahead log
+/// is recycled.
+#[derive(Clone)]
+pub struct PostgresKeyStore(Pool);
+
+impl PostgresKeyStore {
+    /// Connects like [`PostgresStore::connect`](super::PostgresStore::connect), and creates or
+    /// migrates the tables `akt_keys` and `akt_keys_meta`.
+    ///
+    /// # Errors
+    /// Fails if the URL is invalid, the server cannot be reached, or the schema is newer.
+    pub async fn connect(url: &str) -> Result<Self, StoreError> {
+        let (config, tls) = tls::parse(url)?;
+        let store = Self(Pool::new(config, tls, CONNECTIONS)?);
+        store.migrate().await.map_err(StoreError::unwritten)?;
+        Ok(store)
+    }
+
+    async fn migrate(&self) -> Result<(), StoreError> {
+        let mut current = self.version().await?;
+        while let Some(script) = migrations_after(MIGRATIONS, current)?.first() {
+            // If another node ran the script first, it fails and changes nothing.
+            let script = format!("SELECT pg_advisory_xact_lock(hashtext('akt_keys')); {script}");
+            let result = self.0.script(&script).await;
+            if std::mem::replace(&mut current, self.version().await?) == current {
+                return result.and(Err(unavailable(
+                    "the migration did not change the schema version",
+                )));
+            }
+        }
+        Ok(())
+    }
+
+    async fn version(&self) -> Result<i64, StoreError> {
+        const EXISTS: &str = "SELECT WHERE to_regclass('akt_keys_meta') IS NOT NULL";
+        const VERSION: &str = "SELECT version FROM akt_keys_meta";
+        let mut rows = self.0.query(EXISTS, &[]).await?;
+        if !rows.is_empty() {
+            rows = self.0.query(VERSION, &[]).await?;
+        }
+        Ok(rows.first().map_or(0, |row| row.get(0)))
+    }
+}
+
+fn stored_key(row: &Row) -> StoredKey {
+    StoredKey {
+        entity: entity(row),
+        revision: number(row, 2),
+        wrapped: bytes(row, 3),
+    }
+}
+
+impl KeyStore for PostgresKeyStore {
+    fn load(&self, entities: Vec<EntityId>) -> StoreFuture<'_, Vec<StoredKey>> {
+        const SELECT: &str = "
+            SELECT kind, key, revision, wrapped FROM unnest($1::text[], $2::bytea[]) w (kind, key)
+            JOIN akt_keys USING (kind, key)";
+        Box::pin(async move {
+            let (kinds, keys): (Vec<_>, Vec<_>) =
+                entities.iter().map(|id| (&*id.kind, &*id.key)).unzip();
+            let rows = self.0.query(SELECT, &[&kinds, &keys]).await?;
+            Ok(rows.iter().map(stored_key).collect())
+        })
+    }
+
+    fn save(&self, keys: Vec<StoredKey>) -> StoreFuture<'_, ()> {
+        const UPSERT: &str = "
+            INSERT INTO akt_keys AS k
+            SELECT * FROM unnest($1::text[], $2::bytea[], $3::bigint[], $4::bytea[])
+            ON CONFLICT (kind, key) DO UPDATE
+            SET revision = excluded.revision, wrapped = excluded.wrapped
+            WHERE k.revision < excluded.revision";
+        Box::pin(async move {
+            let mut columns: (Vec<&str>, Vec<&[u8]>, Vec<i64>, Vec<&[u8]>) = Default::default();
+            for key in &keys {
+                let id = &key.entity;
+                columns.extend([(&*id.kind, &*id.key, int(key.revision), &*key.wrapped)]);
+            }
+            let (kinds, keys, revisions, wrapped) = &columns;
+            let saved = self
+                .0
+                .query(UPSERT, &[kinds, keys, revisions, wrapped])
+                .await;
+            saved.map(drop)
+        })
+    }
+
+    fn list(&self, after: EntityId, limit: usize) -> StoreFuture<'_, Vec<StoredKey>> {
+        const SELECT: &str = "
+            SELECT kind, key, revision, wrapped FROM akt_keys
+            WHERE (kind, key) > ($1, $2) ORDER BY kind, key LIMIT $3";
+        Box::pin(async move {
+            let (kind, key) = (&*after.kind, &*after.key);
+            let rows = self.0.query(SELECT, &[&kind, &key, &int(limit)]).await?;
+            Ok(rows.iter().map(stored_key).collect())
+        })
+    }
+}
+
+impl fmt::Debug for PostgresKeyStore {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("PostgresKeyStore").finish_non_exhaustive()
+    }
+}

@@ -1,0 +1,187 @@
+//! References to sagas, and the registration of their kinds.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use parking_lot::Mutex;
+
+use super::host::{Host, HostRef};
+use super::journal::{Cause, State};
+use super::status::Command;
+use super::{Saga, SagaError, SagaStatus};
+use crate::actor::{Ask, AskFault, Call, Ctx, WireName, WireProtocol};
+use crate::base::limits::STORE_RETRY;
+use crate::base::time;
+use crate::grain::{GrainExt, GrainsBuilder};
+use crate::persistence::format;
+use crate::system::{ActorSystem, SystemExt};
+
+/// Refers to sagas by their IDs.
+pub trait SagaExt {
+    /// Returns a reference to the saga of kind `S` with this ID, which has at most 1,016 bytes.
+    ///
+    /// This does no I/O. The saga runs on one of the nodes that have registered its kind.
+    fn saga<S: Saga>(&self, id: impl Into<String>) -> SagaRef<S>;
+}
+
+impl SagaExt for ActorSystem {
+    fn saga<S: Saga>(&self, id: impl Into<String>) -> SagaRef<S> {
+        WireName::assign::<Host<S>>(S::NAME);
+        let id = id.into();
+        SagaRef {
+            host: self.grain::<Host<S>>(id.clone()),
+            id,
+            system: self.clone(),
+        }
+    }
+}
+
+impl<A> SagaExt for Ctx<A> {
+    fn saga<S: Saga>(&self, id: impl Into<String>) -> SagaRef<S> {
+        self.system().saga(id)
+    }
+}
+
+/// A reference to one saga.
+///
+/// [`resume`](Self::resume), [`cancel`](Self::cancel), [`abandon`](Self::abandon) and
+/// [`delete`](Self::delete) return the resulting status, and do nothing if they do not apply.
+pub struct SagaRef<S: Saga> {
+    host: HostRef<S>,
+    id: String,
+    system: ActorSystem,
+}
+
+impl<S: Saga> SagaRef<S> {
+    /// Returns the saga's ID.
+    #[must_use]
+    pub fn id(&self) -> &str {
+        &self.id
+    }
+
+    /// Starts the saga. The reply is `false` if its ID was already in use, so it is safe to retry.
+    ///
+    /// Once the call has returned, the saga runs to its end without the caller. A durable grain can
+    /// pass the call to `Ctx::send_durable`.
+    pub fn start(&self, input: S) -> Call<'_, impl WireProtocol + Send + use<S>, bool> {
+        self.host.start(input)
+    }
+
+    /// Waits until the saga has been started and has ended, and returns its result.
+    ///
+    /// This keeps waiting while nodes or the store fail. Dropping the future does not affect the saga.
+    ///
+    /// # Errors
+    /// Fails if the saga did not complete, or is suspended.
+    pub async fn result(&self) -> Result<S::Output, SagaError<S::Error>> {
+        let state = loop {
+            match self.host.result().await {
+                Err(fault) if fault.is_transient() => {
+                    let terminated = time::within(STORE_RETRY, self.system.terminated());
+                    if terminated.await.is_some() {
+                        return Err(SagaError::Ask(fault));
+                    }
+                }
+                reply => break reply.map_err(SagaError::Ask)?,
+            }
+        };
+        let invalid = |reason: String| SagaError::Ask(AskFault::Decode(reason.into()));
+        self.system.enter(|| match state {
+            State::Completed(output) => format::decode(&output).map_err(invalid),
+            State::Compensated(Cause::Failed(error)) => {
+                Err(format::decode(&error).map_or_else(invalid, SagaError::Failed))
+            }
+            State::Compensated(Cause::TimedOut) => Err(SagaError::TimedOut),
+            State::Compensated(Cause::Canceled) => Err(SagaError::Canceled),
+            State::Active(journal) => {
+                Err(SagaError::Suspended(journal.suspension.unwrap_or_default()))
+            }
+            State::Abandoned | State::NotStarted => Err(SagaError::Abandoned),
+        })
+    }
+
+    /// Returns the saga's current status.
+    pub fn status(&self) -> Call<'_, impl WireProtocol + Send + use<S>, SagaStatus> {
+        self.host.status()
+    }
+
+    /// Makes a suspended saga try again.
+    pub fn resume(&self) -> Call<'_, impl WireProtocol + Send + use<S>, SagaStatus> {
+        self.host.control(Command::Resume)
+    }
+
+    /// Makes the saga take no more steps, and compensate. An attempt that is in progress ends first,
+    /// so the saga may still complete. A suspended saga is resumed.
+    pub fn cancel(&self) -> Call<'_, impl WireProtocol + Send + use<S>, SagaStatus> {
+        self.host.control(Command::Cancel)
+    }
+
+    /// Ends the saga without compensating. An attempt that is in progress may still take effect.
+    pub fn abandon(&self) -> Call<'_, impl WireProtocol + Send + use<S>, SagaStatus> {
+        self.host.control(Command::Abandon)
+    }
+
+    /// Deletes the result of a saga that has ended. Its ID can then be started again.
+    pub fn delete(&self) -> Call<'_, impl WireProtocol + Send + use<S>, SagaStatus> {
+        self.host.control(Command::Delete)
+    }
+
+    /// Abandons the saga unless it has ended, and erases it from an encrypted store.
+    ///
+    /// # Errors
+    /// See [`Grains::erase`](crate::grain::Grains::erase).
+    #[cfg(feature = "encryption")]
+    pub async fn erase(&self) -> Result<(), AskFault> {
+        let grains = crate::grain::Grains::of(&self.system);
+        let grains = grains.ok_or(crate::actor::SendFault::NoGrains)?;
+        self.abandon().await?;
+        grains.erase::<Host<S>>(&self.id).await
+    }
+}
+
+impl<S: Saga> Clone for SagaRef<S> {
+    fn clone(&self) -> Self {
+        Self {
+            host: self.host.clone(),
+            id: self.id.clone(),
+            system: self.system.clone(),
+        }
+    }
+}
+
+impl<S: Saga> fmt::Debug for SagaRef<S> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("SagaRef").field(&self.host).finish()
+    }
+}
+
+/// Sends a command to the saga with this ID, or only reads its status.
+type Control = fn(&ActorSystem, String, Option<Command>) -> Ask<SagaStatus>;
+
+/// The kinds that a node has registered, for callers that have no Rust types.
+#[derive(Default)]
+pub(crate) struct Registry(Mutex<BTreeMap<&'static str, Control>>);
+
+impl Registry {
+    #[cfg(feature = "admin")]
+    pub(crate) fn kinds(system: &ActorSystem) -> BTreeMap<&'static str, Control> {
+        system.extension_or(Self::default).0.lock().clone()
+    }
+}
+
+impl GrainsBuilder {
+    /// Runs sagas of this kind on this node.
+    pub fn register_saga<S: Saga>(self) -> Self {
+        let control: Control = |system, id, command| {
+            let host = system.saga::<S>(id).host;
+            match command {
+                Some(command) => host.control(command).into_future(),
+                None => host.status().into_future(),
+            }
+        };
+        let registry = self.system().extension_or(Registry::default);
+        registry.0.lock().insert(S::NAME, control);
+        WireName::assign::<Host<S>>(S::NAME);
+        self.register::<Host<S>>()
+    }
+}

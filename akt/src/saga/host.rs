@@ -1,0 +1,181 @@
+//! The grain that runs a saga: it passes messages to the engine, and applies the effects.
+
+use std::marker::PhantomData;
+use std::sync::Arc;
+use std::time::{Duration, UNIX_EPOCH};
+
+use akt_macros::{grain, handlers};
+use parking_lot::Mutex;
+
+use super::engine::{Effects, Engine, Kind};
+use super::journal::{Journal, State};
+use super::status::Command;
+use super::{Saga, SagaStatus, index};
+use crate::actor::call::message_context::Scope;
+use crate::actor::durable::Gate;
+use crate::actor::durable::output::{Output, Verdict};
+use crate::actor::meter::Measure;
+use crate::actor::{Ctx, PipeError, Reply};
+use crate::base::limits::SAGA_WAITERS;
+use crate::persistence::entity::Entity;
+use crate::persistence::format::{self, Response};
+use crate::system::{ActorSystem, SystemExt};
+
+const REMINDER: &str = "wake";
+
+/// Each kind is renamed to its [`Saga::NAME`].
+#[grain(key = String, name = "akt.Saga", idle = "1m", durable)]
+pub struct Host<S: Saga> {
+    state: State,
+    #[transient]
+    task_token: Option<u64>,
+    #[transient]
+    waiters: Mutex<Vec<Reply<State>>>,
+    #[transient]
+    kind: PhantomData<fn() -> S>,
+}
+
+impl<S: Saga> Default for Host<S> {
+    fn default() -> Self {
+        Self {
+            state: State::NotStarted,
+            task_token: None,
+            waiters: Mutex::default(),
+            kind: PhantomData,
+        }
+    }
+}
+
+#[handlers]
+impl<S: Saga> Host<S> {
+    #[handler]
+    pub fn start(&mut self, input: S, ctx: &mut Ctx<Self>) -> bool {
+        let is_new = matches!(self.state, State::NotStarted);
+        match format::encode(&input) {
+            _ if !is_new => {}
+            Ok(input) => self.update(ctx, |engine, state| {
+                *state = State::Active(Journal {
+                    input,
+                    started: engine.now,
+                    ..Journal::default()
+                });
+            }),
+            Err(error) => ctx.entity().put(Err(error)),
+        }
+        is_new
+    }
+
+    /// Receives the response to a durable send, or the outcome of a task.
+    #[handler]
+    pub fn respond(&mut self, token: u64, response: Response, ctx: &mut Ctx<Self>) {
+        self.update(ctx, |engine, state| {
+            if let State::Active(journal) = state {
+                engine.respond(journal, token, response);
+            }
+        });
+    }
+
+    #[handler]
+    pub fn wake(&mut self, ctx: &mut Ctx<Self>) {
+        self.update(ctx, |_, _| {});
+    }
+
+    #[handler]
+    pub fn control(&mut self, command: Command, ctx: &mut Ctx<Self>) -> SagaStatus {
+        self.update(ctx, |engine, state| engine.obey(state, command));
+        self.state.status()
+    }
+
+    #[handler]
+    pub fn status(&self) -> SagaStatus {
+        self.state.status()
+    }
+
+    /// Replies when the saga has ended or is suspended.
+    #[handler]
+    pub fn result(&self, reply: Reply<State>) {
+        if let Some(report) = self.state.report() {
+            return reply.ok(report);
+        }
+        let mut waiters = self.waiters.lock();
+        // The oldest caller has probably left. Otherwise it asks again.
+        if waiters.len() >= SAGA_WAITERS {
+            waiters.remove(0);
+        }
+        waiters.push(reply);
+    }
+}
+
+impl<S: Saga> Host<S> {
+    fn update(&mut self, ctx: &mut Ctx<Self>, change: impl FnOnce(&Engine<'_>, &mut State)) {
+        let (entity, system, before) = (ctx.entity(), ctx.system(), self.state.status());
+        let mut engine = Engine {
+            kind: Kind::of::<S>(),
+            system: &system,
+            id: ctx.key::<String>(),
+            entity: &entity.id,
+            now: entity.now(),
+            task_token: self.task_token,
+            effects: Effects::default(),
+        };
+        change(&engine, &mut self.state);
+        engine.advance(&mut self.state);
+        announce(&entity, &system, engine.id, before, &self.state);
+        let effects = engine.effects;
+        self.apply(ctx, &entity, effects);
+    }
+
+    fn apply(&mut self, ctx: &mut Ctx<Self>, entity: &Entity, effects: Effects) {
+        if let Some(send) = effects.send {
+            entity.send(Ok(send));
+        }
+        match effects.wake.map(Duration::from_millis) {
+            Some(time) => ctx.reminder(REMINDER).at(UNIX_EPOCH + time, |me| me.wake()),
+            None => ctx.cancel_reminder(REMINDER),
+        }
+        if let Some((token, task)) = effects.task {
+            self.task_token = Some(token);
+            // The task must not inherit the deadline of the call that started the saga.
+            let _detached = Scope::enter(None);
+            let failed = |error: PipeError| Err((false, error.to_string()));
+            ctx.pipe(task)
+                .timeout(S::STEP_TIMEOUT)
+                .tell(move |me, outcome| me.respond(token, outcome.unwrap_or_else(failed)));
+        }
+        if let Some(report) = self.state.report() {
+            for waiter in self.waiters.get_mut().drain(..) {
+                waiter.ok(report.clone());
+            }
+        }
+    }
+}
+
+/// Reports a change of status to the list of suspended sagas, the log and the metrics.
+fn announce(entity: &Arc<Entity>, system: &ActorSystem, id: &str, before: SagaStatus, now: &State) {
+    let (after, kind) = (now.status(), Arc::clone(&entity.id.kind));
+    if before.name() == after.name() {
+        return;
+    }
+    let is_suspended = |status: &SagaStatus| matches!(status, SagaStatus::Suspended(_));
+    if is_suspended(&before) || is_suspended(&after) {
+        entity.put(Ok(index::entry(&kind, id, is_suspended(&after))));
+    }
+    let (system, id) = (system.clone(), id.to_owned());
+    let report = move |verdict: Verdict| {
+        if verdict.is_err() {
+            return;
+        }
+        if before == SagaStatus::NotStarted {
+            system.count(Measure::Saga, "started", 1);
+        }
+        match &after {
+            SagaStatus::NotStarted | SagaStatus::Running(_) | SagaStatus::Compensating(_) => return,
+            SagaStatus::Suspended(reason) => {
+                tracing::error!(saga = %kind, ?id, %reason, "saga suspended");
+            }
+            _ => {}
+        }
+        system.count(Measure::Saga, after.name(), 1);
+    };
+    Arc::clone(entity).hold(entity.step(), Output::Run(Box::new(report)));
+}

@@ -1,0 +1,40 @@
+//! The list of suspended sagas, which each saga updates in the transaction that changes its state.
+//!
+//! The entries are records of one entity per kind, which is never activated. An entry is listed
+//! while it has a due time.
+
+use bytes::Bytes;
+
+use crate::actor::StoreError;
+use crate::persistence::journal::{Journal, bounded};
+use crate::persistence::store::{EntityId, Record};
+use crate::system::ActorSystem;
+
+const PREFIX: &[u8] = b"i";
+
+fn owner(kind: &str) -> EntityId {
+    EntityId::new("akt.saga.Suspended", kind.as_bytes().to_vec())
+}
+
+pub(super) fn entry(kind: &str, id: &str, is_suspended: bool) -> Record {
+    Record {
+        entity: owner(kind),
+        name: [PREFIX, id.as_bytes()].concat().into(),
+        data: Bytes::new(),
+        due: is_suspended.then_some(0),
+    }
+}
+
+/// Returns the first `limit` IDs, in order.
+pub(crate) async fn suspended(
+    system: &ActorSystem,
+    kind: &str,
+    limit: usize,
+) -> Result<Vec<String>, StoreError> {
+    let (journal, owner) = (Journal::of(system), owner(kind));
+    let read = bounded(async { journal.connect().await?.store.due(&owner, 0, limit).await });
+    let entries = read.await.map_err(StoreError::unwritten)?;
+    let names = entries.iter().map(|entry| &entry.name);
+    let ids = names.filter_map(|name| name.strip_prefix(PREFIX));
+    Ok(ids.map(|id| String::from_utf8_lossy(id).into()).collect())
+}

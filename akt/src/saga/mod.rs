@@ -1,0 +1,64 @@
+//! Layer 9: sagas, which are workflows that survive crashes and undo their steps when they fail.
+//!
+//! A saga is an `async fn` that awaits steps through a [`SagaCtx`]. The manual's sagas chapter
+//! describes the guarantees.
+//!
+//! Each saga is a durable grain whose state is its journal. Whenever a step ends, the grain runs the
+//! function from the start. Recorded steps return their results at once, and the first other step is
+//! begun. So no future is kept, and recovery is no different from normal operation.
+
+mod context;
+mod engine;
+mod handle;
+#[allow(unreachable_pub, reason = "only `pub` handlers can be called remotely")]
+mod host;
+mod index;
+mod journal;
+mod status;
+mod step;
+
+pub use self::context::{SagaCtx, StepError, StepReply};
+#[cfg(feature = "admin")]
+pub(crate) use self::handle::Registry;
+pub use self::handle::{SagaExt, SagaRef};
+pub(crate) use self::index::suspended;
+#[cfg(feature = "admin")]
+pub(crate) use self::status::Command;
+pub use self::status::{SagaError, SagaStatus};
+
+use std::time::Duration;
+
+use crate::base::backoff::Backoff;
+use crate::base::limits::{SAGA_ATTEMPTS, SAGA_STEP_TIMEOUT};
+use crate::wire::{Schema, Wire};
+
+/// A kind of saga. The implementing type is its input, and must be a `#[message]`.
+pub trait Saga: Schema {
+    /// The name under which sagas of this kind are stored. It must differ from those of all grains.
+    const NAME: &'static str;
+
+    /// The number of failed attempts at one step or compensation after which the saga is suspended.
+    const ATTEMPTS: u32 = SAGA_ATTEMPTS;
+
+    /// The delay between those attempts.
+    const BACKOFF: Backoff =
+        Backoff::exponential(Duration::from_millis(200), Duration::from_secs(60));
+
+    /// How long one attempt may take.
+    ///
+    /// A call to a durable grain cannot be withdrawn, so the saga is then suspended until the reply
+    /// arrives. Any other attempt is dropped and counts as failed.
+    const STEP_TIMEOUT: Duration = SAGA_STEP_TIMEOUT;
+
+    /// The result of a saga that completes.
+    type Output: Wire;
+
+    /// The error that makes a saga run its compensations.
+    type Error: Wire;
+
+    /// Runs the saga.
+    ///
+    /// This is called again after every step, so it must be deterministic, and may await only the
+    /// methods of `ctx`. Do I/O, and read clocks or random numbers, in [`SagaCtx::step`].
+    fn run(self, ctx: &mut SagaCtx) -> impl Future<Output = Result<Self::Output, Self::Error>>;
+}

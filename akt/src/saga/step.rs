@@ -1,0 +1,115 @@
+//! A step or compensation, as the saga's function describes it.
+
+use std::fmt::Debug;
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures_util::future::BoxFuture;
+use xxhash_rust::xxh3::xxh3_64_with_seed;
+
+use super::StepError;
+use crate::actor::refs::address::Address;
+use crate::actor::{Call, SendFault, WireProtocol};
+use crate::grain::Grains;
+use crate::persistence::format::{self, Response, StoredCall, named_call};
+use crate::persistence::store::EntityId;
+use crate::system::ActorSystem;
+use crate::wire::{Wire, stable_id};
+
+pub(super) struct Step {
+    /// Compared with the journal. It leaves out the arguments, whose encoding may evolve.
+    pub(super) id: u64,
+    pub(super) label: String,
+    pub(super) action: Action,
+    /// Returns the error in a result, which makes a compensation fail.
+    pub(super) check: fn(&[u8]) -> Result<(), String>,
+}
+
+/// Takes the step's idempotency key.
+pub(super) type Task = Box<dyn FnOnce(String) -> BoxFuture<'static, Response> + Send>;
+
+pub(super) enum Action {
+    Send(EntityId, StoredCall),
+    Task(Task),
+    Sleep(Duration),
+}
+
+impl Step {
+    pub(super) fn call<P, T, E>(
+        system: &ActorSystem,
+        call: Call<'_, P, T, E>,
+    ) -> Result<Self, String>
+    where
+        P: WireProtocol,
+        E: Debug,
+        Result<T, E>: Wire,
+    {
+        let (target, message) = call.into_parts();
+        let label = format!("{}.{}", target.path(), message.method());
+        let call = StoredCall::of(message).map_err(|error| format!("{label}: {error}"))?;
+        let Some(Address::Grain { kind, key }) = target.address() else {
+            return Err(format!(
+                "{label}: the target must be a grain with a valid key; call other actors in `ctx.step`"
+            ));
+        };
+        Ok(Self {
+            id: xxh3_64_with_seed(&key, kind ^ u64::from(call.method.0)),
+            label,
+            action: match target.durable_kind() {
+                Some(name) => Action::Send(EntityId::new(name, key), call),
+                None => Action::Task(ask(system, kind, key, call)),
+            },
+            check: |result| {
+                let result = format::decode::<Result<T, E>>(result)?;
+                result.map(drop).map_err(|error| format!("{error:?}"))
+            },
+        })
+    }
+
+    pub(super) fn task<T: Wire, F>(
+        system: &ActorSystem,
+        name: &str,
+        run: impl FnOnce(String) -> F + Send + 'static,
+    ) -> Self
+    where
+        F: Future<Output = Result<T, StepError>> + Send + 'static,
+    {
+        let system = system.clone();
+        let task: Task = Box::new(move |key| {
+            Box::pin(async move {
+                let value = run(key).await.map_err(|error| (false, error.to_string()))?;
+                let encoded = system.enter(|| format::encode(&value));
+                encoded.map_err(|error| (true, error.to_string()))
+            })
+        });
+        Self::plain(format!("`{name}`"), Action::Task(task))
+    }
+
+    pub(super) fn sleep(duration: Duration) -> Self {
+        Self::plain("sleep".to_owned(), Action::Sleep(duration))
+    }
+
+    fn plain(label: String, action: Action) -> Self {
+        Self {
+            id: stable_id(&label),
+            label,
+            action,
+            check: |_| Ok(()),
+        }
+    }
+}
+
+/// Calls a grain that is not durable.
+fn ask(system: &ActorSystem, kind: u64, key: Vec<u8>, call: StoredCall) -> Task {
+    let grains = Grains::of(system);
+    Box::new(move |_| {
+        Box::pin(async move {
+            let call = named_call(call.method, call.body, None);
+            let reply: Result<Bytes, _> = match grains {
+                Some(grains) => grains.ask_encoded(kind, &key, call).await,
+                None => Err(SendFault::NoGrains.into()),
+            };
+            reply.map_err(|fault| (false, fault.to_string()))
+        })
+    })
+}

@@ -1,0 +1,324 @@
+//! The grains, sagas and helpers that the tests share.
+
+use std::fmt::Debug;
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, SystemTime};
+
+pub use akt::Node;
+use akt::base::backoff::Backoff;
+use akt::node::NodeBuilder;
+use akt::persistence::StoreSource;
+pub use akt::persistence::encryption::{Encryption, KeyStore, MasterKey, MemoryKeyStore};
+use akt::persistence::store::EntityId;
+pub use akt::persistence::{Fault, MemoryStore, Store, StoreErrorKind};
+pub use akt::prelude::*;
+pub use akt::saga::{Saga, SagaCtx, SagaError, SagaRef, SagaStatus};
+use akt::wire::KeyBytes;
+pub use akt_tests::support::{Log, soon};
+use futures_util::future::LocalBoxFuture;
+pub use futures_util::future::join_all;
+
+#[message(name = "Change")]
+pub enum Change {
+    Deposited(u64),
+    Withdrawn(u64),
+    Frozen(bool),
+    Noted(String),
+    Ordered(String, Transfer),
+}
+
+/// The window of one key shows that sagas do not depend on it.
+#[grain(key = u64, name = "Account", durable(events = Change, snapshot_every = 3, idempotency_window = 1))]
+#[derive(Default)]
+pub struct Account {
+    balance: u64,
+    is_frozen: bool,
+    notes: Vec<String>,
+    #[transient]
+    held: Mutex<Option<Reply<u64>>>,
+}
+
+#[handlers]
+impl Account {
+    #[handler]
+    pub fn deposit(&self, amount: u64, ctx: &mut Ctx<Self>) -> Result<u64, String> {
+        if self.is_frozen {
+            return Err("frozen".to_owned());
+        }
+        ctx.emit(Change::Deposited(amount));
+        Ok(self.balance + amount)
+    }
+
+    #[handler]
+    pub fn withdraw(&self, amount: u64, ctx: &mut Ctx<Self>) -> Result<u64, String> {
+        let left = self.balance.checked_sub(amount).ok_or("short")?;
+        ctx.emit(Change::Withdrawn(amount));
+        Ok(left)
+    }
+
+    #[handler]
+    pub fn balance(&self) -> u64 {
+        self.balance
+    }
+
+    #[handler]
+    pub fn freeze(&self, is_frozen: bool, ctx: &mut Ctx<Self>) {
+        ctx.emit(Change::Frozen(is_frozen));
+    }
+
+    /// Deposits 1, but then panics if the account is frozen.
+    #[handler]
+    pub fn bonus(&self, ctx: &mut Ctx<Self>) {
+        ctx.emit(Change::Deposited(1));
+        assert!(!self.is_frozen, "planned");
+    }
+
+    /// Deposits 1, and replies when `release` is called.
+    #[handler]
+    pub fn hold(&self, reply: Reply<u64>, ctx: &mut Ctx<Self>) {
+        ctx.emit(Change::Deposited(1));
+        *self.held.lock().unwrap() = Some(reply);
+    }
+
+    #[handler]
+    pub fn release(&self, value: Option<u64>) {
+        if let (Some(reply), Some(value)) = (self.held.lock().unwrap().take(), value) {
+            reply.ok(value);
+        }
+    }
+
+    #[handler]
+    pub fn note(&self, text: String, ctx: &mut Ctx<Self>) -> String {
+        ctx.emit(Change::Noted(text.clone()));
+        text
+    }
+
+    #[handler]
+    pub fn note_later(&self, text: String, ctx: &mut Ctx<Self>) {
+        ctx.reminder("note").once(secs(3600), |me| me.note(text));
+    }
+
+    #[handler]
+    pub fn note_at(&self, to: u64, text: String, ctx: &mut Ctx<Self>) {
+        ctx.send_durable(ctx.grain::<Self>(to).note(text));
+    }
+
+    #[handler]
+    pub fn notes(&self) -> Vec<String> {
+        self.notes.clone()
+    }
+
+    /// Emits an event from which a projection starts the transfer.
+    #[handler]
+    pub fn order(&self, id: String, transfer: Transfer, ctx: &mut Ctx<Self>) {
+        ctx.emit(Change::Ordered(id, transfer));
+    }
+
+    #[handler]
+    pub fn send_transfer(&self, id: String, transfer: Transfer, ctx: &mut Ctx<Self>) {
+        ctx.send_durable(ctx.saga::<Transfer>(id).start(transfer));
+    }
+
+    #[on(event)]
+    fn apply(&mut self, change: Change) {
+        match change {
+            Change::Deposited(amount) => self.balance += amount,
+            Change::Withdrawn(amount) => self.balance -= amount,
+            Change::Frozen(is_frozen) => self.is_frozen = is_frozen,
+            Change::Noted(text) => self.notes.push(text),
+            Change::Ordered(..) => {}
+        }
+    }
+}
+
+/// A grain that is not durable.
+#[grain(key = u64, name = "Counter")]
+#[derive(Default)]
+pub struct Counter(u64);
+
+#[handlers]
+impl Counter {
+    #[handler]
+    pub fn add(&mut self, amount: u64) -> u64 {
+        self.0 += amount;
+        self.0
+    }
+}
+
+#[message(name = "Transfer")]
+#[derive(Debug, Clone, Copy)]
+pub struct Transfer {
+    pub from: u64,
+    pub to: u64,
+    pub amount: u64,
+}
+
+impl Saga for Transfer {
+    const NAME: &'static str = "Transfer";
+    type Output = u64;
+    type Error = String;
+
+    async fn run(self, ctx: &mut SagaCtx) -> Result<u64, String> {
+        let [from, to] = [self.from, self.to].map(|key| ctx.grain::<Account>(key));
+        ctx.call(from.withdraw(self.amount)).await?;
+        ctx.compensate(from.deposit(self.amount));
+        ctx.call(to.deposit(self.amount)).await
+    }
+}
+
+pub fn transfer(from: u64, to: u64, amount: u64) -> Transfer {
+    Transfer { from, to, amount }
+}
+
+pub type Code = fn(&mut SagaCtx) -> LocalBoxFuture<'_, Result<u64, String>>;
+
+/// A saga that runs the [`Code`] of its node.
+#[message(name = "Script")]
+pub struct Script;
+
+impl Saga for Script {
+    const NAME: &'static str = "Script";
+    const ATTEMPTS: u32 = 3;
+    const BACKOFF: Backoff = Backoff::fixed(Duration::from_secs(1));
+    const STEP_TIMEOUT: Duration = Duration::from_secs(20);
+    type Output = u64;
+    type Error = String;
+
+    async fn run(self, ctx: &mut SagaCtx) -> Result<u64, String> {
+        let code = *ctx.system().extension::<Code>().unwrap();
+        code(ctx).await
+    }
+}
+
+pub fn builder(store: impl Into<StoreSource>) -> NodeBuilder {
+    akt_tests::support::quiet_planned_panics();
+    Node::builder("saga")
+        .read_env(false)
+        .handle_signals(false)
+        .store(store)
+        .grain::<Account>()
+}
+
+/// A store and a log, which outlive the nodes that use them.
+#[derive(Default)]
+pub struct World {
+    pub store: MemoryStore,
+    pub log: Log,
+}
+
+impl World {
+    /// Starts a node whose clock shows `seconds` after the epoch.
+    pub async fn node(&self, seconds: u64, code: Code) -> Node {
+        let log = self.log.clone();
+        let builder = scripted(self.store.clone(), seconds, code);
+        let builder = builder.system(|system| system.extension(log));
+        builder.start().await.unwrap()
+    }
+
+    /// Starts a node, and the script `a` on it.
+    pub async fn run(&self, code: Code) -> (Node, SagaRef<Script>) {
+        let node = self.node(0, code).await;
+        let saga = node.saga::<Script>("a");
+        assert_eq!(saga.start(Script).await, Ok(true));
+        (node, saga)
+    }
+}
+
+pub fn scripted(store: impl Into<StoreSource>, seconds: u64, code: Code) -> NodeBuilder {
+    let now = SystemTime::UNIX_EPOCH + secs(seconds);
+    builder(store)
+        .system(|system| system.wall_clock_from(now).extension(code))
+        .grain::<Counter>()
+        .saga::<Script>()
+        .saga::<Transfer>()
+}
+
+/// Replaces the code of a running node.
+pub fn deploy(node: &Node, code: Code) {
+    node.system().insert_extension(Arc::new(code));
+}
+
+pub fn log(ctx: &SagaCtx) -> Log {
+    Log::clone(&ctx.system().extension().unwrap())
+}
+
+/// Takes a step that logs `name`, and registers a compensation that logs `undo name`.
+pub async fn logged(ctx: &mut SagaCtx, name: &'static str) {
+    let [forward, backward] = [log(ctx), log(ctx)];
+    ctx.step(name, move |_| async move {
+        forward.add(name);
+        Ok(())
+    })
+    .await;
+    ctx.compensate_with(name, move |_| async move {
+        backward.add(format!("undo {name}"));
+        Ok(())
+    });
+}
+
+pub async fn balance(node: &Node, key: u64) -> u64 {
+    node.grain::<Account>(key).balance().await.unwrap()
+}
+
+pub async fn notes(node: &Node, key: u64) -> Vec<String> {
+    node.grain::<Account>(key).notes().await.unwrap()
+}
+
+/// Waits for the saga to be suspended, and checks the reason.
+pub async fn assert_suspended(saga: &SagaRef<Script>, expected: &str) {
+    match soon(saga.result()).await {
+        Err(SagaError::Suspended(reason)) => assert!(reason.contains(expected), "{reason}"),
+        other => panic!("expected a suspension, got {other:?}"),
+    }
+}
+
+#[track_caller]
+pub fn assert_store_error<T: Debug, E: Debug>(
+    result: Result<T, AskError<E>>,
+    kind: StoreErrorKind,
+    text: &str,
+) {
+    match result {
+        Err(AskError::Store(error)) if error.kind() == kind && error.to_string().contains(text) => {
+        }
+        other => panic!("expected {kind:?} with {text:?}, got {other:?}"),
+    }
+}
+
+pub fn account(key: u64) -> EntityId {
+    EntityId::new("Account", KeyBytes::of(&key).unwrap().as_slice().to_vec())
+}
+
+pub fn master(byte: u8) -> MasterKey {
+    MasterKey::new([byte; 32])
+}
+
+pub fn secs(seconds: u64) -> Duration {
+    Duration::from_secs(seconds)
+}
+
+/// Lets virtual time pass, running everything that becomes due.
+pub async fn pass(seconds: u64) {
+    let _ = tokio::time::timeout(secs(seconds), std::future::pending::<()>()).await;
+}
+
+/// Creates an empty PostgreSQL database and returns its URL.
+pub async fn database(name: &str) -> String {
+    let url = std::env::var("AKT_TEST_POSTGRES").unwrap();
+    let name = format!("akt_test_saga_{name}");
+    execute(
+        &url,
+        &format!("DROP DATABASE IF EXISTS {name} WITH (FORCE)"),
+    )
+    .await;
+    execute(&url, &format!("CREATE DATABASE {name}")).await;
+    format!("{}/{name}", url.rsplit_once('/').unwrap().0)
+}
+
+pub async fn execute(url: &str, sql: &str) {
+    let (client, connection) = tokio_postgres::connect(url, tokio_postgres::NoTls)
+        .await
+        .unwrap();
+    tokio::spawn(connection);
+    client.batch_execute(sql).await.unwrap();
+}
