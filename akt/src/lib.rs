@@ -47,6 +47,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
 //! | call actors in other processes (feature `remote`) | `remote::Remote` |
 //! | start a cluster node in one step (feature `cluster`) | `Node` |
 //! | manage cluster membership and call grains (feature `cluster`) | `cluster::Cluster`, `grain::Grains` |
+//! | connect the clusters of several datacenters (feature `datacenter`) | `datacenter::Datacenters` |
 //! | keep state across crashes (feature `sqlite` or `postgres`) | `persistence` |
 //! | run workflows that survive crashes and undo their steps (feature `saga`) | `saga` |
 //! | schedule delayed or periodic messages | [`Scheduler`](system::Scheduler); `cron::Cron` (feature `cron`) |
@@ -64,6 +65,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
 //! | `cluster` | gossip membership, grains and `Node`; includes `remote` |
 //! | `dns`, `mdns`, `kubernetes`, `consul`, `etcd`, `nats` | discovery providers in `integration`; each includes `cluster` |
 //! | `crdt`, `pubsub` | replicated data; cluster-wide topics; each includes `cluster` and `macros` |
+//! | `datacenter` | messaging, placement and replication between clusters; includes `cluster` |
 //! | `cron` | cron schedules in any time zone |
 //! | `metrics`, `opentelemetry` | metrics in `telemetry`; traces and OTLP export, which include `metrics` and `cluster` |
 //! | `persistence` | durable actors and grains; file-backed queues for reliable delivery |
@@ -92,11 +94,12 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
 //! | 6 | `persistence`, `remote`, `stream` | durable state and its stores; the sans-I/O association protocol and its QUIC driver; reactive streams |
 //! | 7 | `cluster` | membership, failure suspicion, placement |
 //! | 8 | `grain`, `pubsub`, `crdt` | services over the cluster |
-//! | 9 | `saga`, `telemetry` | durable workflows; metrics and trace propagation |
-//! | 10 | `admin`, `integration` | health and dashboards; third-party integrations |
-//! | 11 | `node` | `Node`, which starts the layers below |
-//! | 12 | `testkit` | probes, virtual time, the simulated cluster |
-//! | 13 | `prelude`, `__private`, `docs` | re-exports and documentation |
+//! | 9 | `datacenter`, `saga` | the control plane and the table of datacenters; durable workflows |
+//! | 10 | `telemetry` | metrics and trace propagation |
+//! | 11 | `admin`, `integration` | health and dashboards; third-party integrations |
+//! | 12 | `node` | `Node`, which starts the layers below |
+//! | 13 | `testkit` | probes, virtual time, the simulated cluster |
+//! | 14 | `prelude`, `__private`, `docs` | re-exports and documentation |
 
 #[cfg(feature = "macros")]
 pub use akt_macros::{GrainKey, actor, grain, handler, handlers, main, message, on, protocol};
@@ -151,8 +154,12 @@ pub mod grain;
 #[cfg(feature = "pubsub")]
 pub mod pubsub;
 
+#[cfg(feature = "datacenter")]
+pub mod datacenter;
+
 #[cfg(feature = "saga")]
 pub mod saga;
+
 #[cfg(feature = "metrics")]
 pub mod telemetry;
 

@@ -1,4 +1,4 @@
-//! Layer 13: common imports for defining and using actors.
+//! Layer 14: common imports for defining and using actors.
 //!
 //! ```
 //! use akt::prelude::*;

@@ -47,6 +47,9 @@ mod pubsub {}
 #[doc = include_str!("../../docs/replicated-data.md")]
 mod replicated_data {}
 
+#[doc = include_str!("../../docs/multi-datacenter.md")]
+mod multi_datacenter {}
+
 #[doc = include_str!("../../docs/testing.md")]
 mod testing {}
 

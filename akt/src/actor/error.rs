@@ -85,6 +85,15 @@ pub enum SendFault {
     /// The call needs the control log, and a majority of its voters cannot be reached.
     #[error("no quorum: a majority of the cluster's voters is unreachable; retry later")]
     NoQuorum,
+    /// This node has no connection to the datacenter with this name.
+    #[error("datacenter `{0}` is unreachable; check that it is running, listed and trusted")]
+    DatacenterUnreachable(Arc<str>),
+    /// The control plane has not been read for longer than `max_staleness`.
+    #[error("the datacenter table is stale; check the control plane")]
+    DatacenterTableStale,
+    /// The receiving datacenter's configuration places the grain in the datacenter with this name.
+    #[error("the grain belongs to datacenter `{0}`; use the same `home` function everywhere")]
+    WrongDatacenter(Arc<str>),
 }
 
 /// The reason a router rejected a message.
@@ -125,6 +134,8 @@ impl SendFault {
             | Self::GrainNotStarted(_)
             | Self::NotRouted(NotRouted::NoRoutees)
             | Self::NoQuorum
+            | Self::DatacenterUnreachable(_)
+            | Self::DatacenterTableStale
             | Self::Backpressure => true,
             Self::Store(error) => error.is_transient(),
             Self::LocalOnly
@@ -135,6 +146,7 @@ impl SendFault {
             | Self::NoSuchGrainKind
             | Self::NotRouted(NotRouted::NotCloneable)
             | Self::Unauthorized
+            | Self::WrongDatacenter(_)
             | Self::GrainKey(_) => false,
         }
     }

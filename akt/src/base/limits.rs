@@ -175,6 +175,27 @@ pub const SERVICE_START_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long pub/sub and the replicator each wait at shutdown for their queues to drain.
 pub const SERVICE_FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
 
+/// How often each node reads the control plane. Set by `DatacenterConfig::refresh_interval`.
+pub const DATACENTER_REFRESH: Duration = Duration::from_secs(2);
+
+/// How long a node waits for the control plane or for another datacenter's endpoint to reply.
+pub const DATACENTER_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// Maximum number of datacenters in a control plane.
+pub const DATACENTERS: usize = 256;
+
+/// Maximum number of endpoints in a datacenter's record.
+pub const DATACENTER_ENDPOINTS: usize = 16;
+
+/// Maximum length of a datacenter's name, in bytes.
+pub const DATACENTER_NAME_BYTES: usize = 63;
+
+/// Maximum size of a datacenter's record, in bytes.
+pub const DATACENTER_RECORD_BYTES: usize = 16 << 10;
+
+/// Maximum number of pub/sub batches that a node has in flight to one other datacenter.
+pub const DATACENTER_BATCHES: usize = 32;
+
 /// How long `PubSub::sync` and an acknowledged publish wait. It exceeds the default time to mark a
 /// member down. Set by `PubSubBuilder::timeout`.
 pub const PUBSUB_TIMEOUT: Duration = Duration::from_secs(10);

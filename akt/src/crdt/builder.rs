@@ -11,7 +11,9 @@ use parking_lot::Mutex;
 use crate::base::limits;
 use crate::base::rng::Rng;
 use crate::cluster::service::Host;
+use crate::cluster::service::bridge::Bridge;
 use crate::cluster::{Cluster, Member};
+use crate::crdt::bridge::Bridges;
 use crate::crdt::driver::{Core, Driver, Selector};
 use crate::crdt::error::{ReplicatorError, SnapshotError};
 use crate::crdt::proto::replica::{Config, Replica};
@@ -33,6 +35,7 @@ pub struct ReplicatorBuilder {
     cache_for: Duration,
     snapshot_file: Option<PathBuf>,
     snapshot_interval: Duration,
+    shared: Vec<String>,
 }
 
 impl ReplicatorBuilder {
@@ -51,6 +54,7 @@ impl ReplicatorBuilder {
             cache_for: limits::CRDT_CACHE_FOR,
             snapshot_file: None,
             snapshot_interval: limits::CRDT_SNAPSHOT_INTERVAL,
+            shared: Vec::new(),
         }
     }
 
@@ -124,6 +128,13 @@ impl ReplicatorBuilder {
         self
     }
 
+    /// Shares the keys whose names start with `prefix` with the trusted datacenters. Call it once
+    /// for each prefix, on every node of every datacenter. It has no effect outside a datacenter.
+    pub fn across_datacenters(mut self, prefix: impl Into<String>) -> Self {
+        self.shared.push(prefix.into());
+        self
+    }
+
     fn validate(&self) -> Result<(), ReplicatorError> {
         let millisecond = Duration::from_millis(1);
         for (setting, value, min) in [
@@ -181,12 +192,15 @@ impl ReplicatorBuilder {
             }
             let (file, store) = opened.unzip();
             let has_file = file.is_some();
-            let replica = if is_client {
+            let mut replica = if is_client {
                 Replica::client(self.config, self.cache_for, Rng::from_os())
             } else {
                 Replica::new(self.config, store.unwrap_or_default(), Rng::from_os())
             };
+            let bridges = Bridges::new(Bridge::all(&self.cluster, &self.shared));
+            replica.store.share(self.shared);
             let driver = Arc::new(Driver {
+                bridges,
                 cluster: self.cluster.clone(),
                 is_replica: self.is_replica,
                 is_client,
@@ -211,6 +225,7 @@ impl ReplicatorBuilder {
                     biased;
                     () = running.tick_every(self.anti_entropy_interval) => {}
                     () = running.save_every(self.snapshot_interval), if has_file => {}
+                    () = running.run_bridges() => {}
                     _ = running.cluster.system().terminated() => {}
                 }
             });

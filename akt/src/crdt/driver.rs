@@ -13,6 +13,7 @@ use crate::actor::meter::Measure;
 use crate::base::{limits, time};
 use crate::cluster::service::{Link, LinkError, Service};
 use crate::cluster::{Cluster, Member};
+use crate::crdt::bridge::Bridges;
 use crate::crdt::error::{CrdtError, SnapshotError};
 use crate::crdt::proto::replica::{Event, Operation, Replica};
 use crate::crdt::proto::roster::Consistency;
@@ -29,6 +30,7 @@ pub(super) struct Driver {
     pub(super) is_client: bool,
     pub(super) timeout: Duration,
     pub(super) core: Mutex<Core>,
+    pub(super) bridges: Bridges,
     /// Locked before `core`, and only on blocking threads.
     pub(super) snapshot: Mutex<Option<SnapshotFile>>,
 }
@@ -185,7 +187,7 @@ impl Driver {
     pub(super) async fn finish(self: Arc<Self>) {
         self.core.lock().is_closed = true;
         let sent = async {
-            while self.with(|core| !core.sending.is_empty()) {
+            while self.with(|core| !core.sending.is_empty()) || !self.bridges.is_idle() {
                 time::sleep(Duration::from_millis(2)).await;
             }
         };
@@ -197,6 +199,8 @@ impl Driver {
             time::sleep(interval).await;
             self.with(|core| {
                 core.replica.tick(self.now());
+                self.bridges
+                    .tick(&core.replica, || self.cluster.system().random());
                 if self.is_client {
                     core.watchers
                         .keys()

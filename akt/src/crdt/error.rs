@@ -9,8 +9,9 @@ use crate::wire::{DecodeError, EncodeError};
 
 /// An error from reading or writing a key.
 ///
-/// A write that fails with [`NotReached`](Self::NotReached) has been applied locally. After any
-/// other error, the key is unchanged.
+/// A write that fails with [`NotReached`](Self::NotReached) or
+/// [`DatacenterNotReached`](Self::DatacenterNotReached) has been applied locally. After any other
+/// error, the key is unchanged.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum CrdtError {
@@ -24,6 +25,11 @@ pub enum CrdtError {
         /// The number that the level requires.
         required: usize,
     },
+    /// The datacenter with this name did not confirm the level before the timeout.
+    #[error(
+        "consistency level not reached in datacenter `{0}`; a write stays applied and keeps replicating"
+    )]
+    DatacenterNotReached(String),
     /// A client could not read the key that it was about to change.
     #[error(
         "no replica replied, so nothing was changed; check that the selected members run a replicator"

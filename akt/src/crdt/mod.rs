@@ -8,6 +8,7 @@
 //! and Baquero, "Delta State Replicated Data Types", 2018). A node can therefore merge, repair and
 //! store keys whose Rust types it does not have.
 
+mod bridge;
 mod builder;
 mod driver;
 mod error;

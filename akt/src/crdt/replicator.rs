@@ -4,6 +4,8 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::future::join;
+
 use crate::actor::meter::Measure;
 use crate::cluster::Cluster;
 use crate::cluster::service::Host;
@@ -88,8 +90,9 @@ impl Replicator {
     ///
     /// # Errors
     ///
-    /// After [`CrdtError::NotReached`], the update stays applied; to wait again, call this with a
-    /// closure that does nothing. After any other error or a panic, nothing has changed.
+    /// After [`CrdtError::NotReached`] or [`CrdtError::DatacenterNotReached`], the update stays
+    /// applied; to wait again, call this with a closure that does nothing. After any other error or
+    /// a panic, nothing has changed.
     ///
     /// # Cancellation
     ///
@@ -109,7 +112,11 @@ impl Replicator {
             let writer = core.replica.writer(key.name(), now);
             let base = core.replica.store.typed(key.name(), &key.type_name)?;
             let (result, delta) = system.enter(|| transact(key, base, writer, now, update))?;
-            core.replica.commit(key.name(), &delta).map(|()| result)
+            core.replica.commit(key.name(), &delta)?;
+            self.driver
+                .bridges
+                .update(&core.replica, key.name(), &delta);
+            Ok::<_, CrdtError>(result)
         })?;
         self.reach(Measure::CrdtWrite, Operation::Write, key.name(), level)
             .await?;
@@ -128,7 +135,12 @@ impl Replicator {
             core.admit(level)?;
             match core.replica.store.typed(key.name(), &key.type_name) {
                 Ok(_) | Err(CrdtError::Deleted) => {
-                    core.replica.commit(key.name(), &State::tombstone())
+                    let tombstone = State::tombstone();
+                    core.replica.commit(key.name(), &tombstone)?;
+                    self.driver
+                        .bridges
+                        .update(&core.replica, key.name(), &tombstone);
+                    Ok(())
                 }
                 Err(error) => Err(error),
             }
@@ -193,9 +205,17 @@ impl Replicator {
         }
         system.count(measure, "coordinated", 1);
         self.host.refresh();
-        self.driver
-            .request(operation(name.to_owned(), level), self.driver.timeout)
-            .await
+        let operation = operation(name.to_owned(), level);
+        let others =
+            self.driver
+                .reach_others(name, matches!(operation, Operation::Write(..)), level);
+        let (local, others) = join(
+            self.driver.request(operation, self.driver.timeout),
+            Box::pin(others),
+        )
+        .await;
+        local
+            .and(others)
             .inspect_err(|_| system.count(Measure::CrdtQuorumFailure, "", 1))
     }
 

@@ -10,6 +10,7 @@ use thiserror::Error;
 use crate::actor::{ActorPath, Ctx, TypedRef, WireNameTaken, WireProtocol};
 use crate::base::{limits, time};
 use crate::cluster::{Cluster, shard_of, strict_kind};
+use crate::grain::client::{Home, Links};
 use crate::grain::explain::Explanation;
 use crate::grain::handoff::Hosting;
 use crate::grain::host::Host;
@@ -37,6 +38,7 @@ impl Grains {
             cluster: cluster.clone(),
             kinds: Vec::new(),
             actors: ActorKinds::default(),
+            homes: BTreeMap::new(),
             hosting: Hosting {
                 rebalance_rate: limits::GRAIN_REBALANCE_RATE,
                 ..Hosting::default()
@@ -66,6 +68,11 @@ impl Grains {
     #[cfg(feature = "metrics")]
     pub(crate) fn fences(&self) -> u32 {
         self.service.coordinator().fence.generation()
+    }
+
+    #[cfg(feature = "datacenter")]
+    pub(crate) fn links(&self) -> Option<&Arc<Links>> {
+        self.service.coordinator().hosting.links.as_ref()
     }
 
     /// Waits until all members know this node's kinds, and this node knows theirs.
@@ -160,6 +167,7 @@ pub struct GrainsBuilder {
     cluster: Cluster,
     kinds: Vec<Kind>,
     actors: ActorKinds,
+    homes: BTreeMap<u64, Home>,
     hosting: Hosting,
     invalid: Option<GrainsError>,
 }
@@ -192,7 +200,7 @@ impl GrainsBuilder {
     }
 
     /// Hosts grains of this kind, with the given options.
-    pub fn register_kind<G: Grain>(mut self, kind: GrainKind<G>) -> Self {
+    pub fn register_kind<G: Grain>(mut self, mut kind: GrainKind<G>) -> Self {
         let (id, name) = (kind_of::<G>().id, kind_of::<G>().text);
         if kind.workers > 0
             && (kind.is_strict() || kind.migration.is_some() || G::DURABILITY.is_some())
@@ -207,6 +215,13 @@ impl GrainsBuilder {
                 name,
                 reason: "a singleton's key is too long",
             });
+        }
+        if let Some(home) = kind.home.take() {
+            self.homes.insert(id, home);
+            if self.cluster.remote().and_then(Remote::boundary).is_none() {
+                let reason = "`home` requires `NodeBuilder::datacenter`";
+                self.invalid = Some(GrainsError::InvalidKind { name, reason });
+            }
         }
         if kind
             .role
@@ -297,6 +312,7 @@ impl GrainsBuilder {
         }
         if let Some(remote) = self.cluster.remote() {
             announce.iter().for_each(|announce| announce(remote));
+            self.hosting.links = Links::start(remote, self.homes);
         }
         Ok(Grains {
             service: Service::start(&self.cluster, hosts, self.hosting, self.actors),

@@ -262,6 +262,11 @@ impl<G: Grain> Host<G> {
 
     fn create(&self, entry: &Entry<G>) -> Result<G, SendFault> {
         let kind = self.kind.as_ref().ok_or(SendFault::NoSuchGrainKind)?;
+        if self.router.links().is_some()
+            && let Some(home) = self.router.foreign_home(kind_of::<G>().id, &entry.bytes())
+        {
+            return Err(SendFault::WrongDatacenter(home.into()));
+        }
         if entry.failed_starts.load(Ordering::Relaxed) >= limits::GRAIN_ACTIVATION_ATTEMPTS {
             let why = "each activation ended before it had handled a message";
             return Err(SendFault::GrainNotStarted(why.into()));
@@ -412,6 +417,7 @@ impl<G: Grain> AnyHost for Host<G> {
         for key in &self.singletons {
             let (coordinator, kind) = (&self.router.coordinator, kind_of::<G>().id);
             if self.find(key).is_none()
+                && self.router.foreign_home(kind, key).is_none()
                 && coordinator.view().is_joined
                 && self.router.owner(kind, hash_of(kind, key.as_slice())) == Some(coordinator.me)
                 && let Ok(entry) = self.entry_for(key.as_slice())

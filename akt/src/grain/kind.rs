@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use crate::grain::client::Home;
 use crate::grain::spec::{Grain, GrainSpec, kind_of};
 use crate::wire::{AlignedBuffer, CodecError, DecodeError, EncodeError, Wire};
 
@@ -21,6 +22,7 @@ pub struct GrainKind<G: Grain> {
     pub(super) singletons: Vec<G::Key>,
     /// The activations per key and node of a stateless worker, and otherwise 0.
     pub(super) workers: usize,
+    pub(super) home: Option<Home>,
 }
 
 pub(super) struct Migration<G> {
@@ -55,6 +57,7 @@ impl<G: Grain> GrainKind<G> {
             role: None,
             singletons: Vec::new(),
             workers: 0,
+            home: None,
         }
     }
 
@@ -75,6 +78,23 @@ impl<G: Grain> GrainKind<G> {
     /// to 256), and gives its own calls to an idle one, so calls are not ordered.
     pub fn stateless(mut self, per_node: usize) -> Self {
         self.workers = per_node.clamp(1, 256);
+        self
+    }
+
+    /// Gives each grain one home among the datacenters, instead of one activation in each.
+    ///
+    /// `home` returns the name of the datacenter for a key. It must be fast, and return the same
+    /// name on every node of every datacenter. References go to the home from anywhere, and no
+    /// other datacenter activates the grain, even if the home is unreachable.
+    #[cfg(feature = "datacenter")]
+    pub fn home<S: Into<String>>(
+        mut self,
+        home: impl Fn(&G::Key) -> S + Send + Sync + 'static,
+    ) -> Self {
+        self.home = Some(Box::new(move |key| {
+            let key = crate::wire::KeyBytes::decode::<G::Key>(key).ok()?;
+            Some(home(&key).into())
+        }));
         self
     }
 

@@ -15,6 +15,7 @@ use crate::actor::{
 use crate::base::limits;
 use crate::base::panic::contain;
 use crate::grain::activation::Parcel;
+use crate::grain::client::Links;
 use crate::grain::handoff::Coordinator;
 use crate::grain::proto::Request;
 use crate::grain::spec::{Grain, kind_of, path_of_key};
@@ -38,6 +39,15 @@ impl Router {
 
     pub(super) fn remote(&self) -> Option<&Remote> {
         self.coordinator.cluster.remote()
+    }
+
+    pub(super) fn links(&self) -> Option<&Arc<Links>> {
+        self.coordinator.hosting.links.as_ref()
+    }
+
+    /// Returns the home of a grain that must not be activated in this datacenter.
+    pub(super) fn foreign_home(&self, kind: u64, key: &KeyBytes) -> Option<String> {
+        self.links()?.foreign_home(kind, key.as_slice())
     }
 
     pub(super) fn owner(&self, kind: u64, hash: u64) -> Option<NodeId> {
@@ -196,7 +206,10 @@ fn post(system: &ActorSystem, letter: (ActorPath, &'static str), reason: DeadLet
 
 fn reason_of(fault: &SendFault) -> DeadLetterReason {
     match fault {
-        SendFault::Unreachable(_) | SendFault::Backpressure => DeadLetterReason::Undeliverable,
+        SendFault::Unreachable(_)
+        | SendFault::DatacenterUnreachable(_)
+        | SendFault::DatacenterTableStale
+        | SendFault::Backpressure => DeadLetterReason::Undeliverable,
         SendFault::Stopped | SendFault::GrainNotStarted(_) => DeadLetterReason::LeftInMailbox,
         _ => DeadLetterReason::Refused,
     }

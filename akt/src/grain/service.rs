@@ -15,6 +15,7 @@ use crate::base::{limits, time};
 use crate::cluster::Cluster;
 use crate::dispatch::task;
 use crate::dispatch::task::TaskHandle;
+use crate::grain::client::Destination;
 use crate::grain::handoff::{AnyEntry, Coordinator, Hosting};
 use crate::grain::host::{AnyHost, Host};
 use crate::grain::named::{ActorKinds, Directory};
@@ -210,6 +211,36 @@ impl Service {
         key: &[u8],
         call: InboundCall,
     ) -> Option<InboundCall> {
+        let Some((links, remote)) = self.router.links().zip(self.router.remote()) else {
+            return self.call_here(from, kind, key, call);
+        };
+        let Destination {
+            datacenter,
+            kind,
+            key,
+        } = links.destination(kind, key);
+        let Some(datacenter) = datacenter else {
+            return self.call_here(from, kind, key, call);
+        };
+        let is_own = from == self.coordinator().me;
+        // A foreign node must not use this datacenter's permissions in a third one.
+        if is_own || (call.hops < limits::GRAIN_HOPS && remote.datacenter_of(from.addr).is_none()) {
+            let hops = call.hops + u8::from(!is_own);
+            links.members(&datacenter).forward(kind, key, hops, call);
+        } else {
+            let fault = SendFault::WrongDatacenter(datacenter.into());
+            refuse_stranger(self.router.system(), kind, key, fault, call);
+        }
+        None
+    }
+
+    fn call_here(
+        &self,
+        from: NodeId,
+        kind: u64,
+        key: &[u8],
+        call: InboundCall,
+    ) -> Option<InboundCall> {
         let coordinator = self.coordinator();
         coordinator.sync();
         if kind == NAMED {
@@ -263,6 +294,15 @@ struct Inbound {
 impl InboundGrain for Inbound {
     fn next_hop(&self, kind: u64, key: &[u8]) -> Option<SocketAddr> {
         let service = self.service.upgrade()?;
+        if let Some(links) = service.router.links()
+            && let Destination {
+                datacenter: Some(datacenter),
+                kind,
+                key,
+            } = links.destination(kind, key)
+        {
+            return links.members(&datacenter).route(kind, key);
+        }
         let node = if kind == NAMED {
             service.directory.remote_host(str::from_utf8(key).ok()?)
         } else {

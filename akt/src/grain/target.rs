@@ -13,7 +13,7 @@ use crate::actor::refs::address::Address;
 use crate::actor::refs::target::Activations;
 use crate::actor::{ActorPath, ActorRef, AnyRef, RefTarget, SendFault, StopKind, Unsent, Waiting};
 use crate::grain::activation::Parcel;
-use crate::grain::client::{ClientTarget, Gateway};
+use crate::grain::client::{ClientTarget, Gateway, Members};
 use crate::grain::entry::Entry;
 use crate::grain::handoff::AnyEntry;
 use crate::grain::host::Host;
@@ -65,22 +65,21 @@ impl<G: Grain> GrainTarget<G> {
         }
     }
 
-    /// Returns the reference, which calls through a member if this process is a client.
+    /// Returns the reference, which calls another cluster if this process is a client or the grain's
+    /// home is another datacenter.
     pub(super) fn into_ref(self) -> ActorRef<G::Protocol> {
-        if self.host.get().is_none()
-            && let Some(gateway) = self
-                .system
-                .extension::<Gateway>()
-                .and_then(|gateway| gateway.0.upgrade())
-        {
-            return ActorRef::from_target(Arc::new(ClientTarget {
-                members: gateway,
-                kind: kind_of::<G>().id,
-                path: self.path(),
-                key: self.bytes,
-            }));
+        match self.other_cluster() {
+            Some(members) => ClientTarget::grain::<G>(members, &self.key),
+            None => ActorRef::from_target(Arc::new(self)),
         }
-        ActorRef::from_target(Arc::new(self))
+    }
+
+    fn other_cluster(&self) -> Option<Arc<Members>> {
+        let Some(host) = self.host.get() else {
+            return self.system.extension::<Gateway>()?.0.upgrade();
+        };
+        let (links, key) = (host.router.links()?, self.bytes.as_ref().ok()?);
+        Some(links.members(&links.foreign_home(kind_of::<G>().id, key.as_slice())?))
     }
 
     /// The reference may have been created before the grain service started.

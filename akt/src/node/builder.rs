@@ -48,6 +48,8 @@ pub struct NodeBuilder {
     #[cfg(feature = "metrics")]
     pub(super) telemetry: super::telemetry::Telemetry,
     kinds: Vec<Register>,
+    #[cfg(feature = "datacenter")]
+    pub(super) datacenter: Option<crate::datacenter::DatacenterConfig>,
     reads_env: bool,
     handles_signals: bool,
     #[cfg(feature = "admin")]
@@ -64,6 +66,8 @@ impl NodeBuilder {
             #[cfg(feature = "metrics")]
             telemetry: Default::default(),
             kinds: Vec::new(),
+            #[cfg(feature = "datacenter")]
+            datacenter: None,
             reads_env: true,
             handles_signals: true,
             #[cfg(feature = "admin")]
@@ -244,6 +248,11 @@ impl NodeBuilder {
             if let Some(timeout) = self.settings.shutdown_timeout {
                 self.system = self.system.shutdown_timeout(timeout);
             }
+            #[cfg(feature = "datacenter")]
+            {
+                let (config, listens) = (self.datacenter.as_ref(), self.settings.listen.is_some());
+                self.remote = super::datacenter::configure(config, self.remote, listens)?;
+            }
             let system = self.system.start()?;
             let mut guard = ShutdownOnDrop(Some(&system));
             let services = Box::pin(async {
@@ -267,10 +276,14 @@ impl NodeBuilder {
                 time::within(within, grains.ready())
                     .await
                     .ok_or(JoinError::MemberUnreachable { within })?;
+                #[cfg(feature = "datacenter")]
+                let datacenters = super::datacenter::start(self.datacenter, &grains).await?;
                 #[cfg(feature = "admin")]
                 admin.iter().for_each(|admin| admin.attach(&grains));
                 Ok(Node {
                     grains,
+                    #[cfg(feature = "datacenter")]
+                    datacenters,
                     #[cfg(feature = "admin")]
                     admin,
                 })

@@ -1,9 +1,11 @@
-//! Layer 11: [`Node`], which starts an actor system, remoting, membership and grains in one step.
+//! Layer 12: [`Node`], which starts an actor system, remoting, membership and grains in one step.
 
 #[cfg(feature = "admin")]
 mod admin;
 mod builder;
 mod client;
+#[cfg(feature = "datacenter")]
+mod datacenter;
 #[cfg(feature = "encryption")]
 mod encryption;
 mod error;
@@ -44,6 +46,8 @@ use crate::system::{ActorSystem, ShutdownReport};
 #[derive(Debug, Clone)]
 pub struct Node {
     grains: Grains,
+    #[cfg(feature = "datacenter")]
+    datacenters: Option<crate::datacenter::Datacenters>,
     #[cfg(feature = "admin")]
     admin: Option<crate::admin::Admin>,
 }

@@ -31,6 +31,7 @@ impl PubSubBuilder {
                 timeout: limits::PUBSUB_TIMEOUT,
                 queue_limit: limits::PUBSUB_QUEUE_BYTES,
                 dedup_window: limits::PUBSUB_DEDUP_WINDOW,
+                shared: Vec::new(),
             },
         }
     }
@@ -50,6 +51,13 @@ impl PubSubBuilder {
     /// Sets how many message IDs this node remembers. See [`limits::PUBSUB_DEDUP_WINDOW`].
     pub fn dedup_window(mut self, ids: usize) -> Self {
         self.config.dedup_window = ids;
+        self
+    }
+
+    /// Shares the topics whose names start with `prefix` with the trusted datacenters. Call it once
+    /// for each prefix, on every node of every datacenter. It has no effect outside a datacenter.
+    pub fn across_datacenters(mut self, prefix: impl Into<String>) -> Self {
+        self.config.shared.push(prefix.into());
         self
     }
 
@@ -84,6 +92,7 @@ impl PubSubBuilder {
             if let Err(error) = driver.sync(limits::SERVICE_START_TIMEOUT).await {
                 tracing::warn!(%error, "pub/sub started without the subscriptions of some members");
             }
+            super::bridge::start(&driver);
             Ok(PubSub { driver, host })
         })
     }

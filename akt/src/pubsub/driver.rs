@@ -13,6 +13,7 @@ use tokio::sync::watch;
 
 use crate::base::{limits, time};
 use crate::cluster::Cluster;
+use crate::cluster::service::bridge::Bridge;
 use crate::cluster::service::framing::Reader;
 use crate::cluster::service::{Link, LinkError, Service};
 use crate::pattern::topic::relay::Audience;
@@ -30,6 +31,8 @@ pub(super) struct Config {
     pub(super) timeout: Duration,
     pub(super) queue_limit: usize,
     pub(super) dedup_window: usize,
+    /// The prefixes of the topics that cross datacenters.
+    pub(super) shared: Vec<String>,
 }
 
 #[derive(Default)]
@@ -44,6 +47,7 @@ pub(super) struct Driver {
     pub(super) cluster: Cluster,
     pub(super) config: Config,
     pub(super) counters: Counters,
+    pub(super) bridges: Vec<(Bridge, Outbox)>,
     pub(super) namespaces: Mutex<BTreeMap<u64, Arc<dyn AnyNamespace>>>,
     /// Locked after a topic registry, and before an outbox.
     pub(super) directory: Mutex<Directory>,
@@ -58,8 +62,10 @@ pub(super) struct Driver {
 
 impl Driver {
     pub(super) fn new(cluster: &Cluster, config: Config) -> Self {
+        let bridges = Bridge::all(cluster, &config.shared).into_iter();
         Self {
             cluster: cluster.clone(),
+            bridges: bridges.map(|bridge| (bridge, Outbox::default())).collect(),
             counters: Counters::default(),
             namespaces: Mutex::default(),
             directory: Mutex::new(Directory::new(cluster.local_node())),
@@ -116,8 +122,10 @@ impl Driver {
     }
 
     pub(super) async fn flush(self: Arc<Self>) {
-        let is_idle =
-            |directory: &Directory| directory.peers.values().all(|peer| peer.outbox.is_idle());
+        let is_idle = |directory: &Directory| {
+            directory.peers.values().all(|peer| peer.outbox.is_idle())
+                && self.bridges.iter().all(|(_, outbox)| outbox.is_idle())
+        };
         self.wait(limits::SERVICE_FLUSH_TIMEOUT, is_idle).await;
     }
 
@@ -167,19 +175,26 @@ impl Driver {
     }
 
     /// Sends a batch once, because a request that failed may still have been delivered.
-    async fn send(&self, link: &mut Link, outbox: &Outbox, batch: Batch) {
-        let reply = link.call(batch.request.into()).await;
-        let messages = outbox.finish(batch.messages);
-        let Ok(reply) = reply else {
-            self.counters.dropped.fetch_add(messages, Relaxed);
-            drop(batch.acks);
-            return time::sleep(limits::SERVICE_RETRY).await;
-        };
-        self.counters.sent.fetch_add(messages, Relaxed);
-        for (ack, accepted) in batch.acks.into_iter().zip(reply) {
-            // The publisher may have stopped waiting.
-            let _ = ack.send(accepted == 1);
+    async fn send(&self, link: &mut Link, outbox: &Outbox, mut batch: Batch) {
+        let reply = link.call(std::mem::take(&mut batch.request).into()).await;
+        if !self.complete(outbox, batch, reply.ok().as_deref()) {
+            time::sleep(limits::SERVICE_RETRY).await;
         }
+    }
+
+    /// Records the outcome of a batch. Returns `true` if there is a reply.
+    pub(super) fn complete(&self, outbox: &Outbox, batch: Batch, reply: Option<&[u8]>) -> bool {
+        let counter = match reply {
+            Some(_) => &self.counters.sent,
+            None => &self.counters.dropped,
+        };
+        counter.fetch_add(outbox.finish(batch.messages), Relaxed);
+        for (ack, accepted) in batch.acks.into_iter().zip(reply.unwrap_or_default()) {
+            // The publisher may have stopped waiting.
+            let _ = ack.send(*accepted == 1);
+        }
+        self.progress.send_replace(());
+        reply.is_some()
     }
 }
 
@@ -224,6 +239,9 @@ impl Service for Driver {
 
     fn close(&self) {
         self.is_closed.store(true, Release);
+        for (_, outbox) in &self.bridges {
+            self.counters.dropped.fetch_add(outbox.close(), Relaxed);
+        }
         let namespaces = std::mem::take(&mut *self.namespaces.lock());
         namespaces.values().for_each(|namespace| namespace.close());
     }

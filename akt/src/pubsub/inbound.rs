@@ -50,24 +50,43 @@ impl<M: Wire + Clone> AnyNamespace for Namespace<M> {
     }
 }
 
-/// Delivers a batch and returns its acknowledgments.
-pub(super) fn receive(driver: &Driver, mut input: Reader<'_>) -> Option<Vec<u8>> {
-    let (mut acks, mut current, mut sink) = (Vec::new(), None, None);
-    let mut received = 0;
-    while !input.0.is_empty() {
-        let publication = Publication::decode(&mut input)?;
+/// Delivers the messages of a batch, and keeps the sink of the latest topic.
+#[derive(Default)]
+pub(super) struct Receiver<'a> {
+    topic: Option<(u64, &'a str)>,
+    sink: Option<Sink>,
+}
+
+impl<'a> Receiver<'a> {
+    /// Returns `true` if a subscriber accepted the message.
+    pub(super) fn deliver(&mut self, driver: &Driver, publication: &Publication<'a>) -> bool {
         let topic = (publication.type_id, publication.topic);
-        if current.replace(topic) != Some(topic) {
+        if self.topic.replace(topic) != Some(topic) {
             let namespace = driver.namespaces.lock().get(&publication.type_id).cloned();
-            sink = namespace.and_then(|namespace| namespace.sink(publication.topic));
+            self.sink = namespace.and_then(|namespace| namespace.sink(publication.topic));
         }
         let mut accepted = None;
-        panic::contain(|| accepted = sink.as_mut().and_then(|sink| sink(driver, &publication)));
+        panic::contain(|| {
+            accepted = self
+                .sink
+                .as_mut()
+                .and_then(|sink| sink(driver, publication))
+        });
         if accepted.is_none() {
             driver.counters.dropped.fetch_add(1, Relaxed);
         }
+        accepted.unwrap_or_default()
+    }
+}
+
+/// Delivers a batch and returns its acknowledgments.
+pub(super) fn receive(driver: &Driver, mut input: Reader<'_>) -> Option<Vec<u8>> {
+    let (mut acks, mut receiver, mut received) = (Vec::new(), Receiver::default(), 0);
+    while !input.0.is_empty() {
+        let publication = Publication::decode(&mut input)?;
+        let accepted = receiver.deliver(driver, &publication);
         if publication.wants_ack {
-            acks.push(accepted.unwrap_or_default().into());
+            acks.push(accepted.into());
         }
         received += 1;
     }

@@ -4,6 +4,7 @@
 //! the others. A publisher serializes a message once, picks a node for each group, and queues one
 //! copy for each node that needs it. That node then delivers it to its own subscribers.
 
+mod bridge;
 mod builder;
 mod dedup;
 mod directory;

@@ -1,4 +1,4 @@
-//! The bounded queue of messages for one node.
+//! The bounded queue of messages for one node or datacenter.
 
 use std::collections::VecDeque;
 
@@ -62,6 +62,12 @@ impl Outbox {
         queue.unconfirmed += 1;
         queue.batches.push_back(batch);
         true
+    }
+
+    pub(super) async fn wait_for_batch(&self) {
+        while self.queue.lock().batches.is_empty() {
+            self.ready.notified().await;
+        }
     }
 
     pub(super) fn pop(&self) -> Option<Batch> {

@@ -59,6 +59,20 @@ impl Group {
 }
 
 impl Route {
+    /// Returns the nodes that get a message, each with the groups for which it was picked.
+    pub(super) fn recipients(
+        &self,
+        id: Option<u128>,
+    ) -> impl Iterator<Item = (NodeId, &Target, Vec<u64>)> {
+        let picks = self.groups.iter().map(|group| (group.pick(id), group.id));
+        let picks: Vec<_> = picks.collect();
+        self.targets.iter().filter_map(move |(node, target)| {
+            let picked = picks.iter().filter(|(pick, _)| *pick == Some(*node));
+            let groups: Vec<_> = picked.map(|(_, group)| *group).collect();
+            (target.wants_all || !groups.is_empty()).then_some((*node, target, groups))
+        })
+    }
+
     pub(super) fn new(
         directory: &Directory,
         members: &[Member],

@@ -12,10 +12,12 @@ use tokio::sync::oneshot;
 use xxhash_rust::xxh3::xxh3_128_with_seed;
 
 use crate::base::{limits, time};
+use crate::cluster::service::bridge::has_prefix;
 use crate::pattern::topic::relay::{Namespace, Relay};
 use crate::pattern::topic::{Published, Topic, TopicError};
 use crate::pubsub::driver::Driver;
 use crate::pubsub::error::PubSubError;
+use crate::pubsub::outbox::Outbox;
 use crate::pubsub::record::Publication;
 use crate::pubsub::route::Route;
 use crate::remote::NodeId;
@@ -23,15 +25,16 @@ use crate::wire::{AlignedBuffer, EncodeError, Wire, fingerprint, stable_id};
 
 /// A [`Topic`] that spans the cluster, returned by [`PubSub::topic`](crate::pubsub::PubSub::topic).
 ///
-/// In the result of [`Topic::publish`], each other node counts as one subscriber, which has taken
-/// the message once it is queued. [`Topic::stats`] and [`Topic::subscribers`] describe this node.
+/// In the result of [`Topic::publish`], each other node or datacenter counts as one subscriber,
+/// which has taken the message once it is queued. [`Topic::stats`] and [`Topic::subscribers`]
+/// describe this node.
 #[derive(Clone)]
 pub struct ClusterTopic<M> {
     topic: Topic<M>,
     publisher: Arc<Publisher>,
 }
 
-/// The outcome of an acknowledged publish. Both lists are sorted and can include this node.
+/// The outcome of an acknowledged publish. The lists are sorted, and can include this node.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Receipt {
@@ -39,6 +42,11 @@ pub struct Receipt {
     pub accepted: Vec<NodeId>,
     /// The nodes that dropped the message or did not reply in time. The latter may still deliver it.
     pub failed: Vec<NodeId>,
+    /// The other datacenters whose gateway passed the message on to all nodes with subscribers.
+    pub accepted_datacenters: Vec<String>,
+    /// The other datacenters that dropped a copy or did not reply in time. The latter may still
+    /// deliver the message.
+    pub failed_datacenters: Vec<String>,
 }
 
 impl<M: Wire + Clone> ClusterTopic<M> {
@@ -52,6 +60,7 @@ impl<M: Wire + Clone> ClusterTopic<M> {
             driver: Arc::clone(driver),
             type_id,
             fingerprint: fingerprint::<M>(),
+            crosses: !driver.bridges.is_empty() && has_prefix(&driver.config.shared, name),
             route: ArcSwap::default(),
         });
         let topic = namespace.topic(name, Some(Arc::<Publisher>::clone(&publisher)))?;
@@ -95,16 +104,17 @@ impl<M: Wire + Clone> ClusterTopic<M> {
         if driver.is_closed() {
             return Err(PubSubError::ShutDown);
         }
-        let (mut acks, mut receipt) = (Vec::new(), Receipt::default());
+        let mut acks = Acks::default();
         self.publisher.send(self, message, id, Some(&mut acks))?;
         let deadline = time::later(time::now(), driver.config.timeout);
-        for (node, ack) in acks {
-            match time::within(deadline.saturating_duration_since(time::now()), ack).await {
-                Some(Ok(true)) => receipt.accepted.push(node),
-                _ => receipt.failed.push(node),
-            }
-        }
-        Ok(receipt)
+        let (accepted, failed) = collect(acks.nodes, deadline).await;
+        let (accepted_datacenters, failed_datacenters) = collect(acks.datacenters, deadline).await;
+        Ok(Receipt {
+            accepted,
+            failed,
+            accepted_datacenters,
+            failed_datacenters,
+        })
     }
 
     /// Returns the number of matching subscriptions on each node that has any, without network I/O.
@@ -141,7 +151,37 @@ struct Publisher {
     driver: Arc<Driver>,
     type_id: u64,
     fingerprint: u64,
+    /// Whether the topic is sent to other datacenters.
+    crosses: bool,
     route: ArcSwap<Route>,
+}
+
+/// The acknowledgments that a publisher waits for.
+#[derive(Default)]
+struct Acks {
+    nodes: Vec<(NodeId, oneshot::Receiver<bool>)>,
+    datacenters: Vec<(String, oneshot::Receiver<bool>)>,
+}
+
+fn expect<T>(acks: &mut Vec<(T, oneshot::Receiver<bool>)>, from: T) -> oneshot::Sender<bool> {
+    let (sender, receiver) = oneshot::channel();
+    acks.push((from, receiver));
+    sender
+}
+
+/// Returns the recipients that accepted the message by the deadline, and the others.
+async fn collect<T>(
+    acks: Vec<(T, oneshot::Receiver<bool>)>,
+    deadline: time::Instant,
+) -> (Vec<T>, Vec<T>) {
+    let (mut accepted, mut failed) = (Vec::new(), Vec::new());
+    for (from, ack) in acks {
+        match time::within(deadline.saturating_duration_since(time::now()), ack).await {
+            Some(Ok(true)) => accepted.push(from),
+            _ => failed.push(from),
+        }
+    }
+    (accepted, failed)
 }
 
 impl Publisher {
@@ -170,16 +210,17 @@ impl Publisher {
         route: &Route,
         out: &mut AlignedBuffer,
     ) -> Result<Option<u64>, EncodeError> {
-        if route.targets.values().all(|target| target.outbox.is_none()) {
+        if !self.crosses && route.targets.values().all(|target| target.outbox.is_none()) {
             return Ok(None);
         }
         out.clear();
         out.set_limit(limits::PUBSUB_MESSAGE_BYTES);
         self.driver.cluster.system().enter(|| {
-            if route
-                .targets
-                .values()
-                .all(|target| target.fingerprint == self.fingerprint)
+            if !self.crosses
+                && route
+                    .targets
+                    .values()
+                    .all(|target| target.fingerprint == self.fingerprint)
             {
                 message.encode(out).map(|()| Some(self.fingerprint))
             } else {
@@ -193,32 +234,13 @@ impl Publisher {
         topic: &Topic<M>,
         message: M,
         id: Option<u128>,
-        mut acks: Option<&mut Vec<(NodeId, oneshot::Receiver<bool>)>>,
+        mut acks: Option<&mut Acks>,
     ) -> Result<Published, EncodeError> {
         let route = self.route(topic.name());
         let mut buffer = BUFFER.try_with(Cell::take).unwrap_or_default();
         let fingerprint = self.encode(&message, &route, &mut buffer)?;
-        let picks: Vec<_> = route
-            .groups
-            .iter()
-            .map(|group| (group.pick(id), group.id))
-            .collect();
         let (mut taken, mut dropped, mut local) = (0, 0, None);
-        for (node, target) in &route.targets {
-            let picked = picks.iter().filter(|(pick, _)| *pick == Some(*node));
-            let groups: Vec<_> = picked.map(|(_, group)| *group).collect();
-            if !target.wants_all && groups.is_empty() {
-                continue;
-            }
-            let ack = acks.as_mut().map(|acks| {
-                let (sender, receiver) = oneshot::channel();
-                acks.push((*node, receiver));
-                sender
-            });
-            let Some(outbox) = &target.outbox else {
-                local = Some((groups, ack));
-                continue;
-            };
+        let mut push = |outbox: &Outbox, groups, ack: Option<oneshot::Sender<bool>>| {
             let publication = Publication {
                 wants_ack: ack.is_some(),
                 type_id: self.type_id,
@@ -233,6 +255,19 @@ impl Publisher {
             } else {
                 dropped += 1;
             }
+        };
+        for (node, target, groups) in route.recipients(id) {
+            let ack = acks.as_mut().map(|acks| expect(&mut acks.nodes, node));
+            match &target.outbox {
+                Some(outbox) => push(outbox, groups, ack),
+                None => local = Some((groups, ack)),
+            }
+        }
+        for (bridge, outbox) in self.driver.bridges.iter().filter(|_| self.crosses) {
+            let ack = acks
+                .as_mut()
+                .map(|acks| expect(&mut acks.datacenters, bridge.datacenter.to_string()));
+            push(outbox, Vec::new(), ack);
         }
         if buffer.capacity() <= limits::SERVICE_BATCH_BYTES {
             let _ = BUFFER.try_with(|kept| kept.set(buffer));

@@ -20,12 +20,20 @@ impl Permissions {
     pub const SPAWN: Self = Self(2);
     /// Stop, suspend, reinstate and restart actors.
     pub const MANAGE: Self = Self(4);
+    /// Exchange the topics and replicated data that cross datacenters.
+    pub const REPLICATE: Self = Self(8);
+    /// The most that a node of another datacenter can be granted.
+    pub(crate) const FOREIGN: Self = Self(15);
     /// Everything, including joining the cluster under any address. Members trust each other fully.
     pub const MEMBER: Self = Self(u8::MAX);
 
     /// Returns `true` if all of `other` is permitted.
     pub fn contains(self, other: Self) -> bool {
         self.0 & other.0 == other.0
+    }
+
+    pub(super) fn intersection(self, other: Self) -> Self {
+        Self(self.0 & other.0)
     }
 }
 

@@ -8,6 +8,7 @@ use std::time::Duration;
 use crate::base::rng::Rng;
 use crate::base::{limits, time};
 use crate::remote::authorize::{Authorize, PeerCertificate, Permissions};
+use crate::remote::boundary::Boundary;
 use crate::remote::call::context::Propagator;
 use crate::remote::core::Core;
 use crate::remote::node_id::client_addr;
@@ -42,6 +43,7 @@ pub struct RemoteBuilder {
 pub(crate) struct Hooks {
     pub(super) authorize: Box<Authorize>,
     pub(super) propagator: Option<Arc<dyn Propagator>>,
+    pub(super) boundary: Option<Boundary>,
 }
 
 // The builder never calls the hooks, so it stays unwind safe.
@@ -65,6 +67,7 @@ impl RemoteBuilder {
             hooks: Hooks {
                 authorize: Box::new(PeerCertificate::default_permissions),
                 propagator: None,
+                boundary: None,
             },
             is_client: false,
         }
@@ -223,6 +226,12 @@ impl RemoteBuilder {
         self
     }
 
+    #[cfg(feature = "datacenter")]
+    pub(crate) fn boundary(mut self, boundary: Boundary) -> Self {
+        self.hooks.boundary = Some(boundary);
+        self
+    }
+
     /// Binds the socket and starts listening.
     ///
     /// # Errors
@@ -283,6 +292,11 @@ impl RemoteBuilder {
                 message_limit: Some(self.options.message_bytes),
                 host,
                 denies_join: false,
+                datacenter: self
+                    .hooks
+                    .boundary
+                    .as_ref()
+                    .map(|boundary| boundary.local.to_string()),
             },
         };
         let remote = Remote {

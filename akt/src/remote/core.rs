@@ -18,7 +18,7 @@ use crate::dispatch::task;
 use crate::remote::NodeId;
 use crate::remote::call::dedup::Sessions;
 use crate::remote::call::epochs::Epochs;
-use crate::remote::call::failover::Reroute;
+
 use crate::remote::call::service::Services;
 use crate::remote::call::watch::Watches;
 use crate::remote::compat::registry::Protocols;
@@ -89,8 +89,8 @@ pub(crate) struct Core {
     pub(super) watches: Watches,
     grains: OnceLock<Arc<dyn InboundGrain>>,
     pub(super) hooks: Hooks,
-    /// Set in a client.
-    pub(super) reroute: OnceLock<Arc<dyn Reroute>>,
+    /// The datacenter of this node or, in a client, of its cluster.
+    pub(super) datacenter: OnceLock<String>,
     pub(super) services: Services,
     pub(super) sessions: Sessions,
     pub(super) epochs: Epochs,
@@ -128,6 +128,11 @@ impl Core {
         system: ActorSystem,
     ) -> Arc<Self> {
         let (gossip_sender, gossip_receiver) = flume::bounded(limits::REMOTE_GOSSIP_QUEUE);
+        let datacenter = hello
+            .terms
+            .datacenter
+            .clone()
+            .map_or_else(OnceLock::new, OnceLock::from);
         let core = Arc::new(Self {
             id: hello.node,
             options,
@@ -145,7 +150,7 @@ impl Core {
             watches: Watches::default(),
             grains: OnceLock::new(),
             hooks,
-            reroute: OnceLock::new(),
+            datacenter,
             services: Services::default(),
             sessions: Sessions::default(),
             epochs: Epochs::default(),
@@ -171,6 +176,10 @@ impl Core {
     #[cfg(feature = "cluster")]
     pub(crate) fn cluster_id(&self) -> &str {
         &self.hello.cluster
+    }
+
+    pub(super) fn datacenter(&self) -> Option<&str> {
+        self.datacenter.get().map(String::as_str)
     }
 
     // ---- peers

@@ -208,7 +208,7 @@ impl Remote {
     ) -> Result<(), Unsent<P>> {
         let peer = self.core.peer(to);
         let method_map = self.core.announced::<P>(&peer);
-        outbound::send(&peer, target, &method_map, message, self.core.reroute.get())
+        outbound::send(&peer, target, &method_map, message, None)
     }
 
     /// Retries `send` whenever the queue to that node has capacity.
@@ -280,7 +280,7 @@ impl Remote {
                 is_accepted: true,
             },
             call,
-            self.core.reroute.get(),
+            None,
         )
     }
 
@@ -301,7 +301,7 @@ impl Remote {
                 is_accepted: true,
             },
             call,
-            self.core.reroute.get(),
+            None,
         )
     }
 

@@ -18,6 +18,7 @@
 )]
 
 mod authorize;
+pub(crate) mod boundary;
 mod call;
 mod compat;
 mod config;
@@ -62,6 +63,7 @@ pub use proto::handshake::RefusalReason;
 pub use quic::identity::{Identity, IdentityError};
 pub use refs::actor::{NarrowReference, Reference};
 #[cfg(feature = "cluster")]
-pub(crate) use refs::actor::{system as reference_system, write_reference};
+pub(crate) use refs::actor::{read_address, system as reference_system, write_reference};
 pub(crate) use refs::grain::{NAMED, STOP, hash_of, stop_call, unread_path, untyped_reference};
+pub(crate) use refs::qualified::{QUALIFIED, qualify, unqualify};
 pub use stats::RemoteStats;

@@ -10,6 +10,8 @@ use crate::actor::meter::Measure;
 use crate::cluster::control::stats::ClusterStats;
 #[cfg(feature = "crdt")]
 use crate::crdt::ReplicatorStats;
+#[cfg(feature = "datacenter")]
+use crate::datacenter::{State, Table};
 #[cfg(feature = "cluster")]
 use crate::grain::Grains;
 #[cfg(feature = "pubsub")]
@@ -69,6 +71,8 @@ pub fn catalog() -> impl Iterator<Item = &'static Definition> {
         PUBSUB,
         #[cfg(feature = "crdt")]
         CRDT,
+        #[cfg(feature = "datacenter")]
+        DATACENTERS,
         #[cfg(feature = "stream")]
         STREAMS,
     ];
@@ -261,6 +265,46 @@ const CRDT: &[Definition] = metrics! {
         "Protocol messages that were malformed or did not fit a queue."
         => |s| s.exposed(|stats: ReplicatorStats| stats.dropped);
 };
+
+#[cfg(feature = "datacenter")]
+const DATACENTERS: &[Definition] = metrics! {
+    Gauge akt_datacenters(state) "Datacenters in this node's table."
+        => datacenters_by_state;
+    Gauge akt_datacenters_unreachable() "Trusted datacenters that this node cannot call."
+        => |s| s.exposed(|table: Table| {
+            let trusted = table.datacenters.iter().filter(|info| info.is_trusted);
+            trusted.filter(|info| info.problem.is_some()).count() as u64
+        });
+    Gauge akt_datacenter_table_age_seconds() "Time since the control plane was last read."
+        => |s| {
+            let age = s.system.exposed().and_then(|table: Table| table.age);
+            labeled(age.map(|age| ("", age.as_secs_f64())))
+        };
+    Counter akt_datacenter_control_plane_errors_total() "Failed attempts to read or write the control plane."
+        => |s| s.exposed(|table: Table| table.errors);
+    Gauge akt_datacenter_malformed_records() "Records in the control plane that are skipped."
+        => |s| s.exposed(|table: Table| table.malformed.len() as u64);
+};
+
+#[cfg(feature = "datacenter")]
+fn datacenters_by_state(scrape: &Scrape<'_>) -> Rows {
+    let Some(table) = scrape.system.exposed::<Table>() else {
+        return Rows::new();
+    };
+    let states = [
+        State::Registered,
+        State::Active,
+        State::Draining,
+        State::Inactive,
+    ];
+    labeled(states.map(|state| {
+        let matching = table
+            .datacenters
+            .iter()
+            .filter(|info| info.record.state == state);
+        (state.label(), matching.count() as f64)
+    }))
+}
 
 #[cfg(feature = "stream")]
 const STREAMS: &[Definition] = metrics! {

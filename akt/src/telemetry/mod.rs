@@ -1,4 +1,4 @@
-//! Layer 9: metrics of all subsystems, and distributed traces.
+//! Layer 10: metrics of all subsystems, and distributed traces.
 //!
 //! | Task | See |
 //! |---|---|

@@ -103,6 +103,12 @@ mod examples {
     }
 
     #[test]
+    fn datacenters_prints_what_it_promises() {
+        let printed = printed(env!("CARGO_BIN_EXE_datacenters"));
+        assert_eq!(printed, promised("datacenters.rs"));
+    }
+
+    #[test]
     fn simulation_prints_what_it_promises() {
         let printed = printed(env!("CARGO_BIN_EXE_simulation"));
         assert_eq!(printed, promised("simulation.rs"));

@@ -16,7 +16,7 @@ use std::time::{Duration, Instant};
 use std::{env, fs, thread};
 
 pub use history::{Ack, History};
-use network::Network;
+pub use network::Network;
 
 const DEADLINE: Duration = Duration::from_secs(60);
 
@@ -128,6 +128,13 @@ impl Harness {
     /// Drops a share of the packets to `node`. 100 percent is a one-way partition.
     pub fn set_loss(&self, node: usize, percent: u64) {
         self.network.set_loss(node, percent);
+    }
+
+    /// Delays the packets between `nodes` and the rest by `one_way` in each direction.
+    pub fn delay(&self, nodes: &[usize], one_way: Duration) {
+        for node in nodes {
+            self.network.set_distance(*node, one_way);
+        }
     }
 
     /// Returns the address that `node` advertises.

@@ -9,7 +9,7 @@ const WHOLE = new Intl.NumberFormat("en", { maximumFractionDigits: 0 });
 const COMPACT = new Intl.NumberFormat("en", { notation: "compact", maximumSignificantDigits: 3 });
 
 /** @type {Record<string, string>} */
-const TONES = { up: "good", recovered: "good", ok: "good", down: "bad", unreachable: "bad", left: "neutral" };
+const TONES = { up: "good", active: "good", local: "neutral", recovered: "good", ok: "good", down: "bad", unreachable: "bad", left: "neutral" };
 
 /** @type {Map<string, number>} */
 const colors = new Map();

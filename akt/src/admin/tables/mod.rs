@@ -4,6 +4,8 @@
 //! To add one, define a [`Table`] and list it in [`TABLES`].
 
 mod counters;
+#[cfg(feature = "datacenter")]
+mod datacenters;
 pub(super) mod dead_letters;
 pub(super) mod members;
 pub(super) mod rankings;
@@ -23,6 +25,8 @@ use crate::base::limits;
 pub(super) const TABLES: &[&Table] = &[
     &members::MEMBERS,
     &members::EVENTS,
+    #[cfg(feature = "datacenter")]
+    &datacenters::DATACENTERS,
     &counters::GRAINS,
     &counters::HANDLERS,
     &counters::KINDS,

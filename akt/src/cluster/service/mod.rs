@@ -3,6 +3,7 @@
 //! A service has one named actor per node, and one task per other member that sends it requests,
 //! one at a time. A slow member therefore delays only its own task.
 
+pub(crate) mod bridge;
 pub(crate) mod framing;
 mod link;
 mod type_name;

@@ -3,6 +3,7 @@
 mod cache;
 mod channel;
 mod dots;
+pub(super) mod foreign;
 mod message;
 pub(super) mod replica;
 pub(super) mod roster;

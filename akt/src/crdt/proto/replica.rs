@@ -26,7 +26,7 @@ use crate::cluster::service::framing::Reader;
 use crate::crdt::error::CrdtError;
 use crate::crdt::proto::cache::Cache;
 use crate::crdt::proto::channel::Channel;
-use crate::crdt::proto::dots::{self, Dot};
+use crate::crdt::proto::dots::{self, Context, Dot};
 use crate::crdt::proto::message::{Message, Purpose};
 use crate::crdt::proto::roster::{Consistency, Roster};
 use crate::crdt::proto::state::{EMPTY, State};
@@ -172,7 +172,7 @@ impl Replica {
         peers
     }
 
-    fn broadcast(&mut self, name: &str, delta: &State) {
+    pub(super) fn broadcast(&mut self, name: &str, delta: &State) {
         if self.merge(name, delta) {
             let (purpose, delta) = (Purpose::Replicate, Cow::Borrowed(delta));
             self.roster.send(
@@ -186,7 +186,7 @@ impl Replica {
         }
     }
 
-    fn merge(&mut self, name: &str, delta: &State) -> bool {
+    pub(super) fn merge(&mut self, name: &str, delta: &State) -> bool {
         let is_changed = self.store.merge(name, delta);
         if is_changed {
             self.events.push(Event::Changed(name.to_owned()));
@@ -450,7 +450,7 @@ impl Replica {
         }
     }
 
-    fn admits(&self, message: &Message<'_>) -> bool {
+    pub(super) fn admits(&self, message: &Message<'_>) -> bool {
         self.cache
             .as_ref()
             .is_none_or(|cache| cache.admits(message))
@@ -494,14 +494,7 @@ impl Replica {
                 seen,
             } => {
                 self.report_if_full(from, name);
-                let state = self.store.get(name);
-                let delta = (state.digest() != digest).then(|| state.diff(&seen));
-                let delta = Cow::Owned(delta.unwrap_or_default());
-                Message::Delta {
-                    name,
-                    purpose,
-                    delta,
-                }
+                difference(&self.store, name, purpose, digest, &seen)
             }
             Message::Offer {
                 name,
@@ -548,7 +541,7 @@ impl Replica {
     }
 }
 
-fn pull<'a>(store: &'a Store, name: &'a str, purpose: Purpose) -> Message<'a> {
+pub(super) fn pull<'a>(store: &'a Store, name: &'a str, purpose: Purpose) -> Message<'a> {
     let state = store.get(name);
     Message::Pull {
         name,
@@ -558,7 +551,25 @@ fn pull<'a>(store: &'a Store, name: &'a str, purpose: Purpose) -> Message<'a> {
     }
 }
 
-fn offer<'a>(name: &'a str, state: &State, purpose: Purpose) -> Message<'a> {
+/// Returns the reply to a `Pull`.
+pub(super) fn difference<'a>(
+    store: &Store,
+    name: &'a str,
+    purpose: Purpose,
+    digest: u64,
+    seen: &Context,
+) -> Message<'a> {
+    let state = store.get(name);
+    let delta = (state.digest() != digest).then(|| state.diff(seen));
+    let delta = Cow::Owned(delta.unwrap_or_default());
+    Message::Delta {
+        name,
+        purpose,
+        delta,
+    }
+}
+
+pub(super) fn offer<'a>(name: &'a str, state: &State, purpose: Purpose) -> Message<'a> {
     Message::Offer {
         name,
         purpose,

@@ -7,12 +7,17 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use serde::{Deserialize, Serialize};
+
 use crate::crdt::proto::channel::Channel;
 use crate::crdt::proto::message::Message;
 use crate::remote::NodeId;
 
 /// How many replicas must take part in a read or write. This node counts if it is a replica.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+///
+/// Only the `Each` levels involve other datacenters, and only for a key that is
+/// [shared](crate::crdt::ReplicatorBuilder::across_datacenters) with them.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Consistency {
     /// Only this replica. Never waits; a write is replicated in the background. On a client, this
@@ -24,16 +29,29 @@ pub enum Consistency {
     Majority,
     /// Every replica.
     All,
+    /// At least this many replicas in each datacenter.
+    EachAtLeast(usize),
+    /// More than half of the replicas in each datacenter.
+    EachMajority,
+    /// Every replica in each datacenter.
+    EachAll,
 }
 
 impl Consistency {
     pub(super) fn required(self, replicas: usize) -> usize {
         match self {
             Self::Local => 1,
-            Self::AtLeast(count) => count,
-            Self::Majority => replicas / 2 + 1,
-            Self::All => replicas,
+            Self::AtLeast(count) | Self::EachAtLeast(count) => count,
+            Self::Majority | Self::EachMajority => replicas / 2 + 1,
+            Self::All | Self::EachAll => replicas,
         }
+    }
+
+    pub(crate) fn crosses_datacenters(self) -> bool {
+        matches!(
+            self,
+            Self::EachAtLeast(_) | Self::EachMajority | Self::EachAll
+        )
     }
 }
 

@@ -10,6 +10,7 @@ use std::sync::Arc;
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
 use crate::base::limits::CRDT_KEY_BYTES;
+use crate::cluster::service::bridge::has_prefix;
 use crate::crdt::error::CrdtError;
 use crate::crdt::proto::state::{EMPTY, State};
 
@@ -25,6 +26,12 @@ fn leaf_of(name: &str) -> usize {
     LEAVES.start + usize::try_from(index).unwrap_or_default()
 }
 
+fn toggle(tree: &mut BTreeMap<usize, u64>, leaf: usize, change: u64) {
+    for node in [leaf, (leaf - 1) / FANOUT, 0] {
+        *tree.entry(node).or_default() ^= change;
+    }
+}
+
 fn key_digest(name: &str, state: &State) -> u64 {
     xxh3_64_with_seed(name.as_bytes(), state.digest())
 }
@@ -33,6 +40,9 @@ fn key_digest(name: &str, state: &State) -> u64 {
 pub(crate) struct Store {
     leaves: BTreeMap<usize, BTreeMap<Box<str>, State>>,
     digests: BTreeMap<usize, u64>,
+    /// The prefixes of the keys that cross datacenters, and a second tree over only those keys.
+    shared: Vec<String>,
+    shared_digests: BTreeMap<usize, u64>,
     /// The number of keys, including tombstones.
     pub(crate) keys: usize,
     pub(crate) tombstones: usize,
@@ -78,7 +88,7 @@ impl Store {
         self.tombstones += usize::from(delta.is_deleted && !state.is_deleted);
         state.merge(delta);
         let change = before ^ key_digest(name, state);
-        self.update_digests(leaf, change);
+        self.update_digests(name, leaf, change);
         change != 0
     }
 
@@ -94,14 +104,34 @@ impl Store {
         };
         self.keys -= 1;
         self.tombstones -= usize::from(state.is_deleted);
-        self.update_digests(leaf, key_digest(name, &state));
+        self.update_digests(name, leaf, key_digest(name, &state));
         state
     }
 
-    fn update_digests(&mut self, leaf: usize, change: u64) {
-        for node in [leaf, (leaf - 1) / FANOUT, 0] {
-            *self.digests.entry(node).or_default() ^= change;
+    fn update_digests(&mut self, name: &str, leaf: usize, change: u64) {
+        toggle(&mut self.digests, leaf, change);
+        if self.is_shared(name) {
+            toggle(&mut self.shared_digests, leaf, change);
         }
+    }
+
+    /// Selects the keys that cross datacenters.
+    pub(crate) fn share(&mut self, prefixes: Vec<String>) {
+        self.shared_digests.clear();
+        for (leaf, keys) in &self.leaves {
+            for (name, state) in keys.iter().filter(|(name, _)| has_prefix(&prefixes, name)) {
+                toggle(&mut self.shared_digests, *leaf, key_digest(name, state));
+            }
+        }
+        self.shared = prefixes;
+    }
+
+    pub(crate) fn is_shared(&self, name: &str) -> bool {
+        has_prefix(&self.shared, name)
+    }
+
+    pub(crate) fn shared_digest(&self, node: usize) -> u64 {
+        self.shared_digests.get(&node).copied().unwrap_or_default()
     }
 
     pub(crate) fn digest(&self, node: usize) -> u64 {

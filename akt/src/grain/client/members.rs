@@ -1,20 +1,25 @@
-//! A client's view of the members. It connects to each, and long-polls it for changes.
+//! A view of a cluster's members from a client or from another datacenter. It connects to each
+//! member, and long-polls it for changes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
-use std::sync::Arc;
+use std::pin::pin;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use futures_util::future::join_all;
+use futures_util::future::{join_all, select};
 use parking_lot::{Mutex, RwLock};
-use tokio::sync::Notify;
+use tokio::sync::{Notify, watch};
 
 use super::routes::{Hosts, Routes};
 use super::{FlushForwarded, Gateway, Leaving, REFRESH, WatchTopology};
-use crate::base::time;
+use crate::actor::{InboundCall, SendFault};
+use crate::base::{limits, time};
 use crate::dispatch::task;
 use crate::dispatch::task::TaskHandle;
-use crate::remote::{NodeId, Remote, dns};
+use crate::grain::router::refuse_stranger;
+use crate::remote::{NodeId, Remote, Reroute, Target, dns};
 use crate::system::Phase;
 
 const RETRY: Duration = Duration::from_millis(250);
@@ -31,33 +36,52 @@ struct Report {
 
 pub(crate) struct Members {
     pub(crate) remote: Remote,
+    /// Set if the members are in another datacenter.
+    pub(super) datacenter: Option<Arc<str>>,
+    pub(super) reroute: Arc<dyn Reroute>,
+    /// The `host:port` of each contact point.
+    pub(super) contacts: watch::Sender<Vec<String>>,
+    /// Whether calls are refused because the contact points may be out of date.
+    pub(super) is_stale: AtomicBool,
+    /// Why a contact point last could not be used.
+    pub(super) failure: Mutex<Option<String>>,
     reachable: Mutex<BTreeMap<SocketAddr, Report>>,
     /// Follows the reports, one change at a time.
     routes: RwLock<Routes>,
     switching: tokio::sync::Mutex<()>,
     changed: Notify,
-    /// The last contact point that answered, for when no member is known to be reachable.
-    fallback: Mutex<SocketAddr>,
+    /// The last contact point that answered a client, for when no member is known to be reachable.
+    fallback: Mutex<Option<SocketAddr>>,
 }
 
 impl Members {
-    /// Follows the cluster until the system shuts down. `first` is a connected member.
+    pub(super) fn new(remote: &Remote, datacenter: Option<Arc<str>>) -> Arc<Self> {
+        Arc::new_cyclic(|members| Self {
+            remote: remote.clone(),
+            datacenter,
+            reroute: Arc::new(Gateway(Weak::clone(members))),
+            contacts: watch::Sender::default(),
+            is_stale: AtomicBool::new(false),
+            failure: Mutex::default(),
+            reachable: Mutex::default(),
+            routes: RwLock::default(),
+            switching: tokio::sync::Mutex::default(),
+            changed: Notify::new(),
+            fallback: Mutex::default(),
+        })
+    }
+
+    /// Follows a client's cluster until the system shuts down. `first` is a connected member.
     pub(crate) async fn start(
         remote: &Remote,
         contacts: Vec<String>,
         first: SocketAddr,
     ) -> Arc<Self> {
-        let members = Arc::new(Self {
-            remote: remote.clone(),
-            reachable: Mutex::default(),
-            routes: RwLock::default(),
-            switching: tokio::sync::Mutex::default(),
-            changed: Notify::new(),
-            fallback: Mutex::new(first),
-        });
-        let (gateway, system) = (Arc::new(Gateway(Arc::downgrade(&members))), remote.system());
-        system.insert_extension(Arc::clone(&gateway));
-        remote.set_reroute(Arc::clone(&gateway) as _);
+        let members = Self::new(remote, None);
+        members.contacts.send_replace(contacts);
+        *members.fallback.lock() = Some(first);
+        let gateway = Arc::new(Gateway(Arc::downgrade(&members)));
+        remote.system().insert_extension(Arc::clone(&gateway));
         remote.set_grain_handler(gateway);
         members.refresh(first, 0).await;
         // Some advertised addresses may not be reachable from here.
@@ -77,24 +101,30 @@ impl Members {
             let members = weak.upgrade();
             async move {
                 if let Some(members) = members {
-                    members.refresh(node.addr, 0).await;
-                    members
-                        .reachable
-                        .lock()
-                        .entry(node.addr)
-                        .or_default()
-                        .leaving = Some(node);
-                    members.switch_routes().await;
+                    members.divert_from(node).await;
                 }
             }
         });
+        members.run();
+        members
+    }
+
+    /// Keeps the view up to date until the system shuts down.
+    pub(super) fn run(self: &Arc<Self>) {
+        let system = self.remote.system();
         let tasks = [
-            task::spawn(Arc::clone(&members).follow_all()),
-            task::spawn(Arc::clone(&members).dial_contacts(contacts)),
+            task::spawn_on(system.runtime(), Arc::clone(self).follow_all()),
+            task::spawn_on(system.runtime(), Arc::clone(self).dial_contacts()),
         ]
         .map(|task| TaskHandle::new(&task));
         drop(system.on_shutdown_of_part(Phase::CLOSE, "client", || async move { drop(tasks) }));
-        members
+    }
+
+    /// Stops routing to a member that is leaving, and waits until the earlier calls have arrived.
+    pub(super) async fn divert_from(&self, node: NodeId) {
+        self.refresh(node.addr, 0).await;
+        self.reachable.lock().entry(node.addr).or_default().leaving = Some(node);
+        self.switch_routes().await;
     }
 
     /// Returns the reachable members with their loads.
@@ -114,18 +144,68 @@ impl Members {
     }
 
     pub(crate) fn fallback(&self) -> SocketAddr {
-        *self.fallback.lock()
+        self.fallback
+            .lock()
+            .unwrap_or_else(|| self.remote.local_addr())
+    }
+
+    /// Returns what `find` finds, or the reason why the members cannot be called.
+    fn check<T>(&self, find: impl FnOnce() -> Option<T>) -> Result<T, SendFault> {
+        if self.is_stale.load(Ordering::Relaxed) {
+            return Err(SendFault::DatacenterTableStale);
+        }
+        find().ok_or_else(|| {
+            SendFault::DatacenterUnreachable(self.datacenter.clone().unwrap_or_default())
+        })
+    }
+
+    /// Returns the members that are reachable and not leaving. There is at least one.
+    #[cfg_attr(
+        not(feature = "datacenter"),
+        allow(dead_code, reason = "clients use `loads`")
+    )]
+    pub(crate) fn usable(&self) -> Result<Vec<SocketAddr>, SendFault> {
+        let usable: Vec<_> = self
+            .routes
+            .read_recursive()
+            .usable
+            .iter()
+            .copied()
+            .collect();
+        self.check(|| (!usable.is_empty()).then_some(usable))
     }
 
     /// Calls `send` with the member for a grain. The route does not change until it returns.
-    pub(super) fn routed<R>(&self, kind: u64, key: &[u8], send: impl FnOnce(SocketAddr) -> R) -> R {
+    pub(super) fn routed<R>(
+        &self,
+        kind: u64,
+        key: &[u8],
+        send: impl FnOnce(Result<SocketAddr, SendFault>) -> R,
+    ) -> R {
         // Serializing or dropping a message runs user code, which may send another.
         let routes = self.routes.read_recursive();
-        send(routes.route(kind, key).unwrap_or_else(|| self.fallback()))
+        send(self.check(|| routes.route(kind, key).or_else(|| *self.fallback.lock())))
     }
 
-    pub(super) fn route(&self, kind: u64, key: &[u8]) -> SocketAddr {
-        self.routed(kind, key, |to| to)
+    pub(in crate::grain) fn route(&self, kind: u64, key: &[u8]) -> Option<SocketAddr> {
+        self.routed(kind, key, Result::ok)
+    }
+
+    /// Sends a serialized call, which has been forwarded `hops` times.
+    pub(in crate::grain) fn forward(&self, kind: u64, key: &[u8], hops: u8, call: InboundCall) {
+        let target = Target::Grain {
+            kind,
+            key,
+            hops,
+            is_accepted: true,
+        };
+        let sent = self.routed(kind, key, |to| match to {
+            Ok(to) => self.remote.forward_routed(to, target, call, &self.reroute),
+            Err(fault) => Err((fault, call)),
+        });
+        if let Err((fault, call)) = sent {
+            refuse_stranger(self.remote.system(), kind, key, fault, call);
+        }
     }
 
     /// Applies the latest reports, and waits until the calls on the old routes have arrived.
@@ -150,8 +230,13 @@ impl Members {
             let diverts = routes.update(hosts, usable, &reachable);
             diverts.then(|| self.remote.barrier::<FlushForwarded>(&reachable))
         };
-        if let Some(barrier) = barrier {
-            barrier.await;
+        match barrier {
+            // The other datacenter's handoff may itself be waiting for a reply that is held here.
+            Some(barrier) if self.datacenter.is_some() => {
+                time::within(limits::DATACENTER_TIMEOUT, barrier).await;
+            }
+            Some(barrier) => barrier.await,
+            None => {}
         }
     }
 
@@ -166,24 +251,45 @@ impl Members {
     }
 
     /// Resolves and dials the contact points again and again, since the whole cluster may move.
-    async fn dial_contacts(self: Arc<Self>, contacts: Vec<String>) {
+    async fn dial_contacts(self: Arc<Self>) {
+        let mut updates = self.contacts.subscribe();
+        loop {
+            let contacts = updates.borrow_and_update().clone();
+            let dial_all = async {
+                join_all(contacts.iter().map(|contact| self.dial(contact))).await;
+                time::sleep(REFRESH).await;
+            };
+            select(pin!(dial_all), pin!(updates.changed())).await;
+        }
+    }
+
+    async fn dial(&self, contact: &str) {
+        let fail = |reason: String| *self.failure.lock() = Some(reason);
         let dial = async |addr| {
-            if self.remote.ping(addr).await.is_ok() {
-                let addr = self.remote.canonical(addr);
-                *self.fallback.lock() = addr;
+            if let Err(error) = self.remote.ping(addr).await {
+                return fail(error.to_string());
+            }
+            let addr = self.remote.canonical(addr);
+            if self.datacenter.is_none() {
+                *self.fallback.lock() = Some(addr);
                 self.reachable.lock().entry(addr).or_default();
                 self.changed.notify_one();
+            } else if self.remote.datacenter_of(addr) != self.datacenter {
+                fail(format!("{addr} is not in this datacenter"));
+            } else if !self.reachable.lock().contains_key(&addr) {
+                self.refresh(addr, 0).await;
             }
         };
-        loop {
-            let resolved = join_all(contacts.iter().map(|contact| dns::resolve(contact))).await;
-            let mut dials = Vec::new();
-            for addr in resolved.into_iter().flatten().flatten() {
-                dials.push(dial(addr));
+        let mut dials = Vec::new();
+        match dns::resolve(contact).await {
+            Ok(addresses) => {
+                for addr in addresses {
+                    dials.push(dial(addr));
+                }
             }
-            join_all(dials).await;
-            time::sleep(REFRESH).await;
+            Err(error) => fail(error.to_string()),
         }
+        join_all(dials).await;
     }
 
     async fn follow_all(self: Arc<Self>) {
@@ -221,7 +327,11 @@ impl Members {
         };
         let replies = time::within(REFRESH * 3, requests)
             .await
-            .filter(|_| self.remote.is_connected(addr));
+            .filter(|_| self.remote.is_connected(addr))
+            .filter(|(_, topology)| {
+                self.datacenter.is_none()
+                    || (topology.is_ok() && self.remote.datacenter_of(addr) == self.datacenter)
+            });
         let mut reachable = self.reachable.lock();
         self.changed.notify_one();
         let Some((info, topology)) = replies else {

@@ -1,5 +1,6 @@
-//! Calls from a process that is not a member: its view of the cluster, and its grain references.
+//! Calls from a client or another datacenter: their view of a cluster, and their grain references.
 
+mod links;
 mod members;
 mod routes;
 mod target;
@@ -16,6 +17,8 @@ use crate::grain::handoff::{Coordinator, flush_forwarded};
 use crate::grain::service::Service;
 use crate::remote::{NodeId, Permissions, Remote, Request};
 
+pub(crate) use links::Links;
+pub(super) use links::{Destination, Home};
 pub(crate) use members::Members;
 pub(super) use target::{ClientTarget, Gateway};
 
@@ -59,6 +62,7 @@ struct Leaving;
 
 impl Request for Leaving {
     const NAME: &'static str = "akt.client.leaving";
+    const REQUIRES: Permissions = Permissions::CALL;
     type Response = ();
 }
 

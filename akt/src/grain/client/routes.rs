@@ -14,7 +14,7 @@ pub(super) struct Routes {
     hosts: Hosts,
     placements: BTreeMap<u64, Placement>,
     /// The members that are reachable and not leaving.
-    usable: BTreeSet<SocketAddr>,
+    pub(super) usable: BTreeSet<SocketAddr>,
 }
 
 impl Routes {

@@ -1,4 +1,4 @@
-//! The target of a grain reference in a client.
+//! The target of a reference to a grain or named actor in a cluster that this node is not part of.
 
 use std::any::Any;
 use std::net::SocketAddr;
@@ -9,18 +9,22 @@ use futures_core::future::BoxFuture;
 use super::Members;
 use crate::actor::refs::address::Address;
 use crate::actor::{
-    ActorPath, InboundCall, RefTarget, SendFault, StopKind, Unsent, Waiting, WireProtocol,
+    ActorPath, ActorRef, InboundCall, RefTarget, SendFault, StopKind, Terminated, Unsent, Waiting,
+    WireProtocol,
 };
-use crate::grain::router::{grain, refuse_stranger};
-use crate::remote::{InboundGrain, NodeId, Reroute, Target, hash_of, stop_call};
+use crate::grain::named::watch_name;
+use crate::grain::spec::{Grain, kind_of, path_of_key};
+use crate::remote::{
+    InboundGrain, NAMED, NodeId, QUALIFIED, Reroute, Target, hash_of, qualify, stop_call,
+};
 use crate::wire::{KeyBytes, KeyError};
 
-/// Gives grain references and remoting access to the client's members.
+/// Gives grain references and remoting access to the members.
 pub(in crate::grain) struct Gateway(pub(in crate::grain) Weak<Members>);
 
 impl Reroute for Gateway {
     fn route(&self, kind: u64, key: &[u8]) -> Option<SocketAddr> {
-        Some(self.0.upgrade()?.route(kind, key))
+        self.0.upgrade()?.route(kind, key)
     }
 }
 
@@ -35,39 +39,71 @@ impl InboundGrain for Gateway {
             .0
             .upgrade()
             .filter(|members| members.remote.node() == from)?;
-        let send = |to| members.remote.send_serialized(to, kind, key, call);
-        let (fault, call) = members.routed(kind, key, send).err()?;
-        refuse_stranger(members.remote.system(), kind, key, fault, call);
+        members.forward(kind, key, 0, call);
         None
     }
 }
 
+#[derive(Clone)]
 pub(in crate::grain) struct ClientTarget {
-    pub(in crate::grain) members: Arc<Members>,
-    pub(in crate::grain) kind: u64,
-    pub(in crate::grain) key: Result<KeyBytes, KeyError>,
-    pub(in crate::grain) path: ActorPath,
+    pub(super) members: Arc<Members>,
+    pub(super) kind: u64,
+    pub(super) key: Result<Vec<u8>, KeyError>,
+    pub(super) path: ActorPath,
 }
 
 impl ClientTarget {
-    fn route(&self) -> Result<(SocketAddr, Target<'_>), KeyError> {
-        let key = self.key.as_ref().map_err(|error| *error)?;
-        Ok((
-            self.members.route(self.kind, key.as_slice()),
-            grain(self.kind, key),
-        ))
+    pub(in crate::grain) fn grain<G: Grain>(
+        members: Arc<Members>,
+        key: &G::Key,
+    ) -> ActorRef<G::Protocol> {
+        ActorRef::from_target(Arc::new(Self {
+            members,
+            kind: kind_of::<G>().id,
+            key: KeyBytes::of(key).map(|key| key.as_slice().to_vec()),
+            path: path_of_key::<G>(key),
+        }))
+    }
+
+    fn target<'a>(&self, key: &'a [u8]) -> Target<'a> {
+        Target::Grain {
+            kind: self.kind,
+            key,
+            hops: 0,
+            is_accepted: false,
+        }
+    }
+
+    fn route(&self) -> Option<(SocketAddr, Target<'_>)> {
+        let key = self.key.as_ref().ok()?;
+        Some((self.members.route(self.kind, key)?, self.target(key)))
     }
 
     fn is_routed_to(&self, member: SocketAddr) -> bool {
-        self.route().is_ok_and(|(to, _)| to == member)
+        self.route().is_some_and(|(to, _)| to == member)
+    }
+
+    /// Returns the kind and key by which this node's own cluster knows the target.
+    fn local_name(&self) -> Option<(u64, Vec<u8>)> {
+        let key = self.key.as_ref().ok()?;
+        Some(match &self.members.datacenter {
+            Some(datacenter) => (QUALIFIED, qualify(datacenter, self.kind, key)),
+            None => (self.kind, key.clone()),
+        })
     }
 }
 
 impl<P: WireProtocol + Send> RefTarget<P> for ClientTarget {
     fn deliver(&self, message: P) -> Result<(), Unsent<P>> {
+        let members = &self.members;
         match &self.key {
-            Ok(key) => self.members.routed(self.kind, key.as_slice(), |to| {
-                self.members.remote.send(to, grain(self.kind, key), message)
+            Ok(key) => members.routed(self.kind, key, |to| match to {
+                Ok(to) => {
+                    members
+                        .remote
+                        .send_routed(to, self.target(key), message, &members.reroute)
+                }
+                Err(fault) => Err(Unsent { fault, message }),
             }),
             Err(error) => Err(Unsent {
                 fault: (*error).into(),
@@ -79,7 +115,7 @@ impl<P: WireProtocol + Send> RefTarget<P> for ClientTarget {
     fn deliver_waiting(&self, mut message: P) -> Waiting<'_, P> {
         Box::pin(async move {
             loop {
-                let (Ok((to, target)), remote) = (self.route(), &self.members.remote) else {
+                let (Some((to, target)), remote) = (self.route(), &self.members.remote) else {
                     return self.deliver(message);
                 };
                 // The wait is for one member, so it must start over if the route has changed.
@@ -103,7 +139,7 @@ impl<P: WireProtocol + Send> RefTarget<P> for ClientTarget {
     }
 
     fn pace(&self) -> Option<BoxFuture<'static, ()>> {
-        let (to, target) = self.route().ok()?;
+        let (to, target) = self.route()?;
         self.members.remote.pace(to, target)
     }
 
@@ -112,16 +148,13 @@ impl<P: WireProtocol + Send> RefTarget<P> for ClientTarget {
     }
 
     fn identity(&self) -> u64 {
-        self.key
-            .as_ref()
-            .map_or(0, |key| hash_of(self.kind, key.as_slice()))
+        self.local_name()
+            .map_or(0, |(kind, key)| hash_of(kind, &key))
     }
 
     fn address(&self) -> Option<Address> {
-        Some(Address::Grain {
-            kind: self.kind,
-            key: self.key.as_ref().ok()?.as_slice().to_vec(),
-        })
+        let (kind, key) = self.local_name()?;
+        Some(Address::Grain { kind, key })
     }
 
     fn home(&self) -> Option<Arc<dyn Any + Send + Sync>> {
@@ -130,9 +163,11 @@ impl<P: WireProtocol + Send> RefTarget<P> for ClientTarget {
 
     fn stop(&self, how: StopKind) {
         if let Ok(key) = &self.key {
-            let (remote, key) = (&self.members.remote, key.as_slice());
-            let stop = |to| remote.send_serialized(to, self.kind, key, stop_call(how));
-            let _ = self.members.routed(self.kind, key, stop);
+            self.members.forward(self.kind, key, 0, stop_call(how));
         }
+    }
+
+    fn watch_remote(&self) -> Option<BoxFuture<'static, Terminated>> {
+        (self.kind == NAMED).then(|| watch_name::<P>(ActorRef::from_target(Arc::new(self.clone()))))
     }
 }

@@ -60,6 +60,8 @@ pub(in crate::grain) struct Hosting {
     pub(in crate::grain) stateless: Vec<u64>,
     pub(in crate::grain) has_strict: bool,
     pub(in crate::grain) rebalance_rate: u32,
+    /// Set if the node is in a datacenter.
+    pub(in crate::grain) links: Option<Arc<crate::grain::client::Links>>,
 }
 
 pub(super) struct State {

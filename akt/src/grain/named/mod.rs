@@ -27,9 +27,11 @@ use crate::system::Phase;
 
 pub(super) use self::host::ActorKinds;
 pub(super) use self::relocation::relocate;
+#[cfg(feature = "datacenter")]
+pub(crate) use self::spawn::Order;
 pub use self::spawn::{ClusterSpawn, Placement};
 pub(crate) use self::target::check;
-pub(super) use self::target::raw_ask;
+pub(super) use self::target::{raw_ask, watch_name};
 
 /// Returns the kind that a node announces if it can spawn actors with this wire name.
 pub(super) fn actor_kind(name: &str) -> u64 {

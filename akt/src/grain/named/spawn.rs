@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::future::join_all;
+use serde::{Deserialize, Serialize};
 
 use super::host::HostActor;
 use super::{Directory, actor_kind};
@@ -24,7 +25,7 @@ use crate::wire::{AlignedBuffer, Wire};
 const LOAD_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Selects a node among the members that have registered an actor's kind and have its role.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Placement {
     /// Each member in turn.
@@ -97,60 +98,76 @@ impl<A: Spawnable> ClusterSpawn<A> {
         self
     }
 
-    async fn run(self) -> Result<A::Ref, OperationError> {
-        let Self {
-            directory,
-            args,
-            name,
-            mut spec,
-            placement,
-        } = self;
-        let invalid = |reason: &dyn fmt::Display| OperationError::Arguments(reason.to_string());
-        match &name {
+    /// Checks the options. The arguments are serialized if the control log must record them.
+    pub(crate) fn order(&self) -> Result<Order, OperationError> {
+        let (mut spec, placement) = (self.spec.clone(), self.placement);
+        match &self.name {
             None if spec.is_relocatable || placement == Placement::NameHash => {
                 return Err(invalid(&"`relocatable` and `NameHash` require a name"));
             }
-            Some(name) if !ActorPath::is_valid_name(name) => {
-                return Err(invalid(&SpawnError::NameInvalid(name.clone())));
+            None => {}
+            Some(_) => {
+                spec.args = self.encode(AlignedBuffer::with_limit(limits::CONTROL_ENTRY_BYTES))?
             }
-            _ => {}
         }
-        let nodes = directory
-            .rank(&spec, name.as_deref().unwrap_or_default(), placement)
-            .await;
-        if let (None, Some(remote)) = (&name, directory.router.remote()) {
-            return remote
-                .spawn_on_first::<A>(nodes.iter().map(|node| node.addr).collect(), args)
-                .await;
-        }
-        let mut buffer = name.as_ref().map_or_else(AlignedBuffer::new, |_| {
-            AlignedBuffer::with_limit(limits::CONTROL_ENTRY_BYTES)
-        });
-        directory
-            .within(|| args.encode_named(None, &mut buffer))
+        Ok(Order {
+            name: self.name.clone(),
+            spec,
+            placement,
+        })
+    }
+
+    fn encode(&self, mut buffer: AlignedBuffer) -> Result<Bytes, OperationError> {
+        self.directory
+            .within(|| self.args.encode_named(None, &mut buffer))
             .map_err(|error| invalid(&error))?;
-        spec.args = buffer.into_bytes();
-        Ok(A::Ref::from_actor_ref(match name {
-            Some(name) => {
-                directory
-                    .place(
-                        nodes,
-                        HostActor {
-                            name: name.clone(),
-                            spec,
-                            is_relocation: false,
-                        },
-                    )
-                    .await?;
-                directory.reference(name)
-            }
-            None if nodes.is_empty() => return Err(OperationError::NoNode),
-            None => directory
-                .start(&spec, None)
-                .await?
-                .downcast()
-                .ok_or(OperationError::UnknownKind(spec.kind))?,
-        }))
+        Ok(buffer.into_bytes())
+    }
+
+    /// Starts an actor without a name on the first of `nodes` that accepts it.
+    async fn start_on(mut self, nodes: &[NodeId]) -> Result<A::Ref, OperationError> {
+        if let Some(remote) = self.directory.router.remote() {
+            let nodes = nodes.iter().map(|node| node.addr).collect();
+            return remote.spawn_on_first::<A>(nodes, self.args).await;
+        }
+        self.spec.args = self.encode(AlignedBuffer::new())?;
+        let actor = self.directory.start(&self.spec, None).await?.downcast();
+        let actor = actor.ok_or(OperationError::UnknownKind(self.spec.kind))?;
+        Ok(A::Ref::from_actor_ref(actor))
+    }
+
+    /// Completes a spawn that this cluster has [placed](Directory::execute).
+    pub(crate) async fn finish(mut self, nodes: &[NodeId]) -> Result<A::Ref, OperationError> {
+        match self.name.take() {
+            Some(name) => Ok(A::Ref::from_actor_ref(self.directory.reference(name))),
+            None => self.start_on(nodes).await,
+        }
+    }
+
+    async fn run(self) -> Result<A::Ref, OperationError> {
+        let order = self.order()?;
+        let nodes = self.directory.execute(order).await?;
+        self.finish(&nodes).await
+    }
+}
+
+fn invalid(reason: &dyn fmt::Display) -> OperationError {
+    OperationError::Arguments(reason.to_string())
+}
+
+/// The options of a spawn, without the actor's type.
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct Order {
+    pub(crate) name: Option<String>,
+    spec: NameSpec,
+    placement: Placement,
+}
+
+#[cfg(feature = "datacenter")]
+impl Grains {
+    /// See [`Directory::execute`].
+    pub(crate) async fn execute(&self, order: Order) -> Result<Vec<NodeId>, OperationError> {
+        self.service.directory.execute(order).await
     }
 }
 
@@ -173,6 +190,36 @@ impl<A: Spawnable> fmt::Debug for ClusterSpawn<A> {
 }
 
 impl Directory {
+    /// Starts an actor that has a name. For any other, only returns the nodes to try.
+    async fn execute(self: &Arc<Self>, order: Order) -> Result<Vec<NodeId>, OperationError> {
+        let Order {
+            name,
+            spec,
+            placement,
+        } = order;
+        if let Some(name) = name.as_ref().filter(|name| !ActorPath::is_valid_name(name)) {
+            return Err(invalid(&SpawnError::NameInvalid(name.clone())));
+        }
+        let nodes = self
+            .rank(&spec, name.as_deref().unwrap_or_default(), placement)
+            .await;
+        let Some(name) = name else {
+            return Some(nodes)
+                .filter(|nodes| !nodes.is_empty())
+                .ok_or(OperationError::NoNode);
+        };
+        self.place(
+            nodes,
+            HostActor {
+                name,
+                spec,
+                is_relocation: false,
+            },
+        )
+        .await?;
+        Ok(Vec::new())
+    }
+
     /// Returns the nodes that qualify, best first.
     pub(super) async fn rank(
         &self,

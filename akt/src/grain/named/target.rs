@@ -229,12 +229,18 @@ impl<P: WireProtocol + Send> RefTarget<P> for NamedTarget {
 
     /// Completes when the name is gone, and not when the actor moves.
     fn watch_remote(&self) -> Option<BoxFuture<'static, Terminated>> {
-        let actor: ActorRef<P> = self.directory.reference(self.path.clone());
-        Some(Box::pin(async move {
-            while check(&actor).await != Ok(false) {
-                time::sleep(WATCH_INTERVAL).await;
-            }
-            Terminated::new(actor.path(), actor.uid(), StopReason::AlreadyStopped, None)
-        }))
+        Some(watch_name::<P>(self.directory.reference(self.path.clone())))
     }
+}
+
+/// Polls the name behind a reference until it is gone.
+pub(in crate::grain) fn watch_name<P: WireProtocol + Send>(
+    actor: ActorRef<P>,
+) -> BoxFuture<'static, Terminated> {
+    Box::pin(async move {
+        while check(&actor).await != Ok(false) {
+            time::sleep(WATCH_INTERVAL).await;
+        }
+        Terminated::new(actor.path(), actor.uid(), StopReason::AlreadyStopped, None)
+    })
 }

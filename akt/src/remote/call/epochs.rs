@@ -49,10 +49,10 @@ impl Remote {
         self.core.epochs.observe((scope, epoch));
     }
 
-    /// Waits until the connected peers have received everything queued so far.
+    /// Waits until the connected peers in this datacenter have received everything queued so far.
     pub(crate) async fn flush_all(&self) {
         let mut peers = self.core.all_peers();
-        peers.retain(|peer| peer.is_linked());
+        peers.retain(|peer| peer.is_linked() && !peer.is_foreign());
         join_all(peers.iter().map(|peer| peer.flush())).await;
     }
 }

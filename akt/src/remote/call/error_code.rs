@@ -32,6 +32,9 @@ const STORE: u32 = 22;
 const REPLY_NOT_SENT: u32 = 23;
 const UNAUTHORIZED: u32 = 24;
 const NO_QUORUM: u32 = 25;
+const DATACENTER_UNREACHABLE: u32 = 26;
+const DATACENTER_TABLE_STALE: u32 = 27;
+const WRONG_DATACENTER: u32 = 28;
 /// A flag on the code of the error that a forwarded ask failed with.
 const FORWARD_FAILED: u32 = 1 << 16;
 
@@ -89,6 +92,13 @@ pub(crate) fn fault_frame(header: Header, fault: &AskFault) -> Vec<u8> {
         AskFault::NotSent(SendFault::LocalOnly) => LOCAL_ONLY,
         AskFault::NotSent(SendFault::Unauthorized) => UNAUTHORIZED,
         AskFault::NotSent(SendFault::NoQuorum) => NO_QUORUM,
+        AskFault::NotSent(SendFault::DatacenterUnreachable(name)) => {
+            with_text(&mut text, name, DATACENTER_UNREACHABLE)
+        }
+        AskFault::NotSent(SendFault::DatacenterTableStale) => DATACENTER_TABLE_STALE,
+        AskFault::NotSent(SendFault::WrongDatacenter(name)) => {
+            with_text(&mut text, name, WRONG_DATACENTER)
+        }
         AskFault::NotSent(SendFault::NotRemote) => NOT_REMOTE,
         AskFault::NotSent(SendFault::Backpressure) => BACKPRESSURE,
         AskFault::NotSent(SendFault::NoGrains) => NO_GRAINS,
@@ -132,6 +142,9 @@ pub(crate) fn fault_of(frame: &Frame) -> AskFault {
     let fault = match code & !FORWARD_FAILED {
         UNAUTHORIZED => SendFault::Unauthorized.into(),
         NO_QUORUM => SendFault::NoQuorum.into(),
+        DATACENTER_UNREACHABLE => SendFault::DatacenterUnreachable(text()).into(),
+        DATACENTER_TABLE_STALE => SendFault::DatacenterTableStale.into(),
+        WRONG_DATACENTER => SendFault::WrongDatacenter(text()).into(),
         TIMEOUT => AskFault::Timeout,
         STOPPED => AskFault::Stopped,
         NO_REPLY => AskFault::NoReply,

@@ -7,10 +7,11 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use crate::actor::{AskFault, PendingReply, SendFault};
+use crate::actor::{AskFault, InboundCall, PendingReply, SendFault, Unsent, WireProtocol};
 use crate::base::time;
 use crate::dispatch::task;
 use crate::remote::Remote;
+use crate::remote::call::outbound::{self, Target};
 use crate::remote::core::Core;
 use crate::remote::peer::{Peer, Waiting};
 use crate::remote::proto::frame::{grain_lane, set_timeout};
@@ -24,8 +25,28 @@ pub(crate) trait Reroute: Send + Sync {
 }
 
 impl Remote {
-    pub(crate) fn set_reroute(&self, reroute: Arc<dyn Reroute>) {
-        let _ = self.core.reroute.set(reroute);
+    /// Like [`send`](Self::send), with failover for an ask.
+    pub(crate) fn send_routed<P: WireProtocol>(
+        &self,
+        to: SocketAddr,
+        target: Target<'_>,
+        message: P,
+        reroute: &Arc<dyn Reroute>,
+    ) -> Result<(), Unsent<P>> {
+        let peer = self.core.peer(to);
+        let method_map = self.core.announced::<P>(&peer);
+        outbound::send(&peer, target, &method_map, message, Some(reroute))
+    }
+
+    /// Like [`send_routed`](Self::send_routed), for a call that is already serialized.
+    pub(crate) fn forward_routed(
+        &self,
+        to: SocketAddr,
+        target: Target<'_>,
+        call: InboundCall,
+        reroute: &Arc<dyn Reroute>,
+    ) -> Result<(), (SendFault, InboundCall)> {
+        outbound::forward(&self.core.peer(to), target, call, Some(reroute))
     }
 }
 

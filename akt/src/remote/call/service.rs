@@ -107,6 +107,13 @@ impl Remote {
             .insert(MethodId::of(R::NAME), (R::REQUIRES, Arc::new(handler)));
     }
 
+    /// Waits until a request with this ordering key would be queued, or the node is unreachable.
+    #[cfg(any(feature = "crdt", feature = "pubsub"))]
+    pub(crate) async fn wait_for_capacity(&self, to: SocketAddr, key: u64) {
+        // The request then reports the failure.
+        let _ = self.core.peer(to).capacity(key).await;
+    }
+
     /// Queues a request immediately, and returns a future of the response.
     pub(crate) fn request<R: Request>(
         &self,

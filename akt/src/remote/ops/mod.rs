@@ -42,6 +42,9 @@ pub enum OperationError {
     /// No member qualifies for the requested placement.
     #[error("no member hosts this kind and matches the placement")]
     NoNode,
+    /// No datacenter that matches the placement is active.
+    #[error("no active datacenter matches the placement")]
+    NoDatacenter,
     /// The control log has reached its limit on names, schedules or their total size.
     #[error("too many cluster-wide names or schedules; use grains for large numbers of entities")]
     Full,

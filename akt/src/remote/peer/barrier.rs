@@ -93,16 +93,19 @@ impl Remote {
         }
     }
 
-    /// Returns the addresses of the connected clients.
+    /// Returns the addresses of the connected clients and foreign nodes.
     pub(crate) fn clients(&self) -> Vec<SocketAddr> {
         let peers = self.core.all_peers().into_iter();
-        let clients = peers.filter(|peer| is_client(peer.addr) && peer.is_linked());
+        let clients =
+            peers.filter(|peer| (is_client(peer.addr) || peer.is_foreign()) && peer.is_linked());
         clients.map(|peer| peer.addr).collect()
     }
 
     /// Waits until the calls that this node has forwarded so far have arrived.
     pub(crate) async fn flush_forwarded(&self) {
-        let peers = self.core.all_peers();
+        let mut peers = self.core.all_peers();
+        // The lanes to a foreign node may be held until that node has flushed its own.
+        peers.retain(|peer| !peer.is_foreign());
         join_all(peers.iter().map(|peer| peer.flush_forwarded())).await;
     }
 }

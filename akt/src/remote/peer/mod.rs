@@ -100,6 +100,8 @@ pub(crate) struct Peer {
     /// Why the last dial was refused, if it was.
     pub(super) refusal: Mutex<Option<(RefusalReason, Arc<str>)>>,
     pub(super) route: Mutex<Route>,
+    /// Set if the latest handshake showed the peer to be in another datacenter.
+    datacenter: Mutex<Option<Arc<str>>>,
     pub(super) flow: flow::Flow,
     pub(super) backlog: backlog::Backlog,
     pub(super) propagator: Option<Arc<dyn Propagator>>,
@@ -149,6 +151,7 @@ impl Peer {
             features: AtomicU64::new(0),
             relays: Arc::default(),
             route: Mutex::default(),
+            datacenter: Mutex::default(),
             flow: flow::Flow::default(),
             backlog: backlog::Backlog::new(Arc::clone(&core.backlog)),
             propagator: core.hooks.propagator.clone(),
@@ -447,6 +450,9 @@ impl Peer {
     /// drops it if there is a backlog.
     pub(crate) fn gossip(&self, payload: &Bytes) {
         let open = self.association.lock().open();
+        if open.is_some() && self.is_foreign() {
+            return;
+        }
         if let Some(ticket) = open {
             let connection = self.connections.lock().get(&ticket).cloned();
             if let Some(connection) = connection
@@ -512,20 +518,35 @@ impl Peer {
     }
 
     /// Applies the result of a handshake.
-    pub(super) fn negotiated(&self, hello: &Hello) {
+    pub(super) fn negotiated(&self, hello: &Hello, foreign: Option<&str>) {
+        *self.datacenter.lock() = foreign.map(Arc::from);
         let limit = hello.terms.message_limit.unwrap_or(usize::MAX);
         self.features.store(hello.features, Ordering::Relaxed);
         self.message_limit
             .store(limit.min(self.options.message_bytes), Ordering::Relaxed);
-        *self.refusal.lock() = hello.terms.denies_join.then(|| {
-            (
-                RefusalReason::Unauthorized,
-                "this node's certificate is not authorized to join".into(),
-            )
-        });
+        *self.refusal.lock() = match foreign {
+            Some(foreign) => Some((
+                RefusalReason::Cluster,
+                format!("it is in datacenter `{foreign}`; use seeds of this datacenter").into(),
+            )),
+            None => hello.terms.denies_join.then(|| {
+                (
+                    RefusalReason::Unauthorized,
+                    "this node's certificate is not authorized to join".into(),
+                )
+            }),
+        };
         let mut route = self.route.lock();
         route.alias_of = None;
         route.via = route.via.take().or_else(|| hello.terms.host.clone());
+    }
+
+    pub(super) fn datacenter(&self) -> Option<Arc<str>> {
+        self.datacenter.lock().clone()
+    }
+
+    pub(super) fn is_foreign(&self) -> bool {
+        self.datacenter.lock().is_some()
     }
 
     pub(super) fn message_limit(&self) -> usize {

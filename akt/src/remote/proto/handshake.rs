@@ -143,6 +143,8 @@ pub(crate) struct Terms {
     pub(crate) host: Option<String>,
     /// The receiver's certificate does not permit it to join the cluster.
     pub(crate) denies_join: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) datacenter: Option<String>,
 }
 
 /// Hashes a serialized sample, to check that two nodes use the same rkyv format.
@@ -234,6 +236,16 @@ impl Hello {
         })
     }
 
+    /// Returns the peer's datacenter if both nodes name one and they differ.
+    pub(crate) fn foreign<'a>(&self, theirs: &'a Self) -> Option<&'a str> {
+        let ours = self.terms.datacenter.as_deref()?;
+        theirs
+            .terms
+            .datacenter
+            .as_deref()
+            .filter(|theirs| *theirs != ours)
+    }
+
     /// Checks compatibility with `theirs`. Checks that depend on connection state are in `link`.
     pub(crate) fn judge(&self, theirs: &Self) -> Result<(), Refusal> {
         let (ours, other) = (self.versions, theirs.versions);
@@ -244,7 +256,7 @@ impl Hello {
             );
             return Err(Refusal::new(RefusalReason::Version, text));
         }
-        if self.cluster != theirs.cluster {
+        if self.cluster != theirs.cluster && self.foreign(theirs).is_none() {
             let text = format!(
                 "this node belongs to the cluster `{}`, the other one to `{}`; give both the same cluster_id",
                 self.cluster, theirs.cluster

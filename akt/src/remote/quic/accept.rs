@@ -93,7 +93,7 @@ impl Core {
         Ok((certificate, permissions))
     }
 
-    pub(super) fn permissions_of(&self, certificate: &PeerCertificate) -> Permissions {
+    pub(in crate::remote) fn permissions_of(&self, certificate: &PeerCertificate) -> Permissions {
         let mut permissions = Permissions::NONE;
         contain(|| permissions = (self.hooks.authorize)(certificate));
         permissions
@@ -173,8 +173,10 @@ impl Core {
             return Err(unauthorized());
         }
         self.hello.judge(&opened.hello)?;
+        opened.permissions = self.admit_across(&opened.hello, certificate)?;
+        let is_foreign = self.foreign(&opened.hello).is_some();
         let node = &mut opened.hello.node;
-        if opened.permissions != Permissions::MEMBER {
+        if opened.permissions != Permissions::MEMBER && !is_foreign {
             node.addr = restricted_addr(certificate.holder(), node.addr);
         }
         let slots = if is_client(node.addr) {

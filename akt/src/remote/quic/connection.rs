@@ -14,6 +14,7 @@ use crate::remote::ConnectionEvent;
 use crate::remote::authorize::Permissions;
 use crate::remote::call::caller::Caller;
 use crate::remote::core::Core;
+use crate::remote::node_id::is_client;
 use crate::remote::peer::Peer;
 use crate::remote::proto::association::CONTROL_LANE;
 use crate::remote::proto::handshake::Hello;
@@ -55,7 +56,15 @@ pub(super) async fn run(
         permissions,
     } = established;
     let node = hello.node;
-    peer.negotiated(&hello);
+    peer.negotiated(&hello, core.foreign(&hello));
+    if let Some(datacenter) = hello
+        .terms
+        .datacenter
+        .as_ref()
+        .filter(|_| is_client(core.id.addr))
+    {
+        core.datacenter.get_or_init(|| datacenter.clone());
+    }
     let caller = Arc::new(Caller::new(
         Arc::clone(&peer),
         node,

@@ -85,7 +85,7 @@ impl Core {
         }
     }
 
-    async fn open(&self, peer: &Peer) -> Result<Established, Why> {
+    async fn open(self: &Arc<Self>, peer: &Peer) -> Result<Established, Why> {
         if peer.addr == self.id.addr {
             let text = format!(
                 "{} is this node's own address; send to its actors through local references",
@@ -108,26 +108,38 @@ impl Core {
         self.introduce(self.connect(peer, false).await?.0).await
     }
 
-    async fn introduce(&self, connection: quinn::Connection) -> Result<Established, Why> {
-        let introduced = async {
-            let (_, permissions) = self.authorize(&connection)?;
-            if permissions != Permissions::MEMBER {
-                return Err(Refusal::new(
-                    RefusalReason::Unauthorized,
-                    "the peer's certificate is not authorized for a member",
-                )
-                .into());
-            }
-            handshake::introduce(&connection, &self.hello(), self.options.message_bytes).await
+    async fn introduce(
+        self: &Arc<Self>,
+        connection: quinn::Connection,
+    ) -> Result<Established, Why> {
+        let not_a_member = || {
+            let text = "the peer's certificate is not authorized for a member";
+            Why::from(Refusal::new(RefusalReason::Unauthorized, text))
         };
-        let (hello, control) = introduced
+        let introduced = async {
+            let (certificate, granted) = self.authorize(&connection)?;
+            // Only the handshake shows whether the peer is foreign.
+            let may_be_foreign = self.hooks.boundary.is_some() && granted != Permissions::NONE;
+            if granted != Permissions::MEMBER && !may_be_foreign {
+                return Err(not_a_member());
+            }
+            let (hello, control) =
+                handshake::introduce(&connection, &self.hello(), self.options.message_bytes)
+                    .await?;
+            let permissions = self.admit_across(&hello, &certificate)?;
+            if permissions != Permissions::MEMBER && self.foreign(&hello).is_none() {
+                return Err(not_a_member());
+            }
+            Ok((hello, control, permissions))
+        };
+        let (hello, control, permissions) = introduced
             .await
             .inspect_err(|why| connection.close(CLOSE_CODE, why.text.as_bytes()))?;
         Ok(Established {
             connection,
             hello,
             control,
-            permissions: Permissions::MEMBER,
+            permissions,
         })
     }
 

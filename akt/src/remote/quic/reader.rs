@@ -73,8 +73,9 @@ impl Readers {
             barriers: 0,
             count: 0,
         };
-        // A member's control lane carries no calls, and must not wait for them.
-        let is_exempt = is_control && caller.permissions == Permissions::MEMBER;
+        // A node's control lane carries no calls, and must not wait for them.
+        let is_exempt =
+            is_control && (caller.permissions == Permissions::MEMBER || peer.is_foreign());
         if let Err(StreamEnd::Violation(text)) = lane.run(frames, is_exempt).await {
             tracing::warn!(peer = %caller.node, violation = %text, "protocol violation by peer");
             connection.close(CLOSE_CODE, text.as_bytes());

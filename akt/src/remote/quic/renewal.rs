@@ -138,10 +138,12 @@ impl Shared {
             return None;
         }
         let certificate = PeerCertificate::new(&chain, own.accepts_as_node(&chain))?;
+        let foreign = self.peer.datacenter();
+        let permissions = self.core.permissions_in(foreign.as_deref(), &certificate);
         let keeps_address = caller.permissions == Permissions::MEMBER
+            || foreign.is_some()
             || self.connection.side().is_client()
             || restricted_addr(certificate.holder(), caller.node.addr) == caller.node.addr;
-        (keeps_address && self.core.permissions_of(&certificate) == caller.permissions)
-            .then_some(chain)
+        (keeps_address && permissions == Ok(caller.permissions)).then_some(chain)
     }
 }

@@ -22,6 +22,7 @@ use crate::actor::{
 };
 use crate::remote::core::Core;
 use crate::remote::refs::grain::{NAMED, UntypedGrain, untyped_reference};
+use crate::remote::refs::qualified::{QUALIFIED, globalize, localize, unqualify};
 use crate::remote::refs::target::RemoteActor;
 use crate::remote::{NodeId, Remote};
 use crate::system::ActorSystem;
@@ -93,7 +94,7 @@ impl<R: TypedRef<Protocol: WireProtocol>> MessageCodec<R> for Reference {
     }
 
     fn decode(bytes: &[u8]) -> Result<R, CodecError> {
-        match str::from_utf8(bytes)?.parse()? {
+        match read_address(str::from_utf8(bytes)?)? {
             Address::Here(place) => {
                 loopback::kept(place).ok_or_else(|| "target not found in this process".into())
             }
@@ -103,11 +104,9 @@ impl<R: TypedRef<Protocol: WireProtocol>> MessageCodec<R> for Reference {
                 uid,
                 path,
             } => find(node, run, uid, path, Told::default()).map(R::from_actor_ref),
-            Address::Grain { kind: NAMED, key } => Ok(R::from_actor_ref(untyped_reference(
-                &Remote { core: reading()? },
-                NAMED,
-                key,
-            ))),
+            Address::Grain { kind, key } if is_named(kind, &key) => Ok(R::from_actor_ref(
+                untyped_reference(&Remote { core: reading()? }, kind, key),
+            )),
             Address::Grain { .. } => {
                 Err("expected an actor reference, found a grain reference".into())
             }
@@ -128,7 +127,7 @@ impl<R: ContractRef> MessageCodec<R> for NarrowReference {
 
     fn decode(bytes: &[u8]) -> Result<R, CodecError> {
         let (told, address) = Told::split(str::from_utf8(bytes)?)?;
-        let actor = match address.parse()? {
+        let actor = match read_address(address)? {
             Address::Here(place) => {
                 return loopback::kept(place)
                     .ok_or_else(|| "target not found in this process".into());
@@ -150,6 +149,20 @@ impl<R: ContractRef> MessageCodec<R> for NarrowReference {
         };
         Ok(R::from_narrow_ref(actor.into()))
     }
+}
+
+fn is_named(kind: u64, key: &[u8]) -> bool {
+    kind == NAMED || (kind == QUALIFIED && matches!(unqualify(key), Some((_, NAMED, _))))
+}
+
+/// Parses an address as this node sees it.
+pub(crate) fn read_address(text: &str) -> Result<Address, CodecError> {
+    Ok(match text.parse()? {
+        address @ Address::Grain {
+            kind: QUALIFIED, ..
+        } => localize(address, node().as_deref().and_then(Core::datacenter)),
+        address => address,
+    })
 }
 
 /// Serializes the address of a reference's target.
@@ -178,7 +191,10 @@ where
 
 fn address<P: WireProtocol>(actor: &ActorRef<P>) -> Result<Address, CodecError> {
     if let Some(address) = actor.address() {
-        return Ok(address);
+        return Ok(globalize(
+            address,
+            node().as_deref().and_then(Core::datacenter),
+        ));
     }
     let Some(local) = actor.local() else {
         return Err("cannot serialize a reference to several actors or to an actor of another protocol; send a direct actor reference".into());

@@ -2,4 +2,5 @@
 
 pub(super) mod actor;
 pub(super) mod grain;
+pub(super) mod qualified;
 pub(super) mod target;

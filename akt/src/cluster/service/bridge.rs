@@ -1,0 +1,63 @@
+//! The way from a service to its counterpart in another datacenter.
+//!
+//! A node sends everything for one datacenter to one of its members, the *gateway*, which passes it
+//! on within its cluster. So each message crosses the link once.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+
+use crate::base::{limits, time};
+use crate::cluster::Cluster;
+use crate::remote::{Remote, Request, hash_of};
+
+/// The system extension that lists the datacenters to replicate with.
+#[cfg_attr(
+    not(feature = "datacenter"),
+    allow(dead_code, reason = "added only by `datacenter`")
+)]
+pub(crate) struct Bridges(pub(crate) Vec<Bridge>);
+
+#[derive(Clone)]
+pub(crate) struct Bridge {
+    pub(crate) datacenter: Arc<str>,
+    /// Returns the members that can be called now.
+    pub(crate) members: Arc<dyn Fn() -> Vec<SocketAddr> + Send + Sync>,
+}
+
+impl Bridge {
+    /// Returns the bridges of a service that shares the names with these prefixes.
+    pub(crate) fn all(cluster: &Cluster, prefixes: &[String]) -> Vec<Self> {
+        let bridges = cluster.system().extension::<Bridges>();
+        let bridges = bridges.filter(|_| !prefixes.is_empty());
+        bridges.map_or_else(Vec::new, |bridges| bridges.0.clone())
+    }
+
+    pub(crate) fn reaches(&self, gateway: SocketAddr) -> bool {
+        (self.members)().contains(&gateway)
+    }
+
+    /// Waits until a member replies to `probe`, which shows that it runs the service. Each node
+    /// prefers its own gateway, to spread the load.
+    pub(crate) async fn connect<R: Request + Sync>(
+        &self,
+        remote: &Remote,
+        probe: &R,
+    ) -> (SocketAddr, R::Response) {
+        loop {
+            let mut members = (self.members)();
+            let me = remote.local_addr();
+            members.sort_by_cached_key(|addr| hash_of(0, format!("{me} {addr}").as_bytes()));
+            for addr in members {
+                let reply = time::within(limits::DATACENTER_TIMEOUT, remote.request(addr, probe));
+                if let Some(Ok(reply)) = reply.await {
+                    return (addr, reply);
+                }
+            }
+            time::sleep(limits::SERVICE_RETRY).await;
+        }
+    }
+}
+
+pub(crate) fn has_prefix(prefixes: &[String], name: &str) -> bool {
+    prefixes.iter().any(|prefix| name.starts_with(prefix))
+}

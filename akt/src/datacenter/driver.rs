@@ -1,0 +1,249 @@
+//! Reads the control plane, and keeps the local datacenter's record in it.
+//!
+//! There is no elected writer. A node writes the record if it is missing or outdated, or if its
+//! version has not changed for a third of the TTL. The version check makes one of them win.
+
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+use futures_util::future::join3;
+use parking_lot::Mutex;
+use tokio::sync::{Notify, watch};
+
+use crate::base::limits;
+use crate::base::time::{self, Instant};
+use crate::cluster::MemberStatus;
+use crate::datacenter::state::SharedState;
+use crate::datacenter::table::Listing;
+use crate::datacenter::{ControlPlaneError, DatacenterConfig, Record, State, Table};
+use crate::dispatch::task::{self, TaskHandle};
+use crate::grain::Grains;
+use crate::grain::client::Links;
+use crate::remote::Remote;
+use crate::system::{ActorSystem, Phase};
+
+pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(10);
+
+/// The system extension through which handlers find the driver.
+struct Registered(Weak<Driver>);
+
+pub(super) struct Driver {
+    config: DatacenterConfig,
+    pub(super) grains: Grains,
+    pub(super) remote: Remote,
+    pub(super) links: Arc<Links>,
+    pub(super) state: SharedState,
+    listing: Mutex<Listing>,
+    /// Signals each successful read.
+    reads: watch::Sender<()>,
+    /// Starts the next refresh early.
+    pub(super) refresh_now: Notify,
+}
+
+impl Driver {
+    pub(super) fn of(system: &ActorSystem) -> Option<Arc<Self>> {
+        system.extension::<Registered>()?.0.upgrade()
+    }
+
+    /// Starts the driver, and briefly waits for the table and the connections.
+    pub(super) async fn start(
+        config: DatacenterConfig,
+        grains: &Grains,
+    ) -> Result<Arc<Self>, String> {
+        let (cluster, system) = (grains.cluster(), grains.cluster().system());
+        let (remote, links) = cluster
+            .remote()
+            .zip(grains.links())
+            .ok_or("remoting is not configured for a datacenter")?;
+        links.set_stale(config.max_staleness.is_some());
+        let driver = Arc::new(Self {
+            state: SharedState::new(cluster, remote, config.record.state),
+            config,
+            grains: grains.clone(),
+            remote: remote.clone(),
+            links: Arc::clone(links),
+            listing: Mutex::default(),
+            reads: watch::Sender::default(),
+            refresh_now: Notify::new(),
+        });
+        // A member that does not reply is asked again later.
+        let _ = driver.state.sync_all().await;
+        system.insert_extension(Arc::new(Registered(Arc::downgrade(&driver))));
+        system.expose(&driver, Self::table);
+        super::spawn::serve(&driver);
+        #[cfg(any(feature = "crdt", feature = "pubsub"))]
+        driver.add_bridges();
+
+        let (running, closing) = (Arc::clone(&driver), Arc::clone(&driver));
+        let task = TaskHandle::new(&task::spawn_on(system.runtime(), async move {
+            join3(
+                running.refresh_forever(),
+                running.sync_forever(),
+                running.track_staleness(),
+            )
+            .await;
+        }));
+        drop(
+            system.on_shutdown_of_part(Phase::CLOSE, "datacenter", || async move {
+                drop(task);
+                time::within(limits::SERVICE_FLUSH_TIMEOUT, closing.deactivate()).await;
+            }),
+        );
+        time::within(limits::DATACENTER_TIMEOUT, driver.first_contact()).await;
+        match driver.table().error {
+            Some(error @ ControlPlaneError::Config(_)) => Err(error.to_string()),
+            _ => Ok(driver),
+        }
+    }
+
+    #[cfg(any(feature = "crdt", feature = "pubsub"))]
+    fn add_bridges(&self) {
+        use crate::cluster::service::bridge::{Bridge, Bridges};
+        use crate::remote::Permissions;
+
+        let trusted = self
+            .remote
+            .boundary()
+            .into_iter()
+            .flat_map(|boundary| &boundary.trusted);
+        let replicating =
+            trusted.filter(|trust| trust.permissions.contains(Permissions::REPLICATE));
+        let bridges = replicating.map(|trust| {
+            let members = Arc::downgrade(&self.links.members(&trust.datacenter));
+            Bridge {
+                datacenter: Arc::clone(&trust.datacenter),
+                members: Arc::new(move || {
+                    members
+                        .upgrade()
+                        .and_then(|members| members.usable().ok())
+                        .unwrap_or_default()
+                }),
+            }
+        });
+        self.remote
+            .system()
+            .insert_extension(Arc::new(Bridges(bridges.collect())));
+    }
+
+    async fn first_contact(&self) {
+        loop {
+            let table = self.table();
+            let mut listed = table
+                .datacenters
+                .iter()
+                .filter(|info| info.is_trusted && info.record.state != State::Inactive);
+            if table.error.is_some()
+                || (self.listing.lock().has_finished && listed.all(|info| info.problem.is_none()))
+            {
+                return;
+            }
+            time::sleep(POLL_INTERVAL).await;
+        }
+    }
+
+    pub(super) fn table(&self) -> Table {
+        let members = self.grains.cluster().members().len();
+        self.listing
+            .lock()
+            .table(self.record(), members, &self.links)
+    }
+
+    /// Returns the record that this node would publish now.
+    fn record(&self) -> Record {
+        let record = self.config.record.clone().state(self.state.get());
+        if !record.endpoints.is_empty() {
+            return record;
+        }
+        let members = self.grains.cluster().members();
+        let up = members
+            .iter()
+            .filter(|member| member.status == MemberStatus::Up);
+        record.endpoints(
+            up.map(|member| member.node.addr)
+                .take(limits::DATACENTER_ENDPOINTS),
+        )
+    }
+
+    async fn refresh_forever(&self) {
+        let timeout = (self.config.control_plane.ttl() / 2)
+            .clamp(limits::DATACENTER_TIMEOUT, limits::DATACENTER_TIMEOUT * 4);
+        let mut seen = None;
+        loop {
+            let timed_out = || Err(ControlPlaneError::Unavailable("timed out".into()));
+            let result = time::within(timeout, self.refresh(&mut seen)).await;
+            self.listing
+                .lock()
+                .finish(result.unwrap_or_else(timed_out).err());
+            time::within(self.config.interval(), self.refresh_now.notified()).await;
+        }
+    }
+
+    /// `seen` is the version of the local record, and when this node first saw it.
+    async fn refresh(&self, seen: &mut Option<(u64, Instant)>) -> Result<(), ControlPlaneError> {
+        let (plane, record) = (&self.config.control_plane, self.record());
+        let (mut version, stored) = self.read().await?;
+        // The first version that a node sees may be about to expire.
+        let is_due = seen.is_none_or(|(known, since)| {
+            Some(known) == version && since.elapsed() >= plane.ttl() / 3
+        });
+
+        if (is_due || stored.as_ref() != Some(&record)) && !self.grains.cluster().is_leaving() {
+            plane.put(&record.name, &record.encode(), version).await?;
+            version = self.read().await?.0;
+        }
+        if version != seen.map(|(known, _)| known) {
+            *seen = version.map(|version| (version, time::now()));
+        }
+        Ok(())
+    }
+
+    /// Updates the table, and returns the version and content of the local record.
+    async fn read(&self) -> Result<(Option<u64>, Option<Record>), ControlPlaneError> {
+        let entries = self.config.control_plane.list().await?;
+        if entries.len() > limits::DATACENTERS {
+            let reason = format!("more than {} records", limits::DATACENTERS);
+            return Err(ControlPlaneError::Unavailable(reason));
+        }
+        self.listing.lock().update(&entries, &self.links);
+        self.reads.send_replace(());
+        let own = entries.iter().find(|entry| entry.name == *self.links.local);
+        let record = own.and_then(|entry| Record::decode(&entry.name, &entry.value).ok());
+        Ok((own.map(|entry| entry.version), record))
+    }
+
+    async fn sync_forever(&self) {
+        loop {
+            time::sleep(self.config.interval()).await;
+            self.state.sync_any().await;
+        }
+    }
+
+    async fn track_staleness(&self) {
+        let Some(max) = self.config.max_staleness else {
+            return;
+        };
+        let mut reads = self.reads.subscribe();
+        // The first read may have finished already.
+        self.links.set_stale(self.table().age.is_none());
+        loop {
+            let has_read = time::within(max, reads.changed()).await.is_some();
+            self.links.set_stale(!has_read);
+        }
+    }
+
+    /// Marks the record inactive if this node was the last member.
+    async fn deactivate(&self) -> Result<(), ControlPlaneError> {
+        let members = self.grains.cluster().members();
+        if members
+            .iter()
+            .all(|member| member.node == self.remote.node())
+        {
+            let (record, version) = (self.record().state(State::Inactive), self.read().await?.0);
+            self.config
+                .control_plane
+                .put(&record.name, &record.encode(), version)
+                .await?;
+        }
+        Ok(())
+    }
+}

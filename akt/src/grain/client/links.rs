@@ -1,0 +1,144 @@
+//! A node's views of the other datacenters, and the choice of datacenter for a grain call.
+#![cfg_attr(
+    not(feature = "datacenter"),
+    allow(dead_code, reason = "configured only by `datacenter`")
+)]
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use super::{ClientTarget, Leaving, Members};
+use crate::actor::{ActorPath, ActorRef, SendFault, TypedRef, WireProtocol};
+use crate::base::panic::contain;
+use crate::grain::spec::kind_of;
+use crate::grain::{Grain, GrainExt};
+use crate::remote::{NAMED, QUALIFIED, Remote, unqualify};
+
+/// Maps the encoded key of a grain to the name of its datacenter.
+pub(in crate::grain) type Home = Box<dyn Fn(&[u8]) -> Option<String> + Send + Sync>;
+
+pub(crate) struct Links {
+    remote: Remote,
+    pub(crate) local: Arc<str>,
+    /// One for each trusted datacenter.
+    pub(crate) others: BTreeMap<Arc<str>, Arc<Members>>,
+    homes: BTreeMap<u64, Home>,
+}
+
+pub(in crate::grain) struct Destination<'a> {
+    /// `None` for this datacenter.
+    pub(in crate::grain) datacenter: Option<String>,
+    pub(in crate::grain) kind: u64,
+    pub(in crate::grain) key: &'a [u8],
+}
+
+impl Links {
+    /// Returns `None` if the node is not in a datacenter.
+    pub(in crate::grain) fn start(
+        remote: &Remote,
+        homes: BTreeMap<u64, Home>,
+    ) -> Option<Arc<Self>> {
+        let boundary = remote.boundary()?;
+        let others = boundary.trusted.iter().map(|trust| {
+            let members = Members::new(remote, Some(Arc::clone(&trust.datacenter)));
+            members.run();
+            (Arc::clone(&trust.datacenter), members)
+        });
+        let links = Arc::new(Self {
+            remote: remote.clone(),
+            local: Arc::clone(&boundary.local),
+            others: others.collect(),
+            homes,
+        });
+        let weak = Arc::downgrade(&links);
+        remote.handle(move |node, Leaving| {
+            let members = weak.upgrade().and_then(|links| {
+                let datacenter = links.remote.datacenter_of(node.addr)?;
+                links.others.get(&datacenter).cloned()
+            });
+            async move {
+                if let Some(members) = members {
+                    members.divert_from(node).await;
+                }
+            }
+        });
+        Some(links)
+    }
+
+    /// Returns the members of another datacenter. One that is not trusted never has any.
+    pub(crate) fn members(&self, datacenter: &str) -> Arc<Members> {
+        let known = self.others.get(datacenter).cloned();
+        known.unwrap_or_else(|| Members::new(&self.remote, Some(datacenter.into())))
+    }
+
+    /// Returns the home of a grain if its kind has one and it is another datacenter.
+    pub(in crate::grain) fn foreign_home(&self, kind: u64, key: &[u8]) -> Option<String> {
+        let home = self.homes.get(&kind)?;
+        // After a panic, no datacenter may activate the grain.
+        let mut name = Some(String::new());
+        contain(|| name = home(key));
+        name.filter(|name| **name != *self.local)
+    }
+
+    /// Returns where a serialized call must go.
+    pub(in crate::grain) fn destination<'a>(&self, kind: u64, key: &'a [u8]) -> Destination<'a> {
+        let qualified = (kind == QUALIFIED).then(|| unqualify(key)).flatten();
+        let (named, kind, key) = qualified.unwrap_or((&self.local, kind, key));
+        let datacenter = if self.homes.contains_key(&kind) {
+            self.foreign_home(kind, key)
+        } else {
+            (*named != *self.local).then(|| named.to_owned())
+        };
+        Destination {
+            datacenter,
+            kind,
+            key,
+        }
+    }
+
+    /// Returns a reference to a grain in `datacenter`, or in its home if its kind has one.
+    pub(crate) fn grain<G: Grain>(&self, datacenter: &str, key: G::Key) -> G::Ref {
+        if *datacenter == *self.local || self.homes.contains_key(&kind_of::<G>().id) {
+            return self.remote.system().grain::<G>(key);
+        }
+        TypedRef::from_actor_ref(ClientTarget::grain::<G>(self.members(datacenter), &key))
+    }
+
+    /// Returns a reference to a cluster-wide name in another datacenter.
+    pub(crate) fn named<P: WireProtocol + Send>(
+        &self,
+        datacenter: &str,
+        path: &str,
+    ) -> ActorRef<P> {
+        let path = path.strip_prefix("/user/").unwrap_or(path);
+        ActorRef::from_target(Arc::new(ClientTarget {
+            members: self.members(datacenter),
+            kind: NAMED,
+            key: Ok(path.into()),
+            path: ActorPath::new(ActorPath::resolve(path)),
+        }))
+    }
+
+    pub(crate) fn set_stale(&self, is_stale: bool) {
+        for members in self.others.values() {
+            members.is_stale.store(is_stale, Ordering::Relaxed);
+        }
+    }
+}
+
+impl Members {
+    pub(crate) fn set_contacts(&self, contacts: &[String]) {
+        if *self.contacts.borrow() != contacts {
+            self.contacts.send_replace(contacts.to_vec());
+        }
+    }
+
+    /// Returns why no member can be called, or `None` if one can.
+    pub(crate) fn problem(&self) -> Option<String> {
+        let fault = self.usable().err()?;
+        let cause = self.failure.lock().clone();
+        let cause = cause.filter(|_| fault != SendFault::DatacenterTableStale);
+        Some(cause.unwrap_or_else(|| fault.to_string()))
+    }
+}

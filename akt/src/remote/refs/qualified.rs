@@ -1,0 +1,59 @@
+//! Grain addresses that name a datacenter.
+//!
+//! Each datacenter can have a grain with the same kind and key, so a serialized reference must say
+//! which one it means. It does so with a reserved kind, which any node can route like a grain.
+//!
+//! ```text
+//! key = length:u8 datacenter kind:u64 key
+//! ```
+
+use crate::actor::refs::address::Address;
+use crate::wire::stable_id;
+
+pub(crate) const QUALIFIED: u64 = stable_id("akt.datacenter.grain");
+
+/// Returns the key of kind [`QUALIFIED`] that stands for a grain in `datacenter`.
+pub(crate) fn qualify(datacenter: &str, kind: u64, key: &[u8]) -> Vec<u8> {
+    let length = u8::try_from(datacenter.len()).unwrap_or(u8::MAX);
+    [&[length], datacenter.as_bytes(), &kind.to_le_bytes(), key].concat()
+}
+
+/// Splits a key of kind [`QUALIFIED`] into the datacenter, the kind and the key.
+pub(crate) fn unqualify(key: &[u8]) -> Option<(&str, u64, &[u8])> {
+    let (length, rest) = key.split_first()?;
+    let (datacenter, rest) = rest.split_at_checked(usize::from(*length))?;
+    let (kind, key) = rest.split_first_chunk()?;
+    Some((
+        str::from_utf8(datacenter).ok()?,
+        u64::from_le_bytes(*kind),
+        key,
+    ))
+}
+
+/// Adds the local datacenter to the address of a local grain.
+pub(super) fn globalize(address: Address, local: Option<&str>) -> Address {
+    match (address, local) {
+        (Address::Grain { kind, key }, Some(local)) if kind != QUALIFIED => Address::Grain {
+            kind: QUALIFIED,
+            key: qualify(local, kind, &key),
+        },
+        (address, _) => address,
+    }
+}
+
+/// Removes the datacenter from an address if it is the local one, or if this node has none.
+pub(super) fn localize(address: Address, local: Option<&str>) -> Address {
+    if let Address::Grain {
+        kind: QUALIFIED,
+        key,
+    } = &address
+        && let Some((datacenter, kind, key)) = unqualify(key)
+        && local.is_none_or(|local| local == datacenter)
+    {
+        return Address::Grain {
+            kind,
+            key: key.to_vec(),
+        };
+    }
+    address
+}

@@ -1,0 +1,164 @@
+//! Grains, actors and references across datacenters.
+
+use akt::Client;
+use akt::actor::SendFault;
+use akt::grain::GrainKind;
+use akt::prelude::*;
+use akt::remote::OperationError;
+
+use crate::fixtures::*;
+
+#[tokio::test]
+async fn each_datacenter_has_its_own_grain_and_references_keep_theirs() {
+    let plane = plane();
+    let (eu, us) = pair(builder("eu", &plane), builder("us", &plane)).await;
+    let (local, foreign) = (
+        eu.grain::<Counter>(1),
+        all(&eu).get("us").grain::<Counter>(1),
+    );
+    assert_ne!(local, foreign);
+    assert_eq!(all(&eu).local().grain::<Counter>(1), local);
+    (0..100).for_each(|_| foreign.add().tell().unwrap());
+    assert_eq!(foreign.add().await.unwrap(), at("us", 101));
+    assert_eq!(local.add().await.unwrap(), at("eu", 1));
+
+    let helper = all(&eu).get("us").grain::<Counter>(2);
+    assert_eq!(helper.add_to(local.clone()).await.unwrap(), at("eu", 2));
+    assert_eq!(helper.add_to(foreign.clone()).await.unwrap(), at("us", 102));
+    assert_eq!(helper.echo(local.clone()).await.unwrap(), local);
+    assert_eq!(helper.echo(foreign.clone()).await.unwrap(), foreign);
+    assert_eq!(
+        [&eu, &us].map(|node| node.cluster().members().len()),
+        [1, 1]
+    );
+
+    let unknown = all(&eu).get("asia").grain::<Counter>(1).add().await;
+    assert_eq!(
+        unknown,
+        Err(AskError::NotSent(SendFault::DatacenterUnreachable(
+            "asia".into()
+        )))
+    );
+}
+
+#[tokio::test]
+async fn grain_with_a_home_runs_only_there() {
+    let plane = plane();
+    let (eu, us) = pair(builder("eu", &plane), builder("us", &plane)).await;
+    assert_eq!(eu.grain::<Account>(1).add().await.unwrap(), at("us", 1));
+    assert_eq!(us.grain::<Account>(1).add().await.unwrap(), at("us", 2));
+    assert_eq!(
+        all(&us).get("eu").grain::<Account>(1).add().await.unwrap(),
+        at("us", 3)
+    );
+
+    // Neither a client nor a member without the kind knows the homes.
+    let caller = join(bare(config("eu", &plane).trust(["us"])), &eu).await;
+    assert_eq!(caller.grain::<Account>(1).add().await.unwrap(), at("us", 4));
+    let client = Client::builder("shop")
+        .contacts([eu.cluster().local_node().addr])
+        .identity(Identity::development_client(PHRASE, "web").unwrap());
+    let client = client.start().await.unwrap();
+    assert_eq!(client.grain::<Account>(1).add().await.unwrap(), at("us", 5));
+    let counter = client.grain::<Counter>(1);
+    assert_eq!(counter.echo(counter.clone()).await.unwrap(), counter);
+    assert_eq!(us.grains().count(), 1);
+
+    us.shutdown().await;
+    reaches(&eu, "us", 0).await;
+    let unreachable = SendFault::DatacenterUnreachable("us".into());
+    assert_eq!(
+        eu.grain::<Account>(1).add().tell().unwrap_err().fault(),
+        &unreachable
+    );
+    assert_eq!(
+        client.grain::<Account>(1).add().await,
+        Err(AskError::NotSent(unreachable))
+    );
+    assert_eq!(
+        eu.grains().count_by_kind().values().sum::<usize>(),
+        1,
+        "only the counter is active"
+    );
+    assert_eq!(eu.grain::<Account>(2).add().await.unwrap(), at("eu", 1));
+}
+
+#[tokio::test]
+async fn disagreement_about_a_home_activates_nothing() {
+    let plane = plane();
+    let node = |local, home: &'static str| {
+        bare(config(local, &plane).trust(["eu", "us"]))
+            .grain_kind(GrainKind::<Account>::default().home(move |_| home))
+    };
+    let (eu, us) = pair(node("eu", "us"), node("us", "eu")).await;
+    let refused = eu.grain::<Account>(1).add().await;
+    assert_eq!(
+        refused,
+        Err(AskError::NotSent(SendFault::WrongDatacenter("eu".into())))
+    );
+    assert_eq!([eu, us].map(|node| node.grains().count()), [0, 0]);
+
+    let standalone = akt::Node::builder("shop")
+        .read_env(false)
+        .handle_signals(false);
+    let error = hosting(standalone).start().await.unwrap_err();
+    assert!(error.to_string().contains("`home` requires"), "{error}");
+}
+
+#[tokio::test]
+async fn calls_continue_while_endpoints_leave() {
+    let plane = plane();
+    let (eu, first) = pair(builder("eu", &plane), builder("us", &plane)).await;
+    let second = join(builder("us", &plane), &first).await;
+    reaches(&eu, "us", 2).await;
+    let (us, mut leaving) = (
+        all(&eu).get("us"),
+        Some(tokio::spawn(async move { first.shutdown().await })),
+    );
+    while leaving.is_some() {
+        leaving.take_if(|task| task.is_finished());
+        for key in 0..8 {
+            assert_eq!(us.grain::<Counter>(key).add().await.unwrap().0, "us");
+        }
+    }
+    assert_eq!(second.grains().count(), 8);
+}
+
+#[tokio::test]
+async fn actors_are_looked_up_and_watched() {
+    let plane = plane();
+    let (eu, us) = pair(builder("eu", &plane), builder("us", &plane)).await;
+    let foreign = all(&eu).get("us");
+    assert_eq!(
+        all(&eu).lookup::<Worker>("global").await,
+        Err(OperationError::NoSuchActor)
+    );
+    assert_eq!(
+        foreign.lookup_on_members::<Worker>("plain").await,
+        Err(OperationError::NoSuchActor)
+    );
+
+    let plain = us.system().spawn(Worker(1)).name("plain").await.unwrap();
+    let global = us.spawn::<Worker>(2).name("global").await.unwrap();
+    assert_eq!(
+        all(&us)
+            .local()
+            .lookup_on_members::<Worker>("plain")
+            .await
+            .unwrap(),
+        plain
+    );
+    let found = [
+        foreign.lookup_on_members::<Worker>("plain").await.unwrap(),
+        all(&eu).lookup::<Worker>("global").await.unwrap(),
+    ];
+    for (argument, (found, actor)) in (1..).zip(found.into_iter().zip([plain, global])) {
+        let (datacenter, _, described) = found.describe().await.unwrap();
+        assert_eq!((datacenter, described), at("us", argument));
+        let mut stopped = Box::pin(found.as_actor_ref().stopped());
+        assert!(akt_tests::is_pending(&mut stopped).await);
+        actor.as_actor_ref().stop();
+        within(stopped).await;
+        assert!(found.describe().await.unwrap_err().not_delivered());
+    }
+}

@@ -1,0 +1,83 @@
+//! The control planes in etcd and NATS, against the real servers.
+
+use std::time::Duration;
+
+use akt::datacenter::{ControlPlane, ControlPlaneError, DatacenterConfig, State, conformance};
+use akt::integration::etcd::{EtcdConfig, EtcdControlPlane};
+use akt::integration::nats::{NatsConfig, NatsControlPlane};
+
+use crate::fixtures::*;
+use crate::server::{Server, free_port};
+
+const TTL: Duration = Duration::from_secs(4);
+pub const ETCD_READY: &str = "client requests on";
+
+pub async fn start_etcd() -> (Server, String) {
+    let [url, peer] = [(); 2].map(|()| format!("http://127.0.0.1:{}", free_port()));
+    let mut server = Server::new(format!(
+        "etcd --data-dir data --unsafe-no-fsync --listen-client-urls {url} --advertise-client-urls {url} \
+         --listen-peer-urls {peer} --initial-advertise-peer-urls {peer} --initial-cluster default={peer}"
+    ));
+    server.start(ETCD_READY).await;
+    (server, url)
+}
+
+/// Connects two datacenters, and restarts the server without its data.
+async fn survives_data_loss<P: ControlPlane>(
+    server: &mut Server,
+    ready: &str,
+    plane: impl Fn() -> P,
+) {
+    let node = |local| {
+        hosting(bare(
+            DatacenterConfig::new(local, plane()).trust(["eu", "us"]),
+        ))
+    };
+    let (eu, us) = pair(node("eu"), node("us")).await;
+    server.kill();
+    until("the outage", || all(&eu).table().error.is_some()).await;
+    assert_eq!(eu.grain::<Account>(1).add().await.unwrap(), at("us", 1));
+    all(&us).set_state(State::Draining).await.unwrap();
+
+    std::fs::remove_dir_all(server.path("data")).unwrap();
+    server.start(ready).await;
+    until("the new record", || {
+        all(&eu).table().get("us").unwrap().record.state == State::Draining
+    })
+    .await;
+    assert_eq!(eu.grain::<Account>(1).add().await.unwrap(), at("us", 2));
+}
+
+#[tokio::test]
+#[ignore = "needs .ci/services"]
+async fn etcd() {
+    let (mut server, url) = start_etcd().await;
+    let plane = || EtcdControlPlane::new(EtcdConfig::new([&url])).ttl(TTL);
+    conformance::check(&plane().prefix("/suite/"))
+        .await
+        .unwrap();
+    assert!(matches!(
+        plane().ttl(Duration::ZERO).list().await,
+        Err(ControlPlaneError::Config(_))
+    ));
+    survives_data_loss(&mut server, ETCD_READY, plane).await;
+}
+
+#[tokio::test]
+#[ignore = "needs .ci/services"]
+async fn nats() {
+    const READY: &str = "Server is ready";
+    let port = free_port();
+    let mut server = Server::new(format!("nats-server -a 127.0.0.1 -p {port} -js -sd data"));
+    server.start(READY).await;
+    let plane =
+        || NatsControlPlane::new(NatsConfig::new([format!("nats://127.0.0.1:{port}")])).ttl(TTL);
+    conformance::check(&plane().bucket("suite")).await.unwrap();
+    for invalid in [plane().bucket("suite").ttl(TTL * 2), plane().bucket("a.b")] {
+        assert!(matches!(
+            invalid.list().await,
+            Err(ControlPlaneError::Config(_))
+        ));
+    }
+    survives_data_loss(&mut server, READY, plane).await;
+}
