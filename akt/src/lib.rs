@@ -49,6 +49,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
 //! | manage cluster membership and call grains (feature `cluster`) | `cluster::Cluster`, `grain::Grains` |
 //! | connect the clusters of several datacenters (feature `datacenter`) | `datacenter::Datacenters` |
 //! | keep state across crashes (feature `sqlite` or `postgres`) | `persistence` |
+//! | query, project and publish stored events (also feature `cluster`) | `projection` |
 //! | run workflows that survive crashes and undo their steps (feature `saga`) | `saga` |
 //! | schedule delayed or periodic messages | [`Scheduler`](system::Scheduler); `cron::Cron` (feature `cron`) |
 //! | test actors, with virtual time, probes and mocks (feature `testkit`) | `testkit` |
@@ -94,7 +95,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
 //! | 6 | `persistence`, `remote`, `stream` | durable state and its stores; the sans-I/O association protocol and its QUIC driver; reactive streams |
 //! | 7 | `cluster` | membership, failure suspicion, placement |
 //! | 8 | `grain`, `pubsub`, `crdt` | services over the cluster |
-//! | 9 | `datacenter`, `saga` | the control plane and the table of datacenters; durable workflows |
+//! | 9 | `datacenter`, `projection`, `saga` | the control plane and the table of datacenters; queries, projections and publishers; durable workflows |
 //! | 10 | `telemetry` | metrics and trace propagation |
 //! | 11 | `admin`, `integration` | health and dashboards; third-party integrations |
 //! | 12 | `node` | `Node`, which starts the layers below |
@@ -157,6 +158,8 @@ pub mod pubsub;
 #[cfg(feature = "datacenter")]
 pub mod datacenter;
 
+#[cfg(all(feature = "cluster", feature = "persistence"))]
+pub mod projection;
 #[cfg(feature = "saga")]
 pub mod saga;
 

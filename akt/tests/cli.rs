@@ -263,3 +263,50 @@ fn lists_and_resumes_suspended_sagas() {
     akt.expect("sagas status Booking -1 --json", 0, r#""compensated""#);
     akt.expect("sagas", 0, "no saga is suspended");
 }
+
+#[cfg(feature = "persistence")]
+#[test]
+fn projections_are_listed_and_controlled() {
+    use akt::projection::{Feed, OnError, Projection};
+
+    #[grain(key = u64, name = "Lamp", durable(changes))]
+    #[derive(Default)]
+    struct Lamp;
+
+    #[handlers]
+    impl Lamp {
+        #[handler]
+        pub(crate) fn switch(&mut self) {}
+    }
+
+    let failing = Projection::new("lamps", Feed::states::<Lamp>(), |_, _| async {
+        Err("no \x1b[2J light".into())
+    });
+    let node = Node::builder("shop")
+        .read_env(false)
+        .handle_signals(false)
+        .store("memory:")
+        .grain::<Lamp>()
+        .projection(failing.on_error(OnError::Halt { retries: 0 }))
+        .admin(Admin::builder().listen("127.0.0.1:0").token(TOKEN));
+    let runtime = Runtime::new().unwrap();
+    let node = runtime.block_on(node.start()).unwrap();
+    let dir = &std::env::temp_dir();
+    let url = format!("http://{}", node.admin().unwrap().local_addr().unwrap());
+    let akt = Akt { dir, url };
+
+    akt.expect("projection pause nothing", 1, "no projection");
+    akt.expect("projection skip lamps", 1, "no failing event");
+    akt.expect("projection remove lamps", 1, "still runs");
+    akt.expect("projection pause lamps", 0, "lamps is paus");
+    akt.eventually("get projections", 0, "paused");
+    runtime.block_on(async { node.grain::<Lamp>(7).switch().await.unwrap() });
+    akt.expect("get projections --json", 0, r#""lag":1"#);
+    akt.expect("projection resume lamps", 0, "lamps is");
+    let printed = akt.eventually("get projections", 0, "halted");
+    assert!(printed.contains("event 1 of Lamp") && !printed.contains('\x1b'));
+    akt.expect("projection skip lamps", 0, "lamps is");
+    akt.eventually("get projections --json", 0, r#""lag":0"#);
+    akt.expect("projection rebuild lamps", 0, "lamps is");
+    akt.eventually("get projections", 0, "halted");
+}

@@ -24,6 +24,12 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: Durable actors cannot load or commit their state
+      - alert: AktProjectionStuck
+        expr: akt_projection_failing_slices > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: A projection is stuck at a failing event
       - alert: AktRestartLoop
         expr: rate(akt_actor_restarts_total[5m]) > 0.1
         for: 5m

@@ -43,6 +43,16 @@ tests:
             exp_annotations: { summary: Durable actors cannot load or commit their state }
   - interval: 1m
     input_series:
+      - { series: 'akt_projection_failing_slices{projection="balances",instance="faulty"}', values: 1x20 }
+      - { series: 'akt_projection_failing_slices{projection="balances",instance="healthy"}', values: 1 0x20 }
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: AktProjectionStuck
+        exp_alerts:
+          - exp_labels: { projection: balances, instance: faulty, severity: warning }
+            exp_annotations: { summary: A projection is stuck at a failing event }
+  - interval: 1m
+    input_series:
       - { series: 'akt_actor_restarts_total{kind="Cart",instance="faulty"}', values: 0+60x20 }
       - { series: 'akt_actor_restarts_total{kind="Cart",instance="healthy"}', values: 0+1x20 }
     alert_rule_test:

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::PathBuf;
 
-use akt::persistence::store::conformance;
+use akt::persistence::store::{SliceRange, conformance};
 use akt::persistence::{StoreError, StoreSource};
 use rusqlite::Connection;
 use tempfile::TempDir;
@@ -45,9 +45,14 @@ pub async fn check_sample(url: &str) {
     assert_eq!(list(&node, KEY).push(1).idempotency_key(KEY).await, Ok(1));
     node.shutdown().await;
     let store = StoreSource::from(url).open().await.unwrap();
+    let range = SliceRange {
+        slice: entity("Account", KEY).slice(),
+        after: 0,
+        to: 99,
+    };
     assert_eq!(
         store
-            .slice_events(entity("Account", KEY).slice(), 0, 99)
+            .slice_events("Account", &[range], 99)
             .await
             .unwrap()
             .len(),

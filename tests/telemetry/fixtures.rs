@@ -65,7 +65,7 @@ impl Desk {
     }
 }
 
-#[grain(key = u64, name = "Order", durable)]
+#[grain(key = u64, name = "Order", durable(changes))]
 #[derive(Default)]
 pub struct Order {
     total: u64,

@@ -6,6 +6,7 @@ use akt::Node;
 use akt::crdt::{Consistency, GCounter, Key, Replicator};
 use akt::node::NodeBuilder;
 use akt::persistence::{Fault, MemoryStore, Store};
+use akt::projection::{Feed, Projection};
 use akt::pubsub::PubSub;
 use akt::remote::Identity;
 use akt::stream::{Source, sink};
@@ -76,6 +77,9 @@ pub async fn exercised_node() -> Node {
     update.await.unwrap();
     let rounds = || number(&here, "akt_crdt_anti_entropy_rounds_total", &[]);
     until("anti-entropy", || rounds() > Some(0)).await;
+    let orders = Projection::new("orders", Feed::states::<Order>(), |_, _| async { Ok(()) });
+    let orders = orders.start(first.cluster()).await.unwrap();
+    orders.caught_up().await.unwrap();
     let pubsub = PubSub::builder(first.cluster()).start().await.unwrap();
     pubsub.topic::<u64>("private-topic").unwrap().publish(1);
     let source = Source::iter(0..5).named("odd \"name\" \\\n", |source| source);

@@ -26,6 +26,9 @@ pub(crate) fn impls(model: &Actor) -> Option<TokenStream> {
     let (stored, marker) = (head(quote!(StoredState)), head(quote!(Durable)));
     let fields = named::stored_fields(&durable.state);
     let has_events = durable.events.is_some();
+    let changes = durable
+        .records_changes
+        .then(|| quote!(__options.records_changes = true;));
     let numbers = durable.numbers.iter().map(|(name, value)| {
         let (name, value) = (format_ident!("{name}"), Literal::u64_unsuffixed(*value));
         quote!(__options.#name = #value;)
@@ -48,6 +51,7 @@ pub(crate) fn impls(model: &Actor) -> Option<TokenStream> {
                 const OPTIONS: #akt::DurableOptions = {
                     let mut __options = #akt::DurableOptions::DEFAULT;
                     __options.has_events = #has_events;
+                    #changes
                     #(#numbers)*
                     __options
                 };

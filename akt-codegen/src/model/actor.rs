@@ -33,6 +33,7 @@ pub(crate) struct Actor {
 /// The `durable` option.
 pub(crate) struct Durable {
     pub(crate) events: Option<Type>,
+    pub(crate) records_changes: bool,
     /// The fields of `DurableOptions` that were set.
     pub(crate) numbers: Vec<(&'static str, u64)>,
     /// The struct without its transient fields. It is stored as this message would be.

@@ -16,6 +16,7 @@ const DURABLE: Spec = Spec {
         "events",
         "snapshot_every",
         "keep_events",
+        "changes",
         "idempotency_window",
         "version",
         "from",
@@ -47,6 +48,12 @@ pub(crate) fn durable(
     let mut options = Options::parse(entry.arguments(), &DURABLE, diagnostics);
     let has_events = options.key("events").is_some();
     let events = options.ty("events", "events = MyEvent", diagnostics);
+    let changes = options.marked("changes", diagnostics);
+    if let Some(key) = changes.as_ref().filter(|_| has_events) {
+        let text = "`changes` and `events` cannot be used together";
+        let help = "remove `changes`; projections can read the events";
+        diagnostics.report(&Code::BAD_VALUE, key, text, help);
+    }
     let mut numbers = Vec::new();
     for (name, minimum, needs_events) in NUMBERS {
         if let Some(key) = options.key(name).filter(|_| needs_events && !has_events) {
@@ -90,6 +97,7 @@ pub(crate) fn durable(
     }
     Some(Durable {
         events,
+        records_changes: changes.is_some(),
         numbers,
         state,
     })

@@ -50,6 +50,8 @@ pub struct NodeBuilder {
     kinds: Vec<Register>,
     #[cfg(feature = "datacenter")]
     pub(super) datacenter: Option<crate::datacenter::DatacenterConfig>,
+    #[cfg(feature = "persistence")]
+    pub(super) projections: Vec<crate::projection::Definition>,
     reads_env: bool,
     handles_signals: bool,
     #[cfg(feature = "admin")]
@@ -68,6 +70,8 @@ impl NodeBuilder {
             kinds: Vec::new(),
             #[cfg(feature = "datacenter")]
             datacenter: None,
+            #[cfg(feature = "persistence")]
+            projections: Vec::new(),
             reads_env: true,
             handles_signals: true,
             #[cfg(feature = "admin")]
@@ -271,6 +275,9 @@ impl NodeBuilder {
                 let grains = kinds.fold(Grains::builder(&cluster), |grains, add| add(grains));
                 #[cfg(feature = "persistence")]
                 grains.check_store().await?;
+                // Before any grain can write, so that retention keeps its events.
+                #[cfg(feature = "persistence")]
+                let projections = super::projection::register(self.projections, &cluster).await?;
                 let grains = grains.start()?;
                 let within = limits::GRAIN_HANDOFF_TIMEOUT;
                 time::within(within, grains.ready())
@@ -278,6 +285,10 @@ impl NodeBuilder {
                     .ok_or(JoinError::MemberUnreachable { within })?;
                 #[cfg(feature = "datacenter")]
                 let datacenters = super::datacenter::start(self.datacenter, &grains).await?;
+                #[cfg(feature = "persistence")]
+                for projection in projections {
+                    projection.start()?;
+                }
                 #[cfg(feature = "admin")]
                 admin.iter().for_each(|admin| admin.attach(&grains));
                 Ok(Node {

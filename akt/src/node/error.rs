@@ -38,6 +38,10 @@ pub enum NodeError {
     /// The store could not be opened, or another host of a durable kind uses a different one.
     #[error(transparent)]
     Store(#[from] crate::actor::StoreError),
+    /// A projection did not start.
+    #[cfg(feature = "persistence")]
+    #[error(transparent)]
+    Projection(#[from] crate::projection::ProjectionError),
     /// A client could not connect to any of its contact points.
     #[error(transparent)]
     Connect(#[from] crate::remote::LookupError),

@@ -9,6 +9,8 @@ mod datacenter;
 #[cfg(feature = "encryption")]
 mod encryption;
 mod error;
+#[cfg(feature = "persistence")]
+mod projection;
 #[cfg(feature = "saga")]
 mod saga;
 mod settings;

@@ -31,6 +31,9 @@ const UNREADABLE: u8 = 0xE0;
 /// The method of a stored call that wraps another, together with the address for its response.
 const REQUEST: MethodId = MethodId::of("akt.durable.request");
 
+/// The state change that records a deletion.
+pub(crate) const DELETED: &[u8] = &[VERSION];
+
 /// The first byte of a record's name. Due records are handled in the order of their names.
 pub(super) const KEY_PREFIX: u8 = b'k';
 pub(crate) const REMINDER_PREFIX: u8 = b'r';
@@ -88,6 +91,18 @@ pub(crate) fn encode_state(state: &dyn StoredState) -> Result<Bytes, StoreError>
         writer.finish()?;
         out.finish(0)
     })
+}
+
+/// Returns the event that records an encoded state, or its deletion.
+pub(super) fn encode_change(state: Option<&Bytes>) -> Result<Bytes, StoreError> {
+    match state {
+        Some(state) if state.len() > DURABLE_RECORD_BYTES => Err(rejected(format!(
+            "state too large for `durable(changes)` ({} bytes, limit {DURABLE_RECORD_BYTES})",
+            state.len()
+        ))),
+        Some(state) => Ok(state.clone()),
+        None => Ok(DELETED.into()),
+    }
 }
 
 fn payload(stored: &[u8]) -> Result<&[u8], String> {

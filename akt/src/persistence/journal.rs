@@ -1,12 +1,14 @@
 //! A system's connection to its store, shared by all of its durable actors.
 
+use std::collections::BTreeMap;
 use std::panic::AssertUnwindSafe;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
-use tokio::sync::{OnceCell, Semaphore};
+use parking_lot::RwLock;
+use tokio::sync::{Notify, OnceCell, Semaphore};
 
 use super::batch::Batcher;
 use super::store::{Activation, EntityId, Write, WriteOutcome};
@@ -22,6 +24,8 @@ pub(crate) struct Journal {
     connection: OnceCell<Connection>,
     pub(super) recoveries: Semaphore,
     pub(crate) grains: OnceLock<Arc<dyn DurableGrains>>,
+    /// By kind.
+    write_watchers: RwLock<BTreeMap<&'static str, Arc<Notify>>>,
 }
 
 pub(crate) struct Connection {
@@ -55,6 +59,7 @@ impl Journal {
                 connection: OnceCell::new(),
                 recoveries: Semaphore::new(STORE_RECOVERIES),
                 grains: OnceLock::new(),
+                write_watchers: RwLock::default(),
             })
         })
     }
@@ -71,6 +76,22 @@ impl Journal {
         }
         let detail = "the store is encrypted; configure `encryption` with its keys";
         Err(StoreError::new(StoreErrorKind::Config, detail))
+    }
+
+    /// Returns the signal that this system has committed a write of `kind`. It wakes one task.
+    pub(crate) fn watch_writes(&self, kind: &'static str) -> Arc<Notify> {
+        Arc::clone(self.write_watchers.write().entry(kind).or_default())
+    }
+
+    pub(super) fn notify_written(&self, kind: &str) {
+        if let Some(watcher) = self.write_watchers.read().get(kind) {
+            watcher.notify_one();
+        }
+    }
+
+    #[cfg(feature = "admin")]
+    pub(crate) fn is_open(&self) -> bool {
+        self.connection.initialized()
     }
 
     /// Opens the store, unless it is open. A failure is retried by the next call.

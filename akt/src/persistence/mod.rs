@@ -11,6 +11,7 @@
 //! | retry a call safely | [`Call::idempotency_key`](crate::actor::Call::idempotency_key) |
 //! | send durably; set reminders (feature `cluster`) | `Ctx::send_durable`, `Ctx::reminder` |
 //! | encrypt the store; erase an entity (feature `encryption`) | `encryption` |
+//! | read events; build read models (feature `cluster`) | `akt::projection` |
 //! | inject faults in tests | [`MemoryStore`] |
 //! | write a store | [`store`] |
 

@@ -50,6 +50,7 @@ pub trait Apply<E>: EventSourced {
 #[allow(missing_docs, reason = "documented with the macro")]
 pub struct DurableOptions {
     pub has_events: bool,
+    pub records_changes: bool,
     pub snapshot_every: u64,
     pub keep_events: u64,
     pub idempotency_window: u64,
@@ -59,6 +60,7 @@ impl DurableOptions {
     /// The options of plain `durable`.
     pub const DEFAULT: Self = Self {
         has_events: false,
+        records_changes: false,
         snapshot_every: limits::SNAPSHOT_EVERY,
         keep_events: u64::MAX,
         idempotency_window: limits::IDEMPOTENCY_WINDOW,

@@ -67,6 +67,8 @@ pub fn catalog() -> impl Iterator<Item = &'static Definition> {
         PERSISTENCE,
         #[cfg(feature = "saga")]
         SAGA,
+        #[cfg(all(feature = "cluster", feature = "persistence"))]
+        PROJECTIONS,
         #[cfg(feature = "pubsub")]
         PUBSUB,
         #[cfg(feature = "crdt")]
@@ -229,6 +231,25 @@ const SAGA: &[Definition] = metrics! {
         => |s| s.counts(Measure::Saga, ["started", "completed", "compensated", "suspended", "abandoned"]);
 };
 
+#[cfg(all(feature = "cluster", feature = "persistence"))]
+const PROJECTIONS: &[Definition] = metrics! {
+    Counter akt_projection_events_total(projection) "Events that this node has committed as read."
+        => |s| projections(s, |stats| stats.events);
+    Counter akt_projection_skipped_total(projection) "Events that were skipped after they failed."
+        => |s| projections(s, |stats| stats.skipped);
+    Counter akt_projection_errors_total(projection) "Failures of events, the setup or the store."
+        => |s| projections(s, |stats| stats.errors);
+    Gauge akt_projection_last_error_timestamp_seconds(projection)
+        "The Unix time of this node's last error, or 0."
+        => |s| projections(s, |stats| stats.last_error_millis / 1000);
+    Gauge akt_projection_lag_events(projection) "Unread events in this node's slices."
+        => |s| projections(s, |stats| stats.lag);
+    Gauge akt_projection_failing_slices(projection) "This node's slices that are stuck at a failing event."
+        => |s| projections(s, |stats| stats.failing_slices);
+    Gauge akt_projection_halted(projection) "1 if the projection has halted, and otherwise 0."
+        => |s| projections(s, |stats| stats.is_halted.into());
+};
+
 #[cfg(feature = "pubsub")]
 const PUBSUB: &[Definition] = metrics! {
     Counter akt_pubsub_sent_total() "Copies that other nodes have confirmed."
@@ -341,6 +362,12 @@ fn member_events(scrape: &Scrape<'_>) -> Rows {
 fn grains(scrape: &Scrape<'_>) -> std::collections::BTreeMap<&'static str, usize> {
     let grains = Grains::of(scrape.system);
     grains.map_or_else(Default::default, |grains| grains.count_by_kind())
+}
+
+#[cfg(all(feature = "cluster", feature = "persistence"))]
+fn projections(scrape: &Scrape<'_>, read: fn(crate::projection::Stats) -> u64) -> Rows {
+    let all = crate::projection::stats(scrape.system).into_iter();
+    labeled(all.map(|(name, stats)| (name, read(stats) as f64)))
 }
 
 #[cfg(feature = "stream")]

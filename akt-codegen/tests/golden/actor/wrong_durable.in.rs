@@ -6,3 +6,5 @@ pub struct Fields(usize, Box<dyn Send>, #[transient(yes)] u8);
 pub struct Options;
 #[actor(durable = true)]
 pub struct Assigned;
+#[actor(durable(events = u8, changes))]
+pub struct Both;

@@ -9,7 +9,11 @@ const WHOLE = new Intl.NumberFormat("en", { maximumFractionDigits: 0 });
 const COMPACT = new Intl.NumberFormat("en", { notation: "compact", maximumSignificantDigits: 3 });
 
 /** @type {Record<string, string>} */
-const TONES = { up: "good", active: "good", local: "neutral", recovered: "good", ok: "good", down: "bad", unreachable: "bad", left: "neutral" };
+const TONES = {
+  up: "good", active: "good", recovered: "good", ok: "good", running: "good",
+  down: "bad", unreachable: "bad", halted: "bad",
+  left: "neutral", local: "neutral", paused: "neutral",
+};
 
 /** @type {Map<string, number>} */
 const colors = new Map();

@@ -43,6 +43,8 @@ pub(super) fn routes() -> Router<Arc<State>> {
     let routes = Router::new();
     #[cfg(feature = "saga")]
     let routes = routes.merge(super::sagas::routes());
+    #[cfg(feature = "persistence")]
+    let routes = routes.route("/projections", post(super::projections::control));
     routes
         .route("/node", get(node))
         .route("/tables/{name}", get(table))

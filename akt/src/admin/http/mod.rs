@@ -4,6 +4,8 @@ mod api;
 mod auth;
 #[cfg(feature = "dashboard")]
 mod dashboard;
+#[cfg(feature = "persistence")]
+mod projections;
 #[cfg(feature = "saga")]
 mod sagas;
 mod server;

@@ -8,6 +8,8 @@ mod counters;
 mod datacenters;
 pub(super) mod dead_letters;
 pub(super) mod members;
+#[cfg(feature = "persistence")]
+mod projections;
 pub(super) mod rankings;
 
 use std::cmp::Ordering;
@@ -33,6 +35,8 @@ pub(super) const TABLES: &[&Table] = &[
     &rankings::MAILBOXES,
     &rankings::RESTARTS,
     &dead_letters::DEAD_LETTERS,
+    #[cfg(feature = "persistence")]
+    &projections::PROJECTIONS,
 ];
 
 const DEFAULT_PAGE_ROWS: usize = 100;

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use clap::{Parser, Subcommand, value_parser};
+use clap::{Parser, Subcommand, ValueEnum, value_parser};
 
 const AFTER_HELP: &str = "\
 The token is read from --token-file or AKT_ADMIN_TOKEN.
@@ -102,11 +102,33 @@ pub(crate) enum ClusterCommand {
         #[command(subcommand)]
         command: Option<crate::sagas::SagaCommand>,
     },
+    /// Control a projection on all nodes. `akt get projections` lists them.
+    Projection {
+        /// What to do.
+        action: ProjectionAction,
+        /// The projection's name.
+        name: String,
+    },
     /// Show the leader and the voters of the control log.
     Quorum {
         #[command(subcommand)]
         command: Option<QuorumCommand>,
     },
+}
+
+#[derive(Clone, Copy, ValueEnum, serde::Serialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum ProjectionAction {
+    /// Stop handling events.
+    Pause,
+    /// Continue after a pause or a halt.
+    Resume,
+    /// Skip the events that are failing now.
+    Skip,
+    /// Run the setup again, and handle all stored events from the start.
+    Rebuild,
+    /// Delete the offsets of a projection that no member runs.
+    Remove,
 }
 
 #[derive(Subcommand)]

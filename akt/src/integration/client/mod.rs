@@ -1,5 +1,7 @@
 //! Building blocks for clients of external services.
 
+#[cfg(all(feature = "nats", feature = "persistence"))]
+pub(super) mod broker;
 #[cfg(feature = "__http")]
 pub(super) mod http;
 mod secret;

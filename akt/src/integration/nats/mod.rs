@@ -1,11 +1,15 @@
-//! Discovery and, with the feature `datacenter`, a control plane in NATS.
+//! Discovery through NATS. Other features add a control plane and a JetStream publisher.
 
 mod config;
 #[cfg(feature = "datacenter")]
 mod control_plane;
 mod discovery;
+#[cfg(feature = "persistence")]
+mod publisher;
 
 pub use config::NatsConfig;
 #[cfg(feature = "datacenter")]
 pub use control_plane::NatsControlPlane;
 pub use discovery::Nats;
+#[cfg(feature = "persistence")]
+pub use publisher::JetStreamPublisher;

@@ -22,7 +22,8 @@ use crate::base::limits::{ERASURE_RECORDS, ERASURES_MAX, KEY_CACHE};
 use crate::persistence::format::{self, ENCRYPTION_KIND};
 use crate::persistence::journal::unavailable;
 use crate::persistence::store::{
-    Activation, Claimed, EntityId, Event, Record, Snapshot, Store, StoreFuture, Write, WriteOutcome,
+    Activation, Claimed, EntityId, Event, ProjectionStore, Record, SliceRange, Snapshot, Store,
+    StoreFuture, Write, WriteOutcome,
 };
 use crate::persistence::{StoreError, StoreErrorKind};
 use crate::wire::stable_id;
@@ -321,9 +322,18 @@ impl Store for Encrypted {
         })
     }
 
-    fn slice_events(&self, slice: u16, after: u64, limit: usize) -> StoreFuture<'_, Vec<Event>> {
+    fn projections(&self) -> &dyn ProjectionStore {
+        self.inner.projections()
+    }
+
+    fn slice_events<'a>(
+        &'a self,
+        kind: &'a str,
+        ranges: &'a [SliceRange],
+        limit: usize,
+    ) -> StoreFuture<'a, Vec<Event>> {
         Box::pin(async move {
-            let events = self.inner.slice_events(slice, after, limit).await?;
+            let events = self.inner.slice_events(kind, ranges, limit).await?;
             self.decrypt_events(events).await
         })
     }

@@ -195,6 +195,7 @@ impl Entity {
         if let Some((kind, detail)) = refusal {
             return Err(StoreError::new(kind, detail));
         }
+        self.journal.notify_written(&self.id.kind);
         if let Some(grains) = self.journal.grains.get() {
             due.iter()
                 .for_each(|(entity, due)| Arc::clone(grains).scheduled(entity, *due));

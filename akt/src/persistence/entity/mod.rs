@@ -256,6 +256,19 @@ impl Entity {
         Ok((saves && state != before).then_some(Snapshot { state, event }))
     }
 
+    /// With `durable(changes)`, also appends each saved state as an event.
+    fn record_change(
+        &self,
+        mut snapshot: Option<Snapshot>,
+    ) -> Result<Option<Snapshot>, StoreError> {
+        if let Some(snapshot) = snapshot.as_mut().filter(|_| self.options.records_changes) {
+            let event = format::encode_change(snapshot.state.as_ref())?;
+            self.state.lock().open.changes.push_event(event);
+            snapshot.event += 1;
+        }
+        Ok(snapshot)
+    }
+
     fn reset(&self, fields: &mut dyn StoredState) -> Result<(), StoreError> {
         self.initial.get().map_or(Ok(()), |initial| {
             format::load_state(fields, initial).map_err(rejected)
@@ -356,6 +369,7 @@ impl Gate for Entity {
     ) -> Result<(), StoreError> {
         let snapshot = self
             .fold(fields, access)
+            .and_then(|snapshot| self.record_change(snapshot))
             .map_err(|error| self.named(&error))?;
         let mut state = self.state.lock();
         let mut changes = std::mem::take(&mut state.open).changes;
@@ -367,6 +381,11 @@ impl Gate for Entity {
                 .state
                 .as_ref()
                 .map_or(0, |_| self.options.keep_events);
+            let kept = if self.options.records_changes {
+                1
+            } else {
+                kept
+            };
             changes.delete_events_to = snapshot.event.saturating_sub(kept);
             state.snapshot_event = snapshot.event;
         }

@@ -4,12 +4,16 @@
 //! and named records, which hold idempotency keys, reminders and durable sends. All values are
 //! opaque bytes. Times are milliseconds since the Unix epoch, and all numbers fit an `i64`.
 //!
+//! The offsets of projections are in a [`ProjectionStore`].
+//!
 //! Check an implementation with [`conformance::check`].
 
 pub mod conformance;
 pub(super) mod memory;
 #[cfg(feature = "postgres")]
 pub(super) mod postgres;
+mod projections;
+mod sql;
 #[cfg(feature = "sqlite")]
 pub(super) mod sqlite;
 
@@ -19,12 +23,18 @@ use std::sync::Arc;
 use bytes::Bytes;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
+pub(crate) use self::projections::positions;
+pub use self::projections::{
+    Positions, ProjectionChange, ProjectionStore, ProjectionWrite, SaveOutcome, SliceRange,
+    StoredProjection,
+};
+pub use self::sql::{Parameters, Statement, Value};
 use super::StoreError;
 use super::journal::millis;
 use crate::base::limits::REMINDER_RETRY;
 use crate::wire::stable_id;
 
-/// The number of slices into which events are partitioned. It is part of the stored format.
+/// The number of slices into which a kind's events are partitioned. It is part of the stored format.
 pub const SLICES: u16 = 64;
 
 /// The future of a store operation. It is dropped if it exceeds
@@ -55,7 +65,8 @@ pub trait Store: Send + Sync + 'static {
     /// certain that none of the writes was or will be applied.
     fn commit(&self, writes: Vec<Write>) -> StoreFuture<'_, Vec<WriteOutcome>>;
 
-    /// Returns the first `limit` events of `entity` whose number exceeds `after`, in order.
+    /// Returns the first `limit` events of `entity` whose number exceeds `after`, in order. Omits
+    /// [expired](Write::delete_events_to) events.
     fn events<'a>(
         &'a self,
         entity: &'a EntityId,
@@ -63,8 +74,20 @@ pub trait Store: Send + Sync + 'static {
         limit: usize,
     ) -> StoreFuture<'a, Vec<Event>>;
 
-    /// Returns the first `limit` events of `slice` whose position exceeds `after`, in order.
-    fn slice_events(&self, slice: u16, after: u64, limit: usize) -> StoreFuture<'_, Vec<Event>>;
+    /// Returns the first `limit` events of `kind` in each range, including expired ones, in the order
+    /// of the ranges and then by position. The slices are distinct.
+    ///
+    /// The result ends early once its data reaches
+    /// [`STORE_BATCH_BYTES`](crate::base::limits::STORE_BATCH_BYTES).
+    fn slice_events<'a>(
+        &'a self,
+        kind: &'a str,
+        ranges: &'a [SliceRange],
+        limit: usize,
+    ) -> StoreFuture<'a, Vec<Event>>;
+
+    /// Returns the offsets of this store's projections.
+    fn projections(&self) -> &dyn ProjectionStore;
 
     /// Returns the first `limit` records of `entity` that are due by `now`, in the order of their
     /// names. Their wake times do not matter.
@@ -159,7 +182,9 @@ pub struct Write {
     pub events: Vec<Bytes>,
     /// The number of the latest event after this write.
     pub last_event: u64,
-    /// Deletes the events up to this number, including any that this write appends.
+    /// Deletes the events up to this number, including any that this write appends. An event that
+    /// a projection of the kind has not read only expires, until it is
+    /// [purged](ProjectionStore::purge).
     pub delete_events_to: u64,
     /// The records to insert or replace. They may belong to other entities, even to unknown ones.
     pub put: Vec<Record>,
@@ -238,8 +263,8 @@ pub struct Event {
     pub entity: EntityId,
     /// Its number within the entity, from 1.
     pub number: u64,
-    /// Its number within the [slice](EntityId::slice), from 1. Positions are assigned in commit
-    /// order and without gaps, so an event never appears behind one that a reader has seen.
+    /// Its number within its kind and [slice](EntityId::slice), from 1. Positions are assigned in
+    /// commit order and without gaps, so an event never appears behind one that a reader has seen.
     pub position: u64,
     /// The [`Write::time`].
     pub time: u64,

@@ -125,26 +125,33 @@ impl<'a> Statement<'a> {
             number: bigint = int(event.0),
             slice: bigint = int(write.entity.slice()),
             millis: bigint = int(write.time),
-            data: bytea = (event.0 > write.delete_events_to).then_some(&**event.1)
+            is_expired: boolean = event.0 <= write.delete_events_to,
+            data: bytea = &**event.1
         );
         self.text += &format!(
             ", events AS (
-                SELECT *, row_number() OVER (PARTITION BY slice ORDER BY i DESC, number DESC) AS rank
+                SELECT *, dense_rank() OVER (ORDER BY slice, kind COLLATE \"C\") AS slot, row_number()
+                    OVER (PARTITION BY slice, kind COLLATE \"C\" ORDER BY i DESC, number DESC) AS rank
                 FROM {rows} WHERE {IS_ACCEPTED}
             ), slices AS (
                 INSERT INTO akt_slices AS s
-                SELECT slice, count(*) FROM events GROUP BY slice ORDER BY slice
-                ON CONFLICT (slice) DO UPDATE SET position = s.position + excluded.position
-                RETURNING slice, position
+                SELECT kind, slice, count(*) FROM events GROUP BY slot, slice, kind ORDER BY slot
+                ON CONFLICT (kind, slice) DO UPDATE SET position = s.position + excluded.position
+                RETURNING kind, slice, position
             ), appended AS (
                 INSERT INTO akt_events
-                SELECT kind, key, number, slice, (ARRAY (SELECT position FROM slices))
-                    [array_position(ARRAY (SELECT slice FROM slices), slice)] + 1 - rank, millis, data
-                FROM events WHERE data IS NOT NULL
+                SELECT kind, key, number, slice,
+                    (ARRAY (SELECT position FROM slices ORDER BY slice, kind))[slot] + 1 - rank,
+                    millis, data, is_expired
+                FROM events e WHERE NOT is_expired OR (
+                    SELECT true FROM akt_offsets o WHERE (o.kind, o.slice) = (e.kind, e.slice) LIMIT 1
+                )
             )"
         );
     }
 
+    /// Starting after the last expired event keeps a projection's backlog from slowing writes.
+    /// The cast prevents the use of the index of all expired events.
     fn delete_events(&mut self, writes: &'a [Write]) {
         let deleting = indexed(writes).filter(|(_, write)| write.delete_events_to > 0);
         let rows = table!(self, for (index, write) in deleting =>
@@ -154,9 +161,24 @@ impl<'a> Statement<'a> {
             number: bigint = int(write.delete_events_to)
         );
         self.text += &format!(
-            ", trimmed AS (
-                DELETE FROM akt_events e USING {rows}
-                WHERE {IS_ACCEPTED} AND (e.kind, e.key) = (w.kind, w.key) AND e.number <= w.number
+            ", outdated AS (
+                SELECT e.* FROM {rows}, LATERAL (
+                    SELECT ctid AS id, position > coalesce((
+                        SELECT min(position) FROM akt_offsets o WHERE (o.kind, o.slice) = (e.kind, e.slice)
+                    ), position) AS is_unread
+                    FROM akt_events e
+                    WHERE (kind, key) = (w.kind, w.key) AND number <= w.number AND number > coalesce((
+                        SELECT number FROM akt_events
+                        WHERE (kind, key) = (w.kind, w.key) AND number <= w.number AND is_expired::int = 1
+                        ORDER BY number DESC LIMIT 1
+                    ), 0) OFFSET 0
+                ) e WHERE {IS_ACCEPTED}
+            ), trimmed AS (
+                DELETE FROM akt_events
+                WHERE ctid = ANY (ARRAY (SELECT id FROM outdated WHERE NOT is_unread))
+            ), expired AS (
+                UPDATE akt_events SET is_expired = true
+                WHERE ctid = ANY (ARRAY (SELECT id FROM outdated WHERE is_unread))
             )"
         );
     }

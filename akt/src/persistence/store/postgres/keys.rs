@@ -4,7 +4,7 @@ use std::fmt;
 
 use tokio_postgres::Row;
 
-use super::pool::Pool;
+use super::pool::{FIXED_PLANS, Pool};
 use super::{bytes, entity, number, tls};
 use crate::actor::StoreError;
 use crate::persistence::encryption::{KeyStore, StoredKey};
@@ -40,7 +40,7 @@ impl PostgresKeyStore {
     /// Fails if the URL is invalid, the server cannot be reached, or the schema is newer.
     pub async fn connect(url: &str) -> Result<Self, StoreError> {
         let (config, tls) = tls::parse(url)?;
-        let store = Self(Pool::new(config, tls, CONNECTIONS)?);
+        let store = Self(Pool::new(config, tls, CONNECTIONS, FIXED_PLANS)?);
         store.migrate().await.map_err(StoreError::unwritten)?;
         Ok(store)
     }

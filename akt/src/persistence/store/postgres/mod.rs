@@ -1,35 +1,42 @@
 //! The PostgreSQL store.
 //!
-//! Every change is a single statement. It takes one round trip, and a paused client holds no locks.
+//! Every change to entities is a single statement. It takes one round trip, and a paused client
+//! holds no locks.
 
 mod commit;
 #[cfg(feature = "encryption")]
 pub(in crate::persistence) mod keys;
 mod pool;
+mod projections;
 mod tls;
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::sync::Arc;
 
 use bytes::Bytes;
 use tokio_postgres::Row;
 
-use self::pool::Pool;
+use self::pool::{FIXED_PLANS, Pool};
 use super::{
-    Activation, Claimed, EntityId, Event, Record, Snapshot, Store, StoreFuture, Write,
-    WriteOutcome, int, migrations_after,
+    Activation, Claimed, EntityId, Event, ProjectionStore, Record, SliceRange, Snapshot, Store,
+    StoreFuture, Write, WriteOutcome, int, migrations_after,
 };
 use crate::actor::StoreError;
+use crate::base::limits::STORE_BATCH_BYTES;
 use crate::persistence::journal::unavailable;
 
 /// Script `n` upgrades the schema from version `n`, and updates `akt_meta.version`.
-const MIGRATIONS: &[&str] = &[include_str!("v1.sql")];
+const MIGRATIONS: &[&str] = &[include_str!("v1.sql"), include_str!("v2.sql")];
 
 /// Commits have their own connections, so that mass recovery does not delay them.
 const WRITERS: usize = 4;
 const READERS: usize = 4;
+/// These run users' SQL, with the server's own planner settings.
+const TABLES: usize = 4;
 
-/// A store in a PostgreSQL database, version 13 or later, with up to eight connections.
+/// A store in a PostgreSQL database, version 13 or later, with up to eight connections, and four
+/// more for projections.
 ///
 /// Its tables start with `akt_` and are created in the first schema of the search path.
 #[derive(Clone)]
@@ -37,6 +44,7 @@ pub struct PostgresStore {
     id: u64,
     writers: Pool,
     readers: Pool,
+    tables: Pool,
 }
 
 impl PostgresStore {
@@ -50,12 +58,13 @@ impl PostgresStore {
     /// Fails if the URL is invalid, the server cannot be reached, or the schema is newer.
     pub async fn connect(url: &str) -> Result<Self, StoreError> {
         let (config, tls) = tls::parse(url)?;
-        let writers = Pool::new(config.clone(), tls.clone(), WRITERS)?;
+        let writers = Pool::new(config.clone(), tls.clone(), WRITERS, FIXED_PLANS)?;
         let id = migrate(&writers).await.map_err(StoreError::unwritten)?;
         Ok(Self {
             id,
             writers,
-            readers: Pool::new(config, tls, READERS)?,
+            readers: Pool::new(config.clone(), tls.clone(), READERS, FIXED_PLANS)?,
+            tables: Pool::new(config, tls, TABLES, "")?,
         })
     }
 }
@@ -127,14 +136,24 @@ fn record(row: &Row) -> Record {
     }
 }
 
-fn event(row: &Row) -> Event {
+fn event(kind: &Arc<str>, row: &Row) -> Event {
     Event {
-        entity: entity(row),
-        number: number(row, 2),
-        position: number(row, 3),
-        time: number(row, 4),
-        data: bytes(row, 5),
+        entity: EntityId::new(Arc::clone(kind), bytes(row, 0)),
+        number: number(row, 1),
+        position: number(row, 2),
+        time: number(row, 3),
+        data: bytes(row, 4),
     }
+}
+
+/// Returns the `slice`, `after` and `to` of each range.
+fn range_columns(ranges: &[SliceRange]) -> [Vec<i64>; 3] {
+    let column = |read: fn(&SliceRange) -> u64| ranges.iter().map(read).map(int).collect();
+    [
+        column(|range| range.slice.into()),
+        column(|range| range.after),
+        column(|range| range.to),
+    ]
 }
 
 impl Store for PostgresStore {
@@ -202,29 +221,47 @@ impl Store for PostgresStore {
         limit: usize,
     ) -> StoreFuture<'a, Vec<Event>> {
         const SELECT: &str = "
-            SELECT kind, key, number, position, time, data FROM akt_events
-            WHERE kind = $1 AND key = $2 AND number > $3 ORDER BY number LIMIT $4";
+            SELECT key, number, position, time, data FROM akt_events
+            WHERE kind = $1 AND key = $2 AND number > $3 AND NOT is_expired ORDER BY number LIMIT $4";
         Box::pin(async move {
             let (kind, key) = (&*entity.kind, &*entity.key);
             let rows = self
                 .readers
                 .query(SELECT, &[&kind, &key, &int(after), &int(limit)])
                 .await?;
-            Ok(rows.iter().map(event).collect())
+            Ok(rows.iter().map(|row| event(&entity.kind, row)).collect())
         })
     }
 
-    fn slice_events(&self, slice: u16, after: u64, limit: usize) -> StoreFuture<'_, Vec<Event>> {
+    fn slice_events<'a>(
+        &'a self,
+        kind: &'a str,
+        ranges: &'a [SliceRange],
+        limit: usize,
+    ) -> StoreFuture<'a, Vec<Event>> {
         const SELECT: &str = "
-            SELECT kind, key, number, position, time, data FROM akt_events
-            WHERE slice = $1 AND position > $2 ORDER BY position LIMIT $3";
+            SELECT key, number, position, time, data FROM (
+                SELECT e.*, sum(octet_length(data)) OVER (ROWS UNBOUNDED PRECEDING) AS bytes
+                FROM unnest($2::bigint[], $3::bigint[], $4::bigint[]) w (slice, after, last), LATERAL (
+                    SELECT key, number, position, time, data FROM akt_events
+                    WHERE (slice, kind) = (w.slice, $1) AND position > w.after AND position <= w.last
+                    ORDER BY position LIMIT $5
+                ) e
+            ) e WHERE bytes - octet_length(data) < $6";
         Box::pin(async move {
+            let [slices, after, to] = &range_columns(ranges);
+            let (limit, bytes) = (int(limit), int(STORE_BATCH_BYTES));
             let rows = self
                 .readers
-                .query(SELECT, &[&int(slice), &int(after), &int(limit)])
+                .query(SELECT, &[&kind, slices, after, to, &limit, &bytes])
                 .await?;
-            Ok(rows.iter().map(event).collect())
+            let kind = Arc::from(kind);
+            Ok(rows.iter().map(|row| event(&kind, row)).collect())
         })
+    }
+
+    fn projections(&self) -> &dyn ProjectionStore {
+        self
     }
 
     fn due<'a>(

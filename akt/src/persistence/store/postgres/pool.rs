@@ -11,21 +11,39 @@ use tokio_postgres_rustls::MakeRustlsConnect;
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::persistence::journal::unavailable;
 
-/// Every statement looks rows up by key. Fixed plans keep it that way while a table outgrows its
-/// statistics. The statement timeout is below `STORE_TIMEOUT`, so that its outcome is known.
+/// The timeouts are below `STORE_TIMEOUT`, so that a statement's outcome is known, and a paused
+/// client's locks are released before others give up.
 const SESSION: &str = "
     SET default_transaction_isolation = 'read committed'; SET statement_timeout = '8s';
-    SET plan_cache_mode = force_generic_plan; SET jit = off; SET enable_seqscan = off;
-    SET enable_hashjoin = off; SET enable_mergejoin = off; SET enable_material = off;
-    SET enable_bitmapscan = off;
+    SET idle_in_transaction_session_timeout = '5s';
     SELECT set_config('synchronous_commit', 'on', false)
     WHERE current_setting('synchronous_commit') = 'off'";
+
+/// akt's statements look rows up by key. Fixed plans keep it that way while a table outgrows its
+/// statistics.
+pub(super) const FIXED_PLANS: &str = "
+    SET plan_cache_mode = force_generic_plan; SET jit = off; SET enable_seqscan = off;
+    SET enable_hashjoin = off; SET enable_mergejoin = off; SET enable_material = off;
+    SET enable_bitmapscan = off";
 
 #[derive(Clone)]
 pub(super) struct Pool(deadpool_postgres::Pool);
 
 /// Closes a connection whose statement was abandoned, since it may never respond.
-struct InUse(Option<Object>);
+pub(super) struct InUse(Option<Object>);
+
+impl InUse {
+    pub(super) fn client(&mut self) -> &mut Object {
+        self.0
+            .as_mut()
+            .expect("invariant: only `release` and `drop` take the connection")
+    }
+
+    /// Returns the connection to its pool.
+    pub(super) fn release(mut self) {
+        self.0 = None;
+    }
+}
 
 impl Drop for InUse {
     fn drop(&mut self) {
@@ -38,11 +56,12 @@ impl Pool {
         config: Config,
         tls: MakeRustlsConnect,
         size: usize,
+        settings: &'static str,
     ) -> Result<Self, StoreError> {
-        let configure = Hook::async_fn(|client, _| {
+        let configure = Hook::async_fn(move |client, _| {
             Box::pin(async move {
                 client
-                    .batch_execute(SESSION)
+                    .batch_execute(&format!("{SESSION}; {settings}"))
                     .await
                     .map_err(HookError::Backend)
             })
@@ -64,6 +83,10 @@ impl Pool {
         })
     }
 
+    pub(super) async fn acquire(&self) -> Result<InUse, StoreError> {
+        Ok(InUse(Some(self.get().await?)))
+    }
+
     pub(super) async fn script(&self, sql: &str) -> Result<(), StoreError> {
         self.get()
             .await?
@@ -78,8 +101,8 @@ impl Pool {
         sql: &str,
         parameters: &[&(dyn ToSql + Sync)],
     ) -> Result<Vec<Row>, StoreError> {
-        let mut in_use = InUse(None);
-        let client = in_use.0.insert(self.get().await?);
+        let mut in_use = self.acquire().await?;
+        let client = in_use.client();
         let statement = client
             .prepare_cached(sql)
             .await
@@ -91,12 +114,12 @@ impl Pool {
                 result => break result.map_err(|error| classify(&error))?,
             }
         };
-        in_use.0 = None;
+        in_use.release();
         Ok(rows)
     }
 }
 
-fn classify(error: &Error) -> StoreError {
+pub(super) fn classify(error: &Error) -> StoreError {
     let Some(reported) = error.as_db_error() else {
         return StoreError::new(StoreErrorKind::OutcomeUnknown, describe(error));
     };

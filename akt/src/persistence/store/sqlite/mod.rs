@@ -2,6 +2,7 @@
 
 #[cfg(feature = "encryption")]
 pub(in crate::persistence) mod keys;
+mod projections;
 mod queries;
 
 use std::path::{Path, PathBuf};
@@ -12,21 +13,24 @@ use rusqlite::{Connection, ErrorCode, TransactionBehavior};
 use tokio::sync::Mutex;
 
 use super::{
-    Activation, Claimed, EntityId, Event, Record, Store, StoreFuture, Write, WriteOutcome,
-    migrations_after,
+    Activation, Claimed, EntityId, Event, ProjectionStore, Record, SliceRange, Store, StoreFuture,
+    Write, WriteOutcome, migrations_after,
 };
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::dispatch::task;
 use crate::persistence::journal::unavailable;
 
 /// Script `n` upgrades the schema from version `n`, and updates `akt_meta.version`.
-const MIGRATIONS: &[&str] = &[include_str!("v1.sql")];
+const MIGRATIONS: &[&str] = &[include_str!("v1.sql"), include_str!("v2.sql")];
 
 /// The growth of the write-ahead log, in pages, after which it is checkpointed.
 const CHECKPOINT_PAGES: i64 = 8192;
 
 /// How many times to wait a millisecond for another process's lock.
 const LOCK_ATTEMPTS: i32 = 5000;
+
+/// The number of prepared statements that a connection keeps, including those of projections.
+const CACHED_STATEMENTS: usize = 128;
 
 /// A store in an SQLite file, in WAL mode with a sync on every commit.
 ///
@@ -38,6 +42,8 @@ pub struct SqliteStore {
     id: u64,
     writer: Arc<Mutex<Writer>>,
     reader: Arc<Mutex<Connection>>,
+    /// For users' queries, which must not delay recovery.
+    tables: Arc<Mutex<Connection>>,
 }
 
 impl SqliteStore {
@@ -72,13 +78,19 @@ impl SqliteStore {
         }
         let (_, id) = queries::meta(&transaction).map_err(failed)?;
         transaction.commit().map_err(failed)?;
+        let reader = || {
+            let connection = connect(&path)?;
+            connection.execute_batch("PRAGMA query_only = ON")?;
+            Ok(Arc::new(Mutex::new(connection)))
+        };
         Ok(Self {
             id: id.cast_unsigned(),
             writer: Arc::new(Mutex::new(Writer {
                 connection: writer,
                 log_size: 0,
             })),
-            reader: Arc::new(Mutex::new(connect(&path).map_err(failed)?)),
+            reader: reader().map_err(failed)?,
+            tables: reader().map_err(failed)?,
         })
     }
 
@@ -93,12 +105,24 @@ impl SqliteStore {
         &self,
         change: impl FnOnce(&Connection) -> rusqlite::Result<T> + Send + 'static,
     ) -> StoreFuture<'_, T> {
-        blocking(&self.writer, |writer| {
+        self.write_if(change, |_| true)
+    }
+
+    /// Runs `change` in a transaction, which is rolled back unless `commits` accepts the result.
+    fn write_if<T: Send + 'static>(
+        &self,
+        change: impl FnOnce(&Connection) -> rusqlite::Result<T> + Send + 'static,
+        commits: fn(&T) -> bool,
+    ) -> StoreFuture<'_, T> {
+        blocking(&self.writer, move |writer| {
             let transaction = writer
                 .connection
                 .transaction_with_behavior(TransactionBehavior::Immediate)
                 .map_err(failed)?;
             let result = change(&transaction).map_err(failed)?;
+            if !commits(&result) {
+                return Ok(result);
+            }
             // The commit record may be on disk although a later write or the sync failed.
             transaction
                 .commit()
@@ -149,6 +173,7 @@ fn blocking<C: Send + 'static, T: Send + 'static>(
 
 fn connect(path: &Path) -> rusqlite::Result<Connection> {
     let mut connection = Connection::open(path)?;
+    connection.set_prepared_statement_cache_capacity(CACHED_STATEMENTS);
     connection.busy_timeout(Duration::ZERO)?;
     // Switching to WAL can report a busy database without calling the busy handler.
     for attempt in 0.. {
@@ -210,8 +235,18 @@ impl Store for SqliteStore {
         self.read(move |db| queries::events(db, &entity, after, limit))
     }
 
-    fn slice_events(&self, slice: u16, after: u64, limit: usize) -> StoreFuture<'_, Vec<Event>> {
-        self.read(move |db| queries::slice_events(db, slice, after, limit))
+    fn slice_events<'a>(
+        &'a self,
+        kind: &'a str,
+        ranges: &'a [SliceRange],
+        limit: usize,
+    ) -> StoreFuture<'a, Vec<Event>> {
+        let (kind, ranges) = (Arc::<str>::from(kind), ranges.to_vec());
+        self.read(move |db| queries::slice_events(db, &kind, &ranges, limit))
+    }
+
+    fn projections(&self) -> &dyn ProjectionStore {
+        self
     }
 
     fn due<'a>(

@@ -1,19 +1,21 @@
 //! The SQL statements of the embedded store.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use bytes::Bytes;
 use rusqlite::{Connection, OptionalExtension, Result, Row};
 
+use crate::base::limits::STORE_BATCH_BYTES;
 use crate::persistence::store::{
-    Activation, Claimed, EntityId, Event, Record, Snapshot, Write, WriteOutcome, int,
+    Activation, Claimed, EntityId, Event, Record, SliceRange, Snapshot, Write, WriteOutcome, int,
 };
 
-fn number(row: &Row<'_>, column: usize) -> Result<u64> {
+pub(super) fn number(row: &Row<'_>, column: usize) -> Result<u64> {
     row.get(column).map(i64::cast_unsigned)
 }
 
-fn bytes(row: &Row<'_>, column: usize) -> Result<Bytes> {
+pub(super) fn bytes(row: &Row<'_>, column: usize) -> Result<Bytes> {
     row.get::<_, Vec<u8>>(column).map(Bytes::from)
 }
 
@@ -26,13 +28,13 @@ fn record(entity: &EntityId, row: &Row<'_>) -> Result<Record> {
     })
 }
 
-fn event(row: &Row<'_>) -> Result<Event> {
+fn event(kind: &Arc<str>, row: &Row<'_>) -> Result<Event> {
     Ok(Event {
-        entity: EntityId::new(row.get::<_, String>(0)?, bytes(row, 1)?),
-        number: number(row, 2)?,
-        position: number(row, 3)?,
-        time: number(row, 4)?,
-        data: bytes(row, 5)?,
+        entity: EntityId::new(Arc::clone(kind), bytes(row, 0)?),
+        number: number(row, 1)?,
+        position: number(row, 2)?,
+        time: number(row, 3)?,
+        data: bytes(row, 4)?,
     })
 }
 
@@ -101,24 +103,27 @@ pub(super) fn commit(db: &Connection, writes: &[Write]) -> Result<Vec<WriteOutco
         outcomes.push(WriteOutcome::Committed);
         write_records(db, write)?;
         if !write.events.is_empty() || write.delete_events_to > 0 {
-            slices.entry(write.entity.slice()).or_default().push(write);
+            let slice = (write.entity.slice(), &*write.entity.kind);
+            slices.entry(slice).or_default().push(write);
         }
     }
-    for (slice, writes) in slices {
-        write_events(db, slice, &writes)?;
+    for ((slice, kind), writes) in slices {
+        write_events(db, kind, slice, &writes)?;
     }
     Ok(outcomes)
 }
 
-fn write_events(db: &Connection, slice: u16, writes: &[&Write]) -> Result<()> {
-    let mut last = db.prepare_cached("SELECT position FROM akt_slices WHERE slice = ?")?;
+fn write_events(db: &Connection, kind: &str, slice: u16, writes: &[&Write]) -> Result<()> {
+    let mut last =
+        db.prepare_cached("SELECT position FROM akt_slices WHERE kind = ? AND slice = ?")?;
     let mut position: i64 = last
-        .query_row([slice], |row| row.get(0))
+        .query_row((kind, slice), |row| row.get(0))
         .optional()?
         .unwrap_or(0);
-    let mut insert = db.prepare_cached("INSERT INTO akt_events VALUES (?, ?, ?, ?, ?, ?, ?)")?;
+    let mut insert =
+        db.prepare_cached("INSERT INTO akt_events VALUES (?, ?, ?, ?, ?, ?, FALSE, ?)")?;
     for write in writes {
-        let (kind, key) = (&*write.entity.kind, &*write.entity.key);
+        let key = &*write.entity.key;
         for (number, data) in write.numbered_events() {
             position += 1;
             insert.execute((
@@ -132,12 +137,45 @@ fn write_events(db: &Connection, slice: u16, writes: &[&Write]) -> Result<()> {
             ))?;
         }
         if write.delete_events_to > 0 {
-            db.prepare_cached("DELETE FROM akt_events WHERE kind = ? AND key = ? AND number <= ?")?
-                .execute((kind, key, int(write.delete_events_to)))?;
+            delete_events(db, write, read_by_all(db, kind, slice)?)?;
         }
     }
-    db.prepare_cached("REPLACE INTO akt_slices VALUES (?, ?)")?
-        .execute((slice, position))?;
+    db.prepare_cached("REPLACE INTO akt_slices VALUES (?, ?, ?)")?
+        .execute((kind, slice, position))?;
+    Ok(())
+}
+
+/// Returns the position up to which all projections have read a slice.
+pub(super) fn read_by_all(db: &Connection, kind: &str, slice: u16) -> Result<i64> {
+    let lowest: Option<i64> = db
+        .prepare_cached("SELECT min(position) FROM akt_offsets WHERE kind = ? AND slice = ?")?
+        .query_row((kind, slice), |row| row.get(0))?;
+    Ok(lowest.unwrap_or(i64::MAX))
+}
+
+/// Deletes the events up to position `read`, and lets the later ones expire.
+fn delete_events(db: &Connection, write: &Write, read: i64) -> Result<()> {
+    // Starting after the last expired event keeps a projection's backlog from slowing writes.
+    let mut select = db.prepare_cached(
+        "SELECT rowid, position FROM akt_events
+         WHERE kind = ?1 AND key = ?2 AND number <= ?3 AND number > coalesce((
+             SELECT number FROM akt_events
+             WHERE kind = ?1 AND key = ?2 AND number <= ?3 AND is_expired = TRUE
+             ORDER BY number DESC LIMIT 1
+         ), 0)",
+    )?;
+    let (kind, key) = (&*write.entity.kind, &*write.entity.key);
+    let rows = select.query_map((kind, key, int(write.delete_events_to)), |row| {
+        row.try_into()
+    })?;
+    for (row, position) in rows.collect::<Result<Vec<(i64, i64)>>>()? {
+        let sql = if position <= read {
+            "DELETE FROM akt_events WHERE rowid = ?"
+        } else {
+            "UPDATE akt_events SET is_expired = TRUE WHERE rowid = ?"
+        };
+        db.prepare_cached(sql)?.execute([row])?;
+    }
     Ok(())
 }
 
@@ -167,27 +205,43 @@ pub(super) fn events(
     limit: usize,
 ) -> Result<Vec<Event>> {
     let mut select = db.prepare_cached(
-        "SELECT kind, key, number, position, time, data FROM akt_events
-         WHERE kind = ? AND key = ? AND number > ? ORDER BY number LIMIT ?",
+        "SELECT key, number, position, time, data FROM akt_events
+         WHERE kind = ? AND key = ? AND number > ? AND NOT is_expired ORDER BY number LIMIT ?",
     )?;
+    let parameters = (&*entity.kind, &*entity.key, int(after), int(limit));
     select
-        .query_map((&*entity.kind, &*entity.key, int(after), int(limit)), event)?
+        .query_map(parameters, |row| event(&entity.kind, row))?
         .collect()
 }
 
 pub(super) fn slice_events(
     db: &Connection,
-    slice: u16,
-    after: u64,
+    kind: &Arc<str>,
+    ranges: &[SliceRange],
     limit: usize,
 ) -> Result<Vec<Event>> {
+    // Without a transaction, each range would lock and unlock the file.
+    let db = db.unchecked_transaction()?;
     let mut select = db.prepare_cached(
-        "SELECT kind, key, number, position, time, data FROM akt_events
-         WHERE slice = ? AND position > ? ORDER BY position LIMIT ?",
+        "SELECT key, number, position, time, data FROM akt_events
+         WHERE slice = ? AND kind = ? AND position > ? AND position <= ? ORDER BY position",
     )?;
-    select
-        .query_map((slice, int(after), int(limit)), event)?
-        .collect()
+    let (mut events, mut bytes) = (Vec::new(), 0);
+    for range in ranges {
+        let parameters = (range.slice, &**kind, int(range.after), int(range.to));
+        for found in select
+            .query_map(parameters, |row| event(kind, row))?
+            .take(limit)
+        {
+            if bytes >= STORE_BATCH_BYTES {
+                return Ok(events);
+            }
+            let found = found?;
+            bytes += found.data.len();
+            events.push(found);
+        }
+    }
+    Ok(events)
 }
 
 pub(super) fn due(

@@ -1,10 +1,12 @@
 //! Tests that a [`Store`] meets the contract of the trait.
 
+mod projections;
+
 use bytes::Bytes;
 use futures_util::future::{try_join, try_join_all};
 
 use super::WriteOutcome::{Committed, Conflict};
-use super::{Activation, EntityId, Event, Record, Snapshot, Store, Write};
+use super::{Activation, EntityId, Event, Record, SliceRange, Snapshot, Store, Write};
 use crate::actor::StoreError;
 use crate::base::limits::{DURABLE_STATE_BYTES, GRAIN_KEY_BYTES};
 use crate::base::rng::Rng;
@@ -32,6 +34,7 @@ pub async fn check(store: &dyn Store, other: &dyn Store) -> Result<(), StoreErro
     races(store, other).await?;
     snapshots_and_events(store).await?;
     records(store).await?;
+    Box::pin(projections::check(store, other)).await?;
     arbitrary_bytes(store).await
 }
 
@@ -100,7 +103,12 @@ async fn positions_follow_commit_order(store: &dyn Store, other: &dyn Store) -> 
     let reader = async {
         let (mut position, mut numbers) = (0, std::collections::BTreeMap::new());
         while position < 4 * 10 * 2 * 2 {
-            for event in other.slice_events(7, position, 5).await? {
+            let ranges = [SliceRange {
+                slice: 7,
+                after: position,
+                to: u64::MAX,
+            }];
+            for event in other.slice_events("positions", &ranges, 5).await? {
                 position += 1;
                 assert_eq!(
                     event.position, position,

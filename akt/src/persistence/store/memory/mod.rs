@@ -1,5 +1,7 @@
 //! An in-memory store with fault injection.
 
+mod projections;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::ops::Bound::{Excluded, Unbounded};
@@ -11,9 +13,11 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 
 use super::{
-    Activation, Claimed, EntityId, Event, Record, Store, StoreFuture, Write, WriteOutcome,
+    Activation, Claimed, EntityId, Event, ProjectionStore, Record, SliceRange, Store, StoreFuture,
+    StoredProjection, Write, WriteOutcome,
 };
 use crate::actor::{StoreError, StoreErrorKind};
+use crate::base::limits::STORE_BATCH_BYTES;
 use crate::base::rng::Rng;
 use crate::base::time;
 use crate::persistence::journal::unavailable;
@@ -45,12 +49,19 @@ pub enum Fault {
 #[derive(Default)]
 struct Data {
     entities: BTreeMap<EntityId, Stored>,
-    /// The last position and the events of each slice.
-    slices: BTreeMap<u16, (u64, BTreeMap<u64, Event>)>,
+    slices: BTreeMap<(Arc<str>, u16), Slice>,
+    projections: BTreeMap<String, StoredProjection>,
     /// Kind, wake time, entity key and record name.
     wakes: BTreeSet<(Arc<str>, u64, Bytes, Bytes)>,
     commits: u64,
     keeps_all_events: bool,
+}
+
+#[derive(Default)]
+struct Slice {
+    head: u64,
+    events: BTreeMap<u64, Event>,
+    expired: BTreeSet<u64>,
 }
 
 #[derive(Default)]
@@ -90,7 +101,7 @@ impl MemoryStore {
         self.fault.send_replace(None);
     }
 
-    /// Returns the number of write transactions so far, not counting activations.
+    /// Returns the number of write transactions so far, not counting activations and offsets.
     #[must_use]
     pub fn commits(&self) -> u64 {
         self.data.lock().commits
@@ -110,11 +121,40 @@ impl MemoryStore {
             Ok(operation(&mut self.data.lock()))
         })
     }
+
+    /// Like [`run`](Self::run), with the faults of commits.
+    fn write<'a, T: Send + 'a>(
+        &'a self,
+        change: impl FnOnce(&mut Data) -> T + Send + 'a,
+    ) -> StoreFuture<'a, T> {
+        Box::pin(async move {
+            let mut faults = self.fault.subscribe();
+            let fault = *faults
+                .wait_for(|fault| *fault != Some(Fault::Stalled))
+                .await
+                .map_err(unavailable)?;
+            if fault == Some(Fault::Full) {
+                return Err(unavailable("injected full disk"));
+            }
+            let outcome = self.run(change).await?;
+            if fault == Some(Fault::LostAck) {
+                return Err(StoreError::new(
+                    StoreErrorKind::OutcomeUnknown,
+                    "injected lost acknowledgment",
+                ));
+            }
+            Ok(outcome)
+        })
+    }
 }
 
 impl Data {
     fn entity(&mut self, id: &EntityId) -> &mut Stored {
         self.entities.entry(id.clone()).or_default()
+    }
+
+    fn slice(&mut self, kind: &str, slice: u16) -> &mut Slice {
+        self.slices.entry((kind.into(), slice)).or_default()
     }
 
     fn remove(&mut self, id: &EntityId, name: &Bytes) -> Option<Record> {
@@ -137,6 +177,8 @@ impl Data {
     }
 
     fn apply(&mut self, write: &Write) -> WriteOutcome {
+        let (kind, slice) = (Arc::clone(&write.entity.kind), write.entity.slice());
+        let read = self.read_by_all(&kind, slice);
         let stored = self.entities.get_mut(&write.entity);
         let Some(Stored { row, events, .. }) = stored.filter(|stored| {
             (stored.row.epoch, stored.row.sequence) == (write.epoch, write.sequence)
@@ -147,23 +189,27 @@ impl Data {
         if let Some(snapshot) = &write.snapshot {
             row.snapshot = snapshot.clone();
         }
-        let (position, slice) = self.slices.entry(write.entity.slice()).or_default();
+        let slice = self.slices.entry((kind, slice)).or_default();
         for (number, data) in write.numbered_events() {
-            *position += 1;
+            slice.head += 1;
             let event = Event {
                 entity: write.entity.clone(),
                 number,
-                position: *position,
+                position: slice.head,
                 time: write.time,
                 data: data.clone(),
             };
-            slice.insert(*position, event.clone());
+            slice.events.insert(slice.head, event.clone());
             events.insert(number, event);
         }
         for (_, event) in
             events.extract_if(..=write.delete_events_to, |_, _| !self.keeps_all_events)
         {
-            slice.remove(&event.position);
+            if event.position <= read {
+                slice.events.remove(&event.position);
+            } else {
+                slice.expired.insert(event.position);
+            }
         }
         for name in &write.delete {
             self.remove(&write.entity, name);
@@ -175,12 +221,9 @@ impl Data {
     }
 }
 
-fn page(events: &BTreeMap<u64, Event>, after: u64, limit: usize) -> Vec<Event> {
-    events
-        .range((Excluded(after), Unbounded))
-        .take(limit)
-        .map(|(_, event)| event.clone())
-        .collect()
+fn page(events: &BTreeMap<u64, Event>, after: u64, limit: usize) -> impl Iterator<Item = Event> {
+    let later = events.range((Excluded(after), Unbounded));
+    later.take(limit).map(|(_, event)| event.clone())
 }
 
 impl Store for MemoryStore {
@@ -208,27 +251,9 @@ impl Store for MemoryStore {
     }
 
     fn commit(&self, writes: Vec<Write>) -> StoreFuture<'_, Vec<WriteOutcome>> {
-        Box::pin(async move {
-            let mut faults = self.fault.subscribe();
-            let fault = *faults
-                .wait_for(|fault| *fault != Some(Fault::Stalled))
-                .await
-                .map_err(unavailable)?;
-            if fault == Some(Fault::Full) {
-                return Err(unavailable("injected full disk"));
-            }
-            let apply = |data: &mut Data| {
-                data.commits += 1;
-                writes.iter().map(|write| data.apply(write)).collect()
-            };
-            let outcomes = self.run(apply).await?;
-            if fault == Some(Fault::LostAck) {
-                return Err(StoreError::new(
-                    StoreErrorKind::OutcomeUnknown,
-                    "injected lost acknowledgment",
-                ));
-            }
-            Ok(outcomes)
+        self.write(move |data| {
+            data.commits += 1;
+            writes.iter().map(|write| data.apply(write)).collect()
         })
     }
 
@@ -238,11 +263,32 @@ impl Store for MemoryStore {
         after: u64,
         limit: usize,
     ) -> StoreFuture<'a, Vec<Event>> {
-        self.run(move |data| page(&data.entity(entity).events, after, limit))
+        self.run(move |data| page(&data.entity(entity).events, after, limit).collect())
     }
 
-    fn slice_events(&self, slice: u16, after: u64, limit: usize) -> StoreFuture<'_, Vec<Event>> {
-        self.run(move |data| page(&data.slices.entry(slice).or_default().1, after, limit))
+    fn slice_events<'a>(
+        &'a self,
+        kind: &'a str,
+        ranges: &'a [SliceRange],
+        limit: usize,
+    ) -> StoreFuture<'a, Vec<Event>> {
+        self.run(move |data| {
+            let (mut events, mut bytes) = (Vec::new(), 0);
+            for range in ranges {
+                for event in page(&data.slice(kind, range.slice).events, range.after, limit) {
+                    if event.position > range.to || bytes >= STORE_BATCH_BYTES {
+                        break;
+                    }
+                    bytes += event.data.len();
+                    events.push(event);
+                }
+            }
+            events
+        })
+    }
+
+    fn projections(&self) -> &dyn ProjectionStore {
+        self
     }
 
     fn due<'a>(

@@ -1,0 +1,107 @@
+//! The offsets of the in-memory store.
+
+use super::{Data, MemoryStore};
+use crate::actor::{StoreError, StoreErrorKind};
+use crate::persistence::store::{
+    Positions, ProjectionChange, ProjectionStore, ProjectionWrite, SLICES, SaveOutcome, Statement,
+    StoreFuture, StoredProjection, Value, positions,
+};
+
+fn no_sql<'a, T>() -> StoreFuture<'a, T> {
+    let detail = "the memory store has no SQL; use SQLite or PostgreSQL";
+    Box::pin(async move { Err(StoreError::new(StoreErrorKind::Config, detail)) })
+}
+
+impl Data {
+    /// Returns the position up to which all projections have read a slice.
+    pub(super) fn read_by_all(&self, kind: &str, slice: u16) -> u64 {
+        let readers = self.projections.values().filter(|other| other.kind == kind);
+        let offsets = readers.filter_map(|reader| reader.offsets.get(usize::from(slice)));
+        offsets.copied().min().unwrap_or(u64::MAX)
+    }
+
+    /// Returns `None` on a conflict.
+    fn save(&mut self, write: ProjectionWrite) -> Option<()> {
+        let current = self.projections.get(&write.name).cloned();
+        let is_new = current.is_none();
+        let current = current.filter(|current| current.version == write.version);
+        let next = match write.change {
+            ProjectionChange::Create { data, offsets } => is_new.then(|| StoredProjection {
+                name: write.name,
+                kind: write.kind,
+                version: write.version,
+                data,
+                offsets: *offsets,
+            })?,
+            ProjectionChange::Update { data, rewinds } => {
+                let mut next = current?;
+                (next.version, next.data) = (next.version + 1, data);
+                if rewinds {
+                    next.offsets.fill(0);
+                }
+                next
+            }
+            ProjectionChange::Advance(ranges) => {
+                let mut next = current?;
+                for range in ranges {
+                    let offset = next.offsets.get_mut(usize::from(range.slice));
+                    *offset.filter(|offset| **offset == range.after)? = range.to;
+                }
+                next
+            }
+            ProjectionChange::Delete => return self.projections.remove(&current?.name).map(drop),
+        };
+        self.projections.insert(next.name.clone(), next);
+        Some(())
+    }
+}
+
+impl ProjectionStore for MemoryStore {
+    fn heads<'a>(&'a self, kind: &'a str) -> StoreFuture<'a, Positions> {
+        self.run(move |data| {
+            positions((0..SLICES).map(|slice| (slice.into(), data.slice(kind, slice).head)))
+        })
+    }
+
+    fn load<'a>(&'a self, name: Option<&'a str>) -> StoreFuture<'a, Vec<StoredProjection>> {
+        self.run(move |data| {
+            let all = data.projections.values();
+            all.filter(|stored| name.is_none_or(|name| stored.name == name))
+                .cloned()
+                .collect()
+        })
+    }
+
+    fn save(&self, write: ProjectionWrite) -> StoreFuture<'_, SaveOutcome> {
+        if !write.statements.is_empty() {
+            return no_sql();
+        }
+        self.write(move |data| match data.save(write) {
+            Some(()) => SaveOutcome::Committed,
+            None => SaveOutcome::Conflict,
+        })
+    }
+
+    fn purge<'a>(&'a self, kind: &'a str, limit: usize) -> StoreFuture<'a, usize> {
+        self.run(move |data| {
+            let mut count = 0;
+            for slice in 0..SLICES {
+                let read = data.read_by_all(kind, slice);
+                let slice = data.slice(kind, slice);
+                for position in slice
+                    .expired
+                    .extract_if(..=read, |_| true)
+                    .take(limit - count)
+                {
+                    slice.events.remove(&position);
+                    count += 1;
+                }
+            }
+            count
+        })
+    }
+
+    fn query(&self, _: Statement) -> StoreFuture<'_, Vec<Vec<Value>>> {
+        no_sql()
+    }
+}

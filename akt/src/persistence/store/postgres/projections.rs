@@ -1,0 +1,316 @@
+//! The PostgreSQL store's offsets, and the statements of projections.
+//!
+//! A write is a transaction under an advisory lock on the projection's name. Writes that only
+//! advance offsets share the lock, so nodes commit their slices in parallel.
+
+use std::collections::HashMap;
+use std::collections::hash_map::Entry;
+
+use bytes::{BufMut, BytesMut};
+use deadpool_postgres::Transaction;
+use futures_util::StreamExt;
+use futures_util::stream::FuturesOrdered;
+use tokio_postgres::types::{Format, FromSql, IsNull, ToSql, Type, to_sql_checked};
+use tokio_postgres::{Error, Row};
+
+use super::pool::{classify, describe};
+use super::{PostgresStore, bytes, number, range_columns};
+use crate::actor::StoreError;
+use crate::persistence::format::rejected;
+use crate::persistence::store::{
+    Positions, ProjectionChange, ProjectionStore, ProjectionWrite, SaveOutcome, Statement,
+    StoreFuture, StoredProjection, Value, int, positions,
+};
+
+type BoxError = Box<dyn std::error::Error + Send + Sync>;
+
+impl ProjectionStore for PostgresStore {
+    fn heads<'a>(&'a self, kind: &'a str) -> StoreFuture<'a, Positions> {
+        const SELECT: &str = "SELECT slice, position FROM akt_slices WHERE kind = $1";
+        Box::pin(async move {
+            let rows = self.readers.query(SELECT, &[&kind]).await?;
+            let pairs = rows.iter().map(|row| (number(row, 0), number(row, 1)));
+            Ok(positions(pairs))
+        })
+    }
+
+    fn load<'a>(&'a self, name: Option<&'a str>) -> StoreFuture<'a, Vec<StoredProjection>> {
+        const SELECT: &str = "
+            SELECT name, kind, version, data, ARRAY (
+                SELECT position FROM akt_offsets o
+                WHERE (o.kind, o.projection) = (p.kind, p.name) ORDER BY slice
+            ) FROM akt_projections p WHERE name = coalesce($1, name) ORDER BY name";
+        Box::pin(async move {
+            let rows = self.readers.query(SELECT, &[&name]).await?;
+            Ok(rows.iter().map(projection).collect())
+        })
+    }
+
+    fn save(&self, write: ProjectionWrite) -> StoreFuture<'_, SaveOutcome> {
+        Box::pin(async move {
+            let mut connection = self.tables.acquire().await?;
+            let saved = async {
+                let transaction = connection.client().transaction().await?;
+                let outcome = match change(&transaction, &write).await? {
+                    true => execute(&transaction, &write.statements).await?,
+                    false => SaveOutcome::Conflict,
+                };
+                match outcome {
+                    SaveOutcome::Committed => transaction.commit().await?,
+                    _ => transaction.rollback().await?,
+                }
+                Ok::<_, Error>(outcome)
+            };
+            let outcome = saved.await.map_err(|error| classify(&error))?;
+            connection.release();
+            Ok(outcome)
+        })
+    }
+
+    fn purge<'a>(&'a self, kind: &'a str, limit: usize) -> StoreFuture<'a, usize> {
+        const DELETE: &str = "
+            DELETE FROM akt_events WHERE ctid = ANY (ARRAY (
+                SELECT e.ctid FROM akt_slices s, LATERAL (
+                    SELECT ctid FROM akt_events
+                    WHERE is_expired AND (slice, kind) = (s.slice, s.kind) AND position <= coalesce((
+                        SELECT min(position) FROM akt_offsets WHERE (kind, slice) = (s.kind, s.slice)
+                    ), s.position)
+                    LIMIT $2 FOR UPDATE SKIP LOCKED
+                ) e WHERE s.kind = $1 LIMIT $2
+            )) RETURNING true";
+        Box::pin(async move {
+            let rows = self.readers.query(DELETE, &[&kind, &int(limit)]).await?;
+            Ok(rows.len())
+        })
+    }
+
+    fn query(&self, statement: Statement) -> StoreFuture<'_, Vec<Vec<Value>>> {
+        Box::pin(async move {
+            let mut connection = self.tables.acquire().await?;
+            let read = async {
+                let begin = connection.client().build_transaction().read_only(true);
+                let transaction = begin.start().await?;
+                let prepared = transaction.prepare(statement.sql).await?;
+                let rows = match statement.check_count(prepared.params().len()) {
+                    Ok(()) => Ok(transaction.query(&prepared, &bound(&statement)).await?),
+                    Err(reason) => Err(reason),
+                };
+                transaction.commit().await?;
+                Ok::<_, Error>(rows)
+            };
+            let rows = read.await.map_err(query_error)?;
+            connection.release();
+            rows.map_err(rejected)?.iter().map(values).collect()
+        })
+    }
+}
+
+fn projection(row: &Row) -> StoredProjection {
+    let offsets = row.get::<_, Vec<i64>>(4).into_iter();
+    StoredProjection {
+        name: row.get(0),
+        kind: row.get(1),
+        version: number(row, 2),
+        data: bytes(row, 3),
+        offsets: positions((0..).zip(offsets.map(i64::cast_unsigned))),
+    }
+}
+
+/// Returns `false` on a conflict.
+async fn change(transaction: &Transaction<'_>, write: &ProjectionWrite) -> Result<bool, Error> {
+    const LOCK: &str = "SELECT pg_advisory_xact_lock(hashtext('akt_projections'), hashtext($1))";
+    const SHARE: &str =
+        "SELECT pg_advisory_xact_lock_shared(hashtext('akt_projections'), hashtext($1))";
+    const CREATE: &str = "
+        WITH created AS (
+            INSERT INTO akt_projections VALUES ($1, $2, $3, $4) ON CONFLICT DO NOTHING
+            RETURNING name, kind
+        ) INSERT INTO akt_offsets SELECT kind, n - 1, name, position
+        FROM created, unnest($5::bigint[]) WITH ORDINALITY w (position, n)";
+    const UPDATE: &str = "
+        WITH updated AS (
+            UPDATE akt_projections SET version = version + 1, data = $4
+            WHERE (name, kind, version) = ($1, $2, $3) RETURNING name
+        ), rewound AS (
+            UPDATE akt_offsets SET position = 0 FROM updated WHERE projection = name AND $5
+        ) SELECT FROM updated";
+    const ADVANCE: &str = "
+        UPDATE akt_offsets o SET position = w.last
+        FROM unnest($4::bigint[], $5::bigint[], $6::bigint[]) w (slice, after, last)
+        WHERE (o.projection, o.kind, o.slice, o.position) = ($1, $2, w.slice, w.after)
+            AND (SELECT version FROM akt_projections WHERE name = $1) = $3";
+    const DELETE: &str = "
+        WITH deleted AS (
+            DELETE FROM akt_projections WHERE (name, kind, version) = ($1, $2, $3) RETURNING name
+        ) DELETE FROM akt_offsets USING deleted WHERE projection = name";
+
+    let (name, kind, version) = (&write.name, &write.kind, &int(write.version));
+    let is_shared = matches!(write.change, ProjectionChange::Advance(_));
+    count(transaction, if is_shared { SHARE } else { LOCK }, &[name]).await?;
+    Ok(match &write.change {
+        ProjectionChange::Create { data, offsets } => {
+            let (data, offsets) = (&**data, offsets.map(int).to_vec());
+            count(transaction, CREATE, &[name, kind, version, &data, &offsets]).await? > 0
+        }
+        ProjectionChange::Update { data, rewinds } => {
+            let data = &**data;
+            count(transaction, UPDATE, &[name, kind, version, &data, rewinds]).await? > 0
+        }
+        ProjectionChange::Advance(ranges) => {
+            let [slices, after, to] = &range_columns(ranges);
+            count(
+                transaction,
+                ADVANCE,
+                &[name, kind, version, slices, after, to],
+            )
+            .await?
+                == ranges.len() as u64
+        }
+        ProjectionChange::Delete => count(transaction, DELETE, &[name, kind, version]).await? > 0,
+    })
+}
+
+async fn count(
+    transaction: &Transaction<'_>,
+    sql: &str,
+    parameters: &[&(dyn ToSql + Sync)],
+) -> Result<u64, Error> {
+    let prepared = transaction.prepare_cached(sql).await?;
+    transaction.execute(&prepared, parameters).await
+}
+
+/// Runs a projection's statements in order, without waiting for each result.
+///
+/// They are prepared anew in each transaction, because a rebuild may have changed their tables.
+async fn execute(
+    transaction: &Transaction<'_>,
+    statements: &[Statement],
+) -> Result<SaveOutcome, Error> {
+    let (mut prepared, mut sent) = (HashMap::new(), FuturesOrdered::new());
+    let mut rest = statements.iter().enumerate().peekable();
+    while let Some(&(index, next)) = rest.peek() {
+        // A statement may need a table that an earlier one creates, so those have finished by now.
+        if let Entry::Vacant(entry) = prepared.entry(next.sql) {
+            match transaction.prepare(next.sql).await {
+                Ok(statement) => drop(entry.insert(statement)),
+                Err(error) => return rejection(index, error),
+            }
+        }
+        while let Some(&(index, statement)) = rest.peek()
+            && let Some(prepared) = prepared.get(statement.sql).cloned()
+        {
+            if let Err(reason) = statement.check_count(prepared.params().len()) {
+                return Ok(SaveOutcome::Rejected {
+                    statement: index,
+                    reason,
+                });
+            }
+            sent.push_back(async move {
+                let result = transaction.execute(&prepared, &bound(statement)).await;
+                (index, result)
+            });
+            rest.next();
+        }
+        while let Some((index, result)) = sent.next().await {
+            if let Err(error) = result {
+                return rejection(index, error);
+            }
+        }
+    }
+    Ok(SaveOutcome::Committed)
+}
+
+fn rejection(statement: usize, error: Error) -> Result<SaveOutcome, Error> {
+    match statement_fault(&error) {
+        Some(reason) => Ok(SaveOutcome::Rejected { statement, reason }),
+        None => Err(error),
+    }
+}
+
+fn query_error(error: Error) -> StoreError {
+    statement_fault(&error).map_or_else(|| classify(&error).unwritten(), rejected)
+}
+
+/// Returns the message of an error that the statement caused, rather than the server's condition.
+fn statement_fault(error: &Error) -> Option<String> {
+    let reported = error.as_db_error()?;
+    match reported.code().code() {
+        // A query that writes. In `save`, a read-only server has already refused the offsets.
+        "25006" => {}
+        // The connection, a timeout, a deadlock, resources, locks, a shutdown, or the server itself.
+        code if matches!(
+            code.get(..2)?,
+            "08" | "25" | "40" | "53" | "55" | "57" | "58" | "XX"
+        ) =>
+        {
+            return None;
+        }
+        _ => {}
+    }
+    Some(reported.message().to_owned())
+}
+
+fn bound(statement: &Statement) -> Vec<&(dyn ToSql + Sync)> {
+    let parameters = statement.parameters.iter();
+    parameters.map(|value| value as _).collect()
+}
+
+fn values(row: &Row) -> Result<Vec<Value>, StoreError> {
+    let value = |column| {
+        row.try_get(column)
+            .map_err(|error| rejected(describe(&error)))
+    };
+    (0..row.len()).map(value).collect()
+}
+
+/// Values are sent as text, which the server parses as whichever type it expects.
+impl ToSql for Value {
+    fn to_sql(&self, _: &Type, out: &mut BytesMut) -> Result<IsNull, BoxError> {
+        use std::fmt::Write;
+        match self {
+            Self::Null => return Ok(IsNull::Yes),
+            Self::Integer(number) => write!(out, "{number}")?,
+            Self::Real(number) => write!(out, "{number}")?,
+            Self::Text(text) => out.put_slice(text.as_bytes()),
+            Self::Bytes(bytes) => out.put_slice(bytes),
+        }
+        Ok(IsNull::No)
+    }
+
+    fn accepts(_: &Type) -> bool {
+        true
+    }
+
+    fn encode_format(&self, ty: &Type) -> Format {
+        match (self, ty) {
+            (Self::Bytes(_), _) | (_, &Type::BYTEA) => Format::Binary,
+            _ => Format::Text,
+        }
+    }
+
+    to_sql_checked!();
+}
+
+impl FromSql<'_> for Value {
+    fn from_sql(ty: &Type, raw: &[u8]) -> Result<Self, BoxError> {
+        Ok(match *ty {
+            Type::BOOL => bool::from_sql(ty, raw)?.into(),
+            Type::INT2 => i16::from_sql(ty, raw)?.into(),
+            Type::INT4 => i32::from_sql(ty, raw)?.into(),
+            Type::INT8 => i64::from_sql(ty, raw)?.into(),
+            Type::FLOAT4 => f32::from_sql(ty, raw)?.into(),
+            Type::FLOAT8 => f64::from_sql(ty, raw)?.into(),
+            Type::BYTEA => raw.into(),
+            _ if <String as FromSql<'_>>::accepts(ty) => String::from_sql(ty, raw)?.into(),
+            _ => return Err(format!("cannot read type {ty}; cast it to BIGINT or TEXT").into()),
+        })
+    }
+
+    fn from_sql_null(_: &Type) -> Result<Self, BoxError> {
+        Ok(Self::Null)
+    }
+
+    fn accepts(_: &Type) -> bool {
+        true
+    }
+}

@@ -1,0 +1,207 @@
+//! [`Projection`]: a handler and its options.
+
+use std::fmt;
+use std::time::Duration;
+
+use futures_util::{FutureExt, TryFutureExt};
+
+use super::handler::{Closures, Definition, Failure, Options, Started, Work};
+use super::{BoxError, Event, Feed, ProjectionError, ProjectionHandle, SkippedEvent, Transaction};
+use crate::base::backoff::Backoff;
+use crate::base::limits::{PROJECTION_BACKOFF_MAX, PROJECTION_BACKOFF_MIN, PROJECTION_TIMEOUT};
+use crate::cluster::Cluster;
+use crate::persistence::store::Statement;
+use crate::system::ActorSystem;
+use crate::wire::GrainKey;
+
+/// What a projection does when an event fails: its handler returns an error, panics or times out,
+/// its SQL is rejected, or it cannot be decoded.
+///
+/// An outage of the store or of a publisher's broker is always retried.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum OnError {
+    /// Retries the event until it succeeds. Other slices continue.
+    #[default]
+    Retry,
+    /// Passes the event to the [dead-letter hook](Projection::dead_letter), and continues.
+    Skip {
+        /// How often to retry it first.
+        retries: u32,
+    },
+    /// Stops all slices until the projection is [resumed](ProjectionHandle::resume).
+    Halt {
+        /// How often to retry it first.
+        retries: u32,
+    },
+}
+
+/// A named handler that gets every event of a [`Feed`], in order per entity.
+///
+/// Run it with [`NodeBuilder::projection`](crate::node::NodeBuilder::projection) or
+/// [`start`](Self::start), on any number of nodes. Its offsets are stored under its name, which has
+/// 1 to 128 ASCII letters, digits, `.`, `_` and `-`.
+#[must_use = "a projection does nothing until it is added to a node"]
+pub struct Projection<K, T> {
+    pub(super) options: Options,
+    closures: Closures<K, T>,
+}
+
+fn work(future: impl Future<Output = Result<(), BoxError>> + Send + 'static) -> Work {
+    future.map_err(Failure::new).boxed()
+}
+
+impl<K: GrainKey, T: 'static> Projection<K, T> {
+    /// Creates a projection that calls `handler` at least once for each event.
+    ///
+    /// The events of one slice are handled one at a time, and different slices concurrently.
+    pub fn new<F>(
+        name: &'static str,
+        feed: Feed<K, T>,
+        handler: impl Fn(Event<K, T>, ActorSystem) -> F + Send + Sync + 'static,
+    ) -> Self
+    where
+        F: Future<Output = Result<(), BoxError>> + Send + 'static,
+    {
+        Self::with(name, feed, move |event, system, _| {
+            Ok(Some(work(handler(event, system.clone()))))
+        })
+    }
+
+    /// Creates a projection that writes to tables in the store's database, exactly once.
+    ///
+    /// `handler` may be called again for the same event, so it must have no other effects.
+    pub fn sql(
+        name: &'static str,
+        feed: Feed<K, T>,
+        handler: impl Fn(Event<K, T>, &mut Transaction) -> Result<(), BoxError> + Send + Sync + 'static,
+    ) -> Self {
+        let mut projection = Self::with(name, feed, move |event, _, sql| {
+            handler(event, sql).map(|()| None).map_err(Failure::new)
+        });
+        projection.options.uses_sql = true;
+        projection
+    }
+
+    pub(super) fn with(
+        name: &'static str,
+        feed: Feed<K, T>,
+        handle: impl Fn(Event<K, T>, &ActorSystem, &mut Transaction) -> Started + Send + Sync + 'static,
+    ) -> Self {
+        Self {
+            options: Options {
+                name,
+                kind: feed.kind,
+                on_error: OnError::Retry,
+                backoff: Backoff::exponential(PROJECTION_BACKOFF_MIN, PROJECTION_BACKOFF_MAX),
+                timeout: PROJECTION_TIMEOUT,
+                is_timeout_transient: false,
+                starts_at_end: false,
+                uses_sql: false,
+                setup: None,
+                setup_sql: Vec::new(),
+            },
+            closures: Closures {
+                feed,
+                handle: Box::new(handle),
+                filter: None,
+                dead_letter: None,
+            },
+        }
+    }
+
+    /// Sets statements that create and clear the projection's tables.
+    ///
+    /// They run in one transaction before the first event, and again in each
+    /// [rebuild](ProjectionHandle::rebuild).
+    pub fn setup_sql(mut self, statements: impl IntoIterator<Item = &'static str>) -> Self {
+        let statements = statements.into_iter().map(|sql| Statement::new(sql, ()));
+        self.options.setup_sql = statements.collect();
+        self.options.uses_sql = true;
+        self
+    }
+
+    /// Sets a hook that prepares or clears the projection's output.
+    ///
+    /// It runs at least once, on one node, before the first event and in each
+    /// [rebuild](ProjectionHandle::rebuild). It is retried until it succeeds.
+    pub fn setup<F>(mut self, hook: impl Fn(ActorSystem) -> F + Send + Sync + 'static) -> Self
+    where
+        F: Future<Output = Result<(), BoxError>> + Send + 'static,
+    {
+        self.options.setup = Some(Box::new(move |system| work(hook(system))));
+        self
+    }
+
+    /// Handles only the events for which `accepts` returns `true`.
+    pub fn filter(
+        mut self,
+        accepts: impl Fn(&Event<K, T>) -> bool + Send + Sync + 'static,
+    ) -> Self {
+        self.closures.filter = Some(Box::new(accepts));
+        self
+    }
+
+    /// Sets the policy for failed events. Defaults to [`OnError::Retry`].
+    pub fn on_error(mut self, policy: OnError) -> Self {
+        self.options.on_error = policy;
+        self
+    }
+
+    /// Sets a hook that gets each skipped event at least once. The event is skipped only after the
+    /// hook has succeeded.
+    pub fn dead_letter<F>(
+        mut self,
+        hook: impl Fn(SkippedEvent<K, T>) -> F + Send + Sync + 'static,
+    ) -> Self
+    where
+        F: Future<Output = Result<(), BoxError>> + Send + 'static,
+    {
+        self.closures.dead_letter = Some(Box::new(move |event| work(hook(event))));
+        self
+    }
+
+    /// Sets the delays between retries of an event. By default, they double from
+    /// [`PROJECTION_BACKOFF_MIN`] to [`PROJECTION_BACKOFF_MAX`].
+    pub fn backoff(mut self, backoff: Backoff) -> Self {
+        self.options.backoff = backoff;
+        self
+    }
+
+    /// Sets the timeout of one call to the handler or a hook. Defaults to [`PROJECTION_TIMEOUT`].
+    pub fn timeout(mut self, timeout: Duration) -> Self {
+        self.options.timeout = timeout;
+        self
+    }
+
+    /// Ignores the events that exist when the projection is first started. A rebuild reads them.
+    pub fn start_at_end(mut self) -> Self {
+        self.options.starts_at_end = true;
+        self
+    }
+
+    /// Runs the projection on a node that has already started, until the node shuts down or leaves.
+    ///
+    /// # Errors
+    /// Fails if the name is invalid or taken, or if the store fails or lacks SQL that is needed.
+    pub async fn start(self, cluster: &Cluster) -> Result<ProjectionHandle, ProjectionError> {
+        let registered = self.into_definition().register(cluster).await?;
+        registered.start()
+    }
+
+    pub(crate) fn into_definition(self) -> Definition {
+        Definition {
+            options: self.options,
+            handler: Box::new(self.closures),
+        }
+    }
+}
+
+impl<K, T> fmt::Debug for Projection<K, T> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Projection")
+            .field("name", &self.options.name)
+            .field("kind", &self.options.kind)
+            .finish_non_exhaustive()
+    }
+}

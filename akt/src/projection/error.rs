@@ -1,0 +1,44 @@
+//! The errors of projections.
+
+use crate::actor::StoreError;
+
+/// Any error that a handler can fail with.
+pub type BoxError = Box<dyn std::error::Error + Send + Sync>;
+
+/// An error from starting or controlling a projection.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum ProjectionError {
+    /// The name is empty or too long, or has other characters than `A-Z a-z 0-9 . _ -`.
+    #[error("invalid projection name {0:?}; use 1 to 128 letters, digits, `.`, `_` and `-`")]
+    InvalidName(String),
+    /// This node already runs a projection with the name.
+    #[error("this node already runs the projection {0:?}")]
+    Duplicate(String),
+    /// The store has a projection with this name that reads another kind.
+    #[error("the projection {name:?} reads `{kind}`; choose another name, or remove it first")]
+    KindMismatch {
+        /// The projection.
+        name: String,
+        /// The kind in the store.
+        kind: String,
+    },
+    /// The store has no projection with the name.
+    #[error("no projection is named {0:?}")]
+    NotFound(String),
+    /// The projection cannot be removed, because a member runs it.
+    #[error("a member still runs the projection {0:?}; deploy without it first")]
+    InUse(String),
+    /// No event is failing, so there is nothing to skip.
+    #[error("the projection {0:?} has no failing event")]
+    NothingToSkip(String),
+    /// The projection has halted, with this error.
+    #[error("the projection has halted: {0}")]
+    Halted(String),
+    /// The actor system is shutting down.
+    #[error("the actor system is shutting down")]
+    ShuttingDown,
+    /// The store failed.
+    #[error(transparent)]
+    Store(#[from] StoreError),
+}

@@ -1,0 +1,188 @@
+//! [`Feed`]: selects the events of a kind, and gives them their types.
+
+use std::fmt;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
+use bytes::Bytes;
+
+use crate::actor::{Actor, StoreError, WireProtocol};
+use crate::grain::Grain;
+use crate::persistence::format::{self, rejected};
+use crate::persistence::store::{self, EntityId};
+use crate::persistence::{Durable, EventSourced};
+use crate::system::ActorSystem;
+use crate::wire::{GrainKey, KeyBytes, Wire, stable_id};
+
+/// The events or state changes of one kind, with keys of type `K` and values of type `T`.
+///
+/// Pass it to a [`Projection`](super::Projection), or read it as a stream.
+pub struct Feed<K, T> {
+    pub(super) kind: &'static str,
+    kind_id: u64,
+    encode_key: fn(&K) -> Result<Bytes, StoreError>,
+    decode_key: fn(&[u8]) -> Result<K, String>,
+    decode: fn(&[u8]) -> Result<T, String>,
+}
+
+/// A stored event or state change.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Event<K, T> {
+    /// The key of the grain, or the path of the actor.
+    pub key: K,
+    /// The event, or the new state.
+    pub value: T,
+    /// Its number within the entity, from 1.
+    pub number: u64,
+    /// When it was written, by the writer's clock. This does not determine the order.
+    pub time: SystemTime,
+    /// The entity's slice.
+    pub slice: u16,
+    /// Its position within the slice.
+    pub position: u64,
+    kind_id: u64,
+}
+
+impl<K, T> Event<K, T> {
+    /// Returns an ID that is the same on every delivery, for deduplication. It has at most 64 ASCII
+    /// characters.
+    #[must_use]
+    pub fn id(&self) -> String {
+        // The time distinguishes events of a store that was recreated or restored.
+        let time = self.time.duration_since(UNIX_EPOCH).unwrap_or_default();
+        let (kind, slice, position) = (self.kind_id, self.slice, self.position);
+        format!("{kind:016x}-{slice}-{position}-{}", time.as_millis())
+    }
+}
+
+impl<K: GrainKey, T: Wire> Feed<K, T> {
+    /// Selects the events of an event-sourced grain.
+    #[must_use]
+    pub fn events<G: Grain<Key = K> + EventSourced<Event = T>>() -> Self {
+        Self::of_grain::<G>(format::decode)
+    }
+}
+
+impl<K: GrainKey> Feed<K, ()> {
+    /// Selects the state changes of a grain that is declared `durable(changes)`.
+    ///
+    /// Each value is the grain with its stored fields, or `None` after `ctx.delete_state()`.
+    #[must_use]
+    pub fn states<G: Grain<Key = K> + Durable + Default>() -> Feed<K, Option<G>> {
+        Feed::of_grain::<G>(decode_state)
+    }
+}
+
+impl<T: Wire> Feed<String, T> {
+    /// Like [`events`](Self::events), for named actors. The key is the actor's path.
+    #[must_use]
+    pub fn actor_events<A: Actor + EventSourced<Event = T>>() -> Self {
+        Self::of_actor::<A>(format::decode)
+    }
+}
+
+impl Feed<String, ()> {
+    /// Like [`states`](Self::states), for named actors. The key is the actor's path.
+    #[must_use]
+    pub fn actor_states<A: Actor + Durable + Default>() -> Feed<String, Option<A>> {
+        Feed::of_actor::<A>(decode_state)
+    }
+}
+
+fn decode_state<A: Durable + Default>(stored: &[u8]) -> Result<Option<A>, String> {
+    const {
+        assert!(
+            A::OPTIONS.records_changes,
+            "reading state changes requires `durable(changes)` on the grain or actor"
+        );
+    }
+    if stored == format::DELETED {
+        return Ok(None);
+    }
+    let mut state = A::default();
+    format::load_state(&mut state, stored).map(|()| Some(state))
+}
+
+impl<T> Feed<String, T> {
+    fn of_actor<A: Actor>(decode: fn(&[u8]) -> Result<T, String>) -> Self {
+        let kind = <A::Protocol as WireProtocol>::name().text;
+        Self {
+            kind,
+            kind_id: stable_id(kind),
+            encode_key: |path| Ok(path.clone().into()),
+            decode_key: |path| Ok(String::from_utf8_lossy(path).into_owned()),
+            decode,
+        }
+    }
+}
+
+impl<K: GrainKey, T> Feed<K, T> {
+    fn of_grain<G: Actor>(decode: fn(&[u8]) -> Result<T, String>) -> Self {
+        let kind = <G::Protocol as WireProtocol>::name().text;
+        Self {
+            kind,
+            kind_id: stable_id(kind),
+            encode_key: |key| match KeyBytes::of(key) {
+                Ok(key) => Ok(Bytes::copy_from_slice(key.as_slice())),
+                Err(error) => Err(rejected(error)),
+            },
+            decode_key: |key| KeyBytes::decode(key).map_err(|error| error.to_string()),
+            decode,
+        }
+    }
+
+    pub(super) fn entity(&self, key: &K) -> Result<EntityId, StoreError> {
+        Ok(EntityId::new(self.kind, (self.encode_key)(key)?))
+    }
+
+    /// Returns `None` for an event of an erased entity.
+    pub(super) fn decode(
+        &self,
+        system: &ActorSystem,
+        stored: &store::Event,
+    ) -> Result<Option<Event<K, T>>, String> {
+        if stored.data.is_empty() {
+            return Ok(None);
+        }
+        Ok(Some(Event {
+            key: (self.decode_key)(&stored.entity.key)?,
+            // The value may contain references, which are resolved in the current system.
+            value: system.enter(|| (self.decode)(&stored.data))?,
+            number: stored.number,
+            time: system_time(stored.time),
+            slice: stored.entity.slice(),
+            position: stored.position,
+            kind_id: self.kind_id,
+        }))
+    }
+
+    /// Names an event in an error message.
+    pub(super) fn describe(&self, stored: &store::Event) -> String {
+        let key = match (self.decode_key)(&stored.entity.key) {
+            Ok(key) => key_text(&key),
+            Err(_) => String::from_utf8_lossy(&stored.entity.key).into_owned(),
+        };
+        format!("event {} of {} {key:?}", stored.number, self.kind)
+    }
+}
+
+pub(super) fn key_text(key: &impl GrainKey) -> String {
+    fmt::from_fn(|f| key.fmt_key(f)).to_string()
+}
+
+pub(super) fn system_time(unix_millis: u64) -> SystemTime {
+    UNIX_EPOCH + Duration::from_millis(unix_millis)
+}
+
+impl<K, T> Clone for Feed<K, T> {
+    fn clone(&self) -> Self {
+        *self
+    }
+}
+
+impl<K, T> Copy for Feed<K, T> {}
+
+impl<K, T> fmt::Debug for Feed<K, T> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("Feed").field(&self.kind).finish()
+    }
+}

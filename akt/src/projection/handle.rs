@@ -1,0 +1,330 @@
+//! Inspects and controls projections through the store, from any node.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use super::feed::system_time;
+use super::page;
+use super::record::{Control, Mode, Record};
+use super::service::{Service, is_valid_name, purge};
+use super::{LastError, Parameters, ProjectionError, State, Status, Value};
+use crate::actor::StoreError;
+use crate::base::backoff::Backoff;
+use crate::base::limits::{EVENT_POLL_MIN_INTERVAL, PROJECTION_BACKOFF_MIN};
+use crate::base::time;
+use crate::cluster::Cluster;
+use crate::persistence::Store;
+use crate::persistence::journal::{Journal, bounded};
+use crate::persistence::store::{Event, ProjectionChange, SaveOutcome, Statement};
+
+/// The projections in a node's store, whether or not this node runs them.
+#[derive(Debug, Clone)]
+pub struct Projections {
+    cluster: Cluster,
+}
+
+/// Refers to a projection by name.
+///
+/// The methods fail with [`ProjectionError::NotFound`] if it was never started, and with
+/// [`ProjectionError::Store`] if the store fails. Their effects are stored, so they apply to all
+/// nodes and survive restarts.
+#[derive(Debug, Clone)]
+pub struct ProjectionHandle {
+    all: Projections,
+    name: String,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, serde::Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Command {
+    Pause,
+    Resume,
+    Skip,
+    Rebuild,
+    Remove,
+}
+
+impl Projections {
+    /// Returns the projections in the store of this member's system.
+    #[must_use]
+    pub fn of(cluster: &Cluster) -> Self {
+        let cluster = cluster.clone();
+        Self { cluster }
+    }
+
+    /// Refers to the projection with this name.
+    pub fn get(&self, name: impl Into<String>) -> ProjectionHandle {
+        let (all, name) = (self.clone(), name.into());
+        ProjectionHandle { all, name }
+    }
+
+    /// Returns the status of each projection, ordered by name.
+    ///
+    /// # Errors
+    /// Fails if the store does.
+    pub async fn list(&self) -> Result<Vec<Status>, StoreError> {
+        let (store, mut all) = (self.store().await?, Vec::new());
+        for record in Record::load(&*store, None).await? {
+            all.push(self.status(&*store, record).await?);
+        }
+        Ok(all)
+    }
+
+    /// Runs a read-only SQL statement on the store's database, and returns all of its rows.
+    ///
+    /// # Errors
+    /// Fails with [`Rejected`](crate::persistence::StoreErrorKind::Rejected) if the statement is
+    /// invalid or writes, or if PostgreSQL returns a type that [`Value`] lacks, such as `NUMERIC`.
+    pub async fn query(
+        &self,
+        sql: &'static str,
+        parameters: impl Parameters,
+    ) -> Result<Vec<Vec<Value>>, StoreError> {
+        let (statement, store) = (Statement::new(sql, parameters), self.store().await?);
+        let rows = bounded(store.projections().query(statement)).await;
+        rows.map_err(StoreError::unwritten)
+    }
+
+    /// Returns `false` if using the store would create the default file.
+    #[cfg(feature = "admin")]
+    pub(crate) fn has_store(&self) -> bool {
+        let system = self.cluster.system();
+        let source = system.extension::<crate::persistence::StoreSource>();
+        source.is_some() || Journal::of(system).is_open()
+    }
+
+    async fn store(&self) -> Result<Arc<dyn Store>, StoreError> {
+        let journal = Journal::of(self.cluster.system());
+        Ok(Arc::clone(&journal.connect().await?.store))
+    }
+
+    /// Returns the names of a projection's live runners, by ID.
+    fn runners(&self, record: &Record) -> BTreeMap<String, String> {
+        // A node without a network has the same ID after a restart.
+        let is_local = Service::of(self.cluster.system()).runs(&record.name);
+        let members = self.cluster.members();
+        members
+            .iter()
+            .filter(|member| is_local || member.node != self.cluster.local_node())
+            .map(|member| (member.node.to_string(), member.name.to_string()))
+            .filter(|(id, _)| {
+                record.control.runners.contains(id) || *id == self.cluster.local_node().to_string()
+            })
+            .collect()
+    }
+
+    /// Returns the number of slices that each live runner owns, by name.
+    fn owners(&self, record: &Record) -> BTreeMap<String, usize> {
+        let (runners, mut owners) = (self.runners(record), BTreeMap::new());
+        for id in record.control.owners.values() {
+            if let Some(name) = runners.get(id) {
+                *owners.entry(name.clone()).or_default() += 1;
+            }
+        }
+        owners
+    }
+
+    async fn status(&self, store: &dyn Store, record: Record) -> Result<Status, StoreError> {
+        let heads = bounded(store.projections().heads(&record.kind)).await;
+        let unread = page::unread(&record.offsets, &heads.map_err(StoreError::unwritten)?);
+        let next = bounded(store.slice_events(&record.kind, &unread, 1)).await;
+        let now = self.cluster.system().wall_time();
+        let age = |event: Event| {
+            now.duration_since(system_time(event.time))
+                .unwrap_or_default()
+        };
+        let oldest = |events: Vec<Event>| events.into_iter().map(age).max().unwrap_or_default();
+        let (control, nodes) = (&record.control, self.owners(&record));
+        let failing_slices = record.pending(&control.failures).count();
+        let state = match control.mode {
+            Mode::Halted => State::Halted,
+            Mode::Paused if nodes.is_empty() => State::Paused,
+            Mode::Paused => State::Pausing,
+            Mode::Running if self.runners(&record).is_empty() => State::Stopped,
+            Mode::Running if !control.is_set_up => State::Starting,
+            Mode::Running if failing_slices > 0 => State::Retrying,
+            Mode::Running => State::Running,
+        };
+        Ok(Status {
+            name: record.name,
+            kind: record.kind,
+            state,
+            lag: unread.iter().map(|range| range.to - range.after).sum(),
+            delay: next.ok().map(oldest),
+            failing_slices,
+            last_error: record.control.last_error.map(|(time, message)| LastError {
+                time: system_time(time),
+                message,
+            }),
+            nodes,
+        })
+    }
+}
+
+impl ProjectionHandle {
+    /// Returns the projection's state, lag and last error.
+    ///
+    /// # Errors
+    /// See [`ProjectionHandle`].
+    pub async fn status(&self) -> Result<Status, ProjectionError> {
+        let store = self.all.store().await?;
+        Ok(self.all.status(&*store, self.load(&*store).await?).await?)
+    }
+
+    /// Waits until the projection has handled all events that were committed before the call.
+    ///
+    /// It keeps waiting during retries, pauses and store outages, so consider a timeout.
+    ///
+    /// # Errors
+    /// Also fails if the projection halts first.
+    pub async fn caught_up(&self) -> Result<(), ProjectionError> {
+        let store = self.all.store().await?;
+        let read_heads = || async {
+            let kind = self.load(&*store).await?.kind;
+            Ok(Some(bounded(store.projections().heads(&kind)).await?))
+        };
+        let heads = poll(read_heads).await?;
+        poll(|| async {
+            let Record {
+                control, offsets, ..
+            } = self.load(&*store).await?;
+            if control.is_set_up && page::unread(&offsets, &heads).is_empty() {
+                Ok(Some(()))
+            } else if control.mode == Mode::Halted {
+                let (_, message) = control.last_error.unwrap_or_default();
+                Err(ProjectionError::Halted(message))
+            } else {
+                Ok(None)
+            }
+        })
+        .await
+    }
+
+    /// Pauses the projection, and waits until every node has finished its batch.
+    ///
+    /// # Errors
+    /// See [`ProjectionHandle`].
+    pub async fn pause(&self) -> Result<(), ProjectionError> {
+        self.send(Command::Pause).await?;
+        let store = self.all.store().await?;
+        poll(|| async {
+            let record = self.load(&*store).await?;
+            let is_resumed = record.control.mode == Mode::Running;
+            Ok((is_resumed || self.all.owners(&record).is_empty()).then_some(()))
+        })
+        .await
+    }
+
+    /// Continues after a pause or a halt. An event that failed is tried again.
+    ///
+    /// # Errors
+    /// See [`ProjectionHandle`].
+    pub async fn resume(&self) -> Result<(), ProjectionError> {
+        self.send(Command::Resume).await
+    }
+
+    /// Passes the events that are failing now to the dead-letter hook, at most one per slice, and
+    /// continues after them. Ends a halt, but not a pause.
+    ///
+    /// # Errors
+    /// Also fails if no event is failing.
+    pub async fn skip(&self) -> Result<(), ProjectionError> {
+        self.send(Command::Skip).await
+    }
+
+    /// Runs the setup again, and then handles all stored events from the start. Ends a pause or a
+    /// halt. Use [`caught_up`](Self::caught_up) to wait for the result.
+    ///
+    /// # Errors
+    /// See [`ProjectionHandle`].
+    pub async fn rebuild(&self) -> Result<(), ProjectionError> {
+        self.send(Command::Rebuild).await
+    }
+
+    /// Deletes the offsets, and the events that retention kept only for this projection. Its tables
+    /// remain.
+    ///
+    /// # Errors
+    /// Also fails if a member runs the projection.
+    pub async fn remove(&self) -> Result<(), ProjectionError> {
+        self.send(Command::Remove).await
+    }
+
+    /// Stores a command's effect, without waiting for the runners.
+    pub(crate) async fn send(&self, command: Command) -> Result<(), ProjectionError> {
+        let store = self.all.store().await?;
+        loop {
+            let record = self.load(&*store).await?;
+            let change = self.change(&record, command)?;
+            if record.save(&*store, change, Vec::new()).await? == SaveOutcome::Committed {
+                let service = Service::of(self.all.cluster.system());
+                service.signal.send_replace(());
+                if command == Command::Remove {
+                    purge(&*store, &record.kind).await?;
+                }
+                return Ok(());
+            }
+        }
+    }
+
+    fn change(
+        &self,
+        record: &Record,
+        command: Command,
+    ) -> Result<ProjectionChange, ProjectionError> {
+        let mut control = record.control.clone();
+        match command {
+            Command::Pause => control.mode = Mode::Paused,
+            Command::Resume => control.mode = Mode::Running,
+            Command::Skip => {
+                control.skips = record.pending(&record.control.failures).collect();
+                if control.skips.is_empty() {
+                    return Err(ProjectionError::NothingToSkip(self.name.clone()));
+                }
+                if control.mode == Mode::Halted {
+                    control.mode = Mode::Running;
+                }
+            }
+            Command::Rebuild => {
+                control = Control {
+                    runners: control.runners,
+                    owners: control.owners,
+                    ..Control::default()
+                };
+            }
+            Command::Remove if self.all.runners(record).is_empty() => {
+                return Ok(ProjectionChange::Delete);
+            }
+            Command::Remove => return Err(ProjectionError::InUse(self.name.clone())),
+        }
+        Ok(ProjectionChange::Update {
+            data: control.encode()?,
+            rewinds: command == Command::Rebuild,
+        })
+    }
+
+    async fn load(&self, store: &dyn Store) -> Result<Record, ProjectionError> {
+        let record = match is_valid_name(&self.name) {
+            true => Record::load(store, Some(&self.name)).await?.pop(),
+            false => None,
+        };
+        record.ok_or_else(|| ProjectionError::NotFound(self.name.clone()))
+    }
+}
+
+/// Repeats `check` until it returns a value or an error that is not transient.
+async fn poll<T, F>(check: impl Fn() -> F) -> Result<T, ProjectionError>
+where
+    F: Future<Output = Result<Option<T>, ProjectionError>>,
+{
+    let mut delays = Backoff::exponential(EVENT_POLL_MIN_INTERVAL, PROJECTION_BACKOFF_MIN).delays();
+    loop {
+        match check().await {
+            Ok(Some(value)) => return Ok(value),
+            Ok(None) => {}
+            Err(ProjectionError::Store(error)) if error.is_transient() => {}
+            Err(error) => return Err(error),
+        }
+        time::sleep(delays.advance()).await;
+    }
+}

@@ -1,0 +1,153 @@
+//! Calls a projection's typed closures from the runner, which is not generic.
+
+use std::any::Any;
+use std::fmt;
+use std::panic::AssertUnwindSafe;
+use std::time::Duration;
+
+use futures_util::FutureExt;
+use futures_util::future::BoxFuture;
+
+use super::{Event, Feed, OnError};
+use crate::base::backoff::Backoff;
+use crate::base::{panic, time};
+use crate::persistence::store::{self, Parameters, Statement};
+use crate::system::ActorSystem;
+use crate::wire::GrainKey;
+
+/// Collects the SQL of one event, which is committed together with the projection's offset.
+#[derive(Debug, Default)]
+pub struct Transaction {
+    pub(super) statements: Vec<Statement>,
+}
+
+impl Transaction {
+    /// Adds a statement, which refers to its parameters as `$1`, `$2` and so on.
+    ///
+    /// It runs after the handler has returned `Ok`. If the database rejects it, the event fails.
+    pub fn execute(&mut self, sql: &'static str, parameters: impl Parameters) {
+        self.statements.push(Statement::new(sql, parameters));
+    }
+}
+
+/// An event that a projection is about to skip. See
+/// [`Projection::dead_letter`](super::Projection::dead_letter).
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct SkippedEvent<K, T> {
+    /// The event, unless it cannot be decoded.
+    pub event: Option<Event<K, T>>,
+    /// The event as it is stored.
+    pub stored: store::Event,
+    /// Why it failed.
+    pub error: String,
+}
+
+/// A failed attempt to handle an event.
+pub(super) struct Failure {
+    pub(super) message: String,
+    /// The event is not at fault, so it is retried whatever the policy.
+    pub(super) is_transient: bool,
+}
+
+impl Failure {
+    pub(super) fn new(message: impl fmt::Display) -> Self {
+        Self {
+            message: message.to_string(),
+            is_transient: false,
+        }
+    }
+
+    fn of_panic(payload: Box<dyn Any + Send>) -> Self {
+        let literal = payload.downcast_ref::<&str>().copied();
+        let text = literal.or_else(|| payload.downcast_ref::<String>().map(String::as_str));
+        let failure = Self::new(format!("panicked: {}", text.unwrap_or("no message")));
+        panic::discard(payload);
+        failure
+    }
+}
+
+pub(super) type Work = BoxFuture<'static, Result<(), Failure>>;
+
+/// The result of a closure: `None` if it has no asynchronous part.
+pub(super) type Started = Result<Option<Work>, Failure>;
+
+type Handle<K, T> =
+    Box<dyn Fn(Event<K, T>, &ActorSystem, &mut Transaction) -> Started + Send + Sync>;
+type Filter<K, T> = Box<dyn Fn(&Event<K, T>) -> bool + Send + Sync>;
+type Hook<I> = Box<dyn Fn(I) -> Work + Send + Sync>;
+
+pub(super) struct Closures<K, T> {
+    pub(super) feed: Feed<K, T>,
+    pub(super) handle: Handle<K, T>,
+    pub(super) filter: Option<Filter<K, T>>,
+    pub(super) dead_letter: Option<Hook<SkippedEvent<K, T>>>,
+}
+
+pub(super) trait Handler: Send + Sync {
+    fn handle(&self, system: &ActorSystem, event: &store::Event, sql: &mut Transaction) -> Started;
+
+    fn skip(&self, system: &ActorSystem, event: &store::Event, error: &str) -> Option<Work>;
+
+    fn describe(&self, event: &store::Event) -> String;
+}
+
+impl<K: GrainKey, T> Handler for Closures<K, T> {
+    fn handle(&self, system: &ActorSystem, event: &store::Event, sql: &mut Transaction) -> Started {
+        match self.feed.decode(system, event) {
+            Ok(Some(event)) if self.filter.as_ref().is_none_or(|accepts| accepts(&event)) => {
+                (self.handle)(event, system, sql)
+            }
+            Ok(_) => Ok(None),
+            Err(reason) => Err(Failure::new(format!("cannot decode it: {reason}"))),
+        }
+    }
+
+    fn skip(&self, system: &ActorSystem, event: &store::Event, error: &str) -> Option<Work> {
+        let hook = self.dead_letter.as_ref()?;
+        Some(hook(SkippedEvent {
+            event: self.feed.decode(system, event).ok().flatten(),
+            stored: event.clone(),
+            error: error.to_owned(),
+        }))
+    }
+
+    fn describe(&self, event: &store::Event) -> String {
+        self.feed.describe(event)
+    }
+}
+
+pub(super) struct Options {
+    pub(super) name: &'static str,
+    pub(super) kind: &'static str,
+    pub(super) on_error: OnError,
+    pub(super) backoff: Backoff,
+    pub(super) timeout: Duration,
+    pub(super) is_timeout_transient: bool,
+    pub(super) starts_at_end: bool,
+    pub(super) uses_sql: bool,
+    pub(super) setup: Option<Hook<ActorSystem>>,
+    pub(super) setup_sql: Vec<Statement>,
+}
+
+/// A projection without its types.
+pub(crate) struct Definition {
+    pub(super) options: Options,
+    pub(super) handler: Box<dyn Handler>,
+}
+
+impl Options {
+    /// Runs user code, turning a panic or a timeout into a failure.
+    pub(super) async fn guard(&self, start: impl FnOnce() -> Started) -> Result<(), Failure> {
+        let Some(work) = panic::catch(start).map_err(Failure::of_panic)?? else {
+            return Ok(());
+        };
+        match time::within(self.timeout, AssertUnwindSafe(work).catch_unwind()).await {
+            Some(result) => result.map_err(Failure::of_panic)?,
+            None => Err(Failure {
+                message: format!("timed out after {:?}", self.timeout),
+                is_transient: self.is_timeout_transient,
+            }),
+        }
+    }
+}

@@ -1,0 +1,45 @@
+//! Layer 9: queries, projections and publishers, which read the events of durable grains.
+//!
+//! The events of a kind are partitioned into 64 slices by key, and each has a position in its slice.
+//! A [`Projection`] stores how far it has read each slice, and the nodes that run it divide the
+//! slices among them. The manual's projections chapter describes the guarantees.
+//!
+//! | Task | See |
+//! |---|---|
+//! | choose the events or state changes to read; stream them | [`Feed`] |
+//! | maintain a table, exactly once | [`Projection::sql`], [`Projections::query`] |
+//! | run other code for each event, at least once | [`Projection::new`] |
+//! | send events to a broker | [`Projection::publish`], [`Publisher`] |
+//! | monitor, pause, resume or rebuild | [`ProjectionHandle`] |
+
+mod builder;
+mod error;
+mod feed;
+mod handle;
+mod handler;
+mod heads;
+mod page;
+mod publish;
+mod query;
+mod record;
+mod runner;
+mod service;
+mod status;
+
+pub use builder::{OnError, Projection};
+pub use error::{BoxError, ProjectionError};
+pub use feed::{Event, Feed};
+#[cfg(feature = "admin")]
+pub(crate) use handle::Command;
+pub use handle::{ProjectionHandle, Projections};
+pub(crate) use handler::Definition;
+pub use handler::{SkippedEvent, Transaction};
+pub use publish::{Message, Payload, PublishError, Publisher};
+pub use query::{EventStream, Offset};
+pub(crate) use service::Registered;
+#[cfg(feature = "metrics")]
+pub(crate) use service::{Stats, stats};
+pub use status::{LastError, State, Status};
+
+#[doc(inline)]
+pub use crate::persistence::store::{Parameters, Value};

@@ -1,0 +1,175 @@
+//! Streams of the stored events of an entity or a kind.
+
+use std::sync::Arc;
+
+use futures_util::stream::{self, BoxStream};
+use futures_util::{StreamExt, TryStreamExt, future};
+
+use super::heads::Heads;
+use super::page::{self, position, set_position};
+use super::{Event, Feed};
+use crate::actor::{StoreError, StoreErrorKind};
+use crate::base::limits::{PROJECTION_BATCH, STORE_PAGE, STORE_RETRY};
+use crate::base::time;
+use crate::persistence::journal::{Journal, bounded};
+use crate::persistence::store::{self, EntityId, Positions};
+use crate::system::ActorSystem;
+use crate::wire::GrainKey;
+
+/// The result of a query. It reads from the store only when it is polled.
+///
+/// An event that cannot be decoded yields [`StoreErrorKind::Corrupt`], and the stream continues.
+/// Any other error ends it. A live query retries transient errors instead.
+pub type EventStream<K, T> = BoxStream<'static, Result<Event<K, T>, StoreError>>;
+
+/// How far a query has read each slice of a kind. Store its numbers to resume the query later.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Offset(pub Positions);
+
+impl Offset {
+    /// The offset before all events.
+    pub const START: Self = Self([0; _]);
+
+    /// Moves the offset past `event`.
+    pub fn advance<K, T>(&mut self, event: &Event<K, T>) {
+        set_position(&mut self.0, event.slice, event.position);
+    }
+}
+
+impl<K: GrainKey, T: Send + 'static> Feed<K, T> {
+    /// Streams the events of one entity whose number exceeds `after`, in order, and ends after the
+    /// last one.
+    #[must_use]
+    pub fn entity_history(self, system: &ActorSystem, key: &K, after: u64) -> EventStream<K, T> {
+        let cursor = self.entity(key).map(|id| Cursor::Entity(id, after));
+        self.stream(system, cursor, false)
+    }
+
+    /// Like [`entity_history`](Self::entity_history), but then waits for new events.
+    #[must_use]
+    pub fn entity_live(self, system: &ActorSystem, key: &K, after: u64) -> EventStream<K, T> {
+        let cursor = self.entity(key).map(|id| Cursor::Entity(id, after));
+        self.stream(system, cursor, true)
+    }
+
+    /// Streams the events of all entities after `offset`, in order per entity. Ends after those that
+    /// existed at the first poll.
+    #[must_use]
+    pub fn history(self, system: &ActorSystem, offset: Offset) -> EventStream<K, T> {
+        self.stream(system, Ok(Cursor::Kind(offset.0.into())), false)
+    }
+
+    /// Like [`history`](Self::history), but then waits for new events.
+    #[must_use]
+    pub fn live(self, system: &ActorSystem, offset: Offset) -> EventStream<K, T> {
+        self.stream(system, Ok(Cursor::Kind(offset.0.into())), true)
+    }
+
+    fn stream(
+        self,
+        system: &ActorSystem,
+        cursor: Result<Cursor, StoreError>,
+        is_live: bool,
+    ) -> EventStream<K, T> {
+        let stored = match cursor {
+            Ok(cursor) => Reader::stream(system, self.kind, cursor, is_live),
+            Err(error) => return stream::iter([Err(error)]).boxed(),
+        };
+        let system = system.clone();
+        let decode = move |event| {
+            future::ready(self.decode(&system, &event).map_err(|reason| {
+                let detail = format!("{}: {reason}", self.describe(&event));
+                StoreError::new(StoreErrorKind::Corrupt, detail)
+            }))
+        };
+        stored.try_filter_map(decode).boxed()
+    }
+}
+
+enum Cursor {
+    /// An entity, and the number of the last event that was read.
+    Entity(EntityId, u64),
+    Kind(Box<Positions>),
+}
+
+struct Reader {
+    journal: Arc<Journal>,
+    kind: &'static str,
+    cursor: Cursor,
+    /// The subscription of a live query.
+    live: Option<Heads>,
+    /// The heads when the last read began.
+    heads: Option<Positions>,
+    reads: usize,
+}
+
+impl Reader {
+    fn stream(
+        system: &ActorSystem,
+        kind: &'static str,
+        cursor: Cursor,
+        is_live: bool,
+    ) -> BoxStream<'static, Result<store::Event, StoreError>> {
+        let reader = Box::new(Self {
+            journal: Journal::of(system),
+            kind,
+            cursor,
+            live: is_live.then(|| Heads::subscribe(system, kind)),
+            heads: None,
+            reads: 0,
+        });
+        let pages = stream::try_unfold(reader, |mut reader| async move {
+            let events = reader.next().await?;
+            let events = events.map(|events| stream::iter(events.into_iter().map(Ok)));
+            Ok::<_, StoreError>(events.map(|events| (events, reader)))
+        });
+        pages.try_flatten().boxed()
+    }
+
+    async fn next(&mut self) -> Result<Option<Vec<store::Event>>, StoreError> {
+        loop {
+            match (self.read().await, &mut self.live) {
+                (Err(error), Some(_)) if error.is_transient() => {
+                    tracing::debug!(%error, kind = self.kind, "live query failed; retrying");
+                    time::sleep(STORE_RETRY).await;
+                }
+                (Ok(None), Some(live)) => match (&self.cursor, &self.heads) {
+                    (Cursor::Entity(id, _), Some(seen)) => {
+                        while position(&live.get(), id.slice()) <= position(seen, id.slice()) {
+                            live.changed().await;
+                        }
+                    }
+                    _ => live.changed().await,
+                },
+                (result, _) => return result.map_err(StoreError::unwritten),
+            }
+        }
+    }
+
+    /// Returns `None` if there is nothing to read at the moment.
+    async fn read(&mut self) -> Result<Option<Vec<store::Event>>, StoreError> {
+        let store = &*self.journal.connect().await?.store;
+        self.heads = self.live.as_mut().map(Heads::get).or(self.heads);
+        match &mut self.cursor {
+            Cursor::Entity(id, after) => {
+                let events = bounded(store.events(id, *after, STORE_PAGE)).await?;
+                *after = events.last().map_or(*after, |last| last.number);
+                Ok((!events.is_empty()).then_some(events))
+            }
+            Cursor::Kind(offsets) => {
+                if self.heads.is_none() {
+                    self.heads = Some(bounded(store.projections().heads(self.kind)).await?);
+                }
+                let ranges = page::unread(offsets, &self.heads.unwrap_or([0; _]));
+                self.reads = self.reads.wrapping_add(1);
+                let pages = page::read(store, self.kind, ranges, PROJECTION_BATCH, self.reads);
+                let (pages, mut events) = (pages.await?, None::<Vec<_>>);
+                for page in pages {
+                    set_position(offsets, page.range.slice, page.range.to);
+                    events.get_or_insert_default().extend(page.events);
+                }
+                Ok(events)
+            }
+        }
+    }
+}

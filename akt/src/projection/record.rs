@@ -1,0 +1,168 @@
+//! A projection's entry in the store, through which its runners and operators coordinate.
+//!
+//! Every change to [`Control`] increments the version, and an offset commit must match the version.
+//! So a commit that was prepared before a handoff or a rebuild cannot take effect after it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use bytes::Bytes;
+
+use super::page::position;
+use crate::actor::{StoreError, StoreErrorKind};
+use crate::persistence::journal::bounded;
+use crate::persistence::store::{
+    Positions, ProjectionChange, ProjectionWrite, SLICES, SaveOutcome, Statement, StoredProjection,
+};
+use crate::persistence::{Store, format};
+
+/// The numbers are part of the stored format.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(super) enum Mode {
+    #[default]
+    Running = 0,
+    Paused = 1,
+    Halted = 2,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(super) struct Control {
+    pub(super) mode: Mode,
+    pub(super) is_set_up: bool,
+    /// The IDs of the nodes that run the projection.
+    pub(super) runners: BTreeSet<String>,
+    /// The runner that may handle each slice.
+    pub(super) owners: BTreeMap<u16, String>,
+    /// For each slice, the position that failed last and the one that an operator chose to skip.
+    /// An entry has no meaning once the offset has reached it.
+    pub(super) failures: BTreeMap<u16, u64>,
+    pub(super) skips: BTreeMap<u16, u64>,
+    /// A time and a message.
+    pub(super) last_error: Option<(u64, String)>,
+}
+
+impl Control {
+    pub(super) fn encode(&self) -> Result<Bytes, StoreError> {
+        let copy = self.clone();
+        format::encode(&(
+            copy.mode as u8,
+            copy.is_set_up,
+            copy.runners,
+            copy.owners,
+            copy.failures,
+            copy.skips,
+            copy.last_error,
+        ))
+    }
+
+    fn decode(stored: &[u8]) -> Result<Self, String> {
+        let (mode, is_set_up, runners, owners, failures, skips, last_error): (
+            u8,
+            _,
+            _,
+            _,
+            _,
+            _,
+            _,
+        ) = format::decode(stored)?;
+        let mut modes = [Mode::Running, Mode::Paused, Mode::Halted].into_iter();
+        let known = modes.find(|known| *known as u8 == mode);
+        Ok(Self {
+            mode: known.ok_or_else(|| format!("unknown mode {mode}"))?,
+            is_set_up,
+            runners,
+            owners,
+            failures,
+            skips,
+            last_error,
+        })
+    }
+
+    pub(super) fn owns(&self, node: &str, slice: u16) -> bool {
+        self.owners.get(&slice).is_some_and(|owner| owner == node)
+    }
+
+    /// Returns the runner that should own a slice while the projection runs.
+    pub(super) fn assignee(&self, slice: u16) -> Option<&String> {
+        let index = usize::from(slice).checked_rem(self.runners.len())?;
+        self.runners.iter().nth(index)
+    }
+
+    /// Hands the slices of `node`, and those without a runner, to whichever runner should have them.
+    ///
+    /// A slice is never taken from another runner, which may be handling it. The owner of slice 0
+    /// runs the setup, and gets that slice only after all others have been released.
+    pub(super) fn reassign(&mut self, node: &str) {
+        let runners = &self.runners;
+        self.owners
+            .retain(|_, owner| owner != node && runners.contains(owner));
+        let slices = match self.mode {
+            Mode::Running if self.is_set_up => SLICES,
+            Mode::Running if self.owners.is_empty() => 1,
+            _ => 0,
+        };
+        for slice in 0..slices {
+            if let Some(assignee) = self.assignee(slice).cloned() {
+                self.owners.entry(slice).or_insert(assignee);
+            }
+        }
+    }
+}
+
+pub(super) struct Record {
+    pub(super) name: String,
+    pub(super) kind: String,
+    pub(super) version: u64,
+    pub(super) offsets: Positions,
+    pub(super) control: Control,
+}
+
+impl Record {
+    /// Loads the named projection, or all of them.
+    pub(super) async fn load(
+        store: &dyn Store,
+        name: Option<&str>,
+    ) -> Result<Vec<Self>, StoreError> {
+        let stored = bounded(store.projections().load(name)).await;
+        let stored = stored.map_err(StoreError::unwritten)?;
+        stored.into_iter().map(Self::decode).collect()
+    }
+
+    fn decode(stored: StoredProjection) -> Result<Self, StoreError> {
+        let control = Control::decode(&stored.data).map_err(|reason| {
+            let detail = format!("projection {:?}: {reason}", stored.name);
+            StoreError::new(StoreErrorKind::Corrupt, detail)
+        })?;
+        Ok(Self {
+            name: stored.name,
+            kind: stored.kind,
+            version: stored.version,
+            offsets: stored.offsets,
+            control,
+        })
+    }
+
+    pub(super) async fn save(
+        &self,
+        store: &dyn Store,
+        change: ProjectionChange,
+        statements: Vec<Statement>,
+    ) -> Result<SaveOutcome, StoreError> {
+        let write = ProjectionWrite {
+            name: self.name.clone(),
+            kind: self.kind.clone(),
+            version: self.version,
+            change,
+            statements,
+        };
+        bounded(store.projections().save(write)).await
+    }
+
+    /// Returns the pairs of slice and position that the offsets have not reached.
+    pub(super) fn pending<'a>(
+        &'a self,
+        positions: &'a BTreeMap<u16, u64>,
+    ) -> impl Iterator<Item = (u16, u64)> + 'a {
+        let all = positions.iter().map(|(slice, at)| (*slice, *at));
+        all.filter(|(slice, at)| position(&self.offsets, *slice) < *at)
+    }
+}

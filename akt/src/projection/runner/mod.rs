@@ -1,0 +1,199 @@
+//! The task that runs a projection on one node.
+//!
+//! ```text
+//! ┌─▶ update ownership ─▶ read a batch ─▶ handle its slices concurrently ─▶ commit SQL and offsets ─┐
+//! └────────────────────────────────── wait, if there is nothing to read ◀───────────────────────────┘
+//! ```
+//!
+//! Ownership changes only between batches, so a graceful handoff repeats no event. The next batch is
+//! read while the current one is handled and committed.
+
+mod batch;
+mod ownership;
+mod retry;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+use tokio::sync::watch;
+
+use self::retry::Retry;
+use super::BoxError;
+use super::handler::Definition;
+use super::heads::Heads;
+use super::page::{self, Page, position};
+use super::record::{Mode, Record};
+use super::service::{Progress, Registered};
+use crate::base::backoff::Backoff;
+use crate::base::limits::{
+    PROJECTION_BACKOFF_MIN, PROJECTION_BATCH, PROJECTION_ERROR_BYTES, PROJECTION_STORE_BACKOFF_MAX,
+};
+use crate::base::time::{self, Instant};
+use crate::cluster::Cluster;
+use crate::persistence::Store;
+use crate::persistence::journal::unix_millis;
+use crate::persistence::store::{Positions, SLICES, SaveOutcome, SliceRange};
+
+pub(super) struct Runner {
+    definition: Arc<Definition>,
+    cluster: Cluster,
+    store: Arc<dyn Store>,
+    /// This node's ID.
+    node: String,
+    record: Record,
+    reload_at: Instant,
+    heads: Heads,
+    /// Changes when this node has changed a projection's record, or is shutting down.
+    signal: watch::Receiver<()>,
+    /// Since when each runner in the record has not been a member.
+    absent: BTreeMap<String, Instant>,
+    retries: BTreeMap<u16, Retry>,
+    /// The last error, until it is in the record.
+    error: Option<(u64, String)>,
+    prefetched: Vec<Page>,
+    batch_size: usize,
+    batches: usize,
+    progress: Arc<Mutex<Progress>>,
+}
+
+impl Runner {
+    pub(super) fn new(
+        registered: Registered,
+        heads: Heads,
+        signal: watch::Receiver<()>,
+        progress: Arc<Mutex<Progress>>,
+    ) -> Self {
+        Self {
+            definition: Arc::new(registered.definition),
+            node: registered.cluster.local_node().to_string(),
+            cluster: registered.cluster,
+            store: registered.store,
+            record: registered.record,
+            reload_at: time::now(),
+            heads,
+            signal,
+            absent: BTreeMap::new(),
+            retries: BTreeMap::new(),
+            error: None,
+            prefetched: Vec::new(),
+            batch_size: PROJECTION_BATCH,
+            batches: 0,
+            progress,
+        }
+    }
+
+    pub(super) async fn run(mut self) {
+        let backoff = Backoff::exponential(PROJECTION_BACKOFF_MIN, PROJECTION_STORE_BACKOFF_MAX);
+        let mut delays = backoff.delays();
+        loop {
+            let is_stopping = self.cluster.system().is_shutting_down() || self.cluster.is_leaving();
+            let result = Box::pin(self.step(is_stopping)).await;
+            if is_stopping {
+                return;
+            }
+            let Err(error) = result else {
+                delays.reset();
+                continue;
+            };
+            if delays.attempts() == 0 {
+                tracing::warn!(projection = %self.record.name, %error, "projection failed; retrying");
+            }
+            self.note_error(error.to_string());
+            self.reload_at = time::now();
+            time::within(delays.advance(), self.signal.changed()).await;
+        }
+    }
+
+    async fn step(&mut self, is_stopping: bool) -> Result<(), BoxError> {
+        if time::now() >= self.reload_at || self.signal.has_changed().unwrap_or(false) {
+            self.reload().await?;
+        }
+        self.update_control(is_stopping).await?;
+        self.report();
+        if !self.record.control.is_set_up && self.record.control.owns(&self.node, 0) {
+            return self.set_up().await;
+        }
+        let offsets = self.record.offsets;
+        let ranges = self.ready(&offsets);
+        let mut pages = std::mem::take(&mut self.prefetched);
+        pages.retain(|page| {
+            let start = (page.range.slice, page.range.after);
+            ranges
+                .iter()
+                .any(|range| (range.slice, range.after) == start)
+        });
+        if ranges.is_empty() {
+            if !is_stopping {
+                self.wait().await;
+            }
+            return Ok(());
+        }
+        if pages.is_empty() {
+            pages = self.read(ranges).await?;
+        }
+        self.process(pages).await
+    }
+
+    /// Returns the unread ranges of this node's slices, except those that wait for a retry.
+    fn ready(&mut self, offsets: &Positions) -> Vec<SliceRange> {
+        let (mut ranges, now) = (page::unread(offsets, &self.heads.get()), time::now());
+        ranges.retain(|range| {
+            let retry = self.retries.get(&range.slice);
+            self.may_handle(range.slice) && retry.is_none_or(|retry| retry.at <= now)
+        });
+        ranges
+    }
+
+    fn may_handle(&self, slice: u16) -> bool {
+        self.record.control.is_set_up && self.record.control.owns(&self.node, slice)
+    }
+
+    async fn wait(&mut self) {
+        let (now, heads) = (time::now(), *self.heads.receiver.borrow());
+        let retries = self.retries.iter();
+        let retries = retries.filter(|(slice, retry)| retry.position <= position(&heads, **slice));
+        let until = retries.fold(self.reload_at, |until, (_, retry)| until.min(retry.at));
+        tokio::select! {
+            biased;
+            Ok(()) = self.signal.changed() => self.reload_at = now,
+            () = self.heads.changed() => {}
+            () = time::sleep(until.saturating_duration_since(now)) => {}
+        }
+    }
+
+    async fn set_up(&mut self) -> Result<(), BoxError> {
+        let definition = Arc::clone(&self.definition);
+        let (options, system) = (&definition.options, self.cluster.system().clone());
+        let hook = options.guard(|| Ok(options.setup.as_ref().map(|hook| hook(system))));
+        let failed = |reason: String| BoxError::from(format!("setup failed: {reason}"));
+        hook.await.map_err(|failure| failed(failure.message))?;
+        let mut control = self.record.control.clone();
+        control.is_set_up = true;
+        control.reassign(&self.node);
+        match self.replace(control, options.setup_sql.clone()).await? {
+            SaveOutcome::Rejected { reason, .. } => Err(failed(reason)),
+            _ => Ok(()),
+        }
+    }
+
+    fn note_error(&mut self, mut message: String) {
+        message.truncate(message.floor_char_boundary(PROJECTION_ERROR_BYTES));
+        let time = unix_millis(self.cluster.system().wall_time());
+        self.error = Some((time, message));
+        let stats = &mut self.progress.lock().stats;
+        stats.errors += 1;
+        stats.last_error_millis = time;
+    }
+
+    /// Updates the values that metrics read.
+    fn report(&self) {
+        let (record, mut progress) = (&self.record, self.progress.lock());
+        let is_assigned = |slice: u16| record.control.assignee(slice) == Some(&self.node);
+        let offsets = (0..SLICES).zip(record.offsets);
+        progress.offsets = offsets.filter(|(slice, _)| is_assigned(*slice)).collect();
+        let failures = record.pending(&record.control.failures);
+        progress.stats.failing_slices = failures.filter(|at| is_assigned(at.0)).count() as u64;
+        progress.stats.is_halted = record.control.mode == Mode::Halted;
+    }
+}

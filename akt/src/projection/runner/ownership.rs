@@ -1,0 +1,97 @@
+//! Keeps the runner's copy of the record current, and writes its changes to the record.
+
+use std::collections::BTreeSet;
+
+use super::Runner;
+use super::retry::Verdict;
+use crate::base::limits::{
+    PROJECTION_ERROR_INTERVAL, PROJECTION_POLL_INTERVAL, PROJECTION_TAKEOVER_DELAY,
+};
+use crate::base::time;
+use crate::persistence::journal::millis;
+use crate::persistence::store::{ProjectionChange, SaveOutcome, Statement};
+use crate::projection::BoxError;
+use crate::projection::record::{Control, Mode};
+use crate::projection::service::load_or_create;
+
+impl Runner {
+    pub(super) async fn reload(&mut self) -> Result<(), BoxError> {
+        self.signal.mark_unchanged();
+        self.record = load_or_create(&*self.store, &self.definition.options).await?;
+        self.reload_at = time::now() + PROJECTION_POLL_INTERVAL;
+        Ok(())
+    }
+
+    /// Writes the membership, this node's handoffs and its failures, if any have changed.
+    pub(super) async fn update_control(&mut self, is_stopping: bool) -> Result<(), BoxError> {
+        loop {
+            self.update_retries();
+            let mut control = self.record.control.clone();
+            self.update_runners(&mut control.runners, is_stopping);
+            self.add_failures(&mut control);
+            control.reassign(&self.node);
+            if control == self.record.control {
+                self.error = None;
+                return Ok(());
+            }
+            if self.replace(control, Vec::new()).await? == SaveOutcome::Committed {
+                self.error = None;
+            }
+        }
+    }
+
+    pub(super) async fn replace(
+        &mut self,
+        control: Control,
+        statements: Vec<Statement>,
+    ) -> Result<SaveOutcome, BoxError> {
+        let change = ProjectionChange::Update {
+            data: control.encode()?,
+            rewinds: false,
+        };
+        let outcome = self.record.save(&*self.store, change, statements).await?;
+        match outcome {
+            // Other nodes keep advancing their offsets, so those of a new slice may be outdated.
+            SaveOutcome::Committed | SaveOutcome::Conflict => self.reload().await?,
+            SaveOutcome::Rejected { .. } => {}
+        }
+        Ok(outcome)
+    }
+
+    /// Removes runners that have not been members for a while. The delay covers a node that has just
+    /// joined, and that gossip has not announced yet.
+    fn update_runners(&mut self, runners: &mut BTreeSet<String>, is_stopping: bool) {
+        let (members, now) = (self.cluster.members(), time::now());
+        let members: BTreeSet<_> = members.iter().map(|m| m.node.to_string()).collect();
+        self.absent
+            .retain(|node, _| runners.contains(node) && !members.contains(node));
+        runners.retain(|node| {
+            members.contains(node)
+                || now < *self.absent.entry(node.clone()).or_insert(now) + PROJECTION_TAKEOVER_DELAY
+        });
+        if is_stopping {
+            runners.remove(&self.node);
+        } else {
+            runners.insert(self.node.clone());
+        }
+    }
+
+    fn add_failures(&self, control: &mut Control) {
+        let mut halts_with = None;
+        for (slice, retry) in &self.retries {
+            control.failures.insert(*slice, retry.position);
+            if retry.verdict == Verdict::Halt && control.mode == Mode::Running {
+                (control.mode, halts_with) = (Mode::Halted, Some(&retry.error));
+            }
+        }
+        let Some((time, message)) = &self.error else {
+            return;
+        };
+        // A repeated error does not need a write each time.
+        let is_outdated =
+            |(last, _): &(u64, String)| time.abs_diff(*last) >= millis(PROJECTION_ERROR_INTERVAL);
+        if *control != self.record.control || control.last_error.as_ref().is_none_or(is_outdated) {
+            control.last_error = Some((*time, halts_with.unwrap_or(message).clone()));
+        }
+    }
+}

@@ -1,0 +1,101 @@
+//! Applies the error policy to the event at which a slice is stuck.
+
+use super::Runner;
+use crate::base::limits::PROJECTION_ERROR_BYTES;
+use crate::base::rng::Rng;
+use crate::base::time::{self, Instant};
+use crate::projection::OnError;
+use crate::projection::handler::Failure;
+use crate::projection::page::position;
+
+pub(super) struct Retry {
+    pub(super) position: u64,
+    /// When the slice may continue.
+    pub(super) at: Instant,
+    pub(super) verdict: Verdict,
+    pub(super) error: String,
+    attempts: u32,
+    /// The attempts that count toward the policy.
+    faults: u32,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Verdict {
+    Retry,
+    Skip,
+    Halt,
+}
+
+impl Retry {
+    fn new(position: u64, error: &str) -> Self {
+        Self {
+            position,
+            at: time::now(),
+            verdict: Verdict::Retry,
+            error: error.to_owned(),
+            attempts: 0,
+            faults: 0,
+        }
+    }
+}
+
+impl Runner {
+    fn take_retry(&mut self, slice: u16, position: u64, error: &str) -> Retry {
+        let retry = self.retries.remove(&slice);
+        let retry = retry.filter(|retry| retry.position == position);
+        retry.unwrap_or_else(|| Retry::new(position, error))
+    }
+
+    pub(super) fn note_failure(&mut self, slice: u16, position: u64, failure: Failure) {
+        let mut error = failure.message;
+        error.truncate(error.floor_char_boundary(PROJECTION_ERROR_BYTES));
+        let mut retry = self.take_retry(slice, position, &error);
+        let (options, projection) = (&self.definition.options, self.definition.options.name);
+        let (delay, now) = (
+            options
+                .backoff
+                .delay(retry.attempts, Rng::fresh().next_u64()),
+            time::now(),
+        );
+        retry.at = time::later(now, delay);
+        retry.attempts = retry.attempts.saturating_add(1);
+        // If the event is being skipped, it was the dead-letter hook that failed.
+        if retry.verdict != Verdict::Skip {
+            retry.faults = retry.faults.saturating_add((!failure.is_transient).into());
+            retry.error.clone_from(&error);
+            match options.on_error {
+                OnError::Skip { retries } if retry.faults > retries => {
+                    (retry.verdict, retry.at) = (Verdict::Skip, now);
+                }
+                OnError::Halt { retries } if retry.faults > retries => {
+                    tracing::error!(projection, %error, "projection halted");
+                    retry.verdict = Verdict::Halt;
+                }
+                _ => {}
+            }
+        }
+        if retry.attempts == 1 && retry.verdict == Verdict::Retry {
+            tracing::warn!(projection, %error, "event failed; retrying");
+        }
+        self.retries.insert(slice, retry);
+        self.note_error(error);
+    }
+
+    /// Forgets the events that this node no longer has to handle, and applies an operator's skips.
+    pub(super) fn update_retries(&mut self) {
+        let record = &self.record;
+        let skips: Vec<_> = record.pending(&record.control.skips).collect();
+        for (slice, position) in skips {
+            let mut retry = self.take_retry(slice, position, "skipped by an operator");
+            if std::mem::replace(&mut retry.verdict, Verdict::Skip) != Verdict::Skip {
+                retry.at = time::now();
+            }
+            self.retries.insert(slice, retry);
+        }
+        let mut retries = std::mem::take(&mut self.retries);
+        retries.retain(|slice, retry| {
+            self.may_handle(*slice) && position(&self.record.offsets, *slice) < retry.position
+        });
+        self.retries = retries;
+    }
+}

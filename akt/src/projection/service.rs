@@ -1,0 +1,218 @@
+//! Registers projections in the store, and starts and stops a system's runners.
+
+#![cfg_attr(not(feature = "metrics"), allow(dead_code))]
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use futures_util::FutureExt;
+use futures_util::future::{BoxFuture, join_all};
+use parking_lot::Mutex;
+use tokio::sync::watch;
+
+use super::handler::{Definition, Options};
+use super::heads::Heads;
+use super::page::position;
+use super::record::{Control, Record};
+use super::runner::Runner;
+use super::{ProjectionError, ProjectionHandle, Projections};
+use crate::actor::StoreError;
+use crate::base::limits::{
+    PROJECTION_BATCH, PROJECTION_NAME_BYTES, PROJECTION_PURGE_INTERVAL, PROJECTION_STOP_TIMEOUT,
+};
+use crate::base::rng::Rng;
+use crate::base::time;
+use crate::cluster::Cluster;
+use crate::dispatch::task::{self, JoinHandle, TaskHandle};
+use crate::persistence::Store;
+use crate::persistence::journal::{Journal, bounded};
+use crate::persistence::store::{Positions, ProjectionChange, Statement};
+use crate::system::{ActorSystem, Phase};
+
+/// The projections that a system runs.
+#[derive(Default)]
+pub(super) struct Service {
+    running: Mutex<BTreeMap<&'static str, Running>>,
+    /// Makes the runners reload their records.
+    pub(super) signal: watch::Sender<()>,
+}
+
+struct Running {
+    task: Option<JoinHandle<()>>,
+    heads: watch::Receiver<Positions>,
+    progress: Arc<Mutex<Progress>>,
+}
+
+#[derive(Default)]
+pub(super) struct Progress {
+    pub(super) stats: Stats,
+    /// The offsets of the slices that are assigned to this node.
+    pub(super) offsets: Vec<(u16, u64)>,
+}
+
+/// The metrics of one projection on this node.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Stats {
+    pub(crate) events: u64,
+    pub(crate) skipped: u64,
+    pub(crate) errors: u64,
+    pub(crate) last_error_millis: u64,
+    pub(crate) lag: u64,
+    pub(crate) failing_slices: u64,
+    pub(crate) is_halted: bool,
+}
+
+/// Computes the lag from the current heads, so that it also grows while a runner is stuck.
+pub(crate) fn stats(system: &ActorSystem) -> Vec<(&'static str, Stats)> {
+    let Some(service) = system.extension::<Service>() else {
+        return Vec::new();
+    };
+    let read = |(name, running): (&&'static str, &Running)| {
+        let (heads, progress) = (*running.heads.borrow(), running.progress.lock());
+        let lag = |(slice, offset): &(u16, u64)| position(&heads, *slice).saturating_sub(*offset);
+        let (lag, stats) = (progress.offsets.iter().map(lag).sum(), progress.stats);
+        (*name, Stats { lag, ..stats })
+    };
+    service.running.lock().iter().map(read).collect()
+}
+
+impl Service {
+    pub(super) fn of(system: &ActorSystem) -> Arc<Self> {
+        system.extension_or(Self::default)
+    }
+
+    pub(super) fn runs(&self, name: &str) -> bool {
+        self.running.lock().contains_key(name)
+    }
+
+    /// Lets the runners finish their batches and hand off their slices.
+    async fn stop(self: Arc<Self>) {
+        self.signal.send_replace(());
+        let mut tasks = Vec::new();
+        for running in self.running.lock().values_mut() {
+            tasks.extend(running.task.take());
+        }
+        let _abort_on_drop: Vec<_> = tasks.iter().map(TaskHandle::new).collect();
+        time::within(PROJECTION_STOP_TIMEOUT, join_all(tasks)).await;
+    }
+}
+
+/// A projection that has offsets in the store, and therefore holds back retention.
+pub(crate) struct Registered {
+    pub(super) definition: Definition,
+    pub(super) cluster: Cluster,
+    pub(super) store: Arc<dyn Store>,
+    pub(super) record: Record,
+}
+
+impl Definition {
+    pub(crate) fn register(
+        self,
+        cluster: &Cluster,
+    ) -> BoxFuture<'static, Result<Registered, ProjectionError>> {
+        let cluster = cluster.clone();
+        Box::pin(async move {
+            let name = self.options.name;
+            if !is_valid_name(name) {
+                return Err(ProjectionError::InvalidName(name.to_owned()));
+            }
+            let store = Arc::clone(&Journal::of(cluster.system()).connect().await?.store);
+            if self.options.uses_sql {
+                bounded(store.projections().query(Statement::new("SELECT 1", ()))).await?;
+            }
+            Ok(Registered {
+                record: load_or_create(&*store, &self.options).await?,
+                definition: self,
+                cluster,
+                store,
+            })
+        })
+    }
+}
+
+pub(super) fn is_valid_name(name: &str) -> bool {
+    let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"._-".contains(&byte);
+    (1..=PROJECTION_NAME_BYTES).contains(&name.len()) && name.bytes().all(is_allowed)
+}
+
+pub(super) async fn load_or_create(
+    store: &dyn Store,
+    options: &Options,
+) -> Result<Record, ProjectionError> {
+    loop {
+        match Record::load(store, Some(options.name)).await?.pop() {
+            Some(record) if record.kind == options.kind => return Ok(record),
+            Some(Record { name, kind, .. }) => {
+                return Err(ProjectionError::KindMismatch { name, kind });
+            }
+            None => {}
+        }
+        let mut record = Record {
+            name: options.name.to_owned(),
+            kind: options.kind.to_owned(),
+            // A commit for a removed projection must not match a new one of the same name.
+            version: Rng::fresh().next_u64() >> 16,
+            offsets: [0; _],
+            control: Control::default(),
+        };
+        if options.starts_at_end {
+            record.offsets = bounded(store.projections().heads(options.kind)).await?;
+        }
+        let change = ProjectionChange::Create {
+            data: record.control.encode()?,
+            offsets: Box::new(record.offsets),
+        };
+        record.save(store, change, Vec::new()).await?;
+    }
+}
+
+impl Registered {
+    pub(crate) fn start(self) -> Result<ProjectionHandle, ProjectionError> {
+        let (cluster, store) = (self.cluster.clone(), Arc::clone(&self.store));
+        let (name, kind) = (self.definition.options.name, self.definition.options.kind);
+        let (system, service) = (cluster.system(), Service::of(cluster.system()));
+        let mut running = service.running.lock();
+        if running.contains_key(name) {
+            return Err(ProjectionError::Duplicate(name.to_owned()));
+        }
+        let stopping = Arc::clone(&service);
+        let stop = move || stopping.stop();
+        let add_hook = || system.on_shutdown_of_part(Phase::BEFORE_STOP, "projections", stop);
+        if system.is_shutting_down() || (running.is_empty() && add_hook().is_err()) {
+            return Err(ProjectionError::ShuttingDown);
+        }
+        let (heads, progress) = (Heads::subscribe(system, kind), Arc::default());
+        let (receiver, signal) = (heads.receiver.clone(), service.signal.subscribe());
+        let runner = Runner::new(self, heads, signal, Arc::clone(&progress));
+        let runner = runner.run().boxed();
+        let task = task::spawn_on(system.runtime(), async move {
+            tokio::select! {
+                biased;
+                () = runner => {}
+                () = keep_purging(&*store, kind) => {}
+            }
+        });
+        let entry = Running {
+            task: Some(task),
+            heads: receiver,
+            progress,
+        };
+        running.insert(name, entry);
+        Ok(Projections::of(&cluster).get(name))
+    }
+}
+
+async fn keep_purging(store: &dyn Store, kind: &str) {
+    loop {
+        time::sleep(PROJECTION_PURGE_INTERVAL).await;
+        if let Err(error) = purge(store, kind).await {
+            tracing::debug!(%error, kind, "failed to delete expired events");
+        }
+    }
+}
+
+/// Deletes the events that retention had to keep until they were read.
+pub(super) async fn purge(store: &dyn Store, kind: &str) -> Result<(), StoreError> {
+    while bounded(store.projections().purge(kind, PROJECTION_BATCH)).await? >= PROJECTION_BATCH {}
+    Ok(())
+}

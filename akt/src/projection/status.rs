@@ -1,0 +1,71 @@
+//! The status of a projection, as operators see it.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::time::{Duration, SystemTime};
+
+/// A snapshot of a projection across the cluster.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Status {
+    /// Its name.
+    pub name: String,
+    /// The kind that it reads.
+    pub kind: String,
+    /// What it is doing.
+    pub state: State,
+    /// The number of unread events. During a rebuild, this includes deleted ones.
+    pub lag: u64,
+    /// The age of the oldest unread event, or `None` if that event cannot be read.
+    pub delay: Option<Duration>,
+    /// The number of slices that are stuck at a failing event.
+    pub failing_slices: usize,
+    /// The most recent error. It remains after the projection has recovered.
+    pub last_error: Option<LastError>,
+    /// The name of each member that owns slices, and their number.
+    pub nodes: BTreeMap<String, usize>,
+}
+
+/// An error of a projection.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct LastError {
+    /// When it occurred.
+    pub time: SystemTime,
+    /// The error, and the event that caused it.
+    pub message: String,
+}
+
+/// What a projection is doing.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+#[non_exhaustive]
+pub enum State {
+    /// The setup has not completed, after the first start or a rebuild.
+    Starting,
+    /// It handles events or waits for new ones.
+    Running,
+    /// An event has failed and is being retried. Other slices continue.
+    Retrying,
+    /// It was paused, but a node is finishing its batch.
+    Pausing,
+    /// It was paused.
+    Paused,
+    /// An event has failed under [`OnError::Halt`](super::OnError::Halt).
+    Halted,
+    /// No member runs it. It still holds back retention.
+    Stopped,
+}
+
+impl fmt::Display for State {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(match self {
+            Self::Starting => "starting",
+            Self::Running => "running",
+            Self::Retrying => "retrying",
+            Self::Pausing => "pausing",
+            Self::Paused => "paused",
+            Self::Halted => "halted",
+            Self::Stopped => "stopped",
+        })
+    }
+}

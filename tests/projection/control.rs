@@ -1,0 +1,127 @@
+//! Starting, pausing, rebuilding and stopping.
+
+use akt::node::NodeError;
+
+use crate::fixtures::*;
+
+/// Returns a projection that logs its setup and each amount, and waits at `latch` for the amount 2.
+fn logging(log: &Log, latch: &Latch) -> Projection<String, Change> {
+    let (log, setup_log, latch) = (log.clone(), log.clone(), latch.clone());
+    let projection = Projection::new("p", accounts(), move |event, _| {
+        let (log, latch) = (log.clone(), latch.clone());
+        async move {
+            if amount(&event) == 2 {
+                latch.wait().await;
+            }
+            log.add(amount(&event).to_string());
+            Ok(())
+        }
+    });
+    projection.setup(move |_| {
+        setup_log.add("setup");
+        async { Ok(()) }
+    })
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_late_commit_does_not_undo_a_rebuild() {
+    let (log, latch) = (Log::default(), Latch::default());
+    let (node, projection) = start("memory:", logging(&log, &latch)).await;
+    deposit(&node, "a", [1, 2]).await;
+    latch.reached().await;
+    // The offset is 0 both before and after this, so only the version can reject the commit.
+    projection.rebuild().await.unwrap();
+    pass(secs(5)).await;
+    latch.open(2);
+    caught_up(&projection).await;
+    assert_eq!(log.all(), ["setup", "1", "2", "setup", "1", "2"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn pause_waits_for_the_batch_and_survives_a_restart() {
+    let (store, log, latch) = (MemoryStore::new(), Log::default(), Latch::default());
+    let (node, projection) = start(store.clone(), logging(&log, &latch)).await;
+    deposit(&node, "a", [1, 2, 3]).await;
+    latch.reached().await;
+    let finish_late = async {
+        pass(secs(5)).await;
+        assert_eq!(projection.status().await.unwrap().state, State::Pausing);
+        latch.open(1);
+    };
+    let pause = async {
+        soon(projection.pause()).await.unwrap();
+        assert_eq!(log.all(), ["setup", "1", "2"], "a slow batch ends early");
+    };
+    tokio::join!(pause, finish_late);
+    node.shutdown().await;
+
+    let (node, projection) = start(store, logging(&log, &latch)).await;
+    pass(secs(5)).await;
+    let paused = projection.status().await.unwrap();
+    assert_eq!((paused.state, paused.lag), (State::Paused, 1));
+    assert_eq!(metric(&node, "lag_events"), 1);
+    projection.resume().await.unwrap();
+    caught_up(&projection).await;
+    assert_eq!(log.all(), ["setup", "1", "2", "3"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn shutdown_commits_the_batch_or_cancels_it() {
+    let (store, log, latch) = (MemoryStore::new(), Log::default(), Latch::default());
+    for (delay, expected) in [(20, vec!["setup"]), (2, vec!["setup", "2"])] {
+        let (node, _) = start(store.clone(), logging(&log, &latch)).await;
+        deposit(&node, "a", [2]).await;
+        latch.reached().await;
+        tokio::join!(node.shutdown(), async {
+            pass(secs(delay)).await;
+            latch.open((delay == 2).into());
+        });
+        assert_eq!(log.all(), expected);
+        let late = logging(&log, &latch).start(node.cluster()).await;
+        assert!(late.is_err());
+    }
+    let node = builder(store).start().await.unwrap();
+    let stopped = node.projection("p").status().await.unwrap();
+    assert_eq!((stopped.state, stopped.lag), (State::Stopped, 1));
+}
+
+#[tokio::test(start_paused = true)]
+async fn start_at_end_and_filter_select_events() {
+    let (seen, node) = (Seen::default(), builder("memory:").start().await.unwrap());
+    deposit(&node, "a", [1, 2]).await;
+    let even = seen
+        .projection()
+        .filter(|event| amount(event).is_multiple_of(2));
+    let projection = even.start_at_end().start(node.cluster()).await.unwrap();
+    deposit(&node, "a", [3, 4]).await;
+    caught_up(&projection).await;
+    projection.rebuild().await.unwrap();
+    caught_up(&projection).await;
+    assert_eq!(seen.of("a"), [4, 2, 4]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn invalid_projections_do_not_start() {
+    let (node, projection) = start("memory:", Seen::default().projection()).await;
+    let named = |name| Projection::new(name, accounts(), |_, _| async { Ok(()) });
+    for name in ["", "a b", "a\0", "x".repeat(129).leak()] {
+        let error = named(name).start(node.cluster()).await.unwrap_err();
+        assert_eq!(error, ProjectionError::InvalidName(name.into()));
+        let error = node.projection(name).pause().await.unwrap_err();
+        assert_eq!(error, ProjectionError::NotFound(name.into()));
+    }
+    let error = named("p").start(node.cluster()).await.unwrap_err();
+    assert_eq!(error, ProjectionError::Duplicate("p".into()));
+    let labels = Projection::new("p", Feed::states::<Label>(), |_, _| async { Ok(()) });
+    let error = labels.start(node.cluster()).await.unwrap_err();
+    assert!(error.to_string().contains("reads `Account`"), "{error}");
+    let in_use = ProjectionError::InUse("p".into());
+    assert_eq!(projection.remove().await, Err(in_use));
+    assert_eq!(node.projections().list().await.unwrap().len(), 1);
+
+    let without_sql = builder("memory:").projection(balances()).start().await;
+    let Err(NodeError::Projection(ProjectionError::Store(error))) = without_sql else {
+        panic!("{without_sql:?}");
+    };
+    assert_eq!(error.kind(), StoreErrorKind::Config);
+}

@@ -1,0 +1,11 @@
+//! Queries, projections and publishers. `.ci/services` runs the ignored tests, except for Kafka's,
+//! which `.ci/full` runs.
+
+mod brokers;
+mod cluster;
+mod control;
+mod failures;
+mod fixtures;
+mod queries;
+mod retention;
+mod sql;

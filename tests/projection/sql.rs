@@ -1,0 +1,249 @@
+//! Exactly-once projections and the stored format, on SQLite and PostgreSQL.
+
+use std::{env, fs};
+
+use akt::projection::Value;
+use tokio_postgres::{Client, NoTls};
+
+use crate::fixtures::*;
+
+/// The account in the golden files.
+const KEY: &str = "it's \"é\"\0😀; --";
+
+async fn connect(url: &str) -> Client {
+    let (client, connection) = tokio_postgres::connect(url, NoTls).await.unwrap();
+    tokio::spawn(connection);
+    client
+}
+
+/// Creates an empty database and returns its URL.
+pub async fn postgres(name: &str) -> String {
+    let (url, name) = (
+        env::var("AKT_TEST_POSTGRES").unwrap(),
+        format!("akt_projection_{name}"),
+    );
+    let client = connect(&url).await;
+    for sql in [
+        format!("DROP DATABASE IF EXISTS {name} WITH (FORCE)"),
+        format!("CREATE DATABASE {name}"),
+    ] {
+        client.batch_execute(&sql).await.unwrap();
+    }
+    format!("{}/{name}", url.rsplit_once('/').unwrap().0)
+}
+
+/// Nodes without a network do not see each other, so both handle every slice, as in a split brain.
+async fn check_exactly_once(url: &str) {
+    let (node, projection) = start(url, balances()).await;
+    let (other, _) = start(url, balances()).await;
+    for _ in 0..10 {
+        let deposits = (0..20).map(|key| deposit([&node, &other][key % 2], key, [1; 10]));
+        join_all(deposits).await;
+    }
+    assert_eq!(totals(&node).await, (2000, 2000));
+    projection.rebuild().await.unwrap();
+    deposit(&node, "'); DROP TABLE log; --", [5]).await;
+    assert_eq!(totals(&other).await, (2005, 2001));
+    assert_eq!(projection.status().await.unwrap().failing_slices, 0);
+    other.shutdown().await;
+
+    // Neither statement of the rejected event takes effect, and all others in its batch do.
+    projection.pause().await.unwrap();
+    join_all([("a", 13), ("b", 3)].map(|(key, x)| deposit(&node, key, [1, x, 2]))).await;
+    projection.resume().await.unwrap();
+    let stuck = status(&projection, |status| status.failing_slices == 1).await;
+    assert!(last_error(&stuck).starts_with("event 2 of Account \"a\": "));
+    assert_eq!(stuck.lag, 2);
+    projection.skip().await.unwrap();
+    assert_eq!(totals(&node).await, (2014, 2006));
+    check_queries(&node).await;
+    node.shutdown().await;
+}
+
+async fn check_queries(node: &Node) {
+    let projections = node.projections();
+    let sql =
+        "SELECT CAST($4 AS TEXT), CAST($1 AS BIGINT), CAST($2 AS FLOAT), CAST($3 AS TEXT), $1 = 0";
+    let rows = projections.query(sql, (i64::MIN, 0.1, "é'", None::<bool>));
+    let expected = [
+        Value::Null,
+        i64::MIN.into(),
+        0.1.into(),
+        "é'".into(),
+        0.into(),
+    ];
+    assert_eq!(rows.await.unwrap(), [expected]);
+    let sql = "SELECT key FROM akt_entities WHERE key = $1";
+    let key = Value::from(entity("a").key.to_vec());
+    let rows = projections.query(sql, vec![key.clone()]).await.unwrap();
+    assert_eq!(rows, [[key]]);
+    for sql in [
+        "DELETE FROM log",
+        "SELECT * FROM missing",
+        "SELECT CAST($1 AS INT)",
+        "SELECT 1; SELECT 2",
+    ] {
+        let error = projections.query(sql, ()).await.unwrap_err();
+        assert_eq!(error.kind(), StoreErrorKind::Rejected, "{sql}: {error}");
+    }
+}
+
+/// Leaves a halted projection with an expired event. The golden files were written by this function.
+async fn write_sample(url: &str) {
+    let halting = balances().on_error(OnError::Halt { retries: 0 });
+    let (node, projection) = start(url, halting).await;
+    deposit(&node, "a", [1, 13, 2]).await;
+    soon(projection.caught_up()).await.unwrap_err();
+    node.grain::<Account>("a".into()).close().await.unwrap();
+    for (key, text) in [(1, Some("x".into())), (2, None)] {
+        node.grain::<Label>(key).set(text).await.unwrap();
+    }
+    node.shutdown().await;
+}
+
+async fn check_sample(url: &str) {
+    let (node, projection) = start(url, balances()).await;
+    let halted = projection.status().await.unwrap();
+    assert_eq!((halted.state, halted.lag), (State::Halted, 2));
+    assert!(last_error(&halted).starts_with("event 2"));
+    projection.skip().await.unwrap();
+    assert_eq!(totals(&node).await, (3, 2));
+    for (key, expected) in [(1, Some("x")), (2, None)] {
+        let mut states = Feed::states::<Label>().entity_history(node.system(), &key, 0);
+        let state = states.try_next().await.unwrap().unwrap().value;
+        assert_eq!(state.as_ref().map(|label| &*label.text), expected);
+    }
+    node.shutdown().await;
+}
+
+async fn check_format_1(url: &str) {
+    let seen = Seen::default();
+    let (node, projection) = start(url, seen.projection()).await;
+    deposit(&node, KEY, [9]).await;
+    caught_up(&projection).await;
+    assert_eq!(seen.of(KEY), [2, 2, 2, 2, 2, 2, 2, 9]);
+    node.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn sqlite_applies_each_event_once() {
+    let (_folder, url) = sqlite();
+    check_exactly_once(&url).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn postgres_applies_each_event_once() {
+    check_exactly_once(&postgres("once").await).await;
+}
+
+#[tokio::test]
+async fn sqlite_reads_what_it_wrote() {
+    let (folder, url) = sqlite();
+    write_sample(&url).await;
+    if let Ok(golden) = env::var("AKT_GOLDEN_SQLITE") {
+        let db = rusqlite::Connection::open(folder.path().join("store.db")).unwrap();
+        db.execute("VACUUM INTO ?", [golden]).unwrap();
+    }
+    check_sample(&url).await;
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn postgres_reads_what_it_wrote() {
+    let url = postgres("sample").await;
+    write_sample(&url).await;
+    if let Ok(golden) = env::var("AKT_GOLDEN_POSTGRES") {
+        let mut dump = std::process::Command::new("pg_dump");
+        dump.args(["--inserts", "--no-owner", "-f", &golden, &url]);
+        assert!(dump.status().unwrap().success());
+    }
+    check_sample(&url).await;
+}
+
+#[tokio::test]
+async fn sqlite_reads_formats_1_and_2() {
+    let [(_one, old), (_two, new)] = [1, 2].map(|version| {
+        let (folder, url) = sqlite();
+        let golden = format!("compat/store-{version}.sqlite");
+        fs::copy(golden, folder.path().join("store.db")).unwrap();
+        (folder, url)
+    });
+    check_format_1(&old).await;
+    check_sample(&new).await;
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn postgres_reads_formats_1_and_2() {
+    let restore = async |version: u8| {
+        let url = postgres(&format!("golden_{version}")).await;
+        let dump = fs::read_to_string(format!("compat/store-{version}.sql")).unwrap();
+        connect(&url).await.batch_execute(&dump).await.unwrap();
+        url
+    };
+    check_format_1(&restore(1).await).await;
+    check_sample(&restore(2).await).await;
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn postgres_skips_nothing_when_a_transaction_commits_late() {
+    let (url, seen) = (postgres("late").await, Seen::default());
+    let (node, projection) = start(&*url, seen.projection()).await;
+    let other = builder(&*url).start().await.unwrap();
+    let mut keys = (0..).map(|key: u32| key.to_string());
+    let neighbor = keys.find(|key| entity(key).slice() == entity("a").slice());
+    let (neighbor, client) = (neighbor.unwrap(), connect(&url).await);
+    // The first event waits at its commit, after it got its position.
+    let hold = "
+        CREATE FUNCTION hold() RETURNS trigger LANGUAGE plpgsql
+            AS 'BEGIN PERFORM pg_advisory_xact_lock(1); RETURN NULL; END';
+        CREATE CONSTRAINT TRIGGER hold AFTER INSERT ON akt_events INITIALLY DEFERRED
+            FOR EACH ROW WHEN (NEW.position = 1 AND NEW.slice = SLICE) EXECUTE FUNCTION hold();
+        SELECT pg_advisory_lock(1)";
+    let hold = hold.replace("SLICE", &entity("a").slice().to_string());
+    client.batch_execute(&hold).await.unwrap();
+    let waiters = async |count| {
+        let sql = "SELECT FROM pg_locks WHERE NOT granted";
+        while client.query(sql, &[]).await.unwrap().len() < count {}
+    };
+    let later = async {
+        soon(waiters(1)).await;
+        deposit(&other, "b", [3]).await;
+        caught_up(&projection).await;
+        assert_eq!((seen.of("a"), seen.of("b")), (vec![], vec![3]));
+        tokio::join!(deposit(&other, &neighbor, [2]), async {
+            soon(waiters(2)).await;
+            let unlock = client.batch_execute("SELECT pg_advisory_unlock(1)");
+            unlock.await.unwrap();
+        });
+    };
+    tokio::join!(deposit(&node, "a", [1]), later);
+    caught_up(&projection).await;
+    assert_eq!((seen.of("a"), seen.of(neighbor)), (vec![1], vec![2]));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn postgres_crash_during_a_transaction_is_survived() {
+    let url = postgres("crash").await;
+    let (node, projection) = start(&*url, balances()).await;
+    caught_up(&projection).await;
+    let client = connect(&url).await;
+    let lock = "BEGIN; LOCK TABLE balances";
+    client.batch_execute(lock).await.unwrap();
+    join_all((0..20).map(|key| deposit(&node, key, [1; 10]))).await;
+    let waiting = "SELECT FROM pg_locks WHERE NOT granted";
+    soon(async { while client.query(waiting, &[]).await.unwrap().is_empty() {} }).await;
+    let mut restart = tokio::process::Command::new("sh");
+    restart.args(["-c", &env::var("AKT_TEST_POSTGRES_RESTART").unwrap()]);
+    assert!(restart.status().await.unwrap().success());
+
+    let recovered = status(&projection, |status| status.lag == 0).await;
+    assert!(recovered.last_error.is_some() && recovered.state == State::Running);
+    assert_eq!(
+        totals(&builder(url).start().await.unwrap()).await,
+        (200, 200)
+    );
+}
