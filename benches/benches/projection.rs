@@ -146,8 +146,9 @@ async fn catch_up(node: &Node, url: &str) {
     let mut stored = 0;
     for events in [100_000, 1_000_000] {
         while stored < events {
-            let calls = (0..GRAINS).map(|key| node.grain::<Sensor>(key).record(now(), 10));
-            let calls = calls.map(|call| async move { call.await.unwrap() });
+            let sensors = (0..GRAINS).map(|key| node.grain::<Sensor>(key));
+            let calls =
+                sensors.map(|sensor| async move { sensor.record(now(), 10).await.unwrap() });
             JoinSet::from_iter(calls).join_all().await;
             stored += 10 * GRAINS;
         }
