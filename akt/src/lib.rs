@@ -65,6 +65,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
 //! | `remote` | QUIC remoting between processes |
 //! | `cluster` | gossip membership, grains and `Node`; includes `remote` |
 //! | `dns`, `mdns`, `kubernetes`, `consul`, `etcd`, `nats` | discovery providers in `integration`; each includes `cluster` |
+//! | `kafka` | the Kafka publisher in `integration`; includes `cluster` and `persistence` |
 //! | `crdt`, `pubsub` | replicated data; cluster-wide topics; each includes `cluster` and `macros` |
 //! | `datacenter` | messaging, placement and replication between clusters; includes `cluster` |
 //! | `cron` | cron schedules in any time zone |
@@ -77,7 +78,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
 //! | `json`, `cbor`, `protobuf`, `uuid` | JSON, CBOR and Protocol Buffers serialization; `Uuid` in messages |
 //! | `admin`, `dashboard`, `cli` | health checks and a JSON API over HTTP; the web dashboard; the `akt` command |
 //! | `testkit` | the test kit; for `[dev-dependencies]` |
-//! | `full` | all except telemetry, administration, the discovery providers and `sqlite` (a program can link only one SQLite) |
+//! | `full` | all except telemetry, administration, the discovery providers, `kafka` and `sqlite` (a program can link only one SQLite) |
 //!
 //! # Layers
 //!

@@ -1,17 +1,17 @@
 //! Publishers: a fake, and real NATS and Kafka servers.
 
-use akt::projection::{Message, Payload, PublishError, Publisher};
+use akt::projection::{BrokerMessage, Payload, PublishError, Publisher};
 
 use crate::fixtures::*;
 
 #[derive(Clone, Default)]
 struct FakeBroker {
     attempts: Arc<AtomicU64>,
-    stored: Arc<Mutex<Vec<Message>>>,
+    stored: Arc<Mutex<Vec<BrokerMessage>>>,
 }
 
 impl Publisher for FakeBroker {
-    async fn publish(&self, message: Message) -> Result<(), PublishError> {
+    async fn publish(&self, message: BrokerMessage) -> Result<(), PublishError> {
         match self.attempts.fetch_add(1, SeqCst) {
             0 => std::future::pending().await,
             1..4 => Err(PublishError::Unavailable("down".into())),
@@ -192,6 +192,92 @@ async fn jetstream_gets_each_event_once_despite_an_outage() {
         let message = stream.get_raw_message(sequence).await.unwrap();
         let key = message.headers.get("akt-key").unwrap().to_string();
         messages.push((key, message.payload.to_vec()));
+    }
+    check_received(messages);
+}
+
+/// Returns a script that starts a broker with a plain port, and one with TLS and SASL after it.
+fn kafka_script(port: u16) -> String {
+    let (secure, controller) = (free_port(port + 1), free_port(9400));
+    assert_eq!(secure, port + 1);
+    let (plain, login) = (
+        format!("PLAINTEXT://127.0.0.1:{port},SASL_SSL://127.0.0.1:{secure}"),
+        "listener.name.sasl_ssl",
+    );
+    format!(
+        r#"
+        cat "$AKT_TEST_CERTIFICATES/server.key" "$AKT_TEST_CERTIFICATES/server.crt" >server.pem
+        echo 'process.roles=broker,controller
+            node.id=1
+            log.dirs=data
+            listeners={plain},CONTROLLER://127.0.0.1:{controller}
+            advertised.listeners={plain}
+            controller.listener.names=CONTROLLER
+            controller.quorum.voters=1@127.0.0.1:{controller}
+            listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SASL_SSL:SASL_SSL,CONTROLLER:PLAINTEXT
+            message.max.bytes=100000
+            ssl.keystore.type=PEM
+            ssl.keystore.location=server.pem
+            sasl.enabled.mechanisms=SCRAM-SHA-512
+            {login}.scram-sha-512.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;
+        ' >config
+        java="java -XX:TieredStopAtLevel=1 -Dorg.slf4j.simpleLogger.defaultLogLevel=info -cp $AKT_TEST_KAFKA"
+        set -f
+        $java kafka.tools.StorageTool format -g -c config -t MkU3OEVBNTcwNTJENDM2Qk \
+            --add-scram 'SCRAM-SHA-512=[name=akt,password=secret]'
+        exec $java kafka.Kafka config"#
+    )
+}
+
+#[tokio::test]
+#[ignore = "needs .ci/services"]
+async fn kafka_gets_each_event_in_order_despite_an_outage() {
+    use akt::integration::kafka::{KafkaConfig, KafkaPublisher, Sasl};
+    use akt::integration::{Secret, Tls};
+    use rskafka::client::ClientBuilder;
+    use rskafka::client::partition::UnknownTopicHandling;
+
+    let (port, mut server) = (free_port(9300), Server::new());
+    let (script, ready) = (kafka_script(port), "Kafka Server started");
+    server.start(&script, ready).await;
+    let password = server.folder.path().join("password");
+    std::fs::write(&password, "wrong").unwrap();
+    let ca = std::env::var("AKT_TEST_CERTIFICATES").unwrap() + "/ca.crt";
+    let config = KafkaConfig::new([format!("127.0.0.1:{}", port + 1)])
+        .tls(Tls::new().ca_file(ca))
+        .sasl(Sasl::ScramSha512, "akt", Secret::file(&password));
+    let (node, projection) = publish_json(KafkaPublisher::new(config, "accounts")).await;
+    deposit_to_all(&node, 0..10).await;
+    failure(&projection, "SaslAuthenticationFailed").await;
+    std::fs::write(&password, "secret").unwrap();
+    failure(&projection, "does not exist").await;
+    let connect = || ClientBuilder::new(vec![format!("127.0.0.1:{port}")]).build();
+    let controller = connect().await.unwrap().controller_client().unwrap();
+    let created = controller.create_topic("accounts", 3, 1, 30_000);
+    created.await.unwrap();
+    caught_up(&projection).await;
+
+    server.kill();
+    emit_oversized(&node).await;
+    deposit_to_all(&node, 10..20).await;
+    failure(&projection, "cannot publish").await;
+    server.start(&script, ready).await;
+    caught_up(&projection).await;
+    assert_eq!(metric(&node, "skipped_total"), 1);
+
+    let client = connect().await.unwrap();
+    let (mut ids, mut messages) = (std::collections::BTreeSet::new(), Vec::new());
+    for partition in 0..3 {
+        let partition = client.partition_client("accounts", partition, UnknownTopicHandling::Retry);
+        let partition = partition.await.unwrap();
+        let (records, _) = partition.fetch_records(0, 1..1 << 20, 1000).await.unwrap();
+        assert!(!records.is_empty());
+        for mut record in records.into_iter().map(|found| found.record) {
+            if ids.insert(record.headers.remove("akt-id").unwrap()) {
+                let key = String::from_utf8(record.headers.remove("akt-key").unwrap());
+                messages.push((key.unwrap(), record.value.unwrap()));
+            }
+        }
     }
     check_received(messages);
 }

@@ -1,5 +1,5 @@
 //! Queries, projections and publishers. `.ci/services` runs the ignored tests, except for Kafka's,
-//! which `.ci/full` runs.
+//! which `.ci/kafka` runs.
 
 mod brokers;
 mod cluster;

@@ -34,7 +34,7 @@ pub(crate) use handle::Command;
 pub use handle::{ProjectionHandle, Projections};
 pub(crate) use handler::Definition;
 pub use handler::{SkippedEvent, Transaction};
-pub use publish::{Message, Payload, PublishError, Publisher};
+pub use publish::{BrokerMessage, Payload, PublishError, Publisher};
 pub use query::{EventStream, Offset};
 pub(crate) use service::Registered;
 #[cfg(feature = "metrics")]

@@ -23,7 +23,10 @@ pub trait Publisher: Send + Sync + 'static {
     ///
     /// # Errors
     /// Fails if the message may not have been stored.
-    fn publish(&self, message: Message) -> impl Future<Output = Result<(), PublishError>> + Send;
+    fn publish(
+        &self,
+        message: BrokerMessage,
+    ) -> impl Future<Output = Result<(), PublishError>> + Send;
 }
 
 /// An error from a [`Publisher`].
@@ -42,7 +45,7 @@ pub enum PublishError {
 /// A serialized event or state change.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
-pub struct Message {
+pub struct BrokerMessage {
     /// The projection's name and the [event's ID](Event::id). Consumers can deduplicate by it.
     pub id: String,
     /// The name of the entity's kind.
@@ -59,7 +62,7 @@ pub struct Message {
     pub payload: Bytes,
 }
 
-impl Message {
+impl BrokerMessage {
     /// Returns the fields other than the payload as headers. The values are printable ASCII, because
     /// other characters, spaces and `%` in the kind and key are percent-encoded.
     #[must_use]
@@ -137,7 +140,7 @@ impl<K: GrainKey, T: 'static> Projection<K, T> {
     ) -> Self {
         let publisher = Arc::new(publisher);
         let mut projection = Self::with(name, feed, move |event, _, _| {
-            let message = Message {
+            let message = BrokerMessage {
                 id: format!("{name}:{}", event.id()),
                 kind: feed.kind,
                 key: key_text(&event.key),

@@ -1,6 +1,6 @@
 //! Building blocks for clients of external services.
 
-#[cfg(all(feature = "nats", feature = "persistence"))]
+#[cfg(any(feature = "kafka", all(feature = "nats", feature = "persistence")))]
 pub(super) mod broker;
 #[cfg(feature = "__http")]
 pub(super) mod http;

@@ -11,7 +11,7 @@ use futures_util::FutureExt;
 
 use super::NatsConfig;
 use crate::integration::client::broker::{Connection, unavailable};
-use crate::projection::{BoxError, Message, PublishError, Publisher};
+use crate::projection::{BoxError, BrokerMessage, PublishError, Publisher};
 
 /// A [`Publisher`] for a NATS JetStream subject. A stream that captures the subject must exist.
 ///
@@ -42,7 +42,7 @@ async fn connect(config: NatsConfig) -> Result<Context, BoxError> {
 }
 
 impl Publisher for JetStreamPublisher {
-    async fn publish(&self, message: Message) -> Result<(), PublishError> {
+    async fn publish(&self, message: BrokerMessage) -> Result<(), PublishError> {
         let mut headers = HeaderMap::new();
         for (name, value) in message.headers() {
             if name == "akt-id" {
