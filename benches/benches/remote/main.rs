@@ -88,9 +88,10 @@ fn round(column: &str, program: &Path) -> Vec<f64> {
 
 #[tokio::main(worker_threads = 2)]
 async fn run(column: String, server: Option<String>) {
+    let socket = || std::net::UdpSocket::bind("127.0.0.1:0").unwrap();
     match (column.as_str(), server) {
-        ("quinn", None) => tokio::spawn(raw::serve()),
-        ("quinn", Some(server)) => tokio::spawn(raw::call(server)),
+        ("quinn", None) => tokio::spawn(raw::serve(socket(), Default::default())),
+        ("quinn", Some(server)) => tokio::spawn(raw::call(socket(), Default::default(), server)),
         (_, server) => tokio::spawn(actors::run(column, server)),
     }
     .await

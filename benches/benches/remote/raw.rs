@@ -1,5 +1,6 @@
 //! The baseline: length-prefixed messages on one quinn stream, fed by a channel and written in batches.
 
+use std::net::UdpSocket;
 use std::sync::Arc;
 
 use tokio::io::{AsyncReadExt, AsyncWriteExt, BufReader, BufWriter};
@@ -27,13 +28,20 @@ impl Caller for Channel {
     }
 }
 
-pub async fn serve() {
+fn endpoint(socket: UdpSocket, config: Option<quinn::ServerConfig>) -> quinn::Endpoint {
+    let runtime = quinn::default_runtime().unwrap();
+    quinn::Endpoint::new(quinn::EndpointConfig::default(), config, socket, runtime).unwrap()
+}
+
+pub async fn serve(socket: UdpSocket, transport: quinn::TransportConfig) {
     let key = rcgen::generate_simple_self_signed(["akt".to_owned()]).unwrap();
     let config = quinn::ServerConfig::with_single_cert(
         vec![key.cert.der().clone()],
         key.signing_key.serialize_der().try_into().unwrap(),
     );
-    let endpoint = quinn::Endpoint::server(config.unwrap(), ([127, 0, 0, 1], 0).into()).unwrap();
+    let mut config = config.unwrap();
+    config.transport_config(transport.into());
+    let endpoint = endpoint(socket, Some(config));
     let address = serde_json::json!([endpoint.local_addr().unwrap(), key.cert.der().to_vec()]);
     tokio::spawn(async move {
         let connection = endpoint.accept().await.unwrap().await.unwrap();
@@ -57,12 +65,13 @@ pub async fn serve() {
     serve_at(address).await;
 }
 
-pub async fn call(server: String) {
+pub async fn call(socket: UdpSocket, transport: quinn::TransportConfig, server: String) {
     let (address, certificate): (_, Vec<u8>) = serde_json::from_str(&server).unwrap();
     let mut roots = rustls::RootCertStore::empty();
     roots.add(certificate.into()).unwrap();
-    let config = quinn::ClientConfig::with_root_certificates(Arc::new(roots)).unwrap();
-    let endpoint = quinn::Endpoint::client(([127, 0, 0, 1], 0).into()).unwrap();
+    let mut config = quinn::ClientConfig::with_root_certificates(Arc::new(roots)).unwrap();
+    config.transport_config(transport.into());
+    let endpoint = endpoint(socket, None);
     let connection = endpoint
         .connect_with(config, address, "akt")
         .unwrap()
