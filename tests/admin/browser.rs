@@ -77,7 +77,13 @@ fn shows_a_cluster_and_renders_markup_as_text() {
         .map(|hash| hash.as_str().unwrap())
     {
         browser.click(&format!("nav a[href='{hash}']"));
-        browser.expect(&format!("#{} thead", &hash["#table/".len()..]), "Node");
+        let name = &hash["#table/".len()..];
+        let column = if name == "datacenters" {
+            "Link"
+        } else {
+            "Node"
+        };
+        browser.expect(&format!("#{name} thead"), column);
     }
 
     let runtime = akt_tests::support::threads(1);

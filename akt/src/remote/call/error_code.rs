@@ -82,10 +82,7 @@ pub(crate) fn fault_frame(header: Header, fault: &AskFault) -> Vec<u8> {
         }
         AskFault::ReplyNotSent(why) => with_text(&mut text, why, REPLY_NOT_SENT),
         AskFault::Store(error) => {
-            let found = (0..)
-                .zip(STORE_KINDS)
-                .find(|(_, kind)| *kind == error.kind());
-            header.method = found.map_or(0, |(index, _)| index);
+            header.method = store_index(error.kind());
             with_text(&mut text, error.detail(), STORE)
         }
         AskFault::NotSent(SendFault::NoSuchActor) => NO_SUCH_ACTOR,
@@ -123,6 +120,11 @@ pub(crate) fn fault_frame(header: Header, fault: &AskFault) -> Vec<u8> {
         text = fault.to_string().into();
     }
     frame(header, &[], text.as_bytes())
+}
+
+fn store_index(kind: StoreErrorKind) -> u32 {
+    let found = (0..).zip(STORE_KINDS).find(|(_, known)| *known == kind);
+    found.map_or(0, |(index, _)| index)
 }
 
 fn with_text(text: &mut Arc<str>, why: &Arc<str>, code: u32) -> u32 {
