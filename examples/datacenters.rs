@@ -80,13 +80,11 @@ async fn main() -> Result<()> {
     let control_plane = InMemory::new(Duration::from_secs(3));
     let eu = start("eu", "europe", &control_plane).await?;
     let us = start("us", "america", &control_plane).await?;
-    for (site, other) in [(&eu, "us"), (&us, "eu")] {
-        site.datacenters
-            .get(other)
-            .connected(Duration::from_secs(30))
-            .await?;
-    }
-    for info in eu.datacenters.table().datacenters {
+    us.datacenters
+        .get("eu")
+        .connected(Duration::from_secs(30))
+        .await?;
+    for info in us.datacenters.table().datacenters {
         let Record {
             name,
             state,

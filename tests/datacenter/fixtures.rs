@@ -139,8 +139,13 @@ pub async fn reaches(node: &Node, datacenter: &str, members: usize) {
 /// Starts `eu` and `us` with one node each, and connects them.
 pub async fn pair(eu: NodeBuilder, us: NodeBuilder) -> (Node, Node) {
     let (eu, us) = (start(eu).await, start(us).await);
-    reaches(&eu, "us", 1).await;
-    reaches(&us, "eu", 1).await;
+    for (node, other) in [(&eu, "us"), (&us, "eu")] {
+        reaches(node, other, 1).await;
+        until("the record", || {
+            all(node).table().get(other).unwrap().version.is_some()
+        })
+        .await;
+    }
     (eu, us)
 }
 

@@ -1,7 +1,10 @@
 //! Grains, actors and references across datacenters.
 
+use std::time::Duration;
+
 use akt::Client;
 use akt::actor::SendFault;
+use akt::datacenter::InMemory;
 use akt::grain::GrainKind;
 use akt::prelude::*;
 use akt::remote::OperationError;
@@ -39,6 +42,28 @@ async fn each_datacenter_has_its_own_grain_and_references_keep_theirs() {
             "asia".into()
         )))
     );
+}
+
+#[tokio::test]
+async fn callee_can_call_back_before_it_has_read_the_record() {
+    let (hour, plane) = (Duration::from_secs(3600), InMemory::new(Duration::MAX));
+    let node = |local| {
+        hosting(bare(
+            config(local, &plane)
+                .trust(["eu", "us"])
+                .refresh_interval(hour),
+        ))
+    };
+    let (us, eu) = (start(node("us")).await, start(node("eu")).await);
+    all(&eu).get("us").connected(PATIENCE).await.unwrap();
+    let helper = all(&eu).get("us").grain::<Counter>(1);
+    assert_eq!(
+        helper.add_to(eu.grain::<Counter>(1)).await.unwrap(),
+        at("eu", 1)
+    );
+    assert_eq!(all(&us).table().get("eu").unwrap().version, None);
+    all(&us).get("eu").connected(PATIENCE).await.unwrap();
+    all(&us).get("eu").spawn::<Worker>(0).await.unwrap();
 }
 
 #[tokio::test]

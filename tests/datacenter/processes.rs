@@ -32,7 +32,11 @@ async fn run(_: &Path) {
         .filter(|key| home(key) != local)
         .take(KEYS_PER_DATACENTER);
     let ids = (u64::from(std::process::id()) << 32..).step_by(2);
-    let (mut ticks, mut asks) = (tokio::time::interval(Duration::from_millis(40)), Vec::new());
+    let (mut ticks, mut asks) = (
+        tokio::time::interval(Duration::from_millis(100)),
+        Vec::new(),
+    );
+    ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     for (key, id) in keys.cycle().zip(ids).take_while(|_| !stop.is_finished()) {
         ticks.tick().await;
         let table = all(&node).table();

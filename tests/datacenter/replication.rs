@@ -113,12 +113,13 @@ async fn topic_crosses_once_in_order_and_is_buffered_up_to_a_limit() {
 async fn shared_keys_reach_each_level_and_converge_after_an_outage() {
     let network = Network::default();
     let (nodes, mut replicas) = (four(&network).await, Vec::new());
-    for node in &nodes {
+    let timeouts = [PATIENCE, PATIENCE, PATIENCE, Duration::from_millis(300)];
+    for (node, timeout) in nodes.iter().zip(timeouts) {
         let builder = Replicator::builder(node.cluster()).across_datacenters("global.");
         replicas.push(
             builder
                 .anti_entropy_interval(Duration::from_millis(200))
-                .timeout(Duration::from_secs(8))
+                .timeout(timeout)
                 .start()
                 .await
                 .unwrap(),
@@ -142,10 +143,10 @@ async fn shared_keys_reach_each_level_and_converge_after_an_outage() {
 
     network.isolate(&[2, 3]);
     linked(&nodes, 0).await;
-    add(2, &visits, Consistency::All).await.unwrap();
+    add(0, &visits, Consistency::All).await.unwrap();
     assert_eq!(
-        add(0, &visits, Consistency::EachMajority).await,
-        Err(CrdtError::DatacenterNotReached("us".into()))
+        add(3, &visits, Consistency::EachAtLeast(1)).await,
+        Err(CrdtError::DatacenterNotReached("eu".into()))
     );
     // This value needs several chunks.
     let large = Key::<GSet<String>>::new("global.large");

@@ -141,6 +141,18 @@ impl Driver {
         }
     }
 
+    /// Refreshes the table until it lists the datacenter.
+    pub(super) async fn read_record(&self, name: &str) {
+        while self
+            .table()
+            .get(name)
+            .is_some_and(|info| !info.is_local && info.version.is_none())
+        {
+            self.refresh_now.notify_one();
+            time::sleep(limits::SERVICE_RETRY).await;
+        }
+    }
+
     pub(super) fn table(&self) -> Table {
         let members = self.grains.cluster().members().len();
         self.listing

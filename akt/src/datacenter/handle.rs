@@ -11,7 +11,7 @@ use futures_util::future::join_all;
 use futures_util::stream::FuturesUnordered;
 
 use crate::actor::{AskFault, RemoteFacet, SendFault};
-use crate::base::time;
+use crate::base::{limits, time};
 use crate::datacenter::driver::{Driver, POLL_INTERVAL};
 use crate::datacenter::{DatacenterConfig, DatacenterSpawn, State, Table};
 use crate::grain::named::check;
@@ -134,7 +134,8 @@ impl Datacenter {
         Ok(members.iter().map(|member| member.node.addr).collect())
     }
 
-    /// Waits until this node can call the datacenter. Calls do not wait for that.
+    /// Waits until this node can call the datacenter, and briefly for its record. Calls and spawns
+    /// do not wait for that.
     ///
     /// # Errors
     /// Returns the error that a call would get, if `timeout` elapses first.
@@ -143,6 +144,12 @@ impl Datacenter {
             while self.members().is_err() {
                 time::sleep(POLL_INTERVAL).await;
             }
+            // If the datacenter made contact first, placement still lacks its record.
+            time::within(
+                limits::DATACENTER_TIMEOUT,
+                self.driver.read_record(&self.name),
+            )
+            .await;
         };
         match time::within(timeout, connected).await {
             Some(()) => Ok(()),

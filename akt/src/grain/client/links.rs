@@ -5,6 +5,7 @@
 )]
 
 use std::collections::BTreeMap;
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
@@ -53,10 +54,7 @@ impl Links {
         });
         let weak = Arc::downgrade(&links);
         remote.handle(move |node, Leaving| {
-            let members = weak.upgrade().and_then(|links| {
-                let datacenter = links.remote.datacenter_of(node.addr)?;
-                links.others.get(&datacenter).cloned()
-            });
+            let members = weak.upgrade().and_then(|links| links.of_peer(node.addr));
             async move {
                 if let Some(members) = members {
                     members.divert_from(node).await;
@@ -64,6 +62,11 @@ impl Links {
             }
         });
         Some(links)
+    }
+
+    /// Returns the members of the datacenter that a foreign peer belongs to.
+    pub(super) fn of_peer(&self, addr: SocketAddr) -> Option<Arc<Members>> {
+        self.others.get(&self.remote.datacenter_of(addr)?).cloned()
     }
 
     /// Returns the members of another datacenter. One that is not trusted never has any.

@@ -1,6 +1,7 @@
 //! A view of a cluster's members from a client or from another datacenter. It connects to each
 //! member, and long-polls it for changes.
 
+use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::pin::pin;
@@ -118,6 +119,21 @@ impl Members {
         ]
         .map(|task| TaskHandle::new(&task));
         drop(system.on_shutdown_of_part(Phase::CLOSE, "client", || async move { drop(tasks) }));
+    }
+
+    /// Adds a foreign member that has contacted this node. Handlers can then call its datacenter
+    /// back, even before the record has been read.
+    pub(super) fn introduce(&self, addr: SocketAddr) {
+        match self.reachable.lock().entry(addr) {
+            Entry::Occupied(_) => return,
+            Entry::Vacant(entry) => _ = entry.insert(Report::default()),
+        }
+        let mut routes = self.routes.write();
+        // Without a route, there are no earlier calls to keep in order.
+        if routes.usable.is_empty() {
+            routes.usable.insert(addr);
+        }
+        self.changed.notify_one();
     }
 
     /// Stops routing to a member that is leaving, and waits until the earlier calls have arrived.

@@ -94,13 +94,18 @@ pub(super) fn serve_topology(remote: &Remote, service: Weak<Service>) {
             }
         }
     });
-    remote.handle(move |_, WatchTopology { version }| {
+    remote.handle(move |from, WatchTopology { version }| {
         let service = service.upgrade();
         async move {
             let Some(service) = service else {
                 return Topology::default();
             };
             let coordinator = service.coordinator();
+            if let Some(links) = &coordinator.hosting.links
+                && let Some(members) = links.of_peer(from.addr)
+            {
+                members.introduce(from.addr);
+            }
             time::within(REFRESH, coordinator.changed(version)).await;
             let view = coordinator.view();
             Topology {
