@@ -27,7 +27,11 @@ async fn suspended(node: &Node) -> Vec<String> {
 async fn failing_compensation_suspends_and_is_resumed_after_a_restart() {
     let world = World::default();
     let (node, saga) = world.run(STUCK).await;
-    assert_suspended(&saga, r#"Account/1.deposit failed 3 times: "frozen""#).await;
+    assert_suspended(
+        &saga,
+        r#"compensation /grain/Account/1.deposit failed 3 times: "frozen""#,
+    )
+    .await;
     let commits = world.store.commits();
     pass(600).await;
     assert_eq!(world.store.commits(), commits);
@@ -81,6 +85,37 @@ async fn panicking_handler_has_no_effect_and_the_saga_can_be_canceled() {
     pass(120).await;
     assert_eq!(world.log.all(), ["a", "undo a"]);
     assert_eq!(balance(&node, 1).await, 0);
+}
+
+/// A version of `Account` that the node does not run yet.
+#[grain(key = u64, name = "Account", durable)]
+#[derive(Default)]
+struct NewerAccount;
+
+#[handlers]
+impl NewerAccount {
+    #[handler]
+    pub fn audit(&self) -> u64 {
+        0
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn call_of_an_unknown_handler_fails_and_new_code_can_replace_it() {
+    let code: Code =
+        |ctx| Box::pin(async move { Ok(ctx.call(ctx.grain::<NewerAccount>(1).audit()).await) });
+    let world = World::default();
+    let (node, saga) = world.run(code).await;
+    assert_suspended(&saga, "audit failed 3 times").await;
+    assert_eq!(
+        world.store.due(&account(1), 1 << 60, 9).await,
+        Ok(Vec::new())
+    );
+    deploy(&node, |ctx| {
+        Box::pin(async move { ctx.call(ctx.grain::<Account>(1).deposit(4)).await })
+    });
+    saga.resume().await.unwrap();
+    assert_eq!(soon(saga.result()).await, Ok(4));
 }
 
 #[tokio::test(start_paused = true)]
@@ -156,4 +191,17 @@ async fn kind_runs_only_where_it_is_registered() {
         error.to_string().contains("no cluster member hosts"),
         "{error}"
     );
+}
+
+#[tokio::test(start_paused = true)]
+async fn erased_saga_is_neither_stored_nor_listed() {
+    let node = scripted(MemoryStore::new(), 0, HOLDS);
+    let node = node.encryption(Encryption::new(master(1), MemoryKeyStore::new()));
+    let node = node.start().await.unwrap();
+    let saga = node.saga::<Script>("a");
+    saga.start(Script).await.unwrap();
+    assert_suspended(&saga, "has not replied").await;
+    saga.erase().await.unwrap();
+    assert_eq!(saga.status().await, Ok(SagaStatus::NotStarted));
+    assert!(suspended(&node).await.is_empty());
 }

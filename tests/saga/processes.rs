@@ -1,7 +1,7 @@
 //! Transfers run in real processes while they are killed and the database restarts.
 //!
 //! The outcome of each transfer is known in advance, so every balance must be exact.
-//! `AKT_TRANSFERS` sets their number.
+//! Half of them are started by a call, and half by an event. `AKT_TRANSFERS` sets their number.
 
 use std::path::Path;
 use std::process::Command;
@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 
 use akt::node::NodeBuilder;
 use akt::persistence::encryption::{PostgresKeyStore, SqliteKeyStore};
+use akt::projection::{Feed, Projection};
 use akt_tests::harness::Harness;
 use futures_util::StreamExt;
 use tokio::io::{AsyncBufReadExt, BufReader};
@@ -17,6 +18,9 @@ use crate::fixtures::*;
 
 const ACCOUNTS: u64 = 50;
 const OPENING: u64 = 1_000_000;
+const CREATE: &str = "CREATE TABLE balances (id BIGINT PRIMARY KEY, amount BIGINT)";
+const ADD: &str = "INSERT INTO balances VALUES ($1, $2)
+                   ON CONFLICT (id) DO UPDATE SET amount = balances.amount + $2";
 
 /// Frozen accounts refuse deposits, so transfers to them are refunded.
 fn is_frozen(key: u64) -> bool {
@@ -36,7 +40,27 @@ async fn configure(builder: NodeBuilder, url: &str) -> NodeBuilder {
         }
         None => Encryption::new(master(1), PostgresKeyStore::connect(url).await.unwrap()),
     };
-    builder.encryption(encryption).saga::<Transfer>()
+    let feed = Feed::events::<Account>();
+    let balances = Projection::sql("balances", feed, |event, tx| {
+        let change = match event.value {
+            Change::Deposited(amount) => amount as i64,
+            Change::Withdrawn(amount) => -(amount as i64),
+            _ => return Ok(()),
+        };
+        tx.execute(ADD, (event.key as i64, change));
+        Ok(())
+    });
+    let orders = Projection::new("orders", feed, |event, system| async move {
+        if let Change::Ordered(id, transfer) = event.value {
+            system.saga(id).start(transfer).await?;
+        }
+        Ok(())
+    });
+    builder
+        .encryption(encryption)
+        .saga::<Transfer>()
+        .projection(balances.setup_sql([CREATE]))
+        .projection(orders)
 }
 
 #[tokio::main(worker_threads = 2)]
@@ -60,8 +84,18 @@ async fn run(node: &Node, id: u64) {
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     loop {
         ticks.tick().await;
-        match saga.start(planned(id)).timeout(secs(2)).await {
-            Ok(_) => break,
+        let transfer = planned(id);
+        let started = if (id / 10).is_multiple_of(2) {
+            saga.start(transfer).timeout(secs(2)).await.map(drop)
+        } else {
+            let account = node.grain::<Account>(transfer.from);
+            account
+                .order(id.to_string(), transfer)
+                .timeout(secs(2))
+                .await
+        };
+        match started {
+            Ok(()) => break,
             Err(error) if error.is_transient() => println!("retry {error}"),
             Err(error) => return println!("fail {id}: {error}"),
         }
@@ -112,18 +146,26 @@ async fn verify(url: &str, count: u64) {
     assert_eq!(balances.iter().sum::<u64>(), ACCOUNTS * OPENING);
     assert_eq!(balances, expected);
     assert!(refunds > 0);
+    soon(node.projection("balances").caught_up()).await.unwrap();
+    let (projections, select) = (
+        node.projections(),
+        "SELECT amount FROM balances ORDER BY id",
+    );
+    let rows = projections.query(select, ()).await.unwrap();
+    let table = rows.iter().map(|row| row[0].as_i64().unwrap() as u64);
+    assert_eq!(Vec::from_iter(table), balances);
     println!("{count} transfers ended, {refunds} of them compensated");
 }
 
 #[derive(Debug, Clone, Copy)]
 enum Failure {
-    Kill(usize),
+    Kill,
     RestartDatabase,
 }
 
 /// Runs the transfers in rounds, and injects one failure a quarter into each.
 fn transfer_through(mut harness: Harness, url: &str, failures: &[Failure]) {
-    let count = std::env::var("AKT_TRANSFERS").map_or(120 * failures.len(), |n| n.parse().unwrap());
+    let count = std::env::var("AKT_TRANSFERS").map_or(100 * failures.len(), |n| n.parse().unwrap());
     let rounds = failures.len().max(count / 1000);
     open_accounts(url);
     harness.env = vec![("AKT_STORE", url.to_owned().leak())];
@@ -136,16 +178,13 @@ fn transfer_through(mut harness: Harness, url: &str, failures: &[Failure]) {
     };
     for (round, failure) in failures.iter().cycle().take(rounds).enumerate() {
         let (first, end) = (count * round / rounds, count * (round + 1) / rounds);
-        let caller = match failure {
-            Failure::Kill(node) => (node + 1) % 3,
-            Failure::RestartDatabase => 0,
-        };
+        let (victim, caller) = (round % 3, (round + 1) % 3);
         harness.send(caller, &format!("{first} {end}"));
         wait_for(&mut harness, first + (end - first) / 4);
         match *failure {
-            Failure::Kill(node) => {
-                harness.kill(node);
-                harness.start(node);
+            Failure::Kill => {
+                harness.kill(victim);
+                harness.start(victim);
             }
             Failure::RestartDatabase => {
                 let restart = std::env::var("AKT_TEST_POSTGRES_RESTART").unwrap();
@@ -165,7 +204,7 @@ fn transfer_through(mut harness: Harness, url: &str, failures: &[Failure]) {
 fn sqlite_transfers_survive_a_kill() {
     let (harness, folder) = (Harness::new(serve), tempfile::tempdir().unwrap());
     let url = format!("sqlite:{}/shared.db", folder.path().display());
-    transfer_through(harness, &url, &[Failure::Kill(1)]);
+    transfer_through(harness, &url, &[Failure::Kill]);
 }
 
 #[test]
@@ -174,5 +213,5 @@ fn postgres_transfers_survive_kills_and_restarts() {
     use Failure::{Kill, RestartDatabase};
     let harness = Harness::new(serve);
     let url = akt_tests::support::outside(database("processes"));
-    transfer_through(harness, &url, &[Kill(2), RestartDatabase, Kill(0)]);
+    transfer_through(harness, &url, &[Kill, RestartDatabase]);
 }

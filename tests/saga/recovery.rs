@@ -77,8 +77,8 @@ async fn interrupted_step_runs_again_with_its_key() {
 #[tokio::test(start_paused = true)]
 async fn calls_take_effect_once_whichever_commit_fails() {
     for fault in [Fault::LostAck, Fault::Full, Fault::Down] {
-        // The ten commits of a refunded transfer take 10 ms each, as do the reads between them.
-        for delay in (0..40).map(|step| Duration::from_millis(5 + step * 10)) {
+        // Each store operation takes 10 ms, and the fault begins during each of them in turn.
+        for delay in (0..).map(|step| Duration::from_millis(5 + step * 10)) {
             let world = World::default();
             let node = world.node(0, WAITS).await;
             node.grain::<Account>(1).deposit(100).await.unwrap();
@@ -86,7 +86,10 @@ async fn calls_take_effect_once_whichever_commit_fails() {
             let saga = node.saga::<Transfer>("a");
             world.store.inject(Fault::Slow(Duration::from_millis(10)));
             saga.start(transfer(1, 2, 7)).await.unwrap();
-            tokio::time::sleep(delay).await;
+            if tokio::time::timeout(delay, saga.result()).await.is_ok() {
+                assert!(delay > Duration::from_millis(100));
+                break;
+            }
             world.store.inject(fault);
             pass(2).await;
             world.store.heal();

@@ -135,7 +135,10 @@ impl SagaCtx {
     fn register(&mut self, compensation: Result<Step, String>) {
         match compensation {
             _ if self.next.is_some() => {}
-            Ok(step) => self.compensations.push(step),
+            Ok(mut step) => {
+                step.label.insert_str(0, "compensation ");
+                self.compensations.push(step);
+            }
             Err(reason) => self.next = Some(Err(reason)),
         }
     }

@@ -10,6 +10,7 @@ use super::SagaStatus;
 
 #[message(part, name = "akt.saga.State", version = 1)]
 #[derive(Debug, Clone)]
+#[allow(clippy::large_enum_variant, reason = "each grain holds only one")]
 pub enum State {
     NotStarted,
     Active(Journal),

@@ -109,6 +109,11 @@ mod examples {
     }
 
     #[test]
+    fn saga_prints_what_it_promises() {
+        assert_eq!(printed(env!("CARGO_BIN_EXE_saga")), promised("saga.rs"));
+    }
+
+    #[test]
     fn simulation_prints_what_it_promises() {
         let printed = printed(env!("CARGO_BIN_EXE_simulation"));
         assert_eq!(printed, promised("simulation.rs"));

@@ -29,20 +29,7 @@ pub(crate) async fn run(client: &Client, command: ClusterCommand, output: Output
             &fetch(client, &table, node.as_deref(), sort.as_deref()).await?,
             output,
         ),
-        ClusterCommand::Get { table: None, .. } => {
-            let node = client.get("node", &[]).await?;
-            let tables = list(&node, "tables");
-            let line = |table| {
-                format!(
-                    "{:<14}{}",
-                    field(table, "name"),
-                    field(table, "description")
-                )
-            };
-            output.print(&json!({ "tables": tables }), || {
-                tables.iter().map(line).collect()
-            })
-        }
+        ClusterCommand::Get { table: None, .. } => list_tables(client, output).await,
         ClusterCommand::Top {
             limit,
             watch: false,
@@ -87,6 +74,21 @@ pub(crate) async fn run(client: &Client, command: ClusterCommand, output: Output
             })
         }
     }
+}
+
+async fn list_tables(client: &Client, output: Output) -> Result {
+    let node = client.get("node", &[]).await?;
+    let tables = list(&node, "tables");
+    let line = |table| {
+        format!(
+            "{:<14}{}",
+            field(table, "name"),
+            field(table, "description")
+        )
+    };
+    output.print(&json!({ "tables": tables }), || {
+        tables.iter().map(line).collect()
+    })
 }
 
 /// Returns the pages of a table joined into one.

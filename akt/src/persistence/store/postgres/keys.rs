@@ -100,7 +100,7 @@ impl KeyStore for PostgresKeyStore {
             SET revision = excluded.revision, wrapped = excluded.wrapped
             WHERE k.revision < excluded.revision";
         Box::pin(async move {
-            let mut columns: (Vec<&str>, Vec<&[u8]>, Vec<i64>, Vec<&[u8]>) = Default::default();
+            let mut columns: (Vec<_>, Vec<_>, Vec<_>, Vec<_>) = Default::default();
             for key in &keys {
                 let id = &key.entity;
                 columns.extend([(&*id.kind, &*id.key, int(key.revision), &*key.wrapped)]);
