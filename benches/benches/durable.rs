@@ -16,6 +16,10 @@ use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::{Duration, Instant};
 
 use akt::Node;
+use akt::node::NodeBuilder;
+use akt::persistence::encryption::{
+    Encryption, KeyStore, MasterKey, PostgresKeyStore, SqliteKeyStore,
+};
 use akt::prelude::*;
 use tokio::sync::Mutex;
 use tokio::task::JoinSet;
@@ -138,38 +142,47 @@ async fn rate<F: Future + Send>(callers: i64, call: impl Fn() -> F + Copy + Send
         / began.elapsed().as_secs_f64()
 }
 
-async fn compare(name: &str, url: String, plain: Plain) {
-    let builder = Node::builder("bench")
+fn builder(url: String) -> NodeBuilder {
+    Node::builder("bench")
         .read_env(false)
         .handle_signals(false)
-        .store(url);
-    let node = builder
+        .store(url)
         .grain::<Register>()
         .grain::<Journaled>()
-        .start()
-        .await
-        .unwrap();
-    let (node, plain) = &*Box::leak(Box::new((node, plain)));
-    let key = || numbers(1).start % GRAINS;
-    let state = move || async move {
-        node.grain::<Register>(key())
-            .write(DATA.into())
-            .await
-            .unwrap()
-    };
-    let event = move || async move {
-        node.grain::<Journaled>(key())
-            .write(DATA.into())
-            .await
-            .unwrap()
-    };
-    let recover =
-        move |events: i64| async move { node.grain::<Journaled>(events).stop().await.unwrap() };
+}
+
+fn encrypted(url: String, keys: impl KeyStore) -> NodeBuilder {
+    builder(url).encryption(Encryption::new(MasterKey::new([7; 32]), keys))
+}
+
+async fn write_state(node: &Node) {
+    let grain = node.grain::<Register>(numbers(1).start % GRAINS);
+    grain.write(DATA.into()).await.unwrap();
+}
+
+async fn write_event(node: &Node) {
+    let grain = node.grain::<Journaled>(numbers(1).start % GRAINS);
+    grain.write(DATA.into()).await.unwrap();
+}
+
+/// Starts a node, and stores the events of the grains whose recovery is measured.
+async fn start(builder: NodeBuilder) -> &'static Node {
+    let node = builder.start().await.unwrap();
     for events in [10_050, 100_050] {
         let grain = node.grain::<Journaled>(events);
         (0..events).for_each(|_| grain.write(DATA.into()).tell().unwrap());
-        recover(events).await;
+        grain.stop().await.unwrap();
     }
+    Box::leak(Box::new(node))
+}
+
+/// The encrypted node has its own database.
+async fn compare(name: &str, node: NodeBuilder, encrypted: NodeBuilder, plain: Plain) {
+    let (node, encrypted) = (start(node).await, start(encrypted).await);
+    let plain = &*Box::leak(Box::new(plain));
+    let (state, event) = (move || write_state(node), move || write_event(node));
+    let recover =
+        move |events: i64| async move { node.grain::<Journaled>(events).stop().await.unwrap() };
     let mut rounds = Vec::new();
     for _ in 0..5 {
         rounds.push([
@@ -182,7 +195,15 @@ async fn compare(name: &str, url: String, plain: Plain) {
                 rate(1, || plain.insert(CALLERS)).await * CALLERS as f64,
             ),
             ("writes/s, durable state", rate(CALLERS, state).await),
+            (
+                "writes/s, durable state, encrypted",
+                rate(CALLERS, move || write_state(encrypted)).await,
+            ),
             ("writes/s, events", rate(CALLERS, event).await),
+            (
+                "writes/s, events, encrypted",
+                rate(CALLERS, move || write_event(encrypted)).await,
+            ),
             (
                 "µs, one raw commit",
                 1e6 / rate(1, || plain.insert(1)).await,
@@ -200,6 +221,7 @@ async fn compare(name: &str, url: String, plain: Plain) {
         ]);
     }
     node.shutdown().await;
+    encrypted.shutdown().await;
     println!("{name}");
     for (row, (name, _)) in rounds[0].iter().enumerate() {
         let mut values: Vec<_> = rounds.iter().map(|round| round[row].1).collect();
@@ -217,15 +239,21 @@ async fn main() {
     connection
         .execute_batch(&format!("{settings}; {TABLE}"))
         .unwrap();
-    let url = format!("sqlite:{}/akt.db", folder.path().display());
+    let url = |name| format!("sqlite:{}/{name}.db", folder.path().display());
+    let keys = SqliteKeyStore::open(folder.path().join("keys.db")).await;
     compare(
         "SQLite",
-        url,
+        builder(url("akt")),
+        encrypted(url("encrypted"), keys.unwrap()),
         Plain::Sqlite(Arc::new(Mutex::new(connection))),
     )
     .await;
 
     if let Ok(url) = std::env::var("AKT_TEST_POSTGRES") {
+        let other = format!(
+            "{}/encrypted?sslmode=disable",
+            url.rsplit_once('/').unwrap().0
+        );
         let url = url + "?sslmode=disable";
         let manager = deadpool_postgres::Manager::new(url.parse().unwrap(), tokio_postgres::NoTls);
         let pool = deadpool_postgres::Pool::builder(manager)
@@ -233,12 +261,11 @@ async fn main() {
             .queue_mode(deadpool_postgres::QueueMode::Lifo)
             .build()
             .unwrap();
-        pool.get()
-            .await
-            .unwrap()
-            .batch_execute(TABLE)
-            .await
-            .unwrap();
-        compare("PostgreSQL", url, Plain::Postgres(pool)).await;
+        for sql in [TABLE, "CREATE DATABASE encrypted"] {
+            pool.get().await.unwrap().batch_execute(sql).await.unwrap();
+        }
+        let keys = PostgresKeyStore::connect(&other).await.unwrap();
+        let encrypted = encrypted(other, keys);
+        compare("PostgreSQL", builder(url), encrypted, Plain::Postgres(pool)).await;
     }
 }
