@@ -3,6 +3,8 @@
 //! This module computes tick times from an expression and a time zone. The system's scheduler runs
 //! the schedule.
 
+mod quartz;
+
 use std::fmt;
 use std::time::{Duration, SystemTime};
 
@@ -30,12 +32,15 @@ use crate::system::scheduler::{
 ///
 /// # Expressions
 /// An expression has six fields: second, minute, hour, day of month, month and day of week. With
-/// five fields, the second is 0.
+/// five fields, the second is 0. A seventh field is the year.
 ///
-/// Each field is a number, a range (`1-5`), a list (`1,3`), a step (`*/5`) or `*`. Months and
-/// weekdays also accept names (`JAN`, `MON`), and Sunday is 0 or 7. `L` is the last day, `15W` the
-/// weekday nearest the 15th, and `5#2` the second Friday. If both day fields are restricted, either
-/// may match. The aliases `@hourly`, `@daily`, `@weekly`, `@monthly` and `@yearly` are supported.
+/// Each field is a number, a range (`1-5`), a list (`1,3`), a step (`*/5`, `2/5`) or `*`. Months
+/// and weekdays also accept names (`JAN`, `MON`), and Sunday is 0 or 7. `L` is the last day, `15W`
+/// the weekday nearest the 15th, and `5#2` the second Friday. If both day fields are restricted,
+/// either may match. In those fields, `?` means `*`. The aliases `@hourly`, `@daily`, `@weekly`,
+/// `@monthly` and `@yearly` are supported.
+///
+/// Quartz numbers the weekdays differently. Use [`Cron::parse_quartz`] for its expressions.
 ///
 /// # Daylight saving
 /// An expression with a single hour, minute and second fires once per matching day. If that time is
@@ -47,6 +52,7 @@ use crate::system::scheduler::{
 #[derive(Clone)]
 pub struct Cron {
     expression: String,
+    is_quartz: bool,
     cron: croner::Cron,
     zone: TimeZone,
     zone_name: String,
@@ -55,17 +61,66 @@ pub struct Cron {
 impl Cron {
     /// Parses an expression for the IANA time zone `zone`, such as `UTC` or `Europe/Berlin`.
     ///
-    /// Uses the system's time zone database, or a bundled one if there is none.
+    /// Uses the system's time zone database, or a bundled one if there is none. Logs a warning if
+    /// the expression has both a `?` and a numeric weekday, which suggests that it is for Quartz.
     ///
     /// # Errors
     /// Fails if the expression is invalid or the time zone is unknown.
     pub fn parse(expression: &str, zone: &str) -> Result<Self, ScheduleError> {
+        let cron = Self::read(expression, zone, false)?;
+        if looks_like_quartz(expression) {
+            tracing::warn!(
+                expression,
+                "cron weekdays count from Sunday = 0, not from 1 as in Quartz; use weekday names or \
+                 the Quartz dialect"
+            );
+        }
+        Ok(cron)
+    }
+
+    /// Parses a Quartz expression, in which Sunday is 1 and the seconds are required.
+    ///
+    /// `0 0 9 ? * 2-6` is nine o'clock from Monday to Friday. A range may wrap around, as in
+    /// `FRI-MON`. An offset from the last day, such as `L-2`, is not supported.
+    ///
+    /// # Errors
+    /// Fails if the expression is invalid or the time zone is unknown.
+    pub fn parse_quartz(expression: &str, zone: &str) -> Result<Self, ScheduleError> {
+        Self::read(expression, zone, true)
+    }
+
+    /// Returns the expression and its dialect as one string.
+    #[cfg(any(feature = "persistence", feature = "cluster"))]
+    pub(crate) fn stored(&self) -> String {
+        [if self.is_quartz { QUARTZ } else { "" }, &self.expression].concat()
+    }
+
+    /// Reverses [`stored`](Self::stored).
+    #[cfg(any(feature = "persistence", feature = "cluster"))]
+    pub(crate) fn from_stored(stored: &str, zone: &str) -> Result<Self, ScheduleError> {
+        let quartz = stored.strip_prefix(QUARTZ);
+        Self::read(quartz.unwrap_or(stored), zone, quartz.is_some())
+    }
+
+    fn read(expression: &str, zone: &str, is_quartz: bool) -> Result<Self, ScheduleError> {
+        let is_alias = expression.trim_start().starts_with('@');
         let parser = CronParser::builder()
-            .seconds(Seconds::Optional)
-            .year(Year::Disallowed)
+            .seconds(if is_quartz && !is_alias {
+                Seconds::Required
+            } else {
+                Seconds::Optional
+            })
+            .year(Year::Optional)
+            .sloppy_ranges(true)
+            .alternative_weekdays(is_quartz && !is_alias)
             .build();
+        let standard = if is_quartz {
+            quartz::normalize(expression)
+        } else {
+            expression.to_owned()
+        };
         let cron = parser
-            .parse(expression)
+            .parse(&standard)
             .map_err(|error| ScheduleError::Expression {
                 expression: expression.to_owned(),
                 reason: error.to_string().trim_end_matches('.').to_owned(),
@@ -73,6 +128,7 @@ impl Cron {
         let known = TimeZone::get(zone).map_err(|_| ScheduleError::Zone(zone.to_owned()))?;
         Ok(Self {
             expression: expression.to_owned(),
+            is_quartz,
             cron,
             zone: known,
             zone_name: zone.to_owned(),
@@ -102,10 +158,24 @@ impl Cron {
     }
 }
 
+/// The prefix of a stored Quartz expression.
+#[cfg(any(feature = "persistence", feature = "cluster"))]
+const QUARTZ: &str = "quartz:";
+
+fn looks_like_quartz(expression: &str) -> bool {
+    let fields: Vec<&str> = expression.split_whitespace().collect();
+    let weekdays = fields.get(5).or(fields.get(4)).copied().unwrap_or_default();
+    let mut days = weekdays
+        .split(',')
+        .filter_map(|item| item.split(['/', '#']).next());
+    expression.contains('?') && days.any(|day| day.contains(|c: char| c.is_ascii_digit()))
+}
+
 impl fmt::Debug for Cron {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Cron")
             .field("expression", &self.expression)
+            .field("is_quartz", &self.is_quartz)
             .field("zone", &self.zone_name)
             .finish_non_exhaustive()
     }
@@ -122,6 +192,7 @@ impl Timetable for Cron {
 pub struct Clock {
     expression: String,
     zone: String,
+    is_quartz: bool,
 }
 
 impl Scheduler {
@@ -167,6 +238,7 @@ impl Scheduler {
         let when = Clock {
             expression: expression.to_owned(),
             zone: "UTC".to_owned(),
+            is_quartz: false,
         };
         self.repeat(when, read, actor, make)
     }
@@ -176,6 +248,12 @@ impl Scheduling<Clock> {
     /// Sets the IANA time zone, such as `Europe/Berlin`. Defaults to `UTC`.
     pub fn zone(mut self, name: impl Into<String>) -> Self {
         self.when.zone = name.into();
+        self
+    }
+
+    /// Reads the expression in the [Quartz dialect](Cron::parse_quartz).
+    pub fn quartz(mut self) -> Self {
+        self.when.is_quartz = true;
         self
     }
 
@@ -193,7 +271,12 @@ impl Scheduling<Clock> {
 }
 
 fn read(when: Clock, options: &Options) -> Result<(Plan, ScheduleKind), ScheduleError> {
-    let cron = Cron::parse(&when.expression, &when.zone)?;
+    let parse = if when.is_quartz {
+        Cron::parse_quartz
+    } else {
+        Cron::parse
+    };
+    let cron = parse(&when.expression, &when.zone)?;
     let plan = Plan::Calendar {
         after: options.starting_after.unwrap_or_default(),
         table: Box::new(cron),

@@ -211,7 +211,7 @@ fn what_is_wrong_is_said() {
     for wrong in [
         "",
         "* * * *",
-        "* * * * * * *",
+        "* * * * * * * *",
         "61 * * * * *",
         "no such thing",
         "0 0 25 * * *",
@@ -226,4 +226,69 @@ fn what_is_wrong_is_said() {
     assert_eq!(error, ScheduleError::Zone("Europe/Atlantis".to_owned()));
     let never = Cron::parse("0 0 0 30 2 *", "UTC").expect("a valid expression");
     assert_eq!(never.next(utc("2026-01-01T00:00:00Z")), None);
+}
+
+/// Returns the days of January 2026, which begins on a Thursday, with a match in its first week.
+fn first_week(cron: &Cron) -> Vec<String> {
+    let next = |at: &SystemTime| cron.next(*at);
+    std::iter::successors(next(&utc("2026-01-01T00:00:00Z")), next)
+        .take_while(|at| *at < utc("2026-01-08T00:00:00Z"))
+        .map(|at| Timestamp::try_from(at).unwrap().strftime("%a").to_string())
+        .collect()
+}
+
+#[test]
+fn quartz_counts_weekdays_from_one() {
+    let workdays = ["Thu", "Fri", "Mon", "Tue", "Wed"];
+    for (expression, days) in [
+        ("0 0 9 ? * 2-6", &workdays[..]),
+        ("0 0 9 ? * MON-FRI 2026", &workdays),
+        ("0 0 9 ? * 1,7", &["Sat", "Sun"]),
+        ("0 0 9 ? * SAT-SUN", &["Sat", "Sun"]),
+        ("0 0 9 ? * 6-2/2", &["Fri", "Sun"]),
+        ("0 0 9 ? NOV-FEB 6-2", &["Fri", "Sat", "Sun", "Mon"]),
+        ("0 0 9 ? * L", &["Sat"]),
+        ("0 0 9 ? * 6#1", &["Fri"]),
+        ("0 0 9 2/3 * ?", &["Fri", "Mon"]),
+        ("0 0 9 ? * * 2027", &[]),
+        ("@weekly", &["Sun"]),
+    ] {
+        let cron = Cron::parse_quartz(expression, "UTC").unwrap();
+        assert_eq!(first_week(&cron), days, "{expression}");
+        #[cfg(feature = "persistence")]
+        assert_eq!(
+            first_week(&Cron::from_stored(&cron.stored(), "UTC").unwrap()),
+            days
+        );
+    }
+    for invalid in ["0 9 * * 2", "0 0 9 ? * 0"] {
+        assert!(Cron::parse_quartz(invalid, "UTC").is_err(), "{invalid}");
+    }
+}
+
+#[test]
+fn the_standard_dialect_keeps_its_weekdays_and_accepts_steps_and_years() {
+    let cron = Cron::parse("0 0 9 ? * 2-6", "UTC").unwrap();
+    assert_eq!(first_week(&cron), ["Thu", "Fri", "Sat", "Tue", "Wed"]);
+    let start = "2026-01-01T00:00:00Z";
+    check(
+        "0 0/5 * * * ?",
+        "UTC",
+        start,
+        &["2026-01-01T00:05:00Z", "2026-01-01T00:10:00Z"],
+    );
+    assert_eq!(
+        times("0 0 0 1 1 ? 2030", "UTC", start, 2),
+        ["2030-01-01T00:00:00Z"]
+    );
+    for (expression, warns) in [
+        ("0 0 9 ? * 2-6", true),
+        ("0 9 ? * MON,3", true),
+        ("0 0 9 ? * 6L 2030", true),
+        ("0 0 9 ? * FRI#2", false),
+        ("0 0 9 * * 2-6", false),
+        ("0 0 9 1 1 ? 2030", false),
+    ] {
+        assert_eq!(super::looks_like_quartz(expression), warns, "{expression}");
+    }
 }

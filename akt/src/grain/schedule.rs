@@ -76,7 +76,7 @@ impl ClusterSchedule {
     ) -> Result<(), OperationError> {
         self.set(
             Timing::Cron {
-                expression: cron.expression().to_owned(),
+                expression: cron.stored(),
                 zone: cron.zone().to_owned(),
             },
             call,
@@ -175,7 +175,7 @@ fn next_tick(timing: &Timing, due: u64, now: u64) -> Option<u64> {
         }
         #[cfg(feature = "cron")]
         Timing::Cron { expression, zone } => Some(
-            crate::cron::Cron::parse(expression, zone)
+            crate::cron::Cron::from_stored(expression, zone)
                 .ok()?
                 .next(SystemTime::UNIX_EPOCH + Duration::from_millis(now))
                 .map_or(u64::MAX, millis),

@@ -218,8 +218,8 @@ fn next_due(call: &StoredCall, due: u64, now: u64) -> Result<Option<u64>, String
             .map(|interval| now + interval - (now - due) % interval.max(1))),
         #[cfg(feature = "cron")]
         Some((expression, zone)) => {
-            let cron =
-                crate::cron::Cron::parse(expression, zone).map_err(|error| error.to_string())?;
+            let cron = crate::cron::Cron::from_stored(expression, zone)
+                .map_err(|error| error.to_string())?;
             let now = std::time::UNIX_EPOCH + std::time::Duration::from_millis(now);
             Ok(cron.next(now).map(crate::persistence::journal::unix_millis))
         }

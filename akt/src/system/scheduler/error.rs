@@ -20,7 +20,7 @@ pub enum ScheduleError {
     #[error("interval {0:?} is too short; use at least {SCHEDULE_INTERVAL_MIN:?}")]
     IntervalTooShort(Duration),
     /// The cron expression is invalid.
-    #[error("invalid cron expression `{expression}` (expected five or six fields): {reason}")]
+    #[error("invalid cron expression `{expression}`: {reason}")]
     Expression {
         /// The expression.
         expression: String,
