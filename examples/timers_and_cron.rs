@@ -43,9 +43,8 @@ impl Clock {
     #[handler]
     pub fn boil_an_egg(&mut self, reply: Reply<()>, ctx: &mut Ctx<Self>) {
         self.cooking = Some(reply);
-        let me = ctx.this();
         ctx.timer("beat").every(BEAT, |me| me.beat());
-        ctx.timer("egg").once(HOUR, me.done()); // replaced on the third beat
+        ctx.timer("egg").after(HOUR, |me| me.done()); // replaced on the third beat
     }
 
     #[handler]
@@ -54,9 +53,8 @@ impl Clock {
         println!("beat {}", self.beats);
         if self.beats == 3 {
             // Reusing a name replaces the timer. A cancelled timer never delivers its message.
-            let me = ctx.this();
             ctx.cancel_timer("beat");
-            ctx.timer("egg").once(BEAT, me.done());
+            ctx.timer("egg").after(BEAT, |me| me.done());
         }
     }
 

@@ -69,6 +69,11 @@ impl Counter {
     pub async fn sum_later(&self) -> u64 {
         self.sum
     }
+
+    #[handler(inline)]
+    pub fn sum_inline(&self) -> u64 {
+        self.sum
+    }
 }
 
 /// Asks a counter repeatedly from a handler.
@@ -84,6 +89,15 @@ impl Asker {
         let mut last = 0;
         for _ in 0..times {
             last = self.counter.sum().await.unwrap();
+        }
+        last
+    }
+
+    #[handler]
+    pub async fn ask_inline(&mut self, times: u64) -> u64 {
+        let mut last = 0;
+        for _ in 0..times {
+            last = self.counter.sum_inline().await.unwrap();
         }
         last
     }
@@ -138,6 +152,12 @@ async fn ask_between(system: ActorSystem, times: u64) {
     let counter = counter(&system).await;
     let asker = system.spawn(Asker { counter }).await.unwrap();
     asker.ask(times).await.unwrap();
+}
+
+async fn ask_between_inline(system: ActorSystem, times: u64) {
+    let counter = counter(&system).await;
+    let asker = system.spawn(Asker { counter }).await.unwrap();
+    asker.ask_inline(times).await.unwrap();
 }
 
 async fn hop(system: ActorSystem, times: u64) {
@@ -236,6 +256,7 @@ workloads! {
     "ask" => ask,
     "ask, async handler" => ask_async,
     "ask between actors" => ask_between,
+    "ask between actors, inline" => ask_between_inline,
     "ping-pong hop" => hop,
     "spawn" => spawn,
     "spawn named" => spawn_named,
@@ -259,9 +280,6 @@ fn ask_valgrind(tool: &[&str], label: &str, workload: &str, times: u64) -> Optio
     let number = number.and_then(|number| number.replace(',', "").parse().ok());
     Some(number.unwrap_or_else(|| panic!("valgrind said: {log}")))
 }
-
-/// How many times an apparent regression is measured.
-const TRIES: usize = 4;
 
 /// Instructions and allocations of a process that does `times` operations.
 fn measure(workload: &str, times: u64) -> Option<Cost> {
@@ -297,23 +315,6 @@ fn has_grown(agreed: Cost, now: Cost) -> bool {
         || now.allocations > agreed.allocations * (1.0 + MARGIN) + noise
 }
 
-/// Retries [`cost`] while it exceeds `before`. Inline execution depends on measured reply latency,
-/// which other processes can inflate.
-fn least_cost(workload: &str, before: Option<Cost>) -> Option<Cost> {
-    let mut least = cost(workload)?;
-    for _ in 1..TRIES {
-        if before.is_none_or(|before| !has_grown(before, least)) {
-            break;
-        }
-        let again = cost(workload)?;
-        least = Cost {
-            instructions: least.instructions.min(again.instructions),
-            allocations: least.allocations.min(again.allocations),
-        };
-    }
-    Some(least)
-}
-
 fn main() -> ExitCode {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     if let [run, workload, times] = arguments.as_slice()
@@ -346,7 +347,7 @@ fn main() -> ExitCode {
             continue;
         }
         let before = agreed.get(workload).copied();
-        let Some(now) = least_cost(workload, before) else {
+        let Some(now) = cost(workload) else {
             println!("valgrind is not on this machine: nothing was measured");
             return if has("--check") {
                 ExitCode::FAILURE

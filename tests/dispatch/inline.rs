@@ -1,4 +1,4 @@
-//! Inline execution, in which the caller of an ask runs an idle actor that replies quickly.
+//! Inline execution, in which the caller of an ask runs an idle actor whose handler opts in.
 
 use std::cell::Cell;
 use std::future::poll_fn;
@@ -14,8 +14,7 @@ use akt::prelude::*;
 use akt_tests::support::{outside, soon, task, threads};
 use tokio::sync::oneshot;
 
-/// More than enough asks for the latency estimate to enable inline execution.
-const LEARNED: u32 = 1000;
+const ASKS: u32 = 200;
 
 thread_local! {
     /// Whether this thread is polling for a reply.
@@ -31,39 +30,39 @@ struct Quick {
 
 #[handlers]
 impl Quick {
-    #[handler]
+    #[handler(inline)]
     pub fn place(&mut self) -> ThreadId {
         thread::current().id()
     }
 
     /// Blocks on the barrier, if there is one.
-    #[handler]
+    #[handler(inline)]
     pub fn meet(&mut self, others: Option<Arc<Barrier>>) {
         if let Some(others) = others {
             others.wait();
         }
     }
 
-    #[handler]
+    #[handler(inline)]
     pub fn signal(&mut self, done: Option<oneshot::Sender<()>>) {
         if let Some(done) = done {
             done.send(()).unwrap();
         }
     }
 
-    #[handler]
+    #[handler(inline)]
     pub fn count(&mut self) -> u64 {
         self.handled += 1;
         self.handled
     }
 
-    #[handler]
+    #[handler(inline)]
     pub fn raise(&mut self, flag: Arc<AtomicBool>) {
         flag.store(true, Ordering::Release);
     }
 
     /// Asks `other` until the flag is set, which requires this handler to yield.
-    #[handler]
+    #[handler(inline)]
     pub async fn ask_until(&mut self, other: QuickRef, flag: Arc<AtomicBool>) -> u64 {
         let mut asked = 0;
         while !flag.load(Ordering::Acquire) {
@@ -72,13 +71,13 @@ impl Quick {
         asked
     }
 
-    #[handler]
+    #[handler(inline)]
     pub async fn count_of(&mut self, other: QuickRef) -> u64 {
         other.count().await.unwrap()
     }
 
     /// Like [`ask_until`](Self::ask_until), through an intermediate actor.
-    #[handler]
+    #[handler(inline)]
     pub async fn ask_until_by(&mut self, middle: QuickRef, other: QuickRef, flag: Arc<AtomicBool>) {
         while !flag.load(Ordering::Acquire) {
             middle.count_of(other.clone()).await.unwrap();
@@ -86,40 +85,40 @@ impl Quick {
     }
 
     /// Returns whether the handler is running inline.
-    #[handler]
+    #[handler(inline)]
     pub fn is_inside(&mut self) -> bool {
         LOOKS.get()
     }
 
     /// Counts inline executions.
-    #[handler]
+    #[handler(inline)]
     pub fn note_inside(&mut self) {
         self.inside += u64::from(LOOKS.get());
     }
 
-    #[handler]
+    #[handler(inline)]
     pub fn inside(&mut self) -> u64 {
         self.inside
     }
 
-    #[handler]
+    #[handler(inline)]
     pub fn runtime(&mut self) -> tokio::runtime::Id {
         tokio::runtime::Handle::current().id()
     }
 
     /// Asks from a separate runtime created in this handler.
-    #[handler]
+    #[handler(inline)]
     pub fn runtime_from_within(&mut self, other: QuickRef) -> tokio::runtime::Id {
         tokio::task::block_in_place(|| outside(other.runtime())).unwrap()
     }
 
-    #[handler]
+    #[handler(inline)]
     pub async fn place_of(&mut self, other: QuickRef) -> bool {
         other.place().await.unwrap() == thread::current().id()
     }
 
     /// Alternates computing and asking. Returns the most steps taken while `turns` did not change.
-    #[handler]
+    #[handler(inline)]
     pub async fn steps(&mut self, other: QuickRef, turns: Arc<AtomicU64>) -> u32 {
         let (mut seen, mut steps, mut most) = (0, 0, 0);
         for _ in 0..1_000 {
@@ -134,7 +133,7 @@ impl Quick {
     }
 
     /// Uses a quarter of a tokio thread's stack, then asks the next actor.
-    #[handler]
+    #[handler(inline)]
     pub async fn deep(&mut self, mut others: Vec<QuickRef>) -> u32 {
         black_box(&std::mem::MaybeUninit::<[u8; 500_000]>::uninit());
         match others.pop() {
@@ -144,7 +143,7 @@ impl Quick {
     }
 
     /// Blocks until `other` replies.
-    #[handler]
+    #[handler(inline)]
     pub fn count_blocking(&mut self, other: QuickRef) -> u64 {
         tokio::task::block_in_place(|| outside(other.count())).unwrap()
     }
@@ -164,16 +163,21 @@ async fn spawn(system: &ActorSystem) -> QuickRef {
 }
 
 #[test]
-fn an_asker_runs_an_idle_actor_that_answers_quickly() {
+fn a_caller_runs_an_inline_handler_of_an_idle_actor() {
     threads(2).block_on(async {
         let system = ActorSystem::new("helping").unwrap();
         let actor = spawn(&system).await;
         let asks = task(async move {
-            // Retry, because inline execution needs several fast replies in a row and the machine
-            // may be busy.
+            // Retry, because a worker may take the actor first.
             loop {
-                let here = thread::current().id();
-                if actor.place().await.unwrap() == here && actor.place().await.unwrap() == here {
+                let mut ask = pin!(actor.is_inside().into_future());
+                let looked = poll_fn(|cx| {
+                    LOOKS.set(true);
+                    let polled = ask.as_mut().poll(cx);
+                    LOOKS.set(false);
+                    polled
+                });
+                if looked.await.unwrap() {
                     return;
                 }
             }
@@ -192,7 +196,7 @@ fn what_is_asked_side_by_side_runs_side_by_side() {
         let system = ActorSystem::new("beside").unwrap();
         let (one, two) = (spawn(&system).await, spawn(&system).await);
         let asks = task(async move {
-            for _ in 0..LEARNED {
+            for _ in 0..ASKS {
                 one.meet(None).await.unwrap();
             }
             for _ in 0..20 {
@@ -216,7 +220,7 @@ fn an_asker_that_does_something_else_first_keeps_nobody_waiting() {
         let system = ActorSystem::new("first").unwrap();
         let actor = spawn(&system).await;
         let asks = task(async move {
-            for _ in 0..LEARNED {
+            for _ in 0..ASKS {
                 actor.signal(None).await.unwrap();
                 actor.count().await.unwrap();
             }
@@ -329,7 +333,7 @@ fn an_asker_runs_nothing_but_what_it_has_asked_for() {
         let system = ActorSystem::new("own").unwrap();
         let actor = spawn(&system).await;
         let asks = task(async move {
-            for _ in 0..LEARNED {
+            for _ in 0..ASKS {
                 let mut ask = pin!(actor.count().into_future());
                 let behind = actor.is_inside().into_future();
                 let looked = poll_fn(|cx| {
@@ -387,7 +391,7 @@ fn an_asker_does_not_run_whom_its_message_meets_on_the_way() {
         };
         let through = QuickRef::from_actor_ref(ActorRef::from_target(Arc::new(target)));
         let asks = task(async move {
-            for _ in 0..LEARNED {
+            for _ in 0..ASKS {
                 let mut ask = pin!(through.count().into_future());
                 let looked = poll_fn(|cx| {
                     LOOKS.set(true);
@@ -419,8 +423,8 @@ fn who_computes_between_its_asks_gives_way_to_others() {
             }
         });
         let steps = soon(asker.steps(other, turns).into_future()).await.unwrap();
-        // The estimate from earlier fast callers may persist for 32 more asks.
-        assert!(steps < 40, "{steps} steps in a row");
+        // tokio's budget is 128 operations.
+        assert!(steps <= 128, "{steps} steps in a row");
         soon(foreign).await;
         soon(system.shutdown()).await;
     });
@@ -451,7 +455,7 @@ struct Link(Option<LinkRef>);
 
 #[handlers]
 impl Link {
-    #[handler]
+    #[handler(inline)]
     pub async fn sum(&mut self) -> u64 {
         let own = u64::from(black_box([1_u8; 200_000])[black_box(7)]);
         match &self.0 {
@@ -505,7 +509,7 @@ fn handlers_have_the_runtime_of_their_system_wherever_they_are_asked() {
         let system = ActorSystem::new("runtime").unwrap();
         let (actor, asker) = (spawn(&system).await, spawn(&system).await);
         let asks = task(async move {
-            for _ in 0..LEARNED {
+            for _ in 0..ASKS {
                 assert_eq!(actor.runtime().await, Ok(own));
             }
             for _ in 0..10 {
@@ -529,7 +533,7 @@ fn who_asks_from_another_runtime_runs_nobody() {
         (system, actor)
     });
     outside(async {
-        for _ in 0..LEARNED {
+        for _ in 0..ASKS {
             // A handler may need the timers and sockets of its own runtime.
             assert_ne!(actor.place().await, Ok(thread::current().id()));
         }

@@ -353,3 +353,70 @@ async fn a_time_before_1970_is_refused() -> TestResult {
     assert!(refused.not_delivered(), "{refused}");
     Ok(())
 }
+
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct Foreign(usize);
+
+#[message]
+#[derive(Debug, Clone, PartialEq)]
+pub struct WithForeignFields<T: Serialize + serde::de::DeserializeOwned> {
+    id: u32,
+    #[message(codec = json)]
+    value: serde_json::Value,
+    #[message(codec = cbor)]
+    list: Vec<T>,
+    choice: ForeignChoice,
+}
+
+#[message(part)]
+#[derive(Debug, Clone, PartialEq)]
+pub enum ForeignChoice {
+    Some(
+        #[message(codec = json)] Option<Foreign>,
+        #[message(codec = json)] usize,
+    ),
+}
+
+#[test]
+fn a_field_with_a_codec_can_have_any_serde_type() {
+    let message = WithForeignFields {
+        id: 7,
+        value: serde_json::json!({ "name": "été", "sizes": [1, 2.5, null] }),
+        list: vec![Foreign(1), Foreign(2)],
+        choice: ForeignChoice::Some(Some(Foreign(3)), 4),
+    };
+    let (mut archived, mut named) = (
+        akt::wire::AlignedBuffer::new(),
+        akt::wire::AlignedBuffer::new(),
+    );
+    message.encode(&mut archived).unwrap();
+    assert_eq!(
+        WithForeignFields::decode(archived.as_slice()).unwrap(),
+        message
+    );
+    message.encode_named(None, &mut named).unwrap();
+    assert_eq!(
+        WithForeignFields::decode_named(named.as_slice(), None).unwrap(),
+        message
+    );
+}
+
+#[message(name = "Stamped")]
+pub struct Unstamped {
+    id: u32,
+}
+
+#[message(name = "Stamped")]
+pub struct Stamped {
+    id: u32,
+    #[message(codec = json)]
+    stamp: Option<Foreign>,
+}
+
+#[test]
+fn a_new_optional_field_with_a_codec_defaults_to_none() {
+    let mut bytes = akt::wire::AlignedBuffer::new();
+    Unstamped { id: 7 }.encode_named(None, &mut bytes).unwrap();
+    let read = Stamped::decode_named(bytes.as_slice(), None).unwrap();
+    assert_eq!((read.id, read.stamp), (7, None));
+}

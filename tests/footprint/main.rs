@@ -1,5 +1,5 @@
 //! Checks that an idle actor uses at most 256 bytes, or 400 if named, including the system's
-//! bookkeeping.
+//! bookkeeping, and that the memory of a burst is released.
 //!
 //! This is the only test in its binary, because it measures the resident memory of the process,
 //! which grows only when fresh pages are used.
@@ -16,6 +16,7 @@
 #![cfg(target_os = "linux")]
 
 use akt::prelude::*;
+use akt_tests::support::until;
 
 const ACTORS: usize = 200_000;
 
@@ -25,6 +26,11 @@ struct Idle(u64, u64);
 
 #[handlers]
 impl Idle {
+    #[handler]
+    pub fn take(&mut self, payload: [u64; 12]) {
+        self.0 += payload[0];
+    }
+
     #[handler]
     pub fn get(&self) -> u64 {
         self.0 + self.1
@@ -75,9 +81,35 @@ async fn bytes_of_each<R>(spawn: impl AsyncFn(u64) -> Result<R, SpawnError>) -> 
     (after - before) / ACTORS
 }
 
+async fn a_burst_is_released(system: &ActorSystem) {
+    const MEGABYTE: usize = 1 << 20;
+    let mut actors = Vec::new();
+    for _ in 0..100 {
+        let actor = system.spawn(Idle(0, 0)).await.expect("it starts");
+        actor.suspend().expect("it is local");
+        until("it is suspended", || actor.is_suspended()).await;
+        actors.push(actor);
+    }
+    let before = resident();
+    // The backlogs are interleaved in memory.
+    for actor in actors.iter().cycle().take(400_000) {
+        actor.take([0; 12]).tell().expect("it is alive");
+    }
+    assert!(resident() > before + 40 * MEGABYTE);
+    for actor in &actors {
+        actor.reinstate().expect("it is local");
+    }
+    until("the memory is released", || {
+        resident() < before + 5 * MEGABYTE
+    })
+    .await;
+}
+
 #[test]
 fn an_idle_actor_is_small() {
-    let runtime = tokio::runtime::Builder::new_multi_thread().build();
+    let runtime = tokio::runtime::Builder::new_multi_thread()
+        .enable_all()
+        .build();
     runtime.expect("a runtime").block_on(async {
         let system = ActorSystem::new("footprint").expect("a system");
         let unnamed = bytes_of_each(async |number| system.spawn(Idle(number, number)).await).await;
@@ -92,5 +124,6 @@ fn an_idle_actor_is_small() {
         assert!(unnamed <= 256, "{unnamed} bytes without a name");
         assert!(named <= 400, "{named} bytes with a name");
         assert!(greeted <= 256, "{greeted} bytes with a start hook");
+        a_burst_is_released(&system).await;
     });
 }

@@ -144,7 +144,7 @@ fn a_context_travels_through_asks_and_tells_and_ends_with_its_message() {
 }
 
 #[test]
-fn a_context_travels_through_timers() {
+fn a_context_travels_through_timers_without_its_deadline() {
     in_virtual_time(|system| async move {
         let log = Log::default();
         let actor = system.spawn(notes(&log)).await.unwrap();
@@ -153,7 +153,9 @@ fn a_context_travels_through_timers() {
         for _ in 0..4 {
             pass(Duration::from_secs(1)).await;
         }
-        let expected = ["told -", "told acme", "told acme", "callback acme"];
+        let rest = r#"in part: (Some("acme"), Some("trace of acme"), false)"#;
+        let (told, callback) = (format!("told {rest}"), format!("callback {rest}"));
+        let expected = ["told -", &told, &told, &callback];
         assert_eq!(log.all(), expected);
     });
 }

@@ -7,6 +7,7 @@
 //! | `options.rs` | Options across restarts and on children |
 //! | `messages.rs` | Replies, states, the stash, routers and full mailboxes |
 //! | `leaks.rs` | Leaks in long-running systems |
+//! | `service.rs` | Task-locals, timeouts, budgets and errors in a tokio service |
 //!
 //! Tests for races run many iterations on several threads.
 
@@ -15,3 +16,4 @@ mod failures;
 mod leaks;
 mod messages;
 mod options;
+mod service;

@@ -5,7 +5,7 @@ use crate::workspace::{File, Violation, Workspace};
 
 /// Files that may contain `unsafe`, with the reason. A trailing `/` covers a whole directory. Tests
 /// next to a listed file are also allowed.
-const UNSAFE: [(&str, &str); 19] = [
+const UNSAFE: [(&str, &str); 20] = [
     (
         "akt/src/queue/block.rs",
         "message slots that are written once and read once",
@@ -21,6 +21,10 @@ const UNSAFE: [(&str, &str); 19] = [
     (
         "akt/src/queue/pool.rs",
         "memory that is handed from thread to thread",
+    ),
+    (
+        "akt/src/queue/depot.rs",
+        "free memory that is shared and released",
     ),
     (
         "akt/src/queue/region.rs",
@@ -71,7 +75,7 @@ const UNSAFE: [(&str, &str); 19] = [
         "the reply cell that two sides share",
     ),
     (
-        "akt/src/actor/spawn/mod.rs",
+        "akt/src/actor/spawn/launch.rs",
         "the parent's cell while a child is born",
     ),
     (

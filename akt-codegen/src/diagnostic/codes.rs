@@ -244,6 +244,9 @@ codes! {
     BOXED_SYNC "AKT0085" "`boxed` on a synchronous handler"
         "`boxed` allocates an async handler's future separately, so that a large future is not \
          moved. Remove it from handlers that are not async."
+    INLINE_CONFLICT "AKT0086" "`inline` with `blocking` or `timeout`"
+        "An `inline` handler may run on its caller's stack, where it could neither block nor be \
+         interrupted by a timeout. Remove `inline`."
     FIRST_VERSION "AKT0090" "`from` without a version"
         "`from` converts from the previous version, and version 1 has none. Set `version = 2` or \
          higher."

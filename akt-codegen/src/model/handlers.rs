@@ -102,6 +102,8 @@ pub(crate) struct DispatchOptions {
     pub(crate) timeout: Option<DurationLit>,
     /// The `boxed` token.
     pub(crate) boxed: Option<Ident>,
+    /// The `inline` token.
+    pub(crate) inline: Option<Ident>,
 }
 
 impl DispatchOptions {

@@ -91,6 +91,8 @@ pub(crate) struct Field {
     pub(crate) writer: Writer,
     /// `<SystemTime as StandIn<…>>`, if the type may need a surrogate on the wire.
     pub(crate) surrogate: Option<TokenStream>,
+    /// The codec type of `#[message(codec = json)]`.
+    pub(crate) codec: Option<TokenStream>,
     /// Whether to omit the field from rkyv's derived bounds, which overflow for recursive types.
     pub(crate) unbound: bool,
 }

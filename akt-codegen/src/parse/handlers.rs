@@ -36,6 +36,7 @@ const HANDLER: Spec = Spec {
         "priority",
         "timeout",
         "boxed",
+        "inline",
         "name",
         "alias",
         "id",

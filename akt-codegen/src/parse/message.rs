@@ -5,8 +5,8 @@ use quote::{ToTokens, quote};
 use syn::ext::IdentExt;
 use syn::spanned::Spanned;
 use syn::{
-    Attribute, Data, DeriveInput, Fields, GenericArgument, Generics, Index, LitStr, Meta, Path,
-    PathArguments, Type, parse_quote,
+    Attribute, Data, DeriveInput, Fields, GenericArgument, Generics, Index, LitStr, Meta,
+    MetaNameValue, Path, PathArguments, Type, parse_quote,
 };
 
 use crate::diagnostic::{Code, Diagnostics};
@@ -158,19 +158,29 @@ fn codec(options: &mut Options, akt: &TokenStream, diagnostics: &mut Diagnostics
         bad_value(&entry, "expects a codec", example, diagnostics);
         return None;
     };
-    let known = CODECS.iter().find(|(word, _)| path.is_ident(word));
-    let ty = match known {
+    let ty = codec_type(&path, akt);
+    Some(Codec { key: entry.key, ty })
+}
+
+fn codec_type(path: &Path, akt: &TokenStream) -> TokenStream {
+    match CODECS.iter().find(|(word, _)| path.is_ident(word)) {
         Some((_, name)) => {
             let name = Ident::new(name, path.span());
             at(path.span(), quote!(#akt::#name))
         }
         None => path.to_token_stream(),
-    };
-    Some(Codec { key: entry.key, ty })
+    }
+}
+
+/// `#[message(codec = json)]` on a field.
+fn field_codec(attribute: &Attribute) -> Option<Path> {
+    let option: MetaNameValue = attribute.parse_args().ok()?;
+    let path = syn::parse2(option.value.to_token_stream()).ok()?;
+    option.path.is_ident("codec").then_some(path)
 }
 
 /// The attributes of fields and variants that `#[message]` reads.
-pub(crate) const FIELD_HELPERS: [&str; 2] = ["default", "rename_from"];
+pub(crate) const FIELD_HELPERS: [&str; 3] = ["default", "message", "rename_from"];
 
 /// Removes the helper attributes. `#[default]` on a variant is kept for `#[derive(Default)]`.
 pub(crate) fn without_helpers(item: &TokenStream) -> TokenStream {
@@ -181,7 +191,7 @@ pub(crate) fn without_helpers(item: &TokenStream) -> TokenStream {
     let within = |token: TokenTree| match token {
         TokenTree::Group(group) if group.delimiter() != Delimiter::Bracket => {
             if is_enum {
-                let variants = strip_named(group.stream(), &FIELD_HELPERS[1..]);
+                let variants = strip_named(group.stream(), &FIELD_HELPERS[2..]);
                 let variants = variants.into_iter().map(stripped_fields).collect();
                 regrouped(&group, variants)
             } else {
@@ -213,6 +223,7 @@ pub(super) fn regrouped(group: &Group, tokens: TokenStream) -> TokenTree {
 struct HelperAttrs {
     earlier: Vec<LitStr>,
     default: Option<FieldDefault>,
+    codec: Option<Path>,
     unread: Vec<Attribute>,
 }
 
@@ -241,6 +252,11 @@ fn declared(attributes: &[Attribute], ours: &[&str]) -> HelperAttrs {
                 },
                 Meta::NameValue(_) => declared.unread.push(attribute.clone()),
             }
+        } else if attribute.path().is_ident("message") && ours.contains(&"message") {
+            declared.codec = field_codec(attribute);
+            if declared.codec.is_none() {
+                declared.unread.push(attribute.clone());
+            }
         } else if under_a_condition(attribute, ours).is_some() {
             declared.unread.push(attribute.clone());
         }
@@ -256,7 +272,7 @@ fn shape(input: &DeriveInput, akt: &TokenStream) -> Shape {
             data.variants
                 .iter()
                 .map(|variant| {
-                    let declared = declared(&variant.attrs, &FIELD_HELPERS[1..]);
+                    let declared = declared(&variant.attrs, &FIELD_HELPERS[2..]);
                     Variant {
                         conditions: ForwardedAttrs::from(&variant.attrs).conditions,
                         ident: variant.ident.clone(),
@@ -316,6 +332,7 @@ fn fields(fields: &Fields, owner: &DeriveInput, self_ty: &Type, akt: &TokenStrea
         let HelperAttrs {
             earlier,
             default,
+            codec,
             unread,
         } = declared(&field.attrs, &FIELD_HELPERS);
         let has_option = |option: &str| {
@@ -328,7 +345,21 @@ fn fields(fields: &Fields, owner: &DeriveInput, self_ty: &Type, akt: &TokenStrea
         } else {
             Writer::Type
         };
-        let surrogate = surrogate(&field.ty, akt);
+        let codec = codec.map(|path| codec_type(&path, akt));
+        // The codec hides the `Option` from the schema, which would otherwise supply `None`.
+        let is_optional = codec.is_some() && is_option(&field.ty);
+        let default = default.or(is_optional.then_some(FieldDefault::OfType));
+        let surrogate = match &codec {
+            Some(codec) => {
+                let (ty, nothing) = (self_type::resolve(&field.ty, self_ty), TokenStream::new());
+                Some(around(
+                    nothing.clone(),
+                    &nothing,
+                    &quote!(#ty as #akt::ViaCodec<#codec>),
+                ))
+            }
+            None => surrogate(&field.ty, akt),
+        };
         let described_ty = match &surrogate {
             Some(surrogate) => item_of(surrogate, &quote!(Sent)),
             None => self_type::resolve(&field.ty, self_ty),
@@ -347,11 +378,20 @@ fn fields(fields: &Fields, owner: &DeriveInput, self_ty: &Type, akt: &TokenStrea
             described_ty,
             writer,
             surrogate,
-            unbound: is_unbound(&field.ty, owner) || has_option("omit_bounds"),
+            unbound: codec.is_some() || is_unbound(&field.ty, owner) || has_option("omit_bounds"),
+            codec,
             ty: field.ty.clone(),
         }
     };
     fields.iter().enumerate().map(describe).collect()
+}
+
+fn is_option(ty: &Type) -> bool {
+    let Type::Path(path) = peeled(ty) else {
+        return false;
+    };
+    let last = path.path.segments.last();
+    last.is_some_and(|last| last.ident == "Option")
 }
 
 /// Returns `true` if rkyv's bounds must be omitted for the field. Indirect recursion is invisible

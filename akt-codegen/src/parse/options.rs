@@ -35,6 +35,7 @@ pub(crate) fn dispatch_options(
             .string("timeout", "timeout = \"5s\"", diagnostics)
             .map(period),
         boxed: options.marked("boxed", diagnostics),
+        inline: options.marked("inline", diagnostics),
     }
 }
 

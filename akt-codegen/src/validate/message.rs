@@ -50,6 +50,7 @@ pub(crate) fn stored_state(model: &mut Message, diagnostics: &mut Diagnostics) {
     fields.retain(|field| {
         let help = match parts(&field.ty).first() {
             None => return true,
+            Some(Part::MachineInteger(_)) if field.codec.is_some() => return true,
             Some(Part::MachineInteger(_)) => "use `u64` or `i64`, or mark the field `#[transient]`",
             Some(_) => "use an owned, serializable type, or mark the field `#[transient]`",
         };
@@ -132,6 +133,11 @@ fn attributes_are_read(model: &Message, diagnostics: &mut Diagnostics) {
                 "malformed `#[default]` attribute",
                 "write `#[default]` or `#[default(5)]`",
             )
+        } else if attribute.path().is_ident("message") {
+            (
+                "`#[message]` on a field requires a codec",
+                "write `#[message(codec = json)]`",
+            )
         } else {
             (
                 "`#[rename_from]` requires the previous name",
@@ -165,7 +171,7 @@ fn names_are_known(model: &Message, diagnostics: &mut Diagnostics) {
 fn integers_have_one_width(model: &Message, diagnostics: &mut Diagnostics) {
     // Only rkyv truncates these types.
     let fields = model.fields().into_iter();
-    for field in fields.filter(|_| model.codec.is_none()) {
+    for field in fields.filter(|field| model.codec.is_none() && field.codec.is_none()) {
         for part in parts(&field.ty) {
             let Part::MachineInteger(ident) = part else {
                 continue;

@@ -10,6 +10,25 @@ pub(crate) fn dispatch_options(handler: &Handler, diagnostics: &mut Diagnostics)
     blocking_is_sync(handler, diagnostics);
     boxed_is_async(handler, diagnostics);
     timeout_is_a_duration(handler, diagnostics);
+    inline_can_apply(handler, diagnostics);
+}
+
+fn inline_can_apply(handler: &Handler, diagnostics: &mut Diagnostics) {
+    let options = &handler.dispatch_options;
+    let (inline, other) = match (&options.inline, &options.blocking, &options.timeout) {
+        (Some(inline), Some(_), _) => (inline, "blocking"),
+        (Some(inline), None, Some(_)) => (inline, "timeout"),
+        _ => return,
+    };
+    diagnostics.report(
+        &Code::INLINE_CONFLICT,
+        inline,
+        format!(
+            "`{}` cannot have both `inline` and `{other}`",
+            handler.method.ident()
+        ),
+        "remove `inline`",
+    );
 }
 
 fn states_are_different(handler: &Handler, diagnostics: &mut Diagnostics) {

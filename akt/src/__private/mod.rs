@@ -14,17 +14,18 @@ pub use rkyv;
 pub use crate::actor::{
     Accepts, Actor, ActorRef, ActorSpec, Answering, BehaviorState, Call, CloneProbe, Codec,
     ContextOf, Contract, ContractRef, Crosses, Ctx, DeclaredRef, DeferProbe, DeferredSend,
-    Durability, Facet, ForOtherNodes, Handles, HasHandlers, HasStates, Hides, HookResult, HookSlot,
-    IfAllTravel, Implemented, Implements, InboundCall, MailboxKind, MakesRequests, Manner,
-    ManyArguments, Message, MessageContext, MethodInfo, Moment, NarrowRef, NoStates, NotClone,
-    NotGated, NotMoved, NotShared, NotShown, Otherwise, Outbound, Overflow, Passivation, Protocol,
-    Reach, Reentrancy, Reentrant, RejectedCall, RemoteNo, RemoteYes, Remoting, Reply, Requirement,
-    ResultParts, Sends, ShareProbe, ShowProbe, Side, Signal, Slot, SplitProbe, StartError, Step,
-    StoredState, Terminated, Ticket, TravelsBetweenNodes, TypedRef, Unsent, WireMethod, WireName,
-    WireProtocol, WithStates, assert_future_fits, assert_orders_by_urgency, capacity,
-    declared_argument, declared_reply, declared_view, decode_implemented, dispatch_carried,
-    dispatch_inbound, duplicate_carried, future_bytes, inbound_priority, is_hidden, local_only,
-    send_call, show, unwrap_carried, unwritten,
+    Durability, Facet, ForOtherNodes, Handles, HasHandlers, HasStates, Hides, HookProbe,
+    HookResult, HookSlot, IfAllTravel, Implemented, Implements, InboundCall, MailboxKind,
+    MakesRequests, Manner, ManyArguments, Message, MessageContext, MethodInfo, Moment, NarrowRef,
+    NoStates, NotBoxed, NotClone, NotGated, NotMoved, NotShared, NotShown, Otherwise, Outbound,
+    Overflow, Passivation, Protocol, Reach, Reentrancy, Reentrant, RejectedCall, RemoteNo,
+    RemoteYes, Remoting, Reply, Requirement, ResultParts, Sends, ShareProbe, ShowProbe, Side,
+    Signal, Slot, SplitProbe, StartError, Step, StoredState, Terminated, Ticket,
+    TravelsBetweenNodes, TypedRef, Unsent, WireMethod, WireName, WireProtocol, WithStates,
+    assert_future_fits, assert_orders_by_urgency, capacity, declared_argument, declared_reply,
+    declared_view, decode_implemented, dispatch_carried, dispatch_inbound, duplicate_carried,
+    future_bytes, inbound_priority, is_hidden, local_only, send_call, show, unwrap_carried,
+    unwritten,
 };
 pub use crate::base::limits;
 #[cfg(feature = "cluster")]
@@ -41,7 +42,7 @@ pub use crate::wire::{
     CodedResolver, DecodeError, Directly, FieldWriter, GrainKey, HashKey, Json, KeyError,
     KeyFields, KeyReader, KeyWriter, Lends, Lent, MessageCodec, Method, MethodId, NamedError,
     NamedReader, NamedWriter, NotRead, NotTime, NotTravelling, Offered, Offers, OrdKey, Protobuf,
-    Schema, SchemaWriter, StandIn, TimeProbe, TravelProbe, Travels, VariantWriter, Wire,
+    Schema, SchemaWriter, StandIn, TimeProbe, TravelProbe, Travels, VariantWriter, ViaCodec, Wire,
     assert_protocol_apart, assert_unique_methods, describe_coded, part_by, part_of, put_coded,
     resolve_coded, serialize_coded, stable_id, take_coded, text,
 };

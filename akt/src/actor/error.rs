@@ -9,10 +9,8 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::actor::call::message_context::uncarry;
 use crate::actor::durable::StoreError;
 use crate::actor::spawn::naming::WireNameTaken;
-use crate::actor::traits::Protocol;
 use crate::wire::{EncodeError, KeyError};
 
 /// The reason a message was not accepted.
@@ -160,17 +158,6 @@ pub struct Unsent<P> {
     pub message: P,
 }
 
-impl<P: Protocol> Unsent<P> {
-    /// Removes the context that the runtime attached to the message.
-    #[cold]
-    pub(crate) fn plain(self) -> Self {
-        Self {
-            message: uncarry(self.message),
-            ..self
-        }
-    }
-}
-
 impl<P> fmt::Debug for Unsent<P> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Unsent")
@@ -235,7 +222,8 @@ impl<P> Error for TellError<P> {
 ///
 /// The [`Error`] implementation displays the handler's error directly and requires only `Debug` and
 /// `Display`, so `E` can be a `String`. As a result, [`Error::source`] cannot return the handler's
-/// error; use [`handler`](Self::handler) or [`into_handler`](Self::into_handler).
+/// error or its causes. Use [`chained`](Self::chained) to keep them, or
+/// [`into_handler`](Self::into_handler) to get the error itself.
 ///
 /// ```
 /// use akt::prelude::*;
@@ -527,40 +515,83 @@ impl<E: fmt::Debug + fmt::Display> Error for AskError<E> {
 }
 
 /// The reason an actor could not be spawned.
-#[derive(Debug, thiserror::Error)]
+#[derive(Debug)]
 #[non_exhaustive]
 pub enum SpawnError {
     /// The name is taken by a sibling that is alive, starting or stopping.
-    #[error("the name `{0}` is taken; stop its owner first, or choose another")]
     NameTaken(String),
     /// The name is empty, too long, or holds `/`, `$` or a control character.
-    #[error("invalid actor name `{0}`: use 1 to 256 bytes without `/`, `$` or control characters")]
     NameInvalid(String),
     /// The actor's type or one of its protocols has the same wire name as another type in this
     /// system. Checked for named actors, which other nodes can look up.
-    #[error(transparent)]
-    WireNameTaken(#[from] Box<WireNameTaken>),
+    WireNameTaken(Box<WireNameTaken>),
     /// The start hook failed.
-    #[error("the start hook failed: {0}")]
     Start(StartError),
     /// The start hook timed out.
-    #[error("start hook timed out after {0:?}; consider increasing `start_timeout`")]
     TimedOut(Duration),
     /// The actor was stopped or panicked before its start hook completed.
-    #[error("the actor terminated during startup: {0}")]
     Ended(String),
     /// A required dependency was not provided.
-    #[error("the actor requires a `{0}`; give it one with `.with(…)`")]
     Missing(&'static str),
     /// The system has no dispatcher of that name.
-    #[error("there is no dispatcher `{0}`; add it with `ActorSystemBuilder::dispatcher`")]
     NoSuchDispatcher(String),
     /// The operating system refused a thread for the actor.
-    #[error("failed to start a thread; raise the process's thread limit or pin fewer actors: {0}")]
     Thread(String),
     /// The system, or the parent, is stopping.
-    #[error("the system or the parent is stopping; spawn actors before shutdown begins")]
     Stopping,
+}
+
+impl fmt::Display for SpawnError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::NameTaken(name) => write!(
+                f,
+                "the name `{name}` is taken; stop its owner first, or choose another"
+            ),
+            Self::NameInvalid(name) => write!(
+                f,
+                "invalid actor name `{name}`: use 1 to 256 bytes without `/`, `$` or control characters"
+            ),
+            Self::WireNameTaken(error) => fmt::Display::fmt(error, f),
+            Self::Start(error) => write!(f, "the start hook failed: {error}"),
+            Self::TimedOut(timeout) => write!(
+                f,
+                "start hook timed out after {timeout:?}; consider increasing `start_timeout`"
+            ),
+            Self::Ended(reason) => write!(f, "the actor terminated during startup: {reason}"),
+            Self::Missing(name) => write!(
+                f,
+                "the actor requires a `{name}`; give it one with `.with(…)`"
+            ),
+            Self::NoSuchDispatcher(name) => write!(
+                f,
+                "there is no dispatcher `{name}`; add it with `ActorSystemBuilder::dispatcher`"
+            ),
+            Self::Thread(reason) => write!(
+                f,
+                "failed to start a thread; raise the process's thread limit or pin fewer actors: {reason}"
+            ),
+            Self::Stopping => f.write_str(
+                "the system or the parent is stopping; spawn actors before shutdown begins",
+            ),
+        }
+    }
+}
+
+// Not derived, because `StartError` is not an `Error`.
+impl Error for SpawnError {
+    fn source(&self) -> Option<&(dyn Error + 'static)> {
+        match self {
+            Self::Start(error) => error.inner().source(),
+            _ => None,
+        }
+    }
+}
+
+impl From<Box<WireNameTaken>> for SpawnError {
+    fn from(error: Box<WireNameTaken>) -> Self {
+        Self::WireNameTaken(error)
+    }
 }
 
 /// The error of a start or stop hook. Create it from any error with `?` or [`StartError::new`].

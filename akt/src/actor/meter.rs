@@ -101,13 +101,23 @@ impl Meter {
     ) -> Option<Sample> {
         let (slot, series) = self.handlers.find(kind_id, kind, method);
         let stripe = series.stripe();
-        let calls = stripe.count.fetch_add(1, Relaxed);
-        if calls < EXACT_CALLS || !stripe.is_fast.load(Relaxed) {
-            return Some(Sample { slot, weight: 1 });
+        let weight = stripe.weight(stripe.count.fetch_add(1, Relaxed))?;
+        Some(Sample { slot, weight })
+    }
+
+    /// Counts a handler call and returns `true`, unless [`count_message`](Self::count_message) may
+    /// choose it for timing.
+    #[inline]
+    pub(crate) fn count_untimed(&self, kind_id: usize, method: &'static str) -> bool {
+        let Ok((_, series)) = self.handlers.lookup(kind_id, method) else {
+            return false;
+        };
+        let stripe = series.stripe();
+        let is_untimed = stripe.weight(stripe.count.load(Relaxed)).is_none();
+        if is_untimed {
+            stripe.count.fetch_add(1, Relaxed);
         }
-        // A fixed stride could always hit the same step of a periodic workload.
-        let weight = METRIC_SAMPLE_PERIOD;
-        (calls.wrapping_mul(GOLDEN) < u64::MAX / weight).then_some(Sample { slot, weight })
+        is_untimed
     }
 
     pub(crate) fn time_message(&self, sample: Sample, elapsed: Duration) {
@@ -192,19 +202,26 @@ impl<T> Table<T> {
         owner: impl FnOnce() -> T,
         label: &'static str,
     ) -> (usize, &Series) {
+        self.lookup(owner_id, label)
+            .unwrap_or_else(|slot| self.insert(slot, Entry::new(owner_id, owner(), label)))
+    }
+
+    /// Returns a series and its slot, or else the slot where it belongs.
+    #[inline]
+    fn lookup(&self, owner_id: usize, label: &'static str) -> Result<(usize, &Series), usize> {
         let key = (owner_id as u64).rotate_left(24) ^ label.as_ptr().addr() as u64;
         let first = usize::try_from(key.wrapping_mul(GOLDEN) >> 40).unwrap_or_default();
         let is_match =
             |entry: &Entry<T>| entry.owner_id == owner_id && std::ptr::eq(entry.label, label);
         for slot in (first..first + SLOTS).map(|slot| slot % SLOTS) {
             match self.slots.get(slot).and_then(OnceBox::get) {
-                Some(entry) if is_match(entry) => return (slot, &entry.series),
+                Some(entry) if is_match(entry) => return Ok((slot, &entry.series)),
                 Some(_) => {}
                 None if self.len.load(Relaxed) >= METRIC_SERIES => break,
-                None => return self.insert(slot, Entry::new(owner_id, owner(), label)),
+                None => return Err(slot),
             }
         }
-        (SLOTS, &self.overflow.series)
+        Ok((SLOTS, &self.overflow.series))
     }
 
     /// Uses the first free slot from `first` on. Racing threads may each insert the same series,
@@ -279,6 +296,17 @@ impl Series {
 }
 
 impl Stripe {
+    /// Returns how many calls the timing of call number `calls` represents, if it is to be timed.
+    #[inline]
+    fn weight(&self, calls: u64) -> Option<u64> {
+        if calls < EXACT_CALLS || !self.is_fast.load(Relaxed) {
+            return Some(1);
+        }
+        // A fixed stride could always hit the same step of a periodic workload.
+        let weight = METRIC_SAMPLE_PERIOD;
+        (calls.wrapping_mul(GOLDEN) < u64::MAX / weight).then_some(weight)
+    }
+
     fn record(&self, elapsed: Duration, weight: u64) {
         let nanos = u64::try_from(elapsed.as_nanos()).unwrap_or(u64::MAX);
         let index = BOUNDS.partition_point(|micros| micros * 1_000 < nanos);

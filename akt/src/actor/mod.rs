@@ -21,6 +21,7 @@ mod context;
 pub(crate) mod dead_letter;
 pub(crate) mod durable;
 mod error;
+mod error_chain;
 mod event;
 #[cfg(feature = "cluster")]
 pub(crate) mod grant;
@@ -55,6 +56,9 @@ pub use durable::{StoreError, StoreErrorKind};
 pub use error::{
     AskError, AskFault, NotRouted, SendFault, SpawnError, StartError, TellError, Unsent,
 };
+pub use error_chain::ChainedError;
+#[cfg(feature = "macros")]
+pub use error_chain::ErrorChain;
 pub use event::Lifecycle;
 pub use mailbox::kind::{MailboxKind, Overflow};
 pub use message::{Accepts, Message, Signal, StopReason, Terminated};
@@ -66,6 +70,7 @@ pub use path::ActorPath;
 pub use protocol::narrow::{Contract, ContractRef, Implements, NarrowOf, NarrowRef};
 pub use refs::actor_ref::ActorRef;
 pub use refs::any::AnyRef;
+pub use refs::owned::Owned;
 pub(crate) use refs::recipient::Ended;
 pub use refs::recipient::Recipient;
 pub use refs::target::{RefTarget, StopKind, Waiting};
@@ -102,6 +107,7 @@ pub use self::{
     macro_support::envelope::{dispatch_carried, unwrap_carried},
     macro_support::future_size::{assert_future_fits, future_bytes},
     macro_support::handler_future::Answering,
+    macro_support::hook_probe::{HookProbe, NotBoxed},
     macro_support::sync_probe::{NotMoved, NotShared, Refused, ShareProbe, SharedState},
     mailbox::kind::capacity,
     options::{

@@ -111,6 +111,16 @@ pub trait Protocol: Sized + 'static {
     #[doc(hidden)]
     const TIMEOUTS: &'static [(&'static str, u32)] = &[];
 
+    /// Whether any handler is marked `inline`.
+    #[doc(hidden)]
+    const INLINE: bool = false;
+
+    /// Returns `true` if the caller may run the message's handler itself.
+    #[doc(hidden)]
+    fn is_inline(&self) -> bool {
+        false
+    }
+
     /// Returns the options of the message's handler.
     fn manner(&self) -> HandlerOptions {
         HandlerOptions::PLAIN
@@ -319,7 +329,7 @@ pub enum HookEvent<S> {
 #[diagnostic::on_unimplemented(
     message = "a hook cannot return `{Self}`",
     label = "return nothing or a `Result<(), E>`",
-    note = "`E` may be any error type; `StartError` wraps them all"
+    note = "`E` may be any type that converts to `Box<dyn Error + Send + Sync>`"
 )]
 pub trait HookResult {
     /// Converts the value to a `Result`.

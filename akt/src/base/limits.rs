@@ -31,6 +31,15 @@ pub const TRACE_ARGUMENT_BYTES: usize = 1024;
 /// responsive.
 pub const SLICE: Duration = Duration::from_micros(50);
 
+/// The messages that an `ErrorChain` keeps.
+pub const ERROR_CHAIN_MAX: usize = 64;
+
+/// How long pooled memory must stay unused before it is returned to the operating system.
+pub const POOL_TRIM_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The unused memory that the pool keeps for each size of object.
+pub const POOL_RETAINED_BYTES: usize = 1 << 20;
+
 /// How long a handler may block a worker before other workers take over its queued actors.
 ///
 /// Few handlers run this long, yet the delay is barely perceptible.

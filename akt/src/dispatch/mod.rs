@@ -15,6 +15,7 @@
 //! caller run the actor it asks, `watchdog` handles blocked workers, and `timer` drives all timers
 //! of a system.
 
+mod budget;
 mod inline;
 mod pool;
 mod run_queue;
@@ -23,12 +24,15 @@ pub(crate) mod task;
 #[cfg(test)]
 mod tests;
 mod timer;
+mod wait_queue;
 mod watchdog;
 mod worker;
 
-pub(crate) use inline::{InlineTicket, has_to_yield, help, lend, let_go, note, slice};
+pub(crate) use budget::{consume_budget, with_own_budget};
+pub(crate) use inline::{InlineTicket, help, lend, let_go};
 pub(crate) use pool::{Dispatcher, Handle, Owner};
 pub(crate) use runnable::{After, Fairness, Home, Pace, Pinned, RunVTable, Runnable, TaskHead};
 pub(crate) use timer::{AlarmId, Alarms, Ring};
+pub(crate) use wait_queue::in_line;
 pub(crate) use worker::seeded::Order;
 pub(crate) use worker::{leave_next, wake, woke_actor, woke_foreign, woke_task};

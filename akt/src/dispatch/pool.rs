@@ -334,7 +334,13 @@ impl Shared {
 
     /// Takes an externally scheduled claim and moves a batch of others to `queues`.
     pub(super) fn take_injected(&self, queues: &Queues) -> Option<Runnable> {
-        let injected = || until_settled(|| self.injector.steal_batch_and_pop(&queues.ready));
+        let injected = || {
+            // Stealing costs a fence even if there is nothing.
+            if self.injector.is_empty() {
+                return None;
+            }
+            until_settled(|| self.injector.steal_batch_and_pop(&queues.ready))
+        };
         let laid = |first| self.inline_slots.take_many_laid(first, queues);
         // Rotate the first source, so that a busy one cannot starve the others.
         let look = queues.next_look();
@@ -367,8 +373,17 @@ impl Shared {
 
     /// Whether anything is queued where a worker without own work would find it.
     pub(super) fn has_work(&self) -> bool {
+        self.has_work_except(0)
+    }
+
+    /// Like [`Shared::has_work`], but ignores the run queues of the workers in the bit mask.
+    #[inline]
+    pub(super) fn has_work_except(&self, workers: u64) -> bool {
+        // Checking a run queue costs a fence.
+        let empty = workers | self.idle_workers.parked();
+        let mut stealers = self.stealers.iter().enumerate();
         self.has_injected()
-            || self.stealers.iter().any(|stealer| !stealer.is_empty())
+            || stealers.any(|(index, stealer)| empty & 1 << index == 0 && !stealer.is_empty())
             || self.inline_slots.has_any()
     }
 

@@ -9,6 +9,7 @@ use bytes::Bytes;
 
 use crate::actor::StoreError;
 use crate::actor::WhenFull;
+use crate::actor::cell::message::{AnyMessage, downcast, take};
 use crate::actor::cell::services::{Handoff, Owner};
 use crate::actor::reply::unhandled;
 use crate::actor::{AskFault, InboundCall, ReplySink, SendFault, StopReason};
@@ -48,7 +49,7 @@ impl<G: Grain> SlotHandoff<G> {
     }
 }
 
-impl<G: Grain> Handoff<G::Protocol> for SlotHandoff<G> {
+impl<G: Grain> Handoff for SlotHandoff<G> {
     fn not_started(&mut self, why: &str) {
         self.has_started = false;
         self.fault = SendFault::GrainNotStarted(why.into());
@@ -63,7 +64,8 @@ impl<G: Grain> Handoff<G::Protocol> for SlotHandoff<G> {
         self.was_unused = true;
     }
 
-    fn inherit(&self, message: G::Protocol, reason: StopReason) {
+    fn inherit(&self, message: &mut dyn AnyMessage, reason: StopReason) {
+        let message: G::Protocol = take(downcast(message));
         let entry = &self.entry;
         let Some(host) = entry.host.upgrade() else {
             return unhandled(|| drop(message));

@@ -9,7 +9,7 @@ use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
 
-use crate::actor::cell::services::{Owner, OwnerParts};
+use crate::actor::cell::services::{AnyFactory, Handoff, Owner};
 use crate::actor::refs::target::Activations;
 use crate::actor::{ActorPath, ActorRef, AnyRef, SendFault, StopKind};
 use crate::base::panic::contain;
@@ -114,12 +114,11 @@ impl<G: Grain> Owner for Entry<G> {
         ))))
     }
 
-    fn parts(self: Arc<Self>) -> Option<Box<dyn Any>> {
+    fn parts(self: Arc<Self>) -> Option<(AnyFactory, Box<dyn Handoff>)> {
         let kind = self.host.upgrade()?.kind.clone()?;
-        Some(Box::new(OwnerParts::<G> {
-            handoff: Box::new(SlotHandoff::new(Arc::clone(&self))),
-            factory: Box::new(move || (kind.factory)(&self.key)),
-        }))
+        let handoff = Box::new(SlotHandoff::new(Arc::clone(&self)));
+        let factory = crate::actor::Factory::<G>(Box::new(move || (kind.factory)(&self.key)));
+        Some((Box::new(factory), handoff))
     }
 }
 

@@ -8,6 +8,7 @@
 //! (`--cfg akt_loom`), AddressSanitizer and ThreadSanitizer.
 
 mod block;
+mod depot;
 mod laps;
 mod mpsc;
 mod place;

@@ -3,9 +3,8 @@
 //! The global allocator takes 15–20 ns per allocation and more for a cross-thread free, which is
 //! too slow for a message path with a 25 ns budget. Here each thread allocates from and frees to
 //! its own magazine, an array of pointers (2–4 ns). Magazines exchange batches of 64 with a locked
-//! depot, so a producer and a consumer lock once per 64 objects. Depots grow by 64 objects, or by a
-//! [region](super::region) once a class is large. Memory is reused but never returned to the
-//! operating system.
+//! depot, so a producer and a consumer lock once per 64 objects. A [depot](super::depot) grows on demand, and
+//! returns unused memory to the operating system.
 //!
 //! There are two kinds of size class. *Raw* classes are multiples of 64 bytes, aligned to 64.
 //! *Block* classes are keyed by slot stride and aligned to 512, and preserve all bytes after `next`
@@ -24,13 +23,13 @@ use std::alloc::{Layout, alloc, alloc_zeroed as std_alloc_zeroed, dealloc, handl
 use std::cell::{Cell, UnsafeCell};
 use std::mem::MaybeUninit;
 use std::ptr::{self, NonNull};
+use std::time::Instant;
 
 use parking_lot::Mutex;
 
-use super::region::{REGION, region};
+use super::depot::{BATCH, Batch, Depot};
+use crate::base::limits::POOL_TRIM_INTERVAL;
 
-/// The number of objects in a depot transfer and in a chunk.
-const BATCH: usize = 64;
 /// Objects of one class that a thread keeps at most.
 const FULL: usize = 2 * BATCH;
 /// Steps of the raw sizes, and their alignment.
@@ -42,8 +41,6 @@ const RAW_CLASSES: usize = RAW_MAX / RAW_STEP;
 pub(super) const STRIDE_MAX: usize = 128;
 const BLOCK_CLASSES: usize = STRIDE_MAX + 1;
 const CLASSES: usize = RAW_CLASSES + BLOCK_CLASSES;
-
-type Batch = [NonNull<u8>; BATCH];
 
 /// Whether anything is pooled.
 #[cfg(not(akt_sanitize))]
@@ -58,29 +55,19 @@ fn is_pooled() -> bool {
     *POOLED
 }
 
-/// A class of at least this size grows by whole regions. That adds at most a quarter for each
-/// thread that finds the depot empty at the same time.
-const LARGE: usize = 4 * REGION;
+static DEPOTS: [Depot; CLASSES] = [const { Depot::new() }; CLASSES];
 
-/// Batches of free objects of one class, shared by all threads.
-struct Depot(Mutex<Stock>);
-
-struct Stock {
-    batches: Vec<Batch>,
-    /// Bytes that the class has taken, free or not.
-    bytes: usize,
+/// Releases the memory that has not been needed for [`POOL_TRIM_INTERVAL`]. Call it periodically.
+pub(crate) fn trim(now: Instant) {
+    static LAST: Mutex<Option<Instant>> = Mutex::new(None);
+    if is_pooled()
+        && let Some(mut last) = LAST.try_lock()
+        && last.is_none_or(|last| now.saturating_duration_since(last) >= POOL_TRIM_INTERVAL)
+    {
+        *last = Some(now);
+        DEPOTS.iter().for_each(Depot::trim);
+    }
 }
-
-// SAFETY: the pointers are free objects, owned by the thread that removes them under the lock.
-#[allow(unsafe_code)]
-unsafe impl Sync for Depot {}
-
-static DEPOTS: [Depot; CLASSES] = [const {
-    Depot(Mutex::new(Stock {
-        batches: Vec::new(),
-        bytes: 0,
-    }))
-}; CLASSES];
 
 /// A lazily allocated array of one thread's free objects of one class. It has no destructor, so
 /// reaching it takes a single thread-local access. [`Closing`] empties it.
@@ -218,22 +205,24 @@ fn take_batch(from: &mut Vec<NonNull<u8>>) -> Option<Batch> {
 
 fn put(class: usize, batch: Batch) {
     if let Some(depot) = DEPOTS.get(class) {
-        depot.0.lock().batches.push(batch);
+        depot.put(batch);
     }
 }
 
 /// A batch from the depot, or a new one.
 #[cold]
 fn refill(class: usize, size: usize, align: usize) -> Batch {
-    let batch = DEPOTS
-        .get(class)
-        .and_then(|depot| depot.0.lock().batches.pop());
-    match batch {
+    let Some(depot) = DEPOTS.get(class) else {
+        unreachable!("invariant: every class has a depot")
+    };
+    match depot.take() {
         Some(batch) => {
             claim_lines(&batch);
             batch
         }
-        None => fresh(class, size, align),
+        // Queue blocks are zeroed; raw objects may be uninitialized.
+        None if class < RAW_CLASSES => depot.grow(layout(size, align), alloc_raw),
+        None => depot.grow(layout(size, align), alloc_zeroed),
     }
 }
 
@@ -246,48 +235,6 @@ fn claim_lines(batch: &Batch) {
         // volatile because it is never read.
         unsafe { object.as_ptr().write_volatile(0) };
     }
-}
-
-/// Allocates a new batch. Queue blocks are zeroed; raw objects may be uninitialized.
-#[allow(unsafe_code)]
-fn fresh(class: usize, size: usize, align: usize) -> Batch {
-    let chunk = size * BATCH;
-    let is_large = DEPOTS.get(class).is_some_and(|depot| {
-        let mut stock = depot.0.lock();
-        let is_large = stock.bytes >= LARGE;
-        stock.bytes += if is_large { REGION } else { chunk };
-        is_large
-    });
-    if is_large && let Some(region) = region() {
-        let mut batches = (0..REGION / chunk).map(|nth| {
-            // SAFETY: the region holds this many chunks.
-            cut(unsafe { region.byte_add(nth * chunk) }, size)
-        });
-        let first = batches.next();
-        if let Some(depot) = DEPOTS.get(class) {
-            depot.0.lock().batches.extend(batches);
-        }
-        if let Some(first) = first {
-            return first;
-        }
-    }
-    let whole = layout(chunk, align);
-    if class < RAW_CLASSES {
-        cut(alloc_raw(whole), size)
-    } else {
-        cut(alloc_zeroed(whole), size)
-    }
-}
-
-/// The objects of a chunk.
-#[allow(unsafe_code)]
-fn cut(chunk: NonNull<u8>, size: usize) -> Batch {
-    let mut batch = [chunk; BATCH];
-    for (index, place) in batch.iter_mut().enumerate() {
-        // SAFETY: the chunk has BATCH objects of `size` bytes.
-        *place = unsafe { chunk.byte_add(index * size) };
-    }
-    batch
 }
 
 /// Allocates from this thread's magazine. The slow path is a separate function, so with a constant

@@ -1,4 +1,4 @@
-//! Memory regions backed by huge pages.
+//! Memory regions backed by huge pages, and the release of unused pages.
 //!
 //! The first access to a page faults, and the kernel zeroes it. For a 4 KB page this takes longer
 //! than spawning the twenty actors that fit in it, and several times longer in a virtual machine. 2
@@ -11,12 +11,13 @@
 //! An anonymous mapping is zeroed and unaliased. The ends that are unmapped belong to the same
 //! mapping and have never been handed out.
 
+use std::ops::Range;
 use std::ptr::NonNull;
 
 /// The size and alignment of a region: one huge page.
 pub(super) const REGION: usize = 2 << 20;
 
-/// Maps a zeroed region that is never freed. Returns `None` on failure or on unsupported platforms.
+/// Maps a zeroed region that is never unmapped. Returns `None` on failure or on unsupported platforms.
 #[cfg(target_os = "linux")]
 #[allow(unsafe_code)]
 pub(super) fn region() -> Option<NonNull<u8>> {
@@ -53,6 +54,36 @@ pub(super) const fn region() -> Option<NonNull<u8>> {
     None
 }
 
+/// Returns the whole pages within `addresses` to the operating system. They stay mapped.
+///
+/// # Safety
+/// The caller owns the memory, and does not need its contents.
+#[allow(unsafe_code)]
+pub(super) unsafe fn release(addresses: Range<usize>) {
+    #[cfg(target_os = "linux")]
+    {
+        // SAFETY: this only reads a constant.
+        let page = usize::try_from(unsafe { libc::sysconf(libc::_SC_PAGESIZE) }).unwrap_or(REGION);
+        let (start, end) = (
+            addresses.start.next_multiple_of(page),
+            addresses.end / page * page,
+        );
+        if start < end {
+            // The kernel would refill a huge page that is partly in use.
+            for edge in [start, end].into_iter().filter(|edge| edge % REGION != 0) {
+                let huge = std::ptr::without_provenance_mut(edge / REGION * REGION);
+                // SAFETY: this advice does not change the contents of any page.
+                unsafe { libc::madvise(huge, REGION, libc::MADV_NOHUGEPAGE) };
+            }
+            let pages = std::ptr::with_exposed_provenance_mut(start);
+            // SAFETY: guaranteed by the caller. If it fails, the pages stay resident.
+            unsafe { libc::madvise(pages, end - start, libc::MADV_DONTNEED) };
+        }
+    }
+    #[cfg(not(target_os = "linux"))]
+    let _ = addresses;
+}
+
 #[cfg(all(test, target_os = "linux", not(akt_loom)))]
 mod tests {
     use super::{REGION, region};
@@ -69,5 +100,24 @@ mod tests {
             bytes.fill(1);
         }
         assert!(one.addr().get().abs_diff(other.addr().get()) >= REGION);
+    }
+
+    #[test]
+    #[allow(unsafe_code)]
+    fn a_partly_released_region_is_not_refilled_as_a_huge_page() {
+        let start = region().expect("memory").as_ptr().expose_provenance();
+        // SAFETY: the test owns the region.
+        unsafe { super::release(start + REGION / 2..start + REGION) };
+        let maps = std::fs::read_to_string("/proc/self/smaps").expect("procfs");
+        let contains_start = |line: &str| {
+            let (from, to) = line.split(' ').next()?.split_once('-')?;
+            let address = |text| usize::from_str_radix(text, 16).ok();
+            Some((address(from)?..address(to)?).contains(&start))
+        };
+        let mut lines = maps
+            .lines()
+            .skip_while(|line| contains_start(line) != Some(true));
+        let flags = lines.find(|line| line.starts_with("VmFlags"));
+        assert!(!flags.expect("a mapping").contains(" hg"));
     }
 }

@@ -140,6 +140,7 @@ impl AtomicState {
 
     /// Begins a turn by taking ownership. Clears `NUDGE` and `SUSPENDED`, and returns `true` if
     /// either was set.
+    #[inline]
     pub(crate) fn begin(&self) -> bool {
         let mut word = self.word.load(Ordering::Acquire);
         if !Word(word).has(NUDGE | SUSPENDED) {

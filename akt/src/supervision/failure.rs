@@ -115,14 +115,6 @@ impl<E> Failure<E> {
 }
 
 impl<E: Error + Send + Sync + 'static> Failure<E> {
-    /// Creates a failure from the argument of `ctx.fail(error)`.
-    pub(crate) fn from_error(error: Box<dyn Error + Send + Sync>) -> Self {
-        match error.downcast::<E>() {
-            Ok(own) => Self::Error(Arc::from(own)),
-            Err(other) => Self::Other(Arc::from(other)),
-        }
-    }
-
     /// Returns this failure with the actor's error type erased.
     #[must_use]
     pub fn erased(&self) -> Failure {
@@ -136,6 +128,61 @@ impl<E: Error + Send + Sync + 'static> Failure<E> {
             Self::Start(error) => Failure::Start(Arc::clone(error)),
             Self::Child(child) => Failure::Child(Arc::clone(child)),
         }
+    }
+}
+
+/// A failure whose typed form can be restored for the actor's decider.
+pub(crate) struct ErasedFailure {
+    failure: Failure,
+    /// The error again, if it has the actor's own error type.
+    own: Option<Arc<dyn Any + Send + Sync>>,
+}
+
+impl ErasedFailure {
+    /// Creates a failure from the argument of `ctx.fail(error)`, for an actor that fails with `E`.
+    pub(crate) fn from_error<E: Error + Send + Sync + 'static>(
+        error: Box<dyn Error + Send + Sync>,
+    ) -> Self {
+        match error.downcast::<E>().map(Arc::<E>::from) {
+            Ok(own) => Self {
+                failure: Failure::Other(Arc::<E>::clone(&own)),
+                own: Some(own),
+            },
+            Err(other) => Failure::Other(Arc::from(other)).into(),
+        }
+    }
+
+    pub(crate) fn typed<E: Send + Sync + 'static>(&self) -> Failure<E> {
+        if let Some(Ok(own)) = self.own.clone().map(Arc::downcast) {
+            return Failure::Error(own);
+        }
+        match self.failure.clone() {
+            Failure::Panic(panic) => Failure::Panic(panic),
+            Failure::Error(never) => match *never {},
+            Failure::Other(error) => Failure::Other(error),
+            Failure::Start(error) => Failure::Start(error),
+            Failure::Child(child) => Failure::Child(child),
+        }
+    }
+}
+
+impl From<Failure> for ErasedFailure {
+    fn from(failure: Failure) -> Self {
+        Self { failure, own: None }
+    }
+}
+
+impl std::ops::Deref for ErasedFailure {
+    type Target = Failure;
+
+    fn deref(&self) -> &Failure {
+        &self.failure
+    }
+}
+
+impl fmt::Display for ErasedFailure {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.failure.fmt(f)
     }
 }
 
@@ -167,7 +214,7 @@ impl<E: fmt::Display> fmt::Display for Failure<E> {
 mod tests {
     use std::fmt;
 
-    use super::Failure;
+    use super::{ErasedFailure, Failure};
 
     #[derive(Debug, PartialEq)]
     struct Own(u32);
@@ -180,10 +227,10 @@ mod tests {
 
     #[test]
     fn an_error_of_the_actors_own_type_is_told_from_others() {
-        let own = Failure::<Own>::from_error(Box::new(Own(7)));
+        let own = ErasedFailure::from_error::<Own>(Box::new(Own(7))).typed::<Own>();
         assert_eq!(own.error(), Some(&Own(7)));
         assert_eq!(own.erased().to_string(), "failed: own 7");
-        let other = Failure::<Own>::from_error("text".into());
+        let other = ErasedFailure::from_error::<Own>("text".into()).typed::<Own>();
         assert_eq!(other.error(), None);
         assert_eq!(other.to_string(), "failed: text");
     }

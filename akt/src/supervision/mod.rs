@@ -16,6 +16,7 @@
 mod failure;
 mod strategy;
 
+pub(crate) use failure::ErasedFailure;
 pub use failure::{ChildFailure, Failure, HookTimeout, Panic};
 pub(crate) use strategy::{Budget, Verdict};
 pub use strategy::{Directive, DirectiveOnce, Exhausted, Restart, Strategy, Supervision};

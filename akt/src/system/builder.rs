@@ -259,7 +259,7 @@ impl ActorSystemBuilder {
     /// stall regardless. If one thread is free, they resume after the same delay.
     ///
     /// The watchdog thread wakes every 10 ms while actors are running, and twice per `limit`
-    /// otherwise.
+    /// otherwise. It also returns unused memory to the operating system after a burst.
     pub fn watchdog(mut self, limit: impl Into<Option<Duration>>) -> Self {
         self.settings.watchdog = limit
             .into()

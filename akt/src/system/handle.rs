@@ -213,7 +213,7 @@ impl ActorSystem {
     /// Registers the wire names of a grain type, which is not spawned by name.
     #[allow(dead_code, reason = "only used by grains")]
     pub(crate) fn declare<A: Actor>(&self) -> Result<(), Box<WireNameTaken>> {
-        declare::<A>(&*self.core)
+        declare(crate::actor::cell::CellVTable::of::<A>(), &*self.core)
     }
 
     /// Notifies `observer` of every current and future named actor, until the observer is dropped.

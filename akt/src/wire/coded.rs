@@ -19,7 +19,8 @@ use crate::wire::{NamedError, NamedReader, NamedWriter, SchemaWriter};
 /// An error returned by a custom codec.
 pub type CodecError = Box<dyn Error + Send + Sync>;
 
-/// A codec that serializes `T` in place of rkyv. Select it with `#[message(codec = …)]`.
+/// A codec that serializes `T` in place of rkyv. Select it with `#[message(codec = …)]`, on a
+/// type or on one of its fields.
 ///
 /// ```
 /// # #[cfg(feature = "macros")] {
@@ -129,9 +130,9 @@ impl fmt::Debug for CodedResolver {
 #[error("{0}")]
 struct CodecFailure(CodecError);
 
-fn written<T: Coded>(value: &T) -> Result<Vec<u8>, CodecFailure> {
+fn written<C: MessageCodec<T>, T>(value: &T) -> Result<Vec<u8>, CodecFailure> {
     let mut bytes = Vec::new();
-    T::Codec::encode(value, &mut bytes).map_err(CodecFailure)?;
+    C::encode(value, &mut bytes).map_err(CodecFailure)?;
     Ok(bytes)
 }
 
@@ -144,7 +145,17 @@ pub fn serialize_coded<T: Coded, S>(value: &T, out: &mut S) -> Result<CodedResol
 where
     S: Fallible<Error: Source> + Writer + Allocator + ?Sized,
 {
-    let bytes = written(value).map_err(S::Error::new)?;
+    serialize_by::<T::Codec, T, S>(value, out)
+}
+
+pub(super) fn serialize_by<C: MessageCodec<T>, T, S>(
+    value: &T,
+    out: &mut S,
+) -> Result<CodedResolver, S::Error>
+where
+    S: Fallible<Error: Source> + Writer + Allocator + ?Sized,
+{
+    let bytes = written::<C, T>(value).map_err(S::Error::new)?;
     Ok(CodedResolver {
         length: bytes.len(),
         bytes: ArchivedVec::<u8>::serialize_from_slice(&bytes, out)?,
@@ -159,8 +170,14 @@ pub fn resolve_coded(resolver: CodedResolver, out: Place<ArchivedCoded>) {
 
 impl<T: Coded, D: Fallible<Error: Source> + ?Sized> Deserialize<T, D> for ArchivedCoded {
     fn deserialize(&self, _: &mut D) -> Result<T, D::Error> {
-        T::Codec::decode(self.bytes.as_slice()).map_err(|error| D::Error::new(CodecFailure(error)))
+        deserialize_by::<T::Codec, T, D::Error>(self)
     }
+}
+
+pub(super) fn deserialize_by<C: MessageCodec<T>, T, E: Source>(
+    archived: &ArchivedCoded,
+) -> Result<T, E> {
+    C::decode(archived.bytes.as_slice()).map_err(|error| E::new(CodecFailure(error)))
 }
 
 /// `Schema::describe` of a type with a codec.
@@ -170,7 +187,11 @@ pub fn describe_coded<T: Coded>(schema: &mut SchemaWriter) {
 
 /// `Schema::put` of a type with a codec.
 pub fn put_coded<T: Coded>(value: &T, out: &mut NamedWriter<'_>) {
-    match written(value) {
+    put_by::<T::Codec, T>(value, out);
+}
+
+pub(super) fn put_by<C: MessageCodec<T>, T>(value: &T, out: &mut NamedWriter<'_>) {
+    match written::<C, T>(value) {
         Ok(bytes) => out.bytes(&bytes),
         Err(error) => out.fail(crate::wire::EncodeError::Failed(error.to_string().into())),
     }

@@ -11,6 +11,7 @@ mod coded;
 mod direct;
 mod error;
 mod ext;
+mod field_codec;
 mod fingerprint;
 mod id;
 mod key;
@@ -49,6 +50,7 @@ pub use self::{
         take_coded,
     },
     direct::{Directly, NotTravelling, TravelProbe},
+    field_codec::{CodedField, ViaCodec},
     id::{assert_protocol_apart, assert_unique_methods},
     keys::{ArchivedEq, ArchivedHash, ArchivedOrd, HashKey, OrdKey},
     named::{Arguments, BorrowedDefault, DefaultArgument, FromText, part_by, text},

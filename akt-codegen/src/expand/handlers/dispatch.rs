@@ -342,7 +342,16 @@ fn hook_body(block: &Block<'_>, hook: &Hook) -> TokenStream {
         syn::ReturnType::Type(_, ty) => ty.span(),
         syn::ReturnType::Default => Span::call_site(),
     };
-    let result = |call: TokenStream| at(span, quote!(#akt::HookResult::into_result(#call)));
+    let result = |call: TokenStream| {
+        let converted = match hook.method.signature.output {
+            syn::ReturnType::Default => call,
+            syn::ReturnType::Type(..) => quote!({
+                use #akt::NotBoxed as _;
+                #akt::HookProbe(#call).converted()
+            }),
+        };
+        at(span, quote!(#akt::HookResult::into_result(#converted)))
+    };
     if hook.method.is_async() {
         let result = result(quote!(#call.await));
         run_as(akt, None, &hook.method, &result)

@@ -52,6 +52,31 @@ pub(crate) fn option_items(block: &Block<'_>, handlers: &[Handler]) -> TokenStre
     }
 }
 
+/// Generates `Protocol::INLINE` and `Protocol::is_inline` if any handler is marked `inline`.
+pub(crate) fn inline(block: &Block<'_>, handlers: &[Handler]) -> Option<TokenStream> {
+    let protocol = block.protocol;
+    let arms: Vec<TokenStream> = handlers
+        .iter()
+        .filter(|handler| handler.dispatch_options.inline.is_some())
+        .map(|handler| {
+            let (conditions, variant) = (&handler.method.forwarded.conditions, &handler.variant);
+            quote!(#conditions #protocol::#variant { .. } => true,)
+        })
+        .collect();
+    (!arms.is_empty()).then(|| {
+        quote! {
+            const INLINE: ::core::primitive::bool = true;
+            #[inline]
+            fn is_inline(&self) -> ::core::primitive::bool {
+                match self {
+                    #(#arms)*
+                    _ => false,
+                }
+            }
+        }
+    })
+}
+
 /// Generates the match arm that gives a remote call its priority before it is deserialized.
 fn inbound_priority(block: &Block<'_>, configured: &[&Handler]) -> Option<TokenStream> {
     let (akt, protocol) = (block.akt, block.protocol);

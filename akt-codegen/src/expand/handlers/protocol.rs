@@ -79,6 +79,7 @@ pub(crate) fn implementation(block: &Block<'_>, handlers: &[Handler]) -> TokenSt
     );
     let (argument, shown) = (argument(block, handlers), shown(block, handlers));
     let (refused, gating) = (refused(block, handlers), gating(block, handlers));
+    let inline = options::inline(block, handlers);
     let names = handlers.iter().map(|handler| {
         let (conditions, variant) = (&handler.method.forwarded.conditions, &handler.variant);
         let name = &handler.name;
@@ -87,6 +88,7 @@ pub(crate) fn implementation(block: &Block<'_>, handlers: &[Handler]) -> TokenSt
     quote! {
         #head #akt::Protocol for #protocol_ty #clause {
             #option_items
+            #inline
             fn method(&self) -> &'static ::core::primitive::str {
                 match self {
                     #(#names,)*

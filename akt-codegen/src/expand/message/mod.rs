@@ -31,7 +31,7 @@ pub(crate) fn item(item: &TokenStream, model: &Message, valid: bool) -> TokenStr
         return item.clone();
     };
     let unbound = model.fields().iter().any(|field| field.unbound);
-    let bounds = unbound.then(|| explicit_bounds(akt));
+    let bounds = unbound.then(|| explicit_bounds(model));
     let copy = rkyv_input(input.clone(), model);
     let copy = quote! {
         #[rkyv(crate = #akt::rkyv, #(#hidden,)* attr(doc(hidden)) #bounds)]
@@ -133,13 +133,15 @@ fn with_conditions<'a>(outer: &TokenStream, fields: &'a [Field]) -> Vec<(TokenSt
 /// Returns the serializer bounds that replace per-field bounds. [`field_checks`] checks the fields
 /// once. Proving them in each of rkyv's impls would account for a third of a message's compile
 /// time.
-fn explicit_bounds(akt: &TokenStream) -> TokenStream {
+fn explicit_bounds(model: &Message) -> TokenStream {
+    let (akt, codecs) = (&model.akt, parameters::codec_bounds(model));
     quote! {
         , serialize_bounds(
             __S: #akt::rkyv::ser::Writer + #akt::rkyv::ser::Allocator,
             __S::Error: #akt::rkyv::rancor::Source,
+            #(#codecs,)*
         ),
-        deserialize_bounds(__D::Error: #akt::rkyv::rancor::Source),
+        deserialize_bounds(__D::Error: #akt::rkyv::rancor::Source #(, #codecs)*),
         bytecheck(bounds(
             __C: #akt::rkyv::validation::ArchiveContext,
             __C::Error: #akt::rkyv::rancor::Source,

@@ -3,7 +3,7 @@
 
 use proc_macro2::{Ident, Span, TokenStream, TokenTree};
 use quote::{ToTokens, quote};
-use syn::{GenericArgument, Generics, PathArguments, Type, TypeParam, parse_quote};
+use syn::{GenericArgument, Generics, PathArguments, Type, TypeParam, WherePredicate, parse_quote};
 
 use crate::expand::{codec, generics};
 use crate::model::message::Message;
@@ -16,7 +16,11 @@ pub(crate) fn described(model: &Message) -> Generics {
         return generics::sendable(&codec::generics(model));
     }
     let (mut data, mut marks, mut keys) = (TokenStream::new(), TokenStream::new(), Vec::new());
-    for field in model.fields() {
+    for field in model
+        .fields()
+        .into_iter()
+        .filter(|field| field.codec.is_none())
+    {
         let mut phantoms = TokenStream::new();
         data.extend(without_phantoms(field.ty.to_token_stream(), &mut phantoms));
         // A function pointer is `Sync` regardless of its return type.
@@ -41,6 +45,9 @@ pub(crate) fn described(model: &Message) -> Generics {
         quote!(#serializable #shared)
     };
     let mut described = generics::bounded_each(&model.generics, bounds);
+    for bound in codec_bounds(model) {
+        described.make_where_clause().predicates.push(bound);
+    }
     // Composite keys, such as `(T, u8)`, need a `where` clause.
     for key in &keys {
         let is_one = |parameter: &TypeParam| parameter.ident == key.ty;
@@ -53,6 +60,19 @@ pub(crate) fn described(model: &Message) -> Generics {
         }
     }
     described
+}
+
+/// Returns the bounds that a generic message needs for its fields that have a codec.
+pub(crate) fn codec_bounds(model: &Message) -> Vec<WherePredicate> {
+    if model.generics.params.is_empty() {
+        return Vec::new();
+    }
+    let akt = &model.akt;
+    let bounds = model.fields().into_iter().filter_map(|field| {
+        let (codec, ty) = (field.codec.as_ref()?, &field.ty);
+        Some(parse_quote!(#codec: #akt::MessageCodec<#ty>))
+    });
+    bounds.collect()
 }
 
 /// The key type of a map or set.

@@ -171,13 +171,17 @@ const _: () = {
             };
             __slot
                 .run_on_any_thread(async move {
-                    ::akt::__private::HookResult::into_result(
-                        Self::begin(
-                                self,
-                                <Ctx as ::akt::__private::ContextOf<Self>>::lent_mut(__ctx),
+                    ::akt::__private::HookResult::into_result({
+                        use ::akt::__private::NotBoxed as _;
+                        ::akt::__private::HookProbe(
+                                Self::begin(
+                                        self,
+                                        <Ctx as ::akt::__private::ContextOf<Self>>::lent_mut(__ctx),
+                                    )
+                                    .await,
                             )
-                            .await,
-                    )
+                            .converted()
+                    })
                 })
         }
         const HAS_STARTED: ::core::primitive::bool = true;

@@ -178,13 +178,17 @@ const _: () = {
                     };
                     __slot
                         .run_on_any_thread(async move {
-                            ::akt::__private::HookResult::into_result(
-                                Self::leaves(
-                                        self,
-                                        <Ctx as ::akt::__private::ContextOf<Self>>::lent_mut(__ctx),
+                            ::akt::__private::HookResult::into_result({
+                                use ::akt::__private::NotBoxed as _;
+                                ::akt::__private::HookProbe(
+                                        Self::leaves(
+                                                self,
+                                                <Ctx as ::akt::__private::ContextOf<Self>>::lent_mut(__ctx),
+                                            )
+                                            .await,
                                     )
-                                    .await,
-                            )
+                                    .converted()
+                            })
                         })
                 }
                 ::akt::__private::Moment::StateChange(before) => {

@@ -32,4 +32,8 @@ impl Door {
     pub fn o(&mut self) {}
     #[handler(in = "wide open", otherwise = "wait", priority = -1)]
     pub fn p(&mut self) {}
+    #[handler(inline, blocking)]
+    pub fn q(&mut self) {}
+    #[handler(inline, timeout = "1s")]
+    pub async fn r(&mut self) {}
 }

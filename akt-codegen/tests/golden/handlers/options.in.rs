@@ -19,6 +19,6 @@ impl rooms::Door {
         true
     }
 
-    #[handler(priority = 0)]
+    #[handler(priority = 0, inline)]
     pub fn plain(&self) {}
 }

@@ -197,6 +197,14 @@ const _: () = {
                 _ => ::akt::__private::Manner::PLAIN,
             }
         }
+        const INLINE: ::core::primitive::bool = true;
+        #[inline]
+        fn is_inline(&self) -> ::core::primitive::bool {
+            match self {
+                __DoorProtocol::Plain { .. } => true,
+                _ => false,
+            }
+        }
         fn method(&self) -> &'static ::core::primitive::str {
             match self {
                 __DoorProtocol::Unlock { .. } => "unlock",

@@ -217,7 +217,13 @@ const _: () = {
             __ctx: &'__a mut ::akt::__private::Ctx<Self>,
             __slot: ::akt::__private::HookSlot<'__a>,
         ) -> ::akt::__private::Step<'__a> {
-            __slot.done(::akt::__private::HookResult::into_result(Self::begin(self)))
+            __slot
+                .done(
+                    ::akt::__private::HookResult::into_result({
+                        use ::akt::__private::NotBoxed as _;
+                        ::akt::__private::HookProbe(Self::begin(self)).converted()
+                    }),
+                )
         }
         const HAS_STOP: ::core::primitive::bool = true;
         fn stop<'__a>(

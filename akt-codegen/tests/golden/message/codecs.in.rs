@@ -8,3 +8,10 @@ pub struct Note {
 pub enum Shape<T: Message> {
     Round(T),
 }
+
+#[message]
+pub struct Stamped<T> {
+    id: u32,
+    #[message(codec = json)]
+    value: T,
+}

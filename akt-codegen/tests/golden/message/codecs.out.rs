@@ -122,3 +122,187 @@ where
         ::akt::__private::take_coded(__input)
     }
 }
+const _: () = {
+    struct __Inner<T: ::core::marker::Send + 'static>(
+        ::akt::__private::Travels<u32>,
+        ::akt::__private::Travels<
+            <T as ::akt::__private::ViaCodec<::akt::__private::Json>>::Sent,
+        >,
+    )
+    where
+        ::akt::__private::Json: ::akt::__private::MessageCodec<T>;
+};
+pub struct Stamped<T> {
+    id: u32,
+    value: T,
+}
+const _: () = {
+    use ::core::marker::Sized;
+    #[derive(
+        ::akt::__private::rkyv::Archive,
+        ::akt::__private::rkyv::Serialize,
+        ::akt::__private::rkyv::Deserialize
+    )]
+    #[rkyv(
+        crate = ::akt::__private::rkyv,
+        archived = __ArchivedStamped,
+        resolver = __StampedResolver,
+        attr(doc(hidden)),
+        serialize_bounds(
+            __S:::akt::__private::rkyv::ser::Writer+::akt::__private::rkyv::ser::Allocator,
+            __S::Error:::akt::__private::rkyv::rancor::Source,
+            ::akt::__private::Json:::akt::__private::MessageCodec<T>,
+        ),
+        deserialize_bounds(
+            __D::Error:::akt::__private::rkyv::rancor::Source,
+            ::akt::__private::Json:::akt::__private::MessageCodec<T>
+        ),
+        bytecheck(
+            bounds(
+                __C:::akt::__private::rkyv::validation::ArchiveContext,
+                __C::Error:::akt::__private::rkyv::rancor::Source,
+            )
+        )
+    )]
+    #[::akt::__private::for_derives]
+    pub struct Stamped<T> {
+        #[rkyv(omit_bounds)]
+        id: u32,
+        #[rkyv(omit_bounds)]
+        #[rkyv(
+            with = <T
+            as::akt::__private::ViaCodec<::akt::__private::Json>>::Writer<::akt::__private::Directly<true>>
+        )]
+        value: T,
+    }
+    #[automatically_derived]
+    impl<T: ::core::marker::Send + 'static> ::core::cmp::PartialEq
+    for __ArchivedStamped<T>
+    where
+        ::akt::__private::Json: ::akt::__private::MessageCodec<T>,
+        for<'__r> Stamped<T>: ::akt::__private::ArchivedEq<'__r, Self>,
+    {
+        #[inline]
+        fn eq(&self, other: &Self) -> ::core::primitive::bool {
+            <Stamped<T> as ::akt::__private::ArchivedEq<'_, Self>>::same(self, other)
+        }
+    }
+    #[automatically_derived]
+    impl<T: ::core::marker::Send + 'static> ::core::cmp::Eq for __ArchivedStamped<T>
+    where
+        ::akt::__private::Json: ::akt::__private::MessageCodec<T>,
+        for<'__r> Stamped<T>: ::akt::__private::ArchivedEq<'__r, Self>,
+    {}
+    #[automatically_derived]
+    impl<T: ::core::marker::Send + 'static> ::core::hash::Hash for __ArchivedStamped<T>
+    where
+        ::akt::__private::Json: ::akt::__private::MessageCodec<T>,
+        for<'__r> Stamped<T>: ::akt::__private::ArchivedHash<'__r, Self>,
+    {
+        #[inline]
+        fn hash<__H: ::core::hash::Hasher>(&self, state: &mut __H) {
+            <Stamped<T> as ::akt::__private::ArchivedHash<'_, Self>>::feed(self, state);
+        }
+    }
+    #[automatically_derived]
+    impl<T: ::core::marker::Send + 'static> ::core::cmp::PartialOrd
+    for __ArchivedStamped<T>
+    where
+        ::akt::__private::Json: ::akt::__private::MessageCodec<T>,
+        for<'__r> Stamped<T>: ::akt::__private::ArchivedOrd<'__r, Self>,
+    {
+        #[inline]
+        fn partial_cmp(
+            &self,
+            other: &Self,
+        ) -> ::core::option::Option<::core::cmp::Ordering> {
+            ::core::option::Option::Some(::core::cmp::Ord::cmp(self, other))
+        }
+    }
+    #[automatically_derived]
+    impl<T: ::core::marker::Send + 'static> ::core::cmp::Ord for __ArchivedStamped<T>
+    where
+        ::akt::__private::Json: ::akt::__private::MessageCodec<T>,
+        for<'__r> Stamped<T>: ::akt::__private::ArchivedOrd<'__r, Self>,
+    {
+        #[inline]
+        fn cmp(&self, other: &Self) -> ::core::cmp::Ordering {
+            <Stamped<T> as ::akt::__private::ArchivedOrd<'_, Self>>::order(self, other)
+        }
+    }
+};
+#[automatically_derived]
+impl<T: ::core::marker::Send + 'static> ::akt::__private::Schema for Stamped<T>
+where
+    ::akt::__private::Json: ::akt::__private::MessageCodec<T>,
+{
+    fn describe(__schema: &mut ::akt::__private::SchemaWriter) {
+        __schema
+            .structure(
+                ::core::concat!(::core::env!("CARGO_PKG_NAME"), ".", "Stamped"),
+                |__fields| {
+                    __fields.field("id", ::akt::__private::part_of::<u32>());
+                    __fields
+                        .field(
+                            "value",
+                            ::akt::__private::part_of::<
+                                <T as ::akt::__private::ViaCodec<
+                                    ::akt::__private::Json,
+                                >>::Sent,
+                            >(),
+                        );
+                },
+            );
+    }
+    fn put(&self, __out: &mut ::akt::__private::NamedWriter<'_>) {
+        let Self { id: __part0, value: __part1 } = self;
+        __out
+            .structure(
+                1,
+                |__parts| {
+                    __parts.part("id", __part0, ::akt::__private::part_of::<u32>());
+                    __parts
+                        .part(
+                            "value",
+                            __part1,
+                            ::akt::__private::part_by::<
+                                <T as ::akt::__private::ViaCodec<
+                                    ::akt::__private::Json,
+                                >>::Writer<::akt::__private::Directly<true>>,
+                                _,
+                            >(),
+                        );
+                },
+            );
+    }
+    fn take(
+        __input: &mut ::akt::__private::NamedReader<'_>,
+    ) -> ::core::result::Result<Self, ::akt::__private::NamedError> {
+        let mut __parts = __input.structure(1)?;
+        ::core::result::Result::Ok(Self {
+            id: __parts
+                .part(
+                    "id",
+                    ::core::option::Option::None,
+                    ::akt::__private::part_of::<u32>(),
+                )?,
+            value: __parts
+                .part(
+                    "value",
+                    ::core::option::Option::None,
+                    ::akt::__private::part_by::<
+                        <T as ::akt::__private::ViaCodec<
+                            ::akt::__private::Json,
+                        >>::Writer<::akt::__private::Directly<true>>,
+                        _,
+                    >(),
+                )?,
+        })
+    }
+}
+#[automatically_derived]
+impl<T: ::core::marker::Send + 'static> ::akt::__private::Message for Stamped<T> {
+    const NAME: &'static ::core::primitive::str = ::core::concat!(
+        ::core::env!("CARGO_PKG_NAME"), ".", "Stamped"
+    );
+}

@@ -13,7 +13,6 @@ use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use crate::actor::call::deadline::Deadline;
-use crate::actor::call::latency::{Expect, Measured, Method};
 use crate::actor::call::message_context::is_gated;
 use crate::actor::call::message_context::{MessageContext, is_set};
 use crate::actor::cell::current::{self, Poller};
@@ -123,10 +122,10 @@ impl<'a, P: Protocol + Send, T: Send + 'static, E: Send + 'static> Call<'a, P, T
     /// # Cancellation
     /// If the future is dropped before it completes, nothing is sent.
     pub async fn send(self) -> Result<(), TellError<P>> {
-        self.target
-            .deliver_waiting(self.message)
-            .await
-            .map_err(|unsent| self.target.dead(unsent))
+        match self.target.send_waiting(self.message, true).await {
+            Ok(()) => Ok(()),
+            Err(unsent) => Err(self.target.dead(unsent)),
+        }
     }
 
     /// Sets a timeout for the ask, which includes any wait for capacity.
@@ -145,33 +144,18 @@ impl<'a, P: Protocol + Send, T: Send + 'static, E: Send + 'static> Call<'a, P, T
     /// Sends the message and returns a future for the reply.
     #[inline]
     fn ask(self) -> Ask<T, E> {
-        let method = Method::at((self.reply as *const ()).addr());
         // An actor run inline would inherit the caller's message context.
-        match method.expect() {
-            Expect::Quick if !is_set() => {
-                let target = self.target;
-                let (mut ask, lent) = dispatch::lend(|| self.ask_plainly());
-                match lent {
-                    Some(lent) if target.is_taken_by(lent) => ask.lent = Some((lent, method)),
-                    // The caller must not run any other actor that the delivery scheduled.
-                    Some(lent) => dispatch::let_go(lent),
-                    None => {}
-                }
-                ask
+        if const { P::INLINE } && self.message.is_inline() && !is_set() {
+            let target = self.target;
+            let (mut ask, lent) = dispatch::lend(|| self.ask_within(false));
+            match lent {
+                Some(lent) if target.is_taken_by(lent) => ask.lent = Some(lent),
+                // The caller must not run any other actor that the delivery scheduled.
+                Some(lent) => dispatch::let_go(lent),
+                None => {}
             }
-            Expect::Unknown => {
-                let measured = Measured::begin(method);
-                let mut ask = self.ask_plainly();
-                ask.rare().measured = Some(measured);
-                ask
-            }
-            Expect::Quick | Expect::Slow => self.ask_plainly(),
+            return ask;
         }
-    }
-
-    /// Like [`Call::ask`], but never runs the actor inline.
-    #[inline]
-    fn ask_plainly(self) -> Ask<T, E> {
         self.ask_within(false)
     }
 
@@ -191,7 +175,7 @@ impl<'a, P: Protocol + Send, T: Send + 'static, E: Send + 'static> Call<'a, P, T
         };
         let inside = current::is_inside();
         let mut reentrant = false;
-        if P::MANNERS || P::DECLARED {
+        if const { P::MANNERS || P::DECLARED } {
             let (message, manner) = self.target.manner_of(self.message);
             self.message = message;
             reentrant = inside && manner.reentrant;
@@ -222,8 +206,6 @@ struct AskExtras {
     limit: Option<Deadline>,
     /// Replaces `Ask::target` for an actor that can be reactivated.
     slot: Option<Arc<dyn Activations>>,
-    /// Set while the method's latency is being measured.
-    measured: Option<Measured>,
 }
 
 impl<P: Protocol, T, E> fmt::Debug for Call<'_, P, T, E> {
@@ -290,14 +272,12 @@ impl Sending {
 /// context](crate::actor::Ctx::is_abandoned).
 ///
 /// # Threads
-/// The first poll may run the handler inline on the polling thread. This requires that the actor
-/// was idle, that the method has been replying within microseconds, and that the caller is an actor
-/// or a task on the runtime where the actor's system has multiple workers.
+/// The handler runs on one of its system's workers. It does not see the caller's `task_local!`
+/// values or spans, and does not delay the caller's `timeout` or `select!`.
 ///
-/// An external timeout such as `tokio::time::timeout` or `select!` then takes effect only after the
-/// handler yields. An ask with its own [`timeout`](Call::timeout) never runs inline. An inline
-/// handler can see the caller's `task_local!` values and tracing spans. A manual `poll`
-/// implementation deadlocks if it polls the ask while holding a lock that the handler takes.
+/// The exception is a `#[handler(inline)]`, which the first poll may run like a function call if
+/// the actor is idle. It then shares the caller's task-locals, and the caller's timeouts take
+/// effect only after it yields. An ask with its own [`timeout`](Call::timeout) never runs inline.
 ///
 /// # Deadlocks
 /// An ask from a handler or hook of an actor or grain cannot complete if its target waits, directly
@@ -308,13 +288,24 @@ impl Sending {
 #[must_use = "a reply must be awaited; use `.tell()` to send without waiting for one"]
 pub struct Ask<T, E = Infallible> {
     receiver: Receiver<T, E>,
-    /// The actor that the first poll may run inline, and the method called.
-    lent: Option<(InlineTicket, Method)>,
+    /// The actor that the first poll may run inline.
+    lent: Option<InlineTicket>,
     /// The target of an actor's ask, kept until the ask has to wait.
     target: Option<AnyRef>,
     /// Set once an actor's ask has to wait.
     waiter: Option<Arc<Waiter>>,
     rare: Option<Box<AskExtras>>,
+}
+
+/// Runs the ticket's actor on this stack, or else hands it to the workers.
+fn run_inline(lent: InlineTicket, cx: &Context<'_>) {
+    let poller = current::poller(cx.waker());
+    // The budget makes a caller that asks in a loop yield now and then.
+    if poller != Poller::Other && !is_set() && dispatch::consume_budget() {
+        dispatch::help(lent, (poller == Poller::Outsider).then(|| cx.waker()));
+    } else {
+        dispatch::let_go(lent);
+    }
 }
 
 impl<T, E> Future for Ask<T, E> {
@@ -323,23 +314,10 @@ impl<T, E> Future for Ask<T, E> {
     #[inline]
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
         // An actor that has replied may already be reserved for inline execution by another caller.
-        if self.receiver.is_done() {
-            self.lent = None;
-        }
-        if let Some((lent, method)) = self.lent {
-            let poller = current::poller(cx.waker());
-            let is_long = dispatch::has_to_yield();
-            if is_long && poller == Poller::Outsider {
-                cx.waker().wake_by_ref();
-                return Poll::Pending;
-            }
-            self.lent = None;
-            let outsider = (poller == Poller::Outsider).then(|| cx.waker());
-            if is_long || poller == Poller::Other || is_set() {
-                dispatch::let_go(lent);
-            } else {
-                method.answering(|| dispatch::help(lent, outsider));
-            }
+        if let Some(lent) = self.lent.take()
+            && !self.receiver.is_done()
+        {
+            run_inline(lent, cx);
         }
         if self.rare.is_some() || self.waiter.is_some() {
             return self.poll_rare(cx);
@@ -390,7 +368,6 @@ impl<T, E> Ask<T, E> {
                 reentrant: false,
                 limit: None,
                 slot: None,
-                measured: None,
             })
         })
     }
@@ -446,9 +423,6 @@ impl<T, E> Ask<T, E> {
         let polled = self.poll_receiver(cx);
         if polled.is_pending() {
             return self.waits(cx);
-        }
-        if let Some(measured) = self.rare.as_ref().and_then(|rare| rare.measured.as_ref()) {
-            measured.end();
         }
         #[cfg(not(akt_shuttle))]
         if let Some(AskExtras {

@@ -22,8 +22,8 @@ use crate::base::time::{self, Instant};
 ///
 /// A handler's tells, asks, timers, pipes and requests, including their callbacks, inherit the
 /// context of the current message. An ask fails with [`Timeout`](crate::actor::AskError::Timeout)
-/// at the deadline. Messages without a context have no overhead. Contexts also propagate to other
-/// nodes.
+/// at the deadline. Timers and schedules do not inherit the deadline. Messages without a context
+/// have no overhead. Contexts also propagate to other nodes.
 ///
 /// Clones are cheap and share their data.
 ///
@@ -216,6 +216,15 @@ impl MessageContext {
     #[doc(hidden)]
     pub fn is_late(&self) -> bool {
         self.is_expired()
+    }
+
+    /// Returns the current context for work that starts later, which outlives the deadline.
+    pub(crate) fn for_timer() -> Option<Self> {
+        let mut context = Self::current()?.handed_on();
+        if context.0.deadline.is_some() {
+            Arc::make_mut(&mut context.0).deadline = None;
+        }
+        Some(context)
     }
 
     /// Sets the message's expiry.

@@ -3,7 +3,6 @@
 pub(super) mod ask;
 mod deadline;
 pub(super) mod expiry;
-pub(super) mod latency;
 pub(crate) mod message_context;
 #[cfg_attr(
     not(feature = "remote"),

@@ -89,7 +89,7 @@ pub(crate) fn is_sampled(context: &MessageContext) -> Option<bool> {
 
 /// Returns the context for a periodic timer. It leaves the trace, which would otherwise never end.
 pub(crate) fn periodic_context() -> Option<MessageContext> {
-    let context = MessageContext::current()?;
+    let context = MessageContext::for_timer()?;
     let is_traced = tracer().is_some() && is_sampled(&context).is_some();
     Some(if is_traced {
         context.untraced()

@@ -104,12 +104,14 @@ pub(crate) struct Entered(*const Base);
 
 impl Entered {
     /// Enters a turn. The actor must outlive the guard.
+    #[inline]
     pub(crate) fn new(actor: NonNull<Base>) -> Self {
         Self(ACTOR.replace(actor.as_ptr()))
     }
 }
 
 impl Drop for Entered {
+    #[inline]
     fn drop(&mut self) {
         ACTOR.set(self.0);
     }

@@ -1,42 +1,37 @@
-//! Delivers owned messages: signals, remote calls, messages with a context and deferred messages.
-//! `turn.rs` handles ordinary messages straight from the mailbox, without an extra move.
+//! Delivers type-erased messages: signals, remote calls, messages with a context, observed and
+//! deferred messages. `turn.rs` handles ordinary messages straight from the mailbox.
 //!
 //! # Soundness
 //!
 //! The turn calls into this module only when no future is parked, so the state and context are free
-//! and each step borrows them afresh. [`Turn::dispatch`] passes both to the handler along with the
-//! slot for its future. A parked future keeps the borrows, and the code that follows touches
+//! and each step borrows them afresh. [`Turn::run_handler`] passes both to the handler along with
+//! the slot for its future. A parked future keeps the borrows, and the code that follows touches
 //! neither. A callback ([`Turn::call`]) gets no slot, so its borrows end when it returns.
 //!
 //! The turn owns the message, which is no longer in mailbox memory. If the handler panics, dropping
 //! the message fails the ask, unwinding ends the borrows, and `Turn::panicked` drops any future
 //! that was parked before the panic.
 
-use std::sync::atomic::Ordering::Relaxed;
-
+use super::Parts;
 use super::future::Slot;
+use super::message::AnyMessage;
 use super::turn::Turn;
 use super::waker::waker;
-use super::{Activity, Body};
 use crate::actor::call::message_context::{MessageContext, Scope};
-use crate::actor::cell::deadlock::refused::drop_refused;
 use crate::actor::cell::log;
 use crate::actor::cell::pending::deferred::{Deferred, Origin};
-use crate::actor::context::Ctx;
 use crate::actor::dead_letter::{DeadLetter, DeadLetterReason};
-use crate::actor::durable::{Access, ENVELOPE, is_durable};
+use crate::actor::durable::{Access, ENVELOPE};
 use crate::actor::error::AskFault;
 use crate::actor::message::Signal;
-use crate::actor::remoting::codec::{Remoting, decode_inbound};
+use crate::actor::options::HandlerOptions;
+use crate::actor::remoting::codec::decode_into;
 use crate::actor::reply::{refused, unhandled};
-use crate::actor::traits::{Actor, Protocol};
-use crate::base::panic::contain;
 
-#[allow(unsafe_code)]
-impl<A: Actor> Turn<A> {
-    /// Handles a message that is not a plain local call.
+impl Turn {
+    /// Handles a message that cannot take the fast path.
     #[inline(never)]
-    pub(super) fn special(&mut self, message: A::Protocol, room: Option<u64>) {
+    pub(super) fn special(&mut self, message: &mut dyn AnyMessage, room: Option<u64>) {
         if message.signal().is_some() {
             self.tell(message, Origin::default());
         } else {
@@ -45,7 +40,8 @@ impl<A: Actor> Turn<A> {
     }
 
     /// Handles a termination or timer signal.
-    fn tell(&mut self, message: A::Protocol, origin: Origin) {
+    #[allow(unsafe_code)]
+    fn tell(&mut self, message: &mut dyn AnyMessage, origin: Origin) {
         let Some(signal) = message.signal() else {
             return;
         };
@@ -53,8 +49,8 @@ impl<A: Actor> Turn<A> {
             Signal::Timer(number) => Some(*number),
             Signal::Terminated(_) => None,
         };
-        if A::Protocol::MANNERS && self.tells_later(timer, origin) {
-            let kept = self.keep(message, origin);
+        if self.vtable().has_options && self.tells_later(timer, origin) {
+            let kept = self.keep(message.boxed(), origin);
             return self.put_behind(kept);
         }
         if let Some(number) = timer {
@@ -67,67 +63,45 @@ impl<A: Actor> Turn<A> {
     }
 
     /// Delivers a deferred message, unless it is a tick of a canceled timer.
-    pub(super) fn deliver_kept(&mut self, kept: Deferred<A::Protocol>) {
-        let Deferred { message, origin } = kept;
+    pub(super) fn deliver_kept(&mut self, kept: Deferred) {
+        let Deferred {
+            mut message,
+            origin,
+        } = kept;
         if message.signal().is_some() {
-            return self.tell(message, origin);
+            self.tell(&mut *message, origin);
+        } else if origin.timer != 0 && !self.still_rings(origin.timer) {
+            message.discard();
+        } else {
+            self.deliver(&mut *message, origin);
         }
-        if origin.timer != 0 && !self.still_rings(origin.timer) {
-            // User destructors may panic.
-            contain(|| drop(message));
-            return;
-        }
-        self.deliver(message, origin);
     }
 
-    /// Handles an owned message, or defers or rejects it.
-    pub(super) fn deliver(&mut self, message: A::Protocol, origin: Origin) {
-        if self.engine().observed && self.is_refused(&message) {
+    /// Handles a message, or defers or rejects it.
+    fn deliver(&mut self, message: &mut dyn AnyMessage, origin: Origin) {
+        if self.engine().observed && self.is_refused(message) {
             self.give_room(origin.room);
-            return drop_refused(message);
+            // Its caller already has the error.
+            return message.discard();
         }
-        let mut message = match message.uncarry().or_else(remote_context) {
-            Ok((message, context)) if context.has_expired() => {
+        if let Some(context) = take_context(message) {
+            if context.has_expired() {
                 return self.expired(message, &origin);
             }
-            Ok((message, context)) => {
-                self.rare().context = Some(*context);
-                self.engine().carries = true;
-                message
-            }
-            Err(message) => message,
-        };
-        if A::Protocol::MANNERS {
-            // A remote call must be decoded before its handler options are known.
-            let mut options = None;
-            message = match message.into_inbound() {
-                Ok(call) if const { is_durable::<A>() } && call.method == ENVELOPE => {
-                    options = Some(self.envelope_options(&call));
-                    A::Protocol::from_inbound(call)
-                }
-                Ok(call) => {
-                    // SAFETY: no future is parked; the borrow ends before the decoded message is
-                    // handled.
-                    let ctx = unsafe { &mut (*self.body()).ctx };
-                    let Some(decoded) = decode_inbound::<A>(*call, ctx) else {
-                        self.give_room(origin.room);
-                        return self.drop_context();
-                    };
-                    decoded
-                }
-                Err(message) => message,
+            self.rare().context = Some(context);
+            self.engine().carries = true;
+        }
+        if self.vtable().has_options {
+            let Some(options) = self.options_of(message) else {
+                self.give_room(origin.room);
+                return self.drop_context();
             };
-            let manner = match options {
-                Some(options) => options,
-                None => message.manner(),
-            };
-            if !self.admits(manner, origin.place) || self.is_late(manner, origin.place) {
+            if !self.admits(options, origin.place) || self.is_late(options, origin.place) {
                 if let Some(context) = self.rare().context.take() {
-                    message = message.carry(Box::new(context));
+                    message.set_context(Box::new(context));
                 }
                 self.drop_context();
-                self.put_aside(message, manner, origin);
-                return;
+                return self.put_aside(message.boxed(), options, origin);
             }
         }
         self.give_room(origin.room);
@@ -142,6 +116,19 @@ impl<A: Actor> Turn<A> {
         }
     }
 
+    /// Returns the handler's options. That requires decoding a remote call, which may fail.
+    fn options_of(&mut self, message: &mut dyn AnyMessage) -> Option<HandlerOptions> {
+        match message.take_inbound() {
+            Some(call) if self.vtable().is_durable() && call.method == ENVELOPE => {
+                let options = self.envelope_options(&call);
+                message.set_inbound(call);
+                Some(options)
+            }
+            Some(call) => decode_into(message, *call, self.base()).then(|| message.options()),
+            None => Some(message.options()),
+        }
+    }
+
     /// Sets the context of the message that is handled, if it carries one.
     pub(super) fn scope(&mut self) -> Option<Scope> {
         if !self.engine().carries {
@@ -153,10 +140,10 @@ impl<A: Actor> Turn<A> {
 
     /// Dead-letters a message whose deadline has passed.
     #[cold]
-    fn expired(&mut self, message: A::Protocol, origin: &Origin) {
+    fn expired(&mut self, message: &mut dyn AnyMessage, origin: &Origin) {
         self.give_room(origin.room);
         let method = message.method();
-        refused(AskFault::Timeout, || drop(message));
+        refused(AskFault::Timeout, || message.clear());
         let base = self.base();
         let letter = DeadLetter::new(base.path(), base.uid, method, DeadLetterReason::Expired);
         base.services().dead_letter(letter);
@@ -170,70 +157,48 @@ impl<A: Actor> Turn<A> {
     }
 
     /// Passes a message to its handler.
-    fn dispatch(&mut self, message: A::Protocol) {
-        if const { is_durable::<A>() } {
-            let Some(message) = self.admit(message) else {
-                let base = self.base();
-                return base.processed.store(base.processed() + 1, Relaxed);
-            };
-            let _gated = self.enter_step();
-            self.run_handler(message);
-            if self.pending().is_none() {
-                drop(self.end_step(Ok(())));
-            }
-        } else {
-            self.run_handler(message);
+    fn dispatch(&mut self, message: &mut dyn AnyMessage) {
+        if !self.vtable().is_durable() {
+            return self.run_handler(message);
+        }
+        if !self.admit(message) {
+            return self.begin_message();
+        }
+        let _gated = self.enter_step();
+        self.run_handler(message);
+        if self.pending().is_none() {
+            drop(self.end_step(Ok(())));
         }
     }
 
-    /// Decodes a remote call as the actor would, so that its method and arguments are known.
-    fn decoded(&mut self, message: A::Protocol) -> Option<A::Protocol> {
-        let mut decoded = None;
-        match message.into_inbound() {
-            Ok(call) => self.with_state(|_, ctx| decoded = decode_inbound(*call, ctx)),
-            Err(message) => decoded = Some(message),
-        }
-        decoded
-    }
-
-    fn run_handler(&mut self, mut message: A::Protocol) {
-        let engine = self.engine();
-        engine.activity = Activity::Message;
+    fn run_handler(&mut self, message: &mut dyn AnyMessage) {
+        self.begin_message();
+        let (vtable, engine) = (self.vtable(), self.engine());
         let mut running = None;
         // A message with a context may belong to a trace.
         if engine.observed || (cfg!(feature = "opentelemetry") && engine.carries) {
-            if const { <A::Remoting as Remoting>::REMOTE && !is_durable::<A>() } {
-                let Some(decoded) = self.decoded(message) else {
-                    let base = self.base();
-                    return base.processed.store(base.processed() + 1, Relaxed);
-                };
-                message = decoded;
+            // The method and arguments of a remote call are not known until it is decoded.
+            if vtable.remote
+                && let Some(call) = message.take_inbound()
+                && !decode_into(message, *call, self.base())
+            {
+                return;
             }
-            running = self.observe(&message);
-            if const { is_durable::<A>() } {
+            running = self.observe(message);
+            if vtable.is_durable() {
                 self.trace_step(running.as_ref());
             }
         }
-        let base = self.base();
-        base.processed.store(base.processed() + 1, Relaxed);
         let waker = waker(self.base_ptr());
-        // SAFETY: no future is parked, and the last reference to the engine has ended: the whole
-        // body is free until the handler has it. The context reaches the engine by itself, so
-        // `engine` is not used after the state was looked up.
-        let Body {
-            state,
-            ctx,
-            pending: place,
-            engine,
-            ..
-        } = unsafe { &mut *self.body() };
-        // SAFETY: the flag belongs to this cell.
-        let Some(actor) = (unsafe { state.get(&engine.present) }) else {
+        let Some((parts, pending)) = self.parts() else {
             drop(running);
             return self.without_state(message);
         };
-        let step = actor.dispatch(message, ctx, Slot::new(place, &waker));
-        drop(step);
+        drop((vtable.dispatch)(
+            parts,
+            message,
+            Slot::new(pending, &waker),
+        ));
         if let Some(running) = running {
             self.polled_first(running);
         }
@@ -242,8 +207,7 @@ impl<A: Actor> Turn<A> {
     /// Dead-letters a message for an actor without state. This is a fallback: no messages should be
     /// handled in such a phase.
     #[cold]
-    #[inline(never)]
-    pub(super) fn without_state(&self, message: A::Protocol) {
+    fn without_state(&self, message: &mut dyn AnyMessage) {
         let base = self.base();
         log::error(
             &base.path(),
@@ -252,41 +216,32 @@ impl<A: Actor> Turn<A> {
         );
         let reason = DeadLetterReason::LeftInMailbox;
         let letter = DeadLetter::new(base.path(), base.uid, message.method(), reason);
-        unhandled(|| drop(message));
+        unhandled(|| message.clear());
         base.services().dead_letter(letter);
     }
 
     /// Runs a callback in the actor.
-    pub(super) fn call(&mut self, run: impl FnOnce(&mut A, &mut Ctx<A>)) {
-        if const { is_durable::<A>() } {
+    pub(super) fn call(&mut self, run: impl FnOnce(Parts<'_>)) {
+        let is_durable = self.vtable().is_durable();
+        let _gated = is_durable.then(|| {
             self.begin_step(Access::Write);
-            let _gated = self.enter_step();
-            self.with_state(run);
-            drop(self.end_step(Ok(())));
-        } else {
-            self.with_state(run);
+            self.enter_step()
+        });
+        if let Some((parts, _)) = self.parts() {
+            run(parts);
         }
-    }
-
-    /// Borrows the state and the context. No future may be parked.
-    pub(super) fn with_state(&mut self, run: impl FnOnce(&mut A, &mut Ctx<A>)) {
-        assert!(self.pending().is_none(), "invariant: no future is parked");
-        // SAFETY: as in `dispatch`.
-        let Body {
-            state, ctx, engine, ..
-        } = unsafe { &mut *self.body() };
-        // SAFETY: the flag belongs to this cell.
-        if let Some(actor) = unsafe { state.get(&engine.present) } {
-            run(actor, ctx);
+        if is_durable {
+            drop(self.end_step(Ok(())));
         }
     }
 }
 
-/// Like [`Protocol::uncarry`], for the context of a call from another node.
-fn remote_context<P: Protocol>(message: P) -> Result<(P, Box<MessageContext>), P> {
-    let call = message.into_inbound()?;
-    match call.context() {
-        Some(context) => Ok((P::from_inbound(call), Box::new(context))),
-        None => Err(P::from_inbound(call)),
-    }
+/// Detaches the context of a local message, or reads that of a remote call.
+fn take_context(message: &mut dyn AnyMessage) -> Option<MessageContext> {
+    let Some(call) = message.take_inbound() else {
+        return message.take_context().map(|context| *context);
+    };
+    let context = call.context();
+    message.set_inbound(call);
+    context
 }

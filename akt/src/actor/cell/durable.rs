@@ -1,25 +1,26 @@
 //! Runs a durable actor's handlers as steps, and reloads its state when a step is lost.
-//!
-//! Callers check `is_durable` in a `const` block, so none of this is compiled for other actors.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use super::future::Outcome;
+use super::message::AnyMessage;
 use super::observation::{CommitTrace, Running};
 use super::turn::{Attend, Turn};
-use super::{Activity, HookSlot, Phase, Start, Step, log};
+use super::vtable::DurableVTable;
+use super::{Activity, HookSlot, Parts, Phase, Start, Step, log};
 use crate::actor::context::Ctx;
 use crate::actor::durable::ticket::{Gated, Ticket};
-use crate::actor::durable::{Access, ENVELOPE, Gate, Status, StoreError, StoreErrorKind};
+use crate::actor::durable::{
+    Access, ENVELOPE, Gate, Status, StoreError, StoreErrorKind, StoredState,
+};
 use crate::actor::error::AskFault;
 use crate::actor::options::HandlerOptions;
 use crate::actor::refs::any::AnyRef;
 use crate::actor::refs::target::StopKind;
-use crate::actor::remoting::codec::{WireProtocol, decode_inbound};
+use crate::actor::remoting::codec::decode_into;
 use crate::actor::remoting::transport::InboundCall;
 use crate::actor::reply::refused;
-use crate::actor::traits::{Actor, Protocol};
 use crate::actor::{DeadLetter, DeadLetterReason};
 use crate::base::limits::STORE_RETRY;
 use crate::base::time;
@@ -36,7 +37,7 @@ pub(super) struct Session {
     trace: Option<Box<CommitTrace>>,
 }
 
-impl<A: Actor> Ctx<A> {
+impl<A> Ctx<A> {
     #[cfg(feature = "persistence")]
     pub(crate) fn gate(&mut self) -> Option<Arc<dyn Gate>> {
         Some(Arc::clone(&self.rare_of_cell().1.session.as_ref()?.gate))
@@ -44,21 +45,19 @@ impl<A: Actor> Ctx<A> {
 }
 
 /// Starts loading the state, as a hook that precedes the start hook.
-pub(super) fn recover<'a, A: Actor>(
-    actor: &'a mut A,
-    ctx: &mut Ctx<A>,
+pub(super) fn recover<'a>(
+    durability: &DurableVTable,
+    parts: Parts<'a>,
     slot: HookSlot<'a>,
 ) -> Step<'a> {
-    let Some(durability) = A::DURABILITY else {
-        return slot.done(Ok(()));
-    };
+    let (actor, ctx) = parts.untyped();
     let me = AnyRef::borrow(ctx.base_ptr());
     let session = &mut ctx.rare_of_cell().1.session;
     let gate = match (durability.open)(me, session.take().map(|previous| previous.gate)) {
         Ok(gate) => gate,
         Err(error) => return slot.done(Err(error.into())),
     };
-    let recovery = Arc::clone(&gate).recover((durability.state)(actor));
+    let recovery = Arc::clone(&gate).recover((durability.stored)(actor));
     *session = Some(Box::new(Session {
         gate,
         open: None,
@@ -68,13 +67,19 @@ pub(super) fn recover<'a, A: Actor>(
     slot.run_on_any_thread(async move { Ok(recovery.await?) })
 }
 
-impl<A: Actor> Turn<A> {
+impl Turn {
     fn session(&mut self) -> Option<&mut Session> {
         self.rare_if_any()?.session.as_deref_mut()
     }
 
     fn gate(&mut self) -> Option<Arc<dyn Gate>> {
         Some(Arc::clone(&self.session()?.gate))
+    }
+
+    /// Borrows the stored fields. No future may be parked.
+    fn stored(&mut self) -> Option<&mut dyn StoredState> {
+        let stored = self.vtable().durable.as_ref()?.stored;
+        Some(stored(self.parts()?.0.untyped().0))
     }
 
     fn ticket(&mut self) -> Option<Ticket> {
@@ -91,13 +96,15 @@ impl<A: Actor> Turn<A> {
     }
 
     pub(super) fn begin_step(&mut self, access: Access) {
-        let (Some(session), Some(durability)) = (self.session(), A::DURABILITY) else {
+        let Some(session) = self.session() else {
             return;
         };
         session.open = Some((session.gate.step(), access));
         if access != Access::Read {
             let gate = Arc::clone(&session.gate);
-            self.with_state(|actor, _| gate.before_change((durability.state)(actor), access));
+            if let Some(state) = self.stored() {
+                gate.before_change(state, access);
+            }
         }
     }
 
@@ -110,56 +117,52 @@ impl<A: Actor> Turn<A> {
         }
     }
 
-    /// Begins the step for a message. Returns the decoded message, unless no handler must run.
-    pub(super) fn admit(&mut self, message: A::Protocol) -> Option<A::Protocol> {
-        if let Some(error) = self.session()?.outage.clone() {
+    /// Begins the step for a message, and decodes it. Returns `false` if no handler must run.
+    pub(super) fn admit(&mut self, message: &mut dyn AnyMessage) -> bool {
+        if let Some(error) = self.session().and_then(|session| session.outage.clone()) {
             self.reject(message, error);
-            return None;
+            return false;
         }
-        let gate = self.gate()?;
         self.begin_step(Access::Read);
-        let ticket = self.ticket()?;
-        let (mut decoded, mut is_gated) = (None, false);
-        match message.into_inbound() {
-            Ok(call) => self.with_state(|_, ctx| {
-                is_gated = call.method == ENVELOPE;
-                let mut decode = |call| {
-                    decoded = decode_inbound(call, ctx);
-                    decoded.is_some()
-                };
-                if is_gated {
-                    gate.admit(*call, &mut decode);
-                } else {
-                    decode(*call);
-                }
-            }),
-            Err(message) => decoded = Some(message),
-        }
-        let Some(mut message) = decoded else {
-            drop(self.end_step(Ok(())));
-            return None;
+        let (Some(ticket), Some(durability)) = (self.ticket(), &self.vtable().durable) else {
+            return false;
         };
-        if !is_gated {
-            message.gate_reply(&ticket);
+        let (mut is_decoded, mut is_gated) = (true, false);
+        if let Some(call) = message.take_inbound() {
+            (is_decoded, is_gated) = (false, call.method == ENVELOPE);
+            let mut decode = |call| {
+                is_decoded = decode_into(message, call, self.base());
+                is_decoded
+            };
+            if is_gated {
+                Arc::clone(&ticket.gate).admit(*call, &mut decode);
+            } else {
+                decode(*call);
+            }
         }
+        if !is_decoded {
+            drop(self.end_step(Ok(())));
+            return false;
+        }
+        let is_read_only = (durability.admit)(message, (!is_gated).then_some(&ticket));
         if message.signal().is_some() {
             self.begin_step(Access::Hook);
-        } else if !message.is_read_only() {
+        } else if !is_read_only {
             self.begin_step(Access::Write);
         }
-        Some(message)
+        true
     }
 
-    fn reject(&self, message: A::Protocol, error: StoreError) {
+    fn reject(&self, message: &mut dyn AnyMessage, error: StoreError) {
         let (base, method) = (self.base(), message.method());
         let fault = AskFault::Store(error);
-        let was_asked = match message.into_inbound() {
-            Ok(call) => {
+        let was_asked = match message.take_inbound() {
+            Some(call) => {
                 let was_asked = call.sink.is_some();
                 call.refuse(fault);
                 was_asked
             }
-            Err(message) => refused(fault, || drop(message)),
+            None => refused(fault, || message.clear()),
         };
         if !was_asked {
             let reason = DeadLetterReason::Undeliverable;
@@ -172,15 +175,15 @@ impl<A: Actor> Turn<A> {
     /// is deferred, so that duplicates are detected when the handler is about to run.
     pub(super) fn envelope_options(&mut self, envelope: &InboundCall) -> HandlerOptions {
         let call = self.gate().and_then(|gate| gate.peek(envelope));
-        let message = call.and_then(|call| A::Protocol::decode(call).ok());
-        message.map_or(HandlerOptions::PLAIN, |message| message.manner())
+        call.zip(self.vtable().durable.as_ref())
+            .and_then(|(call, durability)| (durability.options)(call))
+            .unwrap_or(HandlerOptions::PLAIN)
     }
 
     /// Commits the running step, unless it failed. No future may be parked.
     pub(super) fn end_step(&mut self, outcome: Outcome) -> Outcome {
         let open = self.session().and_then(|session| session.open);
-        let (Some((_, access)), Some(gate), Some(durability)) = (open, self.gate(), A::DURABILITY)
-        else {
+        let (Some((_, access)), Some(gate)) = (open, self.gate()) else {
             return outcome;
         };
         if outcome.is_err() || self.has_failure() {
@@ -190,8 +193,9 @@ impl<A: Actor> Turn<A> {
         if let Some(trace) = self.session().and_then(|session| session.trace.take()) {
             trace.start();
         }
-        let mut committed = Ok(());
-        self.with_state(|actor, _| committed = gate.commit((durability.state)(actor), access));
+        let committed = self
+            .stored()
+            .map_or(Ok(()), |state| gate.commit(state, access));
         if let Err(error) = &committed {
             log::error(&self.base().path(), Some(error), "durable change rejected");
             self.roll_back(Some(AskFault::Store(error.clone())));
@@ -212,9 +216,8 @@ impl<A: Actor> Turn<A> {
     }
 
     fn has_failure(&mut self) -> bool {
-        let mut has_failure = false;
-        self.with_state(|_, ctx| has_failure = ctx.has_failure());
-        has_failure
+        self.parts()
+            .is_some_and(|(parts, _)| parts.untyped().1.has_failure())
     }
 
     /// Continues startup after the state was loaded, or failed to load.
@@ -252,7 +255,7 @@ impl<A: Actor> Turn<A> {
         if let Some(handoff) = &mut self.rare().handoff {
             handoff.not_loaded(&error);
         }
-        self.fail_for_good(&Failure::Start(Arc::new(error)));
+        self.fail_for_good(&Failure::Start(Arc::new(error)).into());
     }
 
     /// Checks that the state is valid and the store is keeping up, before the next message.

@@ -3,201 +3,241 @@
 //! # Soundness
 //!
 //! This code runs on sender threads, concurrently with the actor's turns, and accesses only the
-//! cell's head. The sender must hold a counted reference throughout: once the message is queued,
+//! cell's head. The sender holds a counted reference throughout: once the message is queued,
 //! another thread may handle it, terminate the actor and release the actor's own reference before
 //! the sender has finished scheduling or waking it.
 //!
-//! `signal` and `inbound` get the actor type from their vtable, and the other functions from a
-//! typed reference's protocol. A mismatch would write a message of the wrong type into the queue.
-//! Only the push that finds the actor idle may schedule it, and only once. A rejected message is
-//! dropped when nothing is locked or partly written, so its destructor may panic.
+//! [`Head::push_unbounded`] gets the message type from a typed reference's protocol, and a mismatch
+//! would write a message of the wrong type into the queue. The other paths check the type. Only the
+//! push that finds the actor idle may schedule it, and only once. A rejected message is dropped
+//! when nothing is locked or partly written, so its destructor may panic.
 
+use std::any::Any;
 use std::ptr::NonNull;
 
+use super::message::AnyMessage;
 use super::{Base, Head};
 use crate::actor::cell::current;
 use crate::actor::dead_letter::{DeadLetter, DeadLetterReason};
-use crate::actor::error::{AskFault, SendFault, Unsent};
+use crate::actor::error::{AskFault, SendFault};
 use crate::actor::mailbox::kind::Overflow;
 use crate::actor::mailbox::locked::{LockedMailbox, Offered};
 use crate::actor::mailbox::policy::MailboxPolicy;
 use crate::actor::message::Signal;
+use crate::actor::refs::any::Counted;
 use crate::actor::remoting::loopback::Travelled;
-use crate::actor::remoting::transport::InboundCall;
-use crate::actor::remoting::transport::WhenFull;
+use crate::actor::remoting::transport::{InboundCall, WhenFull};
 use crate::actor::reply::refused;
-use crate::actor::traits::{Actor, Protocol};
 use crate::queue::Push;
-
-/// # Safety
-/// `base` is the start of a live `Cell<A>`.
-#[allow(unsafe_code)]
-pub(super) unsafe fn signal<A: Actor>(base: NonNull<Base>, signal: Signal) -> bool {
-    // SAFETY: guaranteed by the caller.
-    let shared = unsafe { base.as_ref() };
-    if let Some(side) = shared
-        .bound
-        .as_ref()
-        .and_then(|bound| bound.side::<A::Protocol>())
-    {
-        let taken = side.signal(signal, shared.uid).is_ok();
-        // SAFETY: guaranteed by the caller.
-        unsafe { Base::wake(base) };
-        return taken;
-    }
-    // SAFETY: guaranteed by the caller.
-    unsafe { Head::push_unbounded(base.cast(), A::Protocol::from_signal(signal)) }.is_ok()
-}
-
-/// # Safety
-/// `base` is the start of a live `Cell<A>`.
-#[allow(unsafe_code)]
-pub(super) unsafe fn inbound<A: Actor>(
-    base: NonNull<Base>,
-    call: InboundCall,
-) -> Result<(), (SendFault, InboundCall)> {
-    // SAFETY: guaranteed by the caller.
-    let head = unsafe { base.cast::<Head<A::Protocol>>().as_ref() };
-    if head.base.gate.is_dead() {
-        return Err((SendFault::Stopped, call));
-    }
-    if let Some(bound) = &head.base.bound
-        && bound.overflow() == Overflow::Backpressure
-        && call.when_full != WhenFull::Reject
-    {
-        if call.when_full == WhenFull::Accept {
-            bound.take_or_owe();
-        } else if bound.try_take() == Err(SendFault::MailboxFull) {
-            return Err((SendFault::Backpressure, call));
-        }
-        let message = A::Protocol::from_inbound(Box::new(call));
-        // SAFETY: the cell is live and has this protocol.
-        let rejected = unsafe { Head::push_unbounded(base.cast(), message) }.err();
-        let call = rejected.and_then(|message| message.into_inbound().ok());
-        return call.map_or(Ok(()), |call| Err((SendFault::Stopped, *call)));
-    }
-    // SAFETY: guaranteed by the caller.
-    let offered = unsafe { Head::offer(base.cast(), A::Protocol::from_inbound(Box::new(call))) };
-    // A rejected call is returned unchanged. If the protocol cannot return it, dropping it fails
-    // the ask with `Stopped`.
-    match offered {
-        Ok(()) => Ok(()),
-        Err(Unsent { fault, message }) => match message.into_inbound() {
-            Ok(call) => Err((fault, *call)),
-            Err(_) => Ok(()),
-        },
-    }
-}
-
-#[allow(unsafe_code)]
-impl<P: Protocol> Head<P> {
-    /// Enqueues a message in a mailbox of any kind.
-    ///
-    /// # Safety
-    /// `head` is the start of a live cell.
-    #[cfg_attr(not(debug_assertions), inline(always))]
-    pub(crate) unsafe fn offer(head: NonNull<Self>, message: P) -> Result<(), Unsent<P>> {
-        // SAFETY: guaranteed by the caller.
-        if let Some(bound) = unsafe { &(*head.as_ptr()).base.bound } {
-            // SAFETY: guaranteed by the caller.
-            return unsafe { Self::offer_bound(head, bound, message) };
-        }
-        // SAFETY: guaranteed by the caller.
-        unsafe { Self::push_unbounded(head, message) }.map_err(|message| Unsent {
-            fault: SendFault::Stopped,
-            message,
-        })
-    }
-
-    /// [`Head::offer`] for a mailbox with a policy.
-    ///
-    /// # Safety
-    /// `head` is the start of a live cell.
-    #[inline(never)]
-    unsafe fn offer_bound(
-        head: NonNull<Self>,
-        bound: &MailboxPolicy,
-        mut message: P,
-    ) -> Result<(), Unsent<P>> {
-        if bound.travels() {
-            message = match bound.travel(message) {
-                Travelled::Here(message) => message,
-                Travelled::NotSent(unsent) => return Err(unsent),
-                Travelled::Lost(method) => {
-                    // SAFETY: guaranteed by the caller.
-                    unsafe { head.as_ref() }.base.lost(method);
-                    return Ok(());
-                }
-            };
-        }
-        if let Some(side) = bound.side::<P>() {
-            // SAFETY: guaranteed by the caller.
-            return unsafe { Self::offer_side(head, side, message, Some(current::sender_uid())) };
-        }
-        if let Err(fault) = bound.try_take() {
-            if fault == SendFault::MailboxFull && bound.overflow() == Overflow::DropNewest {
-                // SAFETY: guaranteed by the caller.
-                unsafe { head.as_ref() }.base.throw_away(message, true);
-                return Ok(());
-            }
-            return Err(Unsent { fault, message });
-        }
-        // SAFETY: guaranteed by the caller.
-        unsafe { Self::push_unbounded(head, message) }.map_err(|message| Unsent {
-            fault: SendFault::Stopped,
-            message,
-        })
-    }
-
-    /// [`Head::offer`] for a mailbox with a lock.
-    ///
-    /// # Safety
-    /// `head` is the start of a live cell.
-    #[cold]
-    pub(crate) unsafe fn offer_side(
-        head: NonNull<Self>,
-        side: &LockedMailbox<P>,
-        message: P,
-        sender: Option<u64>,
-    ) -> Result<(), Unsent<P>> {
-        let fault = match side.offer(message, sender) {
-            Offered::In => None,
-            Offered::InsteadOf(oldest) => {
-                // SAFETY: guaranteed by the caller.
-                unsafe { head.as_ref() }.base.throw_away(oldest, false);
-                None
-            }
-            Offered::Full(message) => Some((SendFault::MailboxFull, message)),
-            Offered::Closed(message) => Some((SendFault::Stopped, message)),
-        };
-        if let Some((fault, message)) = fault {
-            return Err(Unsent { fault, message });
-        }
-        // SAFETY: guaranteed by the caller.
-        unsafe { Base::wake(head.cast()) };
-        Ok(())
-    }
-}
 
 #[allow(unsafe_code)]
 impl<P> Head<P> {
-    /// Enqueues a message without acquiring a permit.
+    /// Enqueues a message without acquiring a permit. `may_flood` is `false` if the sender yields
+    /// regularly, so that a backlog does not call for another worker.
     ///
     /// Inlined so that the message is constructed in its queue slot. Passing it through the stack
     /// causes a store-forwarding stall that costs as much as the rest of the send.
     ///
     /// # Safety
-    /// `head` is the start of a live cell.
+    /// `head` is the start of a cell that lives until this returns.
     #[cfg_attr(not(debug_assertions), inline(always))]
-    pub(crate) unsafe fn push_unbounded(head: NonNull<Self>, message: P) -> Result<(), P> {
+    pub(crate) unsafe fn push_unbounded(
+        head: NonNull<Self>,
+        message: P,
+        may_flood: bool,
+    ) -> Result<(), P> {
         // SAFETY: guaranteed by the caller.
         let shared = unsafe { head.as_ref() };
-        match shared.lane.push(&shared.base.gate, message)? {
-            Push::Queued => {}
-            // SAFETY: the push said that this caller must schedule.
-            Push::First => unsafe { Base::schedule(head.cast()) },
-            Push::Crowded => shared.base.home().dispatcher.press(),
+        match shared.lane.push(&shared.base.gate, message) {
+            Ok(Push::Crowded) if !may_flood => {}
+            // SAFETY: as above, and `push` is this thread's result.
+            Ok(push) => unsafe { pushed(head.cast(), push) },
+            Err(message) => return Err(message),
         }
+        Ok(())
+    }
+}
+
+/// # Safety
+/// `base` is the start of a cell that lives until this returns, and `push` is the result of this
+/// thread's last push to its queue.
+#[cfg_attr(not(debug_assertions), inline(always))]
+#[allow(unsafe_code)]
+unsafe fn pushed(base: NonNull<Base>, push: Push) {
+    match push {
+        Push::Queued => {}
+        // SAFETY: the push said that this caller must schedule.
+        Push::First => unsafe { Base::schedule(base) },
+        // SAFETY: guaranteed by the caller.
+        Push::Crowded => unsafe { base.as_ref() }.home().dispatcher.press(),
+    }
+}
+
+/// The methods that take a `dyn Any` expect an `Option` of the cell's protocol, and leave a
+/// rejected message in it.
+#[allow(unsafe_code)]
+impl Counted {
+    fn erase<'a>(&self, message: &'a mut dyn Any) -> &'a mut dyn AnyMessage {
+        (self.base().vtable().erase)(message)
+    }
+
+    /// Enqueues a message with the thread's context, without waiting.
+    pub(crate) fn offer(&self, message: &mut dyn Any) -> Result<(), SendFault> {
+        let message = self.erase(message);
+        message.inherit_context();
+        self.offer_erased(message)
+            .inspect_err(|_| drop(message.take_context()))
+    }
+
+    /// Like [`offer`](Self::offer), but waits for capacity if the mailbox applies backpressure.
+    pub(crate) async fn send(&self, message: &mut (dyn Any + Send)) -> Result<(), SendFault> {
+        let bound = self.base().bound.as_deref();
+        let Some(bound) = bound.filter(|bound| bound.overflow() == Overflow::Backpressure) else {
+            return self.offer(message);
+        };
+        let message = self.erase(message);
+        if !self.round_trip(bound, message)? {
+            return Ok(());
+        }
+        bound.take().await?;
+        if bound.is_in_vain(message) {
+            return Err(SendFault::Stopped);
+        }
+        message.inherit_context();
+        self.push(message)
+            .inspect_err(|_| drop(message.take_context()))
+    }
+
+    /// Enqueues a message that another actor had accepted, ignoring the capacity.
+    pub(crate) fn hand_over(&self, message: &mut dyn Any) -> Result<(), SendFault> {
+        let message = self.erase(message);
+        if message.is_refused() {
+            // Its ask failed with a deadlock while the message waited for this activation.
+            message.discard();
+            return Ok(());
+        }
+        if let Some(bound) = &self.base().bound {
+            if let Some(side) = bound.side() {
+                return self.offer_locked(side, message, None);
+            }
+            bound.take_or_owe();
+        }
+        self.push(message)
+    }
+
+    /// Delivers a signal. Returns `false` if the actor has terminated.
+    pub(crate) fn signal(&self, signal: Signal) -> bool {
+        let (base, mut is_queued) = (self.base(), false);
+        (base.vtable().new_message)(Some(signal), &mut |message| {
+            let Some(side) = base.bound.as_ref().and_then(|bound| bound.side()) else {
+                is_queued = self.push(message).is_ok();
+                return;
+            };
+            is_queued = side.signal(message, base.uid);
+            // SAFETY: our count keeps the cell alive.
+            unsafe { Base::wake(self.0) };
+        });
+        is_queued
+    }
+
+    /// Delivers a call from another node, or returns it.
+    pub(crate) fn inbound(&self, call: InboundCall) -> Result<(), (SendFault, InboundCall)> {
+        let base = self.base();
+        if base.gate.is_dead() {
+            return Err((SendFault::Stopped, call));
+        }
+        let waits = base.bound.as_ref().filter(|bound| {
+            bound.overflow() == Overflow::Backpressure && call.when_full != WhenFull::Reject
+        });
+        if let Some(bound) = waits {
+            if call.when_full == WhenFull::Accept {
+                bound.take_or_owe();
+            } else if bound.try_take() == Err(SendFault::MailboxFull) {
+                return Err((SendFault::Backpressure, call));
+            }
+        }
+        let (mut call, mut result) = (Some(Box::new(call)), Ok(()));
+        (base.vtable().new_message)(None, &mut |message| {
+            let Some(call) = call.take() else { return };
+            message.set_inbound(call);
+            let queued = match waits {
+                Some(_) => self.push(message),
+                None => self.offer_erased(message),
+            };
+            // If the protocol cannot return a rejected call, dropping it fails the ask.
+            if let Err(fault) = queued
+                && let Some(call) = message.take_inbound()
+            {
+                result = Err((fault, *call));
+            }
+        });
+        result
+    }
+
+    fn offer_erased(&self, message: &mut dyn AnyMessage) -> Result<(), SendFault> {
+        let Some(bound) = &self.base().bound else {
+            return self.push(message);
+        };
+        if !self.round_trip(bound, message)? {
+            return Ok(());
+        }
+        if let Some(side) = bound.side() {
+            return self.offer_locked(side, message, Some(current::sender_uid()));
+        }
+        match bound.try_take() {
+            Ok(()) => self.push(message),
+            Err(SendFault::MailboxFull) if bound.overflow() == Overflow::DropNewest => {
+                self.base().throw_away(message, true);
+                Ok(())
+            }
+            Err(fault) => Err(fault),
+        }
+    }
+
+    /// Applies loopback serialization, if enabled. Returns `false` if the message was lost.
+    #[inline]
+    fn round_trip(
+        &self,
+        bound: &MailboxPolicy,
+        message: &mut dyn AnyMessage,
+    ) -> Result<bool, SendFault> {
+        match bound.travel().map(|travel| travel(message)) {
+            None | Some(Travelled::Here(())) => Ok(true),
+            Some(Travelled::NotSent(unsent)) => Err(unsent.fault),
+            Some(Travelled::Lost(method)) => {
+                self.base().undecodable(method);
+                Ok(false)
+            }
+        }
+    }
+
+    fn offer_locked(
+        &self,
+        side: &LockedMailbox,
+        message: &mut dyn AnyMessage,
+        sender: Option<u64>,
+    ) -> Result<(), SendFault> {
+        match side.offer(message, sender) {
+            Offered::In => {}
+            Offered::InsteadOf(mut oldest) => self.base().throw_away(&mut *oldest, false),
+            Offered::Full => return Err(SendFault::MailboxFull),
+            Offered::Closed => return Err(SendFault::Stopped),
+        }
+        // SAFETY: our count keeps the cell alive.
+        unsafe { Base::wake(self.0) };
+        Ok(())
+    }
+
+    /// Enqueues a message in the lock-free queue without acquiring a permit.
+    #[inline]
+    fn push(&self, message: &mut dyn AnyMessage) -> Result<(), SendFault> {
+        // SAFETY: our count keeps the cell alive.
+        let queue = unsafe { Base::queue(self.0) };
+        let Some(push) = queue.push(&self.base().gate, message) else {
+            return Err(SendFault::Stopped);
+        };
+        // SAFETY: as above.
+        unsafe { pushed(self.0, push) };
         Ok(())
     }
 }
@@ -206,14 +246,14 @@ impl Base {
     /// Dead-letters a message dropped by the overflow policy. `is_new` is `true` if it is the
     /// message being sent.
     #[cold]
-    fn throw_away<P: Protocol>(&self, message: P, is_new: bool) {
+    fn throw_away(&self, message: &mut dyn AnyMessage, is_new: bool) {
         let (path, reason) = (self.path(), DeadLetterReason::Dropped);
         let mut letter = DeadLetter::new(path, self.uid, message.method(), reason);
         if is_new {
             letter = letter.sent_here();
         }
         let is_unwritten = current::is_unwritten();
-        refused(AskFault::MailboxFull, || drop(message));
+        refused(AskFault::MailboxFull, || message.clear());
         if !is_unwritten {
             self.services().dead_letter(letter);
         }
@@ -221,7 +261,7 @@ impl Base {
 
     /// Reports a message that could not be deserialized.
     #[cold]
-    pub(crate) fn lost(&self, method: &'static str) {
+    pub(crate) fn undecodable(&self, method: &'static str) {
         let reason = DeadLetterReason::Undecodable;
         let letter = DeadLetter::new(self.path(), self.uid, method, reason);
         self.services().dead_letter(letter);

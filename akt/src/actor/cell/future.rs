@@ -23,6 +23,7 @@ use std::ptr::NonNull;
 use std::task::{Context, Poll, Waker};
 
 use crate::actor::error::StartError;
+use crate::dispatch::with_own_budget;
 use crate::queue::pool;
 
 /// The output of a parked future: a hook's result, or `Ok` for a handler.
@@ -57,7 +58,7 @@ unsafe impl Send for Parked {}
 impl Parked {
     pub(crate) fn poll(&mut self, cx: &mut Context<'_>) -> Poll<Outcome> {
         // SAFETY: the block holds the future that the vtable is for, until `self` is dropped.
-        unsafe { (self.vtable().poll)(self.0, cx) }
+        with_own_budget(|| unsafe { (self.vtable().poll)(self.0, cx) })
     }
 
     fn vtable(&self) -> &'static FutureVTable {
@@ -86,19 +87,21 @@ impl Drop for Parked {
 }
 
 /// Turns the output of a future into an [`Outcome`].
-trait IntoOutcome {
-    fn into_outcome(self) -> Outcome;
+trait IntoOutcome: Sized {
+    fn into_outcome(polled: Poll<Self>) -> Poll<Outcome>;
 }
 
 impl IntoOutcome for () {
-    fn into_outcome(self) -> Outcome {
-        Ok(())
+    #[inline]
+    fn into_outcome(polled: Poll<Self>) -> Poll<Outcome> {
+        polled.map(Ok)
     }
 }
 
 impl IntoOutcome for Outcome {
-    fn into_outcome(self) -> Outcome {
-        self
+    #[inline]
+    fn into_outcome(polled: Poll<Self>) -> Poll<Outcome> {
+        polled
     }
 }
 
@@ -113,7 +116,7 @@ impl<F: Future<Output: IntoOutcome>> VTableOf<F> {
             let block = unsafe { block.cast::<Block<F>>().as_mut() };
             // SAFETY: the block does not move while the future is in it.
             let future = unsafe { Pin::new_unchecked(&mut block.future) };
-            future.poll(cx).map(IntoOutcome::into_outcome)
+            IntoOutcome::into_outcome(future.poll(cx))
         },
         drop: |block| {
             // SAFETY: `park` wrote an F there, and the caller drops it once.
@@ -197,7 +200,10 @@ impl<'a> Slot<'a> {
     where
         F: Future<Output = ()> + Send + 'a, // drop non-`Send` values before `.await`
     {
-        let mut parked = park(future);
+        self.run_parked(park(future))
+    }
+
+    fn run_parked(self, mut parked: Parked) -> Step<'a> {
         if parked
             .poll(&mut Context::from_waker(self.waker))
             .is_pending()
@@ -247,7 +253,10 @@ impl<'a> HookSlot<'a> {
     where
         F: Future<Output = Result<(), StartError>> + Send + 'a, // drop non-`Send` values before `.await`
     {
-        let mut parked = park(future);
+        self.run_parked(park(future))
+    }
+
+    fn run_parked(self, mut parked: Parked) -> Step<'a> {
         match parked.poll(&mut Context::from_waker(self.waker)) {
             Poll::Ready(result) => *self.result = Some(result),
             Poll::Pending => *self.place = Some(parked),

@@ -1,7 +1,4 @@
 //! Log lines and spans of the cell.
-//!
-//! The `tracing` macros expand to a lot of code. Keeping them out of generic functions compiles
-//! them once instead of once per actor type.
 
 use std::fmt::Display;
 use std::time::Duration;

@@ -1,16 +1,10 @@
 //! Actor statistics, handler timing and message spans.
 //!
-//! An observed actor keeps `attention` set and dequeues each message here, which keeps this code
-//! off the fast path of other actors. An actor is also observed while it searches for
+//! An observed actor inspects each message before its handler runs. Most are only counted, and stay
+//! on the fast path. An actor is also observed while it searches for
 //! [refused](crate::actor::cell::deadlock::refused) messages.
 //!
 //! # Soundness
-//!
-//! User code formats a message's arguments for the span while the message is still in mailbox
-//! memory. That code may send to this actor, which only pushes. Only popping, settling or closing
-//! can free the memory, and the owning turn does none of these until [`Turn::handle`] has taken the
-//! message. A formatting panic is caught and the message is still handled; an uncaught one would
-//! leak the message, not drop it twice.
 //!
 //! Any thread with a counted reference may read statistics while the owner writes the body, so
 //! readers use atomics that the owner publishes and never access the body. The queue length is
@@ -21,39 +15,14 @@
 use std::ptr::NonNull;
 use std::sync::atomic::Ordering::Relaxed;
 
-use super::{Base, Head};
-use crate::actor::cell::deadlock::refused::drop_refused;
+use super::Base;
+use super::message::AnyMessage;
 use crate::actor::cell::observation::{Handling, InSpan, Running};
 use crate::actor::cell::services::Tenant;
-use crate::actor::cell::turn::{Attend, Turn};
-use crate::actor::durable::is_durable;
-use crate::actor::macro_support::debug_probe::Shown;
+use crate::actor::cell::turn::Turn;
 use crate::actor::meter::Measure;
 use crate::actor::metrics::{ActorStats, MetricsLevel};
-use crate::actor::options::BehaviorState;
-use crate::actor::traits::{Actor, Protocol};
 use crate::base::time;
-
-/// How many messages wait in the mailbox.
-///
-/// # Safety
-/// `base` is the start of a live `Cell<A>`.
-#[allow(unsafe_code)]
-pub(super) unsafe fn waiting<A: Actor>(base: NonNull<Base>) -> usize {
-    // SAFETY: as the caller promises; the head is shared, whoever owns the actor.
-    let head = unsafe { base.cast::<Head<A::Protocol>>().as_ref() };
-    let bound = head.base.bound.as_ref();
-    match bound.and_then(|bound| bound.side::<A::Protocol>()) {
-        Some(side) => side.len(),
-        None => head.lane.len(&head.base.gate),
-    }
-}
-
-/// Returns the name of a behavior state.
-pub(super) fn state_name<A: Actor>(state: u8) -> &'static str {
-    let state = A::State::ALL.get(usize::from(state));
-    state.map_or("", |state| state.name())
-}
 
 impl Base {
     /// Publishes the behavior state for statistics.
@@ -112,8 +81,11 @@ impl Base {
             .cold
             .get()
             .map_or(0, |cold| cold.inside.load(Relaxed));
-        // SAFETY: the vtable is the one that the cell was made with, for its type.
-        let waiting = unsafe { (shared.vtable().waiting)(base) };
+        let waiting = match shared.bound.as_ref().and_then(|bound| bound.side()) {
+            Some(side) => side.len(),
+            // SAFETY: guaranteed by the caller.
+            None => unsafe { Self::queue(base) }.len(&shared.gate),
+        };
         waiting + usize::try_from(inside).unwrap_or(usize::MAX)
     }
 
@@ -177,51 +149,18 @@ impl Observer {
     }
 }
 
-#[allow(unsafe_code)]
-impl<A: Actor> Turn<A> {
-    /// Handles the next message of the mailbox, and observes it.
-    pub(super) fn observe_next(&mut self) -> Attend {
-        if self.budget == 0 {
-            self.give_back();
-            return Attend::Exit(self.spent());
+impl Turn {
+    /// Counts a message and returns `true`, unless it needs more: timing, a span or a search.
+    #[inline(never)]
+    pub(super) fn count_plain(&mut self, method: &'static str) -> bool {
+        if self.observer().is_some() || self.base().clocked().is_some() {
+            return false;
         }
-        // SAFETY: this turn owns the actor.
-        let Some(message) = (unsafe { self.head().lane.pop() }) else {
-            self.forget_refused();
-            return match self.empty() {
-                Some(exit) => Attend::Exit(exit),
-                None => Attend::Phase,
-            };
+        let base = self.base();
+        let (Some(meter), false) = base.services().instruments() else {
+            return false;
         };
-        self.budget -= 1;
-        self.busy = 0;
-        // SAFETY: popped just now, by the owner; the reference is gone before the message is taken.
-        let peeked = unsafe { message.peek() };
-        if self.is_refused(peeked) {
-            self.took_one();
-            // SAFETY: this turn has not used the queue since the pop, and other threads can only
-            // push.
-            drop_refused(unsafe { message.take() });
-            return Attend::Again;
-        }
-        // Special and deferred messages are observed when they are delivered.
-        let runs_now = !peeked.is_special()
-            && !is_durable::<A>()
-            && (!A::Protocol::MANNERS || self.admits(peeked.manner(), 0));
-        let running = if runs_now { self.observe(peeked) } else { None };
-        // SAFETY: this turn has not used the queue since the pop, and other threads can only push.
-        unsafe { self.handle(message) };
-        if let Some(running) = running {
-            self.polled_first(running);
-        }
-        if self.pending().is_some() {
-            return Attend::Phase;
-        }
-        if A::Protocol::MANNERS && self.wants_thread {
-            return Attend::Exit(self.want_thread());
-        }
-        self.mind_time();
-        Attend::Again
+        meter.count_untimed(std::ptr::from_ref(base.vtable()).addr(), method)
     }
 
     pub(super) fn observer(&mut self) -> Option<&mut Observer> {
@@ -229,13 +168,12 @@ impl<A: Actor> Turn<A> {
     }
 
     /// Counts a message, and starts its timing and span.
-    pub(super) fn observe(&mut self, message: &A::Protocol) -> Option<Running> {
+    pub(super) fn observe(&mut self, message: &dyn AnyMessage) -> Option<Running> {
         let has_context = self.engine().carries;
-        Running::begin(self.base(), message.method(), &Shown(message), has_context)
+        Running::begin(self.base(), message.method(), &message, has_context)
     }
 
     /// Finishes observing a handler, or keeps observing it if its future is pending.
-    #[inline(never)]
     pub(super) fn polled_first(&mut self, running: Running) {
         let handling = running.exit();
         if self.pending().is_none() {

@@ -5,8 +5,12 @@
 //! ├─ Head<P>          what references see; P is the actor's protocol
 //! │  ├─ Base          what type-erased references see: state word, count, system queue, identity
 //! │  └─ lane          the mailbox
-//! └─ Body<A>          what only the owner of a turn sees: state, context, the pending future
+//! ├─ Body             what only the owner of a turn sees: context, flags, the pending future
+//! └─ state            the user's `A`, which also belongs to the owner
 //! ```
+//!
+//! Everything before the state has the same layout for all actor types. The engine is therefore not
+//! generic, and reaches the queue, the state and the handlers through the cell's `vtable`.
 //!
 //! Senders enter through `enqueue` and workers through `turn`. `lifecycle` starts, restarts and
 //! stops the actor, `pending` holds deferred messages, requests and timers, and `deadlock` detects
@@ -15,15 +19,16 @@
 //! # Soundness
 //!
 //! - `Base` and `Head` are shared, and contain only atomics, immutable values and the queue.
-//! - `Body` belongs to the holder of the actor's single claim (see `queue::state` and
+//! - `Body` and the state belong to the holder of the actor's single claim (see `queue::state` and
 //!   `dispatch::runnable`). Ownership is transferred by Acquire/Release on the state word or
 //!   through a run queue.
 //! - A cell is freed when its reference count reaches zero. Actor references and cloned wakers each
 //!   count once. A live actor also holds a reference to itself until the end of its last turn, so a
 //!   claim never outlives its cell.
-//! - A parked future borrows the body's `state` and `ctx`. Meanwhile the engine accesses only
+//! - A parked future borrows the state and the body's `ctx`. Meanwhile the engine accesses only
 //!   `engine`, `pending` and `rare`, through field pointers and never through a reference to the
 //!   whole body.
+//! - The state is initialized exactly while `Engine::has_state` is set. The last turn drops it.
 
 pub(crate) mod current;
 pub(crate) mod deadlock;
@@ -33,36 +38,35 @@ mod enqueue;
 mod future;
 mod lifecycle;
 mod log;
+pub(crate) mod message;
 mod metrics;
 mod observation;
 mod owned_extras;
 pub(crate) mod pending;
 pub(crate) mod services;
 mod shared_extras;
-mod state;
 mod system_queue;
 #[cfg(test)]
 pub(crate) mod tests;
 mod turn;
+pub(crate) mod vtable;
 mod waker;
 mod weak;
 
-use std::any::{Any, TypeId};
+use std::any::Any;
+use std::mem::MaybeUninit;
 use std::ptr::NonNull;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 
 use crate::actor::cell::services::{Services, Tenant};
 use crate::actor::context::Ctx;
-use crate::actor::error::SendFault;
 use crate::actor::event::Lifecycle;
 use crate::actor::mailbox::policy::MailboxPolicy;
-use crate::actor::message::{Signal, StopReason, Terminated};
+use crate::actor::message::{StopReason, Terminated};
 use crate::actor::path::ActorPath;
-use crate::actor::protocol::facet::Facets;
 use crate::actor::refs::any::AnyRef;
 use crate::actor::refs::target::StopKind;
-use crate::actor::remoting::transport::InboundCall;
 use crate::actor::traits::Actor;
 use crate::base::id::{BASE36_MAX, push_base36};
 use crate::base::panic::Contained;
@@ -70,15 +74,14 @@ use crate::base::panic::Contained;
 use crate::base::sync::fence;
 use crate::base::sync::wide::{AtomicBool, AtomicU32};
 use crate::base::sync::{AtomicU8, AtomicUsize, Ordering, UnsafeCell};
-use crate::dispatch::{Home, RunVTable, Runnable, TaskHead};
+use crate::dispatch::{Home, Runnable, TaskHead};
 use crate::queue::{AtomicState, MpscQueue, Stack};
 use crate::supervision::ChildFailure;
-use enqueue::{inbound, signal};
 use lifecycle::alloc::free;
 use metrics::Observer;
 use owned_extras::{Due, OwnedExtras};
 use shared_extras::{LazyExtras, Order};
-use state::{Present, State};
+use vtable::AnyQueue;
 
 pub(crate) use future::Parked;
 pub use future::{HookSlot, Slot, Step};
@@ -88,6 +91,7 @@ pub(crate) use lifecycle::watchers::{Watcher, notify};
 pub(crate) use metrics::Observation;
 pub(crate) use pending::timers::{Action, Timer};
 pub(crate) use pending::{Wait, Work};
+pub(crate) use vtable::{CellVTable, Parts};
 pub(crate) use waker::is_waker_of;
 pub(crate) use weak::WeakPlace;
 
@@ -129,28 +133,6 @@ pub(crate) enum SystemMessage {
     /// Runs a function between two messages, to spawn a child for another node.
     #[cfg(feature = "remote")]
     Run(Box<dyn FnOnce(&mut Ctx) + Send>),
-}
-
-/// Delivers a call from another node, or gives it back.
-type Inbound = unsafe fn(NonNull<Base>, InboundCall) -> Result<(), (SendFault, InboundCall)>;
-
-/// The type-erased operations of a cell.
-#[repr(C)]
-pub(crate) struct CellVTable {
-    /// Must be first: the dispatcher casts a pointer to the whole table.
-    run: RunVTable,
-    /// Frees the cell and returns its parent reference for the caller to release.
-    free: unsafe fn(NonNull<Base>) -> Option<NonNull<Base>>,
-    signal: unsafe fn(NonNull<Base>, Signal) -> bool,
-    inbound: Inbound,
-    /// How many messages wait in the mailbox.
-    waiting: unsafe fn(NonNull<Base>) -> usize,
-    state_name: fn(u8) -> &'static str,
-    pub(crate) name: fn() -> crate::actor::WireName,
-    pub(crate) remote: bool,
-    pub(crate) protocol: fn() -> TypeId,
-    pub(crate) methods: fn() -> Vec<crate::actor::MethodInfo>,
-    pub(crate) facets: Option<Facets>,
 }
 
 /// The type-erased part of a cell.
@@ -200,17 +182,33 @@ pub(crate) struct Head<P> {
 #[repr(C)]
 pub(crate) struct Cell<A: Actor> {
     head: Head<A::Protocol>,
-    body: UnsafeCell<Body<A>>,
+    body: UnsafeCell<Body>,
+    state: MaybeUninit<A>,
 }
 
+/// The offset of the body in every cell.
+const BODY: usize = size_of::<Head<()>>();
+
 /// The part of a cell that only the owning turn accesses.
-struct Body<A: Actor> {
+struct Body {
     /// First, so that it is dropped before what it borrows.
     pending: Option<Parked>,
-    state: State<A>,
-    ctx: Ctx<A>,
+    ctx: Ctx,
     engine: Engine,
-    rare: Option<Box<OwnedExtras<A>>>,
+    rare: Option<Box<OwnedExtras>>,
+}
+
+/// Returns the cell's body. Loom checks here that one owner's access happens after the other's.
+///
+/// # Safety
+/// `base` is the start of a live cell.
+#[inline]
+#[allow(unsafe_code)]
+unsafe fn body_of(base: NonNull<Base>) -> *mut Body {
+    // SAFETY: `create` checks the offset.
+    let body = unsafe { base.byte_add(BODY) }.cast::<UnsafeCell<Body>>();
+    // SAFETY: as above; this makes no reference to what is inside.
+    unsafe { body.as_ref() }.with_mut(|body| body)
 }
 
 /// An actor's lifecycle phase.
@@ -276,8 +274,7 @@ struct Engine {
     stop: Option<StopKind>,
     /// The cause of a termination that was not requested.
     cause: Option<Cause>,
-    /// Whether there is a state.
-    present: Present,
+    has_state: bool,
     start: Start,
     /// Whether it is suspended.
     held: bool,
@@ -293,7 +290,7 @@ struct Engine {
     children_told: bool,
     /// Whether to check for passivation when the mailbox is empty.
     leaves: bool,
-    /// Whether its messages are observed one by one.
+    /// Whether each message must be inspected, for metrics or to find a refused one.
     observed: bool,
     /// Messages taken from a bounded mailbox whose permits are not given back yet.
     taken: u8,
@@ -315,34 +312,9 @@ impl Engine {
 /// under loom and shuttle, whose atomics are larger.
 #[cfg(not(any(akt_loom, akt_shuttle)))]
 const _: () = assert!(
-    size_of::<Head<()>>()
-        + size_of::<Option<Parked>>()
-        + size_of::<Ctx<()>>()
-        + size_of::<Engine>()
-        + size_of::<Option<Box<()>>>()
-        <= 176,
+    BODY + size_of::<Body>() <= 176,
     "a million idle actors are 192 MB"
 );
-
-struct VTableOf<A>(std::marker::PhantomData<A>);
-
-impl<A: Actor> VTableOf<A> {
-    const VTABLE: CellVTable = CellVTable {
-        run: RunVTable {
-            run: turn::run::<A>,
-        },
-        free: free::<A>,
-        signal: signal::<A>,
-        inbound: inbound::<A>,
-        waiting: metrics::waiting::<A>,
-        state_name: metrics::state_name::<A>,
-        name: <A::Protocol as crate::actor::WireProtocol>::name,
-        remote: <A::Remoting as crate::actor::Remoting>::REMOTE,
-        protocol: TypeId::of::<A::Protocol>,
-        methods: <A::Protocol as crate::actor::WireProtocol>::methods,
-        facets: Facets::of::<A::Protocol>(),
-    };
-}
 
 #[allow(unsafe_code)]
 impl Base {
@@ -414,6 +386,7 @@ impl Base {
     }
 
     /// Returns the actor's dispatcher and system binding.
+    #[inline]
     pub(crate) fn home(&self) -> &Arc<Home> {
         &self.task.home
     }
@@ -424,12 +397,14 @@ impl Base {
     }
 
     /// Returns the cell's type-erased operations.
+    #[inline]
     pub(crate) fn vtable(&self) -> &'static CellVTable {
         // SAFETY: `create` derived the pointer from a whole `&'static CellVTable`.
         unsafe { self.task.vtable.cast::<CellVTable>().as_ref() }
     }
 
     /// How many messages the actor has taken.
+    #[inline]
     pub(crate) fn processed(&self) -> u64 {
         self.processed.load(Ordering::Relaxed)
     }
@@ -487,35 +462,22 @@ impl Base {
             refs.load(Ordering::Acquire);
             #[cfg(not(akt_sanitize))]
             fence(Ordering::Acquire);
-            // SAFETY: nothing else can reach the cell; its vtable is never changed.
-            let free = unsafe { base.as_ref() }.vtable().free;
-            // SAFETY: the count is zero, and the vtable fits the cell.
+            // SAFETY: the count is zero.
             next = unsafe { free(base) };
         }
     }
 
-    /// Delivers a signal; false if the actor has ended.
+    /// Returns the lock-free mailbox queue.
     ///
     /// # Safety
-    /// `base` is the start of a live cell.
-    pub(crate) unsafe fn deliver_signal(base: NonNull<Self>, signal: Signal) -> bool {
+    /// `base` is the start of a cell that lives for `'a`.
+    #[inline]
+    unsafe fn queue<'a>(base: NonNull<Self>) -> &'a dyn AnyQueue {
         // SAFETY: guaranteed by the caller.
-        let deliver = unsafe { base.as_ref() }.vtable().signal;
+        let queue = unsafe { base.as_ref() }.vtable().queue;
         // SAFETY: the vtable fits the cell.
-        unsafe { deliver(base, signal) }
-    }
-
-    /// Delivers a call from another node.
-    ///
-    /// # Safety
-    /// `base` is the start of a live cell.
-    pub(crate) unsafe fn deliver_inbound(
-        base: NonNull<Self>,
-        call: InboundCall,
-    ) -> Result<(), (SendFault, InboundCall)> {
-        // SAFETY: guaranteed by the caller.
-        let deliver = unsafe { base.as_ref() }.vtable().inbound;
-        // SAFETY: the vtable fits the cell.
-        unsafe { deliver(base, call) }
+        let queue = unsafe { queue(base) };
+        // SAFETY: the queue is shared, and lives as long as the cell.
+        unsafe { queue.as_ref() }
     }
 }

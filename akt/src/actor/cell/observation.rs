@@ -1,4 +1,4 @@
-//! The count, timing and span of one handler call. None of this depends on the actor's type.
+//! The count, timing and span of one handler call.
 
 use std::fmt::{self, Display, Write};
 use std::sync::{Arc, OnceLock};
@@ -33,7 +33,6 @@ pub(super) struct Running {
 
 impl Running {
     /// Counts a message. Returns `None` if there is nothing else to record.
-    #[inline(never)]
     pub(super) fn begin(
         base: &Base,
         method: &'static str,
@@ -76,7 +75,6 @@ impl Running {
     }
 
     /// Exits the span after the handler's first poll.
-    #[inline(never)]
     pub(super) fn exit(self) -> Box<Handling> {
         drop(self.entered);
         self.handling
@@ -102,18 +100,12 @@ impl Running {
 }
 
 impl Handling {
-    #[inline(never)]
     pub(super) fn enter(&self) -> InSpan {
         InSpan(self.span.clone().entered())
     }
 
     /// Records the duration and closes the span.
-    #[inline(never)]
-    #[allow(
-        clippy::boxed_local,
-        reason = "keeps the move and the drop out of generic code"
-    )]
-    pub(super) fn finish(self: Box<Self>, base: &Base) {
+    pub(super) fn finish(self, base: &Base) {
         let Some(start) = self.start else {
             return;
         };
@@ -147,12 +139,7 @@ pub(super) struct CommitTrace {
 
 impl CommitTrace {
     /// Starts the span, which lasts until the outcome of the step is known.
-    #[inline(never)]
-    #[allow(
-        clippy::boxed_local,
-        reason = "keeps the move and the drop out of generic code"
-    )]
-    pub(super) fn start(self: Box<Self>) {
+    pub(super) fn start(self) {
         self.span.get_or_init(|| {
             tracing::info_span!(
                 parent: &self.parent,

@@ -5,20 +5,20 @@ use std::time::Duration;
 use super::{Idle, Observer, Work};
 use crate::actor::call::message_context::MessageContext;
 use crate::actor::cell::lifecycle::watchers::Watchers;
-use crate::actor::cell::services::Handoff;
+use crate::actor::cell::services::{AnyFactory, Handoff};
 use crate::actor::error::SpawnError;
 use crate::actor::reply::Reply;
 use crate::actor::spawn::options::Options;
-use crate::actor::traits::Actor;
 use crate::base::time::Instant;
 use crate::dispatch::AlarmId;
 use crate::queue::Mark;
 use crate::supervision::Budget;
 
 /// Rarely used cell fields, allocated on first use and accessed only by the owning turn.
-pub(super) struct OwnedExtras<A: Actor> {
-    pub(super) factory: Option<Box<dyn Fn() -> A + Send + Sync>>,
-    pub(super) options: Option<Box<Options<A>>>,
+#[derive(Default)]
+pub(super) struct OwnedExtras {
+    pub(super) factory: Option<AnyFactory>,
+    pub(super) options: Option<Box<Options>>,
     pub(super) budget: Budget,
     /// The spawner's reply, taken when the first start succeeds or fails permanently.
     pub(super) spawner: Option<Reply<(), SpawnError>>,
@@ -28,7 +28,7 @@ pub(super) struct OwnedExtras<A: Actor> {
     /// The queue position at which a drain ends.
     pub(super) drain: Option<Mark>,
     /// Takes the messages that are left when the actor ends, instead of the dead letters.
-    pub(super) handoff: Option<Box<dyn Handoff<A::Protocol>>>,
+    pub(super) handoff: Option<Box<dyn Handoff>>,
     /// The wakeup for a restart backoff or hook timeout.
     pub(super) due: Option<Due>,
     /// Whether a restart was requested.
@@ -45,7 +45,7 @@ pub(super) struct OwnedExtras<A: Actor> {
     pub(super) context: Option<MessageContext>,
     /// The last ID assigned to a wait, timer or deferred message.
     pub(super) last_id: u64,
-    pub(super) work: Option<Box<Work<A>>>,
+    pub(super) work: Option<Box<Work>>,
     /// The actor's passivation policy and state.
     pub(super) idle: Option<Box<Idle>>,
     /// Per-message instrumentation.
@@ -59,34 +59,7 @@ pub(super) struct Due {
     pub(super) alarm: AlarmId,
 }
 
-impl<A: Actor> Default for OwnedExtras<A> {
-    fn default() -> Self {
-        Self {
-            factory: None,
-            options: None,
-            budget: Budget::default(),
-            spawner: None,
-            start_retries: 0,
-            watchers: Watchers::default(),
-            drain: None,
-            handoff: None,
-            due: None,
-            restart_asked: false,
-            is_attached: false,
-            pause: Duration::ZERO,
-            suspended_by_failure: false,
-            escalated: Vec::new(),
-            context: None,
-            last_id: 0,
-            work: None,
-            idle: None,
-            observer: None,
-            session: None,
-        }
-    }
-}
-
-impl<A: Actor> OwnedExtras<A> {
+impl OwnedExtras {
     /// Returns `true` if a started actor does not need these extras.
     pub(super) fn is_vacant(&self) -> bool {
         let Self {

@@ -6,6 +6,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use crate::actor::cell::message::AnyMessage;
 use crate::actor::cell::{Observation, SystemMessage};
 use crate::actor::dead_letter::DeadLetter;
 use crate::actor::durable::StoreError;
@@ -17,7 +18,7 @@ use crate::actor::path::ActorPath;
 use crate::actor::refs::any::AnyRef;
 use crate::actor::refs::target::Activations;
 use crate::actor::spawn::naming::Declared;
-use crate::actor::traits::Actor;
+use crate::actor::spawn::options::Options;
 use crate::base::time::Instant;
 use crate::dispatch::task::TaskHandle;
 use crate::dispatch::{AlarmId, Fairness, Handle, Home, Pinned, Ring};
@@ -36,8 +37,8 @@ pub(crate) trait AnyActivationSlot: Send + Sync + 'static {
     fn facet(self: Arc<Self>, home: &Arc<Home>, messages: TypeId) -> Option<Box<dyn Any + Send>>;
 }
 
-/// An actor's type-erased factory and options, which its handoff downcasts.
-pub(crate) type SpawnParts = Box<dyn Any + Send>;
+/// A [`Factory`](crate::actor::Factory) of the cell's actor type.
+pub(crate) type AnyFactory = Box<dyn Any + Send + Sync>;
 
 /// The directory entry that an activation belongs to.
 ///
@@ -63,17 +64,12 @@ pub(crate) trait Owner: Activations {
     /// Returns an `ActorRef` that survives passivation.
     fn reference(self: Arc<Self>, activation: AnyRef) -> Option<Box<dyn Any>>;
 
-    /// Returns the actor's [`OwnerParts`].
-    fn parts(self: Arc<Self>) -> Option<Box<dyn Any>>;
-}
-
-pub(crate) struct OwnerParts<A: Actor> {
-    pub(crate) factory: Box<dyn Fn() -> A + Send + Sync>,
-    pub(crate) handoff: Box<dyn Handoff<A::Protocol>>,
+    /// Returns the activation's factory and handoff.
+    fn parts(self: Arc<Self>) -> Option<(AnyFactory, Box<dyn Handoff>)>;
 }
 
 /// Takes over a terminating actor's backlog. It runs in the actor's last turn and must not block.
-pub(crate) trait Handoff<P>: Send {
+pub(crate) trait Handoff: Send {
     /// Called when termination begins. Returns `true` to inherit the messages, which otherwise
     /// become dead letters.
     fn ends(&mut self, reason: StopReason) -> bool {
@@ -86,9 +82,9 @@ pub(crate) trait Handoff<P>: Send {
         false
     }
 
-    /// Takes the factory and the options of the actor, as a pair; before [`Handoff::ended`].
-    fn spawn_parts(&mut self, spawn_parts: SpawnParts) {
-        drop(spawn_parts);
+    /// Takes the factory and the options of the actor, before [`Handoff::ended`].
+    fn spawn_parts(&mut self, factory: AnyFactory, options: Option<Box<Options>>) {
+        drop((factory, options));
     }
 
     /// Called first if the actor failed to start or stopped itself in its start hook.
@@ -104,7 +100,7 @@ pub(crate) trait Handoff<P>: Send {
 
     /// Takes a message that the actor had accepted and did not handle; in their order, before
     /// [`Handoff::ended`].
-    fn inherit(&self, message: P, reason: StopReason);
+    fn inherit(&self, message: &mut dyn AnyMessage, reason: StopReason);
 
     /// Receives the state of an actor that stopped normally, just before it is dropped.
     fn stopped_with(&mut self, state: &mut dyn Any) {

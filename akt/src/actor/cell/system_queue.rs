@@ -5,13 +5,11 @@ use std::any::Any;
 use super::{Phase, SystemMessage};
 use crate::actor::cell::log;
 use crate::actor::cell::turn::Turn;
-#[cfg(feature = "remote")]
-use crate::actor::remoting::codec::Remoting;
-use crate::actor::traits::Actor;
 use crate::base::panic::{catch, discard};
 
-impl<A: Actor> Turn<A> {
+impl Turn {
     /// Clears the wakeup flag and, if it was set, reads the system queue.
+    #[inline]
     pub(super) fn look_again(&mut self) {
         if self.base().gate.begin() {
             self.system_lane();
@@ -66,7 +64,7 @@ impl<A: Actor> Turn<A> {
             SystemMessage::Answer { id, answer } => self.answered(id, Some(answer)),
             #[cfg(feature = "remote")]
             SystemMessage::Run(job) => {
-                if const { <A::Remoting as Remoting>::REMOTE } {
+                if self.vtable().remote {
                     self.run_later(job);
                 }
             }

@@ -3,6 +3,8 @@
 //! A turn ends when the mailbox is empty, a future is pending, the budget is spent and the actor is
 //! requeued, or the actor terminates.
 //!
+//! Only the loop that handles plain messages is generic, and it is inlined into [`run`].
+//!
 //! # Soundness
 //!
 //! - A [`Turn`] owns the actor from when [`run`] receives the claim until the state word becomes
@@ -24,14 +26,15 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use super::future::{Outcome, Slot};
+use super::vtable::AnyQueue;
 use super::waker::waker;
-use super::{Activity, Base, Body, Cause, Cell, Head, Phase};
+use super::{Activity, Base, Body, Cause, Cell, CellVTable, Parts, Phase, body_of};
 use crate::actor::cell::current::Entered;
 use crate::actor::cell::log;
-use crate::actor::cell::pending::deferred::{Deferred, Origin};
-use crate::actor::durable::is_durable;
+use crate::actor::cell::pending::deferred::Deferred;
 use crate::actor::error::AskFault;
 use crate::actor::mailbox::locked::LockedMailbox;
+use crate::actor::remoting::codec::Remoting;
 use crate::actor::traits::{Actor, Protocol};
 use crate::base::panic::{catch, contain};
 use crate::base::sync::spin;
@@ -48,8 +51,8 @@ const BUSY_LOOKS: u32 = 16;
 const MANY: u32 = 4;
 
 /// The owner's view of a cell for the length of a turn.
-pub(super) struct Turn<A: Actor> {
-    pub(super) cell: NonNull<Cell<A>>,
+pub(super) struct Turn {
+    pub(super) cell: NonNull<Base>,
     pub(super) budget: u32,
     /// The budget at the start of the turn.
     whole: u32,
@@ -92,38 +95,21 @@ pub(super) enum Attend {
 #[allow(unsafe_code)]
 pub(super) unsafe fn run<A: Actor>(head: NonNull<TaskHead>, pace: Pace) -> After {
     let entered = Entered::new(head.cast());
-    // SAFETY: as the caller promises, the actor is alive.
-    let fairness = &unsafe { head.as_ref() }.home.fairness;
-    let (budget, until) = match pace {
-        Pace::Budget => (fairness.throughput, None),
-        Pace::Messages(messages) => (messages, None),
-        _ => pace.limits(*fairness),
-    };
-    let mut turn = Turn::<A> {
-        cell: head.cast(),
-        budget,
-        whole: budget,
-        busy: 0,
-        pace,
-        until,
-        wants_thread: false,
-    };
+    // SAFETY: guaranteed by the caller.
+    let mut turn = unsafe { Turn::new(head.cast(), pace) };
     #[cfg(feature = "cluster")]
-    let fenced = turn
-        .base()
-        .grant()
-        .map(|_| crate::actor::grant::Fenced::enter());
-    if turn.base().gate.begin() {
-        turn.system_lane();
-    }
-    turn.check_fence();
+    let fenced = turn.enter_fence();
+    turn.look_again();
     // A local actor can have its parent's grant.
     #[cfg(feature = "cluster")]
-    if !<A::Remoting as crate::actor::Remoting>::REMOTE && fenced.is_some() {
+    let is_fenced = <A::Remoting as Remoting>::REMOTE || fenced.is_some();
+    #[cfg(not(feature = "cluster"))]
+    let is_fenced = <A::Remoting as Remoting>::REMOTE;
+    if is_fenced {
         turn.kill_if_superseded();
     }
     loop {
-        match catch(|| turn.advance()) {
+        match catch(|| turn.advance::<A>()) {
             Ok(Exit::Released) => return After::Released,
             Ok(Exit::Again) => return After::Again,
             Ok(Exit::Lull) => return After::Lull,
@@ -138,30 +124,91 @@ pub(super) unsafe fn run<A: Actor>(head: NonNull<TaskHead>, pace: Pace) -> After
 }
 
 #[allow(unsafe_code)]
-impl<A: Actor> Turn<A> {
+impl Turn {
+    /// # Safety
+    /// `cell` is the start of a live cell, and the caller passes on its claim.
+    #[cfg_attr(not(debug_assertions), inline(always))]
+    unsafe fn new(cell: NonNull<Base>, pace: Pace) -> Self {
+        // SAFETY: guaranteed by the caller.
+        let fairness = &unsafe { cell.as_ref() }.home().fairness;
+        let (budget, until) = match pace {
+            Pace::Budget => (fairness.throughput, None),
+            Pace::Messages(messages) => (messages, None),
+            _ => pace.limits(*fairness),
+        };
+        Self {
+            cell,
+            budget,
+            whole: budget,
+            busy: 0,
+            pace,
+            until,
+            wants_thread: false,
+        }
+    }
+
+    #[cfg(feature = "cluster")]
+    #[inline]
+    fn enter_fence(&self) -> Option<crate::actor::grant::Fenced> {
+        let grant = self.base().grant();
+        grant.map(|_| crate::actor::grant::Fenced::enter())
+    }
+
     #[inline]
     pub(super) fn base(&self) -> &Base {
         // SAFETY: a live actor holds a reference to itself until its last turn ends, and the base
         // is shared.
-        unsafe { &(*self.cell.as_ptr()).head.base }
+        unsafe { self.cell.as_ref() }
     }
 
     #[inline]
-    pub(super) fn head(&self) -> &Head<A::Protocol> {
-        // SAFETY: as in `base`; the head is shared.
-        unsafe { &(*self.cell.as_ptr()).head }
+    pub(super) fn vtable(&self) -> &'static CellVTable {
+        self.base().vtable()
     }
 
+    pub(super) fn queue(&self) -> &dyn AnyQueue {
+        // SAFETY: as in `base`.
+        unsafe { Base::queue(self.cell) }
+    }
+
+    /// Returns `true` if the lock-free queue has no message, not even a partly written one.
+    pub(super) fn is_queue_empty(&self) -> bool {
+        // SAFETY: this turn owns the actor.
+        unsafe { self.queue().is_empty(&self.base().gate) }
+    }
+
+    #[inline]
     pub(super) fn base_ptr(&self) -> NonNull<Base> {
-        self.cell.cast()
+        self.cell
     }
 
     /// The body. Callers take references to single fields, one at a time, and none to fields that a
     /// parked future borrows.
     #[inline]
-    pub(super) fn body(&self) -> *mut Body<A> {
-        // SAFETY: as in `base`; this makes no reference to what is inside.
-        unsafe { (*self.cell.as_ptr()).body.with_mut(|body| body) }
+    pub(super) fn body(&self) -> *mut Body {
+        // SAFETY: as in `base`.
+        unsafe { body_of(self.cell) }
+    }
+
+    /// Borrows the state and the context, and the slot for a future that borrows them. Returns
+    /// `None` if the actor has no state.
+    ///
+    /// # Panics
+    /// Panics if a future is parked.
+    #[inline]
+    pub(super) fn parts(&mut self) -> Option<(Parts<'_>, &mut Option<super::Parked>)> {
+        assert!(self.pending().is_none(), "invariant: no future is parked");
+        if !self.engine().has_state {
+            return None;
+        }
+        // SAFETY: the vtable fits the cell.
+        let mut state = unsafe { (self.vtable().state)(self.cell) };
+        // SAFETY: the state is initialized, and no future borrows it.
+        let state = unsafe { state.as_mut() };
+        // SAFETY: no future is parked, and the last reference to the engine has ended.
+        let Body { ctx, pending, .. } = unsafe { &mut *self.body() };
+        // SAFETY: both belong to this cell.
+        Some((unsafe { Parts::new(state, ctx) }, pending))
     }
 
     #[inline]
@@ -177,13 +224,13 @@ impl<A: Actor> Turn<A> {
         unsafe { &mut (*self.body()).pending }
     }
 
-    pub(super) fn rare(&mut self) -> &mut super::OwnedExtras<A> {
+    pub(super) fn rare(&mut self) -> &mut super::OwnedExtras {
         // SAFETY: as for the engine.
         let rare = unsafe { &mut (*self.body()).rare };
         rare.get_or_insert_default()
     }
 
-    pub(super) fn rare_if_any(&mut self) -> Option<&mut super::OwnedExtras<A>> {
+    pub(super) fn rare_if_any(&mut self) -> Option<&mut super::OwnedExtras> {
         // SAFETY: as for the engine.
         unsafe { &mut (*self.body()).rare }.as_deref_mut()
     }
@@ -191,38 +238,12 @@ impl<A: Actor> Turn<A> {
     /// Runs the actor until the turn must end. Inlined into `run`, because a call would cost as
     /// much as a small message.
     #[cfg_attr(not(debug_assertions), inline(always))]
-    fn advance(&mut self) -> Exit {
+    fn advance<A: Actor>(&mut self) -> Exit {
         loop {
-            if self.pending().is_some() {
-                match self.poll_pending() {
-                    Poll::Ready(outcome) => {
-                        self.finished(outcome);
-                        // A stop that was asked while the handler waited comes before the next
-                        // message.
-                        self.look_again();
-                    }
-                    Poll::Pending => {
-                        if let Some(outcome) = self.hook_is_over() {
-                            self.finished(outcome);
-                            continue;
-                        }
-                        self.give_back();
-                        if self.base().gate.suspend() {
-                            return Exit::Released;
-                        }
-                        self.look_again();
-                        // Each poll consumes budget, so that a self-waking future cannot starve
-                        // other actors.
-                        if self.budget == 0 {
-                            return Exit::Again;
-                        }
-                        self.budget -= 1;
-                        continue;
-                    }
-                }
-            }
-            let exit = if self.engine().phase == Phase::Running {
-                self.messages()
+            let exit = if self.pending().is_some() {
+                self.resume()
+            } else if self.engine().phase == Phase::Running {
+                self.messages::<A>()
             } else {
                 self.pass_phase()
             };
@@ -230,6 +251,26 @@ impl<A: Actor> Turn<A> {
                 return exit;
             }
         }
+    }
+
+    /// Polls the parked future. Returns `Some` if the turn must end.
+    #[inline(never)]
+    fn resume(&mut self) -> Option<Exit> {
+        if let Poll::Ready(outcome) = self.poll_pending() {
+            self.finished(outcome);
+            // A stop that was asked while the handler waited comes before the next message.
+            self.look_again();
+        } else if let Some(outcome) = self.hook_is_over() {
+            self.finished(outcome);
+        } else if let Some(exit) = self.wait() {
+            return Some(exit);
+        } else if self.budget == 0 {
+            return Some(Exit::Again);
+        } else {
+            // Each poll consumes budget, so that a self-waking future cannot starve other actors.
+            self.budget -= 1;
+        }
+        None
     }
 
     /// Advances a phase in which no messages are handled.
@@ -243,7 +284,7 @@ impl<A: Actor> Turn<A> {
             Phase::Renewing => self.give_up(),
             Phase::Leaving => self.take_leave(),
             Phase::Restarting | Phase::Stopping => return self.wait_for_children(),
-            Phase::Ended if const { is_durable::<A>() } && self.awaits_flush() => {
+            Phase::Ended if self.vtable().is_durable() && self.awaits_flush() => {
                 return self.wait();
             }
             Phase::Ended => return Some(Exit::End),
@@ -253,56 +294,65 @@ impl<A: Actor> Turn<A> {
 
     /// Handles messages until something else is to be done (None) or the turn must end.
     #[cfg_attr(not(debug_assertions), inline(always))]
-    fn messages(&mut self) -> Option<Exit> {
+    fn messages<A: Actor>(&mut self) -> Option<Exit> {
+        let cell = self.cell.cast::<Cell<A>>().as_ptr();
+        // SAFETY: as in `base`; `run` was called for a `Cell<A>`.
+        let queue = unsafe { &(*cell).head.lane };
         loop {
-            // The process may have been paused during the previous message.
-            if self.budget != self.whole {
-                self.check_fence();
-            }
-            if const { is_durable::<A>() } && self.engine().phase == Phase::Running {
-                match self.check_gate() {
-                    Attend::Message => {}
-                    Attend::Again | Attend::Phase => return None,
-                    Attend::Exit(exit) => return Some(exit),
-                }
-            }
-            // SAFETY: no future is parked here, and no handler runs: nothing else borrows the
-            // context.
-            let asked = unsafe { &mut (*self.body()).ctx }.take_request();
-            if asked || self.engine().attention {
-                match self.attend() {
-                    Attend::Message => {}
-                    Attend::Again => continue,
-                    Attend::Phase => return None,
-                    Attend::Exit(exit) => return Some(exit),
-                }
-            }
-            if self.budget == 0 {
-                self.give_back();
-                return Some(self.spent());
+            let is_durable = const { A::DURABILITY.is_some() };
+            match self.before_message(<A::Remoting as Remoting>::REMOTE, is_durable) {
+                Attend::Message => {}
+                Attend::Again => continue,
+                Attend::Phase => return None,
+                Attend::Exit(exit) => return Some(exit),
             }
             // SAFETY: this turn owns the actor.
-            match unsafe { self.head().lane.pop() } {
-                Some(message) => {
-                    self.budget -= 1;
-                    self.busy = 0;
-                    // SAFETY: popped just now, by the owner.
-                    unsafe { self.handle(message) };
-                    if self.pending().is_some() {
-                        return None;
-                    }
-                    if A::Protocol::MANNERS && self.wants_thread {
-                        return Some(self.want_thread());
-                    }
-                    self.mind_time();
+            let Some(message) = (unsafe { queue.pop() }) else {
+                match self.empty(queue) {
+                    None if self.engine().phase == Phase::Running => continue,
+                    exit => return exit,
                 }
-                None => match self.empty() {
-                    Some(exit) => return Some(exit),
-                    None if self.engine().phase != Phase::Running => return None,
-                    None => {}
-                },
+            };
+            self.budget -= 1;
+            self.busy = 0;
+            // SAFETY: popped just now, by the owner of a `Cell<A>`.
+            unsafe { self.handle::<A>(message) };
+            if self.pending().is_some() {
+                return None;
+            }
+            if A::Protocol::MANNERS && self.wants_thread {
+                return Some(self.want_thread());
+            }
+            self.mind_time();
+        }
+    }
+
+    /// Runs the checks that precede a message. The arguments are constants after inlining.
+    #[cfg_attr(not(debug_assertions), inline(always))]
+    fn before_message(&mut self, is_remote: bool, is_durable: bool) -> Attend {
+        // The process may have been paused during the previous message.
+        if is_remote && self.budget != self.whole {
+            self.kill_if_superseded();
+        }
+        if is_durable && self.engine().phase == Phase::Running {
+            match self.check_gate() {
+                Attend::Message => {}
+                other => return other,
             }
         }
+        // SAFETY: no future is parked here, and no handler runs: nothing else borrows the context.
+        let asked = unsafe { &mut (*self.body()).ctx }.take_request();
+        if asked || self.engine().attention {
+            match self.attend() {
+                Attend::Message => {}
+                other => return other,
+            }
+        }
+        if self.budget == 0 {
+            self.give_back();
+            return Attend::Exit(self.spent());
+        }
+        Attend::Message
     }
 
     /// Forfeits the remaining budget if the time slice has expired, or if a woken task would
@@ -321,7 +371,7 @@ impl<A: Actor> Turn<A> {
     fn attend(&mut self) -> Attend {
         if let Some(failure) = self.take_failure() {
             self.failed(failure);
-            if const { is_durable::<A>() } {
+            if self.vtable().is_durable() {
                 // Even a resumed actor must reload its state before the next message.
                 self.engine().attention = true;
                 return Attend::Phase;
@@ -344,7 +394,7 @@ impl<A: Actor> Turn<A> {
                 None => Attend::Phase,
             };
         }
-        if A::HAS_STATE_CHANGE
+        if self.vtable().has_state_change
             && let Some(attend) = self.tell_state()
         {
             return attend;
@@ -358,10 +408,7 @@ impl<A: Actor> Turn<A> {
             return self.wait_to_drain();
         }
         let engine = self.engine();
-        engine.attention = engine.stop.is_some() || engine.side || engine.observed;
-        if engine.observed {
-            return self.observe_next();
-        }
+        engine.attention = engine.stop.is_some() || engine.side;
         Attend::Message
     }
 
@@ -375,7 +422,7 @@ impl<A: Actor> Turn<A> {
         if self.hand_answer() {
             return Attend::Again;
         }
-        if !A::Protocol::MANNERS && self.is_exclusive() {
+        if !self.vtable().has_options && self.is_exclusive() {
             return self.wait_for_answer();
         }
         if self.go_on() {
@@ -389,8 +436,8 @@ impl<A: Actor> Turn<A> {
             return self.wait_for_answer();
         } else {
             let keep = self.holds_back();
-            if let Some((message, room)) = self.side().and_then(|side| side.pop(keep)) {
-                self.special(message, room);
+            if let Some((mut message, room)) = self.side().and_then(|side| side.pop(keep)) {
+                self.special(&mut *message, room);
             }
         }
         self.mind_time();
@@ -419,7 +466,7 @@ impl<A: Actor> Turn<A> {
     }
 
     /// Keeps a message for the turn on a thread that may block.
-    pub(super) fn keep_for_thread(&mut self, kept: Deferred<A::Protocol>) {
+    pub(super) fn keep_for_thread(&mut self, kept: Deferred) {
         self.keep_first(kept);
         self.wants_thread = true;
     }
@@ -429,19 +476,22 @@ impl<A: Actor> Turn<A> {
         self.pace == Pace::Blocking
     }
 
-    /// Tries to go idle on an empty mailbox. Returns `None` if the turn must check again.
+    /// Tries to go idle on an empty mailbox. Returns `None` if the turn must check again. `queue`
+    /// is the cell's, and is a parameter so that inlining removes the virtual call.
     #[cfg_attr(not(debug_assertions), inline(always))]
-    pub(super) fn empty(&mut self) -> Option<Exit> {
+    pub(super) fn empty(&mut self, queue: &dyn AnyQueue) -> Option<Exit> {
         self.give_back();
+        if self.engine().observed {
+            self.forget_refused();
+        }
         if self.whole - self.budget >= MANY {
             return Some(Exit::Lull);
         }
         if self.engine().leaves && self.look_idle() {
             return None;
         }
-        let head = self.head();
         // SAFETY: this turn owns the actor, and does not touch it again if it idles.
-        let settled = unsafe { head.lane.settle(&head.base.gate) };
+        let settled = unsafe { queue.settle(&self.base().gate) };
         match settled {
             Settle::Idle => Some(Exit::Released),
             Settle::Nudged => {
@@ -459,60 +509,57 @@ impl<A: Actor> Turn<A> {
     }
 
     /// # Safety
-    /// This turn has popped the message just now.
+    /// The cell is a `Cell<A>`, and this turn has just popped the message from it.
     #[inline]
-    pub(super) unsafe fn handle(&mut self, message: Popped<A::Protocol>) {
+    unsafe fn handle<A: Actor>(&mut self, message: Popped<A::Protocol>) {
         // SAFETY: the queue is not used again until the message is taken.
-        if unsafe { message.peek() }.is_special() || const { is_durable::<A>() } {
+        let peeked = unsafe { message.peek() };
+        let is_plain = !peeked.is_special()
+            && const { A::DURABILITY.is_none() }
+            && (!A::Protocol::MANNERS || self.admits(peeked.manner(), 0))
+            && self.engine().has_state
+            && (!self.engine().observed || self.count_plain(peeked.method()));
+        if !is_plain {
             let room = self.room_of_lane();
             // SAFETY: as above.
-            self.special(unsafe { message.take() }, room);
-            return;
-        }
-        if A::Protocol::MANNERS {
-            // SAFETY: as above.
-            let manner = unsafe { message.peek() }.manner();
-            if !self.admits(manner, 0) {
-                let room = self.room_of_lane();
-                // SAFETY: as above.
-                let message = unsafe { message.take() };
-                self.put_aside(message, manner, Origin::mailbox(room));
-                return;
-            }
+            return self.special(&mut Some(unsafe { message.take() }), room);
         }
         self.took_one();
+        self.begin_message();
+        let waker = waker(self.base_ptr());
+        let cell = self.cell.cast::<Cell<A>>().as_ptr();
+        // SAFETY: no future is parked, so we have exclusive access to the body and the state. If
+        // the handler parks one, the state and context are not accessed until it is dropped. The
+        // waker is borrowed, and a future clones it to keep it.
+        let Body { ctx, pending, .. } = unsafe { &mut *self.body() };
+        // SAFETY: as above.
+        let state = unsafe { &mut (*cell).state };
+        // SAFETY: `has_state` is set.
+        let actor = unsafe { state.assume_init_mut() };
+        // SAFETY: this is a `Cell<A>`.
+        let ctx = unsafe { ctx.typed_mut() };
+        // SAFETY: the queue has not been used since the pop. The message is copied straight into
+        // the handler's arguments.
+        let message = unsafe { message.take() };
+        drop(actor.dispatch(message, ctx, Slot::new(pending, &waker)));
+    }
+
+    /// Counts a message whose handler is about to run.
+    #[inline]
+    pub(super) fn begin_message(&mut self) {
         self.engine().activity = Activity::Message;
         let base = self.base();
         // There is a single writer, so no read-modify-write is needed.
         base.processed.store(base.processed() + 1, Relaxed);
-        let waker = waker(self.base_ptr());
-        // SAFETY: no future is parked, so we have exclusive access to the body. If the handler
-        // parks one, the state and context are not accessed until it is dropped. The waker is
-        // borrowed, and a future clones it to keep it.
-        let Body {
-            state,
-            ctx,
-            pending: place,
-            engine,
-            ..
-        } = unsafe { &mut *self.body() };
-        // SAFETY: the queue has not been used since the pop. The message is copied straight into
-        // the handler's arguments.
-        let message = unsafe { message.take() };
-        // SAFETY: the flag belongs to this cell.
-        let Some(actor) = (unsafe { state.get(&engine.present) }) else {
-            return self.without_state(message);
-        };
-        let step = actor.dispatch(message, ctx, Slot::new(place, &waker));
-        drop(step);
     }
 
     /// Returns the locked mailbox, if the actor has one.
-    pub(super) fn side(&self) -> Option<&LockedMailbox<A::Protocol>> {
+    pub(super) fn side(&self) -> Option<&LockedMailbox> {
         self.base().bound.as_ref()?.side()
     }
 
     /// Returns the permit of a dequeued message if the mailbox is bounded.
+    #[inline]
     pub(super) fn room_of_lane(&mut self) -> Option<u64> {
         (self.engine().batch > 0).then_some(0)
     }
@@ -528,15 +575,11 @@ impl<A: Actor> Turn<A> {
         }
     }
 
-    #[inline(never)]
     fn poll_pending(&mut self) -> Poll<Outcome> {
         let waker = waker(self.base_ptr());
         let _scope = self.scope();
         let _entered = self.observe_poll();
-        let _gated;
-        if const { is_durable::<A>() } {
-            _gated = self.enter_step();
-        }
+        let _gated = self.vtable().is_durable().then(|| self.enter_step());
         let Some(parked) = self.pending() else {
             return Poll::Ready(Ok(()));
         };
@@ -548,9 +591,8 @@ impl<A: Actor> Turn<A> {
     }
 
     /// Handles completion of the pending future, which ends its borrows of the state and context.
-    #[inline(never)]
     fn finished(&mut self, mut outcome: Outcome) {
-        if const { is_durable::<A>() } {
+        if self.vtable().is_durable() {
             outcome = self.end_step(outcome);
         }
         if self.engine().activity != Activity::Message {
@@ -559,8 +601,8 @@ impl<A: Actor> Turn<A> {
         self.drop_context();
         match self.engine().activity {
             Activity::Message => self.observed(),
-            Activity::Recovery if const { is_durable::<A>() } => self.recovered(outcome),
-            Activity::Recovery | Activity::StartHook => self.started(outcome),
+            Activity::Recovery => self.recovered(outcome),
+            Activity::StartHook => self.started(outcome),
             Activity::StartedHook => self.greeted(outcome),
             Activity::StopHook => self.stopped(&outcome),
             Activity::RestartHook => self.given_up(&outcome),
@@ -570,6 +612,7 @@ impl<A: Actor> Turn<A> {
     }
 
     /// Releases the permits of the messages dequeued so far.
+    #[inline]
     pub(super) fn give_back(&mut self) {
         let taken = self.engine().taken;
         if taken == 0 {
@@ -583,13 +626,13 @@ impl<A: Actor> Turn<A> {
 
     /// Handles a panic in a handler or hook.
     pub(super) fn panicked(&mut self, payload: Box<dyn Any + Send>) {
-        if const { is_durable::<A>() } {
+        if self.vtable().is_durable() {
             self.roll_back(Some(AskFault::Panicked));
         }
         self.drop_context();
         // A second panic in the future's destructor counts as the same failure.
         self.drop_pending();
-        if contain(|| self.failed(Failure::from_panic(payload))) {
+        if contain(|| self.failed(Failure::from_panic(payload).into())) {
             return;
         }
         // Failure handling itself panicked, so there is no supervision decision.

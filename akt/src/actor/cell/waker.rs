@@ -58,6 +58,7 @@ unsafe fn waker_drop(base: *const ()) {
 }
 
 /// The waker of a turn. It owns no count, so it must not be dropped, only borrowed and cloned.
+#[inline]
 #[allow(unsafe_code)]
 pub(super) fn waker(base: NonNull<Base>) -> ManuallyDrop<Waker> {
     let raw = RawWaker::new(base.as_ptr().cast_const().cast(), &WAKER);

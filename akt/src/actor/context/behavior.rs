@@ -3,6 +3,7 @@
 use std::fmt;
 
 use crate::actor::call::ask::Call;
+use crate::actor::cell::vtable::state_at;
 use crate::actor::context::Ctx;
 use crate::actor::error::TellError;
 use crate::actor::options::BehaviorState;
@@ -16,12 +17,7 @@ impl<A: Actor> Ctx<A> {
     /// `#[actor(states(…))]`.
     #[must_use]
     pub fn state(&self) -> A::State {
-        let index = usize::from(self.state_index());
-        let state = A::State::ALL.get(index).or_else(|| A::State::ALL.first());
-        match state {
-            Some(state) => *state,
-            None => unreachable!("invariant: an actor has at least one state"),
-        }
+        state_at(self.state_index())
     }
 
     /// Switches to `state` for the next message and clears the state stack.
@@ -80,7 +76,7 @@ impl<A: Actor> Ctx<A> {
         if work.stashed() >= limit {
             return Err(StashFull(Box::new(message)));
         }
-        work.stash_message(message, place);
+        work.stash_message(Box::new(Some(message)), place);
         self.publish_stash();
         Ok(())
     }

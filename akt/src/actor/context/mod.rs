@@ -29,7 +29,6 @@ use std::sync::Arc;
 use crate::actor::call::message_context::MessageContext;
 use crate::actor::cell::pending::in_flight::Later;
 use crate::actor::cell::{Base, current};
-use crate::actor::dead_letter::{DeadLetter, DeadLetterReason};
 use crate::actor::durable::ticket::after_commit;
 use crate::actor::error::SpawnError;
 use crate::actor::message::Signal;
@@ -404,18 +403,6 @@ impl<A> Ctx<A> {
         self.rare.as_ref()?.dependencies.get()
     }
 
-    /// Notes a message from another node that could not be decoded.
-    #[cold]
-    pub(crate) fn undecodable(&self, method: &'static str) {
-        let base = self.base();
-        base.services().dead_letter(DeadLetter::new(
-            base.path(),
-            base.uid,
-            method,
-            DeadLetterReason::Undecodable,
-        ));
-    }
-
     /// Returns the system's services, for extension traits in higher layers.
     pub(crate) fn services(&self) -> &(dyn Any + Send + Sync) {
         self.base().services().as_any()
@@ -505,6 +492,19 @@ impl<A> Ctx<A> {
     /// Takes the user values out so that they can be dropped safely.
     pub(crate) fn take_rare(&mut self) -> Option<Box<CtxExtras>> {
         self.rare.take()
+    }
+}
+
+impl Ctx {
+    /// Restores the actor type.
+    ///
+    /// # Safety
+    /// The context is stored in a cell of an `A`.
+    #[inline]
+    #[allow(unsafe_code)]
+    pub(in crate::actor) unsafe fn typed_mut<A>(&mut self) -> &mut Ctx<A> {
+        // SAFETY: the parameter appears in a PhantomData only, and the layout is repr(C).
+        unsafe { &mut *(self as *mut Self as *mut Ctx<A>) }
     }
 }
 

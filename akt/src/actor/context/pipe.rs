@@ -14,7 +14,7 @@ use crate::actor::call::message_context::{MessageContext, Scope};
 use crate::actor::cell::deadlock::Callee;
 use crate::actor::cell::deadlock::request::Open;
 use crate::actor::cell::services::Alarm;
-use crate::actor::cell::{SystemMessage, Wait};
+use crate::actor::cell::{Parts, SystemMessage, Wait};
 use crate::actor::context::Ctx;
 use crate::actor::durable::output::{self, WhenFull};
 use crate::actor::durable::ticket::{Ticket, after_commit};
@@ -139,7 +139,8 @@ impl<A: Actor> Ctx<A> {
             self.base().services().set_alarm(until, late)
         });
         let context = MessageContext::current();
-        let then = move |actor: &mut A, ctx: &mut Self, answer: Option<Box<dyn Any + Send>>| {
+        let then = move |parts: Parts<'_>, answer: Option<Box<dyn Any + Send>>| {
+            let (actor, ctx) = parts.typed();
             let _scope = Scope::enter(context);
             then(actor, ctx, answer);
         };
@@ -299,7 +300,7 @@ where
         self.then(move |_, ctx, outcome| {
             let me = ctx.this();
             let (_, message) = call(&me, outcome).into_parts();
-            ctx.handle_next(message);
+            ctx.handle_next(Box::new(Some(message)));
         })
     }
 }

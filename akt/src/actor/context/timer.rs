@@ -5,10 +5,10 @@ use std::fmt;
 use std::time::Duration;
 
 use crate::actor::call::ask::Call;
-use crate::actor::call::message_context::{MessageContext, Scope, carry};
+use crate::actor::call::message_context::{MessageContext, Scope, carry, is_set};
 use crate::actor::call::trace::periodic_context;
 use crate::actor::cell::services::Alarm;
-use crate::actor::cell::{Action, Timer};
+use crate::actor::cell::{Action, Parts, Timer};
 use crate::actor::context::Ctx;
 use crate::actor::context::behavior::IntoMessage;
 use crate::actor::refs::any::AnyRef;
@@ -22,7 +22,7 @@ impl<A: Actor> Ctx<A> {
     ///
     /// Timers need no task and are canceled on termination or restart. They fire through the
     /// mailbox, and never early. A canceled or replaced timer is never delivered, even if it had
-    /// already fired.
+    /// already fired. A timer inherits the current [`MessageContext`], except for its deadline.
     ///
     /// ```
     /// # #[cfg(feature = "macros")] mod example {
@@ -36,8 +36,7 @@ impl<A: Actor> Ctx<A> {
     /// impl Session {
     ///     #[on(start)]
     ///     fn start(&mut self, ctx: &mut Ctx<Self>) {
-    ///         let me = ctx.this();
-    ///         ctx.timer("expire").once(Duration::from_secs(60), me.expire());
+    ///         ctx.timer("expire").after(Duration::from_secs(60), |me| me.expire());
     ///         ctx.timer("beat").every(Duration::from_secs(1), |me| me.beat());
     ///     }
     ///
@@ -115,15 +114,22 @@ impl<A: Actor> TimerSetup<'_, A> {
         self
     }
 
-    /// Delivers the message after `delay`, to this actor or another of the same type.
-    ///
-    /// [`Ctx::timer`] borrows the context, so get the reference first: `let me = ctx.this();`.
+    /// Delivers the message built by `call` after `delay`.
+    pub fn after<F, T, E>(self, delay: Duration, call: F)
+    where
+        F: for<'r> FnOnce(&'r A::Ref) -> Call<'r, A::Protocol, T, E>,
+    {
+        let message = call(&self.ctx.this()).into_message();
+        self.send_once(delay, message);
+    }
+
+    /// Like [`after`](Self::after), for an existing call to this actor or another of the same type.
     pub fn once(self, delay: Duration, call: impl IntoMessage<A::Protocol>) {
         let other = call.receiver().uid() != self.ctx.uid();
         let target = other.then(|| call.receiver().clone());
         let message = call.into_message();
         match target {
-            None => self.set(delay, None, Action::Message(carry(message))),
+            None => self.send_once(delay, message),
             Some(target) => self.run_once(delay, move |_, _| drop(target.deliver_or_note(message))),
         }
     }
@@ -139,7 +145,7 @@ impl<A: Actor> TimerSetup<'_, A> {
         let (me, context) = (self.ctx.this(), periodic_context());
         let make = move || {
             let _scope = Scope::enter(context.clone());
-            carry(call(&me).into_message())
+            Box::new(Some(carry(call(&me).into_message()))) as _
         };
         self.repeat(interval, Action::Make(Box::new(make)));
     }
@@ -147,8 +153,9 @@ impl<A: Actor> TimerSetup<'_, A> {
     /// Calls `run` in the actor after `delay`.
     pub fn run_once(self, delay: Duration, run: impl FnOnce(&mut A, &mut Ctx<A>) + Send + 'static) {
         let mut run = Some(run);
-        let context = MessageContext::current();
-        let run = move |actor: &mut A, ctx: &mut Ctx<A>| {
+        let context = MessageContext::for_timer();
+        let run = move |parts: Parts<'_>| {
+            let (actor, ctx) = parts.typed();
             if let Some(run) = run.take() {
                 let _scope = Scope::enter(context.clone());
                 run(actor, ctx);
@@ -164,20 +171,28 @@ impl<A: Actor> TimerSetup<'_, A> {
         mut run: impl FnMut(&mut A, &mut Ctx<A>) + Send + 'static,
     ) {
         let context = periodic_context();
-        let run = move |actor: &mut A, ctx: &mut Ctx<A>| {
+        let run = move |parts: Parts<'_>| {
+            let (actor, ctx) = parts.typed();
             let _scope = Scope::enter(context.clone());
             run(actor, ctx);
         };
         self.repeat(interval, Action::Run(Box::new(run)));
     }
 
-    fn repeat(self, interval: Duration, action: Action<A>) {
+    fn send_once(self, delay: Duration, message: A::Protocol) {
+        let scope = is_set().then(|| Scope::enter(MessageContext::for_timer()));
+        let message = Box::new(Some(carry(message)));
+        drop(scope);
+        self.set(delay, None, Action::Message(message));
+    }
+
+    fn repeat(self, interval: Duration, action: Action) {
         let interval = interval.max(SCHEDULE_INTERVAL_MIN);
         let first = self.first.unwrap_or(interval);
         self.set(first, Some(interval), action);
     }
 
-    fn set(self, delay: Duration, interval: Option<Duration>, action: Action<A>) {
+    fn set(self, delay: Duration, interval: Option<Duration>, action: Action) {
         let Self {
             ctx, key, catch_up, ..
         } = self;

@@ -20,7 +20,6 @@ use self::output::Output;
 use crate::actor::error::AskFault;
 use crate::actor::refs::any::AnyRef;
 use crate::actor::remoting::transport::InboundCall;
-use crate::actor::traits::Actor;
 use crate::wire::{DecodeError, MethodId, NamedError, NamedReader, NamedWriter};
 
 /// The method of calls that the gate unwraps, such as those with an idempotency key.
@@ -50,22 +49,13 @@ pub trait StoredState: Send {
 }
 
 /// Creates the gate of an activation. After a restart, it also receives the previous gate.
-type Open = fn(AnyRef, Option<Arc<dyn Gate>>) -> Result<Arc<dyn Gate>, StoreError>;
+pub(crate) type Open = fn(AnyRef, Option<Arc<dyn Gate>>) -> Result<Arc<dyn Gate>, StoreError>;
 
 /// Connects a durable actor type to the persistence layer.
 #[derive(Debug)]
 pub struct Durability<A> {
     pub(crate) state: fn(&mut A) -> &mut dyn StoredState,
     pub(crate) open: Open,
-}
-
-pub(crate) const fn is_durable<A: Actor>() -> bool {
-    A::DURABILITY.is_some()
-}
-
-/// Returns `true` if the actor has work to do before it can be looked up.
-pub(crate) const fn has_startup<A: Actor>() -> bool {
-    A::HAS_START || is_durable::<A>()
 }
 
 /// How a step may use the state.

@@ -5,4 +5,5 @@ pub(super) mod debug_probe;
 pub(super) mod envelope;
 pub(super) mod future_size;
 pub(super) mod handler_future;
+pub(super) mod hook_probe;
 pub(super) mod sync_probe;

@@ -3,28 +3,27 @@
 //! Termination and timer signals are queued with the messages, because an actor's termination must
 //! not overtake what it sent. Signals use no capacity and are never dropped.
 
-use std::any::Any;
 use std::collections::BTreeMap;
 
 use slab::Slab;
 
+use crate::actor::cell::message::AnyMessage;
 use crate::actor::mailbox::kind::{MailboxKind, Overflow};
 use crate::actor::message::Signal;
-use crate::actor::traits::Protocol;
 use crate::base::numbered::give_memory_back;
 use crate::base::sync::Mutex;
 use crate::base::sync::wide::{AtomicUsize, Ordering};
 use crate::queue::{Fair, Marked, Priority, Returned};
 
 /// A mailbox with a lock.
-pub(crate) struct LockedMailbox<P> {
-    inner: Mutex<Inner<P>>,
+pub(crate) struct LockedMailbox {
+    inner: Mutex<Inner>,
     /// How many messages wait, readable without the lock.
     length: AtomicUsize,
 }
 
-struct Inner<P> {
-    messages: Slab<P>,
+struct Inner {
+    messages: Slab<Box<dyn AnyMessage>>,
     order: Order,
     /// How many of the messages may be handled while an exclusive request is in flight.
     passing: usize,
@@ -38,7 +37,7 @@ struct Inner<P> {
     closed: bool,
 }
 
-/// Orders messages by slot index. Not generic, so it is compiled only once.
+/// Orders messages by slot index.
 enum Order {
     /// The oldest first; it is also the one that is thrown away.
     DropOldest {
@@ -52,15 +51,15 @@ enum Order {
 }
 
 /// The result of enqueuing a message.
-pub(crate) enum Offered<P> {
+pub(crate) enum Offered {
     In,
     /// The mailbox was full and dropped this message.
-    InsteadOf(P),
-    Full(P),
-    Closed(P),
+    InsteadOf(Box<dyn AnyMessage>),
+    Full,
+    Closed,
 }
 
-impl<P: Protocol> LockedMailbox<P> {
+impl LockedMailbox {
     /// The mailbox of this kind, if it is one with a lock.
     pub(crate) fn new(kind: MailboxKind) -> Option<Self> {
         let (order, capacity) = match kind {
@@ -98,14 +97,15 @@ impl<P: Protocol> LockedMailbox<P> {
     }
 
     /// Enqueues a message if there is capacity. With no `sender`, it was accepted by a previous
-    /// activation: it ignores the capacity and precedes its sender's other messages.
-    pub(crate) fn offer(&self, message: P, sender: Option<u64>) -> Offered<P> {
+    /// activation: it ignores the capacity and precedes its sender's other messages. A rejected
+    /// message stays in `message`.
+    pub(crate) fn offer(&self, message: &mut dyn AnyMessage, sender: Option<u64>) -> Offered {
         let mut inner = self.inner.lock();
         if inner.sealed {
-            return Offered::Closed(message);
+            return Offered::Closed;
         }
         let capacity = sender.map_or(usize::MAX, |_| inner.capacity);
-        let passes = usize::from(passes(&message));
+        let passes = usize::from(passes(message));
         let mut thrown = None;
         let Inner {
             messages,
@@ -124,32 +124,32 @@ impl<P: Protocol> LockedMailbox<P> {
                     thrown = oldest.and_then(|(oldest, _)| messages.try_remove(oldest));
                     if thrown.is_none() && held > 0 {
                         // Deferred messages use all the capacity.
-                        return Offered::InsteadOf(message);
+                        return Offered::InsteadOf(message.boxed());
                     }
                 }
-                queue.push_back((messages.insert(message), false));
+                queue.push_back((messages.insert(message.boxed()), false));
             }
             Order::Priority(queue) => {
                 if queue.len() + held_by_all(held) >= capacity {
-                    return Offered::Full(message);
+                    return Offered::Full;
                 }
-                queue.push(message.manner().priority, messages.insert(message));
+                queue.push(message.options().priority, messages.insert(message.boxed()));
             }
             Order::Fair(queue) => match sender {
-                None => queue.push_first(messages.insert(message)),
+                None => queue.push_first(messages.insert(message.boxed())),
                 Some(sender)
                     if queue.len_of(sender) + held.get(&sender).copied().unwrap_or_default()
                         >= capacity =>
                 {
-                    return Offered::Full(message);
+                    return Offered::Full;
                 }
-                Some(sender) => queue.push(sender, messages.insert(message)),
+                Some(sender) => queue.push(sender, messages.insert(message.boxed())),
             },
         }
         *passing += passes;
         match &thrown {
             None => _ = self.length.fetch_add(1, Ordering::Release),
-            Some(thrown) => *passing -= usize::from(self::passes(thrown)),
+            Some(thrown) => *passing -= usize::from(self::passes(&**thrown)),
         }
         drop(inner);
         match thrown {
@@ -158,22 +158,21 @@ impl<P: Protocol> LockedMailbox<P> {
         }
     }
 
-    /// Enqueues a signal, or returns it if the actor has terminated. `me` is the actor's own ID.
-    pub(crate) fn signal(&self, signal: Signal, me: u64) -> Result<(), Signal> {
+    /// Enqueues a signal, unless the actor has terminated. `me` is the actor's own ID.
+    pub(crate) fn signal(&self, message: &mut dyn AnyMessage, me: u64) -> bool {
         let mut inner = self.inner.lock();
-        if inner.closed {
-            return Err(signal);
-        }
-        let (sender, priority) = place_of(&signal, me);
+        let (Some(signal), false) = (message.signal(), inner.closed) else {
+            return false;
+        };
+        let (sender, priority) = place_of(signal, me);
         let Inner {
             messages,
             order,
             passing,
             ..
         } = &mut *inner;
-        let message = P::from_signal(signal);
-        *passing += usize::from(passes(&message));
-        let message = messages.insert(message);
+        *passing += usize::from(passes(message));
+        let message = messages.insert(message.boxed());
         match order {
             Order::DropOldest { queue, signals } => {
                 queue.push_back((message, true));
@@ -183,12 +182,12 @@ impl<P: Protocol> LockedMailbox<P> {
             Order::Fair(queue) => queue.push_mark(sender, message),
         }
         self.length.fetch_add(1, Ordering::Release);
-        Ok(())
+        true
     }
 
     /// Dequeues the next message. With `keep`, also returns its sender, whose capacity stays in use
     /// until [released](Self::give_room).
-    pub(crate) fn pop(&self, keep: bool) -> Option<(P, Option<u64>)> {
+    pub(crate) fn pop(&self, keep: bool) -> Option<(Box<dyn AnyMessage>, Option<u64>)> {
         let mut inner = self.inner.lock();
         let (sender, place) = match &mut inner.order {
             Order::DropOldest { queue, signals } => {
@@ -200,7 +199,7 @@ impl<P: Protocol> LockedMailbox<P> {
             Order::Fair(queue) => queue.pop()?,
         };
         let next = inner.messages.try_remove(place)?;
-        inner.passing -= usize::from(passes(&next));
+        inner.passing -= usize::from(passes(&*next));
         give_memory_back(&mut inner.messages);
         self.length.fetch_sub(1, Ordering::Release);
         let room = (keep && next.signal().is_none()).then_some(sender);
@@ -219,7 +218,7 @@ impl<P: Protocol> LockedMailbox<P> {
     /// Requeues messages that actor `me` deferred, given in dequeue order with the sender whose
     /// capacity each uses. They precede newer messages and follow those of higher priority. A
     /// sealed mailbox also accepts them.
-    pub(crate) fn take_back(&self, taken: Vec<(P, u64)>, me: u64) {
+    pub(crate) fn take_back(&self, taken: Vec<(Box<dyn AnyMessage>, u64)>, me: u64) {
         let count = taken.len();
         let mut inner = self.inner.lock();
         let mut returned = Vec::with_capacity(count);
@@ -228,8 +227,8 @@ impl<P: Protocol> LockedMailbox<P> {
             if mark.is_none() {
                 inner.give_room(room);
             }
-            let (sender, priority) = mark.unwrap_or_else(|| (room, message.manner().priority));
-            inner.passing += usize::from(passes(&message));
+            let (sender, priority) = mark.unwrap_or_else(|| (room, message.options().priority));
+            inner.passing += usize::from(passes(&*message));
             returned.push(Returned {
                 value: inner.messages.insert(message),
                 is_mark: mark.is_some(),
@@ -268,7 +267,7 @@ impl<P: Protocol> LockedMailbox<P> {
     }
 }
 
-impl<P> Inner<P> {
+impl Inner {
     fn give_room(&mut self, sender: u64) {
         if let Some(held) = self.held.get_mut(&sender) {
             *held -= 1;
@@ -281,12 +280,12 @@ impl<P> Inner<P> {
 
 /// Returns `true` if a message may be handled or rejected during an exclusive request. Remote calls
 /// and messages with a context must be unwrapped to find out.
-fn passes<P: Protocol>(message: &P) -> bool {
+fn passes(message: &dyn AnyMessage) -> bool {
     match message.signal() {
         Some(Signal::Terminated(_)) => false,
         Some(Signal::Timer(_)) => true,
         None => {
-            let manner = message.manner();
+            let manner = message.options();
             manner.reentrant || manner.states != u64::MAX || message.is_special()
         }
     }
@@ -305,6 +304,3 @@ fn place_of(signal: &Signal, me: u64) -> (u64, u8) {
 fn held_by_all(held: &BTreeMap<u64, usize>) -> usize {
     held.values().sum()
 }
-
-/// A type-erased `LockedMailbox`.
-pub(crate) type AnySide = Box<dyn Any + Send + Sync>;

@@ -5,14 +5,13 @@ use std::sync::Arc;
 
 use tokio::sync::{Semaphore, TryAcquireError};
 
+use crate::actor::cell::message::AnyMessage;
 use crate::actor::error::SendFault;
 use crate::actor::mailbox::kind::{MailboxKind, Overflow};
-use crate::actor::mailbox::locked::{AnySide, LockedMailbox};
-use crate::actor::remoting::codec::WireProtocol;
-use crate::actor::remoting::loopback::{self, Travel, Travelled};
-use crate::actor::traits::Protocol;
-use crate::base::panic::in_line;
+use crate::actor::mailbox::locked::LockedMailbox;
+use crate::actor::remoting::loopback::Travel;
 use crate::base::sync::{AtomicBool, AtomicUsize, Ordering};
+use crate::dispatch::{self, in_line};
 
 /// The capacity permits of a mailbox.
 ///
@@ -21,11 +20,10 @@ use crate::base::sync::{AtomicBool, AtomicUsize, Ordering};
 pub(crate) struct MailboxPolicy {
     room: Semaphore,
     overflow: Overflow,
-    /// The mailbox itself, if it is one with a lock: a `LockedMailbox<P>` for the protocol `P` of
-    /// the actor.
-    side: Option<AnySide>,
-    /// The `Travel<P>` that round-trips messages through serialization in test systems.
-    travel: Option<AnySide>,
+    /// The mailbox itself, if it is one with a lock.
+    side: Option<Box<LockedMailbox>>,
+    /// Round-trips messages through serialization in test systems.
+    travel: Option<Travel>,
     /// Permits are given back in batches of this many: a lock per batch, not per message.
     batch: u8,
     /// The number of messages queued without a permit. That many releases are skipped.
@@ -37,60 +35,35 @@ pub(crate) struct MailboxPolicy {
 impl MailboxPolicy {
     /// Creates the mailbox's policy, if it needs one.
     #[inline]
-    pub(crate) fn new<P: Protocol + Send>(kind: MailboxKind) -> Option<Arc<Self>> {
-        if kind == MailboxKind::Unbounded {
-            return None;
-        }
-        Self::parts::<P>(kind).map(Arc::new)
+    pub(crate) fn new(kind: MailboxKind, travel: Option<Travel>) -> Option<Arc<Self>> {
+        (kind != MailboxKind::Unbounded || travel.is_some()).then(|| Self::create(kind, travel))
     }
 
-    /// Like [`MailboxPolicy::new`], but serializes and deserializes each message before queuing it.
-    /// An unbounded mailbox gets a capacity that it never reaches.
-    pub(crate) fn serialising<P: WireProtocol + Send>(kind: MailboxKind) -> Option<Arc<Self>> {
-        let kind = match kind {
-            MailboxKind::Unbounded => MailboxKind::bounded(Semaphore::MAX_PERMITS),
-            bounded => bounded,
-        };
-        let travel: Travel<P> = loopback::travel;
-        Self::parts::<P>(kind).map(|mut bound| {
-            bound.travel = Some(Box::new(travel));
-            Arc::new(bound)
-        })
-    }
-
-    fn parts<P: Protocol + Send>(kind: MailboxKind) -> Option<Self> {
+    fn create(kind: MailboxKind, travel: Option<Travel>) -> Arc<Self> {
         let (capacity, overflow) = match kind {
-            MailboxKind::Unbounded => return None,
+            // This capacity is never reached.
+            MailboxKind::Unbounded => (usize::MAX, Overflow::Backpressure),
             MailboxKind::Bounded { capacity, overflow } => (capacity, overflow),
             MailboxKind::Priority { .. } | MailboxKind::Fair { .. } => (0, Overflow::Reject),
         };
-        let side = LockedMailbox::<P>::new(kind).map(|side| Box::new(side) as AnySide);
+        let side = LockedMailbox::new(kind).map(Box::new);
         let capacity = capacity.clamp(1, Semaphore::MAX_PERMITS);
         let batch = u8::try_from(capacity / 2).unwrap_or(u8::MAX).clamp(1, 16);
-        Some(Self {
+        Arc::new(Self {
             room: Semaphore::new(capacity),
             overflow,
             batch: if side.is_some() { 0 } else { batch },
             side,
             debt: AtomicUsize::new(0),
             drains: AtomicBool::new(false),
-            travel: None,
+            travel,
         })
     }
 
-    /// Returns `true` if loopback serialization is enabled.
+    /// Returns the loopback serializer, if enabled.
     #[inline]
-    pub(crate) fn travels(&self) -> bool {
-        self.travel.is_some()
-    }
-
-    /// Applies loopback serialization, if enabled.
-    pub(crate) fn travel<P: Protocol>(&self, message: P) -> Travelled<P> {
-        let travel = self.travel.as_ref();
-        match travel.and_then(|travel| travel.downcast_ref::<Travel<P>>()) {
-            Some(travel) => travel(message),
-            None => Travelled::Here(message),
-        }
+    pub(crate) fn travel(&self) -> Option<Travel> {
+        self.travel
     }
 
     /// The policy for a message sent to a full mailbox.
@@ -100,11 +73,12 @@ impl MailboxPolicy {
 
     /// The mailbox itself, if it is one with a lock.
     #[inline]
-    pub(crate) fn side<P: Protocol>(&self) -> Option<&LockedMailbox<P>> {
-        self.side.as_ref()?.downcast_ref()
+    pub(crate) fn side(&self) -> Option<&LockedMailbox> {
+        self.side.as_deref()
     }
 
     /// Takes a permit if there is one.
+    #[inline]
     pub(crate) fn try_take(&self) -> Result<(), SendFault> {
         match self.room.try_acquire() {
             Ok(permit) => {
@@ -114,6 +88,16 @@ impl MailboxPolicy {
             Err(TryAcquireError::NoPermits) => Err(SendFault::MailboxFull),
             Err(TryAcquireError::Closed) => Err(SendFault::Stopped),
         }
+    }
+
+    /// Takes a permit for a send, unless that needs more than pushing to the lock-free queue.
+    #[inline]
+    pub(crate) fn take_now(&self) -> bool {
+        self.overflow == Overflow::Backpressure
+            && self.travel.is_none()
+            && !self.drains.load(Ordering::Acquire)
+            && dispatch::consume_budget()
+            && self.try_take().is_ok()
     }
 
     /// Waits for a permit. Dropping the future loses its position in the queue.
@@ -134,10 +118,10 @@ impl MailboxPolicy {
 
     /// Returns `true` if the message for an [acquired](Self::take) permit would not be handled. The
     /// permit then passes to the next waiter, which makes the same check.
-    pub(crate) fn is_in_vain<P: Protocol>(&self, message: &P) -> bool {
+    pub(crate) fn is_in_vain(&self, message: &dyn AnyMessage) -> bool {
         let in_vain = self.drains.load(Ordering::Acquire)
             // The drain may be waiting for a reply that depends on this message.
-            && !(P::MANNERS && message.manner().reentrant);
+            && !message.options().reentrant;
         if in_vain {
             self.room.add_permits(1);
         }

@@ -199,6 +199,15 @@ impl Facets {
             narrow: |actor, messages| by_messages(&actor.downcast::<P>()?, messages),
         })
     }
+
+    /// Returns the remote protocols, for wire name registration.
+    pub(in crate::actor) fn declared(self) -> impl Iterator<Item = Declared> {
+        (self.remote)().into_iter().map(|protocol| Declared {
+            name: WireName::new(protocol.name),
+            messages: (protocol.messages)(),
+            ty: (protocol.ty)(),
+        })
+    }
 }
 
 impl AnyRef {
@@ -245,17 +254,6 @@ pub(crate) fn by_messages<P: WireProtocol>(
     }
     let protocol = all::<P>().find(|protocol| (protocol.info.messages)() == messages)?;
     Some((protocol.narrow)(actor))
-}
-
-/// Returns the actor's remote protocols, for wire name registration.
-pub(in crate::actor) fn declared<P: WireProtocol>() -> impl Iterator<Item = Declared> {
-    implemented::<P>()
-        .filter(|protocol| protocol.remote)
-        .map(|protocol| Declared {
-            name: WireName::new(protocol.name),
-            messages: (protocol.messages)(),
-            ty: (protocol.ty)(),
-        })
 }
 
 fn declaring<P: WireProtocol>(method: MethodId) -> Option<(&'static Implemented<P>, &'static str)> {

@@ -16,16 +16,17 @@ use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
 
-use crate::actor::call::message_context::{self, carry};
+use crate::actor::call::message_context::{self, uncarry};
 use crate::actor::call::timeouts::Timeouts;
 use crate::actor::cell::deadlock::waiter::LifecycleWait;
+use crate::actor::cell::message::take;
 use crate::actor::cell::{Head, SystemMessage, Watcher, WeakPlace};
 use crate::actor::context::NotLocal;
 use crate::actor::dead_letter::{DeadLetter, DeadLetterReason};
 use crate::actor::durable::output::{self, WhenFull};
 use crate::actor::durable::ticket::Ticket;
 use crate::actor::error::{SendFault, TellError, Unsent};
-use crate::actor::mailbox::kind::Overflow;
+use crate::actor::mailbox::policy::MailboxPolicy;
 use crate::actor::message::{Accepts, StopReason, Terminated};
 use crate::actor::metrics::ActorStats;
 use crate::actor::options::HandlerOptions;
@@ -36,7 +37,6 @@ use crate::actor::refs::recipient::Recipient;
 use crate::actor::refs::target::Activations;
 use crate::actor::refs::target::Command;
 use crate::actor::refs::target::{OptionsSource, RefTarget, StopKind};
-use crate::actor::remoting::loopback::Travelled;
 use crate::actor::reply::{Receiver, Reply};
 use crate::actor::traits::Protocol;
 use crate::dispatch::Home;
@@ -46,10 +46,42 @@ enum Target<P> {
     Port(Arc<dyn RefTarget<P>>),
 }
 
+/// Why the current actor cannot send immediately.
+enum Restriction {
+    /// Another node may be running it.
+    #[cfg_attr(not(feature = "cluster"), allow(dead_code))]
+    Revoked,
+    /// Its durable step has not committed.
+    Held(Ticket),
+}
+
+#[inline]
+fn restriction() -> Option<Restriction> {
+    #[cfg(feature = "cluster")]
+    if crate::actor::grant::is_revoked() {
+        return Some(Restriction::Revoked);
+    }
+    Ticket::current().map(Restriction::Held)
+}
+
+/// Returns a rejected message along with the fault.
+#[inline]
+fn with_message<P>(result: Result<(), SendFault>, slot: &mut Option<P>) -> Result<(), Unsent<P>> {
+    match result {
+        Ok(()) => Ok(()),
+        Err(fault) => Err(Unsent {
+            fault,
+            message: take(slot),
+        }),
+    }
+}
+
 /// A reference to an actor that takes the messages of protocol `P`.
 ///
 /// Generated references (`AccountRef`) are newtypes around it with the actor's methods; they deref
 /// to it. Cheap to clone; equal when they refer to the same incarnation of the same actor.
+///
+/// Dropping the last reference does not stop the actor. Use [`Owned`](crate::actor::Owned) for that.
 pub struct ActorRef<P> {
     target: Target<P>,
     protocol: std::marker::PhantomData<fn(P)>,
@@ -88,37 +120,46 @@ impl<P: Protocol> ActorRef<P> {
     #[cfg_attr(not(debug_assertions), inline(always))]
     pub fn deliver(&self, message: P) -> Result<(), Unsent<P>> {
         match &self.target {
-            // Avoid `carry`, which spills the message to memory. Writing it by field and reading it
-            // whole stalls store forwarding, at about a tenth of the cost of a small message.
-            Target::Local(cell) if !message_context::is_set() => {
-                // SAFETY: our count keeps the cell alive, and its protocol is P.
-                unsafe { Head::offer(cell.0.cast(), message) }.map_err(Unsent::plain)
+            // The slow path spills the message to memory. Writing it by field and reading it whole
+            // stalls store forwarding, at about a tenth of the cost of a small message.
+            Target::Local(cell) if !message_context::is_set() && cell.base().bound.is_none() => {
+                // SAFETY: the cell is this reference's.
+                unsafe { Self::push(cell, message, true) }
             }
             Target::Port(port) if !message_context::is_restricted() => port.deliver(message),
-            _ => self.deliver_with_context(message),
+            _ => self.deliver_slowly(message, WhenFull::Fail),
         }
     }
 
+    /// Pushes to the lock-free queue. See [`Head::push_unbounded`].
+    ///
+    /// # Safety
+    /// The cell's protocol is `P`.
+    #[cfg_attr(not(debug_assertions), inline(always))]
+    unsafe fn push(cell: &Counted, message: P, may_flood: bool) -> Result<(), Unsent<P>> {
+        // SAFETY: the count keeps the cell alive, and the caller guarantees its protocol.
+        match unsafe { Head::push_unbounded(cell.0.cast(), message, may_flood) } {
+            Ok(()) => Ok(()),
+            Err(message) => Err(Unsent {
+                fault: SendFault::Stopped,
+                message: uncarry(message),
+            }),
+        }
+    }
+
+    /// Delivers with a context, to a non-default mailbox, or from a fenced or durable actor.
     #[inline(never)]
-    fn deliver_with_context(&self, message: P) -> Result<(), Unsent<P>> {
-        #[cfg(feature = "cluster")]
-        if crate::actor::grant::is_revoked() {
-            return Err(Unsent {
-                fault: SendFault::NoQuorum,
-                message,
-            });
-        }
-        if cfg!(feature = "persistence")
-            && let Some(ticket) = Ticket::current()
-        {
-            return output::hold(ticket, self, message, WhenFull::Fail);
-        }
-        let cell = match &self.target {
-            Target::Local(cell) => cell,
-            Target::Port(port) => return port.deliver(message),
+    fn deliver_slowly(&self, message: P, when_full: WhenFull) -> Result<(), Unsent<P>> {
+        let mut message = Some(message);
+        let result = match (restriction(), &self.target) {
+            (Some(Restriction::Revoked), _) => Err(SendFault::NoQuorum),
+            (Some(Restriction::Held(ticket)), _) if cfg!(feature = "persistence") => {
+                return output::hold(ticket, self, take(&mut message), when_full);
+            }
+            (_, Target::Port(port)) => return port.deliver(take(&mut message)),
+            (_, Target::Local(cell)) => cell.offer(&mut message),
         };
-        // SAFETY: the count keeps the cell alive, and its protocol is P.
-        unsafe { Head::offer(cell.0.cast(), carry(message)) }.map_err(Unsent::plain)
+        with_message(result, &mut message)
     }
 
     /// Sends a message, waiting for capacity if necessary. See
@@ -137,72 +178,40 @@ impl<P: Protocol> ActorRef<P> {
     }
 
     /// If `is_paced`, also waits for a remote node to keep up. See [`RefTarget::pace`].
-    pub(crate) async fn send_waiting(&self, mut message: P, is_paced: bool) -> Result<(), Unsent<P>>
+    pub(crate) async fn send_waiting(&self, message: P, is_paced: bool) -> Result<(), Unsent<P>>
     where
         P: Send,
     {
-        #[cfg(feature = "cluster")]
-        if crate::actor::grant::is_revoked() {
-            return Err(Unsent {
-                fault: SendFault::NoQuorum,
-                message,
-            });
-        }
-        if cfg!(feature = "persistence")
-            && let Some(ticket) = Ticket::current()
-        {
-            return output::hold(ticket, self, message, WhenFull::Wait);
-        }
-        let cell = match &self.target {
-            Target::Local(cell) => cell,
-            Target::Port(port) => {
-                if is_paced && let Some(caught_up) = port.pace() {
-                    caught_up.await;
-                }
-                return match port.deliver(message) {
-                    Err(unsent) if unsent.fault.is_full() => {
-                        port.deliver_waiting(unsent.message).await
-                    }
-                    done => done,
-                };
+        if !message_context::is_set() {
+            if let Target::Local(cell) = &self.target
+                && cell
+                    .base()
+                    .bound
+                    .as_deref()
+                    .is_some_and(MailboxPolicy::take_now)
+            {
+                // SAFETY: the cell is this reference's.
+                return unsafe { Self::push(cell, message, false) };
             }
+        } else if restriction().is_some() {
+            return self.deliver_slowly(message, WhenFull::Wait);
+        }
+        let port = match &self.target {
+            Target::Local(cell) if cell.base().bound.is_none() => return self.deliver(message),
+            Target::Local(cell) => {
+                let mut message = Some(message);
+                let result = cell.send(&mut message).await;
+                return with_message(result, &mut message);
+            }
+            Target::Port(port) => port,
         };
-        let bound = {
-            let head: NonNull<Head<P>> = cell.0.cast();
-            // SAFETY: our count keeps the cell alive, and its protocol is P.
-            unsafe { &(*head.as_ptr()).base.bound }.clone()
-        };
-        match bound {
-            None => {}
-            Some(bound) if bound.overflow() == Overflow::Backpressure => {
-                message = match bound.travel(message) {
-                    Travelled::Here(message) => message,
-                    Travelled::NotSent(unsent) => return Err(unsent),
-                    Travelled::Lost(method) => {
-                        cell.base().lost(method);
-                        return Ok(());
-                    }
-                };
-                if let Err(fault) = bound.take().await {
-                    return Err(Unsent { fault, message });
-                }
-                if bound.is_in_vain(&message) {
-                    let fault = SendFault::Stopped;
-                    return Err(Unsent { fault, message });
-                }
-            }
-            // The others never wait.
-            Some(_) => {
-                // SAFETY: as above.
-                return unsafe { Head::offer(cell.0.cast(), carry(message)) }
-                    .map_err(Unsent::plain);
-            }
+        if is_paced && let Some(caught_up) = port.pace() {
+            caught_up.await;
         }
-        // SAFETY: as above.
-        unsafe { Head::push_unbounded(cell.0.cast(), carry(message)) }.map_err(|message| {
-            let fault = SendFault::Stopped;
-            Unsent { fault, message }.plain()
-        })
+        match port.deliver(message) {
+            Err(unsent) if unsent.fault.is_full() => port.deliver_waiting(unsent.message).await,
+            done => done,
+        }
     }
 
     /// [`ActorRef::deliver`] for a tell: a message for an actor that has stopped is noted as a dead
@@ -361,10 +370,7 @@ impl<P: Protocol> ActorRef<P> {
         call: crate::actor::InboundCall,
     ) -> Result<(), (SendFault, crate::actor::InboundCall)> {
         match &self.target {
-            // SAFETY: our count keeps the cell alive.
-            Target::Local(cell) => unsafe {
-                crate::actor::cell::Base::deliver_inbound(cell.0, call)
-            },
+            Target::Local(cell) => cell.inbound(call),
             Target::Port(_) => Err((SendFault::LocalOnly, call)),
         }
     }
@@ -377,23 +383,8 @@ impl<P: Protocol> ActorRef<P> {
         let Target::Local(cell) = &self.target else {
             return Err(message);
         };
-        if message.is_refused() {
-            // Its ask failed with a deadlock while the message waited for this activation.
-            crate::base::panic::contain(|| drop(message));
-            return Ok(());
-        }
-        let head: NonNull<Head<P>> = cell.0.cast();
-        // SAFETY: our count keeps the cell alive, and its protocol is P.
-        if let Some(bound) = unsafe { &(*head.as_ptr()).base.bound } {
-            if let Some(side) = bound.side::<P>() {
-                // SAFETY: as above.
-                let offered = unsafe { Head::offer_side(head, side, message, None) };
-                return offered.map_err(|unsent| unsent.message);
-            }
-            bound.take_or_owe();
-        }
-        // SAFETY: as above.
-        unsafe { Head::push_unbounded(head, message) }
+        let mut message = Some(message);
+        cell.hand_over(&mut message).map_err(|_| take(&mut message))
     }
 
     /// The local actor behind the reference, whatever its type.
@@ -502,14 +493,18 @@ impl<P: Protocol> ActorRef<P> {
         }
     }
 
-    /// Returns `true` if the ticket's actor received this thread's last delivery.
+    /// Returns `true` if the ticket's actor received this thread's last delivery, and will handle
+    /// it first. A locked mailbox may choose another message.
     #[inline]
     pub(crate) fn is_taken_by(&self, lent: crate::dispatch::InlineTicket) -> bool {
+        let is_next = |base: &crate::actor::cell::Base| {
+            let policy = base.bound.as_ref();
+            lent.is_at(std::ptr::from_ref(base).addr())
+                && policy.is_none_or(|policy| policy.side().is_none())
+        };
         match &self.target {
-            Target::Local(cell) => lent.is_at(cell.0.addr().get()),
-            Target::Port(port) => port
-                .taker()
-                .is_some_and(|taker| lent.is_at(taker.0.0.addr().get())),
+            Target::Local(cell) => is_next(cell.base()),
+            Target::Port(port) => port.taker().is_some_and(|taker| is_next(taker.base())),
         }
     }
 

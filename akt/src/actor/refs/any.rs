@@ -222,8 +222,7 @@ impl AnyRef {
     /// # Errors
     /// Returns the call and the reason it was rejected.
     pub fn deliver_inbound(&self, call: InboundCall) -> Result<(), (SendFault, InboundCall)> {
-        // SAFETY: our count keeps the cell alive.
-        unsafe { Base::deliver_inbound(self.0.0, call) }
+        self.0.inbound(call)
     }
 
     /// The typed reference, if the actor's protocol is `P`.
@@ -239,8 +238,7 @@ impl AnyRef {
     }
 
     pub(crate) fn signal(&self, signal: Signal) -> bool {
-        // SAFETY: our count keeps the cell alive.
-        unsafe { Base::deliver_signal(self.0.0, signal) }
+        self.0.signal(signal)
     }
 
     /// Notes that a child has ended.

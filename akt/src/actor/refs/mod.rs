@@ -3,6 +3,7 @@
 pub(super) mod actor_ref;
 pub(crate) mod address;
 pub(super) mod any;
+pub(super) mod owned;
 pub(super) mod recipient;
 pub(crate) mod target;
 pub(super) mod weak;

@@ -13,11 +13,12 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
-use crate::actor::cell::{Slot, Step};
+use crate::actor::cell::message::AnyMessage;
+use crate::actor::cell::{Base, Slot, Step};
 use crate::actor::context::Ctx;
 use crate::actor::durable::ENVELOPE;
 use crate::actor::error::{AskError, AskFault, SendFault, Unsent};
-use crate::actor::protocol::facet::{Implemented, method_name};
+use crate::actor::protocol::facet::Implemented;
 use crate::actor::remoting::name::WireName;
 use crate::actor::remoting::transport::{InboundCall, Outbound, PendingReply, ReplySink};
 use crate::actor::reply::{Handover, Reply, ReplyPort, unhandled_reason};
@@ -336,19 +337,26 @@ pub fn dispatch_inbound<'a, A: Actor>(
 
 /// Decodes a remote call. Returns `None` if it was rejected or dropped.
 pub(crate) fn decode_inbound<A: Actor>(call: InboundCall, ctx: &Ctx<A>) -> Option<A::Protocol> {
-    let call = call.unless_obsolete()?;
+    let mut message = None;
+    decode_into(&mut message, call, ctx.base());
+    message
+}
+
+/// Decodes a remote call for `actor` into `message`. Returns `false` if it was rejected or dropped.
+pub(crate) fn decode_into(message: &mut dyn AnyMessage, call: InboundCall, actor: &Base) -> bool {
+    let Some(call) = call.unless_obsolete() else {
+        return false;
+    };
     let (method, told) = (call.method, call.sink.is_none());
-    match A::Protocol::decode(call) {
-        Ok(message) => Some(message),
-        Err(rejected) => {
-            if told {
-                let known = method_name::<A::Protocol>(method);
-                ctx.undecodable(known.unwrap_or("of another build"));
-            }
-            rejected.reject();
-            None
-        }
+    let Err(rejected) = message.decode(call) else {
+        return true;
+    };
+    if told {
+        let known = actor.vtable().method_name.and_then(|name| name(method));
+        actor.undecodable(known.unwrap_or("of another build"));
     }
+    rejected.reject();
+    false
 }
 
 type DecodeReply<T, E> = fn(&[u8], Encoding) -> Result<Result<T, E>, DecodeError>;

@@ -6,6 +6,7 @@ use std::cell::RefCell;
 use std::sync::Arc;
 
 use crate::actor::WhenFull;
+use crate::actor::cell::message::{AnyMessage, downcast, take};
 use crate::actor::error::{AskFault, SendFault, Unsent};
 use crate::actor::remoting::codec::WireProtocol;
 use crate::actor::remoting::transport::{Encode, InboundCall, Outbound, PendingReply, ReplySink};
@@ -22,8 +23,8 @@ pub(crate) enum Travelled<P> {
     Lost(&'static str),
 }
 
-/// Round-trips a message.
-pub(crate) type Travel<P> = fn(P) -> Travelled<P>;
+/// Round-trips a message in place.
+pub(crate) type Travel = fn(&mut dyn AnyMessage) -> Travelled<()>;
 
 thread_local! {
     /// References in the current message, stored here instead of being serialized.
@@ -68,8 +69,17 @@ pub(crate) fn value<T: Wire>(value: &T) -> Result<T, Arc<str>> {
 }
 
 /// Serializes and deserializes a message. Local-only messages are unchanged.
-pub(crate) fn travel<P: WireProtocol>(message: P) -> Travelled<P> {
-    around(|| travel_around(message))
+pub(crate) fn travel_erased<P: WireProtocol>(message: &mut dyn AnyMessage) -> Travelled<()> {
+    let slot = downcast::<P>(message);
+    let (message, outcome) = match around(|| travel_around(take(slot))) {
+        Travelled::Here(message) => (message, Travelled::Here(())),
+        Travelled::NotSent(Unsent { fault, message }) => {
+            (message, Travelled::NotSent(Unsent { fault, message: () }))
+        }
+        Travelled::Lost(method) => return Travelled::Lost(method),
+    };
+    *slot = Some(message);
+    outcome
 }
 
 fn travel_around<P: WireProtocol>(message: P) -> Travelled<P> {

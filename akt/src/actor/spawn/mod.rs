@@ -5,18 +5,8 @@
 //!
 //! Spawn methods name their [`Spawn`] return type through the actor's reference type. Spawning a
 //! non-actor then causes one error, without follow-up errors about `Spawn` and its future.
-//!
-//! # Soundness
-//!
-//! A cell is created with three reference counts. The actor keeps one, and this module transfers
-//! one to the returned reference and one to the parent or system. The parent may stop the actor
-//! immediately, so it can terminate on another thread during the spawn; the returned reference
-//! keeps the cell alive. If the parent or system rejects the actor, no other thread has seen it,
-//! and it is terminated here.
-//!
-//! The spawner owns the claim on a cell that was created open, and passes it to the first turn. A
-//! cell created idle has no claim until its first message or signal.
 
+mod launch;
 pub(super) mod naming;
 pub(crate) mod options;
 pub(super) mod passivation;
@@ -31,27 +21,19 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use crate::actor::cell::deadlock::waiter::LifecycleWait;
-use crate::actor::cell::services::{Services, Tally, Tenant};
-use crate::actor::cell::{self, Base, CellInit, Idle};
 use crate::actor::context::Ctx;
-use crate::actor::durable::has_startup;
 use crate::actor::error::{AskError, SpawnError};
-use crate::actor::event::Lifecycle;
 use crate::actor::mailbox::kind::MailboxKind;
-use crate::actor::mailbox::policy::MailboxPolicy;
 use crate::actor::metrics::MetricsLevel;
 use crate::actor::path::ActorPath;
 use crate::actor::refs::actor_ref::ActorRef;
-use crate::actor::refs::any::AnyRef;
-use crate::actor::remoting::codec::Remoting;
-use crate::actor::reply::{Receiver, Reply};
-use crate::actor::spawn::naming::reserve;
+use crate::actor::reply::Receiver;
+use crate::actor::spawn::launch::{Parent, Settings, around, launch};
 use crate::actor::spawn::options::{Given, Options, Placed};
 use crate::actor::traits::{Actor, TypedRef};
 use crate::base::backoff::Backoff;
-use crate::base::id::next_uid;
 use crate::base::panic::{catch, contain};
-use crate::dispatch::{Home, Runnable};
+use crate::dispatch::Home;
 use crate::supervision::{Directive, DirectiveOnce, Failure, Restart};
 
 /// An actor source that holds a single value and cannot restart.
@@ -105,55 +87,11 @@ impl<A> Source<A> for Factory<A> {
     }
 }
 
-/// The parent of a new actor.
-enum Parent<'a> {
-    Top(Arc<Home>),
-    Actor(&'a mut Ctx),
-}
-
 /// A new actor and the receiver for its start hook's result, if it has a hook.
 type Begun<A> = (
     ActorRef<<A as Actor>::Protocol>,
     Option<Receiver<(), SpawnError>>,
 );
-
-/// The `Home` and parent context of a new actor.
-type Surroundings<'a> = (Arc<Home>, Option<&'a Ctx>);
-
-impl<'a> Parent<'a> {
-    /// The `Home` and parent context of a new actor.
-    fn surroundings(self) -> Result<Surroundings<'a>, SpawnError> {
-        match self {
-            Self::Top(home) => Ok((home, None)),
-            Self::Actor(ctx) => {
-                ctx.check_open()?;
-                Ok((Arc::clone(around(ctx)), Some(ctx)))
-            }
-        }
-    }
-}
-
-/// Registers a new actor with its parent or the system. Returns `false` if the system is stopping.
-fn take_in(
-    services: &dyn Services,
-    above: Option<&Ctx>,
-    (child, is_told): (&Base, bool),
-    actor: AnyRef,
-) -> bool {
-    let Some(parent) = above.map(Ctx::base) else {
-        return services.adopt(actor);
-    };
-    services.tally(child.uid, Tally::ChildSpawned);
-    parent.add_child(actor);
-    if is_told {
-        child.event(|path, uid| Lifecycle::ChildSpawned {
-            path,
-            uid,
-            parent: parent.path(),
-        });
-    }
-    true
-}
 
 /// A builder for an actor. Awaiting it spawns the actor and waits for the start hook.
 #[must_use = "nothing is spawned until this is awaited, or started with `.start()`"]
@@ -161,8 +99,8 @@ pub struct Spawn<'a, A: Actor, S> {
     source: S,
     parent: Parent<'a>,
     mailbox: MailboxKind,
-    options: Option<Box<Options<A>>>,
-    given: Option<Box<Given<A>>>,
+    options: Option<Box<Options>>,
+    given: Option<Box<Given>>,
     actor: std::marker::PhantomData<fn() -> A>,
 }
 
@@ -200,11 +138,11 @@ impl<'a, A: Actor, S: Source<A>> Spawn<'a, A, S> {
         self
     }
 
-    fn options(&mut self) -> &mut Options<A> {
+    fn options(&mut self) -> &mut Options {
         self.options.get_or_insert_default()
     }
 
-    pub(super) fn given(&mut self) -> &mut Given<A> {
+    pub(super) fn given(&mut self) -> &mut Given {
         self.given.get_or_insert_default()
     }
 
@@ -273,7 +211,7 @@ impl<'a, A: Actor, S: Source<A>> Spawn<'a, A, S> {
     where
         D: Fn(&Failure<A::Fault>) -> S::Directive + Send + Sync + 'static,
     {
-        self.options().decide = Some(Box::new(move |failure| decide(failure).into()));
+        self.options().decide = Some(Box::new(move |failure| decide(&failure.typed()).into()));
         self
     }
 
@@ -285,7 +223,7 @@ impl<'a, A: Actor, S: Source<A>> Spawn<'a, A, S> {
 
     /// Makes the actor an activation of a grain.
     #[cfg(feature = "cluster")]
-    pub(crate) fn owner(mut self, owner: Arc<dyn cell::services::Owner>) -> Self {
+    pub(crate) fn owner(mut self, owner: Arc<dyn crate::actor::cell::services::Owner>) -> Self {
         let given = self.given();
         (given.slot, given.owner) = (Some(Arc::clone(&owner) as _), Some(owner));
         self
@@ -321,126 +259,26 @@ impl<'a, A: Actor, S: Source<A>> Spawn<'a, A, S> {
 
     /// Spawns the actor. With `waits`, the caller receives the start hook's result.
     #[cfg_attr(not(debug_assertions), inline(always))]
-    fn begin_with(mut self, waits: bool) -> Result<Begun<A>, SpawnError> {
-        match (self.options.take(), self.given.take()) {
+    fn begin_with(self, waits: bool) -> Result<Begun<A>, SpawnError> {
+        let (parent, mailbox) = (self.parent, self.mailbox);
+        let settings = |options, given| Settings {
+            parent,
+            mailbox,
+            options,
+            given,
+            waits,
+        };
+        match (self.options, self.given) {
             // Most spawns have no options. Constant arguments let the compiler remove most of the
             // work.
-            (None, None) => self.bear(None, None, waits),
-            (options, given) => self.bear_dressed(options, given, waits),
+            (None, None) => launch(self.source, settings(None, None)),
+            (options, given) => Self::launch_with_options(self.source, settings(options, given)),
         }
     }
 
     #[inline(never)]
-    fn bear_dressed(
-        self,
-        options: Option<Box<Options<A>>>,
-        given: Option<Box<Given<A>>>,
-        waits: bool,
-    ) -> Result<Begun<A>, SpawnError> {
-        self.bear(options, given, waits)
-    }
-
-    #[cfg_attr(not(debug_assertions), inline(always))]
-    #[allow(unsafe_code, clippy::too_many_lines)]
-    fn bear(
-        self,
-        options: Option<Box<Options<A>>>,
-        given: Option<Box<Given<A>>>,
-        waits: bool,
-    ) -> Result<Begun<A>, SpawnError> {
-        let Self {
-            source,
-            parent,
-            mailbox,
-            ..
-        } = self;
-        check_required(options.as_deref())?;
-        let (mut home, above) = parent.surroundings()?;
-        if let Some(options) = &options {
-            home = settle(&options.placed, home)?;
-        }
-        // The factory is user code and may panic, so it runs before the name is reserved.
-        let (actor, factory) = source.first().map_err(|payload| {
-            let failure: Failure = Failure::from_panic(payload);
-            SpawnError::Ended(failure.to_string())
-        })?;
-        let uid = next_uid();
-        let (services, mut observation) = Tenant::observing(&home);
-        let is_told = services.observes_lifecycle();
-        let (mut passivation, mut evictable, mut metrics) = (A::PASSIVATION, false, None);
-        let (mut named, mut identity, mut handoff) = (None, None, None);
-        let (mut owner, mut slot) = (None, None);
-        #[cfg(feature = "cluster")]
-        let grant = given
-            .as_ref()
-            .and_then(|given| given.grant.clone())
-            .or_else(|| above?.base().grant().cloned());
-        if let Some(given) = given {
-            (owner, slot) = (given.owner, given.slot);
-            named = given.path;
-            if let Some(name) = given.name.filter(|_| named.is_none()) {
-                named = Some(reserve::<A>(services, above.map(Ctx::base), name, uid)?);
-            }
-            (passivation, evictable, metrics) = (given.passivation, given.evictable, given.metrics);
-            (identity, handoff) = (given.identity, given.handoff);
-        }
-        observation.metrics = metrics.unwrap_or(observation.metrics);
-        let (spawner, receiver) = (has_startup::<A>() && waits).then(Reply::pair).unzip();
-        let birth = CellInit {
-            actor,
-            factory,
-            options,
-            spawner,
-            bound: entrance::<A>(services, mailbox),
-            home,
-            parent: above.map(|above| AnyRef::borrow(above.base_ptr())),
-            named,
-            identity,
-            handoff,
-            idle: Idle::new(passivation, evictable),
-            observation,
-            is_told,
-            uid,
-        };
-        let begins = birth.begins();
-        let head = cell::create(birth);
-        // SAFETY: `create` gave us one count, which the reference takes over.
-        let actor_ref = unsafe { ActorRef::from_head(head) };
-        // SAFETY: the reference keeps the cell alive.
-        let base = unsafe { &head.as_ref().base };
-        let services = base.services();
-        if let Some(owner) = owner {
-            base.set_owner(owner);
-        }
-        #[cfg(feature = "cluster")]
-        if let Some(grant) = grant {
-            base.set_grant(grant);
-        }
-        // SAFETY: `create` gave us a count for the parent or system.
-        let kept = unsafe { AnyRef::from_base(head.cast()) };
-        if !take_in(services, above, (base, is_told), kept) {
-            // SAFETY: the cell is new, and we hold the reference to it.
-            unsafe { cell::abort::<A>(head) };
-            return Err(SpawnError::Stopping);
-        }
-        if let Some(slot) = slot {
-            *slot.current().lock() = actor_ref.local();
-        }
-        if !has_startup::<A>() {
-            if let Some(path) = base.named() {
-                services.publish(path, AnyRef::borrow(head.cast()));
-            }
-            if is_told {
-                base.event(|path, uid| Lifecycle::Started { path, uid });
-            }
-        }
-        if begins {
-            // SAFETY: the cell was created open, so this is its one claim.
-            let claim = unsafe { Runnable::claim(head.cast()) };
-            // SAFETY: the reference keeps the cell alive.
-            unsafe { claim.schedule_newborn() };
-        }
-        Ok((actor_ref, receiver))
+    fn launch_with_options(source: S, settings: Settings<'a>) -> Result<Begun<A>, SpawnError> {
+        launch(source, settings)
     }
 }
 
@@ -483,52 +321,13 @@ impl<A: Actor> Spawn<'_, A, Factory<A>> {
     }
 }
 
-/// Returns the default `Home` for children, which do not share a pinned parent's thread.
-fn around(parent: &Ctx) -> &Arc<Home> {
-    let home = parent.base().home();
-    home.pinned.as_ref().map_or(home, |pinned| &pinned.around)
-}
-
-/// Creates the mailbox's policy, if it needs one.
-#[inline]
-fn entrance<A: Actor>(services: &dyn Services, mailbox: MailboxKind) -> Option<Arc<MailboxPolicy>> {
-    if <A::Remoting as Remoting>::REMOTE && services.always_serializes() {
-        MailboxPolicy::serialising::<A::Protocol>(mailbox)
-    } else {
-        MailboxPolicy::new::<A::Protocol>(mailbox)
-    }
-}
-
-/// Checks that all required dependencies were provided.
-fn check_required<A: Actor>(options: Option<&Options<A>>) -> Result<(), SpawnError> {
-    let required = A::requires();
-    let missing = match options {
-        Some(options) => options.dependencies.missing(&required),
-        None => required.first().copied(),
-    };
-    missing.map_or(Ok(()), |missing| Err(SpawnError::Missing(missing.name())))
-}
-
-/// Resolves the `Home` of a new actor.
-fn settle(placed: &Placed, around: Arc<Home>) -> Result<Arc<Home>, SpawnError> {
-    match placed {
-        Placed::Around => Ok(around),
-        Placed::On(name) => Tenant::of(&around)
-            .dispatcher(name)
-            .ok_or_else(|| SpawnError::NoSuchDispatcher(name.to_string())),
-        Placed::Pinned => Tenant::of(&around)
-            .pin(Arc::clone(&around))
-            .map_err(|error| SpawnError::Thread(error.to_string())),
-    }
-}
-
 /// The spawn settings of a reactivatable actor.
 pub(super) struct Recipe<A: Actor> {
     pub(super) home: Arc<Home>,
     pub(super) factory: Box<dyn Fn() -> A + Send + Sync>,
     pub(super) mailbox: MailboxKind,
-    pub(super) options: Option<Box<Options<A>>>,
-    pub(super) given: Given<A>,
+    pub(super) options: Option<Box<Options>>,
+    pub(super) given: Given,
 }
 
 impl<A: Actor> Spawn<'static, A, Factory<A>> {
@@ -552,7 +351,7 @@ impl<A: Actor, S: Source<A>> Spawn<'static, A, S> {
     pub(super) fn activation(
         home: &Arc<Home>,
         source: S,
-        options: Option<Box<Options<A>>>,
+        options: Option<Box<Options>>,
         path: ActorPath,
     ) -> Self {
         let mut spawn = Self::top(Arc::clone(home), source);
@@ -567,13 +366,16 @@ pub(super) type Started = Option<Receiver<(), SpawnError>>;
 
 /// Waits for a start hook.
 pub(super) async fn started(receiver: Started) -> Result<(), SpawnError> {
-    let Some(receiver) = receiver else {
-        return Ok(());
-    };
-    match receiver.await {
-        Ok(()) => Ok(()),
-        Err(AskError::Handler(error)) => Err(error),
-        Err(fault) => Err(SpawnError::Ended(fault.to_string())),
+    match receiver {
+        Some(receiver) => receiver.await.map_err(spawn_error),
+        None => Ok(()),
+    }
+}
+
+fn spawn_error(error: AskError<SpawnError>) -> SpawnError {
+    match error {
+        AskError::Handler(error) => error,
+        fault => SpawnError::Ended(fault.to_string()),
     }
 }
 
@@ -639,10 +441,8 @@ impl<A: Actor> Future for Spawning<A> {
                 Poll::Ready(outcome) => outcome,
             };
             self.receiver = None;
-            match outcome {
-                Ok(()) => {}
-                Err(AskError::Handler(error)) => return Poll::Ready(Err(error)),
-                Err(fault) => return Poll::Ready(Err(SpawnError::Ended(fault.to_string()))),
+            if let Err(error) = outcome {
+                return Poll::Ready(Err(spawn_error(error)));
             }
         }
         self.result.take().map_or(Poll::Pending, Poll::Ready)

@@ -4,16 +4,13 @@
 //! receive each other's calls, so the second fails to start. Separate systems in one process, as in
 //! tests, are independent.
 
-use std::any::{TypeId, type_name};
+use std::any::TypeId;
 
-use crate::actor::cell::Base;
 use crate::actor::cell::services::Services;
+use crate::actor::cell::{Base, CellVTable};
 use crate::actor::error::SpawnError;
 use crate::actor::path::ActorPath;
-use crate::actor::protocol::facet;
-use crate::actor::remoting::codec::{Remoting, WireProtocol};
 use crate::actor::remoting::name::WireName;
-use crate::actor::traits::Actor;
 
 /// Two types in one system have the same wire name.
 ///
@@ -59,18 +56,22 @@ pub(crate) struct Declared {
 }
 
 /// Returns the actor's remote interfaces: its own and its protocols.
-fn declared<A: Actor>() -> impl Iterator<Item = Declared> {
-    let own = <A::Remoting as Remoting>::REMOTE.then(|| Declared {
-        name: A::Protocol::name(),
-        messages: TypeId::of::<A::Protocol>(),
-        ty: type_name::<A>(),
+fn declared(vtable: &CellVTable) -> impl Iterator<Item = Declared> {
+    let own = vtable.remote.then(|| Declared {
+        name: (vtable.name)(),
+        messages: (vtable.protocol)(),
+        ty: (vtable.type_name)(),
     });
-    own.into_iter().chain(facet::declared::<A::Protocol>())
+    let protocols = vtable.facets.map(|facets| facets.declared());
+    own.into_iter().chain(protocols.into_iter().flatten())
 }
 
 /// Registers the actor's wire names for the lifetime of the system.
-pub(crate) fn declare<A: Actor>(services: &dyn Services) -> Result<(), Box<WireNameTaken>> {
-    declared::<A>().try_for_each(|newcomer| {
+pub(crate) fn declare(
+    vtable: &CellVTable,
+    services: &dyn Services,
+) -> Result<(), Box<WireNameTaken>> {
+    declared(vtable).try_for_each(|newcomer| {
         services.declare(newcomer).map_err(|holder| {
             Box::new(WireNameTaken {
                 name: newcomer.name.text,
@@ -82,7 +83,8 @@ pub(crate) fn declare<A: Actor>(services: &dyn Services) -> Result<(), Box<WireN
 }
 
 /// Reserves a name under a parent.
-pub(in crate::actor) fn reserve<A: Actor>(
+pub(in crate::actor) fn reserve(
+    vtable: &CellVTable,
     services: &dyn Services,
     parent: Option<&Base>,
     name: String,
@@ -91,7 +93,7 @@ pub(in crate::actor) fn reserve<A: Actor>(
     if !ActorPath::is_valid_name(&name) {
         return Err(SpawnError::NameInvalid(name));
     }
-    declare::<A>(services)?;
+    declare(vtable, services)?;
     let path = match parent {
         Some(parent) => ActorPath::below(parent.path().as_str(), &name),
         None => ActorPath::below(ActorPath::USER, &name),

@@ -10,18 +10,16 @@ use crate::actor::metrics::MetricsLevel;
 use crate::actor::options::{Passivation, Requirement};
 use crate::actor::path::ActorPath;
 use crate::actor::refs::target::Activations;
-use crate::actor::traits::Actor;
 use crate::base::backoff::Backoff;
-use crate::supervision::{Directive, Failure, Restart};
+use crate::supervision::{Directive, ErasedFailure, Restart};
 
-/// The supervision decider for `A`.
-pub(crate) type Decide<A> =
-    Box<dyn Fn(&Failure<<A as crate::actor::ActorSpec>::Fault>) -> Directive + Send + Sync>;
+/// An actor's supervision decider.
+pub(crate) type Decide = Box<dyn Fn(&ErasedFailure) -> Directive + Send + Sync>;
 
 /// The options of one actor.
-pub(crate) struct Options<A: Actor> {
+pub(crate) struct Options {
     pub(crate) restart: Option<Restart>,
-    pub(crate) decide: Option<Decide<A>>,
+    pub(crate) decide: Option<Decide>,
     /// How often a first start that fails is tried again.
     pub(crate) start_retries: u32,
     pub(crate) start_backoff: Backoff,
@@ -34,37 +32,20 @@ pub(crate) struct Options<A: Actor> {
 }
 
 /// Options that are needed only during the spawn.
-pub(crate) struct Given<A: Actor> {
+#[derive(Default)]
+pub(crate) struct Given {
     pub(crate) name: Option<String>,
     /// A path that is reserved already.
     pub(crate) path: Option<ActorPath>,
     pub(crate) identity: Option<Arc<dyn Any + Send + Sync>>,
-    pub(crate) handoff: Option<Box<dyn Handoff<A::Protocol>>>,
-    pub(crate) passivation: Passivation,
+    pub(crate) handoff: Option<Box<dyn Handoff>>,
+    pub(crate) passivation: Option<Passivation>,
     pub(crate) evictable: bool,
     pub(crate) owner: Option<Arc<dyn Owner>>,
     #[cfg(feature = "cluster")]
     pub(crate) grant: Option<Arc<crate::actor::grant::Grant>>,
     pub(crate) slot: Option<Arc<dyn Activations>>,
     pub(crate) metrics: Option<MetricsLevel>,
-}
-
-impl<A: Actor> Default for Given<A> {
-    fn default() -> Self {
-        Self {
-            name: None,
-            path: None,
-            identity: None,
-            handoff: None,
-            passivation: A::PASSIVATION,
-            evictable: false,
-            owner: None,
-            #[cfg(feature = "cluster")]
-            grant: None,
-            slot: None,
-            metrics: None,
-        }
-    }
 }
 
 /// An actor's dependencies, by type.
@@ -104,7 +85,7 @@ pub(crate) enum Placed {
     Pinned,
 }
 
-impl<A: Actor> Default for Options<A> {
+impl Default for Options {
     fn default() -> Self {
         Self {
             restart: None,

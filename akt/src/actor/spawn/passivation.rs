@@ -47,7 +47,7 @@ impl<A: Actor, S: Source<A>> Spawn<'_, A, S> {
     /// # Ok(()) }) }
     /// ```
     pub fn passivate(mut self, when: Passivation) -> Self {
-        self.given().passivation = when;
+        self.given().passivation = Some(when);
         self
     }
 }

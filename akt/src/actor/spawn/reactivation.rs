@@ -29,7 +29,9 @@ use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::Notify;
 
 use crate::actor::call::message_context::carry;
-use crate::actor::cell::services::{AnyActivationSlot, Handoff, SpawnParts, Tenant};
+use crate::actor::cell::CellVTable;
+use crate::actor::cell::message::{AnyMessage, downcast, take};
+use crate::actor::cell::services::{AnyActivationSlot, AnyFactory, Handoff, Tenant};
 use crate::actor::dead_letter::{DeadLetter, DeadLetterReason};
 use crate::actor::error::{SendFault, SpawnError, Unsent};
 use crate::actor::mailbox::kind::MailboxKind;
@@ -55,13 +57,13 @@ use crate::dispatch::Home;
 /// The parts that an activation takes and returns on termination.
 struct Parts<A: Actor> {
     factory: Box<dyn Fn() -> A + Send + Sync>,
-    options: Option<Box<Options<A>>>,
+    options: Option<Box<Options>>,
 }
 
 /// The options of every activation.
 struct ActivationOptions {
     mailbox: MailboxKind,
-    passivation: Passivation,
+    passivation: Option<Passivation>,
     evictable: bool,
     metrics: Option<MetricsLevel>,
     identity: Option<Arc<dyn Any + Send + Sync>>,
@@ -259,7 +261,7 @@ impl<A: Actor> ActivationSlot<A> {
         clippy::type_complexity,
         reason = "the pair is taken apart by the one caller"
     )]
-    fn build(&self) -> Result<(Built<A>, Option<Box<Options<A>>>), SpawnError> {
+    fn build(&self) -> Result<(Built<A>, Option<Box<Options>>), SpawnError> {
         let Some(Parts { factory, options }) = self.parts.lock().take() else {
             return Err(SpawnError::Stopping);
         };
@@ -462,7 +464,7 @@ struct Successor<A: Actor> {
     leaves: bool,
 }
 
-impl<A: Actor> Handoff<A::Protocol> for Successor<A> {
+impl<A: Actor> Handoff for Successor<A> {
     fn keeps(&self) -> bool {
         self.leaves
     }
@@ -476,15 +478,16 @@ impl<A: Actor> Handoff<A::Protocol> for Successor<A> {
 
     fn idle(&mut self) {}
 
-    fn inherit(&self, message: A::Protocol, _: StopReason) {
+    fn inherit(&self, message: &mut dyn AnyMessage, _: StopReason) {
+        let message = take(downcast(message));
         let mut inner = self.activation_slot.inner.lock();
         inner.state = State::Ending;
         inner.given_back.push_back(message);
     }
 
-    fn spawn_parts(&mut self, spawn_parts: SpawnParts) {
-        if let Ok(parts) = spawn_parts.downcast::<(Factory<A>, Option<Box<Options<A>>>)>() {
-            let (Factory(factory), options) = *parts;
+    fn spawn_parts(&mut self, factory: AnyFactory, options: Option<Box<Options>>) {
+        if let Ok(factory) = factory.downcast::<Factory<A>>() {
+            let Factory(factory) = *factory;
             *self.activation_slot.parts.lock() = Some(Parts { factory, options });
         }
     }
@@ -674,7 +677,7 @@ impl<A: Actor> Reactivated<A> {
         let uid = next_uid();
         let given = spawn.given;
         let name = given.name.unwrap_or_default();
-        let path = reserve::<A>(Tenant::of(&home), None, name, uid)?;
+        let path = reserve(CellVTable::of::<A>(), Tenant::of(&home), None, name, uid)?;
         let activation_slot = Arc::new(ActivationSlot {
             path,
             uid,

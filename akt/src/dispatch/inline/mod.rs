@@ -1,9 +1,9 @@
 //! Inline execution: a caller runs the actor that it asks.
 //!
 //! A caller that asks an idle actor has nothing to do until the reply arrives. Queuing the actor,
-//! waking a worker, sleeping and being woken costs ten times as much as a typical handler. The ask
-//! therefore leaves the actor's claim in a slot. If it is still there when the caller first polls
-//! for the reply, the caller runs the turn itself.
+//! waking a worker, sleeping and being woken costs several times as much as a short handler. An ask
+//! to a `#[handler(inline)]` therefore leaves the actor's claim in a slot. If it is still there when
+//! the caller first polls for the reply, the caller runs the turn itself.
 //!
 //! ```text
 //!                        ask sent                    first poll of the reply
@@ -15,11 +15,10 @@
 //! and the next ask on the thread moves the previous claim to the injector, so concurrent asks
 //! still run in parallel.
 //!
-//! The caller decides whether to run inline, since it knows which replies are fast. Handlers must
-//! run on a thread of their system's runtime, so only threads that have run one of its workers get
-//! an inline slot. The poller must also be a task of that runtime or an actor polled with its own
-//! waker, which excludes a runtime nested in a handler. A system with one worker is meant to use
-//! one thread, and has no inline slots.
+//! Handlers must run on a thread of their system's runtime, so only threads that have run one of
+//! its workers get an inline slot. The poller must also be a task of that runtime or an actor polled
+//! with its own waker, which excludes a runtime nested in a handler. A system with one worker is
+//! meant to use one thread, and has no inline slots.
 //!
 //! # No lost wake-up
 //!
@@ -43,10 +42,8 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
 use std::task::Waker;
-use std::time::{Duration, Instant};
 
 use super::worker;
-use crate::base::limits::SLICE;
 use crate::base::sync::{AtomicUsize as Bits, Ordering};
 use crate::dispatch::pool::{Handle, Shared};
 use crate::dispatch::run_queue::Queues;
@@ -112,10 +109,14 @@ impl InlineSlots {
     fn local_injectors(&self, first: usize) -> impl Iterator<Item = &Place> {
         // A thread drains its local injector before it releases its slot.
         let owned = self.owned.load(Ordering::Relaxed);
-        let count = self.local_injectors.len();
-        let numbers = (0..count).map(move |number| (first + number) % count);
-        let owned = numbers.filter(move |number| owned & 1 << number != 0);
-        owned.filter_map(|number| self.local_injectors.get(number))
+        let first = if first < self.local_injectors.len() {
+            first
+        } else {
+            first % self.local_injectors.len().max(1)
+        };
+        let later = owned >> first << first;
+        let numbers = bits(later).chain(bits(owned ^ later));
+        numbers.filter_map(|number| self.local_injectors.get(number))
     }
 
     /// Returns `true` if any local injector holds a claim.
@@ -132,10 +133,22 @@ impl InlineSlots {
     /// Takes a claim from a local injector and moves a batch of others to `to`. The search starts
     /// at `first`, or by default at this thread's injector.
     pub(super) fn take_many_laid(&self, first: Option<usize>, to: &Queues) -> Option<Runnable> {
-        let own = || HOME.try_with(|home| home.borrow().as_ref().map(|home| home.slot_index));
-        let first = first.or_else(|| own().ok().flatten()).unwrap_or_default();
-        self.local_injectors(first)
-            .find_map(|local_injector| local_injector.steal_half(to))
+        let (own, single) = HOME
+            .try_with(|home| {
+                let home = home.borrow();
+                let home = home
+                    .as_ref()
+                    .filter(|home| std::ptr::eq(&home.shared.inline_slots, self))?;
+                let single = home.local_injector.as_ref().filter(|_| first.is_none());
+                Some((home.slot_index, single.and_then(LocalInjector::take_single)))
+            })
+            .ok()
+            .flatten()
+            .unwrap_or_default();
+        single.or_else(|| {
+            self.local_injectors(first.unwrap_or(own))
+                .find_map(|local_injector| local_injector.steal_half(to))
+        })
     }
 
     /// Acquires a free slot, synchronizing with its previous owner.
@@ -161,6 +174,15 @@ impl InlineSlots {
     pub(super) fn disown(&self, slot_index: usize) {
         self.owned.fetch_and(!(1 << slot_index), Ordering::AcqRel);
     }
+}
+
+/// Returns the positions of the bits that are set.
+fn bits(mut mask: usize) -> impl Iterator<Item = usize> {
+    std::iter::from_fn(move || {
+        let lowest = (mask != 0).then(|| mask.trailing_zeros() as usize);
+        mask &= mask.wrapping_sub(1);
+        lowest
+    })
 }
 
 /// A thread's registration with the dispatcher whose worker last ran on it.
@@ -245,10 +267,6 @@ thread_local! {
     static BOTTOM: Cell<usize> = const { Cell::new(0) };
     /// The number of turns started from this thread's slot.
     static BEGUN: Cell<usize> = const { Cell::new(0) };
-    /// The approximate start of the inline turns since a worker last ran on this thread.
-    static SINCE: Cell<Option<Instant>> = const { Cell::new(None) };
-    /// Whether those turns have used up a time slice.
-    static IS_LONG: Cell<bool> = const { Cell::new(false) };
 }
 
 fn home() -> Option<Rc<Home>> {
@@ -264,7 +282,6 @@ pub(super) fn know_task(waker: &Waker) {
 /// Records that a worker of this dispatcher is running on this thread.
 #[inline]
 pub(super) fn settle(shared: &Arc<Shared>) {
-    SINCE.set(None);
     BOTTOM.set(std::ptr::from_ref(&shared).addr());
     let is_new = HOME.try_with(|home| match home.borrow().as_ref() {
         Some(home) => !Arc::ptr_eq(&home.shared, shared),
@@ -372,31 +389,6 @@ pub(super) fn lay(dispatcher: &Handle, claim: Runnable) -> Result<(), Runnable> 
     dispatcher.0.notify();
     dispatcher.0.rouse_watchdog();
     Ok(())
-}
-
-/// Returns the time slice that applies to this thread.
-pub(crate) fn slice() -> Duration {
-    let own = worker::slice().or_else(|| Some(home()?.shared.slice));
-    own.unwrap_or(SLICE)
-}
-
-/// Records the time of an inline turn. Called only periodically, since reading the clock costs as
-/// much as a fast reply.
-pub(crate) fn note(now: Instant) {
-    match SINCE.get() {
-        None => SINCE.set(Some(now)),
-        Some(since) if now - since >= slice() => {
-            SINCE.set(None);
-            IS_LONG.set(true);
-        }
-        Some(_) => {}
-    }
-}
-
-/// Returns `true`, once, if inline turns have used up a time slice and the caller must yield.
-#[inline]
-pub(crate) fn has_to_yield() -> bool {
-    IS_LONG.get() && IS_LONG.replace(false)
 }
 
 /// Runs the ticket's actor inline, unless another thread has taken it. `poller` is the calling

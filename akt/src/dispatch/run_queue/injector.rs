@@ -9,19 +9,30 @@
 //! registering as idle, so no wake-up is lost.
 
 use std::cell::Cell;
+use std::sync::Arc;
 
 use super::{Queues, until_settled};
-use crate::base::sync::Mutex;
+use crate::base::sync::{AtomicUsize, Mutex, Ordering};
 use crate::dispatch::run_queue::deque::{Stealer, Worker as Deque};
 use crate::dispatch::runnable::Runnable;
 
 /// The number of pushes between attempts to shrink a nearly empty queue.
-const TRIM_EVERY: u32 = 256;
+const TRIM_EVERY: usize = 256;
+
+/// Shows that an injector is empty, without the fence that asking its deque costs.
+#[derive(Default)]
+struct Counts {
+    /// The number of pushes, written by the owner after each.
+    pushed: AtomicUsize,
+    /// A value of `pushed` that was read before the deque was seen empty.
+    drained: AtomicUsize,
+}
 
 /// The owning thread's end of a local injector.
 pub(in crate::dispatch) struct LocalInjector {
     claims: Deque<Runnable>,
-    laid: Cell<u32>,
+    laid: Cell<usize>,
+    counts: Arc<Counts>,
 }
 
 impl LocalInjector {
@@ -29,6 +40,7 @@ impl LocalInjector {
         Self {
             claims: Deque::new_fifo(),
             laid: Cell::new(0),
+            counts: Arc::default(),
         }
     }
 
@@ -42,6 +54,19 @@ impl LocalInjector {
             self.claims.push(oldest);
         }
         self.claims.push(claim);
+        self.counts.pushed.store(laid, Ordering::Release);
+    }
+
+    /// Takes the claim if there is exactly one, which is cheaper than stealing it.
+    pub(in crate::dispatch) fn take_single(&self) -> Option<Runnable> {
+        if self.claims.len() != 1 {
+            return None;
+        }
+        let claim = self.claims.pop();
+        self.counts
+            .drained
+            .store(self.laid.get(), Ordering::Relaxed);
+        claim
     }
 
     pub(in crate::dispatch) fn take(&self) -> Option<Runnable> {
@@ -53,6 +78,7 @@ impl LocalInjector {
 pub(in crate::dispatch) struct Place {
     unused: Mutex<Option<LocalInjector>>,
     claims: Stealer<Runnable>,
+    counts: Arc<Counts>,
 }
 
 impl Place {
@@ -60,6 +86,7 @@ impl Place {
         let local_injector = LocalInjector::new();
         Self {
             claims: local_injector.claims.stealer(),
+            counts: Arc::clone(&local_injector.counts),
             unused: Mutex::new(Some(local_injector)),
         }
     }
@@ -74,7 +101,15 @@ impl Place {
     }
 
     pub(in crate::dispatch) fn is_empty(&self) -> bool {
-        self.claims.is_empty()
+        let pushed = self.counts.pushed.load(Ordering::Acquire);
+        if pushed == self.counts.drained.load(Ordering::Relaxed) {
+            return true;
+        }
+        let is_empty = self.claims.is_empty();
+        if is_empty {
+            self.counts.drained.store(pushed, Ordering::Relaxed);
+        }
+        is_empty
     }
 
     pub(in crate::dispatch) fn steal(&self) -> Option<Runnable> {
@@ -83,6 +118,9 @@ impl Place {
 
     /// Steals one claim and moves up to half of the others to `to`.
     pub(in crate::dispatch) fn steal_half(&self, to: &Queues) -> Option<Runnable> {
+        if self.is_empty() {
+            return None;
+        }
         until_settled(|| self.claims.steal_batch_and_pop(&to.ready))
     }
 }

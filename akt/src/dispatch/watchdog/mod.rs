@@ -13,6 +13,8 @@
 //!   wakes the worker.
 //! - The thread that was driving timers and sockets is in a long turn. The watchdog makes another
 //!   thread take over.
+//!
+//! As the only thread that wakes periodically, it also trims the memory pool.
 
 pub(super) mod backup;
 pub(super) mod barrier;
@@ -30,6 +32,7 @@ use crate::dispatch::pool::{Dispatcher, Owner, Shared};
 use crate::dispatch::task;
 use crate::dispatch::watchdog::backup::BackupPool;
 use crate::dispatch::worker::slot::WorkerSlot;
+use crate::queue::pool;
 
 /// The number of consecutive idle checks after which the watchdog polls at its slow rate.
 const QUIET: u32 = 16;
@@ -198,6 +201,7 @@ impl Dispatcher {
                     if shared.collect(&mut left) {
                         watch.rouse();
                     }
+                    pool::trim(cpu_now());
                     if shared.is_last && shared.is_parallel() {
                         shared.see_to_work(&runtime, &mut backups, watch.is_stuck());
                     }

@@ -1,92 +1,103 @@
-//! Parking and waking of idle workers. Notification takes no lock if no worker is parked.
+//! Parking and waking of idle workers. An ask from a task does both once, so neither takes a lock.
 //!
 //! # No lost wake-up
 //!
 //! A scheduler publishes work, issues a `SeqCst` fence and checks for a parked worker. An idle
-//! worker joins the idle list, issues a `SeqCst` fence and checks for work again. At least one
+//! worker marks itself as parked, issues a `SeqCst` fence and checks for work again. At least one
 //! check sees the other side's write, so either the scheduler wakes the worker or the worker finds
 //! the work.
 //!
 //! ```text
 //!   scheduler                 worker
-//!   publish work              enter the list
+//!   publish work              set its bit
 //!   fence                     fence
-//!   is anyone in the list?    is there work?
+//!   is any bit set?           is there work?
 //! ```
 //!
 //! A woken worker counts as `coming` until it searches for work. While there is one, a scheduler
 //! that expects to run the work itself skips the wake-up. The same argument applies: the worker
-//! decrements `coming`, issues a fence and then searches.
+//! clears its bit in `coming`, issues a fence and then searches. The bit is set before the worker's
+//! waker is called, so a poll always follows to clear it.
 
+use std::sync::OnceLock;
 use std::task::{Context, Poll, Waker};
 
-use crate::base::sync::{AtomicUsize, Mutex, Ordering, fence};
+use crate::base::limits::WORKERS_MAX;
+use crate::base::sync::{AtomicU64, Mutex, Ordering, fence, wide};
 
-/// A worker that sleeps: its index, and how to wake it.
-struct Sleeper {
-    index: usize,
-    waker: Waker,
-}
+const _: () = assert!(WORKERS_MAX <= u64::BITS as usize, "each worker has a bit");
 
-/// The sleeping workers of one dispatcher.
+/// The parked workers of one dispatcher. An index beyond its workers is that of a backup worker.
 pub(in crate::dispatch) struct IdleWorkers {
-    sleepers: Mutex<Sleepers>,
-    /// The number of parked workers, readable without the lock.
-    sleeping: AtomicUsize,
-    /// The number of woken workers that have not searched yet, readable without the lock.
-    coming: AtomicUsize,
+    /// A bit for each parked worker.
+    parked: AtomicU64,
+    /// A bit for each woken worker that has not searched yet.
+    coming: AtomicU64,
+    /// A worker has the same waker for its whole life.
+    wakers: Box<[OnceLock<Waker>]>,
+    backups: Mutex<Vec<(usize, Waker)>>,
+    has_backups: wide::AtomicBool,
 }
 
-struct Sleepers {
-    sleepers: Vec<Sleeper>,
-    coming: usize,
+/// A `SeqCst` fence directly after a `SeqCst` read-modify-write, which on x86 already is one.
+#[inline]
+fn fence_after_exchange() {
+    if cfg!(any(akt_loom, akt_sanitize, not(target_arch = "x86_64"))) {
+        fence(Ordering::SeqCst);
+    }
 }
 
 impl IdleWorkers {
     pub(in crate::dispatch) fn new(workers: usize) -> Self {
         Self {
-            sleepers: Mutex::new(Sleepers {
-                sleepers: Vec::with_capacity(workers),
-                coming: 0,
-            }),
-            sleeping: AtomicUsize::new(0),
-            coming: AtomicUsize::new(0),
+            parked: AtomicU64::new(0),
+            coming: AtomicU64::new(0),
+            wakers: (0..workers).map(|_| OnceLock::new()).collect(),
+            backups: Mutex::new(Vec::new()),
+            has_backups: wide::AtomicBool::new(false),
         }
     }
 
-    /// Updates the list under the lock and publishes the new counts.
-    fn change<R>(&self, change: impl FnOnce(&mut Sleepers) -> R) -> R {
-        let mut sleepers = self.sleepers.lock();
-        let result = change(&mut sleepers);
-        self.sleeping
-            .store(sleepers.sleepers.len(), Ordering::Relaxed);
-        self.coming.store(sleepers.coming, Ordering::SeqCst);
-        result
+    /// Returns a bit for each parked worker. Their run queues are empty.
+    #[inline]
+    pub(in crate::dispatch) fn parked(&self) -> u64 {
+        self.parked.load(Ordering::Relaxed)
     }
 
-    /// Wakes a sleeping worker; false if there is none. Called after work was published.
+    /// Wakes a parked worker, and returns `false` if there is none. Call it after publishing work.
     pub(in crate::dispatch) fn notify(&self) -> bool {
         fence(Ordering::SeqCst);
-        if self.sleeping.load(Ordering::Relaxed) == 0 {
-            return false;
+        // A backup exists only while the workers cannot get a thread.
+        if self.has_backups.load(Ordering::Relaxed)
+            && let Some((_, waker)) = self.change_backups(Vec::pop)
+        {
+            waker.wake();
+            return true;
         }
-        let woken = self.change(|sleepers| {
-            let woken = sleepers.sleepers.pop();
-            sleepers.coming += usize::from(woken.is_some());
-            woken
-        });
-        woken.is_some_and(|sleeper| {
-            sleeper.waker.wake();
-            true
-        })
+        let mut parked = self.parked();
+        while parked != 0 {
+            let index = parked.trailing_zeros() as usize;
+            let bit = 1 << index;
+            parked = self.parked.fetch_and(!bit, Ordering::AcqRel);
+            if parked & bit != 0 {
+                self.coming.fetch_or(bit, Ordering::SeqCst);
+                self.wake(index);
+                return true;
+            }
+        }
+        false
+    }
+
+    fn wake(&self, index: usize) {
+        if let Some(waker) = self.wakers.get(index).and_then(OnceLock::get) {
+            waker.wake_by_ref();
+        }
     }
 
     /// Wakes a parked worker, unless one is already waking up and will see the work. The caller
-    /// must have published the work with a `SeqCst` exchange, which acts as the fence.
+    /// must have published the work with a `SeqCst` exchange.
     pub(in crate::dispatch) fn notify_unless_coming(&self) {
-        // Loom models sequential consistency only for fences.
-        #[cfg(akt_loom)]
-        fence(Ordering::SeqCst);
+        fence_after_exchange();
         if self.coming.load(Ordering::SeqCst) == 0 {
             self.notify();
         }
@@ -94,39 +105,35 @@ impl IdleWorkers {
 
     /// Wakes another worker if one was woken but has not run yet.
     pub(in crate::dispatch) fn notify_if_coming(&self) {
-        if self.coming.load(Ordering::Relaxed) > 0 {
+        if self.coming.load(Ordering::Relaxed) != 0 {
             self.notify();
         }
     }
 
-    /// Removes a worker from the list, so that it does not consume a wake-up. A scheduler may
-    /// already rely on it, so it must then [notify](Self::notify) another worker or search for work
-    /// until it parks again.
+    /// Unregisters a worker that exits. A scheduler may already rely on it, so it must then
+    /// [notify](Self::notify) another worker.
     pub(in crate::dispatch) fn leave(&self, index: usize) {
-        self.change(|sleepers| {
-            let before = sleepers.sleepers.len();
-            sleepers.sleepers.retain(|sleeper| sleeper.index != index);
-            if sleepers.sleepers.len() == before {
-                // The worker was woken or never parked. The latter costs at most one extra wake-up.
-                sleepers.coming = sleepers.coming.saturating_sub(1);
-            }
-        });
+        if index < self.wakers.len() {
+            self.parked.fetch_and(!(1 << index), Ordering::SeqCst);
+            self.coming.fetch_and(!(1 << index), Ordering::SeqCst);
+        } else {
+            self.change_backups(|backups| backups.retain(|(other, _)| *other != index));
+        }
     }
 
     /// Wakes all workers, so that they check whether to exit.
     pub(in crate::dispatch) fn wake_all(&self) {
         fence(Ordering::SeqCst);
-        let sleepers = self.change(|sleepers| {
-            sleepers.coming += sleepers.sleepers.len();
-            std::mem::take(&mut sleepers.sleepers)
-        });
-        for sleeper in sleepers {
-            sleeper.waker.wake();
+        let parked = self.parked.swap(0, Ordering::AcqRel);
+        let workers = (0..self.wakers.len()).filter(|index| parked & 1 << index != 0);
+        workers.for_each(|index| self.wake(index));
+        for (_, waker) in self.change_backups(std::mem::take) {
+            waker.wake();
         }
     }
 
-    /// Parks until woken, unless `is_due` reports work. `asleep` tracks whether the worker is in
-    /// the list.
+    /// Parks until woken, unless `is_due` reports work. `asleep` tracks whether the previous poll
+    /// parked the worker.
     pub(in crate::dispatch) fn poll_park(
         &self,
         index: usize,
@@ -134,32 +141,56 @@ impl IdleWorkers {
         cx: &Context<'_>,
         is_due: impl FnOnce() -> bool,
     ) -> Poll<()> {
-        let was_woken = self.change(|sleepers| {
-            let mut all = sleepers.sleepers.iter_mut();
-            match all.find(|sleeper| sleeper.index == index) {
-                Some(sleeper) => sleeper.waker.clone_from(cx.waker()),
-                // A notifier has removed the worker from the list.
-                None if *asleep => {
-                    sleepers.coming = sleepers.coming.saturating_sub(1);
-                    return true;
-                }
-                None => sleepers.sleepers.push(Sleeper {
-                    index,
-                    waker: cx.waker().clone(),
-                }),
+        let is_parked = match self.wakers.get(index) {
+            Some(waker) => {
+                waker.get_or_init(|| cx.waker().clone());
+                self.park(1 << index, *asleep)
             }
-            false
-        });
-        *asleep = !was_woken;
-        fence(Ordering::SeqCst);
-        if was_woken {
-            return Poll::Ready(());
-        }
-        if !is_due() {
+            None => self.park_backup(index, *asleep, cx.waker()),
+        };
+        *asleep = is_parked && !is_due();
+        if *asleep {
             return Poll::Pending;
         }
-        self.leave(index);
-        *asleep = false;
+        if is_parked {
+            // An active worker must not consume a wake-up. If it just has, it now searches anyway.
+            self.leave(index);
+            fence_after_exchange();
+        }
         Poll::Ready(())
+    }
+
+    /// Returns `false` if the worker was asleep and has been woken.
+    fn park(&self, bit: u64, asleep: bool) -> bool {
+        if self.coming.load(Ordering::Relaxed) & bit != 0 {
+            self.coming.fetch_and(!bit, Ordering::SeqCst);
+            fence_after_exchange();
+        }
+        if asleep {
+            return self.parked.load(Ordering::Acquire) & bit != 0;
+        }
+        self.parked.fetch_or(bit, Ordering::SeqCst);
+        fence_after_exchange();
+        true
+    }
+
+    #[cold]
+    fn park_backup(&self, index: usize, asleep: bool, waker: &Waker) -> bool {
+        let is_parked = self.change_backups(|backups| {
+            if !asleep {
+                backups.push((index, waker.clone()));
+            }
+            backups.iter().any(|(other, _)| *other == index)
+        });
+        fence(Ordering::SeqCst);
+        is_parked
+    }
+
+    fn change_backups<R>(&self, change: impl FnOnce(&mut Vec<(usize, Waker)>) -> R) -> R {
+        let mut backups = self.backups.lock();
+        let result = change(&mut backups);
+        self.has_backups
+            .store(!backups.is_empty(), Ordering::Relaxed);
+        result
     }
 }

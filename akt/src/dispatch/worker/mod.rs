@@ -40,9 +40,9 @@ use std::sync::Arc;
 use std::task::{Poll, Waker};
 use std::time::{Duration, Instant};
 
-use super::inline;
 use super::pool::{Handle, Shared};
 use super::runnable::{Pace, Rest, Runnable, turn_lost};
+use super::{budget, inline};
 use crate::base::panic::{catch, discard};
 use crate::base::time::cpu_now;
 use crate::dispatch::run_queue::Queues;
@@ -65,6 +65,8 @@ const QUICK_TURNS: u32 = 64;
 thread_local! {
     static CURRENT: Cell<*const Worker> = const { Cell::new(ptr::null()) };
     static WOKE_FOREIGN: Cell<bool> = const { Cell::new(false) };
+    /// Whether this slice has woken a sender that waits for capacity.
+    static WOKE_SENDER: Cell<bool> = const { Cell::new(false) };
     /// Whether the waker that is called now has woken no actor yet.
     static WAKES_TASK: Cell<bool> = const { Cell::new(false) };
 }
@@ -168,14 +170,6 @@ pub(super) fn next() -> Option<usize> {
     (!current.is_null()).then(|| unsafe { &*current }.worker_slot.next())
 }
 
-/// The slice of the worker that runs on this thread.
-#[allow(unsafe_code)]
-pub(super) fn slice() -> Option<Duration> {
-    let current = CURRENT.get();
-    // SAFETY: as in `schedule_here`.
-    (!current.is_null()).then(|| unsafe { &*current }.shared.slice)
-}
-
 /// Runs the actor at `address` within the current turn, if it is in this worker's LIFO slot.
 #[allow(unsafe_code)]
 pub(super) fn help(address: usize) {
@@ -228,6 +222,17 @@ pub(crate) fn woke_actor() {
 #[inline]
 pub(crate) fn woke_foreign() {
     WOKE_FOREIGN.set(true);
+}
+
+/// Notes that this thread woke a sender, which probably runs here next. The worker finishes its
+/// backlog, but does not spin for more.
+pub(super) fn woke_sender() {
+    WOKE_SENDER.set(true);
+}
+
+/// Returns `true` if a task is waiting for this thread.
+fn is_awaited() -> bool {
+    WOKE_FOREIGN.get() || WOKE_SENDER.get()
 }
 
 /// Whether this thread has woken something outside the dispatcher since its slice began.
@@ -296,7 +301,7 @@ impl Worker {
         }
         while !self.shared.is_stopped() {
             // Catch panics per slice rather than per turn, to keep the cost off the message path.
-            let slice = catch(|| self.run_slice()).unwrap_or_else(|payload| {
+            let slice = catch(|| budget::slice(|| self.run_slice())).unwrap_or_else(|payload| {
                 turn_lost(payload);
                 Slice::Over
             });
@@ -331,6 +336,7 @@ impl Worker {
             worker_slot,
         };
         WOKE_FOREIGN.set(false);
+        WOKE_SENDER.set(false);
         // Start each slice with the injectors, however long turns take, unless the last slice did
         // so and ended after one turn. An external caller that asks in a loop would otherwise
         // starve local actors.
@@ -346,7 +352,7 @@ impl Worker {
             let Some(runnable) = self.pick() else {
                 // Do not spin if no turn ran: the worker was woken for an actor that then ran
                 // inline.
-                if self.turns.get() != before && !WOKE_FOREIGN.get() && self.spin() {
+                if self.turns.get() != before && !is_awaited() && self.spin() {
                     continue;
                 }
                 return Slice::Idle;
@@ -428,7 +434,7 @@ impl Worker {
 
     /// Whether nothing else is to be run, and a sender may be running on another thread.
     fn alone(&self) -> bool {
-        self.shared.is_parallel() && !WOKE_FOREIGN.get() && self.is_empty()
+        self.shared.is_parallel() && !is_awaited() && self.is_empty()
     }
 
     /// Adapts the clock interval to about a fifth of a slice, given that `turns` turns took
@@ -485,7 +491,9 @@ impl Worker {
     }
 
     fn is_empty(&self) -> bool {
-        self.worker_slot.is_empty() && self.queues.is_empty() && !self.shared.has_work()
+        self.worker_slot.is_empty()
+            && self.queues.is_empty()
+            && !self.shared.has_work_except(1 << self.index)
     }
 
     pub(super) fn push_lifo(&self, runnable: Runnable) {
@@ -525,7 +533,7 @@ impl Worker {
     /// Spins briefly. Returns `true` if work appeared.
     fn spin(&self) -> bool {
         for _ in 0..SPINS {
-            if self.shared.has_work() {
+            if self.shared.has_work_except(1 << self.index) {
                 return true;
             }
             std::hint::spin_loop();

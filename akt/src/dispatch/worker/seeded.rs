@@ -16,7 +16,7 @@ use crate::base::limits::THROUGHPUT;
 use crate::base::rng::Rng;
 use crate::dispatch::pool::{Dispatcher, Shared};
 use crate::dispatch::runnable::{Pace, Rest, Runnable};
-use crate::dispatch::task;
+use crate::dispatch::{budget, task};
 
 /// The maximum number of turns between yields.
 const TURNS: u64 = 16;
@@ -122,7 +122,7 @@ impl SeededWorker {
     pub(in crate::dispatch) async fn work(self) {
         let mut asleep = false;
         while !self.shared.is_stopped() {
-            if self.slice() {
+            if budget::slice(|| self.slice()) {
                 task::yield_now().await;
             } else {
                 poll_fn(|cx| {

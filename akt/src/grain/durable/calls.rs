@@ -108,7 +108,7 @@ impl<G: Actor> ReminderSetup<'_, G> {
         call: impl FnOnce(&G::Ref) -> Call<'_, G::Protocol, T, E>,
     ) {
         self.set(call, |stored, now| {
-            stored.cron = Some((cron.expression().to_owned(), cron.zone().to_owned()));
+            stored.cron = Some((cron.stored(), cron.zone().to_owned()));
             let next = cron.next(SystemTime::UNIX_EPOCH + Duration::from_millis(now));
             next.map(unix_millis)
                 .ok_or_else(|| rejected("the cron expression never matches"))

@@ -116,7 +116,8 @@ impl Scheduler {
     /// schedule is then removed.
     ///
     /// If the actor has stopped by then, the message becomes a dead letter. The message carries the
-    /// caller's current [`MessageContext`]. [`Call::after`] is a shorthand for this method.
+    /// caller's current [`MessageContext`], without its deadline. [`Call::after`] is a shorthand for
+    /// this method.
     pub fn once<P, T, E>(&self, delay: Duration, call: Call<'_, P, T, E>) -> Scheduling<Delay>
     where
         P: Protocol + Send,
@@ -124,7 +125,7 @@ impl Scheduler {
         let (target, message) = call.into_parts();
         let callee = callee(target);
         let (target, sender) = (target.clone(), Origin::current());
-        let mut parts = Some((message, MessageContext::current()));
+        let mut parts = Some((message, MessageContext::for_timer()));
         let job = move || match parts.take() {
             Some((message, None)) => send(&target, message, &sender),
             Some((message, Some(context))) => context.enter(|| send(&target, message, &sender)),

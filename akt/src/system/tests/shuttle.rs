@@ -125,13 +125,13 @@ impl Clerk {
 
 #[handlers]
 impl Clerk {
-    #[handler]
+    #[handler(inline)]
     pub fn note(&mut self, sender: u64, number: u64) {
         self.log.add(sender, number);
     }
 
     /// Increments and returns the call count.
-    #[handler]
+    #[handler(inline)]
     pub fn count(&mut self) -> u64 {
         self.asked += 1;
         self.asked
@@ -309,7 +309,7 @@ fn shuttle_an_actor_has_its_turn_although_its_asker_looks_late() {
             task::spawn(async move {
                 let log = Log::default();
                 let clerk = system.spawn(Clerk::new(&log)).await.unwrap();
-                // Repeat until this thread's latency estimate treats the replies as fast.
+                // A thread gets an inline slot once it has run a worker.
                 for number in 1..=4 {
                     clerk.note(0, number).await.unwrap();
                 }

@@ -7,34 +7,28 @@
 //!
 //! An actor that asks itself through a router records the refusal immediately, because it may
 //! dequeue the message before it next reads its system queue.
-//!
-//! # Soundness
-//!
-//! Only the turn that owns the actor checks whether the queue is empty, and only between messages.
 
 use crate::actor::cell::deadlock::Cycle;
+use crate::actor::cell::message::AnyMessage;
 use crate::actor::cell::turn::Turn;
 use crate::actor::cell::{Engine, OwnedExtras};
 use crate::actor::context::Ctx;
-use crate::actor::traits::{Actor, Protocol};
-use crate::base::panic::contain;
 
 impl Engine {
     /// Enables per-message inspection.
     pub(in crate::actor::cell) fn observes(&mut self) {
         self.observed = true;
-        self.attention = true;
     }
 }
 
-impl<A: Actor> OwnedExtras<A> {
+impl OwnedExtras {
     /// Records that one more queued message must be discarded.
     fn expect_refused(&mut self) {
         self.observer.get_or_insert_default().refused += 1;
     }
 }
 
-impl<A: Actor> Ctx<A> {
+impl<A> Ctx<A> {
     /// Makes the callee discard the already sent message that closed `cycle`.
     pub(crate) fn have_dropped(&mut self, cycle: &Cycle) {
         if cycle.asks(self.base().uid) {
@@ -47,8 +41,7 @@ impl<A: Actor> Ctx<A> {
     }
 }
 
-#[allow(unsafe_code)]
-impl<A: Actor> Turn<A> {
+impl Turn {
     /// Records that one more queued message must be discarded.
     pub(in crate::actor::cell) fn expect_refused(&mut self) {
         self.rare().expect_refused();
@@ -56,7 +49,7 @@ impl<A: Actor> Turn<A> {
     }
 
     /// Returns `true` if `message` is one of the expected refused messages.
-    pub(in crate::actor::cell) fn is_refused(&mut self, message: &A::Protocol) -> bool {
+    pub(in crate::actor::cell) fn is_refused(&mut self, message: &dyn AnyMessage) -> bool {
         let observer = self.rare_if_any().and_then(|rare| rare.observer.as_mut());
         let Some(observer) = observer.filter(|observer| observer.refused > 0) else {
             return false;
@@ -76,10 +69,8 @@ impl<A: Actor> Turn<A> {
         }
         let is_kept = self
             .work_if_any()
-            .is_some_and(|work| !work.messages.is_empty());
-        let head = self.head();
-        // SAFETY: this turn owns the actor.
-        if is_kept || !unsafe { head.lane.is_empty(&head.base.gate) } {
+            .is_some_and(|work| work.stashed() + work.waiting() > 0);
+        if is_kept || !self.is_queue_empty() {
             return;
         }
         if let Some(observer) = self.rare_if_any().and_then(|rare| rare.observer.as_mut()) {
@@ -101,10 +92,4 @@ impl<A: Actor> Turn<A> {
             self.engine().observed = self.base().is_instrumented();
         }
     }
-}
-
-/// Drops a refused message silently, because its caller already has the error.
-pub(in crate::actor::cell) fn drop_refused<P>(message: P) {
-    // User destructors may panic.
-    contain(|| drop(message));
 }

@@ -16,19 +16,18 @@
 
 use std::alloc::Layout;
 use std::any::Any;
+use std::mem::{ManuallyDrop, offset_of};
 use std::ptr::NonNull;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 
-use crate::actor::cell::services::Handoff;
+use crate::actor::cell::services::{AnyFactory, Handoff};
 use crate::actor::cell::{
-    Activity, Base, Body, Cell, CellVTable, Engine, Head, Idle, LazyExtras, Observation,
-    OwnedExtras, Phase, Present, Start, State, SystemMessage, VTableOf,
+    Activity, BODY, Base, Body, Cell, CellVTable, Engine, Head, Idle, LazyExtras, Observation,
+    OwnedExtras, Phase, Start, SystemMessage, body_of,
 };
 use crate::actor::context::Ctx;
-use crate::actor::durable::has_startup;
 use crate::actor::error::SpawnError;
-use crate::actor::macro_support::future_size::assert_futures_fit;
 use crate::actor::mailbox::policy::MailboxPolicy;
 use crate::actor::message::StopReason;
 use crate::actor::path::ActorPath;
@@ -44,17 +43,16 @@ use crate::dispatch::{Home, Pace, Runnable, TaskHead};
 use crate::queue::{AtomicState, MpscQueue, Stack, pool};
 
 /// The arguments for creating a cell.
-pub(crate) struct CellInit<A: Actor> {
-    pub(crate) actor: A,
-    pub(crate) factory: Option<Box<dyn Fn() -> A + Send + Sync>>,
-    pub(crate) options: Option<Box<Options<A>>>,
+pub(crate) struct CellInit {
+    pub(crate) factory: Option<AnyFactory>,
+    pub(crate) options: Option<Box<Options>>,
     pub(crate) spawner: Option<Reply<(), SpawnError>>,
     pub(crate) home: Arc<Home>,
     pub(crate) parent: Option<AnyRef>,
     pub(crate) named: Option<ActorPath>,
     pub(crate) identity: Option<Arc<dyn Any + Send + Sync>>,
     pub(crate) bound: Option<Arc<MailboxPolicy>>,
-    pub(crate) handoff: Option<Box<dyn Handoff<A::Protocol>>>,
+    pub(crate) handoff: Option<Box<dyn Handoff>>,
     pub(crate) idle: Option<Box<Idle>>,
     pub(crate) observation: Observation,
     /// Whether the spawn is announced to observers.
@@ -62,9 +60,9 @@ pub(crate) struct CellInit<A: Actor> {
     pub(crate) uid: u64,
 }
 
-impl<A: Actor> CellInit<A> {
+impl CellInit {
     /// Returns `true` if the actor needs no `OwnedExtras`.
-    #[inline]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     fn is_plain(&self) -> bool {
         self.factory.is_none()
             && self.spawner.is_none()
@@ -75,9 +73,10 @@ impl<A: Actor> CellInit<A> {
 
     /// Returns `true` if the actor needs an initial turn, either for startup work or to order its
     /// spawn announcement before its termination. It cannot terminate until that turn is scheduled.
-    pub(crate) fn begins(&self) -> bool {
-        has_startup::<A>()
-            || A::HAS_STARTED
+    #[cfg_attr(not(debug_assertions), inline(always))]
+    pub(crate) fn begins(&self, vtable: &CellVTable) -> bool {
+        vtable.has_startup
+            || vtable.has_started
             || self.is_told
             || self.idle.as_ref().is_some_and(|idle| idle.has_clock())
     }
@@ -88,13 +87,38 @@ impl<A: Actor> CellInit<A> {
 /// it is idle.
 #[cfg_attr(not(debug_assertions), inline(always))]
 #[allow(unsafe_code)]
-pub(crate) fn create<A: Actor>(birth: CellInit<A>) -> NonNull<Head<A::Protocol>> {
-    const { assert_futures_fit(A::FUTURES, A::BOXED, A::MAX_FUTURE) };
-    let vtable: &'static CellVTable = const { &VTableOf::<A>::VTABLE };
-    let (begins, leaves) = (birth.begins(), birth.idle.is_some());
+pub(crate) fn create<A: Actor>(actor: A, birth: CellInit) -> NonNull<Head<A::Protocol>> {
+    const { assert!(offset_of!(Cell<A>, body) == BODY) };
+    // Allocation does not unwind. A cleanup path would force the arguments into memory.
+    let birth = ManuallyDrop::new(birth);
+    let memory = pool::raw_alloc(const { Layout::new::<Cell<A>>() });
+    let birth = ManuallyDrop::into_inner(birth);
+    let cell = memory.cast::<Cell<A>>().as_ptr();
+    // SAFETY: fresh memory of this layout.
+    let queue = unsafe { &raw mut (*cell).head.lane };
+    // SAFETY: as above.
+    let state = unsafe { &raw mut (*cell).state };
+    // SAFETY: as above.
+    unsafe { queue.write(MpscQueue::new()) };
+    // SAFETY: as above.
+    unsafe { (state as *mut A).write(actor) };
+    // SAFETY: the queue and the state are written.
+    unsafe { init(memory.cast(), CellVTable::of::<A>(), birth) };
+    memory.cast()
+}
+
+/// Writes the parts of a cell that do not depend on its type.
+///
+/// # Safety
+/// `cell` is fresh memory for a cell with this vtable, in which the queue and state are written.
+#[cfg_attr(not(debug_assertions), inline(always))]
+#[allow(unsafe_code)]
+unsafe fn init(cell: NonNull<Base>, vtable: &'static CellVTable, birth: CellInit) {
+    let (begins, leaves) = (birth.begins(vtable), birth.idle.is_some());
     let observed = birth.observation.is_needed();
-    let memory = pool::raw_alloc(Layout::new::<Cell<A>>()).cast::<Cell<A>>();
     let rare = if birth.is_plain() {
+        // All are `None`, and their destructors are not inlined.
+        std::mem::forget((birth.factory, birth.options, birth.spawner));
         None
     } else {
         Some(Box::new(OwnedExtras {
@@ -129,54 +153,48 @@ pub(crate) fn create<A: Actor>(birth: CellInit<A>) -> NonNull<Head<A::Protocol>>
         state: AtomicU8::new(0),
         evictable: leaves,
     };
-    let (state, present) = State::new(birth.actor);
     let engine = Engine {
         leaves,
-        ..engine::<A>(base.bound.as_deref(), observed, present)
+        ..engine(vtable, base.bound.as_deref(), observed)
     };
     let dependencies = rare
         .as_ref()
         .and_then(|rare| rare.options.as_ref())
         .map(|options| options.dependencies.clone());
-    let ctx = Ctx::new(memory.cast(), birth.identity, dependencies);
+    let ctx = Ctx::new(cell, birth.identity, dependencies);
     let body = Body {
-        state,
         ctx,
         pending: None,
         engine,
         rare,
     };
-    let cell = Cell {
-        head: Head {
-            base,
-            lane: MpscQueue::new(),
-        },
-        body: UnsafeCell::new(body),
-    };
-    // SAFETY: fresh memory of this layout.
-    unsafe { memory.write(cell) };
-    // SAFETY: the cell was written just now.
-    let body = unsafe { memory.as_ref() }.body.with_mut(|body| body);
+    // SAFETY: guaranteed by the caller.
+    unsafe { cell.write(base) };
+    // SAFETY: `create` checks the offset.
+    let place = unsafe { cell.byte_add(BODY) }.cast();
+    // SAFETY: as above.
+    unsafe { place.write(UnsafeCell::new(body)) };
+    // SAFETY: the cell is initialized now.
+    let body = unsafe { body_of(cell) };
     // SAFETY: the cell is not shared yet.
     unsafe { &mut (*body).ctx }.stays_here();
-    memory.cast()
 }
 
 /// The engine of a new actor.
 #[cfg_attr(not(debug_assertions), inline(always))]
-fn engine<A: Actor>(bound: Option<&MailboxPolicy>, observed: bool, present: Present) -> Engine {
-    let side = bound.is_some_and(|bound| bound.side::<A::Protocol>().is_some());
+fn engine(vtable: &CellVTable, bound: Option<&MailboxPolicy>, observed: bool) -> Engine {
+    let side = bound.is_some_and(|bound| bound.side().is_some());
     Engine {
-        phase: if has_startup::<A>() {
+        phase: if vtable.has_startup {
             Phase::New
         } else {
-            Phase::after_start::<A>()
+            Phase::after_start(vtable)
         },
         activity: Activity::Message,
         stop: None,
         cause: None,
-        present,
-        start: if has_startup::<A>() {
+        has_state: true,
+        start: if vtable.has_startup {
             Start::First
         } else {
             Start::Through
@@ -185,7 +203,7 @@ fn engine<A: Actor>(bound: Option<&MailboxPolicy>, observed: bool, present: Pres
         state: 0,
         side,
         carries: false,
-        attention: side || observed,
+        attention: side,
         children_told: false,
         leaves: false,
         observed,
@@ -198,48 +216,47 @@ fn engine<A: Actor>(bound: Option<&MailboxPolicy>, observed: bool, present: Pres
 /// because the spawn never took effect.
 ///
 /// # Safety
-/// `head` is the start of a `Cell<A>` that [`create`] made, to which the caller has the only
-/// references.
+/// `cell` is the start of a cell that [`create`] made, to which the caller has the only references.
 #[allow(unsafe_code)]
-pub(crate) unsafe fn abort<A: Actor>(head: NonNull<Head<A::Protocol>>) {
+pub(crate) unsafe fn abort(cell: NonNull<Base>) {
     // SAFETY: guaranteed by the caller.
-    let body = unsafe { head.cast::<Cell<A>>().as_ref() }
-        .body
-        .with_mut(|body| body);
+    let body = unsafe { body_of(cell) };
     // SAFETY: the cell has never been in a run queue, so nothing else accesses its body.
     let extras = unsafe { &mut (*body).rare }.get_or_insert_default();
     (extras.handoff, extras.is_attached) = (None, true);
     // SAFETY: guaranteed by the caller.
-    let base = unsafe { &head.as_ref().base };
+    let base = unsafe { cell.as_ref() };
     // A cell that was never run is not closed, and takes the message.
     let _ = base.system.push(SystemMessage::Stop(StopKind::Kill));
     // The result is irrelevant: the caller holds the only claim whether the cell is idle or open.
     let _ = base.gate.nudge();
     // SAFETY: we hold the claim, because the cell was created open or is idle and unshared.
-    let over = unsafe { Runnable::claim(head.cast()) }.run(Pace::Blocking);
+    let over = unsafe { Runnable::claim(cell.cast()) }.run(Pace::Blocking);
     debug_assert!(
         over.claim().is_none(),
         "an actor without children ends in one turn"
     );
 }
 
+/// Frees a cell, and returns its parent reference for the caller to release. The actor's last turn
+/// has already emptied the queue and dropped the state.
+///
 /// # Safety
-/// `base` is the start of a `Cell<A>` whose count is zero.
+/// `base` is the start of a cell whose count is zero.
 #[allow(unsafe_code)]
-pub(in crate::actor::cell) unsafe fn free<A: Actor>(base: NonNull<Base>) -> Option<NonNull<Base>> {
-    let mut cell = base.cast::<Cell<A>>();
+pub(in crate::actor::cell) unsafe fn free(mut base: NonNull<Base>) -> Option<NonNull<Base>> {
     // SAFETY: the count is zero, and the cell is not freed yet.
     unsafe { base.as_ref() }.forget_weak();
-    // SAFETY: the count is zero, so the cell is unreachable. Loom checks that every owner has
-    // finished.
-    unsafe { cell.as_ref() }.body.with_mut(|_| ());
-    // SAFETY: as above; no reference to a part of the cell is left here either.
-    let parent = unsafe { cell.as_mut() }.head.base.parent.take();
-    contain(|| {
-        // SAFETY: as above, and the count reaches zero only once.
-        unsafe { cell.drop_in_place() };
-    });
+    // SAFETY: as above. Loom checks that every owner has finished.
+    let body = unsafe { body_of(base) };
+    // SAFETY: the cell is unreachable now.
+    let shared = unsafe { base.as_mut() };
+    let (layout, parent) = (shared.vtable().layout, shared.parent.take());
+    // SAFETY: as above, and the count reaches zero only once.
+    contain(|| unsafe { base.drop_in_place() });
+    // SAFETY: as above.
+    contain(|| unsafe { body.drop_in_place() });
     // SAFETY: `create` allocated it from the pool with this layout.
-    unsafe { pool::raw_free(cell.cast(), Layout::new::<Cell<A>>()) };
+    unsafe { pool::raw_free(base.cast(), layout) };
     parent.map(AnyRef::into_base)
 }

@@ -14,8 +14,8 @@
 //! Deciders and factories are user code stored in `rare`, which is borrowed while they run. They
 //! receive no context and the parked future is not polled meanwhile, so `rare` is never aliased.
 //!
-//! The old state is moved out before it is dropped, and the new state is stored after the factory
-//! returns. If either panics, the slot is empty and flagged as such.
+//! `has_state` is cleared before the old state is dropped, and set after the factory returns. If
+//! either panics, the actor has no state.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -24,24 +24,18 @@ use crate::actor::cell::log;
 use crate::actor::cell::services::RootFailurePolicy;
 use crate::actor::cell::shared_extras::Order;
 use crate::actor::cell::turn::{Exit, Turn};
-use crate::actor::cell::{Body, Cause, Phase, Start, SystemMessage};
-use crate::actor::durable::has_startup;
-use crate::actor::durable::is_durable;
+use crate::actor::cell::{Cause, Phase, Start, SystemMessage};
 use crate::actor::error::{SpawnError, StartError};
 use crate::actor::event::Lifecycle;
 use crate::actor::spawn::options::Options;
-use crate::actor::traits::{Actor, ActorSpec};
 use crate::base::panic::{Contained, catch, contain, discard};
 use crate::base::sync::Ordering;
 use crate::base::time;
-use crate::supervision::{ChildFailure, Directive, Failure, HookTimeout, Verdict};
-
-/// The failure of an actor of type `A`.
-type FailureOf<A> = Failure<<A as ActorSpec>::Fault>;
+use crate::supervision::{ChildFailure, Directive, ErasedFailure, Failure, HookTimeout, Verdict};
 
 #[allow(unsafe_code)]
-impl<A: Actor> Turn<A> {
-    pub(in crate::actor::cell) fn options(&mut self) -> Option<&mut Options<A>> {
+impl Turn {
+    pub(in crate::actor::cell) fn options(&mut self) -> Option<&mut Options> {
         self.rare_if_any()?.options.as_deref_mut()
     }
 
@@ -52,15 +46,15 @@ impl<A: Actor> Turn<A> {
     }
 
     /// Takes the failure reported through `ctx.fail(…)`.
-    pub(in crate::actor::cell) fn take_failure(&mut self) -> Option<FailureOf<A>> {
+    pub(in crate::actor::cell) fn take_failure(&mut self) -> Option<ErasedFailure> {
         // SAFETY: no future is parked: this runs between messages or after the failed future was
         // dropped.
         let error = unsafe { &mut (*self.body()).ctx }.take_failure()?;
-        Some(Failure::from_error(error))
+        Some((self.vtable().failure)(error))
     }
 
     /// Handles a failure of the actor.
-    pub(in crate::actor::cell) fn failed(&mut self, failure: FailureOf<A>) {
+    pub(in crate::actor::cell) fn failed(&mut self, failure: ErasedFailure) {
         // Count one failure per message, and do not carry a second one over to the next state.
         drop(self.take_failure());
         self.note_failure(&failure);
@@ -98,7 +92,7 @@ impl<A: Actor> Turn<A> {
     }
 
     /// Counts a failure and publishes its lifecycle event.
-    fn note_failure(&self, failure: &FailureOf<A>) {
+    fn note_failure(&self, failure: &ErasedFailure) {
         let base = self.base();
         base.count_failure();
         base.event(|path, uid| Lifecycle::Failed {
@@ -109,7 +103,7 @@ impl<A: Actor> Turn<A> {
     }
 
     /// Retries a failed first start, or stops the actor.
-    fn not_started(&mut self, failure: FailureOf<A>) {
+    fn not_started(&mut self, failure: ErasedFailure) {
         self.engine().is_down();
         let (has_factory, tried) = self.rare_if_any().map_or((false, 0), |rare| {
             (rare.factory.is_some(), rare.start_retries)
@@ -129,7 +123,7 @@ impl<A: Actor> Turn<A> {
             self.restart_after(pause);
             return;
         }
-        match &failure {
+        match &*failure {
             Failure::Start(error) => self.notify_handoff(error),
             other => self.notify_handoff(other),
         }
@@ -138,7 +132,7 @@ impl<A: Actor> Turn<A> {
     }
 
     /// Applies the actor's supervision policy to `failure`.
-    fn verdict(&mut self, failure: &FailureOf<A>) -> Verdict {
+    fn verdict(&mut self, failure: &ErasedFailure) -> Verdict {
         let (now, random) = (time::now(), self.base().services().random());
         let defaults = self.base().services().supervision().clone();
         let has_factory = self.has_factory();
@@ -150,7 +144,7 @@ impl<A: Actor> Turn<A> {
         // The decider is user code and may panic.
         let directive = catch(|| match (own, &defaults.decide) {
             (Some(decide), _) => decide(failure),
-            (None, Some(decide)) => decide(&failure.erased()),
+            (None, Some(decide)) => decide(failure),
             (None, None) => Directive::Restart,
         });
         let directive = directive.unwrap_or_else(|payload| {
@@ -168,12 +162,12 @@ impl<A: Actor> Turn<A> {
         }
     }
 
-    fn obey(&mut self, verdict: Verdict, failure: FailureOf<A>) {
+    fn obey(&mut self, verdict: Verdict, failure: ErasedFailure) {
         let path = self.base().path();
         match verdict {
             Verdict::Resume => {
                 log::warn(&path, Some(&failure), "actor failed; resuming");
-                if let Failure::Child(child) = &failure {
+                if let Failure::Child(child) = &*failure {
                     self.reinstate_children(&[child.uid]);
                 }
             }
@@ -209,7 +203,7 @@ impl<A: Actor> Turn<A> {
     }
 
     /// Stops the actor because it failed.
-    pub(in crate::actor::cell) fn fail_for_good(&mut self, failure: &FailureOf<A>) {
+    pub(in crate::actor::cell) fn fail_for_good(&mut self, failure: &ErasedFailure) {
         self.drop_pending();
         self.base().set_ended_by(failure.erased());
         let engine = self.engine();
@@ -230,7 +224,7 @@ impl<A: Actor> Turn<A> {
     }
 
     /// Escalates to the parent, or applies the root failure policy.
-    fn escalate(&mut self, failure: FailureOf<A>) {
+    fn escalate(&mut self, failure: ErasedFailure) {
         let base = self.base();
         let (path, uid) = (base.path(), base.uid);
         if let Some(parent) = base.parent.clone() {
@@ -239,7 +233,7 @@ impl<A: Actor> Turn<A> {
                 Some(&failure),
                 "actor failed; escalating to its parent",
             );
-            if let Failure::Child(child) = &failure {
+            if let Failure::Child(child) = &*failure {
                 let waiting = child.uid;
                 self.rare().escalated.push(waiting);
             } else {
@@ -281,7 +275,7 @@ impl<A: Actor> Turn<A> {
             | Phase::Stopping
             | Phase::Ended => {}
             Phase::New | Phase::Started | Phase::Running => {
-                let failure = Failure::Child(child);
+                let failure = Failure::Child(child).into();
                 self.note_failure(&failure);
                 let verdict = self.verdict(&failure);
                 let starting = self.engine().start == Start::First;
@@ -378,62 +372,53 @@ impl<A: Actor> Turn<A> {
         }
         self.budget -= 1;
         // A durable actor without a factory reloads its stored fields in place.
-        let mut kept = None;
-        if const { is_durable::<A>() } && !self.has_factory() {
-            kept = self.take_state();
+        let keeps_state = self.vtable().is_durable() && !self.has_factory();
+        self.clear_work();
+        // SAFETY: a state is replaced when no future is parked that borrows the context.
+        drop(unsafe { &mut (*self.body()).ctx }.take_tasks());
+        if !keeps_state {
+            self.drop_state();
         }
-        self.drop_state();
-        let built = catch(|| {
-            self.rare_if_any()
-                .and_then(|rare| rare.factory.as_ref())
-                .map(|factory| factory())
-                .or(kept)
-        });
-        match built {
-            Ok(Some(fresh)) => {
-                self.put_state(fresh);
+        match catch(|| self.build_state()) {
+            Ok(()) if self.engine().has_state => {
                 if self.engine().start != Start::First {
                     self.base().count_restart();
                 }
-                if !has_startup::<A>() {
+                if !self.vtable().has_startup {
                     self.engine().start = Start::Through;
                     self.tell_restart();
                 }
-                self.enter(if has_startup::<A>() {
+                self.enter(if self.vtable().has_startup {
                     Phase::New
                 } else {
-                    Phase::after_start::<A>()
+                    Phase::after_start(self.vtable())
                 });
             }
-            Ok(None) => self.enter(Phase::Stopping),
-            Err(payload) => self.failed(Failure::from_panic(payload)),
+            Ok(()) => self.enter(Phase::Stopping),
+            Err(payload) => self.failed(Failure::from_panic(payload).into()),
         }
         None
     }
 
-    /// Drops the state with its tasks, requests and timers.
-    fn drop_state(&mut self) {
-        self.clear_work();
-        // SAFETY: a state is replaced when no future is parked that borrows the context.
-        let tasks = unsafe { &mut (*self.body()).ctx }.take_tasks();
-        drop(tasks);
-        let old = self.take_state();
-        contain(|| drop(old));
+    /// Drops the state, if there is one. Returns `false` if its destructor panicked.
+    pub(in crate::actor::cell) fn drop_state(&mut self) -> bool {
+        if !std::mem::take(&mut self.engine().has_state) {
+            return true;
+        }
+        // SAFETY: the vtable fits the cell.
+        let state = unsafe { (self.vtable().state)(self.base_ptr()) };
+        // SAFETY: the state was initialized, and an actor ends or restarts when no future is parked.
+        contain(|| unsafe { state.drop_in_place() })
     }
 
-    /// Moves the state out of the cell.
-    pub(in crate::actor::cell) fn take_state(&mut self) -> Option<A> {
-        // SAFETY: an actor ends, or gets another state, when no future is parked.
-        let Body { state, engine, .. } = unsafe { &mut *self.body() };
-        // SAFETY: the flag belongs to this cell.
-        unsafe { state.take(&mut engine.present) }
-    }
-
-    fn put_state(&mut self, fresh: A) {
-        // SAFETY: as in `take_state`.
-        let Body { state, engine, .. } = unsafe { &mut *self.body() };
-        // SAFETY: the flag belongs to this cell.
-        unsafe { state.put(&mut engine.present, fresh) };
+    /// Runs the factory, if there is one. The actor must then have no state.
+    fn build_state(&mut self) {
+        let (rebuild, base) = (self.vtable().rebuild, self.base_ptr());
+        if let Some(factory) = self.rare_if_any().and_then(|rare| rare.factory.as_deref()) {
+            // SAFETY: the vtable fits the cell, which this turn owns, and no future is parked.
+            unsafe { rebuild(base, factory) };
+            self.engine().has_state = true;
+        }
     }
 }
 

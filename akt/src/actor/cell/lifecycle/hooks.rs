@@ -9,15 +9,13 @@ use crate::actor::cell::future::Outcome;
 use crate::actor::cell::log;
 use crate::actor::cell::turn::{Attend, Turn};
 use crate::actor::cell::{Activity, Phase, Start};
-use crate::actor::options::BehaviorState;
-use crate::actor::traits::Actor;
 use crate::base::time;
 use crate::supervision::Failure;
 
-impl<A: Actor> Turn<A> {
+impl Turn {
     /// Begins a restart that builds new state after `pause`.
     pub(in crate::actor::cell) fn renew_after(&mut self, pause: Duration) {
-        if A::HAS_RESTART && self.engine().start != Start::First {
+        if self.vtable().has_restart && self.engine().start != Start::First {
             self.rare().pause = pause;
             self.enter(Phase::Renewing);
         } else {
@@ -84,16 +82,7 @@ impl<A: Actor> Turn<A> {
 
     pub(in crate::actor::cell) fn state_told(&mut self, outcome: Outcome) {
         if let Err(error) = outcome {
-            self.failed(Failure::Start(error.shared()));
+            self.failed(Failure::Start(error.shared()).into());
         }
-    }
-}
-
-/// Returns the behavior state with this index.
-pub(in crate::actor::cell) fn state_at<S: BehaviorState>(index: u8) -> S {
-    let state = S::ALL.get(usize::from(index)).or_else(|| S::ALL.first());
-    match state {
-        Some(state) => *state,
-        None => unreachable!("invariant: an actor has at least one state"),
     }
 }

@@ -32,24 +32,20 @@ pub(super) mod watchers;
 use std::fmt;
 use std::time::Duration;
 
-use super::{Activity, Body, Due, Phase, Start, SystemMessage};
+use super::{Activity, Base, CellVTable, Due, Phase, Start, SystemMessage};
 use crate::actor::cell::deadlock;
 use crate::actor::cell::future::{HookSlot, Outcome};
-use crate::actor::cell::lifecycle::hooks::state_at;
 use crate::actor::cell::log;
 use crate::actor::cell::pending::deferred::Origin;
 use crate::actor::cell::services::Alarm;
-use crate::actor::cell::services::OwnerParts;
 use crate::actor::cell::turn::{Attend, Exit, Turn};
 use crate::actor::cell::waker::waker;
-use crate::actor::durable::{Access, is_durable};
+use crate::actor::durable::Access;
 use crate::actor::error::StartError;
 use crate::actor::event::Lifecycle;
 use crate::actor::meter::Measure;
 use crate::actor::refs::any::AnyRef;
 use crate::actor::refs::target::StopKind;
-use crate::actor::remoting::codec::Remoting;
-use crate::actor::traits::{Actor, HookEvent, Protocol};
 use crate::base::limits::{START_TIMEOUT, STOP_TIMEOUT};
 use crate::base::panic::contain;
 use crate::base::sync::Ordering;
@@ -58,8 +54,9 @@ use crate::supervision::{Failure, HookTimeout};
 
 impl Phase {
     /// Returns the phase that follows the start hook.
-    pub(super) const fn after_start<A: Actor>() -> Self {
-        if A::HAS_STARTED {
+    #[inline]
+    pub(super) fn after_start(vtable: &CellVTable) -> Self {
+        if vtable.has_started {
             Self::Started
         } else {
             Self::Running
@@ -68,14 +65,14 @@ impl Phase {
 }
 
 #[allow(unsafe_code)]
-impl<A: Actor> Turn<A> {
+impl Turn {
     /// Runs the start hook of a new or restarted actor.
     pub(super) fn begin(&mut self) {
         if self.stop_is_due() {
             self.enter(Phase::Stopping);
             return;
         }
-        if const { is_durable::<A>() } {
+        if self.vtable().is_durable() {
             if let Some(outcome) = self.run_hook(Activity::Recovery) {
                 self.recovered(outcome);
             }
@@ -97,7 +94,9 @@ impl<A: Actor> Turn<A> {
 
     /// Runs a hook and returns its outcome if it completes immediately.
     pub(super) fn hook(&mut self, activity: Activity) -> Option<Outcome> {
-        if const { is_durable::<A>() } && (A::HAS_START || activity != Activity::StartHook) {
+        if self.vtable().is_durable()
+            && (self.vtable().has_start || activity != Activity::StartHook)
+        {
             self.begin_step(Access::Hook);
             let _gated = self.enter_step();
             return self
@@ -111,33 +110,14 @@ impl<A: Actor> Turn<A> {
         self.engine().activity = activity;
         let waker = waker(self.base_ptr());
         let mut result = None;
-        // SAFETY: no future is parked, and the last reference to the engine has ended: the whole
-        // body is free until the hook has it. The context reaches the engine by itself, so `engine`
-        // is not used after the state was looked up.
-        let Body {
-            state,
-            ctx,
-            pending: place,
-            engine,
-            ..
-        } = unsafe { &mut *self.body() };
-        // SAFETY: the flag belongs to this cell.
-        let Some(actor) = (unsafe { state.get(&engine.present) }) else {
+        let vtable = self.vtable();
+        let Some((parts, pending)) = self.parts() else {
             return Some(Ok(()));
         };
-        let slot = HookSlot::new(place, &waker, &mut result);
-        let step = match activity {
-            Activity::StopHook => actor.stop(ctx, slot),
-            Activity::StartedHook => actor.started(ctx, slot),
-            Activity::RestartHook => actor.moment(HookEvent::Restart, ctx, slot),
-            Activity::PassivateHook => actor.moment(HookEvent::Passivate, ctx, slot),
-            Activity::StateHook(before) => {
-                actor.moment(HookEvent::StateChange(state_at(before)), ctx, slot)
-            }
-            Activity::Recovery if const { is_durable::<A>() } => {
-                super::durable::recover(actor, ctx, slot)
-            }
-            Activity::Recovery | Activity::StartHook | Activity::Message => actor.start(ctx, slot),
+        let slot = HookSlot::new(pending, &waker, &mut result);
+        let step = match (activity, &vtable.durable) {
+            (Activity::Recovery, Some(durable)) => super::durable::recover(durable, parts, slot),
+            _ => (vtable.hook)(parts, activity, slot),
         };
         drop(step);
         if self.pending().is_none() {
@@ -190,8 +170,9 @@ impl<A: Actor> Turn<A> {
         let failure = match outcome {
             Ok(()) => match self.take_failure() {
                 None => {
+                    let phase = Phase::after_start(self.vtable());
                     let engine = self.engine();
-                    engine.phase = Phase::after_start::<A>();
+                    engine.phase = phase;
                     let before = std::mem::replace(&mut engine.start, Start::Through);
                     // SAFETY: the hook has completed, so the context is not borrowed.
                     if unsafe { &(*self.body()).ctx }.stops_at_once() {
@@ -208,7 +189,7 @@ impl<A: Actor> Turn<A> {
                 }
                 Some(failure) => failure,
             },
-            Err(error) => Failure::Start(error.shared()),
+            Err(error) => Failure::Start(error.shared()).into(),
         };
         self.failed(failure);
     }
@@ -220,7 +201,7 @@ impl<A: Actor> Turn<A> {
                 self.engine().phase = Phase::Running;
                 self.shed();
             }
-            Err(error) => self.failed(Failure::Start(error.shared())),
+            Err(error) => self.failed(Failure::Start(error.shared()).into()),
         }
     }
 
@@ -236,25 +217,17 @@ impl<A: Actor> Turn<A> {
 
     /// Fetches a grain's factory and handoff from its owner.
     pub(super) fn attach(&mut self) {
-        if <A::Remoting as Remoting>::REMOTE
+        if self.vtable().remote
             && let Some(owner) = self.base().owner().cloned()
             && !std::mem::replace(&mut self.rare().is_attached, true)
-            && let Some(parts) = owner.parts()
-            && let Ok(parts) = parts.downcast::<OwnerParts<A>>()
+            && let Some((factory, handoff)) = owner.parts()
         {
             let extras = self.rare();
-            (extras.factory, extras.handoff) = (Some(parts.factory), Some(parts.handoff));
+            (extras.factory, extras.handoff) = (Some(factory), Some(handoff));
         }
     }
 
     /// Kills a grain whose state may have been superseded on another node.
-    #[inline]
-    pub(super) fn check_fence(&mut self) {
-        if <A::Remoting as Remoting>::REMOTE {
-            self.kill_if_superseded();
-        }
-    }
-
     #[inline]
     pub(super) fn kill_if_superseded(&mut self) {
         if self.base().is_superseded() && self.engine().stop != Some(StopKind::Kill) {
@@ -307,8 +280,7 @@ impl<A: Actor> Turn<A> {
         {
             engine.stop = Some(kind);
             if kind == StopKind::Drain {
-                let head = self.head();
-                let end = head.lane.end(&head.base.gate);
+                let end = self.queue().end(&self.base().gate);
                 if let Some(side) = self.side() {
                     side.seal();
                 }
@@ -336,7 +308,7 @@ impl<A: Actor> Turn<A> {
 
     /// Drops the pending future, whatever it was doing.
     pub(super) fn drop_pending(&mut self) {
-        if const { is_durable::<A>() } {
+        if self.vtable().is_durable() {
             self.roll_back(None);
         }
         let parked = self.pending().take();
@@ -364,7 +336,7 @@ impl<A: Actor> Turn<A> {
                 let end = self.rare().drain;
                 // SAFETY: this turn owns the actor and checks before each message, so before the
                 // queue settles.
-                if end.is_some_and(|end| unsafe { self.head().lane.is_past(end) }) {
+                if end.is_some_and(|end| unsafe { self.queue().is_past(end) }) {
                     // Remember the result, because the mark is valid only until the queue advances.
                     self.rare().drain = None;
                 }
@@ -383,7 +355,7 @@ impl<A: Actor> Turn<A> {
     /// Waits for a draining actor's outstanding replies. Of the later messages, only `reentrant`
     /// ones are handled, because the replies may depend on them.
     pub(super) fn wait_to_drain(&mut self) -> Attend {
-        if !A::Protocol::MANNERS {
+        if !self.vtable().has_options {
             return match self.wait() {
                 Some(exit) => Attend::Exit(exit),
                 None => Attend::Phase,
@@ -394,8 +366,10 @@ impl<A: Actor> Turn<A> {
             return Attend::Exit(Exit::Again);
         }
         // SAFETY: this turn owns the actor.
-        let Some(message) = (unsafe { self.head().lane.pop_value() }) else {
-            return match self.empty() {
+        let queue = unsafe { Base::queue(self.base_ptr()) };
+        // SAFETY: as above.
+        let Some(mut message) = (unsafe { queue.pop() }) else {
+            return match self.empty(queue) {
                 Some(exit) => Attend::Exit(exit),
                 None => Attend::Again,
             };
@@ -403,12 +377,12 @@ impl<A: Actor> Turn<A> {
         self.budget -= 1;
         self.busy = 0;
         let room = self.room_of_lane();
-        if message.is_special() || message.manner().reentrant {
-            self.special(message, room);
+        if message.is_special() || message.options().reentrant {
+            self.special(&mut *message, room);
         } else {
             let kept = self.keep(message, Origin::mailbox(room));
             let work = self.rare().work.get_or_insert_default();
-            work.late.push(&mut work.messages, kept);
+            work.late.push(kept);
             self.publish_waiting();
         }
         if self.pending().is_some() {
@@ -526,13 +500,16 @@ impl<A: Actor> Turn<A> {
     /// Runs the stop hook after the children terminate, unless the actor was killed, failed or
     /// never started.
     fn finish(&mut self) {
-        if const { is_durable::<A>() } && self.is_state_lost() {
+        if self.vtable().is_durable() && self.is_state_lost() {
             self.engine().is_down();
         }
-        self.check_fence();
+        if self.vtable().remote {
+            self.kill_if_superseded();
+        }
+        let has_stop = self.vtable().has_stop;
         let engine = self.engine();
         let hook =
-            A::HAS_STOP && engine.start == Start::Through && engine.stop != Some(StopKind::Kill);
+            has_stop && engine.start == Start::Through && engine.stop != Some(StopKind::Kill);
         // SAFETY: no future is parked in a phase that waits for children, and the stop hook has not
         // begun.
         unsafe { &mut (*self.body()).ctx }.close();

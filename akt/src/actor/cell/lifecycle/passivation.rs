@@ -29,7 +29,6 @@ use crate::actor::cell::{Cause, Due, Phase};
 use crate::actor::event::Lifecycle;
 use crate::actor::options::Passivation;
 use crate::actor::refs::any::AnyRef;
-use crate::actor::traits::Actor;
 use crate::base::limits::PASSIVATION_POLL_INTERVAL;
 use crate::base::time::{self, Instant};
 
@@ -72,6 +71,7 @@ enum Verdict {
 
 impl Idle {
     /// Returns `None` if the actor can be neither passivated nor evicted.
+    #[inline]
     pub(crate) fn new(when: Passivation, evictable: bool) -> Option<Box<Self>> {
         (evictable || when != Passivation::Never).then(|| {
             Box::new(Self {
@@ -130,7 +130,7 @@ impl Idle {
 }
 
 #[allow(unsafe_code)]
-impl<A: Actor> Turn<A> {
+impl Turn {
     pub(in crate::actor::cell) fn idle(&mut self) -> Option<&mut Idle> {
         self.rare_if_any()?.idle.as_deref_mut()
     }
@@ -193,11 +193,7 @@ impl<A: Actor> Turn<A> {
     /// Returns `true` if nothing prevents passivation. Otherwise the actor is woken when that may
     /// have changed.
     fn is_free(&mut self, now: Instant) -> bool {
-        let head = self.head();
-        // SAFETY: this turn owns the actor.
-        if !unsafe { head.lane.is_empty(&head.base.gate) }
-            || self.side().is_some_and(|side| side.len() > 0)
-        {
+        if !self.is_queue_empty() || self.side().is_some_and(|side| side.len() > 0) {
             return false;
         }
         // No timer is needed: a reply wakes the actor, and unstashing takes a message.
@@ -217,7 +213,7 @@ impl<A: Actor> Turn<A> {
         self.engine().cause = Some(Cause::Passivated);
         self.base()
             .event(|path, uid| Lifecycle::Passivated { path, uid });
-        self.enter(if A::HAS_PASSIVATE {
+        self.enter(if self.vtable().has_passivate {
             Phase::Leaving
         } else {
             Phase::Stopping

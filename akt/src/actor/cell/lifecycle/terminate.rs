@@ -11,37 +11,32 @@
 //! until it releases the actor's own reference. That is its last access, because it may free the
 //! cell.
 //!
-//! Values are moved out of the body before they are dropped, so a destructor that panics or sends
+//! Values are moved out of the body, or marked as gone, before they are dropped, so a destructor that panics or sends
 //! to this actor never sees a partly dropped value. If something unwinds anyway, the actor's
 //! reference is never released: the cell leaks instead of being freed while in use.
-
-use std::mem::needs_drop;
-
-use slab::Slab;
 
 use crate::actor::cell::current::Entered;
 use crate::actor::cell::lifecycle::failure::start_error;
 use crate::actor::cell::lifecycle::watchers::Watchers;
 use crate::actor::cell::log;
-use crate::actor::cell::pending::deferred::Row;
-use crate::actor::cell::services::{Handoff, SpawnParts, Tally};
+use crate::actor::cell::message::AnyMessage;
+use crate::actor::cell::pending::deferred::{Deferred, Row};
+use crate::actor::cell::services::{AnyFactory, Handoff, Tally};
 use crate::actor::cell::turn::Turn;
 use crate::actor::cell::{Base, Cause, SystemMessage};
 use crate::actor::dead_letter::{DeadLetter, DeadLetterReason};
-use crate::actor::durable::has_startup;
 use crate::actor::error::SpawnError;
 use crate::actor::event::Lifecycle;
 use crate::actor::message::StopReason;
 use crate::actor::path::ActorPath;
 use crate::actor::refs::target::StopKind;
 use crate::actor::reply::{Reply, unhandled};
-use crate::actor::spawn::Factory;
-use crate::actor::traits::{Actor, Protocol};
+use crate::actor::spawn::options::Options;
 use crate::base::panic::contain;
 use crate::base::sync::Ordering;
 
 #[allow(unsafe_code)]
-impl<A: Actor> Turn<A> {
+impl Turn {
     /// Terminates the actor and clears it as the current one. The turn must not access it
     /// afterwards.
     pub(in crate::actor::cell) fn end(&mut self, entered: Entered) {
@@ -54,7 +49,7 @@ impl<A: Actor> Turn<A> {
             None => StopReason::Stopped,
         };
         let mut handoff = self.rare_if_any().and_then(|rare| rare.handoff.take());
-        let idle = has_startup::<A>() && self.base().processed() == 0;
+        let idle = self.vtable().has_startup && self.base().processed() == 0;
         let mut inherits = false;
         if let Some(handoff) = &mut handoff {
             contain(|| {
@@ -67,13 +62,12 @@ impl<A: Actor> Turn<A> {
         self.forget_due();
         self.forget_idle();
         self.close_mailbox(reason, handoff.as_deref().filter(|_| inherits));
-        let mut state = self.take_state();
-        if let (Some(handoff), Some(state), StopReason::Stopped) =
-            (&mut handoff, &mut state, reason)
+        if let (Some(handoff), StopReason::Stopped) = (&mut handoff, reason)
+            && let Some((parts, _)) = self.parts()
         {
-            contain(|| handoff.stopped_with(state));
+            contain(|| handoff.stopped_with(parts.untyped().0));
         }
-        if needs_drop::<A>() && !contain(|| drop(state)) {
+        if !self.drop_state() {
             log::error(
                 &self.base().path(),
                 None,
@@ -91,9 +85,9 @@ impl<A: Actor> Turn<A> {
         self.tell_watchers(watchers, reason);
         if let Some(mut handoff) = handoff {
             contain(|| {
-                spawn_parts
-                    .into_iter()
-                    .for_each(|spawn_parts| handoff.spawn_parts(spawn_parts));
+                if let Some((factory, options)) = spawn_parts {
+                    handoff.spawn_parts(factory, options);
+                }
                 handoff.ended();
             });
         }
@@ -113,17 +107,16 @@ impl<A: Actor> Turn<A> {
 
     /// Passes remaining messages to the handoff. Without one, they become dead letters and asks
     /// fail with `Stopped`.
-    fn close_mailbox(&mut self, reason: StopReason, handoff: Option<&dyn Handoff<A::Protocol>>) {
+    fn close_mailbox(&mut self, reason: StopReason, handoff: Option<&dyn Handoff>) {
         let stashed = self.work_if_any().map(|work| work.stashed_places());
         let kept = self.take_kept();
-        let head = self.head();
-        let base = &head.base;
+        let base = self.base();
         if let Some(bound) = &base.bound {
             bound.close();
         }
         // Most actors leave nothing, and need no path.
         let mut path: Option<ActorPath> = None;
-        let mut leftover = |message: A::Protocol, why| {
+        let mut leftover = |message: &mut dyn AnyMessage, why| {
             let is_signal = message.signal().is_some();
             if let Some(handoff) = handoff
                 && !is_signal
@@ -137,46 +130,51 @@ impl<A: Actor> Turn<A> {
                 contain(|| base.services().dead_letter(letter));
             }
             // A panicking destructor must not leave the remaining callers waiting.
-            contain(|| unhandled(|| drop(message)));
+            contain(|| unhandled(|| message.clear()));
         };
-        if let Some((kept, mut messages)) = kept {
-            for (place, message) in kept.take_placed(&mut messages) {
-                let is_stashed = stashed.as_ref().is_some_and(|all| all.contains(&place));
+        if let Some(kept) = kept {
+            for Deferred {
+                mut message,
+                origin,
+            } in kept.take_all()
+            {
+                let is_stashed = stashed
+                    .as_ref()
+                    .is_some_and(|all| all.contains(&origin.place));
                 let why = if is_stashed {
                     DeadLetterReason::LeftInStash
                 } else {
                     // The runtime deferred this message; the actor did not stash it.
                     DeadLetterReason::LeftInMailbox
                 };
-                leftover(message, why);
+                leftover(&mut *message, why);
             }
         }
         if let Some(side) = base.bound.as_ref().and_then(|bound| bound.side()) {
             side.close();
-            while let Some((message, _)) = side.pop(false) {
-                leftover(message, DeadLetterReason::LeftInMailbox);
+            while let Some((mut message, _)) = side.pop(false) {
+                leftover(&mut *message, DeadLetterReason::LeftInMailbox);
             }
         }
         // SAFETY: this turn owns the actor, and nobody can claim it after this.
         unsafe {
-            head.lane.close(&base.gate, |message| {
-                leftover(message, DeadLetterReason::LeftInMailbox)
+            self.queue().close(&base.gate, &mut |message| {
+                leftover(message, DeadLetterReason::LeftInMailbox);
             })
         };
     }
 
     /// Takes the deferred messages, cancels all timers and drops other pending work.
-    fn take_kept(&mut self) -> Option<(Row, Slab<A::Protocol>)> {
+    fn take_kept(&mut self) -> Option<Row> {
         let mut work = self.rare_if_any()?.work.take()?;
         self.silence(&mut work);
         self.base().set_stashed(0);
         self.base().set_inside(0);
         let mut kept = work.take_messages();
         kept.merge(std::mem::take(&mut work.late));
-        let messages = std::mem::take(&mut work.messages);
         // User destructors may panic.
         contain(|| drop(work));
-        Some((kept, messages))
+        Some(kept)
     }
 
     /// Takes the watchers and the spawner's reply.
@@ -258,10 +256,9 @@ impl<A: Actor> Turn<A> {
     }
 
     /// Takes the actor's factory and options.
-    fn take_spawn_parts(&mut self) -> Option<SpawnParts> {
+    fn take_spawn_parts(&mut self) -> Option<(AnyFactory, Option<Box<Options>>)> {
         let rare = self.rare_if_any()?;
-        let factory = Factory(rare.factory.take()?);
-        Some(Box::new((factory, rare.options.take())))
+        Some((rare.factory.take()?, rare.options.take()))
     }
 
     /// Drops user-supplied values now, instead of wherever the last reference frees the cell.

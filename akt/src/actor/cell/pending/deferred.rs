@@ -2,9 +2,10 @@
 
 use std::collections::VecDeque;
 
-use slab::Slab;
+use crate::actor::cell::message::AnyMessage;
 
-use crate::base::numbered::give_memory_back;
+/// The capacity that a queue keeps after a burst.
+const KEPT: usize = 64;
 
 /// Where a message that reaches the actor comes from.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -28,14 +29,14 @@ impl Origin {
 }
 
 /// A message that waits, and where it came from.
-pub(crate) struct Deferred<P> {
-    pub(in crate::actor::cell) message: P,
+pub(crate) struct Deferred<M = Box<dyn AnyMessage>> {
+    pub(in crate::actor::cell) message: M,
     pub(in crate::actor::cell) origin: Origin,
 }
 
-impl<P> Deferred<P> {
+impl<M> Deferred<M> {
     /// Creates a deferred message with sequence number `place` and no permit.
-    pub(in crate::actor::cell) fn new(message: P, place: u64) -> Self {
+    pub(in crate::actor::cell) fn new(message: M, place: u64) -> Self {
         let origin = Origin {
             place,
             ..Origin::default()
@@ -44,22 +45,16 @@ impl<P> Deferred<P> {
     }
 }
 
-/// A queue entry that refers to a message in the slab.
-#[derive(Debug, Clone, Copy)]
-struct Entry {
-    origin: Origin,
-    /// The message's slab key.
-    at: usize,
+/// A queue of deferred messages, sorted by sequence number to preserve arrival order.
+pub(crate) struct Row<M = Box<dyn AnyMessage>>(VecDeque<Deferred<M>>);
+
+impl<M> Default for Row<M> {
+    fn default() -> Self {
+        Self(VecDeque::new())
+    }
 }
 
-/// A queue of deferred messages, sorted by sequence number to preserve arrival order.
-///
-/// All of an actor's queues share one slab. Messages therefore do not move when they change queues,
-/// and the queue logic is compiled once instead of per actor type.
-#[derive(Debug, Default)]
-pub(crate) struct Row(VecDeque<Entry>);
-
-impl Row {
+impl<M> Row<M> {
     pub(crate) fn len(&self) -> usize {
         self.0.len()
     }
@@ -73,34 +68,19 @@ impl Row {
         self.0.front().map(|entry| entry.origin.place)
     }
 
-    /// Inserts a message in sequence order.
-    pub(in crate::actor::cell) fn push<P>(&mut self, messages: &mut Slab<P>, kept: Deferred<P>) {
-        let at = messages.insert(kept.message);
-        self.insert(Entry {
-            origin: kept.origin,
-            at,
-        });
-    }
-
-    /// Inserts an entry, usually at the back.
-    fn insert(&mut self, entry: Entry) {
-        let place = entry.origin.place;
+    /// Inserts a message in sequence order, usually at the back.
+    pub(in crate::actor::cell) fn push(&mut self, kept: Deferred<M>) {
+        let place = kept.origin.place;
         let at = self.0.partition_point(|other| other.origin.place <= place);
-        self.0.insert(at, entry);
+        self.0.insert(at, kept);
     }
 
     /// Removes the first message.
-    pub(in crate::actor::cell) fn pop<P>(&mut self, messages: &mut Slab<P>) -> Option<Deferred<P>> {
-        let Entry { origin, at } = self.0.pop_front()?;
-        let message = messages.try_remove(at)?;
-        give_memory_back(messages);
-        Some(Deferred { message, origin })
-    }
-
-    /// Moves the first entry of `other` into this queue. Returns `false` if there is none.
-    pub(in crate::actor::cell) fn take_first(&mut self, other: &mut Self) -> bool {
-        let first = other.0.pop_front();
-        first.map(|first| self.insert(first)).is_some()
+    pub(in crate::actor::cell) fn pop(&mut self) -> Option<Deferred<M>> {
+        if self.0.capacity() > KEPT && self.0.len() < self.0.capacity() / 8 {
+            self.0.shrink_to(KEPT.max(2 * self.0.len()));
+        }
+        self.0.pop_front()
     }
 
     /// Merges `other` into this queue in sequence order.
@@ -128,63 +108,47 @@ impl Row {
         self.0.iter().map(|entry| entry.origin.place)
     }
 
-    /// Removes all messages, with their sequence numbers.
-    pub(in crate::actor::cell) fn take_placed<P>(
-        self,
-        messages: &mut Slab<P>,
-    ) -> impl Iterator<Item = (u64, P)> {
-        self.0
-            .into_iter()
-            .filter_map(|entry| Some((entry.origin.place, messages.try_remove(entry.at)?)))
-    }
-
     /// Removes all messages.
-    pub(in crate::actor::cell) fn take_all<P>(
-        self,
-        messages: &mut Slab<P>,
-    ) -> impl Iterator<Item = P> {
-        self.take_placed(messages).map(|(_, message)| message)
+    pub(in crate::actor::cell) fn take_all(self) -> impl Iterator<Item = Deferred<M>> {
+        self.0.into_iter()
     }
 }
 
 #[cfg(all(test, not(akt_loom)))]
 mod tests {
-    use slab::Slab;
-
     use super::{Deferred, Row};
 
-    fn row(messages: &mut Slab<u64>, places: &[u64]) -> Row {
+    fn row(places: &[u64]) -> Row<u64> {
         let mut row = Row::default();
         for place in places {
             let mut kept = Deferred::new(*place, *place);
             kept.origin.timer = place % 2;
-            row.push(messages, kept);
+            row.push(kept);
         }
         row
     }
 
+    fn messages(row: Row<u64>) -> Vec<u64> {
+        row.take_all().map(|kept| kept.message).collect()
+    }
+
     #[test]
     fn whatever_order_they_come_back_in_they_leave_by_their_places() {
-        let all = &mut Slab::new();
-        let mut one = row(all, &[5, 1, 4]);
-        one.merge(row(all, &[3, 2]));
-        one.merge(row(all, &[]));
-        assert_eq!(one.pop(all).map(|kept| kept.message), Some(1));
-        let mut none = row(all, &[]);
+        let mut one = row(&[5, 1, 4]);
+        one.merge(row(&[3, 2]));
+        one.merge(row(&[]));
+        assert_eq!(one.pop().map(|kept| kept.message), Some(1));
+        let mut none = row(&[]);
         none.merge(one);
         assert_eq!((none.len(), none.is_empty()), (4, false));
-        let mut other = row(all, &[0]);
-        assert!(none.take_first(&mut other) && !none.take_first(&mut other));
-        assert_eq!(none.take_all(all).collect::<Vec<_>>(), [0, 2, 3, 4, 5]);
-        assert!(all.is_empty());
+        none.push(Deferred::new(0, 0));
+        assert_eq!(messages(none), [0, 2, 3, 4, 5]);
     }
 
     #[test]
     fn ticks_are_told_from_messages() {
-        let all = &mut Slab::new();
-        let mut both = row(all, &[1, 2, 3, 4]);
-        let messages = both.without_ticks();
-        assert_eq!(messages.take_all(all).collect::<Vec<_>>(), [2, 4]);
-        assert_eq!(both.take_all(all).collect::<Vec<_>>(), [1, 3]);
+        let mut both = row(&[1, 2, 3, 4]);
+        assert_eq!(messages(both.without_ticks()), [2, 4]);
+        assert_eq!(messages(both), [1, 3]);
     }
 }

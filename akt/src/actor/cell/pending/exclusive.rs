@@ -7,9 +7,8 @@
 
 use crate::actor::cell::pending::deferred::{Deferred, Origin};
 use crate::actor::cell::turn::Turn;
-use crate::actor::traits::{Actor, Protocol};
 
-impl<A: Actor> Turn<A> {
+impl Turn {
     /// Returns `true` if a signal must be deferred. Timer callbacks and termination notices wait
     /// for exclusive requests. A notice also waits behind deferred messages, which the terminated
     /// actor may have sent. Timer messages are deferred separately.
@@ -31,13 +30,13 @@ impl<A: Actor> Turn<A> {
     }
 
     /// Defers a signal behind the messages that must precede it.
-    pub(in crate::actor::cell) fn put_behind(&mut self, kept: Deferred<A::Protocol>) {
+    pub(in crate::actor::cell) fn put_behind(&mut self, kept: Deferred) {
         let is_exclusive = self.is_exclusive();
         let work = self.rare().work.get_or_insert_default();
         if is_exclusive {
-            work.aside.push(&mut work.messages, kept);
+            work.aside.push(kept);
         } else {
-            work.later.push(&mut work.messages, kept);
+            work.later.push(kept);
         }
         self.publish_waiting();
     }
@@ -61,17 +60,17 @@ impl<A: Actor> Turn<A> {
         let Some(work) = self.work_if_any() else {
             return;
         };
-        let mut aside = std::mem::take(&mut work.aside);
+        let aside = std::mem::take(&mut work.aside);
         let Some(side) = bound.as_ref().and_then(|bound| bound.side()) else {
             return work.front.merge(aside);
         };
         let mut taken = Vec::with_capacity(aside.len());
-        while let Some(kept) = aside.pop(&mut work.messages) {
+        for kept in aside.take_all() {
             // Unstashed messages and timer ticks hold no permit and precede the mailbox.
             match kept.origin.room {
                 Some(room) => taken.push((kept.message, room)),
                 None if kept.message.signal().is_some() => taken.push((kept.message, 0)),
-                None => work.front.push(&mut work.messages, kept),
+                None => work.front.push(kept),
             }
         }
         side.take_back(taken, me);

@@ -18,8 +18,8 @@
 //! # Soundness
 //!
 //! This data is stored in `rare`, which both the turn and a handler's context access.
-//! [`Ctx::rare_of_cell`] requires that the cell has the context's actor type and that no other
-//! reference to `engine` or `rare` exists. The first holds because a moved context is rejected
+//! [`Ctx::rare_of_cell`] requires that the cell is the context's own and that no other reference
+//! to `engine` or `rare` exists. The first holds because a moved context is rejected
 //! ([`Ctx::base_ptr`]), the second because a turn ends such borrows before passing the context to
 //! user code. The result borrows the context, so it cannot be obtained twice.
 //!
@@ -36,9 +36,8 @@ use std::any::Any;
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 
-use slab::Slab;
-
-use super::{Engine, OwnedExtras};
+use super::message::AnyMessage;
+use super::{Engine, OwnedExtras, Parts, body_of};
 use crate::actor::cell::deadlock::request::Open;
 use crate::actor::cell::pending::deferred::{Deferred, Origin, Row};
 use crate::actor::cell::pending::timers::Timers;
@@ -46,9 +45,8 @@ use crate::actor::cell::turn::{Exit, Turn};
 use crate::actor::context::Ctx;
 use crate::actor::dead_letter::{DeadLetter, DeadLetterReason};
 use crate::actor::error::AskFault;
-use crate::actor::options::{BehaviorState, HandlerOptions, WrongStatePolicy};
+use crate::actor::options::{HandlerOptions, WrongStatePolicy};
 use crate::actor::reply::refused;
-use crate::actor::traits::{Actor, Protocol};
 use crate::base::numbered::Numbered;
 use crate::base::panic::contain;
 use crate::dispatch::task::TaskHandle;
@@ -56,11 +54,11 @@ use crate::dispatch::{AlarmId, Pace};
 use crate::queue::Settle;
 
 /// A callback that runs in the actor with a result, or with `None` on timeout.
-pub(crate) type Then<A> = Box<dyn FnOnce(&mut A, &mut Ctx<A>, Option<Box<dyn Any + Send>>) + Send>;
+pub(crate) type Then = Box<dyn FnOnce(Parts<'_>, Option<Box<dyn Any + Send>>) + Send>;
 
 /// A pending request or pipe, which does not suspend the actor.
-pub(crate) struct Wait<A: Actor> {
-    pub(crate) then: Then<A>,
+pub(crate) struct Wait {
+    pub(crate) then: Then,
     /// Whether other messages have to wait for it.
     pub(crate) exclusive: bool,
     /// The timer for the timeout.
@@ -72,9 +70,8 @@ pub(crate) struct Wait<A: Actor> {
 }
 
 /// An actor's deferred messages, pending requests and timers.
-pub(crate) struct Work<A: Actor> {
-    /// Storage for the messages of all the queues below.
-    pub(super) messages: Slab<A::Protocol>,
+#[derive(Default)]
+pub(crate) struct Work {
     /// To be handled before the mailbox.
     pub(super) front: Row,
     /// Deferred during an exclusive request. These keep their mailbox permits.
@@ -91,41 +88,21 @@ pub(crate) struct Work<A: Actor> {
     pub(crate) states: Vec<u8>,
     /// The previous behavior state, until the state-change hook runs.
     pub(super) left: Option<u8>,
-    pub(crate) waits: Numbered<Wait<A>>,
+    pub(crate) waits: Numbered<Wait>,
     /// Results not yet passed to their callbacks. `None` is a timeout.
     pub(crate) answers: VecDeque<(u64, Option<Box<dyn Any + Send>>)>,
     /// The number of exclusive requests in flight.
     pub(crate) exclusive: u32,
-    pub(crate) timers: Timers<A>,
+    pub(crate) timers: Timers,
 }
 
-impl<A: Actor> Default for Work<A> {
-    fn default() -> Self {
-        Self {
-            messages: Slab::new(),
-            front: Row::default(),
-            aside: Row::default(),
-            later: Row::default(),
-            late: Row::default(),
-            postponed: Row::default(),
-            stash: Row::default(),
-            states: Vec::new(),
-            left: None,
-            waits: Numbered::default(),
-            answers: VecDeque::new(),
-            exclusive: 0,
-            timers: Timers::default(),
-        }
-    }
-}
-
-impl<A: Actor> Work<A> {
+impl Work {
     /// Returns `true` if pending work precedes the next mailbox message.
-    fn is_urgent(&self) -> bool {
+    fn is_urgent(&self, has_options: bool) -> bool {
         !self.front.is_empty()
             || !self.answers.is_empty()
             || self.goes_on()
-            || (self.exclusive > 0 && !A::Protocol::MANNERS)
+            || (self.exclusive > 0 && !has_options)
     }
 
     /// Returns `true` if messages deferred by an exclusive request can now be handled.
@@ -134,7 +111,7 @@ impl<A: Actor> Work<A> {
     }
 
     /// Takes the oldest deferred message that is ready, from `front` or `aside`.
-    pub(super) fn next_inside(&mut self) -> Option<Deferred<A::Protocol>> {
+    pub(super) fn next_inside(&mut self) -> Option<Deferred> {
         let aside = self.aside.first_place().filter(|_| self.exclusive == 0);
         let front = self.front.first_place();
         let row = match (aside, front) {
@@ -142,7 +119,7 @@ impl<A: Actor> Work<A> {
             (Some(_), None) => &mut self.aside,
             _ => &mut self.front,
         };
-        row.pop(&mut self.messages)
+        row.pop()
     }
 
     /// Returns `true` if a request or pipe is outstanding.
@@ -163,19 +140,19 @@ impl<A: Actor> Work<A> {
     }
 
     /// Returns the number of deferred messages outside the stash.
-    fn waiting(&self) -> usize {
+    pub(super) fn waiting(&self) -> usize {
         self.front.len() + self.aside.len() + self.later.len() + self.late.len()
     }
 
     /// Stashes a message.
-    pub(crate) fn stash_message(&mut self, message: A::Protocol, place: u64) {
-        self.stash
-            .push(&mut self.messages, Deferred::new(message, place));
+    pub(crate) fn stash_message(&mut self, message: Box<dyn AnyMessage>, place: u64) {
+        self.stash.push(Deferred::new(message, place));
     }
 
     /// Unstashes the oldest message.
     pub(crate) fn unstash(&mut self) -> bool {
-        self.front.take_first(&mut self.stash)
+        let first = self.stash.pop();
+        first.map(|first| self.front.push(first)).is_some()
     }
 
     /// Unstashes all messages and returns their number.
@@ -193,7 +170,7 @@ impl<A: Actor> Work<A> {
 
     /// Removes a wait. If it was the last exclusive one, deferred messages resume at the next
     /// check.
-    pub(crate) fn end_wait(&mut self, id: u64) -> Option<Wait<A>> {
+    pub(crate) fn end_wait(&mut self, id: u64) -> Option<Wait> {
         let mut wait = self.waits.remove(id)?;
         wait.open = None;
         self.exclusive -= u32::from(wait.exclusive);
@@ -215,18 +192,15 @@ impl<A: Actor> Work<A> {
         all.merge(std::mem::take(&mut self.postponed));
         all.merge(std::mem::take(&mut self.stash));
         let messages = all.without_ticks();
-        // User destructors may panic.
-        all.take_all(&mut self.messages).for_each(|tick| {
-            contain(|| drop(tick));
-        });
+        all.take_all().for_each(|mut tick| tick.message.discard());
         messages
     }
 }
 
 #[allow(unsafe_code)]
-impl<A: Actor> Ctx<A> {
+impl<A> Ctx<A> {
     /// Returns the pending work, allocating it on first use.
-    pub(crate) fn work(&mut self) -> &mut Work<A> {
+    pub(crate) fn work(&mut self) -> &mut Work {
         self.rare_of_cell().1.work.get_or_insert_default()
     }
 
@@ -236,10 +210,9 @@ impl<A: Actor> Ctx<A> {
     }
 
     /// The parts of this context's cell that belong to the actor's engine.
-    pub(super) fn rare_of_cell(&mut self) -> (&mut Engine, &mut OwnedExtras<A>) {
-        let cell = self.base_ptr().cast::<super::Cell<A>>();
-        // SAFETY: the context is stored in this cell, which has the same actor type.
-        let body = unsafe { (*cell.as_ptr()).body.with_mut(|body| body) };
+    pub(super) fn rare_of_cell(&mut self) -> (&mut Engine, &mut OwnedExtras) {
+        // SAFETY: the context is stored in this cell.
+        let body = unsafe { body_of(self.base_ptr()) };
         // SAFETY: the turn ends its engine borrows before passing out the context, and the engine
         // is disjoint from the state and context.
         let engine = unsafe { &mut (*body).engine };
@@ -250,30 +223,27 @@ impl<A: Actor> Ctx<A> {
 
     /// Returns the index of the behavior state.
     pub(crate) fn state_index(&self) -> u8 {
-        let cell = self.base_ptr().cast::<super::Cell<A>>();
         // SAFETY: as in `rare_of_cell`.
-        let body = unsafe { (*cell.as_ptr()).body.with_mut(|body| body) };
+        let body = unsafe { body_of(self.base_ptr()) };
         // SAFETY: it is written only through `&mut Ctx` or by a turn while the context is not
         // borrowed, and `&self` excludes both.
         unsafe { (*body).engine.state }
     }
 
     /// Queues a message ahead of the mailbox.
-    pub(crate) fn handle_next(&mut self, message: A::Protocol) {
+    pub(crate) fn handle_next(&mut self, message: Box<dyn AnyMessage>) {
         let place = self.next_id();
         let work = self.work();
-        work.front
-            .push(&mut work.messages, Deferred::new(message, place));
+        work.front.push(Deferred::new(message, place));
         self.publish_stash();
         self.look();
     }
 
     /// Returns the capacity of the stash.
     pub(crate) fn stash_limit(&mut self) -> usize {
+        let default = self.base().vtable().stash;
         let options = self.rare_of_cell().1.options.as_ref();
-        options
-            .and_then(|options| options.stash)
-            .unwrap_or(A::STASH)
+        options.and_then(|options| options.stash).unwrap_or(default)
     }
 
     /// Publishes the numbers of stashed and deferred messages.
@@ -285,9 +255,10 @@ impl<A: Actor> Ctx<A> {
     }
 
     pub(crate) fn set_state_index(&mut self, state: u8) {
+        let has_hook = self.base().vtable().has_state_change;
         let (engine, rare) = self.rare_of_cell();
         let before = std::mem::replace(&mut engine.state, state);
-        if A::HAS_STATE_CHANGE {
+        if has_hook {
             let work = rare.work.get_or_insert_default();
             work.left.get_or_insert(before);
         }
@@ -300,7 +271,7 @@ impl<A: Actor> Ctx<A> {
     }
 }
 
-impl<A: Actor> Turn<A> {
+impl Turn {
     /// Ends a turn whose budget is spent. With `Pace::Messages`, an actor with an empty mailbox
     /// goes idle to avoid an empty turn.
     #[cold]
@@ -309,15 +280,11 @@ impl<A: Actor> Turn<A> {
         if !matches!(self.pace, Pace::Messages(_)) {
             return Exit::Again;
         }
-        let head = self.head();
-        // SAFETY: this turn owns the actor.
-        let is_empty = unsafe { head.lane.is_empty(&head.base.gate) };
-        if is_empty && self.engine().leaves && self.look_idle() {
+        if self.engine().leaves && self.is_queue_empty() && self.look_idle() {
             return Exit::Again;
         }
-        let head = self.head();
         // SAFETY: this turn owns the actor, and does not touch it again if it idles.
-        match unsafe { head.lane.settle(&head.base.gate) } {
+        match unsafe { self.queue().settle(&self.base().gate) } {
             Settle::Idle => Exit::Released,
             Settle::Nudged | Settle::Busy => Exit::Again,
         }
@@ -329,13 +296,15 @@ impl<A: Actor> Turn<A> {
         self.base().set_inside(waiting);
     }
 
-    pub(super) fn work_if_any(&mut self) -> Option<&mut Work<A>> {
+    pub(super) fn work_if_any(&mut self) -> Option<&mut Work> {
         self.rare_if_any()?.work.as_deref_mut()
     }
 
     /// Returns `true` if pending work precedes the next mailbox message.
     pub(super) fn is_urgent(&mut self) -> bool {
-        self.work_if_any().is_some_and(|work| work.is_urgent())
+        let has_options = self.vtable().has_options;
+        self.work_if_any()
+            .is_some_and(|work| work.is_urgent(has_options))
             || self.may_answer_later()
             || (self.engine().side && self.side().is_some_and(|side| side.len() > 0))
     }
@@ -374,7 +343,7 @@ impl<A: Actor> Turn<A> {
     /// Returns `true` if a message can be handled now. `place` is its sequence number, or 0 if it
     /// was never deferred.
     pub(super) fn admits(&mut self, manner: HandlerOptions, place: u64) -> bool {
-        if A::TAKES_ALL {
+        if self.vtable().takes_all {
             return true;
         }
         let state = self.engine().state;
@@ -399,7 +368,7 @@ impl<A: Actor> Turn<A> {
     /// Defers or rejects a message that cannot be handled now.
     pub(super) fn put_aside(
         &mut self,
-        message: A::Protocol,
+        message: Box<dyn AnyMessage>,
         manner: HandlerOptions,
         origin: Origin,
     ) {
@@ -408,17 +377,17 @@ impl<A: Actor> Turn<A> {
         let mut kept = self.keep(message, origin);
         if is_late {
             let work = self.rare().work.get_or_insert_default();
-            work.late.push(&mut work.messages, kept);
+            work.late.push(kept);
             return self.publish_waiting();
         }
         if (manner.states >> state) & 1 == 1 && !manner.reentrant && self.is_exclusive() {
             let work = self.rare().work.get_or_insert_default();
-            work.aside.push(&mut work.messages, kept);
+            work.aside.push(kept);
             return self.publish_waiting();
         }
         if (manner.states >> state) & 1 == 1 && manner.later && self.waits_for_room(place) {
             let work = self.rare().work.get_or_insert_default();
-            work.later.push(&mut work.messages, kept);
+            work.later.push(kept);
             // There may be capacity for the oldest one.
             self.engine().attention = true;
             return self.publish_waiting();
@@ -433,7 +402,7 @@ impl<A: Actor> Turn<A> {
                 let limit = self.stash_limit();
                 let work = self.rare().work.get_or_insert_default();
                 if work.stashed() < limit {
-                    work.postponed.push(&mut work.messages, kept);
+                    work.postponed.push(kept);
                     let stashed = work.stashed();
                     self.base().set_stashed(stashed);
                     return;
@@ -442,9 +411,7 @@ impl<A: Actor> Turn<A> {
             }
             WrongStatePolicy::Reject | WrongStatePolicy::DeadLetter => DeadLetterReason::WrongState,
         };
-        let name = A::State::ALL
-            .get(usize::from(state))
-            .map_or("", |state| state.name());
+        let name = (self.vtable().state_name)(state);
         let message = kept.message;
         let method = message.method();
         self.tick_ends(kept.origin.timer);
@@ -457,11 +424,7 @@ impl<A: Actor> Turn<A> {
     }
 
     /// Assigns a sequence number to a message that has none.
-    pub(super) fn keep(
-        &mut self,
-        message: A::Protocol,
-        mut origin: Origin,
-    ) -> Deferred<A::Protocol> {
+    pub(super) fn keep(&mut self, message: Box<dyn AnyMessage>, mut origin: Origin) -> Deferred {
         if origin.place == 0 {
             origin.place = self.rare().next_id();
         }
@@ -469,16 +432,16 @@ impl<A: Actor> Turn<A> {
     }
 
     /// Queues a message ahead of the mailbox.
-    pub(super) fn keep_first(&mut self, kept: Deferred<A::Protocol>) {
+    pub(super) fn keep_first(&mut self, kept: Deferred) {
         let work = self.rare().work.get_or_insert_default();
-        work.front.push(&mut work.messages, kept);
+        work.front.push(kept);
         self.engine().attention = true;
         self.publish_waiting();
     }
 
     /// Returns `true` if the next message from a locked mailbox may need to keep its permit.
     pub(super) fn holds_back(&mut self) -> bool {
-        A::Protocol::MANNERS && (self.is_exclusive() || self.waits_for_room(0))
+        self.vtable().has_options && (self.is_exclusive() || self.waits_for_room(0))
     }
 
     /// Returns `true` below the in-flight limit. Otherwise the actor is woken when capacity is
@@ -486,7 +449,9 @@ impl<A: Actor> Turn<A> {
     #[allow(unsafe_code)]
     fn has_room_in_flight(&mut self) -> bool {
         let waits = self.work_if_any().map_or(0, |work| work.waits.len());
-        let limit = usize::try_from(A::IN_FLIGHT).unwrap_or(usize::MAX).max(1);
+        let limit = usize::try_from(self.vtable().in_flight)
+            .unwrap_or(usize::MAX)
+            .max(1);
         // SAFETY: this runs between handlers, when no future is parked and the context is not
         // borrowed.
         let ctx = unsafe { &mut (*self.body()).ctx };
@@ -501,12 +466,11 @@ impl<A: Actor> Turn<A> {
     }
 
     /// Takes the next message held at the in-flight limit, if there is capacity.
-    pub(super) fn next_later(&mut self) -> Option<Deferred<A::Protocol>> {
+    pub(super) fn next_later(&mut self) -> Option<Deferred> {
         if !self.may_answer_later() {
             return None;
         }
-        self.work_if_any()
-            .and_then(|work| work.later.pop(&mut work.messages))
+        self.work_if_any().and_then(|work| work.later.pop())
     }
 
     /// Releases a message's mailbox permit.
@@ -521,7 +485,7 @@ impl<A: Actor> Turn<A> {
     fn stash_limit(&mut self) -> usize {
         self.options()
             .and_then(|options| options.stash)
-            .unwrap_or(A::STASH)
+            .unwrap_or(self.vtable().stash)
     }
 
     /// Queues the result or timeout of a request or pipe.
@@ -542,7 +506,7 @@ impl<A: Actor> Turn<A> {
     pub(super) fn run_later(&mut self, job: Box<dyn FnOnce(&mut Ctx) + Send>) {
         let id = self.rare().next_id();
         let wait = Wait {
-            then: Box::new(|_, ctx: &mut Ctx<A>, _| job(ctx.untyped_mut())),
+            then: Box::new(|parts, _| job(parts.untyped().1)),
             exclusive: false,
             alarm: None,
             task: None,
@@ -571,7 +535,7 @@ impl<A: Actor> Turn<A> {
             self.base().services().cancel_alarm(alarm);
         }
         self.touch_idle();
-        self.call(|actor, ctx| (wait.then)(actor, ctx, answer));
+        self.call(|parts| (wait.then)(parts, answer));
         true
     }
 
@@ -590,7 +554,6 @@ impl<A: Actor> Turn<A> {
         self.silence(&mut work);
         if !front.is_empty() || !late.is_empty() {
             let fresh = Work {
-                messages: std::mem::take(&mut work.messages),
                 front,
                 late,
                 ..Work::default()
@@ -604,7 +567,7 @@ impl<A: Actor> Turn<A> {
     }
 
     /// Cancels all timers.
-    pub(super) fn silence(&self, work: &mut Work<A>) {
+    pub(super) fn silence(&self, work: &mut Work) {
         let services = self.base().services();
         let late = work.waits.values_mut().filter_map(|wait| wait.alarm.take());
         for alarm in late {

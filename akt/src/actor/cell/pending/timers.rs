@@ -10,12 +10,12 @@ use std::collections::BTreeMap;
 use std::panic::resume_unwind;
 use std::time::Duration;
 
+use crate::actor::cell::Parts;
+use crate::actor::cell::message::AnyMessage;
 use crate::actor::cell::pending::deferred::Origin;
 use crate::actor::cell::services::{Alarm, Services};
 use crate::actor::cell::turn::Turn;
-use crate::actor::context::Ctx;
 use crate::actor::refs::any::AnyRef;
-use crate::actor::traits::Actor;
 use crate::base::catch_up::MissedTickPolicy;
 use crate::base::limits::SCHEDULE_CATCH_UP_MAX;
 use crate::base::numbered::Numbered;
@@ -24,21 +24,21 @@ use crate::base::time::{self, Instant};
 use crate::dispatch::AlarmId;
 
 /// Runs in the actor.
-type Callback<A> = Box<dyn FnMut(&mut A, &mut Ctx<A>) + Send>;
+type Callback = Box<dyn FnMut(Parts<'_>) + Send>;
 
 /// What a timer does in its actor.
-pub(crate) enum Action<A: Actor> {
+pub(crate) enum Action {
     /// Delivers this message.
-    Message(A::Protocol),
+    Message(Box<dyn AnyMessage>),
     /// Delivers the message that the closure returns.
-    Make(Box<dyn FnMut() -> A::Protocol + Send>),
+    Make(Box<dyn FnMut() -> Box<dyn AnyMessage> + Send>),
     /// Runs a callback.
-    Run(Callback<A>),
+    Run(Callback),
 }
 
 /// A timer that is set.
-pub(crate) struct Timer<A: Actor> {
-    pub(crate) action: Action<A>,
+pub(crate) struct Timer {
+    pub(crate) action: Action,
     pub(crate) due: Instant,
     /// The period of a repeating timer.
     pub(crate) interval: Option<Duration>,
@@ -52,21 +52,13 @@ pub(crate) struct Timer<A: Actor> {
 type Key = Cow<'static, str>;
 
 /// The timers of one actor.
-pub(crate) struct Timers<A: Actor> {
+#[derive(Default)]
+pub(crate) struct Timers {
     by_key: BTreeMap<Key, u64>,
-    by_number: Numbered<(Key, Timer<A>)>,
+    by_number: Numbered<(Key, Timer)>,
 }
 
-impl<A: Actor> Default for Timers<A> {
-    fn default() -> Self {
-        Self {
-            by_key: BTreeMap::new(),
-            by_number: Numbered::default(),
-        }
-    }
-}
-
-impl<A: Actor> Timers<A> {
+impl Timers {
     pub(crate) fn len(&self) -> usize {
         self.by_number.len()
     }
@@ -76,7 +68,7 @@ impl<A: Actor> Timers<A> {
     }
 
     /// Inserts a timer and returns the one it replaces.
-    pub(crate) fn insert(&mut self, number: u64, key: Key, timer: Timer<A>) -> Option<Timer<A>> {
+    pub(crate) fn insert(&mut self, number: u64, key: Key, timer: Timer) -> Option<Timer> {
         let before = self.by_key.insert(key.clone(), number);
         self.by_number.insert(number, (key, timer));
         before
@@ -84,7 +76,7 @@ impl<A: Actor> Timers<A> {
             .map(|(_, timer)| timer)
     }
 
-    pub(crate) fn remove(&mut self, key: &str) -> Option<Timer<A>> {
+    pub(crate) fn remove(&mut self, key: &str) -> Option<Timer> {
         let number = self.by_key.remove(key)?;
         self.by_number.remove(number).map(|(_, timer)| timer)
     }
@@ -103,7 +95,7 @@ impl<A: Actor> Timers<A> {
         }
     }
 
-    pub(crate) fn take_all(&mut self) -> impl Iterator<Item = Timer<A>> + use<A> {
+    pub(crate) fn take_all(&mut self) -> impl Iterator<Item = Timer> + use<> {
         self.by_key.clear();
         let all = std::mem::take(&mut self.by_number);
         all.into_values().map(|(_, timer)| timer)
@@ -142,7 +134,7 @@ fn most(catch_up: MissedTickPolicy) -> u32 {
     }
 }
 
-impl<A: Actor> Turn<A> {
+impl Turn {
     /// Handles a timer signal.
     pub(in crate::actor::cell) fn timer_rang(&mut self, number: u64) {
         let Some((key, mut timer)) = self
@@ -159,11 +151,11 @@ impl<A: Actor> Turn<A> {
                     if let Some(work) = self.work_if_any() {
                         work.timers.by_key.remove(&key);
                     }
-                    return self.call(|actor, ctx| run(actor, ctx));
+                    return self.call(&mut run);
                 }
             };
             // It can be cancelled until its message is handled.
-            timer.action = Action::Run(Box::new(|_, _| ()));
+            timer.action = Action::Run(Box::new(|_| ()));
             timer.waiting = 1;
             self.keep_timer(number, key, timer);
             self.ticks(message, number);
@@ -179,7 +171,7 @@ impl<A: Actor> Turn<A> {
             .set_alarm(due, Alarm::Timer { actor, number });
         let most = most(timer.catch_up).saturating_sub(timer.waiting);
         // Taken out while it runs, since it may cancel itself, or set another one with its key.
-        let mut action = std::mem::replace(&mut timer.action, Action::Run(Box::new(|_, _| ())));
+        let mut action = std::mem::replace(&mut timer.action, Action::Run(Box::new(|_| ())));
         self.keep_timer(number, key, timer);
         let outcome = catch(|| match &mut action {
             Action::Message(_) => {}
@@ -191,7 +183,7 @@ impl<A: Actor> Turn<A> {
             }),
             Action::Run(run) => {
                 for _ in 0..times {
-                    self.call(|actor, ctx| run(actor, ctx));
+                    self.call(&mut *run);
                     if self.wants_end() || !self.still_rings(number) {
                         return;
                     }
@@ -219,7 +211,7 @@ impl<A: Actor> Turn<A> {
     }
 
     /// Queues a tick ahead of the mailbox.
-    fn ticks(&mut self, message: A::Protocol, timer: u64) {
+    fn ticks(&mut self, message: Box<dyn AnyMessage>, timer: u64) {
         let origin = Origin {
             timer,
             ..Origin::default()
@@ -259,7 +251,7 @@ impl<A: Actor> Turn<A> {
         timer.is_some_and(|(_, timer)| matches!(timer.action, Action::Run(_)))
     }
 
-    fn keep_timer(&mut self, number: u64, key: Key, timer: Timer<A>) {
+    fn keep_timer(&mut self, number: u64, key: Key, timer: Timer) {
         let work = self.rare().work.get_or_insert_default();
         work.timers.by_number.insert(number, (key, timer));
     }

@@ -215,24 +215,27 @@ impl Model {
         let world = std::sync::Arc::new(World::default());
         let handle = Handle::detached();
         let services: std::sync::Arc<dyn Services> = std::sync::Arc::clone(&world) as _;
-        let head = create::<Probe>(CellInit {
-            actor: Probe {
-                world: std::sync::Arc::clone(&world),
+        let probe = Probe {
+            world: std::sync::Arc::clone(&world),
+        };
+        let head = create(
+            probe,
+            CellInit {
+                factory: None,
+                options: None,
+                spawner: None,
+                home: Tenant::home(handle.clone(), Fairness::DEFAULT, None, services),
+                parent: None,
+                named,
+                identity: None,
+                bound: None,
+                handoff: None,
+                idle: None,
+                observation: crate::actor::cell::Observation::default(),
+                is_told: false,
+                uid,
             },
-            factory: None,
-            options: None,
-            spawner: None,
-            home: Tenant::home(handle.clone(), Fairness::DEFAULT, None, services),
-            parent: None,
-            named,
-            identity: None,
-            bound: None,
-            handoff: None,
-            idle: None,
-            observation: crate::actor::cell::Observation::default(),
-            is_told: false,
-            uid,
-        });
+        );
         // SAFETY: `create` returned a reference for the parent, and there is no parent here.
         drop(unsafe { AnyRef::from_base(head.cast()) });
         Self {

@@ -1,0 +1,172 @@
+//! Type-erased messages, which let the engine be compiled once for all actor types.
+//!
+//! A message leaves its type behind as an `Option<P>`. The option lives on the stack unless the
+//! message is deferred, and is empty once the message has been handled or dropped.
+
+use std::any::Any;
+use std::fmt;
+
+use crate::actor::call::message_context::{MessageContext, is_set};
+use crate::actor::message::Signal;
+use crate::actor::options::HandlerOptions;
+use crate::actor::remoting::codec::{RejectedCall, WireProtocol};
+use crate::actor::remoting::transport::InboundCall;
+use crate::base::panic::contain;
+
+/// The operations of [`Protocol`](crate::actor::Protocol) that the engine needs.
+pub(crate) trait AnyMessage: Any + Send {
+    fn method(&self) -> &'static str;
+
+    fn options(&self) -> HandlerOptions;
+
+    fn signal(&self) -> Option<&Signal>;
+
+    fn is_special(&self) -> bool;
+
+    fn is_refused(&self) -> bool;
+
+    fn show(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result;
+
+    fn take_context(&mut self) -> Option<Box<MessageContext>>;
+
+    fn set_context(&mut self, context: Box<MessageContext>);
+
+    /// Takes the message out if it is an undecoded remote call.
+    fn take_inbound(&mut self) -> Option<Box<InboundCall>>;
+
+    /// Replaces the message with an undecoded remote call.
+    fn set_inbound(&mut self, call: Box<InboundCall>);
+
+    /// Replaces the message with a decoded remote call.
+    fn decode(&mut self, call: InboundCall) -> Result<(), RejectedCall>;
+
+    /// Drops the message.
+    fn clear(&mut self);
+
+    /// Moves the message to the heap.
+    fn boxed(&mut self) -> Box<dyn AnyMessage>;
+}
+
+#[cold]
+fn missing() -> ! {
+    unreachable!("invariant: a message has its cell's protocol and is taken only once")
+}
+
+/// Returns the message in `slot`.
+#[inline]
+pub(crate) fn take<P>(slot: &mut Option<P>) -> P {
+    match slot.take() {
+        Some(message) => message,
+        None => missing(),
+    }
+}
+
+#[inline]
+fn peek<P>(slot: &Option<P>) -> &P {
+    match slot {
+        Some(message) => message,
+        None => missing(),
+    }
+}
+
+/// Restores the type of an erased message.
+#[inline]
+pub(crate) fn downcast<P: 'static>(message: &mut dyn Any) -> &mut Option<P> {
+    match message.downcast_mut() {
+        Some(slot) => slot,
+        None => missing(),
+    }
+}
+
+impl<P: WireProtocol + Send> AnyMessage for Option<P> {
+    fn method(&self) -> &'static str {
+        peek(self).method()
+    }
+
+    fn options(&self) -> HandlerOptions {
+        peek(self).manner()
+    }
+
+    fn signal(&self) -> Option<&Signal> {
+        peek(self).signal()
+    }
+
+    fn is_special(&self) -> bool {
+        peek(self).is_special()
+    }
+
+    fn is_refused(&self) -> bool {
+        peek(self).is_refused()
+    }
+
+    fn show(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        peek(self).show(f)
+    }
+
+    fn take_context(&mut self) -> Option<Box<MessageContext>> {
+        let (message, context) = match take(self).uncarry() {
+            Ok((message, context)) => (message, Some(context)),
+            Err(message) => (message, None),
+        };
+        *self = Some(message);
+        context
+    }
+
+    fn set_context(&mut self, context: Box<MessageContext>) {
+        *self = Some(take(self).carry(context));
+    }
+
+    fn take_inbound(&mut self) -> Option<Box<InboundCall>> {
+        match take(self).into_inbound() {
+            Ok(call) => Some(call),
+            Err(message) => {
+                *self = Some(message);
+                None
+            }
+        }
+    }
+
+    fn set_inbound(&mut self, call: Box<InboundCall>) {
+        *self = Some(P::from_inbound(call));
+    }
+
+    fn decode(&mut self, call: InboundCall) -> Result<(), RejectedCall> {
+        match P::decode(call) {
+            Ok(message) => *self = Some(message),
+            Err(rejected) => return Err(rejected),
+        }
+        Ok(())
+    }
+
+    fn clear(&mut self) {
+        drop(self.take());
+    }
+
+    fn boxed(&mut self) -> Box<dyn AnyMessage> {
+        Box::new(self.take())
+    }
+}
+
+impl dyn AnyMessage {
+    /// Drops the message, and contains a panic in a user's destructor.
+    pub(crate) fn discard(&mut self) {
+        contain(|| self.clear());
+    }
+
+    /// Attaches the thread's context, unless the message already has one.
+    pub(super) fn inherit_context(&mut self) {
+        if is_set()
+            && let Some(current) = MessageContext::current()
+        {
+            let own = self.take_context();
+            self.set_context(own.unwrap_or_else(|| Box::new(current)));
+        }
+    }
+}
+
+/// Formats the arguments.
+impl fmt::Display for dyn AnyMessage {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.show(f)
+    }
+}
