@@ -146,6 +146,36 @@ async fn call_whose_reply_is_dropped_is_not_repeated() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn lost_result_does_not_skip_its_compensation() {
+    for (cancels, ending) in [(true, SagaError::Canceled), (false, SagaError::TimedOut)] {
+        let world = World::default();
+        let code: Code = |ctx| {
+            Box::pin(async move {
+                ctx.set_deadline(secs(10));
+                let account = ctx.grain::<Account>(1);
+                ctx.call(account.hold()).await;
+                ctx.compensate(account.note("undone".into()));
+                ctx.sleep(secs(1)).await;
+                Ok(0)
+            })
+        };
+        let (node, saga) = world.run(code).await;
+        pass(1).await;
+        node.grain::<Account>(1).release(None).await.unwrap();
+        pass(11).await;
+        if cancels {
+            saga.cancel().await.unwrap();
+        }
+        assert_suspended(&saga, "its result is lost").await;
+        saga.resume().await.unwrap();
+        pass(1).await;
+        node.grain::<Account>(1).release(Some(1)).await.unwrap();
+        assert_eq!(soon(saga.result()).await, Err(ending));
+        assert_eq!(notes(&node, 1).await, ["undone"]);
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn deleted_saga_starts_again_and_ignores_old_replies() {
     let (node, saga) = World::default().run(HOLDS).await;
     assert!(matches!(saga.delete().await, Ok(SagaStatus::Running(_))));

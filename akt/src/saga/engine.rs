@@ -107,7 +107,7 @@ impl Engine<'_> {
             }
             Err((false, reason)) => self.retry(pending, &reason).err(),
             Err((true, reason)) => {
-                pending.wait = Wait::Retry(self.now);
+                pending.wait = Wait::Lost;
                 Some(format!(
                     "{} took effect, but its result is lost, and resuming repeats it: {reason}",
                     pending.label
@@ -129,6 +129,11 @@ impl Engine<'_> {
             Command::Abandon => return *state = State::Abandoned,
             Command::Cancel => journal.is_canceled = true,
             Command::Resume => {}
+        }
+        // Without the result, the function cannot reach the compensation of this step.
+        let is_lost = |pending: &Pending| matches!(pending.wait, Wait::Lost);
+        if command == Command::Cancel && journal.pending.as_ref().is_some_and(is_lost) {
+            return;
         }
         if let (Some(_), Some(pending)) = (journal.suspension.take(), &mut journal.pending) {
             pending.failures = 0;
@@ -238,7 +243,7 @@ impl Engine<'_> {
                 ));
             }
             Some(Wait::Task) if self.task_token == Some(journal.token()) => self.watch_task(),
-            Some(Wait::Task) => self.begin(journal, step, deadline)?,
+            Some(Wait::Task | Wait::Lost) => self.begin(journal, step, deadline)?,
             Some(Wait::Check(result)) => match ((step.check)(&result), &mut journal.pending) {
                 (Err(reason), Some(pending)) => self.retry(pending, &reason)?,
                 _ => {

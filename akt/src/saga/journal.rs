@@ -70,6 +70,8 @@ pub enum Wait {
     Retry(u64),
     /// The result of a compensation has arrived, and may be an error.
     Check(Bytes),
+    /// For an operator. The attempt took effect, but its result is lost.
+    Lost,
 }
 
 /// Why a saga compensates.
