@@ -6,6 +6,7 @@ use std::sync::Arc;
 use akt::persistence::encryption::{SqliteKeyStore, StoredKey};
 use akt::persistence::store::{Write, WriteOutcome};
 use akt::persistence::{SqliteStore, StoreErrorKind::*};
+use akt::projection::{Feed, OnError, Projection};
 use rusqlite::Connection;
 
 use crate::fixtures::*;
@@ -366,4 +367,33 @@ async fn erasure_ends_activations_on_other_nodes() {
         assert!(notes(&second, key).await.is_empty());
     }
     assert!(second.grains().count() > 0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn projection_waits_for_a_missing_master_key_instead_of_skipping() {
+    let (vault, log) = (Vault::default(), Log::default());
+    let start = async |encryption| {
+        let log = log.clone();
+        let projection = Projection::new("p", Feed::events::<Account>(), move |event, _| {
+            log.add(event.key.to_string());
+            async { Ok(()) }
+        });
+        let builder = builder(vault.store.clone()).encryption(encryption);
+        let projection = projection.on_error(OnError::Skip { retries: 0 });
+        builder.projection(projection).start().await.unwrap()
+    };
+    vault.node().await.shutdown().await;
+    let both = || vault.under(2).also_accept(master(1));
+    let node = vault.start(both()).await.unwrap();
+    note(&node, 7, "secret").await;
+    node.shutdown().await;
+
+    let node = start(vault.under(1)).await;
+    pass(30).await;
+    assert_eq!(node.projection("p").status().await.unwrap().lag, 1);
+    node.shutdown().await;
+
+    let _node = start(both()).await;
+    pass(30).await;
+    assert_eq!(log.all(), ["7"]);
 }

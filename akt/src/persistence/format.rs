@@ -84,6 +84,12 @@ pub(super) fn unreadable(reason: &str) -> Bytes {
     [&[UNREADABLE], reason.as_bytes()].concat().into()
 }
 
+/// Returns `true` for a value that could not be decrypted.
+#[cfg(feature = "cluster")]
+pub(crate) fn is_unreadable(stored: &[u8]) -> bool {
+    stored.first() == Some(&UNREADABLE)
+}
+
 pub(crate) fn encode_state(state: &dyn StoredState) -> Result<Bytes, StoreError> {
     write("state", DURABLE_STATE_BYTES, &mut |out| {
         let mut writer = NamedWriter::new(out, None);

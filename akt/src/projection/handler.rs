@@ -11,6 +11,7 @@ use futures_util::future::BoxFuture;
 use super::{Event, Feed, OnError};
 use crate::base::backoff::Backoff;
 use crate::base::{panic, time};
+use crate::persistence::format;
 use crate::persistence::store::{self, Parameters, Statement};
 use crate::system::ActorSystem;
 use crate::wire::GrainKey;
@@ -99,7 +100,11 @@ impl<K: GrainKey, T> Handler for Closures<K, T> {
                 (self.handle)(event, system, sql)
             }
             Ok(_) => Ok(None),
-            Err(reason) => Err(Failure::new(format!("cannot decode it: {reason}"))),
+            Err(reason) => Err(Failure {
+                message: format!("cannot decode it: {reason}"),
+                // The event may be intact, and only its key missing.
+                is_transient: format::is_unreadable(&event.data),
+            }),
         }
     }
 
