@@ -20,6 +20,7 @@ use openraft::{
 use parking_lot::Mutex;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+use tokio::sync::watch;
 
 use super::runtime::{Runtime, quietly};
 use super::state::{Command, Outcome};
@@ -41,6 +42,8 @@ pub(super) struct Replica {
     pub(super) raft: Raft<Types, Machine>,
     pub(super) store: LogStore,
     pub(super) machine: Machine,
+    /// Each message from a peer holds a receiver while it is handled.
+    is_stopping: watch::Sender<bool>,
 }
 
 impl Replica {
@@ -85,12 +88,32 @@ impl Replica {
             raft: raft.map_err(|error| DiskError(error.to_string()))?,
             store,
             machine,
+            is_stopping: watch::Sender::new(false),
         })
     }
 
     pub(super) async fn stop(&self) {
+        // openraft logs an error for each call that its shutdown interrupts.
+        self.is_stopping.send_replace(true);
+        self.is_stopping.closed().await;
         let _ = self.raft.shutdown().await;
         self.machine.close().await;
+    }
+
+    async fn handle(&self, rpc: Rpc) -> Option<Bytes> {
+        let raft = &self.raft;
+        Some(Bytes::from(match rpc {
+            Rpc::Append(rpc) => cbor::encode(&raft.append_entries(rpc).await.ok()?),
+            Rpc::Vote(rpc) => cbor::encode(&raft.vote(rpc).await.ok()?),
+            Rpc::PreVote(rpc) => cbor::encode(&raft.pre_vote(rpc).await.ok()?),
+            Rpc::Snapshot(vote, meta, snapshot) => cbor::encode(
+                &raft
+                    .install_full_snapshot(vote, Snapshot { meta, snapshot })
+                    .await
+                    .ok()?,
+            ),
+            Rpc::Transfer(rpc) => cbor::encode(&raft.handle_transfer_leader(rpc).await.ok()?),
+        }))
     }
 }
 
@@ -129,19 +152,13 @@ impl Served for ToReplica {
             if self.target != control.disk.id {
                 return None;
             }
-            let raft = &control.replica(self.log).await?.raft;
-            Some(Bytes::from(match self.rpc {
-                Rpc::Append(rpc) => cbor::encode(&raft.append_entries(rpc).await.ok()?),
-                Rpc::Vote(rpc) => cbor::encode(&raft.vote(rpc).await.ok()?),
-                Rpc::PreVote(rpc) => cbor::encode(&raft.pre_vote(rpc).await.ok()?),
-                Rpc::Snapshot(vote, meta, snapshot) => cbor::encode(
-                    &raft
-                        .install_full_snapshot(vote, Snapshot { meta, snapshot })
-                        .await
-                        .ok()?,
-                ),
-                Rpc::Transfer(rpc) => cbor::encode(&raft.handle_transfer_leader(rpc).await.ok()?),
-            }))
+            let replica = control.replica(self.log).await?;
+            let mut is_stopping = replica.is_stopping.subscribe();
+            tokio::select! {
+                biased;
+                _ = is_stopping.wait_for(|is_stopping| *is_stopping) => None,
+                response = replica.handle(self.rpc) => response,
+            }
         })
     }
 }
