@@ -76,7 +76,8 @@ async fn migrate(pool: &Pool) -> Result<u64, StoreError> {
         // The script is one transaction. If another node ran it first, it fails and changes nothing.
         let result = pool
             .script(&format!(
-                "SELECT pg_advisory_xact_lock(hashtext('akt_meta')); {script}"
+                "SET LOCAL statement_timeout = 0; SET LOCAL enable_seqscan = on;
+                 SELECT pg_advisory_xact_lock(hashtext('akt_meta')); {script}"
             ))
             .await;
         if std::mem::replace(&mut current, meta(pool).await?) == current {
