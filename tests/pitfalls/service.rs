@@ -55,11 +55,6 @@ impl Service {
     #[handler(inline)]
     pub fn inline(&self) {}
 
-    #[handler(priority = 9)]
-    pub fn urgent_request(&self) -> Option<u32> {
-        self.request()
-    }
-
     #[handler]
     pub async fn request_of(&mut self, other: ServiceRef) -> Option<u32> {
         REQUEST
@@ -166,15 +161,24 @@ fn a_handler_never_sees_the_task_locals_of_its_caller() {
     });
 }
 
+#[actor(mailbox = priority)]
+struct Prioritized;
+
+#[handlers]
+impl Prioritized {
+    #[handler(inline)]
+    pub fn inline(&self) {}
+
+    #[handler(priority = 9)]
+    pub fn urgent_request(&self) -> Option<u32> {
+        REQUEST.try_get().ok()
+    }
+}
+
 #[test]
 fn an_inline_ask_does_not_run_a_message_that_overtakes_it() {
     on_every_runtime(async |system| {
-        let priority = MailboxKind::Priority {
-            capacity: None,
-            stable: true,
-        };
-        let spawn = system.spawn(Service::default());
-        let service = spawn.mailbox(priority).await.unwrap();
+        let service = system.spawn(Prioritized).await.unwrap();
         let asks = REQUEST.scope(1, async move {
             for _ in 0..WARM {
                 let inline = service.inline().into_future();

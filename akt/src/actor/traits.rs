@@ -354,9 +354,8 @@ impl<E: HookError> HookResult for Result<(), E> {
 /// The error type of a start or stop hook: any error, or [`StartError`].
 #[diagnostic::on_unimplemented(
     message = "a hook cannot fail with `{Self}`",
-    label = "`{Self}` does not implement `std::error::Error + Send + Sync`",
-    note = "implement `std::error::Error` for it, or return `Result<(), StartError>`; \
-            `StartError::new(…)` accepts a string or a boxed error"
+    label = "`{Self}` does not convert to `Box<dyn Error + Send + Sync>`",
+    note = "implement `std::error::Error` for it, or return `Result<(), StartError>`"
 )]
 pub trait HookError {
     /// Converts the error to a `StartError`.
