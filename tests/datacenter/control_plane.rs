@@ -107,9 +107,13 @@ async fn record_is_renewed_while_its_datacenter_runs() {
     let record = br#"{"format":1,"name":"us","endpoints":[],"state":"active"}"#;
     let eu = start(builder("eu", &plane)).await;
     let first = all(&eu).table().get("eu").unwrap().version.unwrap();
-    assert!(plane.put("us", record, None).await.unwrap());
     let state = || all(&eu).table().get("us").unwrap().record.state;
-    until("the record", || state() == State::Active).await;
+    eventually("the record", async || {
+        // This writes it again if it has expired unseen.
+        plane.put("us", record, None).await.unwrap();
+        state() == State::Active
+    })
+    .await;
     until("its expiry", || state() == State::Inactive).await;
     until("a renewal", || {
         all(&eu).table().get("eu").unwrap().version > Some(first)

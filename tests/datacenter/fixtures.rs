@@ -8,6 +8,7 @@ use akt::grain::GrainKind;
 use akt::node::NodeBuilder;
 use akt::prelude::*;
 use akt::remote::{ActorKind, Spawnable};
+use akt_tests::harness::Network;
 
 pub const PATIENCE: Duration = Duration::from_secs(60);
 pub const PHRASE: &str = "datacenters";
@@ -111,6 +112,12 @@ pub fn hosting(node: NodeBuilder) -> NodeBuilder {
 /// Returns a node of `eu` or `us`, which trust each other.
 pub fn builder(local: impl Into<Record>, plane: &InMemory) -> NodeBuilder {
     hosting(bare(config(local, plane).trust(["eu", "us"])))
+}
+
+/// Connects a node through the relay, as its node `index`.
+pub fn relayed(node: NodeBuilder, network: &Network, index: usize) -> NodeBuilder {
+    let (listen, advertise) = network.addresses(index);
+    node.listen(listen).advertise(advertise)
 }
 
 pub async fn start(node: NodeBuilder) -> Node {

@@ -4,10 +4,11 @@ use std::time::Duration;
 
 use akt::Client;
 use akt::actor::SendFault;
-use akt::datacenter::InMemory;
+use akt::datacenter::{DatacenterConfig, InMemory, Record, StaticList};
 use akt::grain::GrainKind;
 use akt::prelude::*;
 use akt::remote::OperationError;
+use akt_tests::harness::Network;
 
 use crate::fixtures::*;
 
@@ -186,4 +187,53 @@ async fn actors_are_looked_up_and_watched() {
         within(stopped).await;
         assert!(found.describe().await.unwrap_err().not_delivered());
     }
+}
+
+#[tokio::test]
+async fn learned_members_outlast_the_endpoint_and_an_outage() {
+    let network = Network::default();
+    let node = |index, local| {
+        let endpoint = Record::new("us").endpoints([network.addresses(1).1]);
+        let config = DatacenterConfig::new(local, StaticList::new([endpoint]));
+        relayed(hosting(bare(config.trust(["eu", "us"]))), &network, index)
+    };
+    let endpoint = start(node(1, "us")).await;
+    let _other = join(node(2, "us"), &endpoint).await;
+    let eu = start(node(0, "eu")).await;
+    reaches(&eu, "us", 2).await;
+    endpoint.shutdown().await;
+    network.isolate(&[0]);
+    reaches(&eu, "us", 0).await;
+    network.isolate(&[]);
+    eventually("a call", async || {
+        eu.grain::<Account>(1).add().await.is_ok()
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn member_without_a_datacenter_does_not_take_a_foreign_grain_for_its_own() {
+    let plane = plane();
+    let node = |local| bare(config(local, &plane).trust(["eu", "us"]));
+    let (eu, _us) = pair(node("eu"), node("us").grain::<Counter>()).await;
+    let unconfigured = akt::Node::builder("shop")
+        .listen("127.0.0.1:0")
+        .identity(Identity::development(PHRASE).unwrap())
+        .read_env(false)
+        .handle_signals(false);
+    let _host = join(unconfigured.grain::<Counter>(), &eu).await;
+    let (own, foreign) = (
+        eu.grain::<Counter>(1),
+        all(&eu).get("us").grain::<Counter>(2),
+    );
+    assert_eq!(
+        own.echo(foreign.clone())
+            .await
+            .unwrap()
+            .add()
+            .await
+            .unwrap(),
+        at("us", 1)
+    );
+    assert_eq!(own.echo(own.clone()).await.unwrap(), own);
 }

@@ -27,10 +27,11 @@ impl Inbox {
 async fn four(network: &Network) -> Vec<Node> {
     let (plane, mut nodes) = (plane(), Vec::new());
     for (index, local) in ["eu", "eu", "us", "us"].into_iter().enumerate() {
-        let (listen, advertise) = network.addresses(index);
-        let node = bare(config(local, &plane).trust(["eu", "us"]))
-            .listen(listen)
-            .advertise(advertise);
+        let node = relayed(
+            bare(config(local, &plane).trust(["eu", "us"])),
+            network,
+            index,
+        );
         nodes.push(match index % 2 {
             0 => start(node).await,
             _ => join(node, &nodes[index - 1]).await,
@@ -207,4 +208,24 @@ async fn members_that_are_not_replicas_use_levels_but_are_not_gateways() {
             Ok(total)
         );
     }
+}
+
+#[tokio::test]
+async fn read_finds_another_gateway() {
+    let plane = plane();
+    let node = |local| bare(config(local, &plane).trust(["eu", "us"]));
+    let replicator = async |node: &Node| {
+        let builder = Replicator::builder(node.cluster()).across_datacenters("");
+        let builder = builder.anti_entropy_interval(Duration::from_secs(3600));
+        builder.timeout(PATIENCE).start().await.unwrap()
+    };
+    let (eu, first) = pair(node("eu"), node("us")).await;
+    let (reader, _gateway) = (replicator(&eu).await, replicator(&first).await);
+    let key = Key::<GCounter>::new("visits");
+    assert_eq!(reader.get(&key, Consistency::EachMajority).await, Ok(0));
+
+    let second = join(node("us"), &first).await;
+    let _successor = replicator(&second).await;
+    first.shutdown().await;
+    assert_eq!(reader.get(&key, Consistency::EachMajority).await, Ok(0));
 }

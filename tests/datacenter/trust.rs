@@ -5,8 +5,10 @@ use std::time::Duration;
 use akt::Node;
 use akt::actor::SendFault;
 use akt::datacenter::{ControlPlane, Trust};
+use akt::grain::GrainKind;
 use akt::prelude::*;
 use akt::remote::{OperationError, Permissions};
+use akt_tests::harness::Network;
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, IsCa, KeyPair};
 
 use crate::fixtures::*;
@@ -102,7 +104,8 @@ async fn certificate_name_binds_a_node_to_its_datacenter() {
     let node = |local, certificate| {
         let trusted =
             ["eu", "us"].map(|name| Trust::new(name).certificate_name(format!("{name}.example")));
-        hosting(bare(config(local, &plane).trust(trusted))).identity(identity(certificate))
+        hosting(bare(config(local, &plane).trust(trusted).trust(["asia"])))
+            .identity(identity(certificate))
     };
     // Datacenters need not share the name of their cluster.
     let renamed = node("us", "us.example").remote(|remote| remote.cluster_id("shop-us"));
@@ -113,8 +116,70 @@ async fn certificate_name_binds_a_node_to_its_datacenter() {
     let as_member = node("eu", "us.example")
         .seeds([seed])
         .join_timeout(Duration::from_secs(3));
-    let (as_member, as_us) = tokio::join!(as_member.start(), start(node("us", "asia.example")));
+    let unnamed = node("eu", "asia.example")
+        .seeds([seed])
+        .join_timeout(Duration::from_secs(3));
+    let as_asia =
+        hosting(bare(config("asia", &plane).trust(["eu"]))).identity(identity("us.example"));
+    let (as_member, unnamed, as_us, as_asia) = tokio::join!(
+        as_member.start(),
+        unnamed.start(),
+        start(node("us", "asia.example")),
+        start(as_asia)
+    );
+    let error = unnamed.unwrap_err().to_string();
+    assert!(error.contains("requires the name `eu.example`"), "{error}");
+    is_refused(&as_asia, "eu", "belongs to datacenter `us`").await;
     let error = as_member.unwrap_err().to_string();
     assert!(error.contains("belongs to datacenter `us`"), "{error}");
     is_refused(&as_us, "eu", "does not accept this certificate").await;
+}
+
+#[tokio::test]
+async fn foreign_call_never_reaches_a_third_datacenter() {
+    let (plane, network) = (plane(), Network::default());
+    let node = |index, local, trusted: &[&str]| {
+        relayed(
+            bare(config(local, &plane).trust(trusted.iter().copied())),
+            &network,
+            index,
+        )
+    };
+    let kind = || GrainKind::<Account>::default().home(|_| "asia");
+    // `us` can call only the member that does not know the homes.
+    network.cut(1, 3);
+    let asia = start(node(0, "asia", &["eu"]).grain_kind(kind())).await;
+    let host = start(node(1, "eu", &["asia", "us"]).grain_kind(kind())).await;
+    let edge = join(node(2, "eu", &["asia", "us"]), &host).await;
+    let us = start(node(3, "us", &["eu"])).await;
+    reaches(&host, "asia", 1).await;
+    reaches(&us, "eu", 1).await;
+
+    assert_eq!(edge.grain::<Account>(1).add().await.unwrap(), at("asia", 1));
+    let refused = all(&us).get("eu").grain::<Account>(2).add().await;
+    assert_eq!(
+        refused,
+        Err(AskError::NotSent(SendFault::WrongDatacenter("asia".into())))
+    );
+    assert_eq!(asia.grains().count(), 1);
+}
+
+#[tokio::test]
+async fn foreign_node_cannot_take_the_address_of_a_member() {
+    let (plane, network) = (plane(), Network::default());
+    let node = |index, local| {
+        let node = bare(config(local, &plane).trust(["eu", "us"]))
+            .remote(|remote| remote.keep_alive(Duration::from_secs(2), Duration::from_millis(200)))
+            .cluster(|cluster| cluster.down_after(PATIENCE * 2));
+        relayed(node, &network, index)
+    };
+    let eu = start(node(0, "eu")).await;
+    let member = join(node(1, "eu"), &eu).await;
+    network.isolate(&[1]);
+    until("the disconnect", || {
+        eu.remote().unwrap().stats().connections == 0
+    })
+    .await;
+    let us = start(node(2, "us").advertise(member.cluster().local_node().addr)).await;
+    is_refused(&us, "eu", "is in use").await;
 }

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use akt::Node;
 use akt::crdt::{Consistency, GCounter, Key, Replicator};
+use akt::datacenter::{DatacenterConfig, Record, StaticList};
 use akt::node::NodeBuilder;
 use akt::persistence::{Fault, MemoryStore, Store};
 use akt::projection::{Feed, Projection};
@@ -30,6 +31,10 @@ pub async fn exercised_node() -> Node {
     let start = |seed| {
         let store: std::sync::Arc<dyn Store> = memory.clone();
         listening(seed)
+            .datacenter(DatacenterConfig::new(
+                "eu",
+                StaticList::new([Record::new("eu").endpoints(["127.0.0.1:1"])]),
+            ))
             .store(store)
             .grain::<Order>()
             .metrics()

@@ -342,11 +342,12 @@ impl Driver {
                 is_write,
                 level,
             };
-            remote
-                .request(gateway.addr, &request)
-                .await
-                .ok()?
-                .then_some(())
+            let reached = remote.request(gateway.addr, &request).await;
+            if !matches!(reached, Ok(true)) {
+                // Only an exchange ends the session with a gateway that has crashed or restarted.
+                outgoing.with(|session| session.has_more = true);
+            }
+            reached.ok()?.then_some(())
         };
         if is_write {
             transfer.await?;

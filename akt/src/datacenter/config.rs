@@ -3,6 +3,8 @@
 use std::fmt;
 use std::time::Duration;
 
+use parking_lot::Mutex;
+
 use crate::base::limits;
 use crate::datacenter::record::check_name;
 use crate::datacenter::{ControlPlane, Record, Trust};
@@ -36,7 +38,7 @@ impl DatacenterConfig {
     /// Adds datacenters, by name or as a [`Trust`], that this node connects to and accepts
     /// connections from. They must trust this one too.
     ///
-    /// The local datacenter is skipped, so all can use the same list.
+    /// All can use the same list: of the local datacenter, only the certificate name is used.
     pub fn trust(mut self, datacenters: impl IntoIterator<Item: Into<Trust>>) -> Self {
         self.trusted.extend(datacenters.into_iter().map(Into::into));
         self
@@ -78,7 +80,6 @@ impl DatacenterConfig {
             return Err("`max_staleness` must be at least twice `refresh_interval`".into());
         }
         let mut trusted = self.trusted.clone();
-        trusted.retain(|trust| *trust.datacenter != self.record.name);
         trusted.sort_by(|a, b| a.datacenter.cmp(&b.datacenter));
         let mut previous = "";
         for trust in &trusted {
@@ -87,9 +88,26 @@ impl DatacenterConfig {
                 return Err(format!("`{previous}` is trusted twice"));
             }
         }
+        let mut names: Vec<_> = trusted
+            .iter()
+            .filter_map(|trust| trust.certificate_name.as_ref())
+            .collect();
+        names.sort();
+        if let Some([name, _]) = names.array_windows().find(|[a, b]| a == b) {
+            return Err(format!(
+                "two datacenters have the certificate name `{name}`"
+            ));
+        }
+        let is_local = |trust: &Trust| *trust.datacenter == self.record.name;
+        let local = trusted
+            .iter()
+            .position(is_local)
+            .map(|index| trusted.remove(index));
         Ok(Boundary {
             local: self.record.name.as_str().into(),
             trusted,
+            certificate_name: local.and_then(|trust| trust.certificate_name),
+            members: Mutex::default(),
         })
     }
 }

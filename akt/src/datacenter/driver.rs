@@ -6,7 +6,7 @@
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use futures_util::future::join3;
+use futures_util::future::join4;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
 
@@ -76,7 +76,8 @@ impl Driver {
 
         let (running, closing) = (Arc::clone(&driver), Arc::clone(&driver));
         let task = TaskHandle::new(&task::spawn_on(system.runtime(), async move {
-            join3(
+            join4(
+                running.reserve_addresses(),
                 running.refresh_forever(),
                 running.sync_forever(),
                 running.track_staleness(),
@@ -93,6 +94,22 @@ impl Driver {
         match driver.table().error {
             Some(error @ ControlPlaneError::Config(_)) => Err(error.to_string()),
             _ => Ok(driver),
+        }
+    }
+
+    /// Keeps foreign nodes from taking the address of a member that is not connected.
+    async fn reserve_addresses(&self) {
+        let cluster = self.grains.cluster();
+        let mut changes = cluster.changes();
+        while let Some(boundary) = self.remote.boundary() {
+            *boundary.members.lock() = cluster
+                .members()
+                .iter()
+                .map(|member| member.node.addr)
+                .collect();
+            if changes.changed().await.is_err() {
+                return;
+            }
         }
     }
 

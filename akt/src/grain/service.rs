@@ -26,6 +26,9 @@ use crate::remote::{InboundGrain, NAMED, NodeId, STOP, hash_of};
 use crate::system::{ActorSystem, Phase};
 use std::net::SocketAddr;
 
+/// A call that has been forwarded this often may come from a foreign node, so it stays in this datacenter.
+const FOREIGN_HOPS: u8 = 2;
+
 pub(super) type NewHost = Box<dyn FnOnce(Router) -> Arc<dyn AnyHost> + Send + Sync>;
 
 pub(super) struct Service {
@@ -211,7 +214,7 @@ impl Service {
         key: &[u8],
         call: InboundCall,
     ) -> Option<InboundCall> {
-        let Some((links, remote)) = self.router.links().zip(self.router.remote()) else {
+        let Some(links) = self.router.links() else {
             return self.call_here(from, kind, key, call);
         };
         let Destination {
@@ -224,7 +227,7 @@ impl Service {
         };
         let is_own = from == self.coordinator().me;
         // A foreign node must not use this datacenter's permissions in a third one.
-        if is_own || (call.hops < limits::GRAIN_HOPS && remote.datacenter_of(from.addr).is_none()) {
+        if is_own || (call.hops < FOREIGN_HOPS && !self.is_foreign(from)) {
             let hops = call.hops + u8::from(!is_own);
             links.members(&datacenter).forward(kind, key, hops, call);
         } else {
@@ -234,19 +237,28 @@ impl Service {
         None
     }
 
+    fn is_foreign(&self, node: NodeId) -> bool {
+        let remote = self.router.remote();
+        remote.is_some_and(|remote| remote.datacenter_of(node.addr).is_some())
+    }
+
     fn call_here(
         &self,
         from: NodeId,
         kind: u64,
         key: &[u8],
-        call: InboundCall,
+        mut call: InboundCall,
     ) -> Option<InboundCall> {
         let coordinator = self.coordinator();
         coordinator.sync();
         if kind == NAMED {
             return self.directory.call(key, call);
         }
-        if call.method == STOP {
+        let host = self.any_host(kind);
+        if host.is_none() && self.is_foreign(from) {
+            // Only the host knows whether the grain's home is a third datacenter.
+            call.hops = call.hops.max(FOREIGN_HOPS - 1);
+        } else if call.method == STOP {
             let how = StopKind::from_code(call.fingerprint);
             match self.entry(kind, key) {
                 Some(entry) => entry.stop(how),
@@ -254,7 +266,6 @@ impl Service {
             }
             return None;
         }
-        let host = self.any_host(kind);
         if let Some(host) = &host
             && from != coordinator.me
         {

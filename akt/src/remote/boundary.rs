@@ -10,6 +10,8 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use parking_lot::Mutex;
+
 use crate::remote::core::Core;
 use crate::remote::node_id::is_client;
 use crate::remote::proto::handshake::{Hello, Refusal, RefusalReason};
@@ -20,7 +22,7 @@ use crate::remote::{PeerCertificate, Permissions, Remote};
 #[must_use]
 pub struct Trust {
     pub(crate) datacenter: Arc<str>,
-    certificate_name: Option<String>,
+    pub(crate) certificate_name: Option<String>,
     pub(crate) permissions: Permissions,
 }
 
@@ -34,8 +36,8 @@ impl Trust {
         }
     }
 
-    /// Requires this DNS name or URI in the certificate. A certificate with this name is accepted
-    /// only for this datacenter, so its holder cannot join the local cluster.
+    /// Requires this DNS name or URI in the certificate, and accepts a certificate with this name
+    /// only for this datacenter. For the local datacenter, it is required of all members.
     pub fn certificate_name(mut self, name: impl Into<String>) -> Self {
         self.certificate_name = Some(name.into());
         self
@@ -66,6 +68,10 @@ pub(crate) struct Boundary {
     pub(crate) local: Arc<str>,
     /// The other datacenters, sorted by name.
     pub(crate) trusted: Vec<Trust>,
+    /// The name that the certificates of the local members must have.
+    pub(crate) certificate_name: Option<String>,
+    /// The addresses of the local members, which no foreign node may use.
+    pub(crate) members: Mutex<Vec<SocketAddr>>,
 }
 
 impl Boundary {
@@ -77,20 +83,25 @@ impl Boundary {
         foreign: Option<&str>,
     ) -> Result<Permissions, String> {
         let has_name = |name: &String| certificate.names().contains(name);
-        let Some(foreign) = foreign else {
-            let is_bound = |trust: &&Trust| trust.certificate_name.as_ref().is_some_and(has_name);
-            return self
-                .trusted
-                .iter()
-                .find(is_bound)
-                .map_or(Ok(granted), |trust| {
-                    Err(format!(
-                        "the certificate belongs to datacenter `{}`",
-                        trust.datacenter
-                    ))
-                });
-        };
         let local = &self.local;
+        let others = self.trusted.iter();
+        let owner = others
+            .map(|trust| (&trust.datacenter, &trust.certificate_name))
+            .chain([(local, &self.certificate_name)])
+            .find(|(datacenter, name)| {
+                ***datacenter != *foreign.unwrap_or(local) && name.as_ref().is_some_and(has_name)
+            });
+        if let Some((owner, _)) = owner {
+            return Err(format!("the certificate belongs to datacenter `{owner}`"));
+        }
+        let Some(foreign) = foreign else {
+            return match &self.certificate_name {
+                Some(name) if granted == Permissions::MEMBER && !has_name(name) => Err(format!(
+                    "datacenter `{local}` requires the name `{name}` in a member's certificate"
+                )),
+                _ => Ok(granted),
+            };
+        };
         let trust = self
             .trusted
             .iter()
@@ -131,8 +142,8 @@ impl Core {
         limited.map_err(|text| Refusal::new(RefusalReason::Unauthorized, text))
     }
 
-    /// Returns the permissions of a new connection. A foreign peer must not replace the connection
-    /// to a member, a client or a node of a third datacenter.
+    /// Returns the permissions of a new connection. A foreign peer must not use the address of
+    /// a member, a client or a connected node of a third datacenter.
     pub(super) fn admit_across(
         self: &Arc<Self>,
         theirs: &Hello,
@@ -144,7 +155,12 @@ impl Core {
             self.admitted(addr)
                 .is_some_and(|peer| peer.is_linked() && peer.datacenter().as_deref() != foreign)
         };
-        if foreign.is_some() && (is_client(addr) || is_taken()) {
+        let is_member = |boundary: &Boundary| boundary.members.lock().contains(&addr);
+        if foreign.is_some()
+            && (is_client(addr)
+                || self.hooks.boundary.as_ref().is_some_and(is_member)
+                || is_taken())
+        {
             let text = format!("{addr} is in use; addresses must be unique across datacenters");
             return Err(Refusal::new(RefusalReason::Unauthorized, text));
         }

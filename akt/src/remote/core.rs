@@ -89,7 +89,7 @@ pub(crate) struct Core {
     pub(super) watches: Watches,
     grains: OnceLock<Arc<dyn InboundGrain>>,
     pub(super) hooks: Hooks,
-    /// The datacenter of this node or, in a client, of its cluster.
+    /// The datacenter of this node or, if it has none, the one that its cluster has named.
     pub(super) datacenter: OnceLock<String>,
     pub(super) services: Services,
     pub(super) sessions: Sessions,
@@ -264,7 +264,13 @@ impl Core {
         let _ = self.grains.set(handler);
     }
 
-    pub(crate) fn gossip_arrived(&self, from: SocketAddr, payload: Bytes) {
+    pub(crate) fn gossip_arrived(self: &Arc<Self>, from: SocketAddr, payload: Bytes) {
+        // Gossip stays within a cluster, so its sender's datacenter is this node's.
+        if self.datacenter.get().is_none()
+            && let Some(name) = self.peer(from).announced_datacenter.lock().clone()
+        {
+            let _ = self.datacenter.set(name);
+        }
         if self.gossip_sender.try_send((from, payload)).is_err() {
             self.stats.gossip_dropped();
         }

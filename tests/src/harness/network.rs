@@ -11,6 +11,8 @@ struct Port {
     listen: SocketAddr,
     public: Arc<UdpSocket>,
     is_isolated: bool,
+    /// The ports whose packets are dropped.
+    blocked: Vec<SocketAddr>,
     /// Packets between two ports are delayed by the difference of their distances.
     distance: Duration,
     /// The percentage of its incoming packets that is dropped.
@@ -41,6 +43,7 @@ impl Network {
                 listen,
                 public: Arc::new(public),
                 is_isolated: false,
+                blocked: Vec::new(),
                 distance: Duration::ZERO,
                 loss: 0,
             });
@@ -51,6 +54,16 @@ impl Network {
     pub fn isolate(&self, nodes: &[usize]) {
         for (node, port) in self.0.lock().unwrap().iter_mut().enumerate() {
             port.is_isolated = nodes.contains(&node);
+        }
+    }
+
+    /// Cuts the link between two nodes for good.
+    pub fn cut(&self, a: usize, b: usize) {
+        self.addresses(a.max(b));
+        let mut ports = self.0.lock().unwrap();
+        for (from, to) in [(a, b), (b, a)] {
+            let from = ports[from].listen;
+            ports[to].blocked.push(from);
         }
     }
 
@@ -79,6 +92,7 @@ impl Network {
                 if let Ok((length, from)) = received
                     && let Some(sender) = ports.iter().find(|port| port.listen == from)
                     && sender.is_isolated == ports[node].is_isolated
+                    && !ports[node].blocked.contains(&from)
                     && random.below(100) >= ports[node].loss
                 {
                     let (to, delay) = (

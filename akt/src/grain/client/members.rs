@@ -47,6 +47,8 @@ pub(crate) struct Members {
     /// Why a contact point last could not be used.
     pub(super) failure: Mutex<Option<String>>,
     reachable: Mutex<BTreeMap<SocketAddr, Report>>,
+    /// The members in the latest report, which are still dialed when none is reachable.
+    last_reported: Mutex<Vec<NodeId>>,
     /// Follows the reports, one change at a time.
     routes: RwLock<Routes>,
     switching: tokio::sync::Mutex<()>,
@@ -65,6 +67,7 @@ impl Members {
             is_stale: AtomicBool::new(false),
             failure: Mutex::default(),
             reachable: Mutex::default(),
+            last_reported: Mutex::default(),
             routes: RwLock::default(),
             switching: tokio::sync::Mutex::default(),
             changed: Notify::new(),
@@ -261,6 +264,7 @@ impl Members {
         reachable
             .values()
             .flat_map(|report| &report.members)
+            .chain(&*self.last_reported.lock())
             .map(|node| node.addr)
             .chain(reachable.keys().copied())
             .collect()
@@ -355,6 +359,9 @@ impl Members {
             return 0;
         };
         let topology = topology.unwrap_or_default();
+        if !topology.members.is_empty() {
+            self.last_reported.lock().clone_from(&topology.members);
+        }
         let report = reachable.entry(addr).or_default();
         (report.members, report.hosts) = (topology.members, topology.hosts);
         if let Ok(info) = info {

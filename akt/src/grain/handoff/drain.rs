@@ -31,7 +31,16 @@ pub(in crate::grain) async fn drain(service: &Service) {
 async fn drain_grains(service: &Service) {
     let coordinator = service.coordinator();
     let kinds = service.kinds();
-    if !kinds.is_empty() && !coordinator.view().is_unordered {
+    if kinds.is_empty() {
+        // Clients and other datacenters may be calling through this node.
+        let diverted = async {
+            divert_clients(coordinator).await;
+            while is_relaying(coordinator) {
+                time::sleep(RETRY).await;
+            }
+        };
+        time::within(limits::GRAIN_DRAIN, diverted).await;
+    } else if !coordinator.view().is_unordered {
         // Overlapping handoffs can reorder messages, so let the previous one finish.
         let settled = async {
             while !coordinator.view().is_settled() {
@@ -69,6 +78,13 @@ async fn drain_grains(service: &Service) {
     announce(coordinator).await;
 }
 
+fn is_relaying(coordinator: &Coordinator) -> bool {
+    coordinator
+        .cluster
+        .remote()
+        .is_some_and(Remote::is_relaying)
+}
+
 async fn flush(coordinator: &Coordinator) {
     let peers = coordinator.snapshot().peers;
     let flushes = peers.iter().map(|peer| coordinator.flush(*peer, None));
@@ -85,11 +101,7 @@ async fn hand_off(coordinator: &Coordinator, kinds: &[u64]) {
     loop {
         let view = coordinator.snapshot();
         let is_clean = coordinator.progress.borrow().clean_epoch == view.epoch;
-        let is_relaying = coordinator
-            .cluster
-            .remote()
-            .is_some_and(Remote::is_relaying);
-        if is_clean && !is_relaying && !must_outlast_peer(coordinator) {
+        if is_clean && !is_relaying(coordinator) && !must_outlast_peer(coordinator) {
             flush(coordinator).await;
             // In a newer view, this node may have owned and activated grains again.
             let is_done = coordinator.update(|roster, _| {

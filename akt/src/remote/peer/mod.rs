@@ -102,6 +102,8 @@ pub(crate) struct Peer {
     pub(super) route: Mutex<Route>,
     /// Set if the latest handshake showed the peer to be in another datacenter.
     datacenter: Mutex<Option<Arc<str>>>,
+    /// The datacenter that the peer named in the latest handshake, foreign or not.
+    pub(super) announced_datacenter: Mutex<Option<String>>,
     pub(super) flow: flow::Flow,
     pub(super) backlog: backlog::Backlog,
     pub(super) propagator: Option<Arc<dyn Propagator>>,
@@ -152,6 +154,7 @@ impl Peer {
             relays: Arc::default(),
             route: Mutex::default(),
             datacenter: Mutex::default(),
+            announced_datacenter: Mutex::default(),
             flow: flow::Flow::default(),
             backlog: backlog::Backlog::new(Arc::clone(&core.backlog)),
             propagator: core.hooks.propagator.clone(),
@@ -520,6 +523,9 @@ impl Peer {
     /// Applies the result of a handshake.
     pub(super) fn negotiated(&self, hello: &Hello, foreign: Option<&str>) {
         *self.datacenter.lock() = foreign.map(Arc::from);
+        self.announced_datacenter
+            .lock()
+            .clone_from(&hello.terms.datacenter);
         let limit = hello.terms.message_limit.unwrap_or(usize::MAX);
         self.features.store(hello.features, Ordering::Relaxed);
         self.message_limit
@@ -605,6 +611,10 @@ impl Peer {
         let ticket = self.with(|association| association.handle_hello(now(), from))?;
         self.connections.lock().insert(ticket, connection.clone());
         Ok(ticket)
+    }
+
+    pub(super) fn forget_incarnation(&self) {
+        self.with(Association::forget_incarnation);
     }
 
     pub(crate) fn confirmed(&self, ticket: Ticket) -> bool {

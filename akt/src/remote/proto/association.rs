@@ -265,6 +265,10 @@ impl<R> Association<R> {
 
     // ---- inputs
 
+    pub(crate) fn forget_incarnation(&mut self) {
+        self.link.forget_incarnation();
+    }
+
     pub(crate) fn handle_hello(&mut self, now: Instant, from: NodeId) -> Result<Ticket, Refusal> {
         let Accepted { ticket, abandoned } = self.link.hello(now, from)?;
         if let Some(abandoned) = abandoned {

@@ -133,6 +133,13 @@ impl Link {
         Some(ticket)
     }
 
+    /// Makes the next hello count as a restart, whatever its incarnation.
+    pub(crate) fn forget_incarnation(&mut self) {
+        if let Some(known) = &mut self.peer {
+            known.incarnation = 0;
+        }
+    }
+
     /// The peer said hello on a connection that it dialed.
     pub(crate) fn hello(&mut self, now: Instant, from: NodeId) -> Result<Accepted, Refusal> {
         if self.is_closed() {

@@ -188,6 +188,10 @@ impl Core {
             .try_acquire_owned()
             .map_err(|_| overloaded())?;
         let peer = self.admitted(node.addr).ok_or_else(overloaded)?;
+        if !is_foreign && peer.is_foreign() {
+            // A member's address is its own, whatever start time a foreign node has claimed.
+            peer.forget_incarnation();
+        }
         let ticket = peer.hello(*node, &opened.connection)?;
         Ok((peer, ticket, permit))
     }

@@ -41,7 +41,7 @@ pub(super) fn globalize(address: Address, local: Option<&str>) -> Address {
     }
 }
 
-/// Removes the datacenter from an address if it is the local one, or if this node has none.
+/// Removes the datacenter from an address if it is the local one, or if this cluster has none.
 pub(super) fn localize(address: Address, local: Option<&str>) -> Address {
     if let Address::Grain {
         kind: QUALIFIED,
@@ -56,4 +56,28 @@ pub(super) fn localize(address: Address, local: Option<&str>) -> Address {
         };
     }
     address
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Durable state can contain such a reference.
+    #[test]
+    fn stored_reference_opens() {
+        let stored = include_str!("qualified-v1.txt").trim();
+        let local = || Address::Grain {
+            kind: 7,
+            key: b"ada".to_vec(),
+        };
+        assert_eq!(globalize(local(), Some("eu")).to_string(), stored);
+        assert_eq!(
+            localize(stored.parse().unwrap(), Some("eu")).to_string(),
+            local().to_string()
+        );
+        assert_eq!(
+            localize(stored.parse().unwrap(), Some("us")).to_string(),
+            stored
+        );
+    }
 }
