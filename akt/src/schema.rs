@@ -39,7 +39,7 @@ const VARIABLE: &str = "AKT_LOCK";
 
 /// A snapshot of wire schemas, which [`check`](Self::check) compares with a lock file.
 #[derive(Debug, Clone, Default)]
-#[must_use = "nothing is compared before `check`"]
+#[must_use = "a schema lock does nothing until `check` is called"]
 pub struct SchemaLock {
     /// Keyed by kind and name.
     entries: BTreeMap<(&'static str, String), String>,
@@ -114,7 +114,7 @@ impl SchemaLock {
     #[must_use]
     pub fn text(&self) -> String {
         let mut text =
-            String::from("# What travels between nodes. Written by `AKT_LOCK=write cargo test`.\n");
+            String::from("# Wire schema lock file. Regenerate with `AKT_LOCK=write cargo test`.\n");
         for ((kind, name), entry) in &self.entries {
             let _ = writeln!(text, "{kind} {name}{entry}");
         }

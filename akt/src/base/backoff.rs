@@ -29,7 +29,7 @@ use crate::base::rng::Rng;
 /// assert!(spread.delays().take(50).all(|wait| wait >= Duration::from_millis(50)));
 /// ```
 #[derive(Debug, Clone, Copy, PartialEq)]
-#[must_use = "a backoff only says how long to wait"]
+#[must_use = "a backoff only computes delays; it does not sleep"]
 pub struct Backoff {
     first: Duration,
     max: Duration,

@@ -134,7 +134,7 @@ impl<I: Send + 'static, O: Send + 'static> Batcher<I, O> {
                 drop(
                     request
                         .caller
-                        .send(Err(unavailable("timed out behind other requests"))),
+                        .send(Err(unavailable("timed out in the request queue"))),
                 );
             } else if entities.insert(request.entity.clone()) {
                 bytes += request.bytes;

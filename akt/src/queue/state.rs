@@ -115,7 +115,7 @@ impl AtomicState {
     /// actor.
     ///
     /// The caller's earlier writes are visible to the owner after [`AtomicState::begin`].
-    #[must_use = "the actor must be scheduled when this says so, or it sleeps for ever"]
+    #[must_use = "the actor never runs unless the caller schedules it when required"]
     pub(crate) fn nudge(&self) -> bool {
         let before = Word(self.word.fetch_or(NUDGE, Ordering::AcqRel));
         !before.has(OPEN | NUDGE | DEAD)

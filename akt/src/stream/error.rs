@@ -57,10 +57,10 @@ pub enum ErrorKind {
         found: u64,
     },
     /// The sink's receiver was dropped or disconnected before the end of the stream.
-    #[error("the sink's receiver went away before the end of the stream")]
+    #[error("the sink's receiver was dropped or disconnected before the stream ended")]
     SinkClosed,
     /// A sink reference was not used in time.
-    #[error("no stream was run into the sink reference within {REMOTE_STREAM_CLAIM:?}")]
+    #[error("sink reference expired unused after {REMOTE_STREAM_CLAIM:?}; request a new one")]
     Unclaimed,
     /// The other end of a stream reference failed, or its node was lost.
     #[error(transparent)]

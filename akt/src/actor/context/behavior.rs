@@ -124,7 +124,7 @@ impl<P, T, E> IntoMessage<P> for Call<'_, P, T, E> {
 }
 
 /// A call that replies to an existing caller, created by [`Call::reply_to`].
-#[must_use = "nothing is sent until `.tell()`, and a dropped one fails the ask"]
+#[must_use = "nothing is forwarded until `.tell()` is called; dropping this fails the ask"]
 pub struct Forward<'a, P> {
     pub(in crate::actor) target: &'a ActorRef<P>,
     pub(in crate::actor) message: P,
@@ -200,7 +200,7 @@ impl<P> fmt::Debug for StashFull<P> {
 
 impl<P> fmt::Display for StashFull<P> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("the stash is full; refuse the message, or give the actor a larger one with `.stash(…)`")
+        f.write_str("the stash is full; reject the message, or increase the capacity with `#[actor(stash = n)]`")
     }
 }
 
@@ -208,6 +208,6 @@ impl<P> std::error::Error for StashFull<P> {}
 
 /// Too many states are stacked.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("too many states are stacked; go back with `unbecome`, or change with `become_`")]
+#[error("the state stack is full; pop a state with `unbecome`, or reset it with `become_`")]
 #[non_exhaustive]
 pub struct StackFull;

@@ -32,7 +32,7 @@ trait Tell<M>: Send + Sync {
 fn unwrapped<M, P: Accepts<M>>(message: P) -> M {
     match message.unwrap() {
         Ok(message) => message,
-        Err(_) => unreachable!("invariant: what `wrap` made, `unwrap` takes apart"),
+        Err(_) => unreachable!("invariant: `unwrap` is the inverse of `wrap`"),
     }
 }
 
