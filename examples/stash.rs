@@ -1,4 +1,4 @@
-//! A bounded stash. An actor sets messages aside until it is ready, then handles them in order
+//! A bounded stash. An actor defers messages until it is ready, then handles them in order
 //! before any newer ones.
 //!
 //! ```sh

@@ -39,7 +39,7 @@ struct Clock {
 
 #[handlers]
 impl Clock {
-    /// Starts two named timers. They are cancelled when the actor stops or restarts.
+    /// Starts two named timers. They are canceled when the actor stops or restarts.
     #[handler]
     pub fn boil_an_egg(&mut self, reply: Reply<()>, ctx: &mut Ctx<Self>) {
         self.cooking = Some(reply);
@@ -52,7 +52,7 @@ impl Clock {
         self.beats += 1;
         println!("beat {}", self.beats);
         if self.beats == 3 {
-            // Reusing a name replaces the timer. A cancelled timer never delivers its message.
+            // Reusing a name replaces the timer. A canceled timer never delivers its message.
             ctx.cancel_timer("beat");
             ctx.timer("egg").after(BEAT, |me| me.done());
         }

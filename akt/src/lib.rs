@@ -55,6 +55,9 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
 //! | test actors, with virtual time, probes and mocks (feature `testkit`) | `testkit` |
 //! | look up defaults and limits | [`base::limits`] |
 //! | inspect an actor's generated layout; snapshot wire schemas | [`report`]; [`schema`] |
+//! | export metrics and traces (feature `metrics` or `opentelemetry`) | `telemetry` |
+//! | serve health checks and a dashboard (feature `admin` or `dashboard`) | `admin` |
+//! | use cluster-wide topics and replicated data (feature `pubsub` or `crdt`) | `pubsub`, `crdt` |
 //! | read the guarantees; migrate from GoAkt | `docs::guarantees`; `docs::coming_from_goakt` |
 //!
 //! The [`prelude`] re-exports the most commonly used items.

@@ -97,7 +97,7 @@ impl Terminated {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum StopReason {
-    /// It was stopped or drained: by a reference, by itself, by its parent or by the shutdown.
+    /// It stopped itself, or was stopped or drained by a reference, its parent or a shutdown.
     Stopped,
     /// It was killed.
     Killed,

@@ -5,7 +5,7 @@
 //!
 //! ```text
 //!  AccountRef::deposit(5)  ──▶ Call ── .tell() ─▶ mailbox ─▶ Account::dispatch ─▶ Account::deposit
-//!                               └───── .await ─▶ mailbox ─▶        …          ─▶ Reply ─▶ the asker
+//!                               └───── .await ─▶ mailbox ─▶        …          ─▶ Reply ─▶ caller
 //! ```
 //!
 //! | Event | Result |

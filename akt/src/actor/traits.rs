@@ -192,7 +192,7 @@ pub trait Protocol: Sized + 'static {
         Ok(())
     }
 
-    /// The argument of that name, for tests that look into a message.
+    /// Returns the argument with this name, so that tests can inspect a message.
     fn argument(&self, name: &str) -> Option<&dyn Any> {
         let _ = name;
         None

@@ -1,4 +1,4 @@
-//! Where a grain lives and why. Every member is asked, since only a kind's hosts can parse its keys.
+//! Explains a grain's placement. Queries all members, since only a kind's hosts can parse its keys.
 
 use std::sync::Arc;
 

@@ -275,7 +275,7 @@ impl Cluster {
         self.control().quorum().await
     }
 
-    /// Replaces a control log that has lost a majority of its voters for good. Call it on one node.
+    /// Replaces a control log that has permanently lost most of its voters. Call it on one node.
     ///
     /// Names and schedules are taken from the most recent copy among the reachable members, so the
     /// last changes may be lost. **The missing voters must be stopped.** If they are only cut off,

@@ -65,7 +65,7 @@ impl Datacenters {
         self.get(&self.driver.links.local)
     }
 
-    /// Returns what this node knows of the datacenters, without I/O.
+    /// Returns this node's table of datacenters, without I/O.
     #[must_use]
     pub fn table(&self) -> Table {
         self.driver.table()

@@ -191,19 +191,20 @@ impl<A: Spawnable> DatacenterSpawn<A> {
         self
     }
 
-    /// See [`ClusterSpawn::placement`]. In another datacenter, `Local` means any member.
+    /// Sets the [placement strategy](ClusterSpawn::placement). In another datacenter, `Local` means
+    /// any member.
     pub fn placement(mut self, placement: Placement) -> Self {
         self.spawn = self.spawn.placement(placement);
         self
     }
 
-    /// See [`ClusterSpawn::role`].
+    /// Places the actor only on members with this [role](ClusterSpawn::role).
     pub fn role(mut self, role: impl Into<String>) -> Self {
         self.spawn = self.spawn.role(role);
         self
     }
 
-    /// See [`ClusterSpawn::relocatable`]. The actor stays in its datacenter.
+    /// Makes the actor [relocatable](ClusterSpawn::relocatable) within its datacenter.
     pub fn relocatable(mut self) -> Self {
         self.spawn = self.spawn.relocatable();
         self

@@ -1,4 +1,4 @@
-//! What a node knows of the datacenters.
+//! A node's table of datacenters.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -1,5 +1,4 @@
-//! The only place that starts tokio tasks and threads, so that every one of them is named and can
-//! be found.
+//! Spawns all of the crate's tokio tasks and threads, so that each has a name.
 
 use std::future::Future;
 use std::io;

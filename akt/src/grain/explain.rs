@@ -5,7 +5,7 @@ use std::fmt;
 use crate::actor::ActorPath;
 use crate::remote::NodeId;
 
-/// Where a grain is placed and why. Returned by [`Grains::explain`](crate::grain::Grains::explain).
+/// The placement of a grain, as returned by [`Grains::explain`](crate::grain::Grains::explain).
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Explanation {

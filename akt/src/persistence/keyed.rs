@@ -18,8 +18,8 @@ use crate::system::ActorSystem;
 use crate::wire::Encoding;
 
 impl<P: WireProtocol + Send, T, E> Call<'_, P, T, E> {
-    /// Makes the call safe to retry: a durable actor runs the handler once per key, and answers
-    /// repeats with the stored reply.
+    /// Makes the call safe to retry: a durable actor runs the handler once per key, and a repeated
+    /// call gets the stored reply.
     ///
     /// Keys have 1 to 256 bytes and are scoped to the entity and the handler. Arguments are not
     /// compared. An entity remembers its last 1,024 keys unless it sets `idempotency_window`. The

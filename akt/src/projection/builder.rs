@@ -14,8 +14,10 @@ use crate::persistence::store::Statement;
 use crate::system::ActorSystem;
 use crate::wire::GrainKey;
 
-/// What a projection does when an event fails: its handler returns an error, panics or times out,
-/// its SQL is rejected, or it cannot be decoded.
+/// The error policy of a projection.
+///
+/// An event fails if its handler returns an error, panics or times out, if its SQL is rejected, or
+/// if it cannot be decoded.
 ///
 /// An outage of the store or of a publisher's broker is always retried.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]

@@ -12,7 +12,7 @@ pub struct Status {
     pub name: String,
     /// The kind that it reads.
     pub kind: String,
-    /// What it is doing.
+    /// Its current state.
     pub state: State,
     /// The number of unread events. During a rebuild, this includes deleted ones.
     pub lag: u64,
@@ -36,7 +36,7 @@ pub struct LastError {
     pub message: String,
 }
 
-/// What a projection is doing.
+/// The state of a projection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum State {

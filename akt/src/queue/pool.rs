@@ -109,7 +109,7 @@ impl Magazine {
         }
         // SAFETY: the array has `room` elements.
         let place = unsafe { self.objects.add(self.len) };
-        // SAFETY: as above; what is there was read before.
+        // SAFETY: as above; the previous value has already been read.
         unsafe { place.write(object) };
         self.len += 1;
         true

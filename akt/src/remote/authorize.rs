@@ -7,7 +7,7 @@ use rustls::pki_types::CertificateDer;
 use crate::remote::proto::cbor;
 use crate::remote::quic::identity::Identity;
 
-/// What a peer may do on this node. Combine permissions with `|`.
+/// The operations that a peer may perform on this node. Combine permissions with `|`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Permissions(u8);
 

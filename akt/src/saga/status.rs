@@ -1,4 +1,4 @@
-//! What callers learn about a saga, and what they can tell it to do.
+//! The status and errors of a saga, and the commands that control it.
 
 use std::fmt;
 

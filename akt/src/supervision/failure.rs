@@ -134,7 +134,7 @@ impl<E: Error + Send + Sync + 'static> Failure<E> {
 /// A failure whose typed form can be restored for the actor's decider.
 pub(crate) struct ErasedFailure {
     failure: Failure,
-    /// The error again, if it has the actor's own error type.
+    /// A second reference to the error, if it has the actor's own error type.
     own: Option<Arc<dyn Any + Send + Sync>>,
 }
 

@@ -65,7 +65,7 @@ struct Inner {
 pub(crate) struct Sequence {
     pub(crate) session: u64,
     pub(crate) number: u64,
-    /// All lower numbers have been answered.
+    /// All asks with lower numbers have received replies.
     pub(crate) base: u64,
 }
 
@@ -391,7 +391,7 @@ pub(crate) fn uncarry<P: Protocol>(message: P) -> P {
 }
 
 impl<A> Ctx<A> {
-    /// The context of the message that is handled now, if it carries one.
+    /// Returns the context of the current message, if it has one.
     #[must_use]
     pub fn context(&self) -> Option<MessageContext> {
         MessageContext::current()

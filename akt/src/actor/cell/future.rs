@@ -62,7 +62,7 @@ impl Parked {
     }
 
     fn vtable(&self) -> &'static FutureVTable {
-        // SAFETY: the block is there until `self` is dropped.
+        // SAFETY: the block stays allocated until `self` is dropped.
         unsafe { self.0.as_ref() }.vtable
     }
 }

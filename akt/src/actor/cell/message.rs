@@ -1,6 +1,6 @@
 //! Type-erased messages, which let the engine be compiled once for all actor types.
 //!
-//! A message leaves its type behind as an `Option<P>`. The option lives on the stack unless the
+//! A type-erased message is stored as an `Option<P>`. The option is on the stack unless the
 //! message is deferred, and is empty once the message has been handled or dropped.
 
 use std::any::Any;

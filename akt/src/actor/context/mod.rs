@@ -509,7 +509,7 @@ impl Ctx {
 }
 
 impl<A: Actor> Ctx<A> {
-    /// This actor's own reference, of a context that is taken as `&mut Ctx<Self>`.
+    /// Returns a reference to this actor. Requires a `&mut Ctx<Self>`.
     ///
     /// In a grain, calls through the reference reactivate the grain and follow it to other nodes.
     /// Death watch, subscriptions and metrics refer to the current activation.

@@ -201,7 +201,7 @@ impl AnyRef {
         self.send_system(SystemMessage::Suspend);
     }
 
-    /// Whether the actor is suspended: see [`ActorRef::suspend`].
+    /// Returns `true` if the actor is [suspended](ActorRef::suspend).
     #[must_use]
     pub fn is_suspended(&self) -> bool {
         self.0.base().is_suspended()

@@ -193,7 +193,7 @@ impl<T, E> Reply<T, E> {
         }
     }
 
-    /// A reply and the receiver of what is sent through it.
+    /// Creates a reply and its receiver.
     #[inline]
     pub(crate) fn pair() -> (Self, Receiver<T, E>) {
         let cell = ReplyCell::alloc();

@@ -70,7 +70,7 @@ pub(crate) enum ClusterCommand {
         #[arg(long)]
         node: Option<String>,
     },
-    /// Show where a grain lives and why, without activating it.
+    /// Show which node owns a grain and why, without activating it.
     Explain {
         /// The kind's name, as `akt grains` prints it.
         kind: String,
@@ -104,7 +104,7 @@ pub(crate) enum ClusterCommand {
     },
     /// Control a projection on all nodes. `akt get projections` lists them.
     Projection {
-        /// What to do.
+        /// The action to apply.
         action: ProjectionAction,
         /// The projection's name.
         name: String,
@@ -133,7 +133,7 @@ pub(crate) enum ProjectionAction {
 
 #[derive(Subcommand)]
 pub(crate) enum QuorumCommand {
-    /// Replace a control log that has lost most of its voters for good.
+    /// Replace a control log that has permanently lost most of its voters.
     Recover {
         /// Confirm that the missing voters are stopped. If they are only cut off, strict grains can
         /// run twice.

@@ -146,7 +146,7 @@ impl Sessions {
         })
     }
 
-    /// Gives up the lease, so that nobody has to wait for it to expire.
+    /// Releases the lease, so that other nodes need not wait for it to expire.
     pub(crate) async fn close(&self) {
         self.is_closed.store(true, Ordering::Relaxed);
         let Some(session) = self.current() else {

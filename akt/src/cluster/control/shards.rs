@@ -255,7 +255,7 @@ impl Sessions {
         }
     }
 
-    /// Lets go of the shards that are placed elsewhere, if placement or the set of shards has changed.
+    /// Releases shards that are placed elsewhere, if placement or the set of shards has changed.
     pub(crate) fn release_moved(&self, has_moved: bool, is_owned: impl Fn(Shard) -> bool) {
         if let Some(session) = self.current()
             && (session.shards.has_new.swap(false, Ordering::Relaxed) || has_moved)

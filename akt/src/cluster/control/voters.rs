@@ -26,7 +26,7 @@ const RECHECK_INTERVAL: Duration = Duration::from_secs(30);
 
 #[derive(Default)]
 pub(super) struct Voters {
-    /// What each member has answered in this term.
+    /// Each member's reply in this term.
     eligible: Mutex<BTreeMap<NodeId, bool>>,
     /// Members that are leaving, each with the sender that tells it when it may.
     retiring: Mutex<BTreeMap<NodeId, Option<oneshot::Sender<()>>>>,
@@ -189,7 +189,7 @@ impl Leader {
         ranked.into_iter().map(|(.., id)| id).collect()
     }
 
-    /// Returns `Some` once the voters match the plan and this node may go on leading.
+    /// Returns `Some` once the voters match the plan and this node may continue to lead.
     async fn reconfigure(&self, control: &Control, retiring: &[NodeId]) -> Option<()> {
         let (raft, me) = (&self.replica.raft, control.disk.id);
         // A new leader, or one that is handing over, would reject a change and log that as an error.

@@ -1,4 +1,4 @@
-//! The way from a service to its counterpart in another datacenter.
+//! The link between a service and its counterpart in another datacenter.
 //!
 //! A node sends everything for one datacenter to one of its members, the *gateway*, which passes it
 //! on within its cluster. So each message crosses the link once.

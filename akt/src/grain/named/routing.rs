@@ -215,7 +215,7 @@ impl Directory {
     async fn resolve(self: Arc<Self>, name: String) {
         let (began, mut delay, me) = (time::now(), MAX_DELAY / 64, self.coordinator().me);
         loop {
-            // An answer says nothing about the calls that were made after the question.
+            // The result applies only to calls that were held before the lookup began.
             let asked_for = self.with_held(&name, |held| held.len()).unwrap_or(0);
             let fault = match self.coordinator().cluster.control().locate(&name).await {
                 Ok(Some(Some(host))) if self.forward_held(&name, host) => return,

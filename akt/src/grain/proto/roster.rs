@@ -1,4 +1,4 @@
-//! What one node knows about the grain services of the others.
+//! One node's view of the other nodes' grain services.
 //!
 //! Gossip says which nodes are alive, and each node reports its own [`Status`] directly. A node
 //! that makes contact counts as alive until gossip has had time to confirm it, so views converge

@@ -17,7 +17,7 @@ use crate::base::limits;
 
 /// Bytes of a header.
 pub(crate) const HEADER_BYTES: usize = 48;
-/// What keys and bodies are padded to.
+/// The alignment to which keys and bodies are padded.
 pub(crate) const FRAME_ALIGN: usize = 16;
 /// The offset of the correlation ID in a header.
 const CORRELATION_AT: usize = 16;

@@ -135,7 +135,7 @@ async fn until_closed(
                     let _ = writer.await;
                 }
             };
-            // What is not flushed by then is lost, as documented.
+            // Frames that are not flushed by then are lost, as documented.
             is_flushed = time::within(limits::REMOTE_FLUSH_TIMEOUT, flushed)
                 .await
                 .is_some();

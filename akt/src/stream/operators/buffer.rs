@@ -10,7 +10,7 @@ use crate::stream::engine::queue::{Capacity, Sender};
 use crate::stream::error::{Error, ErrorKind};
 use crate::stream::source::{Elements, Source};
 
-/// What a full [`buffer`](Source::buffer) does with the next element.
+/// The overflow policy of a [`buffer`](Source::buffer).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 #[non_exhaustive]
 pub enum Overflow {

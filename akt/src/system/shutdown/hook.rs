@@ -17,7 +17,7 @@ use crate::base::time;
 use crate::dispatch::task;
 use crate::system::shutdown::report::HookOutcome;
 
-/// What happens when a shutdown hook times out, or fails or panics on its last attempt.
+/// The policy for a shutdown hook that times out, or fails or panics on its last attempt.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 #[non_exhaustive]
 pub enum OnFailure {

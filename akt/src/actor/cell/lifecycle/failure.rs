@@ -335,7 +335,7 @@ impl Turn {
         rare.is_some_and(|rare| std::mem::take(&mut rare.restart_asked))
     }
 
-    /// Restarts the actor, when its children have ended and `pause` is over.
+    /// Restarts the actor, once its children have terminated and `pause` has elapsed.
     pub(in crate::actor::cell) fn restart_after(&mut self, pause: Duration) {
         self.drop_pending();
         let engine = self.engine();
@@ -344,7 +344,7 @@ impl Turn {
             self.base().suspended.store(false, Ordering::Release);
         }
         if let Some(rare) = self.rare_if_any() {
-            // What the old state was suspended for does not concern the new one.
+            // A suspension of the old state does not apply to the new one.
             rare.suspended_by_failure = false;
             rare.escalated.clear();
             // This satisfies any pending restart request.

@@ -7,7 +7,7 @@ use crate::actor::cell::message::AnyMessage;
 /// The capacity that a queue keeps after a burst.
 const KEPT: usize = 64;
 
-/// Where a message that reaches the actor comes from.
+/// The origin of a message that reaches the actor.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(in crate::actor::cell) struct Origin {
     /// The sequence number from `OwnedExtras::next_id`, or 0 if the message was never deferred.

@@ -3,8 +3,8 @@
 //! ```text
 //!   mailbox ──┬──▶ handler ◀── front ◀─┬── stash      by `ctx.unstash()`
 //!             │                        ├── postponed  when the behavior state changes
-//!             │                        ├── aside      when no exclusive request is in flight any more (*)
-//!             └── not now ──▶          └── later      when less is in flight
+//!             │                        ├── aside      when no exclusive request remains (*)
+//!             └── defer ────▶          └── later      when below the in-flight limit
 //! ```
 //!
 //! Messages in `front` are handled before the mailbox. A message gets a sequence number (`place`)

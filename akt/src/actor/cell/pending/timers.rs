@@ -154,7 +154,7 @@ impl Turn {
                     return self.call(&mut run);
                 }
             };
-            // It can be cancelled until its message is handled.
+            // It can be canceled until its message is handled.
             timer.action = Action::Run(Box::new(|_| ()));
             timer.waiting = 1;
             self.keep_timer(number, key, timer);
@@ -220,7 +220,7 @@ impl Turn {
         self.keep_first(kept);
     }
 
-    /// Whether the timer was not cancelled.
+    /// Whether the timer was not canceled.
     pub(in crate::actor::cell) fn still_rings(&mut self, number: u64) -> bool {
         self.work_if_any()
             .is_some_and(|work| work.timers.by_number.contains(number))

@@ -222,7 +222,7 @@ fn loom_the_end_wakes_a_worker_that_falls_asleep() {
 #[derive(Default)]
 struct States([UnsafeCell<usize>; 3]);
 
-// SAFETY: a state is touched by the owner of its claim alone, or loom says that it is not.
+// SAFETY: only the owner of its claim accesses a state, which loom checks.
 #[allow(unsafe_code)]
 unsafe impl Sync for States {}
 
