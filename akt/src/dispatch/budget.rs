@@ -55,7 +55,7 @@ pub(super) fn slice<R>(run: impl FnMut() -> R) -> R {
 /// Calls `poll` with the worker's full budget. Outside a worker, the current budget applies.
 #[inline]
 pub(crate) fn with_own_budget<R>(mut poll: impl FnMut() -> R) -> R {
-    let Some(saved) = SAVED.take() else {
+    let Some(saved) = SAVED.replace(None) else {
         return poll();
     };
     let mut saved = Some(saved);

@@ -256,8 +256,18 @@ impl Drop for Home {
     }
 }
 
+#[cfg(not(akt_loom))]
 thread_local! {
     static HOME: RefCell<Option<Rc<Home>>> = const { RefCell::new(None) };
+}
+
+// Loom runs all threads of a model on one real thread.
+#[cfg(akt_loom)]
+loom::thread_local! {
+    static HOME: RefCell<Option<Rc<Home>>> = RefCell::new(None);
+}
+
+thread_local! {
     /// Whether this thread is sending an ask that may run inline.
     static LENDS: Cell<bool> = const { Cell::new(false) };
     /// The address of the actor last put in this thread's slot. Used only for comparison.
@@ -287,7 +297,7 @@ pub(super) fn settle(shared: &Arc<Shared>) {
         Some(home) => !Arc::ptr_eq(&home.shared, shared),
         None => shared.has_threads(),
     });
-    if is_new == Ok(true) {
+    if is_new.unwrap_or(false) {
         move_to(shared);
     }
 }
