@@ -226,14 +226,7 @@ async fn member_without_a_datacenter_does_not_take_a_foreign_grain_for_its_own()
         eu.grain::<Counter>(1),
         all(&eu).get("us").grain::<Counter>(2),
     );
-    assert_eq!(
-        own.echo(foreign.clone())
-            .await
-            .unwrap()
-            .add()
-            .await
-            .unwrap(),
-        at("us", 1)
-    );
+    let error = own.echo(foreign).await.unwrap_err().to_string();
+    assert!(error.contains("a `Node` with a `datacenter`"), "{error}");
     assert_eq!(own.echo(own.clone()).await.unwrap(), own);
 }

@@ -53,7 +53,8 @@ impl<G: Grain> MessageCodec<G::Ref> for GrainReference<G> {
 
 /// Returns a reference to a grain in another datacenter.
 fn foreign<G: Grain>(qualified: &[u8]) -> Result<G::Ref, CodecError> {
-    const NO_ROUTE: &str = "a reference to another datacenter requires a `Node` or a `Client`";
+    const NO_ROUTE: &str =
+        "a reference to another datacenter requires a `Node` with a `datacenter`, or a `Client`";
     let (datacenter, _, key) = unqualify(qualified)
         .filter(|(_, kind, _)| *kind == kind_of::<G>().id)
         .ok_or(WRONG_KIND)?;
