@@ -12,7 +12,7 @@
 //! use akt::schema::SchemaLock;
 //!
 //! // #[test]
-//! fn what_travels_is_as_agreed() {
+//! fn schema_is_compatible() {
 //!     SchemaLock::new()
 //!         .actor::<Account>()
 //!         .protocol::<dyn Ledger>()
