@@ -169,10 +169,15 @@ impl Runnable {
     pub(crate) unsafe fn schedule(self) {
         // SAFETY: as the caller promises.
         let dispatcher = &unsafe { self.0.as_ref() }.home.dispatcher;
-        let Err(runnable) = worker::schedule_here(Arc::as_ptr(&dispatcher.0), self) else {
-            return;
-        };
-        let beside = inline::take_in(dispatcher, runnable);
+        if let Err(runnable) = worker::schedule_here(Arc::as_ptr(&dispatcher.0), self) {
+            runnable.schedule_outside_worker(dispatcher);
+        }
+    }
+
+    /// Not inlined, so that scheduling on a worker saves no registers.
+    #[inline(never)]
+    fn schedule_outside_worker(self, dispatcher: &Handle) {
+        let beside = inline::take_in(dispatcher, self);
         if let Err(runnable) = beside.or_else(|runnable| inline::lay(dispatcher, runnable)) {
             dispatcher.0.inject(runnable);
         }

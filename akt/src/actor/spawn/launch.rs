@@ -1,7 +1,8 @@
 //! Creates an actor from its spawn settings and registers it.
 //!
 //! Only [`launch`] is generic. Optimized builds inline the other steps into it, so that the actor
-//! type's constants remove the work that it does not need.
+//! type's constants remove the work that it does not need. That works only for structs whose
+//! destructor cannot run during unwinding, so each step takes its argument apart first.
 //!
 //! # Soundness
 //!
@@ -15,6 +16,7 @@
 //! cell created idle has no claim until its first message or signal.
 
 use std::any::Any;
+use std::mem::ManuallyDrop;
 use std::ptr::NonNull;
 use std::sync::Arc;
 
@@ -76,15 +78,32 @@ pub(super) fn launch<A: Actor>(
     settings: Settings<'_>,
 ) -> Result<Begun<A>, SpawnError> {
     let vtable = CellVTable::of::<A>();
-    let home = settings.home(vtable)?;
+    let Settings {
+        parent,
+        mailbox,
+        options,
+        given,
+        waits,
+    } = settings;
+    let home = home(&parent, options.as_deref(), vtable)?;
     // The factory is user code and may panic, so it runs before the name is reserved.
     let (actor, factory) = match source.first() {
         Ok((actor, None)) => (actor, None),
         Ok((actor, Some(factory))) => (actor, Some(Box::new(Factory(factory)) as AnyFactory)),
         Err(payload) => return Err(factory_panicked(payload)),
     };
+    let settings = Settings {
+        parent,
+        mailbox,
+        options,
+        given,
+        waits,
+    };
     let (init, registration) = settings.prepare(vtable, home, factory)?;
+    // `create` could only unwind if an allocation failed, which aborts.
+    let registration = ManuallyDrop::new(registration);
     let head = cell::create(actor, init);
+    let registration = ManuallyDrop::into_inner(registration);
     // SAFETY: `create` gave us one count, which the reference takes over.
     let actor_ref = unsafe { ActorRef::from_head(head) };
     // SAFETY: the cell is new, and the reference keeps it alive.
@@ -98,38 +117,42 @@ fn factory_panicked(payload: Box<dyn Any + Send>) -> SpawnError {
     SpawnError::Ended(failure.to_string())
 }
 
-impl<'a> Settings<'a> {
-    /// Checks that the actor can be spawned, and returns its `Home` unless that is the system's.
-    #[cfg_attr(not(debug_assertions), inline(always))]
-    fn home(&self, vtable: &CellVTable) -> Result<Option<Arc<Home>>, SpawnError> {
-        let required = (vtable.requires)();
-        let missing = match &self.options {
-            Some(options) => options.dependencies.missing(&required),
-            None => required.first().copied(),
-        };
-        if let Some(missing) = missing {
-            return Err(SpawnError::Missing(missing.name()));
-        }
-        let around = match &self.parent {
-            Parent::Top(home) => home,
-            Parent::Actor(ctx) => {
-                ctx.check_open()?;
-                around(ctx)
-            }
-        };
-        match self.options.as_ref().map(|options| &options.placed) {
-            None | Some(Placed::Around) => Ok(None),
-            Some(Placed::On(name)) => match Tenant::of(around).dispatcher(name) {
-                None => Err(SpawnError::NoSuchDispatcher(name.to_string())),
-                home => Ok(home),
-            },
-            Some(Placed::Pinned) => match Tenant::of(around).pin(Arc::clone(around)) {
-                Ok(home) => Ok(Some(home)),
-                Err(error) => Err(SpawnError::Thread(error.to_string())),
-            },
-        }
+/// Checks that the actor can be spawned, and returns its `Home` unless that is the system's.
+#[cfg_attr(not(debug_assertions), inline(always))]
+fn home(
+    parent: &Parent<'_>,
+    options: Option<&Options>,
+    vtable: &CellVTable,
+) -> Result<Option<Arc<Home>>, SpawnError> {
+    let required = (vtable.requires)();
+    let missing = match options {
+        Some(options) => options.dependencies.missing(&required),
+        None => required.first().copied(),
+    };
+    if let Some(missing) = missing {
+        return Err(SpawnError::Missing(missing.name()));
     }
+    let around = match parent {
+        Parent::Top(home) => home,
+        Parent::Actor(ctx) => {
+            ctx.check_open()?;
+            around(ctx)
+        }
+    };
+    match options.map(|options| &options.placed) {
+        None | Some(Placed::Around) => Ok(None),
+        Some(Placed::On(name)) => match Tenant::of(around).dispatcher(name) {
+            None => Err(SpawnError::NoSuchDispatcher(name.to_string())),
+            home => Ok(home),
+        },
+        Some(Placed::Pinned) => match Tenant::of(around).pin(Arc::clone(around)) {
+            Ok(home) => Ok(Some(home)),
+            Err(error) => Err(SpawnError::Thread(error.to_string())),
+        },
+    }
+}
 
+impl<'a> Settings<'a> {
     /// Reserves the name and assembles the parts of the cell.
     #[cfg_attr(not(debug_assertions), inline(always))]
     fn prepare(
@@ -138,7 +161,14 @@ impl<'a> Settings<'a> {
         placed: Option<Arc<Home>>,
         factory: Option<AnyFactory>,
     ) -> Result<(CellInit, Registration<'a>), SpawnError> {
-        let (home, parent) = match self.parent {
+        let Self {
+            parent,
+            mailbox,
+            options,
+            given,
+            waits,
+        } = self;
+        let (home, parent) = match parent {
             Parent::Top(home) => (placed.unwrap_or(home), None),
             Parent::Actor(ctx) => (
                 placed.unwrap_or_else(|| Arc::clone(around(ctx))),
@@ -148,29 +178,44 @@ impl<'a> Settings<'a> {
         let uid = next_uid();
         let (services, mut observation) = Tenant::observing(&home);
         let is_told = services.observes_lifecycle();
-        let given = self.given.map_or_else(Given::default, |given| *given);
-        let named = match (given.path, given.name) {
-            (None, Some(name)) => {
+        let Given {
+            name,
+            path,
+            identity,
+            handoff,
+            passivation,
+            evictable,
+            owner,
+            #[cfg(feature = "cluster")]
+            grant,
+            slot,
+            metrics,
+        } = given.map_or_else(Given::default, |given| *given);
+        let named = match name {
+            Some(name) if path.is_none() => {
                 Some(reserve(vtable, services, parent.map(Ctx::base), name, uid)?)
             }
-            (path, _) => path,
+            _ => path,
         };
-        observation.metrics = given.metrics.unwrap_or(observation.metrics);
-        let (spawner, started) = (vtable.has_startup && self.waits).then(Reply::pair).unzip();
+        observation.metrics = metrics.unwrap_or(observation.metrics);
+        let (spawner, started) = (vtable.has_startup && waits).then(Reply::pair).unzip();
         let travel = vtable.travel.filter(|_| services.always_serializes());
-        let passivation = given.passivation.unwrap_or(vtable.passivation);
+        let bound = MailboxPolicy::new(mailbox, travel);
+        let idle = Idle::new(passivation.unwrap_or(vtable.passivation), evictable);
+        #[cfg(feature = "cluster")]
+        let grant = grant.or_else(|| parent?.base().grant().cloned());
         let services = NonNull::from(services);
         let init = CellInit {
             factory,
-            options: self.options,
+            options,
             spawner,
-            bound: MailboxPolicy::new(self.mailbox, travel),
+            bound,
             home,
             parent: parent.map(|parent| AnyRef::borrow(parent.base_ptr())),
             named,
-            identity: given.identity,
-            handoff: given.handoff,
-            idle: Idle::new(passivation, given.evictable),
+            identity,
+            handoff,
+            idle,
             observation,
             is_told,
             uid,
@@ -178,10 +223,10 @@ impl<'a> Settings<'a> {
         let registration = Registration {
             services,
             parent,
-            owner: given.owner,
+            owner,
             #[cfg(feature = "cluster")]
-            grant: given.grant.or_else(|| parent?.base().grant().cloned()),
-            slot: given.slot,
+            grant,
+            slot,
             is_told,
             begins: init.begins(vtable),
             started,
@@ -203,46 +248,58 @@ impl Registration<'_> {
         cell: NonNull<Base>,
         vtable: &CellVTable,
     ) -> Result<Started, SpawnError> {
+        let Self {
+            services,
+            parent,
+            owner,
+            #[cfg(feature = "cluster")]
+            grant,
+            slot,
+            is_told,
+            begins,
+            started,
+        } = self;
         // SAFETY: guaranteed by the caller.
         let base = unsafe { cell.as_ref() };
         // SAFETY: the cell keeps its `Home` alive.
-        let services = unsafe { self.services.as_ref() };
-        if let Some(owner) = self.owner {
+        let services = unsafe { services.as_ref() };
+        if let Some(owner) = owner {
             base.set_owner(owner);
         }
         #[cfg(feature = "cluster")]
-        if let Some(grant) = self.grant {
+        if let Some(grant) = grant {
             base.set_grant(grant);
         }
         // SAFETY: guaranteed by the caller.
         let kept = unsafe { AnyRef::from_base(cell) };
-        if !take_in(services, self.parent, (base, self.is_told), kept) {
+        if !take_in(services, parent, (base, is_told), kept) {
             // SAFETY: the cell is new, and the caller holds the only reference to it.
             unsafe { cell::abort(cell) };
             return Err(SpawnError::Stopping);
         }
-        if let Some(slot) = self.slot {
+        if let Some(slot) = slot {
             *slot.current().lock() = Some(AnyRef::borrow(cell));
         }
         if !vtable.has_startup {
             if let Some(path) = base.named() {
                 services.publish(path, AnyRef::borrow(cell));
             }
-            if self.is_told {
+            if is_told {
                 base.event(|path, uid| Lifecycle::Started { path, uid });
             }
         }
-        if self.begins {
+        if begins {
             // SAFETY: the cell was created open, so this is its one claim.
             let claim = unsafe { Runnable::claim(cell.cast()) };
             // SAFETY: the caller's count keeps the cell alive.
             unsafe { claim.schedule_newborn() };
         }
-        Ok(self.started)
+        Ok(started)
     }
 }
 
 /// Registers a new actor with its parent or the system. Returns `false` if the system is stopping.
+#[inline]
 fn take_in(
     services: &dyn Services,
     above: Option<&Ctx>,

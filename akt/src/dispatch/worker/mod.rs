@@ -498,9 +498,14 @@ impl Worker {
 
     pub(super) fn push_lifo(&self, runnable: Runnable) {
         if let Some(displaced) = self.worker_slot.put(runnable) {
-            self.queues.ready.push(displaced);
-            self.shared.notify_from_turn();
+            self.push_displaced(displaced);
         }
+    }
+
+    #[inline(never)]
+    fn push_displaced(&self, displaced: Runnable) {
+        self.queues.ready.push(displaced);
+        self.shared.notify_from_turn();
     }
 
     pub(super) fn pick(&self) -> Option<Runnable> {

@@ -61,16 +61,6 @@ pub(crate) struct CellInit {
 }
 
 impl CellInit {
-    /// Returns `true` if the actor needs no `OwnedExtras`.
-    #[cfg_attr(not(debug_assertions), inline(always))]
-    fn is_plain(&self) -> bool {
-        self.factory.is_none()
-            && self.spawner.is_none()
-            && self.handoff.is_none()
-            && self.options.is_none()
-            && self.idle.is_none()
-    }
-
     /// Returns `true` if the actor needs an initial turn, either for startup work or to order its
     /// spawn announcement before its termination. It cannot terminate until that turn is scheduled.
     #[cfg_attr(not(debug_assertions), inline(always))]
@@ -114,26 +104,49 @@ pub(crate) fn create<A: Actor>(actor: A, birth: CellInit) -> NonNull<Head<A::Pro
 #[cfg_attr(not(debug_assertions), inline(always))]
 #[allow(unsafe_code)]
 unsafe fn init(cell: NonNull<Base>, vtable: &'static CellVTable, birth: CellInit) {
-    let (begins, leaves) = (birth.begins(vtable), birth.idle.is_some());
-    let observed = birth.observation.is_needed();
-    let rare = if birth.is_plain() {
+    let begins = birth.begins(vtable);
+    let CellInit {
+        factory,
+        options,
+        spawner,
+        home,
+        parent,
+        named,
+        identity,
+        bound,
+        handoff,
+        idle,
+        observation,
+        uid,
+        ..
+    } = birth;
+    let leaves = idle.is_some();
+    let engine = Engine {
+        leaves,
+        ..engine(vtable, bound.as_deref(), observation.is_needed())
+    };
+    let dependencies = options.as_ref().map(|options| options.dependencies.clone());
+    let is_plain = factory.is_none() && options.is_none() && spawner.is_none() && handoff.is_none();
+    let rare = if is_plain && !leaves {
         // All are `None`, and their destructors are not inlined.
-        std::mem::forget((birth.factory, birth.options, birth.spawner));
+        std::mem::forget((factory, options, spawner, handoff, idle));
         None
     } else {
         Some(Box::new(OwnedExtras {
-            factory: birth.factory,
-            options: birth.options,
-            spawner: birth.spawner,
-            handoff: birth.handoff,
-            idle: birth.idle,
+            factory,
+            options,
+            spawner,
+            handoff,
+            idle,
             ..OwnedExtras::default()
         }))
     };
+    let cold = LazyExtras::new(named, observation);
+    let ctx = Ctx::new(cell, identity, dependencies);
     let base = Base {
         task: TaskHead {
             vtable: NonNull::from(vtable).cast(),
-            home: birth.home,
+            home,
         },
         gate: if begins {
             AtomicState::new_open()
@@ -142,10 +155,10 @@ unsafe fn init(cell: NonNull<Base>, vtable: &'static CellVTable, birth: CellInit
         },
         refs: AtomicUsize::new(3),
         system: Stack::new(),
-        bound: birth.bound,
-        uid: birth.uid,
-        cold: LazyExtras::new(birth.named, birth.observation),
-        parent: birth.parent,
+        bound,
+        uid,
+        cold,
+        parent,
         processed: AtomicU64::new(0),
         place: AtomicU32::new(u32::MAX),
         reason: AtomicU8::new(StopReason::AlreadyStopped.code()),
@@ -153,15 +166,6 @@ unsafe fn init(cell: NonNull<Base>, vtable: &'static CellVTable, birth: CellInit
         state: AtomicU8::new(0),
         evictable: leaves,
     };
-    let engine = Engine {
-        leaves,
-        ..engine(vtable, base.bound.as_deref(), observed)
-    };
-    let dependencies = rare
-        .as_ref()
-        .and_then(|rare| rare.options.as_ref())
-        .map(|options| options.dependencies.clone());
-    let ctx = Ctx::new(cell, birth.identity, dependencies);
     let body = Body {
         ctx,
         pending: None,
