@@ -67,7 +67,7 @@ mod serializable {
         }
 
         fn of(error: &dyn Error) -> Self {
-            let chain = successors(Some(error), |error| Some((*error).source()?));
+            let chain = successors(Some(error), |error| (*error).source());
             let messages = chain.take(ERROR_CHAIN_MAX).map(ToString::to_string);
             Self {
                 messages: messages.collect(),

@@ -161,14 +161,8 @@ impl<'a> Settings<'a> {
         placed: Option<Arc<Home>>,
         factory: Option<AnyFactory>,
     ) -> Result<(CellInit, Registration<'a>), SpawnError> {
-        let Self {
-            parent,
-            mailbox,
-            options,
-            given,
-            waits,
-        } = self;
-        let (home, parent) = match parent {
+        let (options, given) = (self.options, self.given);
+        let (home, parent) = match self.parent {
             Parent::Top(home) => (placed.unwrap_or(home), None),
             Parent::Actor(ctx) => (
                 placed.unwrap_or_else(|| Arc::clone(around(ctx))),
@@ -198,9 +192,9 @@ impl<'a> Settings<'a> {
             _ => path,
         };
         observation.metrics = metrics.unwrap_or(observation.metrics);
-        let (spawner, started) = (vtable.has_startup && waits).then(Reply::pair).unzip();
+        let (spawner, started) = (vtable.has_startup && self.waits).then(Reply::pair).unzip();
         let travel = vtable.travel.filter(|_| services.always_serializes());
-        let bound = MailboxPolicy::new(mailbox, travel);
+        let bound = MailboxPolicy::new(self.mailbox, travel);
         let idle = Idle::new(passivation.unwrap_or(vtable.passivation), evictable);
         #[cfg(feature = "cluster")]
         let grant = grant.or_else(|| parent?.base().grant().cloned());

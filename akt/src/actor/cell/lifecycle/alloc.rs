@@ -121,10 +121,7 @@ unsafe fn init(cell: NonNull<Base>, vtable: &'static CellVTable, birth: CellInit
         ..
     } = birth;
     let leaves = idle.is_some();
-    let engine = Engine {
-        leaves,
-        ..engine(vtable, bound.as_deref(), observation.is_needed())
-    };
+    let engine = engine(vtable, bound.as_deref(), observation.is_needed(), leaves);
     let dependencies = options.as_ref().map(|options| options.dependencies.clone());
     let is_plain = factory.is_none() && options.is_none() && spawner.is_none() && handoff.is_none();
     let rare = if is_plain && !leaves {
@@ -186,7 +183,12 @@ unsafe fn init(cell: NonNull<Base>, vtable: &'static CellVTable, birth: CellInit
 
 /// The engine of a new actor.
 #[cfg_attr(not(debug_assertions), inline(always))]
-fn engine(vtable: &CellVTable, bound: Option<&MailboxPolicy>, observed: bool) -> Engine {
+fn engine(
+    vtable: &CellVTable,
+    bound: Option<&MailboxPolicy>,
+    observed: bool,
+    leaves: bool,
+) -> Engine {
     let side = bound.is_some_and(|bound| bound.side().is_some());
     Engine {
         phase: if vtable.has_startup {
@@ -209,7 +211,7 @@ fn engine(vtable: &CellVTable, bound: Option<&MailboxPolicy>, observed: bool) ->
         carries: false,
         attention: side,
         children_told: false,
-        leaves: false,
+        leaves,
         observed,
         taken: 0,
         batch: bound.map_or(0, MailboxPolicy::batch),
