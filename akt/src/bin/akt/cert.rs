@@ -107,6 +107,10 @@ fn issue(leaf: &Leaf, server_name: Option<&String>, key: &KeyPair) -> Result<Cer
 
     let mut roots = rustls::RootCertStore::empty();
     roots.add(ca).map_err(|error| unreadable(&ca_path, error))?;
+    #[allow(
+        deprecated,
+        reason = "newer rustls prefers aws-lc-rs, which is harder to build"
+    )]
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let verifier = WebPkiClientVerifier::builder_with_provider(roots.into(), provider).build();
     match verifier.map_err(Error::failed)?.verify_client_cert(

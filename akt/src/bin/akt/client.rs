@@ -49,6 +49,10 @@ impl Client {
                 ));
             }
         }
+        #[allow(
+            deprecated,
+            reason = "newer rustls prefers aws-lc-rs, which is harder to build"
+        )]
         let provider = Arc::new(rustls::crypto::ring::default_provider());
         let tls = rustls::ClientConfig::builder_with_provider(provider)
             .with_safe_default_protocol_versions()

@@ -52,6 +52,10 @@ impl Tls {
             let system = task::spawn_blocking(rustls_native_certs::load_native_certs).await;
             roots.add_parsable_certificates(system.map_err(DiscoveryError::unavailable)?.certs);
         }
+        #[allow(
+            deprecated,
+            reason = "newer rustls prefers aws-lc-rs, which is harder to build"
+        )]
         let provider = Arc::new(rustls::crypto::ring::default_provider());
         let builder = ClientConfig::builder_with_provider(provider)
             .with_safe_default_protocol_versions()

@@ -405,6 +405,10 @@ pub(super) fn is_signed_by(
 
 /// Never the process's default: with two providers compiled in, rustls could not choose.
 fn provider() -> Arc<CryptoProvider> {
+    #[allow(
+        deprecated,
+        reason = "newer rustls prefers aws-lc-rs, which is harder to build"
+    )]
     let mut provider = rustls::crypto::ring::default_provider();
     // AES-128 is faster than rustls's first choice, and as strong as the key exchange.
     provider

@@ -42,6 +42,10 @@ pub(super) fn parse(url: &str) -> Result<(Config, MakeRustlsConnect), StoreError
     if config.get_connect_timeout().is_none() {
         config.connect_timeout(STORE_TIMEOUT / 2);
     }
+    #[allow(
+        deprecated,
+        reason = "newer rustls prefers aws-lc-rs, which is harder to build"
+    )]
     let provider = Arc::new(crypto::ring::default_provider());
     let unverified = Arc::new(Unverified(provider.signature_verification_algorithms));
     let tls = ClientConfig::builder_with_provider(provider)
