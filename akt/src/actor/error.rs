@@ -54,7 +54,7 @@ pub enum SendFault {
     #[error("the node cannot be reached; retry later: {0}")]
     Unreachable(Arc<str>),
     /// This node or the grain's owner runs no grain service.
-    #[error("the node runs no grain service; start `Grains` on it before calling grains")]
+    #[error("the node runs no grain service: it is shutting down, or `Grains` was not started")]
     NoGrains,
     /// No cluster member hosts this grain kind.
     #[error("no cluster member hosts this grain kind; register it on at least one node")]
