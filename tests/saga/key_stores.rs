@@ -11,7 +11,8 @@ async fn check<K: KeyStore + Clone>(source: StoreSource, keys: &[K]) {
         let encryption = Encryption::new(master(1), keys.clone());
         encryption.wrap(source.open().await.unwrap()).await.unwrap()
     };
-    let stores = join_all(keys.iter().map(wrap)).await;
+    // Nodes that start together compete to mark the store as encrypted.
+    let stores = join_all(keys.iter().cycle().take(6).map(wrap)).await;
     soon(conformance::check(&*stores[0], &*stores[1]))
         .await
         .unwrap();

@@ -11,6 +11,7 @@
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::{Buf, Bytes};
 use parking_lot::Mutex;
@@ -18,7 +19,10 @@ use parking_lot::Mutex;
 use super::Encryption;
 use super::cipher::{Cipher, DataKey, Nonces, Place, is_encrypted};
 use super::keyring::Keys;
+use crate::base::backoff::Backoff;
 use crate::base::limits::{ERASURE_RECORDS, ERASURES_MAX, KEY_CACHE};
+use crate::base::rng::Rng;
+use crate::base::time;
 use crate::persistence::format::{self, ENCRYPTION_KIND};
 use crate::persistence::journal::unavailable;
 use crate::persistence::store::{
@@ -35,7 +39,18 @@ const GENERATION: &[u8] = b"\0generation";
 const EPOCH_BITS: u32 = ERASURES_MAX.leading_zeros() + 31;
 
 /// How often a write of this store is repeated after another activation superseded it.
-const ATTEMPTS: usize = 32;
+const ATTEMPTS: u32 = 32;
+
+/// Waits before a retry. Without a random delay, two nodes can supersede each other indefinitely.
+async fn back_off(attempt: u32) {
+    let backoff = Backoff::exponential(Duration::from_millis(5), Duration::from_millis(250));
+    time::sleep(
+        backoff
+            .jitter(1.0)
+            .delay(attempt, Rng::from_os().next_u64()),
+    )
+    .await;
+}
 
 pub(super) struct Encrypted {
     inner: Arc<dyn Store>,
@@ -55,7 +70,7 @@ impl Encrypted {
     /// Marks the store as encrypted, or checks that the keys can read the mark.
     pub(super) async fn check_keys(&self) -> Result<(), StoreError> {
         let entity = EntityId::new(ENCRYPTION_KIND, Bytes::new());
-        for _ in 0..ATTEMPTS {
+        for attempt in 0..ATTEMPTS {
             let found = self.activate(vec![entity.clone()]).await?.pop();
             let found = found.unwrap_or_default();
             if let Some(state) = found.snapshot.state {
@@ -76,6 +91,7 @@ impl Encrypted {
             if self.commit(vec![write]).await? == [WriteOutcome::Committed] {
                 return Ok(());
             }
+            back_off(attempt).await;
         }
         Err(unavailable("other nodes are opening the store"))
     }
@@ -372,10 +388,11 @@ impl Store for Encrypted {
     fn erase<'a>(&'a self, entity: &'a EntityId) -> StoreFuture<'a, ()> {
         Box::pin(async move {
             self.encryption.destroy(entity).await?;
-            for _ in 0..ATTEMPTS {
+            for attempt in 0..ATTEMPTS {
                 if self.activate_all(vec![entity.clone()]).await?.1 {
                     return Ok(());
                 }
+                back_off(attempt).await;
             }
             let detail = "the key is destroyed, but the entity is busy; erase it again";
             Err(StoreError::new(StoreErrorKind::OutcomeUnknown, detail))
