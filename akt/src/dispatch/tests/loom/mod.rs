@@ -126,7 +126,8 @@ fn loom_work_that_comes_while_a_worker_falls_asleep_is_seen() {
 fn loom_a_worker_that_is_awake_takes_no_wake_up_from_one_that_sleeps() {
     loom::model(|| {
         let model = Model::new(2);
-        let (mut sleeper, mut awake) = (Sleeper::new(0), Sleeper::new(1));
+        // The lowest index is woken first.
+        let (mut awake, mut sleeper) = (Sleeper::new(0), Sleeper::new(1));
         assert!(sleeper.poll(&model).is_pending());
         model.queued.store(1, Ordering::Relaxed);
         assert!(awake.poll(&model).is_ready(), "there is work");
