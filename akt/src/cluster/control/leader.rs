@@ -161,6 +161,11 @@ async fn lead(control: &Arc<Control>, replica: &Arc<Replica>, term: u64, init: O
 
 impl Leader {
     async fn answer(&self, control: &Control, from: NodeId, query: Query) -> Option<Answer> {
+        let answer = pin!(self.run_query(control, from, query));
+        self.replica.until_stopped(answer).await
+    }
+
+    async fn run_query(&self, control: &Control, from: NodeId, query: Query) -> Option<Answer> {
         let Replica { raft, machine, .. } = &*self.replica;
         let confirm = || async { raft.ensure_linearizable(ReadPolicy::ReadIndex).await.ok() };
         if let Query::Write {

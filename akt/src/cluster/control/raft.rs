@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
+use std::pin::{Pin, pin};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -42,7 +43,7 @@ pub(super) struct Replica {
     pub(super) raft: Raft<Types, Machine>,
     pub(super) store: LogStore,
     pub(super) machine: Machine,
-    /// Each message from a peer holds a receiver while it is handled.
+    /// Each request holds a receiver while it is handled.
     is_stopping: watch::Sender<bool>,
 }
 
@@ -100,6 +101,19 @@ impl Replica {
         self.machine.close().await;
     }
 
+    /// Runs a request that calls `raft`, and cancels it before the replica stops.
+    pub(super) async fn until_stopped<T>(
+        &self,
+        request: Pin<&mut impl Future<Output = Option<T>>>,
+    ) -> Option<T> {
+        let mut is_stopping = self.is_stopping.subscribe();
+        tokio::select! {
+            biased;
+            _ = is_stopping.wait_for(|is_stopping| *is_stopping) => None,
+            response = request => response,
+        }
+    }
+
     async fn handle(&self, rpc: Rpc) -> Option<Bytes> {
         let raft = &self.raft;
         Some(Bytes::from(match rpc {
@@ -153,12 +167,7 @@ impl Served for ToReplica {
                 return None;
             }
             let replica = control.replica(self.log).await?;
-            let mut is_stopping = replica.is_stopping.subscribe();
-            tokio::select! {
-                biased;
-                _ = is_stopping.wait_for(|is_stopping| *is_stopping) => None,
-                response = replica.handle(self.rpc) => response,
-            }
+            replica.until_stopped(pin!(replica.handle(self.rpc))).await
         })
     }
 }
