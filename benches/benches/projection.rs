@@ -2,7 +2,7 @@
 //!
 //! Runs on SQLite, and on PostgreSQL too under `.ci/services`. Catch-up rates are the median of five
 //! interleaved rounds. Lag is the time from the start of a call until the handler gets its event, so
-//! it includes the commit.
+//! it includes the commit. The argument `postgres` skips SQLite.
 #![allow(
     clippy::disallowed_methods,
     clippy::print_stdout,
@@ -233,7 +233,9 @@ async fn measure(name: &str, url: &str) {
 async fn main() {
     let folder = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
     let url = format!("sqlite:{}/akt.db", folder.path().display());
-    measure("SQLite", &url).await;
+    if !std::env::args().any(|arg| arg == "postgres") {
+        measure("SQLite", &url).await;
+    }
     if let Ok(url) = std::env::var("AKT_TEST_POSTGRES") {
         measure("PostgreSQL", &(url + "?sslmode=disable")).await;
     }
