@@ -135,7 +135,7 @@ fn bucket(duration: Duration) -> usize {
 #[derive(Debug)]
 pub(crate) struct Clocked {
     /// The reference instant for the last activity.
-    born: Instant,
+    spawned_at: Instant,
     buckets: [AtomicU64; BUCKETS],
     /// In nanoseconds.
     total: AtomicU64,
@@ -146,7 +146,7 @@ pub(crate) struct Clocked {
 impl Clocked {
     pub(crate) fn new() -> Self {
         Self {
-            born: time::now(),
+            spawned_at: time::now(),
             buckets: [const { AtomicU64::new(0) }; BUCKETS],
             total: AtomicU64::new(0),
             longest: AtomicU64::new(0),
@@ -157,7 +157,10 @@ impl Clocked {
     /// A message was handled.
     pub(crate) fn note(&self, start: Instant, end: Instant) {
         let took = end.saturating_duration_since(start);
-        let (nanos, last) = (nanos(took), nanos(end.saturating_duration_since(self.born)));
+        let (nanos, last) = (
+            nanos(took),
+            nanos(end.saturating_duration_since(self.spawned_at)),
+        );
         // There is a single writer, so no read-modify-write operation is needed.
         let add = |place: &AtomicU64, more: u64| {
             let now = place.load(Ordering::Relaxed).saturating_add(more);
@@ -180,7 +183,7 @@ impl Clocked {
             .map(|count| count.load(Ordering::Relaxed));
         let duration = |place: &AtomicU64| Duration::from_nanos(place.load(Ordering::Relaxed));
         let count = buckets.iter().sum();
-        let last = self.born + duration(&self.last);
+        let last = self.spawned_at + duration(&self.last);
         Timing {
             count,
             total: duration(&self.total),

@@ -343,7 +343,7 @@ impl Shared {
         };
         let laid = |first| self.inline_slots.take_many_laid(first, queues);
         // Rotate the first source, so that a busy one cannot starve the others.
-        let look = queues.next_look();
+        let look = queues.next_check();
         let found = match look % 3 {
             0 => injected().or_else(|| laid(None)),
             1 => laid(None).or_else(injected),

@@ -99,7 +99,7 @@ pub(crate) struct Home {
     /// Set if a single actor has a dedicated thread.
     pub(crate) pinned: Option<Pinned>,
     /// Data of the actor layer, opaque to the dispatcher.
-    pub(crate) tenant: Box<dyn Any + Send + Sync>,
+    pub(crate) home_services: Box<dyn Any + Send + Sync>,
 }
 
 /// Limits on how long actors and workers run before yielding.
@@ -302,7 +302,7 @@ pub(super) mod dummy {
                 dispatcher: Handle(Arc::clone(shared)),
                 fairness: Fairness::DEFAULT,
                 pinned: None,
-                tenant: Box::new(()),
+                home_services: Box::new(()),
             };
             Self(Box::new(Cell {
                 head: TaskHead {

@@ -216,7 +216,7 @@ impl<G: Grain> Host<G> {
                 done => done,
             };
         }
-        if !entry.slot.has_room(limits::GRAIN_WAITING) {
+        if !entry.slot.has_capacity(limits::GRAIN_WAITING) {
             changed.await;
         }
         Err(Unsent { fault, message })

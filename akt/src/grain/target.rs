@@ -182,7 +182,7 @@ impl<G: Grain> GrainTarget<G> {
                         Err(Unsent { fault, message })
                     };
                     remote
-                        .when_room(
+                        .with_backpressure(
                             to.addr,
                             grain(kind_of::<G>().id, bytes),
                             unsent.message,

@@ -7,7 +7,7 @@ use std::time::Duration;
 use bytes::Bytes;
 
 use super::format::{Envelope, check_name};
-use crate::actor::cell::services::Tenant;
+use crate::actor::cell::services::HomeServices;
 use crate::actor::refs::target::{Activations, OptionsSource};
 use crate::actor::remoting::loopback::Way;
 use crate::actor::{
@@ -103,7 +103,7 @@ impl<P: WireProtocol> Keyed<P> {
         }
         let mut way = Way::new(Encoding::Named);
         let home = self.actor.home();
-        match home.and_then(|home| ActorSystem::of_services(Tenant::of(&home).as_any())) {
+        match home.and_then(|home| ActorSystem::of_services(HomeServices::of(&home).as_any())) {
             Some(system) => system.enter(|| message.encode(&mut way))?,
             None => message.encode(&mut way)?,
         }

@@ -41,7 +41,7 @@ use crate::base::sync::{AtomicPtr, Gauge, Ordering, UnsafeCell, spin};
 use crate::queue::block::{Block, Slot};
 use crate::queue::laps::LAP;
 use crate::queue::place::Place;
-use crate::queue::state::{AtomicState, DEAD, FILLED_ONE, FLAGS, NUDGE, NUMBER_MAX, OPEN, Word};
+use crate::queue::state::{AtomicState, DEAD, FILLED_ONE, FLAGS, NOTIFIED, NUMBER_MAX, OPEN, Word};
 
 /// A dequeued message that is still in its slot. Dropping this leaks the message.
 ///
@@ -386,7 +386,7 @@ impl<T> MpscQueue<T> {
                 let first = NonNull::new(self.first.load(Ordering::Acquire))?;
                 self.first.store(ptr::null_mut(), Ordering::Relaxed);
                 // SAFETY: a producer put it there, and this owner alone frees it.
-                self.stand_at(unsafe { first.as_ref() });
+                self.move_to(unsafe { first.as_ref() });
                 *head = first.as_ptr();
                 continue;
             };
@@ -417,14 +417,14 @@ impl<T> MpscQueue<T> {
             if ahead.number.get().is_multiple_of(LAP) {
                 laps::end(self.address());
             }
-            self.stand_at(ahead);
+            self.move_to(ahead);
             *head = next;
         }
     }
 
     /// Moves the consumer to the first slot of `block`.
     #[cfg_attr(not(debug_assertions), inline(always))]
-    fn stand_at(&self, block: &Block<T>) {
+    fn move_to(&self, block: &Block<T>) {
         self.position.set(Position::new(block.number.get(), 0).0);
     }
 
@@ -473,7 +473,7 @@ impl<T> MpscQueue<T> {
             Err(now) => {
                 *head = block;
                 self.position.set(position.0);
-                if Word(now).has(NUDGE) {
+                if Word(now).has(NOTIFIED) {
                     Settle::Nudged
                 } else {
                     Settle::Busy

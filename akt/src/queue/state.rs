@@ -15,7 +15,7 @@
 //! | Flag | Meaning |
 //! |---|---|
 //! | `OPEN` | The actor is scheduled or running, so a thread owns it or will |
-//! | `NUDGE` | A system message or wake-up is pending; without `OPEN`, it also means scheduled |
+//! | `NOTIFIED` | A system message or wake-up is pending; without `OPEN`, it also means scheduled |
 //! | `SUSPENDED` | The actor awaits a future and has no owner; messages do not schedule it |
 //! | `DEAD` | The mailbox is permanently closed |
 //!
@@ -38,7 +38,7 @@ use crate::base::sync::{AtomicUsize, Ordering};
 compile_error!("akt needs a 64-bit target: a mailbox keeps a count in the high bits of an address");
 
 pub(super) const OPEN: usize = 1;
-pub(super) const NUDGE: usize = 2;
+pub(super) const NOTIFIED: usize = 2;
 pub(super) const SUSPENDED: usize = 4;
 pub(super) const DEAD: usize = 8;
 pub(super) const FLAGS: usize = 15;
@@ -116,9 +116,9 @@ impl AtomicState {
     ///
     /// The caller's earlier writes are visible to the owner after [`AtomicState::begin`].
     #[must_use = "the actor never runs unless the caller schedules it when required"]
-    pub(crate) fn nudge(&self) -> bool {
-        let before = Word(self.word.fetch_or(NUDGE, Ordering::AcqRel));
-        !before.has(OPEN | NUDGE | DEAD)
+    pub(crate) fn notify(&self) -> bool {
+        let before = Word(self.word.fetch_or(NOTIFIED, Ordering::AcqRel));
+        !before.has(OPEN | NOTIFIED | DEAD)
     }
 
     /// Whether the actor is idle with an empty mailbox: a hint, except for its owner.
@@ -138,12 +138,12 @@ impl AtomicState {
         Word(self.word.load(Ordering::Acquire)).has(DEAD)
     }
 
-    /// Begins a turn by taking ownership. Clears `NUDGE` and `SUSPENDED`, and returns `true` if
+    /// Begins a turn by taking ownership. Clears `NOTIFIED` and `SUSPENDED`, and returns `true` if
     /// either was set.
     #[inline]
     pub(crate) fn begin(&self) -> bool {
         let mut word = self.word.load(Ordering::Acquire);
-        if !Word(word).has(NUDGE | SUSPENDED) {
+        if !Word(word).has(NOTIFIED | SUSPENDED) {
             debug_assert!(
                 Word(word).has(OPEN),
                 "a turn begins on an actor that is scheduled"
@@ -151,7 +151,7 @@ impl AtomicState {
             return false;
         }
         loop {
-            let next = (word | OPEN) & !(NUDGE | SUSPENDED);
+            let next = (word | OPEN) & !(NOTIFIED | SUSPENDED);
             match self
                 .word
                 .compare_exchange_weak(word, next, Ordering::AcqRel, Ordering::Acquire)
@@ -169,7 +169,7 @@ impl AtomicState {
     pub(crate) fn suspend(&self) -> bool {
         let mut word = self.word.load(Ordering::Acquire);
         loop {
-            if Word(word).has(NUDGE) {
+            if Word(word).has(NOTIFIED) {
                 return false;
             }
             let next = (word & !OPEN) | SUSPENDED;

@@ -17,7 +17,7 @@ use crate::remote::proto::association::Bounds;
 use crate::remote::proto::compression::Compression;
 use crate::remote::proto::handshake::{FEATURES, Hello, Terms, VERSIONS, format_id};
 use crate::remote::quic::endpoint::{QuicEndpoint, Transport};
-use crate::remote::refs::actor::Door;
+use crate::remote::refs::actor::CoreExtension;
 use crate::remote::{Identity, NodeId, Remote, RemoteError, dns};
 use crate::system::{ActorSystem, Phase};
 
@@ -310,7 +310,7 @@ impl RemoteBuilder {
 /// Registers a started node with its system, and starts its built-in services.
 fn attach(remote: &Remote, system: &ActorSystem) {
     // If a system has several nodes, the last one started deserializes references.
-    system.insert_extension(Arc::new(Door(Arc::downgrade(&remote.core))));
+    system.insert_extension(Arc::new(CoreExtension(Arc::downgrade(&remote.core))));
     system.expose(&remote.core, Core::snapshot);
     remote.serve_operations();
     remote.serve_probes();

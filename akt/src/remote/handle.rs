@@ -213,7 +213,7 @@ impl Remote {
 
     /// Retries `send` whenever the queue to that node has capacity.
     #[cfg(feature = "cluster")]
-    pub(crate) async fn when_room<P>(
+    pub(crate) async fn with_backpressure<P>(
         &self,
         to: SocketAddr,
         target: Target<'_>,
@@ -222,7 +222,7 @@ impl Remote {
     ) -> Result<(), Unsent<P>> {
         self.core
             .peer(to)
-            .when_room(target.lane_key(), message, send)
+            .with_backpressure(target.lane_key(), message, send)
             .await
     }
 

@@ -12,7 +12,7 @@ use tokio::sync::Notify;
 
 use crate::actor::cell::Observation;
 use crate::actor::cell::services::{
-    Alarm, AnyActivationSlot, RootFailurePolicy, Services, Tally, Tenant,
+    AnyActivationSlot, HomeServices, RootFailurePolicy, Services, Tally, TimerEvent,
 };
 use crate::actor::meter::{Measure, Meter};
 use crate::actor::{ActorPath, AnyRef, DeadLetter, Declared, Lifecycle, StopKind};
@@ -20,7 +20,7 @@ use crate::base::panic::contain;
 use crate::base::rng::Rng;
 use crate::base::time::{Instant, WallClock};
 use crate::dispatch::task::{self, TaskHandle};
-use crate::dispatch::{AlarmId, Alarms, Dispatcher, Fairness, Home, Owner};
+use crate::dispatch::{Dispatcher, Fairness, Home, Owner, TimerId, TimerService};
 use crate::supervision::Supervision;
 use crate::system::bounds::Bounds;
 use crate::system::builder::Settings;
@@ -42,7 +42,7 @@ pub(super) struct Core {
     /// The tokio runtime that the system was started on.
     pub(super) runtime: task::Handle,
     pub(super) dispatcher: Dispatcher,
-    pub(super) alarms: Alarms<Alarm>,
+    pub(super) timers: TimerService<TimerEvent>,
     pub(super) schedules: Schedules,
     pub(super) roots: RootActors,
     pub(super) tallies: Tallies,
@@ -53,7 +53,7 @@ pub(super) struct Core {
     pub(super) empty: Notify,
     pub(super) names: Names,
     wire_names: WireNames,
-    pub(super) office: DeadLetterSink,
+    pub(super) dead_letter_sink: DeadLetterSink,
     pub(super) extensions: Extensions,
     pub(super) events: EventStream,
     lifecycle: Publisher<Lifecycle>,
@@ -82,7 +82,7 @@ impl Core {
         let events = EventStream::new(runtime.clone());
         Arc::new_cyclic(|me: &Weak<Self>| Self {
             name,
-            alarms: Alarms::new(&runtime),
+            timers: TimerService::new(&runtime),
             schedules: Schedules::new(wall(settings.wall_start), settings.bounds.schedules),
             dispatcher: match settings.order() {
                 Some(order) if workers == 1 => {
@@ -100,7 +100,11 @@ impl Core {
             empty: Notify::new(),
             names: Names::default(),
             wire_names: WireNames::default(),
-            office: DeadLetterSink::new(settings.dead_letter_log, &events, runtime.clone()),
+            dead_letter_sink: DeadLetterSink::new(
+                settings.dead_letter_log,
+                &events,
+                runtime.clone(),
+            ),
             runtime,
             extensions: Extensions::default(),
             lifecycle: events.publisher(),
@@ -125,7 +129,7 @@ impl Core {
         known.upgrade().unwrap_or_else(|| {
             let services: Arc<dyn Services> = Arc::<Self>::clone(self);
             let dispatcher = self.dispatcher.handle().clone();
-            let home = Tenant::home(dispatcher, self.fairness, None, services);
+            let home = HomeServices::home(dispatcher, self.fairness, None, services);
             *known = Arc::downgrade(&home);
             home
         })
@@ -182,7 +186,7 @@ impl Services for Core {
         if let Some(meter) = self.metering.meter() {
             meter.count(Measure::DeadLetter, letter.reason.label(), 1);
         }
-        self.office.post(letter);
+        self.dead_letter_sink.post(letter);
     }
 
     fn tally(&self, uid: u64, what: Tally) {
@@ -225,18 +229,18 @@ impl Services for Core {
         self.names.publish(path, actor);
     }
 
-    fn reside(
+    fn register_slot(
         &self,
         path: &ActorPath,
         uid: u64,
         activation_slot: Arc<dyn AnyActivationSlot>,
         active: Option<AnyRef>,
     ) {
-        self.names.reside(path, uid, activation_slot, active);
+        self.names.register_slot(path, uid, activation_slot, active);
     }
 
-    fn lodge(&self, path: &ActorPath, uid: u64, active: Option<AnyRef>) {
-        self.names.lodge(path, uid, active);
+    fn set_activation(&self, path: &ActorPath, uid: u64, active: Option<AnyRef>) {
+        self.names.set_activation(path, uid, active);
     }
 
     fn release(&self, path: &ActorPath, uid: u64) {
@@ -253,12 +257,12 @@ impl Services for Core {
         }
     }
 
-    fn set_alarm(&self, due: Instant, alarm: Alarm) -> AlarmId {
-        self.alarms.set(due, alarm)
+    fn set_timer_event(&self, due: Instant, alarm: TimerEvent) -> TimerId {
+        self.timers.set(due, alarm)
     }
 
-    fn cancel_alarm(&self, id: AlarmId) -> bool {
-        let Some(alarm) = self.alarms.cancel(id) else {
+    fn cancel_timer_event(&self, id: TimerId) -> bool {
+        let Some(alarm) = self.timers.cancel(id) else {
             return false;
         };
         // The timer may own user values whose `Drop` panics.

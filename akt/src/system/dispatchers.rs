@@ -7,7 +7,7 @@ use std::{fmt, io};
 
 use parking_lot::Mutex;
 
-use crate::actor::cell::services::{Services, Tenant};
+use crate::actor::cell::services::{HomeServices, Services};
 use crate::actor::{ActorPath, AnyRef};
 use crate::base::limits::WORKERS_MAX;
 use crate::dispatch::{Dispatcher, Fairness, Home, Owner, Pinned, task};
@@ -160,7 +160,7 @@ impl Dispatchers {
         if let Some(home) = named.home.upgrade() {
             return Some(home);
         }
-        let home = Tenant::home(
+        let home = HomeServices::home(
             named.dispatcher.handle().clone(),
             named.fairness,
             None,
@@ -181,7 +181,7 @@ pub(super) fn pinned(
     let thread = Dispatcher::start_threads("akt-pinned", 1, around.fairness.slice, runtime, owner)?;
     let (handle, fairness) = (thread.handle().clone(), around.fairness);
     let pinned = Some(Pinned { thread, around });
-    Ok(Tenant::home(handle, fairness, pinned, services))
+    Ok(HomeServices::home(handle, fairness, pinned, services))
 }
 
 impl Core {

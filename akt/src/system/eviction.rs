@@ -9,7 +9,7 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use crate::actor::AnyRef;
-use crate::actor::cell::services::{Alarm, Services};
+use crate::actor::cell::services::{Services, TimerEvent};
 use crate::base::limits::{EVICTION_EVERY, EVICTION_FRACTION};
 use crate::base::time;
 use crate::dispatch::task;
@@ -217,7 +217,7 @@ impl Sweeper {
                 drop(task::spawn_on(&runtime, self.sweep()));
             }
         };
-        core.set_alarm(due, Alarm::Job(Box::new(job)));
+        core.set_timer_event(due, TimerEvent::Job(Box::new(job)));
     }
 
     async fn sweep(mut self) {

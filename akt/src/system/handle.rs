@@ -178,7 +178,7 @@ impl ActorSystem {
     /// Returns the total number of dead letters so far.
     #[must_use]
     pub fn dead_letter_count(&self) -> u64 {
-        self.core.office.total()
+        self.core.dead_letter_sink.total()
     }
 
     /// Returns the live top-level actors.

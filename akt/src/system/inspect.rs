@@ -36,14 +36,14 @@ struct Shard {
 /// The lifecycle counters of one system.
 pub(super) struct Tallies {
     shards: [Shard; SHARDS],
-    born: Instant,
+    started_at: Instant,
 }
 
 impl Tallies {
     pub(super) fn new() -> Self {
         Self {
             shards: Default::default(),
-            born: time::now(),
+            started_at: time::now(),
         }
     }
 
@@ -308,8 +308,8 @@ impl ActorSystem {
             restarts: tallies.sum(|shard| &shard.restarts),
             failures: tallies.sum(|shard| &shard.failures),
             dead_letters: self.dead_letter_count(),
-            alarms: self.core.alarms.pending(),
-            uptime: time::now().saturating_duration_since(tallies.born),
+            alarms: self.core.timers.pending(),
+            uptime: time::now().saturating_duration_since(tallies.started_at),
         }
     }
 

@@ -6,7 +6,7 @@ use std::sync::{Arc, OnceLock, Weak};
 
 use parking_lot::Mutex;
 
-use crate::actor::cell::services::Tenant;
+use crate::actor::cell::services::HomeServices;
 use crate::actor::meter::{Measure, Meter};
 use crate::base::time::{self, Instant};
 use crate::dispatch::Home;
@@ -31,7 +31,7 @@ impl Metering {
         homes.retain(|home| home.strong_count() > 0);
         homes.push(Arc::downgrade(home));
         if self.meter().is_some() {
-            Tenant::inspect_messages(home);
+            HomeServices::inspect_messages(home);
         }
     }
 }
@@ -68,7 +68,7 @@ impl ActorSystem {
         metering.meter.get_or_init(Meter::new);
         let homes = metering.homes.lock().clone();
         for home in homes.iter().filter_map(Weak::upgrade) {
-            Tenant::inspect_messages(&home);
+            HomeServices::inspect_messages(&home);
         }
     }
 

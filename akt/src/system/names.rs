@@ -118,7 +118,7 @@ impl Names {
     }
 
     /// Registers an activation slot under the name that `uid` reserved.
-    pub(super) fn reside(
+    pub(super) fn register_slot(
         &self,
         path: &ActorPath,
         uid: u64,
@@ -139,7 +139,7 @@ impl Names {
     }
 
     /// Updates the current activation of a reactivatable actor.
-    pub(super) fn lodge(&self, path: &ActorPath, uid: u64, active: Option<AnyRef>) {
+    pub(super) fn set_activation(&self, path: &ActorPath, uid: u64, active: Option<AnyRef>) {
         let before = match self.all.get_mut(path).as_deref_mut() {
             Some(Name::SlotEntry(resident)) if resident.uid == uid => {
                 mem::replace(&mut resident.active, active)

@@ -14,7 +14,7 @@ use crate::base::rng::{Given, Rng};
 use crate::base::time;
 use crate::system::{ActorSystem, ActorSystemBuilder};
 use crate::testkit::events::Events;
-use crate::testkit::idle::IdleBell;
+use crate::testkit::idle::IdleSignal;
 use crate::testkit::inbox::Inbox;
 use crate::testkit::kit::{Shared, TestKit};
 use crate::testkit::logs::{Capture, Line};
@@ -184,7 +184,7 @@ impl TestKitBuilder {
 
     fn run_seeded<R>(&self, seed: u64, test: impl AsyncFnOnce(TestKit) -> R) -> R {
         let _given = Given::seed(seed);
-        let idle = Arc::new(IdleBell::default());
+        let idle = Arc::new(IdleSignal::default());
         let runtime = self.runtime(&idle);
         let (capture, logs) = self.capture_logs.then(Capture::new).unzip();
         let _captured = capture.map(tracing::subscriber::set_default);
@@ -201,12 +201,12 @@ impl TestKitBuilder {
     }
 
     #[allow(clippy::panic, reason = "this is how a test fails")]
-    fn runtime(&self, idle: &Arc<IdleBell>) -> Runtime {
+    fn runtime(&self, idle: &Arc<IdleSignal>) -> Runtime {
         let idle = Arc::clone(idle);
         let runtime: io::Result<Runtime> = Builder::new_current_thread()
             .enable_all()
             .start_paused(!self.real_time)
-            .on_thread_park(move || idle.ring())
+            .on_thread_park(move || idle.fire())
             .build();
         match runtime {
             Ok(runtime) => runtime,
@@ -218,7 +218,7 @@ impl TestKitBuilder {
     async fn run_inside<R>(
         &self,
         seed: u64,
-        idle: Arc<IdleBell>,
+        idle: Arc<IdleSignal>,
         logs: Option<Arc<Inbox<Line>>>,
         test: impl AsyncFnOnce(TestKit) -> R,
     ) -> R {

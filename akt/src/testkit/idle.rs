@@ -10,21 +10,21 @@ use parking_lot::Mutex;
 
 /// Notifies waiters when the runtime becomes idle.
 #[derive(Debug, Default)]
-pub(super) struct IdleBell(Mutex<State>);
+pub(super) struct IdleSignal(Mutex<State>);
 
 #[derive(Debug, Default)]
 struct State {
     /// The number of times the runtime has become idle.
-    rung: u64,
+    fired: u64,
     waiting: Vec<Waker>,
 }
 
-impl IdleBell {
+impl IdleSignal {
     /// Signals that no task is runnable.
-    pub(super) fn ring(&self) {
+    pub(super) fn fire(&self) {
         let waiting = {
             let mut state = self.0.lock();
-            state.rung += 1;
+            state.fired += 1;
             std::mem::take(&mut state.waiting)
         };
         waiting.into_iter().for_each(Waker::wake);
@@ -34,15 +34,15 @@ impl IdleBell {
     pub(super) async fn settled(&self) {
         // The first wakeup lets the runtime process its timers. Those that are due may wake other
         // tasks, so wait again. Any timers those tasks set are in the future or have already fired.
-        self.rung().await;
-        self.rung().await;
+        self.fired().await;
+        self.fired().await;
     }
 
-    async fn rung(&self) {
-        let before = self.0.lock().rung;
+    async fn fired(&self) {
+        let before = self.0.lock().fired;
         poll_fn(|cx| {
             let mut state = self.0.lock();
-            if state.rung > before {
+            if state.fired > before {
                 return Poll::Ready(());
             }
             state.waiting.push(cx.waker().clone());

@@ -9,7 +9,7 @@ use crate::base::time::{self, Instant};
 use crate::system::ActorSystem;
 use crate::testkit::builder::TestKitBuilder;
 use crate::testkit::events::Events;
-use crate::testkit::idle::IdleBell;
+use crate::testkit::idle::IdleSignal;
 use crate::testkit::inbox::Inbox;
 use crate::testkit::logs::Line;
 use crate::testkit::watchdog::Horizon;
@@ -26,7 +26,7 @@ pub(super) struct Shared {
     pub(super) seed: u64,
     pub(super) manual_stepping: bool,
     pub(super) expect_timeout: Duration,
-    pub(super) idle: Arc<IdleBell>,
+    pub(super) idle: Arc<IdleSignal>,
     /// `None` in real time.
     pub(super) horizon: Option<Horizon>,
     pub(super) origin: Instant,

@@ -59,15 +59,15 @@ impl<M: fmt::Debug> Item<M> {
 /// ```
 pub struct Probe<M: Send + 'static> {
     kit: TestKit,
-    life: Arc<Life<M>>,
+    life: Arc<StopOnDrop<M>>,
     inbox: Arc<Inbox<Item<M>>>,
     expect_timeout: Duration,
 }
 
 /// Stops the probe's actor on drop.
-struct Life<M: Send + 'static>(ActorRef<ProbeProtocol<M>>);
+struct StopOnDrop<M: Send + 'static>(ActorRef<ProbeProtocol<M>>);
 
-impl<M: Send + 'static> Drop for Life<M> {
+impl<M: Send + 'static> Drop for StopOnDrop<M> {
     fn drop(&mut self) {
         self.0.stop();
     }
@@ -106,7 +106,7 @@ impl<M: fmt::Debug + Send + 'static> Probe<M> {
         match started {
             Ok(reference) => Self {
                 kit: kit.clone(),
-                life: Arc::new(Life(reference.into_inner())),
+                life: Arc::new(StopOnDrop(reference.into_inner())),
                 inbox,
                 expect_timeout: kit.expect_timeout(),
             },

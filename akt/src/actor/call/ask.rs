@@ -147,11 +147,11 @@ impl<'a, P: Protocol + Send, T: Send + 'static, E: Send + 'static> Call<'a, P, T
         // An actor run inline would inherit the caller's message context.
         if const { P::INLINE } && self.message.is_inline() && !is_set() {
             let target = self.target;
-            let (mut ask, lent) = dispatch::lend(|| self.ask_within(false));
-            match lent {
-                Some(lent) if target.is_taken_by(lent) => ask.lent = Some(lent),
+            let (mut ask, ticket) = dispatch::send_with_ticket(|| self.ask_within(false));
+            match ticket {
+                Some(ticket) if target.is_taken_by(ticket) => ask.ticket = Some(ticket),
                 // The caller must not run any other actor that the delivery scheduled.
-                Some(lent) => dispatch::let_go(lent),
+                Some(ticket) => dispatch::release_ticket(ticket),
                 None => {}
             }
             return ask;
@@ -168,10 +168,10 @@ impl<'a, P: Protocol + Send, T: Send + 'static, E: Send + 'static> Call<'a, P, T
         }
         let mut ask = Ask {
             receiver,
-            lent: None,
+            ticket: None,
             target: None,
             waiter: None,
-            rare: None,
+            extras: None,
         };
         let inside = current::is_inside();
         let mut reentrant = false;
@@ -188,7 +188,7 @@ impl<'a, P: Protocol + Send, T: Send + 'static, E: Send + 'static> Call<'a, P, T
             return ask;
         }
         if let Err(unsent) = self.target.deliver(self.message) {
-            ask.rare().sending = Sending::failed(self.target, unsent);
+            ask.extras().sending = Sending::failed(self.target, unsent);
         }
         if inside {
             ask.made_inside(self.target, reentrant);
@@ -289,22 +289,22 @@ impl Sending {
 pub struct Ask<T, E = Infallible> {
     receiver: Receiver<T, E>,
     /// The actor that the first poll may run inline.
-    lent: Option<InlineTicket>,
+    ticket: Option<InlineTicket>,
     /// The target of an actor's ask, kept until the ask has to wait.
     target: Option<AnyRef>,
     /// Set once an actor's ask has to wait.
     waiter: Option<Arc<Waiter>>,
-    rare: Option<Box<AskExtras>>,
+    extras: Option<Box<AskExtras>>,
 }
 
 /// Runs the ticket's actor on this stack, or else hands it to the workers.
-fn run_inline(lent: InlineTicket, cx: &Context<'_>) {
+fn run_inline(ticket: InlineTicket, cx: &Context<'_>) {
     let poller = current::poller(cx.waker());
     // The budget makes a caller that asks in a loop yield now and then.
     if poller != Poller::Other && !is_set() && dispatch::consume_budget() {
-        dispatch::help(lent, (poller == Poller::Outsider).then(|| cx.waker()));
+        dispatch::help(ticket, (poller == Poller::Outsider).then(|| cx.waker()));
     } else {
-        dispatch::let_go(lent);
+        dispatch::release_ticket(ticket);
     }
 }
 
@@ -314,13 +314,13 @@ impl<T, E> Future for Ask<T, E> {
     #[inline]
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
         // An actor that has replied may already be reserved for inline execution by another caller.
-        if let Some(lent) = self.lent.take()
+        if let Some(ticket) = self.ticket.take()
             && !self.receiver.is_done()
         {
-            run_inline(lent, cx);
+            run_inline(ticket, cx);
         }
-        if self.rare.is_some() || self.waiter.is_some() {
-            return self.poll_rare(cx);
+        if self.extras.is_some() || self.waiter.is_some() {
+            return self.poll_extras(cx);
         }
         let polled = Pin::new(&mut self.receiver).poll(cx);
         if self.target.is_some() {
@@ -361,8 +361,8 @@ impl<T, E> Ask<T, E> {
         poll_fn(|cx| self.poll_sending(cx).map(drop)).await;
     }
 
-    fn rare(&mut self) -> &mut AskExtras {
-        self.rare.get_or_insert_with(|| {
+    fn extras(&mut self) -> &mut AskExtras {
+        self.extras.get_or_insert_with(|| {
             Box::new(AskExtras {
                 sending: Sending::Done,
                 reentrant: false,
@@ -375,9 +375,9 @@ impl<T, E> Ask<T, E> {
     /// Sets the timeout, unless an earlier one is set.
     fn ends_after(&mut self, left: Duration) {
         let end = time::later(time::now(), left);
-        let rare = self.rare();
-        if rare.limit.as_ref().is_none_or(|before| end < before.at()) {
-            rare.limit = Some(Deadline::new(end));
+        let extras = self.extras();
+        if extras.limit.as_ref().is_none_or(|before| end < before.at()) {
+            extras.limit = Some(Deadline::new(end));
         }
     }
 
@@ -393,7 +393,7 @@ impl<T, E> Ask<T, E> {
     #[cold]
     fn gate(&mut self, send: DeferredSend, reentrant: bool) {
         self.inherit_deadline();
-        let extras = self.rare();
+        let extras = self.extras();
         extras.sending = Sending::Gated(deliver_after(Ticket::previous(), send));
         extras.reentrant = reentrant;
     }
@@ -410,13 +410,13 @@ impl<T, E> Ask<T, E> {
             }
             self.target = target.taker();
             if reentrant && self.target.is_some() {
-                self.rare().reentrant = true;
+                self.extras().reentrant = true;
             }
         }
     }
 
     #[inline(never)]
-    fn poll_rare(&mut self, cx: &mut Context<'_>) -> Poll<Result<T, AskError<E>>> {
+    fn poll_extras(&mut self, cx: &mut Context<'_>) -> Poll<Result<T, AskError<E>>> {
         if let Poll::Ready(Err(fault)) = self.poll_sending(cx) {
             return Poll::Ready(Err(fault.widen()));
         }
@@ -427,7 +427,7 @@ impl<T, E> Ask<T, E> {
         #[cfg(not(akt_shuttle))]
         if let Some(AskExtras {
             limit: Some(limit), ..
-        }) = self.rare.as_deref_mut()
+        }) = self.extras.as_deref_mut()
         {
             limit.recycle();
         }
@@ -462,9 +462,9 @@ impl<T, E> Ask<T, E> {
                 dispatch::leave_next();
             }
             // A message that waits for capacity is not queued yet, whatever its handler's options.
-            let (is_there, reentrant) = self.rare.as_ref().map_or((true, false), |rare| {
-                let is_there = !matches!(rare.sending, Sending::Waiting(_));
-                (is_there, is_there && rare.reentrant)
+            let (is_there, reentrant) = self.extras.as_ref().map_or((true, false), |extras| {
+                let is_there = !matches!(extras.sending, Sending::Waiting(_));
+                (is_there, is_there && extras.reentrant)
             });
             let waiter = Waiter::new(cx.waker());
             self.waiter = Some(Arc::clone(&waiter));
@@ -488,7 +488,11 @@ impl<T, E> Ask<T, E> {
                 return polled;
             }
         }
-        match self.rare.as_mut().and_then(|rare| rare.limit.as_mut()) {
+        match self
+            .extras
+            .as_mut()
+            .and_then(|extras| extras.limit.as_mut())
+        {
             Some(limit) => {
                 ready!(limit.poll(cx));
                 self.give_up();
@@ -508,24 +512,24 @@ impl<T, E> Ask<T, E> {
     /// Removes the wait-for edge on completion, because the future may be retained.
     fn forget(&mut self) {
         self.waiter = None;
-        self.rare = None;
+        self.extras = None;
     }
 
     #[inline(never)]
     fn sent_to_slot(&mut self, slot: Arc<dyn Activations>, reentrant: bool) {
-        let extras = self.rare();
+        let extras = self.extras();
         (extras.slot, extras.reentrant) = (Some(slot), reentrant);
     }
 
     fn take_callee(&mut self) -> Option<Callee> {
         match self.target.take() {
             Some(actor) => Some(Callee::Actor(actor)),
-            None => Some(Callee::Slot(self.rare.as_mut()?.slot.take()?)),
+            None => Some(Callee::Slot(self.extras.as_mut()?.slot.take()?)),
         }
     }
 
     fn poll_sending(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), AskFault>> {
-        let Some(AskExtras { sending, slot, .. }) = self.rare.as_deref_mut() else {
+        let Some(AskExtras { sending, slot, .. }) = self.extras.as_deref_mut() else {
             return Poll::Ready(Ok(()));
         };
         let was_gated = matches!(sending, Sending::Gated(_));

@@ -31,11 +31,11 @@ use crate::actor::reply::{refused, unhandled};
 impl Turn {
     /// Handles a message that cannot take the fast path.
     #[inline(never)]
-    pub(super) fn special(&mut self, message: &mut dyn AnyMessage, room: Option<u64>) {
+    pub(super) fn special(&mut self, message: &mut dyn AnyMessage, permit: Option<u64>) {
         if message.signal().is_some() {
             self.tell(message, Origin::default());
         } else {
-            self.deliver(message, Origin::mailbox(room));
+            self.deliver(message, Origin::mailbox(permit));
         }
     }
 
@@ -63,7 +63,7 @@ impl Turn {
     }
 
     /// Delivers a deferred message, unless it is a tick of a canceled timer.
-    pub(super) fn deliver_kept(&mut self, kept: Deferred) {
+    pub(super) fn deliver_deferred(&mut self, kept: Deferred) {
         let Deferred {
             mut message,
             origin,
@@ -80,7 +80,7 @@ impl Turn {
     /// Handles a message, or defers or rejects it.
     fn deliver(&mut self, message: &mut dyn AnyMessage, origin: Origin) {
         if self.engine().observed && self.is_refused(message) {
-            self.give_room(origin.room);
+            self.release_permit(origin.permit);
             // Its caller already has the error.
             return message.discard();
         }
@@ -88,23 +88,23 @@ impl Turn {
             if context.has_expired() {
                 return self.expired(message, &origin);
             }
-            self.rare().context = Some(context);
+            self.extras().context = Some(context);
             self.engine().carries = true;
         }
         if self.vtable().has_options {
             let Some(options) = self.options_of(message) else {
-                self.give_room(origin.room);
+                self.release_permit(origin.permit);
                 return self.drop_context();
             };
             if !self.admits(options, origin.place) || self.is_late(options, origin.place) {
-                if let Some(context) = self.rare().context.take() {
+                if let Some(context) = self.extras().context.take() {
                     message.set_context(Box::new(context));
                 }
                 self.drop_context();
-                return self.put_aside(message.boxed(), options, origin);
+                return self.defer_message(message.boxed(), options, origin);
             }
         }
-        self.give_room(origin.room);
+        self.release_permit(origin.permit);
         if origin.timer != 0 {
             self.tick_begins(origin.timer);
         }
@@ -134,14 +134,16 @@ impl Turn {
         if !self.engine().carries {
             return None;
         }
-        let context = self.rare_if_any().and_then(|rare| rare.context.clone());
+        let context = self
+            .extras_if_any()
+            .and_then(|extras| extras.context.clone());
         Some(Scope::enter(context.map(MessageContext::handed_on)))
     }
 
     /// Dead-letters a message whose deadline has passed.
     #[cold]
     fn expired(&mut self, message: &mut dyn AnyMessage, origin: &Origin) {
-        self.give_room(origin.room);
+        self.release_permit(origin.permit);
         let method = message.method();
         refused(AskFault::Timeout, || message.clear());
         let base = self.base();
@@ -152,7 +154,7 @@ impl Turn {
     /// Clears the current message's context.
     pub(super) fn drop_context(&mut self) {
         if std::mem::take(&mut self.engine().carries) {
-            self.rare().context = None;
+            self.extras().context = None;
         }
     }
 

@@ -40,7 +40,7 @@ pub(super) struct Session {
 impl<A> Ctx<A> {
     #[cfg(feature = "persistence")]
     pub(crate) fn gate(&mut self) -> Option<Arc<dyn Gate>> {
-        Some(Arc::clone(&self.rare_of_cell().1.session.as_ref()?.gate))
+        Some(Arc::clone(&self.extras_of_cell().1.session.as_ref()?.gate))
     }
 }
 
@@ -52,7 +52,7 @@ pub(super) fn recover<'a>(
 ) -> Step<'a> {
     let (actor, ctx) = parts.untyped();
     let me = AnyRef::borrow(ctx.base_ptr());
-    let session = &mut ctx.rare_of_cell().1.session;
+    let session = &mut ctx.extras_of_cell().1.session;
     let gate = match (durability.open)(me, session.take().map(|previous| previous.gate)) {
         Ok(gate) => gate,
         Err(error) => return slot.done(Err(error.into())),
@@ -69,7 +69,7 @@ pub(super) fn recover<'a>(
 
 impl Turn {
     fn session(&mut self) -> Option<&mut Session> {
-        self.rare_if_any()?.session.as_deref_mut()
+        self.extras_if_any()?.session.as_deref_mut()
     }
 
     fn gate(&mut self) -> Option<Arc<dyn Gate>> {
@@ -252,7 +252,7 @@ impl Turn {
             log::error(&self.base().path(), Some(&error), "durable actor stopped");
         }
         self.attach();
-        if let Some(handoff) = &mut self.rare().handoff {
+        if let Some(handoff) = &mut self.extras().handoff {
             handoff.not_loaded(&error);
         }
         self.fail_for_good(&Failure::Start(Arc::new(error)).into());

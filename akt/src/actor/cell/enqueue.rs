@@ -25,7 +25,7 @@ use crate::actor::mailbox::locked::{LockedMailbox, Offered};
 use crate::actor::mailbox::policy::MailboxPolicy;
 use crate::actor::message::Signal;
 use crate::actor::refs::any::Counted;
-use crate::actor::remoting::loopback::Travelled;
+use crate::actor::remoting::loopback::RoundTripResult;
 use crate::actor::remoting::transport::{InboundCall, WhenFull};
 use crate::actor::reply::refused;
 use crate::queue::Push;
@@ -201,10 +201,10 @@ impl Counted {
         bound: &MailboxPolicy,
         message: &mut dyn AnyMessage,
     ) -> Result<bool, SendFault> {
-        match bound.travel().map(|travel| travel(message)) {
-            None | Some(Travelled::Here(())) => Ok(true),
-            Some(Travelled::NotSent(unsent)) => Err(unsent.fault),
-            Some(Travelled::Lost(method)) => {
+        match bound.round_trip().map(|round_trip| round_trip(message)) {
+            None | Some(RoundTripResult::Here(())) => Ok(true),
+            Some(RoundTripResult::NotSent(unsent)) => Err(unsent.fault),
+            Some(RoundTripResult::Lost(method)) => {
                 self.base().undecodable(method);
                 Ok(false)
             }

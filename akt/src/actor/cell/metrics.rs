@@ -18,7 +18,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use super::Base;
 use super::message::AnyMessage;
 use crate::actor::cell::observation::{Handling, InSpan, Running};
-use crate::actor::cell::services::Tenant;
+use crate::actor::cell::services::HomeServices;
 use crate::actor::cell::turn::Turn;
 use crate::actor::meter::Measure;
 use crate::actor::metrics::{ActorStats, MetricsLevel};
@@ -34,15 +34,15 @@ impl Base {
     pub(super) fn set_stashed(&self, messages: usize) {
         if messages > 0 {
             let messages = u32::try_from(messages).unwrap_or(u32::MAX);
-            self.cold.made().stashed.store(messages, Relaxed);
-        } else if let Some(cold) = self.cold.get() {
-            cold.stashed.store(0, Relaxed);
+            self.shared_extras.made().stashed.store(messages, Relaxed);
+        } else if let Some(shared_extras) = self.shared_extras.get() {
+            shared_extras.stashed.store(0, Relaxed);
         }
     }
 
     pub(crate) fn stashed(&self) -> usize {
-        self.cold.get().map_or(0, |cold| {
-            usize::try_from(cold.stashed.load(Relaxed)).unwrap_or(usize::MAX)
+        self.shared_extras.get().map_or(0, |shared_extras| {
+            usize::try_from(shared_extras.stashed.load(Relaxed)).unwrap_or(usize::MAX)
         })
     }
 
@@ -56,16 +56,16 @@ impl Base {
 
     /// Returns `true` if metrics or spans need every message of this actor.
     pub(super) fn is_instrumented(&self) -> bool {
-        Tenant::observing(self.home()).1.inspects || self.clocked().is_some()
+        HomeServices::observing(self.home()).1.inspects || self.clocked().is_some()
     }
 
     /// Publishes the number of deferred messages.
     pub(super) fn set_inside(&self, messages: usize) {
         if messages > 0 {
             let messages = u32::try_from(messages).unwrap_or(u32::MAX);
-            self.cold.made().inside.store(messages, Relaxed);
-        } else if let Some(cold) = self.cold.get() {
-            cold.inside.store(0, Relaxed);
+            self.shared_extras.made().inside.store(messages, Relaxed);
+        } else if let Some(shared_extras) = self.shared_extras.get() {
+            shared_extras.inside.store(0, Relaxed);
         }
     }
 
@@ -78,9 +78,9 @@ impl Base {
         // SAFETY: guaranteed by the caller.
         let shared = unsafe { base.as_ref() };
         let inside = shared
-            .cold
+            .shared_extras
             .get()
-            .map_or(0, |cold| cold.inside.load(Relaxed));
+            .map_or(0, |shared_extras| shared_extras.inside.load(Relaxed));
         let waiting = match shared.bound.as_ref().and_then(|bound| bound.side()) {
             Some(side) => side.len(),
             // SAFETY: guaranteed by the caller.
@@ -98,9 +98,9 @@ impl Base {
         // SAFETY: guaranteed by the caller.
         let shared = unsafe { base.as_ref() };
         let vtable = shared.vtable();
-        let cold = shared.cold.get();
+        let shared_extras = shared.shared_extras.get();
         let now = time::now();
-        let born = cold.and_then(|cold| cold.born);
+        let spawned_at = shared_extras.and_then(|shared_extras| shared_extras.spawned_at);
         ActorStats {
             processed: shared.processed(),
             restarts: shared.restarts(),
@@ -111,7 +111,7 @@ impl Base {
             children: shared.child_count(),
             state: (vtable.state_name)(shared.state.load(Relaxed)),
             suspended: shared.is_suspended(),
-            uptime: born.map(|born| born.until(now)),
+            uptime: spawned_at.map(|spawned_at| spawned_at.until(now)),
             timing: shared.clocked().map(|clocked| Box::new(clocked.read(now))),
         }
     }
@@ -164,7 +164,7 @@ impl Turn {
     }
 
     pub(super) fn observer(&mut self) -> Option<&mut Observer> {
-        self.rare_if_any()?.observer.as_deref_mut()
+        self.extras_if_any()?.observer.as_deref_mut()
     }
 
     /// Counts a message, and starts its timing and span.
@@ -179,8 +179,8 @@ impl Turn {
         if self.pending().is_none() {
             return handling.finish(self.base());
         }
-        let owns_extras = self.rare_if_any().is_none();
-        let observer = self.rare().observer.get_or_insert_default();
+        let owns_extras = self.extras_if_any().is_none();
+        let observer = self.extras().observer.get_or_insert_default();
         (observer.pending, observer.owns_extras) = (Some(handling), owns_extras);
         self.engine().observes();
     }

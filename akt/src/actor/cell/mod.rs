@@ -26,7 +26,7 @@
 //!   count once. A live actor also holds a reference to itself until the end of its last turn, so a
 //!   claim never outlives its cell.
 //! - A parked future borrows the state and the body's `ctx`. Meanwhile the engine accesses only
-//!   `engine`, `pending` and `rare`, through field pointers and never through a reference to the
+//!   `engine`, `pending` and `extras`, through field pointers and never through a reference to the
 //!   whole body.
 //! - The state is initialized exactly while `Engine::has_state` is set. The last turn drops it.
 
@@ -59,7 +59,7 @@ use std::ptr::NonNull;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 
-use crate::actor::cell::services::{Services, Tenant};
+use crate::actor::cell::services::{HomeServices, Services};
 use crate::actor::context::Ctx;
 use crate::actor::event::Lifecycle;
 use crate::actor::mailbox::policy::MailboxPolicy;
@@ -148,7 +148,7 @@ pub(crate) struct Base {
     /// The capacity and policy of a non-default mailbox.
     pub(crate) bound: Option<Arc<MailboxPolicy>>,
     pub(crate) uid: u64,
-    cold: LazyExtras,
+    shared_extras: LazyExtras,
     parent: Option<AnyRef>,
     /// How many messages the actor has taken. Only the owner of a turn writes it.
     processed: AtomicU64,
@@ -195,7 +195,7 @@ struct Body {
     pending: Option<Parked>,
     ctx: Ctx,
     engine: Engine,
-    rare: Option<Box<OwnedExtras>>,
+    extras: Option<Box<OwnedExtras>>,
 }
 
 /// Returns the cell's body. Loom checks here that one owner's access happens after the other's.
@@ -337,8 +337,8 @@ impl Base {
     /// `base` is the start of a cell that lives until this returns.
     pub(crate) unsafe fn wake(base: NonNull<Self>) {
         // SAFETY: guaranteed by the caller.
-        if unsafe { base.as_ref() }.gate.nudge() {
-            // SAFETY: `nudge` granted the right to schedule.
+        if unsafe { base.as_ref() }.gate.notify() {
+            // SAFETY: `notify` granted the right to schedule.
             unsafe { Self::schedule(base) };
         }
     }
@@ -393,7 +393,7 @@ impl Base {
 
     /// The system of the actor.
     pub(crate) fn services(&self) -> &dyn Services {
-        Tenant::of(&self.task.home)
+        HomeServices::of(&self.task.home)
     }
 
     /// Returns the cell's type-erased operations.

@@ -186,10 +186,10 @@ struct Truncated(String);
 
 impl Write for Truncated {
     fn write_str(&mut self, text: &str) -> fmt::Result {
-        let room = TRACE_ARGUMENT_BYTES.saturating_sub(self.0.len());
-        let fitting = (0..=room.min(text.len())).rev();
+        let remaining = TRACE_ARGUMENT_BYTES.saturating_sub(self.0.len());
+        let fitting = (0..=remaining.min(text.len())).rev();
         let part = fitting.filter_map(|end| text.get(..end)).next();
         self.0.push_str(part.unwrap_or_default());
-        (text.len() <= room).then_some(()).ok_or(fmt::Error)
+        (text.len() <= remaining).then_some(()).ok_or(fmt::Error)
     }
 }

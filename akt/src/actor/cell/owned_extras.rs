@@ -10,7 +10,7 @@ use crate::actor::error::SpawnError;
 use crate::actor::reply::Reply;
 use crate::actor::spawn::options::Options;
 use crate::base::time::Instant;
-use crate::dispatch::AlarmId;
+use crate::dispatch::TimerId;
 use crate::queue::Mark;
 use crate::supervision::Budget;
 
@@ -56,7 +56,7 @@ pub(super) struct OwnedExtras {
 /// A scheduled wakeup.
 pub(super) struct Due {
     pub(super) at: Instant,
-    pub(super) alarm: AlarmId,
+    pub(super) timer_id: TimerId,
 }
 
 impl OwnedExtras {

@@ -21,7 +21,7 @@ use crate::actor::spawn::naming::Declared;
 use crate::actor::spawn::options::Options;
 use crate::base::time::Instant;
 use crate::dispatch::task::TaskHandle;
-use crate::dispatch::{AlarmId, Fairness, Handle, Home, Pinned, Ring};
+use crate::dispatch::{Fairness, Fire, Handle, Home, Pinned, TimerId};
 use crate::supervision::Supervision;
 
 /// The type-erased slot that the system keeps for a reactivatable actor.
@@ -112,7 +112,7 @@ pub(crate) trait Handoff: Send {
 }
 
 /// The action to take when a system timer fires.
-pub(crate) enum Alarm {
+pub(crate) enum TimerEvent {
     /// Runs a closure on the system's timer task. It must be quick and must not block.
     ///
     /// A captured system handle or actor reference keeps the system alive, so the scheduler
@@ -136,8 +136,8 @@ pub(crate) enum Alarm {
     },
 }
 
-impl Ring for Alarm {
-    fn ring(self) {
+impl Fire for TimerEvent {
+    fn fire(self) {
         match self {
             Self::Job(job) => job(),
             Self::Wake(actor) => actor.wake(),
@@ -162,14 +162,14 @@ pub enum RootFailurePolicy {
 }
 
 /// This layer's data in a [`Home`]: the system that its actors belong to.
-pub(crate) struct Tenant {
+pub(crate) struct HomeServices {
     services: Arc<dyn Services>,
     /// The fields of the default [`Observation`] for actors.
     metrics: MetricsLevel,
     inspects: AtomicBool,
 }
 
-impl Tenant {
+impl HomeServices {
     /// The home of the actors of `services` that `dispatcher` runs.
     pub(crate) fn home(
         dispatcher: Handle,
@@ -178,7 +178,7 @@ impl Tenant {
         services: Arc<dyn Services>,
     ) -> Arc<Home> {
         let observation = services.observation();
-        let tenant = Box::new(Self {
+        let home_services = Box::new(Self {
             services,
             metrics: observation.metrics,
             inspects: AtomicBool::new(observation.inspects),
@@ -187,7 +187,7 @@ impl Tenant {
             dispatcher,
             fairness,
             pinned,
-            tenant,
+            home_services,
         });
         Self::of(&home).add_home(&home);
         home
@@ -207,19 +207,19 @@ impl Tenant {
     /// Returns the system of `home` and its default instrumentation.
     #[inline]
     pub(crate) fn observing(home: &Home) -> (&dyn Services, Observation) {
-        let tenant = Self::find(home);
+        let home_services = Self::find(home);
         let observation = Observation {
-            metrics: tenant.metrics,
-            inspects: tenant.inspects.load(Ordering::Relaxed),
+            metrics: home_services.metrics,
+            inspects: home_services.inspects.load(Ordering::Relaxed),
         };
-        (&*tenant.services, observation)
+        (&*home_services.services, observation)
     }
 
     #[inline]
     fn find(home: &Home) -> &Self {
-        match home.tenant.downcast_ref::<Self>() {
-            Some(tenant) => tenant,
-            None => unreachable!("invariant: every `Home` is created by `Tenant`"),
+        match home.home_services.downcast_ref::<Self>() {
+            Some(home_services) => home_services,
+            None => unreachable!("invariant: every `Home` is created by `HomeServices`"),
         }
     }
 }
@@ -295,7 +295,7 @@ pub(crate) trait Services: Send + Sync + 'static {
     fn publish(&self, path: &ActorPath, actor: AnyRef);
 
     /// Registers an activation slot, and its activation if any, under the path that `uid` reserved.
-    fn reside(
+    fn register_slot(
         &self,
         path: &ActorPath,
         uid: u64,
@@ -305,8 +305,8 @@ pub(crate) trait Services: Send + Sync + 'static {
         let _ = (path, uid, activation_slot, active);
     }
 
-    /// Sets or clears the activation of a [registered](Self::reside) slot.
-    fn lodge(&self, path: &ActorPath, uid: u64, active: Option<AnyRef>) {
+    /// Sets or clears the activation of a [registered](Self::register_slot) slot.
+    fn set_activation(&self, path: &ActorPath, uid: u64, active: Option<AnyRef>) {
         let _ = (path, uid, active);
     }
 
@@ -320,12 +320,12 @@ pub(crate) trait Services: Send + Sync + 'static {
     /// Removes a terminated top-level actor from the slot that `adopt` assigned.
     fn orphan(&self, place: u32);
 
-    /// Fires `alarm` at `due`, never early and at most about a millisecond late. Drops it if the
+    /// Fires `timer_id` at `due`, never early and at most about a millisecond late. Drops it if the
     /// system shuts down first.
-    fn set_alarm(&self, due: Instant, alarm: Alarm) -> AlarmId;
+    fn set_timer_event(&self, due: Instant, event: TimerEvent) -> TimerId;
 
     /// Cancels a timer. Returns `false` if it is firing, has fired or was already canceled.
-    fn cancel_alarm(&self, id: AlarmId) -> bool;
+    fn cancel_timer_event(&self, id: TimerId) -> bool;
     /// The supervision of actors that have none of their own.
     fn supervision(&self) -> &Supervision;
 

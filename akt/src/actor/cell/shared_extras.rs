@@ -39,19 +39,19 @@ impl LazyExtras {
 
     #[inline(never)]
     fn filled(named: Option<ActorPath>, observation: Observation) -> Self {
-        let cold = SharedExtras {
+        let shared_extras = SharedExtras {
             named,
-            born: Some(Stamp::now()),
+            spawned_at: Some(Stamp::now()),
             ..SharedExtras::default()
         };
         if observation.metrics == MetricsLevel::Timing {
-            let colder = cold.colder.get_or_init(Box::default);
+            let colder = shared_extras.colder.get_or_init(Box::default);
             // A new `OnceBox` is empty, so this cannot fail.
             let _ = colder.clocked.set(Box::new(Clocked::new()));
         }
         let cell = OnceBox::new();
         // A new `OnceBox` is empty, so this cannot fail.
-        let _ = cell.set(Box::new(cold));
+        let _ = cell.set(Box::new(shared_extras));
         Self(cell)
     }
 
@@ -80,7 +80,7 @@ pub(super) struct SharedExtras {
     pub(super) stashed: AtomicU32,
     /// The number of deferred messages. Only the owning turn writes it.
     pub(super) inside: AtomicU32,
-    pub(super) born: Option<Stamp>,
+    pub(super) spawned_at: Option<Stamp>,
 }
 
 /// Named actors have one each.
@@ -126,7 +126,7 @@ pub(crate) enum Order {
 impl Base {
     /// The path that the actor was named by.
     pub(crate) fn named(&self) -> Option<&ActorPath> {
-        self.cold.get()?.named.as_ref()
+        self.shared_extras.get()?.named.as_ref()
     }
 
     /// Returns the directory entry of a grain.
@@ -184,21 +184,22 @@ impl Base {
     }
 
     fn family(&self) -> &Mutex<Family> {
-        let cold = self.cold.made();
-        cold.family
+        let shared_extras = self.shared_extras.made();
+        shared_extras
+            .family
             .get_or_init(|| Box::new(Mutex::new(Family::default())))
     }
 
     fn family_if_any(&self) -> Option<&Mutex<Family>> {
-        self.cold.get()?.family.get()
+        self.shared_extras.get()?.family.get()
     }
 
     fn colder(&self) -> &Colder {
-        self.cold.made().colder.get_or_init(Box::default)
+        self.shared_extras.made().colder.get_or_init(Box::default)
     }
 
     fn colder_if_any(&self) -> Option<&Colder> {
-        self.cold.get()?.colder.get()
+        self.shared_extras.get()?.colder.get()
     }
 
     /// Handler timings, if enabled.
@@ -213,7 +214,10 @@ impl Base {
 
     /// Tells weak references that the cell is being freed.
     pub(super) fn forget_weak(&self) {
-        if let Some(place) = self.colder_if_any().and_then(|cold| cold.weak.get()) {
+        if let Some(place) = self
+            .colder_if_any()
+            .and_then(|shared_extras| shared_extras.weak.get())
+        {
             place.clear();
         }
     }
@@ -318,29 +322,35 @@ impl Base {
     }
 
     pub(super) fn count_restart(&self) {
-        self.cold.made().restarts.fetch_add(1, Ordering::Relaxed);
+        self.shared_extras
+            .made()
+            .restarts
+            .fetch_add(1, Ordering::Relaxed);
         self.services().tally(self.uid, Tally::Restarted);
         self.count(Measure::ActorRestart);
     }
 
     /// How often the actor was restarted.
     pub(crate) fn restarts(&self) -> u32 {
-        self.cold
-            .get()
-            .map_or(0, |cold| cold.restarts.load(Ordering::Relaxed))
+        self.shared_extras.get().map_or(0, |shared_extras| {
+            shared_extras.restarts.load(Ordering::Relaxed)
+        })
     }
 
     pub(super) fn count_failure(&self) {
-        self.cold.made().failures.fetch_add(1, Ordering::Relaxed);
+        self.shared_extras
+            .made()
+            .failures
+            .fetch_add(1, Ordering::Relaxed);
         self.services().tally(self.uid, Tally::Failed);
         self.count(Measure::ActorFailure);
     }
 
     /// How often the actor has failed.
     pub(crate) fn failures(&self) -> u32 {
-        self.cold
-            .get()
-            .map_or(0, |cold| cold.failures.load(Ordering::Relaxed))
+        self.shared_extras.get().map_or(0, |shared_extras| {
+            shared_extras.failures.load(Ordering::Relaxed)
+        })
     }
 
     /// Records the failure that terminates the actor.

@@ -10,7 +10,7 @@ use crate::base::panic::{catch, discard};
 impl Turn {
     /// Clears the wakeup flag and, if it was set, reads the system queue.
     #[inline]
-    pub(super) fn look_again(&mut self) {
+    pub(super) fn poll_system_queue(&mut self) {
         if self.base().gate.begin() {
             self.system_lane();
         }
@@ -50,10 +50,10 @@ impl Turn {
     fn system_message(&mut self, message: SystemMessage) {
         match message {
             SystemMessage::Stop(kind) => self.stop_asked(kind),
-            SystemMessage::Watch(watcher) => self.rare().watchers.add(watcher),
+            SystemMessage::Watch(watcher) => self.extras().watchers.add(watcher),
             SystemMessage::Unwatch { watcher } => {
-                if let Some(rare) = self.rare_if_any() {
-                    rare.watchers.forget(watcher);
+                if let Some(extras) = self.extras_if_any() {
+                    extras.watchers.forget(watcher);
                 }
             }
             SystemMessage::Suspend => self.suspend(),

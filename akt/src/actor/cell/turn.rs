@@ -10,7 +10,7 @@
 //! - A [`Turn`] owns the actor from when [`run`] receives the claim until the state word becomes
 //!   idle or suspended, `end` completes, or [`run`] returns the claim. Once the state word changes,
 //!   another thread may run or free the cell, so the turn returns without accessing it again.
-//! - Borrows of `engine` and `rare` end before a handler, hook or callback runs, because the
+//! - Borrows of `engine` and `extras` end before a handler, hook or callback runs, because the
 //!   context borrows them too. Only `pending`, which no context accesses, stays borrowed while its
 //!   future is polled.
 //! - A message is inspected in place and moved out before the next queue operation, which may free
@@ -99,7 +99,7 @@ pub(super) unsafe fn run<A: Actor>(head: NonNull<TaskHead>, pace: Pace) -> After
     let mut turn = unsafe { Turn::new(head.cast(), pace) };
     #[cfg(feature = "cluster")]
     let fenced = turn.enter_fence();
-    turn.look_again();
+    turn.poll_system_queue();
     // A local actor can have its parent's grant.
     #[cfg(feature = "cluster")]
     let is_fenced = <A::Remoting as Remoting>::REMOTE || fenced.is_some();
@@ -224,15 +224,15 @@ impl Turn {
         unsafe { &mut (*self.body()).pending }
     }
 
-    pub(super) fn rare(&mut self) -> &mut super::OwnedExtras {
+    pub(super) fn extras(&mut self) -> &mut super::OwnedExtras {
         // SAFETY: as for the engine.
-        let rare = unsafe { &mut (*self.body()).rare };
-        rare.get_or_insert_default()
+        let extras = unsafe { &mut (*self.body()).extras };
+        extras.get_or_insert_default()
     }
 
-    pub(super) fn rare_if_any(&mut self) -> Option<&mut super::OwnedExtras> {
+    pub(super) fn extras_if_any(&mut self) -> Option<&mut super::OwnedExtras> {
         // SAFETY: as for the engine.
-        unsafe { &mut (*self.body()).rare }.as_deref_mut()
+        unsafe { &mut (*self.body()).extras }.as_deref_mut()
     }
 
     /// Runs the actor until the turn must end. Inlined into `run`, because a call would cost as
@@ -259,7 +259,7 @@ impl Turn {
         if let Poll::Ready(outcome) = self.poll_pending() {
             self.finished(outcome);
             // A stop that was asked while the handler waited comes before the next message.
-            self.look_again();
+            self.poll_system_queue();
         } else if let Some(outcome) = self.hook_is_over() {
             self.finished(outcome);
         } else if let Some(exit) = self.wait() {
@@ -431,13 +431,13 @@ impl Turn {
         let kept = self.work_if_any().and_then(|work| work.next_inside());
         if let Some(kept) = kept.or_else(|| self.next_later()) {
             self.publish_waiting();
-            self.deliver_kept(kept);
+            self.deliver_deferred(kept);
         } else if self.is_exclusive() && self.side().is_some_and(|side| !side.has_passing()) {
             return self.wait_for_answer();
         } else {
             let keep = self.holds_back();
-            if let Some((mut message, room)) = self.side().and_then(|side| side.pop(keep)) {
-                self.special(&mut *message, room);
+            if let Some((mut message, permit)) = self.side().and_then(|side| side.pop(keep)) {
+                self.special(&mut *message, permit);
             }
         }
         self.mind_time();
@@ -487,7 +487,7 @@ impl Turn {
         if self.whole - self.budget >= MANY {
             return Some(Exit::Lull);
         }
-        if self.engine().leaves && self.look_idle() {
+        if self.engine().leaves && self.check_idle() {
             return None;
         }
         // SAFETY: this turn owns the actor, and does not touch it again if it idles.
@@ -495,7 +495,7 @@ impl Turn {
         match settled {
             Settle::Idle => Some(Exit::Released),
             Settle::Nudged => {
-                self.look_again();
+                self.poll_system_queue();
                 None
             }
             Settle::Busy => {
@@ -520,9 +520,9 @@ impl Turn {
             && self.engine().has_state
             && (!self.engine().observed || self.count_plain(peeked.method()));
         if !is_plain {
-            let room = self.room_of_lane();
+            let permit = self.dequeued_permit();
             // SAFETY: as above.
-            return self.special(&mut Some(unsafe { message.take() }), room);
+            return self.special(&mut Some(unsafe { message.take() }), permit);
         }
         self.took_one();
         self.begin_message();
@@ -560,7 +560,7 @@ impl Turn {
 
     /// Returns the permit of a dequeued message if the mailbox is bounded.
     #[inline]
-    pub(super) fn room_of_lane(&mut self) -> Option<u64> {
+    pub(super) fn dequeued_permit(&mut self) -> Option<u64> {
         (self.engine().batch > 0).then_some(0)
     }
 

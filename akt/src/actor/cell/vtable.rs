@@ -26,7 +26,7 @@ use crate::actor::message::Signal;
 use crate::actor::options::{BehaviorState, HandlerOptions, Passivation, Requirement};
 use crate::actor::protocol::facet::{Facets, method_name};
 use crate::actor::remoting::codec::{MethodInfo, Remoting, WireProtocol};
-use crate::actor::remoting::loopback::{Travel, travel_erased};
+use crate::actor::remoting::loopback::{RoundTrip, round_trip_erased};
 use crate::actor::remoting::name::WireName;
 use crate::actor::remoting::transport::InboundCall;
 use crate::actor::spawn::Factory;
@@ -66,7 +66,7 @@ pub(crate) struct CellVTable {
     pub(crate) method_name: Option<fn(MethodId) -> Option<&'static str>>,
     pub(crate) facets: Option<Facets>,
     /// Set for a remote actor.
-    pub(crate) travel: Option<Travel>,
+    pub(crate) round_trip: Option<RoundTrip>,
     pub(crate) requires: fn() -> Vec<Requirement>,
     pub(crate) passivation: Passivation,
     pub(crate) stash: usize,
@@ -134,8 +134,8 @@ impl<A: Actor> VTableOf<A> {
             None
         },
         facets: Facets::of::<A::Protocol>(),
-        travel: if Self::REMOTE {
-            Some(travel_erased::<A::Protocol>)
+        round_trip: if Self::REMOTE {
+            Some(round_trip_erased::<A::Protocol>)
         } else {
             None
         },

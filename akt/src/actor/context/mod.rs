@@ -57,7 +57,7 @@ pub enum AnyActor {}
 #[repr(C)]
 pub struct Ctx<A = AnyActor> {
     base: NonNull<Base>,
-    rare: Option<Box<CtxExtras>>,
+    extras: Option<Box<CtxExtras>>,
     /// The context's byte offset from `base`.
     distance: u32,
     stop: Option<StopKind>,
@@ -98,7 +98,7 @@ impl<A> Ctx<A> {
         identity: Option<Arc<dyn Any + Send + Sync>>,
         dependencies: Option<Dependencies>,
     ) -> Self {
-        let rare = (identity.is_some() || dependencies.is_some()).then(|| {
+        let extras = (identity.is_some() || dependencies.is_some()).then(|| {
             Box::new(CtxExtras {
                 identity,
                 dependencies: dependencies.unwrap_or_default(),
@@ -107,7 +107,7 @@ impl<A> Ctx<A> {
         });
         Self {
             base,
-            rare,
+            extras,
             distance: u32::MAX,
             stop: None,
             request: false,
@@ -151,8 +151,8 @@ impl<A> Ctx<A> {
         self.base
     }
 
-    fn rare(&mut self) -> &mut CtxExtras {
-        self.rare.get_or_insert_default()
+    fn extras(&mut self) -> &mut CtxExtras {
+        self.extras.get_or_insert_default()
     }
 
     /// Returns this context with the actor type erased.
@@ -278,7 +278,7 @@ impl<A> Ctx<A> {
     /// [`Failure::Error`](crate::supervision::Failure::Error), and any other as
     /// [`Failure::Other`](crate::supervision::Failure::Other).
     pub fn fail(&mut self, error: impl Into<Box<dyn Error + Send + Sync>>) {
-        self.rare().failure = Some(error.into());
+        self.extras().failure = Some(error.into());
         self.request = true;
     }
 
@@ -294,14 +294,14 @@ impl<A> Ctx<A> {
             return self.watch_remote(target);
         };
         let uid = target.uid();
-        if self.rare().watching.insert(uid, target.clone()).is_none() {
+        if self.extras().watching.insert(uid, target.clone()).is_none() {
             target.watch(AnyRef::borrow(self.base_ptr()));
         }
         Ok(())
     }
 
     fn watch_remote<P: Protocol>(&mut self, target: &ActorRef<P>) -> Result<(), NotLocal> {
-        if !self.rare().watching_remote.contains_key(&target.uid()) {
+        if !self.extras().watching_remote.contains_key(&target.uid()) {
             let (terminated, me) = (
                 target.watch_remote().ok_or(NotLocal)?,
                 AnyRef::borrow(self.base_ptr()),
@@ -309,7 +309,7 @@ impl<A> Ctx<A> {
             let task = self.base().services().spawn_task(Box::pin(async move {
                 me.signal(Signal::Terminated(Box::new(terminated.await)));
             }));
-            self.rare().watching_remote.insert(target.uid(), task);
+            self.extras().watching_remote.insert(target.uid(), task);
         }
         Ok(())
     }
@@ -317,11 +317,11 @@ impl<A> Ctx<A> {
     /// Cancels [`Ctx::watch`]. No `Terminated` for `target` is handled afterward.
     pub fn unwatch<P: Protocol>(&mut self, target: &ActorRef<P>) {
         let Some(target) = target.local() else {
-            self.rare().watching_remote.remove(&target.uid());
+            self.extras().watching_remote.remove(&target.uid());
             return;
         };
         let uid = target.uid();
-        self.rare().watching.remove(&uid);
+        self.extras().watching.remove(&uid);
         target.unwatch(self.uid());
     }
 
@@ -354,7 +354,7 @@ impl<A> Ctx<A> {
             Some(context) => services.spawn_task(after_commit(Box::pin(context.scope(task)))),
             None => services.spawn_task(after_commit(Box::pin(task))),
         };
-        let tasks = &mut self.rare().tasks;
+        let tasks = &mut self.extras().tasks;
         if tasks.len() == tasks.capacity() {
             tasks.retain(|task| !task.is_over());
             // Double the capacity to amortize the next scan.
@@ -374,12 +374,15 @@ impl<A> Ctx<A> {
 
     /// The count of pending deferred replies.
     fn later(&mut self) -> &Arc<Later> {
-        self.rare().later.get_or_insert_default()
+        self.extras().later.get_or_insert_default()
     }
 
     /// The count of pending deferred replies.
     pub(crate) fn count_later(&self) -> usize {
-        let later = self.rare.as_ref().and_then(|rare| rare.later.as_ref());
+        let later = self
+            .extras
+            .as_ref()
+            .and_then(|extras| extras.later.as_ref());
         later.map_or(0, |later| later.count())
     }
 
@@ -393,14 +396,14 @@ impl<A> Ctx<A> {
     pub fn identity<K: Send + Sync + 'static>(&self) -> Option<&K> {
         match self.base().owner() {
             Some(owner) => owner.identity().downcast_ref(),
-            None => self.rare.as_ref()?.identity.as_ref()?.downcast_ref(),
+            None => self.extras.as_ref()?.identity.as_ref()?.downcast_ref(),
         }
     }
 
     /// Returns the dependency of type `T` provided with `.with(value)`.
     #[must_use]
     pub fn dependency<T: Send + Sync + 'static>(&self) -> Option<Arc<T>> {
-        self.rare.as_ref()?.dependencies.get()
+        self.extras.as_ref()?.dependencies.get()
     }
 
     /// Returns the system's services, for extension traits in higher layers.
@@ -415,14 +418,14 @@ impl<A> Ctx<A> {
 
     /// Takes the tasks of deferred replies so that they can be dropped.
     pub(crate) fn take_tasks(&mut self) -> Vec<TaskHandle> {
-        let rare = self.rare.as_mut();
-        rare.map_or_else(Vec::new, |rare| std::mem::take(&mut rare.tasks))
+        let extras = self.extras.as_mut();
+        extras.map_or_else(Vec::new, |extras| std::mem::take(&mut extras.tasks))
     }
 
     /// Returns `true` if a deferred reply is pending.
     pub(crate) fn has_tasks(&self) -> bool {
-        let rare = self.rare.as_ref();
-        rare.is_some_and(|rare| rare.tasks.iter().any(|task| !task.is_over()))
+        let extras = self.extras.as_ref();
+        extras.is_some_and(|extras| extras.tasks.iter().any(|task| !task.is_over()))
     }
 
     /// Whether a stop or a failure waits for the engine. Reading resets it.
@@ -446,13 +449,13 @@ impl<A> Ctx<A> {
     }
 
     pub(crate) fn take_failure(&mut self) -> Option<Box<dyn Error + Send + Sync>> {
-        self.rare.as_mut()?.failure.take()
+        self.extras.as_mut()?.failure.take()
     }
 
     pub(crate) fn has_failure(&self) -> bool {
-        self.rare
+        self.extras
             .as_ref()
-            .is_some_and(|rare| rare.failure.is_some())
+            .is_some_and(|extras| extras.failure.is_some())
     }
 
     /// Returns `false` for the termination of an actor that is no longer watched.
@@ -460,9 +463,9 @@ impl<A> Ctx<A> {
         let Signal::Terminated(terminated) = signal else {
             return true;
         };
-        self.rare.as_mut().is_some_and(|rare| {
-            rare.watching.remove(&terminated.uid).is_some()
-                || rare.watching_remote.remove(&terminated.uid).is_some()
+        self.extras.as_mut().is_some_and(|extras| {
+            extras.watching.remove(&terminated.uid).is_some()
+                || extras.watching_remote.remove(&terminated.uid).is_some()
         })
     }
 
@@ -478,8 +481,10 @@ impl<A> Ctx<A> {
 
     /// Removes all watches of the terminating actor `uid`, so that they do not leak.
     pub(crate) fn unwatch_all(&mut self, uid: u64) {
-        let Some(rare) = &mut self.rare else { return };
-        for watched in std::mem::take(&mut rare.watching).into_values() {
+        let Some(extras) = &mut self.extras else {
+            return;
+        };
+        for watched in std::mem::take(&mut extras.watching).into_values() {
             watched.unwatch(uid);
         }
     }
@@ -490,8 +495,8 @@ impl<A> Ctx<A> {
     }
 
     /// Takes the user values out so that they can be dropped safely.
-    pub(crate) fn take_rare(&mut self) -> Option<Box<CtxExtras>> {
-        self.rare.take()
+    pub(crate) fn take_extras(&mut self) -> Option<Box<CtxExtras>> {
+        self.extras.take()
     }
 }
 

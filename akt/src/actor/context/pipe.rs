@@ -13,7 +13,7 @@ use crate::actor::call::ask::Call;
 use crate::actor::call::message_context::{MessageContext, Scope};
 use crate::actor::cell::deadlock::Callee;
 use crate::actor::cell::deadlock::request::Open;
-use crate::actor::cell::services::Alarm;
+use crate::actor::cell::services::TimerEvent;
 use crate::actor::cell::{Parts, SystemMessage, Wait};
 use crate::actor::context::Ctx;
 use crate::actor::durable::output::{self, WhenFull};
@@ -107,8 +107,8 @@ impl<A: Actor> Ctx<A> {
         let Some(ended) = self.work().end_wait(wait.0) else {
             return false;
         };
-        if let Some(alarm) = ended.alarm {
-            self.base().services().cancel_alarm(alarm);
+        if let Some(timer_id) = ended.timer_id {
+            self.base().services().cancel_timer_event(timer_id);
         }
         self.look();
         true
@@ -133,10 +133,10 @@ impl<A: Actor> Ctx<A> {
         then: impl FnOnce(&mut A, &mut Self, Option<Box<dyn Any + Send>>) + Send + 'static,
     ) -> u64 {
         let id = self.next_id();
-        let alarm = until.map(|until| {
+        let timer_id = until.map(|until| {
             let actor = AnyRef::borrow(self.base_ptr());
-            let late = Alarm::Late { actor, id };
-            self.base().services().set_alarm(until, late)
+            let late = TimerEvent::Late { actor, id };
+            self.base().services().set_timer_event(until, late)
         });
         let context = MessageContext::current();
         let then = move |parts: Parts<'_>, answer: Option<Box<dyn Any + Send>>| {
@@ -149,7 +149,7 @@ impl<A: Actor> Ctx<A> {
         let wait = Wait {
             then: Box::new(then),
             exclusive,
-            alarm,
+            timer_id,
             task: None,
             open: None,
         };

@@ -7,7 +7,7 @@ use std::time::Duration;
 use crate::actor::call::ask::Call;
 use crate::actor::call::message_context::{MessageContext, Scope, carry, is_set};
 use crate::actor::call::trace::periodic_context;
-use crate::actor::cell::services::Alarm;
+use crate::actor::cell::services::TimerEvent;
 use crate::actor::cell::{Action, Parts, Timer};
 use crate::actor::context::Ctx;
 use crate::actor::context::behavior::IntoMessage;
@@ -68,14 +68,14 @@ impl<A: Actor> Ctx<A> {
         let Some(timer) = self.work().timers.remove(key) else {
             return false;
         };
-        self.base().services().cancel_alarm(timer.alarm);
+        self.base().services().cancel_timer_event(timer.timer_id);
         true
     }
 
     /// Cancels all timers of this actor.
     pub fn cancel_timers(&mut self) {
         for timer in self.work().timers.take_all() {
-            self.base().services().cancel_alarm(timer.alarm);
+            self.base().services().cancel_timer_event(timer.timer_id);
         }
     }
 
@@ -200,17 +200,17 @@ impl<A: Actor> TimerSetup<'_, A> {
         let number = ctx.next_id();
         let actor = AnyRef::borrow(ctx.base_ptr());
         let services = ctx.base().services();
-        let alarm = services.set_alarm(due, Alarm::Timer { actor, number });
+        let timer_id = services.set_timer_event(due, TimerEvent::Timer { actor, number });
         let timer = Timer {
             action,
             due,
             interval,
             catch_up,
-            alarm,
+            timer_id,
             waiting: 0,
         };
         if let Some(before) = ctx.work().timers.insert(number, key, timer) {
-            ctx.base().services().cancel_alarm(before.alarm);
+            ctx.base().services().cancel_timer_event(before.timer_id);
         }
     }
 }

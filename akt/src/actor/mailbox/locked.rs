@@ -186,7 +186,7 @@ impl LockedMailbox {
     }
 
     /// Dequeues the next message. With `keep`, also returns its sender, whose capacity stays in use
-    /// until [released](Self::give_room).
+    /// until [released](Self::release_permit).
     pub(crate) fn pop(&self, keep: bool) -> Option<(Box<dyn AnyMessage>, Option<u64>)> {
         let mut inner = self.inner.lock();
         let (sender, place) = match &mut inner.order {
@@ -202,11 +202,11 @@ impl LockedMailbox {
         inner.passing -= usize::from(passes(&*next));
         give_memory_back(&mut inner.messages);
         self.length.fetch_sub(1, Ordering::Release);
-        let room = (keep && next.signal().is_none()).then_some(sender);
-        if let Some(sender) = room {
+        let permit = (keep && next.signal().is_none()).then_some(sender);
+        if let Some(sender) = permit {
             *inner.held.entry(sender).or_default() += 1;
         }
-        Some((next, room))
+        Some((next, permit))
     }
 
     /// Returns `true` if a queued message may be handled during an exclusive request. This avoids
@@ -222,12 +222,12 @@ impl LockedMailbox {
         let count = taken.len();
         let mut inner = self.inner.lock();
         let mut returned = Vec::with_capacity(count);
-        for (message, room) in taken {
+        for (message, permit) in taken {
             let mark = message.signal().map(|signal| place_of(signal, me));
             if mark.is_none() {
-                inner.give_room(room);
+                inner.release_permit(permit);
             }
-            let (sender, priority) = mark.unwrap_or_else(|| (room, message.options().priority));
+            let (sender, priority) = mark.unwrap_or_else(|| (permit, message.options().priority));
             inner.passing += usize::from(passes(&*message));
             returned.push(Returned {
                 value: inner.messages.insert(message),
@@ -250,8 +250,8 @@ impl LockedMailbox {
     }
 
     /// Releases the capacity of a deferred message from `sender`.
-    pub(crate) fn give_room(&self, sender: u64) {
-        self.inner.lock().give_room(sender);
+    pub(crate) fn release_permit(&self, sender: u64) {
+        self.inner.lock().release_permit(sender);
     }
 
     /// Refuses messages from now on; signals are taken until it is closed.
@@ -268,7 +268,7 @@ impl LockedMailbox {
 }
 
 impl Inner {
-    fn give_room(&mut self, sender: u64) {
+    fn release_permit(&mut self, sender: u64) {
         if let Some(held) = self.held.get_mut(&sender) {
             *held -= 1;
             if *held == 0 {

@@ -9,7 +9,7 @@ use crate::actor::cell::message::AnyMessage;
 use crate::actor::error::SendFault;
 use crate::actor::mailbox::kind::{MailboxKind, Overflow};
 use crate::actor::mailbox::locked::LockedMailbox;
-use crate::actor::remoting::loopback::Travel;
+use crate::actor::remoting::loopback::RoundTrip;
 use crate::base::sync::{AtomicBool, AtomicUsize, Ordering};
 use crate::dispatch::{self, in_line};
 
@@ -18,12 +18,12 @@ use crate::dispatch::{self, in_line};
 /// A sender acquires a permit before enqueuing, and the actor releases it on dequeue. Waiters are
 /// served in FIFO order.
 pub(crate) struct MailboxPolicy {
-    room: Semaphore,
+    capacity: Semaphore,
     overflow: Overflow,
     /// The mailbox itself, if it is one with a lock.
     side: Option<Box<LockedMailbox>>,
     /// Round-trips messages through serialization in test systems.
-    travel: Option<Travel>,
+    round_trip: Option<RoundTrip>,
     /// Permits are given back in batches of this many: a lock per batch, not per message.
     batch: u8,
     /// The number of messages queued without a permit. That many releases are skipped.
@@ -35,11 +35,12 @@ pub(crate) struct MailboxPolicy {
 impl MailboxPolicy {
     /// Creates the mailbox's policy, if it needs one.
     #[inline]
-    pub(crate) fn new(kind: MailboxKind, travel: Option<Travel>) -> Option<Arc<Self>> {
-        (kind != MailboxKind::Unbounded || travel.is_some()).then(|| Self::create(kind, travel))
+    pub(crate) fn new(kind: MailboxKind, round_trip: Option<RoundTrip>) -> Option<Arc<Self>> {
+        (kind != MailboxKind::Unbounded || round_trip.is_some())
+            .then(|| Self::create(kind, round_trip))
     }
 
-    fn create(kind: MailboxKind, travel: Option<Travel>) -> Arc<Self> {
+    fn create(kind: MailboxKind, round_trip: Option<RoundTrip>) -> Arc<Self> {
         let (capacity, overflow) = match kind {
             // This capacity is never reached.
             MailboxKind::Unbounded => (usize::MAX, Overflow::Backpressure),
@@ -50,20 +51,20 @@ impl MailboxPolicy {
         let capacity = capacity.clamp(1, Semaphore::MAX_PERMITS);
         let batch = u8::try_from(capacity / 2).unwrap_or(u8::MAX).clamp(1, 16);
         Arc::new(Self {
-            room: Semaphore::new(capacity),
+            capacity: Semaphore::new(capacity),
             overflow,
             batch: if side.is_some() { 0 } else { batch },
             side,
             debt: AtomicUsize::new(0),
             drains: AtomicBool::new(false),
-            travel,
+            round_trip,
         })
     }
 
     /// Returns the loopback serializer, if enabled.
     #[inline]
-    pub(crate) fn travel(&self) -> Option<Travel> {
-        self.travel
+    pub(crate) fn round_trip(&self) -> Option<RoundTrip> {
+        self.round_trip
     }
 
     /// The policy for a message sent to a full mailbox.
@@ -80,7 +81,7 @@ impl MailboxPolicy {
     /// Takes a permit if there is one.
     #[inline]
     pub(crate) fn try_take(&self) -> Result<(), SendFault> {
-        match self.room.try_acquire() {
+        match self.capacity.try_acquire() {
             Ok(permit) => {
                 permit.forget();
                 Ok(())
@@ -94,7 +95,7 @@ impl MailboxPolicy {
     #[inline]
     pub(crate) fn take_now(&self) -> bool {
         self.overflow == Overflow::Backpressure
-            && self.travel.is_none()
+            && self.round_trip.is_none()
             && !self.drains.load(Ordering::Acquire)
             && dispatch::consume_budget()
             && self.try_take().is_ok()
@@ -102,7 +103,7 @@ impl MailboxPolicy {
 
     /// Waits for a permit. Dropping the future loses its position in the queue.
     pub(crate) async fn take(&self) -> Result<(), SendFault> {
-        match in_line(self.room.acquire()).await {
+        match in_line(self.capacity.acquire()).await {
             Ok(permit) => {
                 permit.forget();
                 Ok(())
@@ -123,7 +124,7 @@ impl MailboxPolicy {
             // The drain may be waiting for a reply that depends on this message.
             && !message.options().reentrant;
         if in_vain {
-            self.room.add_permits(1);
+            self.capacity.add_permits(1);
         }
         in_vain
     }
@@ -147,20 +148,20 @@ impl MailboxPolicy {
             self.debt.fetch_sub(paid, Ordering::Relaxed);
         }
         if permits > paid {
-            self.room.add_permits(permits - paid);
+            self.capacity.add_permits(permits - paid);
         }
     }
 
     /// Fails all current and future waiters.
     pub(crate) fn close(&self) {
-        self.room.close();
+        self.capacity.close();
     }
 }
 
 impl fmt::Debug for MailboxPolicy {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Bound")
-            .field("room", &self.room.available_permits())
+            .field("available", &self.capacity.available_permits())
             .field("overflow", &self.overflow)
             .finish_non_exhaustive()
     }

@@ -14,7 +14,7 @@ use crate::actor::reply::Handover;
 use crate::wire::{AlignedBuffer, EncodeError, Encoding, Method, MethodId, Wire};
 
 /// The result of a round trip.
-pub(crate) enum Travelled<P> {
+pub(crate) enum RoundTripResult<P> {
     /// The message as another node would receive it. Its reply is also serialized.
     Here(P),
     /// Serialization failed.
@@ -24,7 +24,7 @@ pub(crate) enum Travelled<P> {
 }
 
 /// Round-trips a message in place.
-pub(crate) type Travel = fn(&mut dyn AnyMessage) -> Travelled<()>;
+pub(crate) type RoundTrip = fn(&mut dyn AnyMessage) -> RoundTripResult<()>;
 
 thread_local! {
     /// References in the current message, stored here instead of being serialized.
@@ -69,20 +69,23 @@ pub(crate) fn value<T: Wire>(value: &T) -> Result<T, Arc<str>> {
 }
 
 /// Serializes and deserializes a message. Local-only messages are unchanged.
-pub(crate) fn travel_erased<P: WireProtocol>(message: &mut dyn AnyMessage) -> Travelled<()> {
+pub(crate) fn round_trip_erased<P: WireProtocol>(
+    message: &mut dyn AnyMessage,
+) -> RoundTripResult<()> {
     let slot = downcast::<P>(message);
-    let (message, outcome) = match around(|| travel_around(take(slot))) {
-        Travelled::Here(message) => (message, Travelled::Here(())),
-        Travelled::NotSent(Unsent { fault, message }) => {
-            (message, Travelled::NotSent(Unsent { fault, message: () }))
-        }
-        Travelled::Lost(method) => return Travelled::Lost(method),
+    let (message, outcome) = match around(|| round_trip_typed(take(slot))) {
+        RoundTripResult::Here(message) => (message, RoundTripResult::Here(())),
+        RoundTripResult::NotSent(Unsent { fault, message }) => (
+            message,
+            RoundTripResult::NotSent(Unsent { fault, message: () }),
+        ),
+        RoundTripResult::Lost(method) => return RoundTripResult::Lost(method),
     };
     *slot = Some(message);
     outcome
 }
 
-fn travel_around<P: WireProtocol>(message: P) -> Travelled<P> {
+fn round_trip_typed<P: WireProtocol>(message: P) -> RoundTripResult<P> {
     let (message, context) = match message.uncarry() {
         Ok((message, context)) => (message, Some(context)),
         Err(message) => (message, None),
@@ -96,15 +99,15 @@ fn travel_around<P: WireProtocol>(message: P) -> Travelled<P> {
     if let Err(Unsent { fault, message }) = message.encode(&mut way) {
         let message = around(message);
         return match fault {
-            SendFault::LocalOnly => Travelled::Here(message),
-            fault => Travelled::NotSent(Unsent { fault, message }),
+            SendFault::LocalOnly => RoundTripResult::Here(message),
+            fault => RoundTripResult::NotSent(Unsent { fault, message }),
         };
     }
     match P::decode(way.into_call()) {
-        Ok(message) => Travelled::Here(around(message)),
+        Ok(message) => RoundTripResult::Here(around(message)),
         Err(rejected) => {
             rejected.reject();
-            Travelled::Lost(method)
+            RoundTripResult::Lost(method)
         }
     }
 }

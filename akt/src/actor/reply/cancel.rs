@@ -22,12 +22,12 @@ pub(crate) struct CancelSignal {
 }
 
 impl CancelSignal {
-    pub(super) fn ring(&self) {
+    pub(super) fn fire(&self) {
         self.notify.notify_waiters();
     }
 
     /// Returns a future that completes when the signal next fires.
-    pub(crate) fn rung(&self) -> Notified<'_> {
+    pub(crate) fn fired(&self) -> Notified<'_> {
         self.notify.notified()
     }
 
@@ -64,6 +64,6 @@ impl Wake for CancelWaker {
 impl Drop for CancelWaker {
     fn drop(&mut self) {
         self.cancel_signal.hangs.store(false, Ordering::Release);
-        self.cancel_signal.ring();
+        self.cancel_signal.fire();
     }
 }

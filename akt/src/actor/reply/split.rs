@@ -160,7 +160,7 @@ impl<T: Send + 'static, E: Send + 'static> Whole for Group<T, E> {
         let mut parts = self.parts.lock();
         let (caller, kept) = (parts.caller.take(), parts.failure.take());
         drop(parts);
-        self.cancel_signal.ring();
+        self.cancel_signal.fire();
         if let Some(caller) = caller {
             contain(|| caller.complete(Err(why.widen())));
         }
@@ -217,7 +217,7 @@ impl<T: Send + 'static, E: Send + 'static> ReplyPort<T, E> for Part<T, E> {
         drop(parts);
         let answered = catch(|| match caller {
             Some(caller) => {
-                self.0.cancel_signal.ring();
+                self.0.cancel_signal.fire();
                 caller.relay(told);
             }
             None => drop(told),
@@ -409,13 +409,13 @@ mod tests {
         let (mut reply, _receiver) = Reply::<u8, ()>::pair();
         let other = reply.split();
         let whole = look(&mut reply).expect("somebody asked");
-        let mut rung = std::pin::pin!(whole.cancel_signal().rung());
+        let mut fired = std::pin::pin!(whole.cancel_signal().fired());
         let mut cx = Context::from_waker(Waker::noop());
-        assert!(rung.as_mut().poll(&mut cx).is_pending());
+        assert!(fired.as_mut().poll(&mut cx).is_pending());
         reply.send(Err(()));
-        assert!(rung.as_mut().poll(&mut cx).is_pending());
+        assert!(fired.as_mut().poll(&mut cx).is_pending());
         other.send(Ok(1));
-        assert!(rung.as_mut().poll(&mut cx).is_ready());
+        assert!(fired.as_mut().poll(&mut cx).is_ready());
     }
 
     #[test]
@@ -426,20 +426,20 @@ mod tests {
         let mut cx = Context::from_waker(Waker::noop());
         for _ in 0..3 {
             assert_eq!(poll(&mut receiver), None);
-            let mut rung = std::pin::pin!(whole.cancel_signal().rung());
-            rung.as_mut().enable();
+            let mut fired = std::pin::pin!(whole.cancel_signal().fired());
+            fired.as_mut().enable();
             assert!(whole.listen() && whole.listen());
-            assert!(rung.as_mut().poll(&mut cx).is_pending());
+            assert!(fired.as_mut().poll(&mut cx).is_pending());
             // Polling again replaces the caller's waker.
             assert_eq!(poll(&mut receiver), None);
-            assert!(rung.as_mut().poll(&mut cx).is_ready());
+            assert!(fired.as_mut().poll(&mut cx).is_ready());
             assert!(!whole.is_over());
         }
-        let mut rung = std::pin::pin!(whole.cancel_signal().rung());
-        rung.as_mut().enable();
+        let mut fired = std::pin::pin!(whole.cancel_signal().fired());
+        fired.as_mut().enable();
         assert!(whole.listen());
         drop(receiver);
-        assert!(rung.as_mut().poll(&mut cx).is_ready() && whole.is_over());
+        assert!(fired.as_mut().poll(&mut cx).is_ready() && whole.is_over());
         assert!(!whole.listen(), "nobody is left to listen to");
     }
 

@@ -23,7 +23,7 @@ use std::sync::Arc;
 use super::naming::reserve;
 use super::options::{Given, Options, Placed};
 use super::{Begun, Factory, Source, Started};
-use crate::actor::cell::services::{AnyFactory, Owner, Services, Tally, Tenant};
+use crate::actor::cell::services::{AnyFactory, HomeServices, Owner, Services, Tally};
 use crate::actor::cell::{self, Base, CellInit, CellVTable, Idle};
 use crate::actor::context::Ctx;
 use crate::actor::error::SpawnError;
@@ -141,11 +141,11 @@ fn home(
     };
     match options.map(|options| &options.placed) {
         None | Some(Placed::Around) => Ok(None),
-        Some(Placed::On(name)) => match Tenant::of(around).dispatcher(name) {
+        Some(Placed::On(name)) => match HomeServices::of(around).dispatcher(name) {
             None => Err(SpawnError::NoSuchDispatcher(name.to_string())),
             home => Ok(home),
         },
-        Some(Placed::Pinned) => match Tenant::of(around).pin(Arc::clone(around)) {
+        Some(Placed::Pinned) => match HomeServices::of(around).pin(Arc::clone(around)) {
             Ok(home) => Ok(Some(home)),
             Err(error) => Err(SpawnError::Thread(error.to_string())),
         },
@@ -170,7 +170,7 @@ impl<'a> Settings<'a> {
             ),
         };
         let uid = next_uid();
-        let (services, mut observation) = Tenant::observing(&home);
+        let (services, mut observation) = HomeServices::observing(&home);
         let is_told = services.observes_lifecycle();
         let Given {
             name,
@@ -193,8 +193,8 @@ impl<'a> Settings<'a> {
         };
         observation.metrics = metrics.unwrap_or(observation.metrics);
         let (spawner, started) = (vtable.has_startup && self.waits).then(Reply::pair).unzip();
-        let travel = vtable.travel.filter(|_| services.always_serializes());
-        let bound = MailboxPolicy::new(self.mailbox, travel);
+        let round_trip = vtable.round_trip.filter(|_| services.always_serializes());
+        let bound = MailboxPolicy::new(self.mailbox, round_trip);
         let idle = Idle::new(passivation.unwrap_or(vtable.passivation), evictable);
         #[cfg(feature = "cluster")]
         let grant = grant.or_else(|| parent?.base().grant().cloned());

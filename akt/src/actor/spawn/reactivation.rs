@@ -31,7 +31,7 @@ use tokio::sync::Notify;
 use crate::actor::call::message_context::carry;
 use crate::actor::cell::CellVTable;
 use crate::actor::cell::message::{AnyMessage, downcast, take};
-use crate::actor::cell::services::{AnyActivationSlot, AnyFactory, Handoff, Tenant};
+use crate::actor::cell::services::{AnyActivationSlot, AnyFactory, Handoff, HomeServices};
 use crate::actor::dead_letter::{DeadLetter, DeadLetterReason};
 use crate::actor::error::{SendFault, SpawnError, Unsent};
 use crate::actor::mailbox::kind::MailboxKind;
@@ -118,7 +118,7 @@ pub(crate) struct ActivationSlot<A: Actor> {
     parts: Mutex<Option<Parts<A>>>,
     inner: Mutex<Inner<A::Protocol>>,
     /// Notified when capacity may be available.
-    room: Notify,
+    capacity: Notify,
     current: Mutex<Option<AnyRef>>,
 }
 
@@ -180,7 +180,7 @@ impl<A: Actor> ActivationSlot<A> {
             // observe the start through their replies.
             let waking = Waking(Some((Arc::clone(self), Arc::clone(home))));
             let task = async move { waking.run() };
-            Tenant::of(home).spawn_task(Box::pin(task)).detach();
+            HomeServices::of(home).spawn_task(Box::pin(task)).detach();
         }
         Ok(())
     }
@@ -214,13 +214,13 @@ impl<A: Actor> ActivationSlot<A> {
         inner.handing = false;
         if let Some(left) = inner.over.take() {
             let again = self.after(inner, home, left);
-            self.room.notify_waiters();
+            self.capacity.notify_waiters();
             return Ok((started, again));
         }
         // In any other state, the activation is terminating and will notify the slot.
         let mut asked = None;
         if matches!(inner.state, State::Waking) {
-            Tenant::of(home).lodge(&self.path, self.uid, actor.local());
+            HomeServices::of(home).set_activation(&self.path, self.uid, actor.local());
             inner.state = State::Active(actor.clone());
             asked = inner.stop;
         }
@@ -228,7 +228,7 @@ impl<A: Actor> ActivationSlot<A> {
         if let Some(how) = asked {
             end(&actor, how);
         }
-        self.room.notify_waiters();
+        self.capacity.notify_waiters();
         Ok((started, false))
     }
 
@@ -301,7 +301,7 @@ impl<A: Actor> ActivationSlot<A> {
             State::Active(actor) => actor.local(),
             State::Dormant | State::Waking | State::Ending | State::Gone => None,
         };
-        Tenant::of(home).reside(&self.path, self.uid, Arc::clone(self) as _, active);
+        HomeServices::of(home).register_slot(&self.path, self.uid, Arc::clone(self) as _, active);
     }
 
     /// The activation is gone.
@@ -323,7 +323,7 @@ impl<A: Actor> ActivationSlot<A> {
         left: bool,
     ) -> bool {
         // Done under the lock, so that it cannot overwrite the next activation's registration.
-        Tenant::of(home).lodge(&self.path, self.uid, None);
+        HomeServices::of(home).set_activation(&self.path, self.uid, None);
         let mut waits = mem::take(&mut inner.given_back);
         waits.append(&mut inner.since);
         inner.since = waits;
@@ -351,7 +351,7 @@ impl<A: Actor> ActivationSlot<A> {
         drop(inner);
         let parts = self.parts.lock().take();
         contain(|| drop(parts));
-        let services = Tenant::of(home);
+        let services = HomeServices::of(home);
         for message in waits {
             let reason = DeadLetterReason::LeftInMailbox;
             let letter = DeadLetter::new(self.path.clone(), self.uid, message.method(), reason);
@@ -361,7 +361,7 @@ impl<A: Actor> ActivationSlot<A> {
         // A released name implies that all notifications were sent; see `leave`.
         services.release(&self.path, self.uid);
         self.inner.lock().settled = true;
-        self.room.notify_waiters();
+        self.capacity.notify_waiters();
     }
 
     fn stop(&self, home: &Arc<Home>, how: StopKind) {
@@ -410,15 +410,15 @@ impl<A: Actor> AnyActivationSlot for ActivationSlot<A> {
     fn settled(&self) -> Pin<Box<dyn Future<Output = ()> + Send + '_>> {
         Box::pin(async move {
             loop {
-                let rung = self.room.notified();
-                tokio::pin!(rung);
+                let fired = self.capacity.notified();
+                tokio::pin!(fired);
                 // Register before checking, to avoid a lost wakeup.
-                rung.as_mut().enable();
+                fired.as_mut().enable();
                 let is_settled = self.inner.lock().settled;
                 if is_settled {
                     return;
                 }
-                rung.await;
+                fired.await;
             }
         })
     }
@@ -516,10 +516,10 @@ impl<A: Actor> SlotTarget<A> {
 
     async fn wait(&self, mut message: A::Protocol) -> Result<(), Unsent<A::Protocol>> {
         loop {
-            let room = self.activation_slot.room.notified();
-            tokio::pin!(room);
+            let freed = self.activation_slot.capacity.notified();
+            tokio::pin!(freed);
             // Register before checking, to avoid a lost wakeup.
-            room.as_mut().enable();
+            freed.as_mut().enable();
             let active = match &self.activation_slot.inner.lock().state {
                 State::Active(actor) => Some(actor.clone()),
                 State::Dormant | State::Waking | State::Ending | State::Gone => None,
@@ -539,7 +539,7 @@ impl<A: Actor> SlotTarget<A> {
                 Err(unsent) if active.is_none() && unsent.fault.is_full() => unsent.message,
                 done => return done,
             };
-            room.await;
+            freed.await;
         }
     }
 }
@@ -576,7 +576,7 @@ impl<A: Actor> RefTarget<A::Protocol> for SlotTarget<A> {
     fn dead_letter(&self, method: &'static str) {
         let (path, uid) = (self.activation_slot.path.clone(), self.activation_slot.uid);
         let letter = DeadLetter::new(path, uid, method, DeadLetterReason::Stopped);
-        Tenant::of(&self.home).dead_letter(letter.sent_here());
+        HomeServices::of(&self.home).dead_letter(letter.sent_here());
     }
 }
 
@@ -677,7 +677,13 @@ impl<A: Actor> Reactivated<A> {
         let uid = next_uid();
         let given = spawn.given;
         let name = given.name.unwrap_or_default();
-        let path = reserve(CellVTable::of::<A>(), Tenant::of(&home), None, name, uid)?;
+        let path = reserve(
+            CellVTable::of::<A>(),
+            HomeServices::of(&home),
+            None,
+            name,
+            uid,
+        )?;
         let activation_slot = Arc::new(ActivationSlot {
             path,
             uid,
@@ -702,7 +708,7 @@ impl<A: Actor> Reactivated<A> {
                 over: None,
                 settled: false,
             }),
-            room: Notify::new(),
+            capacity: Notify::new(),
             current: Mutex::new(None),
         });
         let receiver = activation_slot.wake(&home)?;

@@ -54,11 +54,11 @@ impl<T: Schema> Schema for Streaming<T> {
 }
 
 /// Holds a stream during its message's round trip.
-type Kept<T> = Arc<Mutex<Option<Streaming<T>>>>;
+type StreamSlot<T> = Arc<Mutex<Option<Streaming<T>>>>;
 
 /// In loopback mode, stores a stream and returns its index.
 pub(crate) fn keep<T: Schema>(stream: &Streaming<T>) -> Option<usize> {
-    let kept = Kept::<T>::default();
+    let kept = StreamSlot::<T>::default();
     let place = loopback::keep(&kept)?;
     *kept.lock() = Some(stream.take());
     Some(place)
@@ -66,7 +66,7 @@ pub(crate) fn keep<T: Schema>(stream: &Streaming<T>) -> Option<usize> {
 
 /// Returns the value [stored](keep) at this index.
 pub(crate) fn kept<T: Schema>(place: usize) -> Option<Streaming<T>> {
-    let stream = loopback::kept::<Kept<T>>(place)?.lock().take()?;
+    let stream = loopback::kept::<StreamSlot<T>>(place)?.lock().take()?;
     Some(Streaming::elsewhere(Around(stream)))
 }
 

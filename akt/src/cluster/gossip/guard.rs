@@ -129,7 +129,7 @@ impl Guard {
         };
         let mut known = self.known.lock();
         if let Some(delta) = &delta
-            && !known.has_room(delta)?
+            && !known.has_capacity(delta)?
         {
             tail = &[BLOCK_END];
         }
@@ -181,7 +181,7 @@ impl Known {
     }
 
     /// Returns `true` if the delta fits within the limits.
-    fn has_room(&mut self, delta: &Delta) -> Result<bool, Refused> {
+    fn has_capacity(&mut self, delta: &Delta) -> Result<bool, Refused> {
         if delta
             .nodes
             .iter()

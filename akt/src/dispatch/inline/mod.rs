@@ -59,7 +59,7 @@ const DEPTH: u32 = 4;
 /// The maximum stack usage at which an inline turn can start. Leaves it most of tokio's 2 MB.
 const STACK: usize = 256 << 10;
 /// The free stack that an inline turn requires, regardless of the stack size.
-const ROOM: usize = 1 << 20;
+const MIN_FREE_STACK: usize = 1 << 20;
 
 /// The vtable address that identifies tokio's task wakers, once a worker has recorded it. This is a
 /// `std` atomic because it outlives a shuttle run.
@@ -329,7 +329,7 @@ impl InlineTicket {
 }
 
 /// Calls `send`. If that schedules an actor, also returns a ticket to [run](help) it inline.
-pub(crate) fn lend<R>(send: impl FnOnce() -> R) -> (R, Option<InlineTicket>) {
+pub(crate) fn send_with_ticket<R>(send: impl FnOnce() -> R) -> (R, Option<InlineTicket>) {
     struct Reset;
     impl Drop for Reset {
         fn drop(&mut self) {
@@ -338,16 +338,16 @@ pub(crate) fn lend<R>(send: impl FnOnce() -> R) -> (R, Option<InlineTicket>) {
     }
     if let Some(before) = worker::next() {
         let sent = send();
-        let lent = worker::next().filter(|next| *next != 0 && *next != before);
-        return (sent, lent.map(InlineTicket));
+        let ticket = worker::next().filter(|next| *next != 0 && *next != before);
+        return (sent, ticket.map(InlineTicket));
     }
     LENT.set(0);
     LENDS.set(true);
     let reset = Reset;
     let sent = send();
     drop(reset);
-    let lent = LENT.get();
-    (sent, (lent != 0).then_some(InlineTicket(lent)))
+    let ticket = LENT.get();
+    (sent, (ticket != 0).then_some(InlineTicket(ticket)))
 }
 
 /// Puts a claim scheduled outside a worker in this thread's inline slot if an ask requested that.
@@ -403,7 +403,7 @@ pub(super) fn lay(dispatcher: &Handle, claim: Runnable) -> Result<(), Runnable> 
 
 /// Runs the ticket's actor inline, unless another thread has taken it. `poller` is the calling
 /// task's waker, or `None` if the caller is an actor.
-pub(crate) fn help(lent: InlineTicket, poller: Option<&Waker>) {
+pub(crate) fn help(ticket: InlineTicket, poller: Option<&Waker>) {
     struct Deeper(u32);
     impl Drop for Deeper {
         fn drop(&mut self) {
@@ -412,19 +412,19 @@ pub(crate) fn help(lent: InlineTicket, poller: Option<&Waker>) {
     }
     let depth = DEPTHS.get();
     let used = BOTTOM.get().abs_diff(std::ptr::from_ref(&depth).addr());
-    if depth == DEPTH || used > STACK || stack::left() < ROOM {
-        return let_go(lent);
+    if depth == DEPTH || used > STACK || stack::left() < MIN_FREE_STACK {
+        return release_ticket(ticket);
     }
     let _deeper = Deeper(depth);
     DEPTHS.set(depth + 1);
     if worker::next().is_some() {
-        return worker::help(lent.0);
+        return worker::help(ticket.0);
     }
     let Some(home) = home() else { return };
     let Some(worker_slot) = home.worker_slot() else {
         return;
     };
-    let Some(claim) = worker_slot.take_back(lent.0) else {
+    let Some(claim) = worker_slot.take_back(ticket.0) else {
         return;
     };
     if poller.is_none_or(|waker| home.is_polling(waker)) {
@@ -435,11 +435,11 @@ pub(crate) fn help(lent: InlineTicket, poller: Option<&Waker>) {
 }
 
 /// Hands the ticket's actor to the workers.
-pub(crate) fn let_go(lent: InlineTicket) {
+pub(crate) fn release_ticket(ticket: InlineTicket) {
     if let Some(home) = home()
         && let Some(claim) = home
             .worker_slot()
-            .and_then(|worker_slot| worker_slot.take_back(lent.0))
+            .and_then(|worker_slot| worker_slot.take_back(ticket.0))
     {
         home.shared.give_back(claim);
     }

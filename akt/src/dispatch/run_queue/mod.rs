@@ -52,7 +52,7 @@ impl Queues {
     }
 
     /// Increments the count of injector checks and returns its previous value.
-    pub(super) fn next_look(&self) -> usize {
+    pub(super) fn next_check(&self) -> usize {
         let looks = self.looks.get();
         self.looks.set(looks.wrapping_add(1));
         looks

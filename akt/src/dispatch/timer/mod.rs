@@ -42,21 +42,21 @@ const AWAKE: u64 = 0;
 const NEVER: u64 = u64::MAX;
 
 /// The action of a timer.
-pub(crate) trait Ring: Send + 'static {
+pub(crate) trait Fire: Send + 'static {
     /// Called once, on the driver's task, outside of all locks: it must be quick and must not
     /// block. A panic in it is contained.
-    fn ring(self);
+    fn fire(self);
 }
 
 /// Identifies a timer. It remains safe to use after the timer fires.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub(crate) struct AlarmId {
+pub(crate) struct TimerId {
     stamp: NonZeroU64,
     index: u32,
     shard: u32,
 }
 
-impl AlarmId {
+impl TimerId {
     /// An ID that matches no timer.
     pub(crate) const NONE: Self = Self {
         stamp: NonZeroU64::MAX,
@@ -86,13 +86,13 @@ struct Shared<T> {
 }
 
 /// The timers of one system. Dropping this or the runtime drops all pending timers.
-pub(crate) struct Alarms<T: Ring> {
+pub(crate) struct TimerService<T: Fire> {
     shared: Arc<Shared<T>>,
     runtime: task::Handle,
     started: AtomicBool,
 }
 
-impl<T: Ring> Alarms<T> {
+impl<T: Fire> TimerService<T> {
     /// Creates an empty set. The driver starts lazily on `runtime`, which must have timers enabled.
     pub(crate) fn new(runtime: &task::Handle) -> Self {
         Self {
@@ -102,24 +102,24 @@ impl<T: Ring> Alarms<T> {
         }
     }
 
-    /// Fires `alarm` at `due`, or immediately if that has passed. After [`Alarms::close`], drops it
+    /// Fires `alarm` at `due`, or immediately if that has passed. After [`TimerService::close`], drops it
     /// instead.
     ///
     /// Timers set by one thread fire in deadline order, to the millisecond, and then in insertion
     /// order.
-    pub(crate) fn set(&self, due: Instant, alarm: T) -> AlarmId {
+    pub(crate) fn set(&self, due: Instant, alarm: T) -> TimerId {
         let shared = &*self.shared;
         let tick = shared.tick_of(due);
         let number = thread_number() % SHARDS;
         let Some(shard) = shared.shards.get(number as usize) else {
-            return AlarmId::NONE;
+            return TimerId::NONE;
         };
         let key = {
             let mut shard = shard.0.lock();
             if shard.closed {
                 drop(shard);
                 contain(|| drop(alarm));
-                return AlarmId::NONE;
+                return TimerId::NONE;
             }
             shard.wheel.insert(tick, alarm)
         };
@@ -130,7 +130,7 @@ impl<T: Ring> Alarms<T> {
         if shared.is_overslept(tick) {
             shared.bell.notify_one();
         }
-        AlarmId {
+        TimerId {
             stamp: key.stamp,
             index: key.index,
             shard: number,
@@ -138,7 +138,7 @@ impl<T: Ring> Alarms<T> {
     }
 
     /// Cancels a timer. Returns `None` if it is firing, has fired or was already canceled.
-    pub(crate) fn cancel(&self, id: AlarmId) -> Option<T> {
+    pub(crate) fn cancel(&self, id: TimerId) -> Option<T> {
         let shard = self.shared.shards.get(id.shard as usize)?;
         let (stamp, index) = (id.stamp, id.index);
         shard.0.lock().wheel.cancel(Key { stamp, index })
@@ -156,21 +156,21 @@ impl<T: Ring> Alarms<T> {
     }
 }
 
-impl<T: Ring> Drop for Alarms<T> {
+impl<T: Fire> Drop for TimerService<T> {
     fn drop(&mut self) {
         self.close();
     }
 }
 
-impl<T: Ring> fmt::Debug for Alarms<T> {
+impl<T: Fire> fmt::Debug for TimerService<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Alarms")
+        f.debug_struct("TimerService")
             .field("pending", &self.pending())
             .finish_non_exhaustive()
     }
 }
 
-impl<T: Ring> Shared<T> {
+impl<T: Fire> Shared<T> {
     fn new() -> Self {
         let shard = || {
             Padded(Mutex::new(Shard {
@@ -241,7 +241,7 @@ impl<T: Ring> Shared<T> {
     }
 
     /// Performs the driver's final scan and returns the tick to sleep until.
-    fn look_last(&self) -> u64 {
+    fn final_scan(&self) -> u64 {
         self.wake.store(NEVER, Ordering::Release);
         let next = self.next_due();
         self.wake.fetch_min(next, Ordering::AcqRel).min(next)
@@ -255,18 +255,18 @@ impl<T: Ring> Shared<T> {
 }
 
 /// The driver task. Dropping it drops all pending timers, since they could never fire.
-struct Driver<T: Ring>(Arc<Shared<T>>);
+struct Driver<T: Fire>(Arc<Shared<T>>);
 
-impl<T: Ring> Driver<T> {
+impl<T: Fire> Driver<T> {
     async fn drive(self) {
         let shared = &*self.0;
         loop {
             shared.wake.store(AWAKE, Ordering::Release);
-            if self.ring_due() {
+            if self.fire_due() {
                 task::yield_now().await;
                 continue;
             }
-            let until = shared.look_last();
+            let until = shared.final_scan();
             if shared.closed.load(Ordering::Acquire) {
                 return;
             }
@@ -282,21 +282,21 @@ impl<T: Ring> Driver<T> {
     }
 
     /// Fires up to one batch of due timers per wheel. Returns `true` if there may be more.
-    fn ring_due(&self) -> bool {
+    fn fire_due(&self) -> bool {
         let mut due = Vec::new();
         let more = self.0.collect(&mut due);
         for (_, alarm) in due {
             if self.0.closed.load(Ordering::Acquire) {
                 contain(|| drop(alarm));
             } else {
-                contain(|| alarm.ring());
+                contain(|| alarm.fire());
             }
         }
         more
     }
 }
 
-impl<T: Ring> Drop for Driver<T> {
+impl<T: Fire> Drop for Driver<T> {
     fn drop(&mut self) {
         self.0.close();
     }
@@ -320,10 +320,10 @@ mod loom_tests {
     use loom::sync::Arc;
     use loom::thread;
 
-    use super::{AWAKE, Ordering, Ring, Shared};
+    use super::{AWAKE, Fire, Ordering, Shared};
 
-    impl Ring for u32 {
-        fn ring(self) {}
+    impl Fire for u32 {
+        fn fire(self) {}
     }
 
     #[test]
@@ -339,7 +339,7 @@ mod loom_tests {
                     shared.is_overslept(7)
                 })
             };
-            let until = shared.look_last();
+            let until = shared.final_scan();
             let is_woken = setter.join().unwrap();
             assert!(until == 7 || is_woken, "the driver sleeps until {until}");
         });

@@ -7,15 +7,15 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::runtime::Handle;
 
-use super::{AlarmId, Alarms, Ring};
+use super::{Fire, TimerId, TimerService};
 use crate::base::rng::Rng;
 use crate::base::time::{Instant, cpu_now, now, sleep};
 use crate::dispatch::task;
 
 type Job = Box<dyn FnOnce() + Send>;
 
-impl Ring for Job {
-    fn ring(self) {
+impl Fire for Job {
+    fn fire(self) {
         self();
     }
 }
@@ -52,110 +52,110 @@ fn ms(count: u64) -> Duration {
     Duration::from_millis(count)
 }
 
-fn alarms() -> Alarms<Job> {
-    Alarms::new(&Handle::current())
+fn timers() -> TimerService<Job> {
+    TimerService::new(&Handle::current())
 }
 
 #[test]
 fn an_id_is_small() {
-    assert_eq!(size_of::<AlarmId>(), 16);
-    assert_eq!(size_of::<Option<AlarmId>>(), 16);
+    assert_eq!(size_of::<TimerId>(), 16);
+    assert_eq!(size_of::<Option<TimerId>>(), 16);
 }
 
 #[tokio::test(start_paused = true)]
 async fn alarms_ring_at_their_time_in_its_order() {
-    let (alarms, rung) = (alarms(), Rung::new());
+    let (timers, fired) = (timers(), Rung::new());
     for (number, after) in [(1, 5000), (2, 3), (3, 70), (4, 3), (5, 0)] {
-        alarms.set(now() + ms(after), rung.job(number));
+        timers.set(now() + ms(after), fired.job(number));
     }
-    assert_eq!(alarms.pending(), 5);
+    assert_eq!(timers.pending(), 5);
     sleep(ms(10_000)).await;
     let expected = [(5, 0), (2, 3), (4, 3), (3, 70), (1, 5000)];
-    assert_eq!(rung.all(), expected);
-    assert_eq!(alarms.pending(), 0);
+    assert_eq!(fired.all(), expected);
+    assert_eq!(timers.pending(), 0);
 }
 
 #[tokio::test(start_paused = true)]
 async fn an_alarm_is_never_early_by_a_part_of_a_millisecond() {
-    let (alarms, rung) = (alarms(), Rung::new());
-    alarms.set(now() + Duration::from_micros(2_001), rung.job(1));
+    let (timers, fired) = (timers(), Rung::new());
+    timers.set(now() + Duration::from_micros(2_001), fired.job(1));
     sleep(ms(2)).await;
-    assert_eq!(rung.all(), []);
+    assert_eq!(fired.all(), []);
     sleep(ms(2)).await;
-    assert_eq!(rung.all(), [(1, 3)]);
+    assert_eq!(fired.all(), [(1, 3)]);
 }
 
 #[tokio::test(start_paused = true)]
 async fn an_earlier_alarm_shortens_the_sleep_and_a_cancelled_one_does_not_ring() {
-    let (alarms, rung) = (alarms(), Rung::new());
-    let late = alarms.set(now() + ms(1000), rung.job(1));
+    let (timers, fired) = (timers(), Rung::new());
+    let late = timers.set(now() + ms(1000), fired.job(1));
     sleep(ms(10)).await;
-    alarms.set(now() + ms(10), rung.job(2));
+    timers.set(now() + ms(10), fired.job(2));
     sleep(ms(20)).await;
-    assert_eq!(rung.all(), [(2, 20)]);
-    assert!(alarms.cancel(late).is_some());
-    assert!(alarms.cancel(late).is_none());
-    assert!(alarms.cancel(AlarmId::NONE).is_none());
+    assert_eq!(fired.all(), [(2, 20)]);
+    assert!(timers.cancel(late).is_some());
+    assert!(timers.cancel(late).is_none());
+    assert!(timers.cancel(TimerId::NONE).is_none());
     sleep(ms(5000)).await;
-    assert_eq!(rung.all(), [(2, 20)]);
+    assert_eq!(fired.all(), [(2, 20)]);
 }
 
 #[tokio::test(start_paused = true)]
 async fn an_alarm_that_panics_does_not_stop_the_others() {
-    let (alarms, rung) = (alarms(), Rung::new());
-    alarms.set(
+    let (timers, fired) = (timers(), Rung::new());
+    timers.set(
         now() + ms(1),
         Box::new(|| std::panic::resume_unwind(Box::new(()))),
     );
-    alarms.set(now() + ms(1), rung.job(1));
+    timers.set(now() + ms(1), fired.job(1));
     sleep(ms(5)).await;
-    alarms.set(now() + ms(1), rung.job(2));
+    timers.set(now() + ms(1), fired.job(2));
     sleep(ms(5)).await;
-    assert_eq!(rung.all(), [(1, 1), (2, 6)]);
+    assert_eq!(fired.all(), [(1, 1), (2, 6)]);
 }
 
 #[tokio::test(start_paused = true)]
 async fn an_alarm_may_set_and_cancel_others() {
-    let (alarms, rung) = (Arc::new(alarms()), Rung::new());
-    let victim = alarms.set(now() + ms(2), rung.job(1));
-    let (inner, next) = (Arc::clone(&alarms), rung.job(2));
+    let (timers, fired) = (Arc::new(timers()), Rung::new());
+    let victim = timers.set(now() + ms(2), fired.job(1));
+    let (inner, next) = (Arc::clone(&timers), fired.job(2));
     let job = move || {
         assert!(inner.cancel(victim).is_some());
         inner.set(now() + ms(3), next);
     };
-    alarms.set(now() + ms(1), Box::new(job));
+    timers.set(now() + ms(1), Box::new(job));
     sleep(ms(10)).await;
-    assert_eq!(rung.all(), [(2, 4)]);
+    assert_eq!(fired.all(), [(2, 4)]);
 }
 
 #[tokio::test(start_paused = true)]
 async fn more_alarms_at_once_than_a_batch_all_ring_in_order() {
-    let (alarms, rung) = (alarms(), Rung::new());
+    let (timers, fired) = (timers(), Rung::new());
     for number in 0..10_000 {
-        alarms.set(now() + ms(u64::from(number / 1000)), rung.job(number));
+        timers.set(now() + ms(u64::from(number / 1000)), fired.job(number));
     }
     tokio::time::advance(ms(100)).await;
     sleep(ms(1)).await;
-    let order: Vec<u32> = rung.all().iter().map(|(number, _)| *number).collect();
+    let order: Vec<u32> = fired.all().iter().map(|(number, _)| *number).collect();
     assert_eq!(order, (0..10_000).collect::<Vec<_>>());
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_closed_clock_drops_what_it_has_and_what_comes() {
-    let (alarms, rung) = (alarms(), Rung::new());
+    let (timers, fired) = (timers(), Rung::new());
     let held = Arc::new(());
     let holding = |held: &Arc<()>| {
         let held = Arc::clone(held);
         Box::new(move || drop(held)) as Job
     };
-    alarms.set(now() + ms(1), rung.job(1));
-    alarms.set(now() + ms(2), holding(&held));
-    alarms.close();
+    timers.set(now() + ms(1), fired.job(1));
+    timers.set(now() + ms(2), holding(&held));
+    timers.close();
     assert_eq!(Arc::strong_count(&held), 1);
-    assert_eq!(alarms.set(now(), holding(&held)), AlarmId::NONE);
-    assert_eq!((Arc::strong_count(&held), alarms.pending()), (1, 0));
+    assert_eq!(timers.set(now(), holding(&held)), TimerId::NONE);
+    assert_eq!((Arc::strong_count(&held), timers.pending()), (1, 0));
     sleep(ms(10)).await;
-    assert_eq!(rung.all(), []);
+    assert_eq!(fired.all(), []);
 }
 
 #[test]
@@ -165,15 +165,15 @@ fn a_runtime_that_goes_takes_the_alarms_with_it() {
         .enable_all()
         .build()
         .expect("a runtime");
-    let alarms = Alarms::<Job>::new(runtime.handle());
+    let timers = TimerService::<Job>::new(runtime.handle());
     // Create a reference cycle, as a timer for one of the system's actors does.
-    let alarms = Arc::new(alarms);
-    let (inner, inside) = (Arc::clone(&alarms), Arc::clone(&held));
+    let timers = Arc::new(timers);
+    let (inner, inside) = (Arc::clone(&timers), Arc::clone(&held));
     let job = move || drop((inner, inside));
-    alarms.set(now() + ms(3_600_000), Box::new(job));
+    timers.set(now() + ms(3_600_000), Box::new(job));
     drop(runtime);
     assert_eq!(
-        (Arc::strong_count(&held), Arc::strong_count(&alarms)),
+        (Arc::strong_count(&held), Arc::strong_count(&timers)),
         (1, 1)
     );
 }
@@ -190,9 +190,9 @@ async fn a_million_alarms_cost_little() {
     };
     const HALF: usize = MANY as usize / 2;
     static RUNG: AtomicUsize = AtomicUsize::new(0);
-    let alarms = alarms();
+    let timers = timers();
     let bytes = || {
-        let shards = alarms.shared.shards.iter();
+        let shards = timers.shared.shards.iter();
         shards
             .map(|shard| shard.0.lock().wheel.bytes())
             .sum::<usize>()
@@ -206,10 +206,10 @@ async fn a_million_alarms_cost_little() {
     let ids: Vec<_> = (0..MANY)
         .map(|_| {
             // The closure captures nothing, so boxing it does not allocate.
-            let ring: Job = Box::new(|| {
+            let fire: Job = Box::new(|| {
                 RUNG.fetch_add(1, Ordering::Relaxed);
             });
-            alarms.set(now() + ms(1 + rng.next_u64() % 3_600_000), ring)
+            timers.set(now() + ms(1 + rng.next_u64() % 3_600_000), fire)
         })
         .collect();
     each("set", MANY, start.elapsed());
@@ -217,16 +217,16 @@ async fn a_million_alarms_cost_little() {
     assert!(bytes() / MANY as usize <= 48, "{} bytes", bytes());
     let start = cpu_now();
     for id in ids.iter().step_by(2) {
-        assert!(alarms.cancel(*id).is_some(), "seed {seed}");
+        assert!(timers.cancel(*id).is_some(), "seed {seed}");
     }
     each("cancel", MANY / 2, start.elapsed());
-    assert_eq!(alarms.pending(), HALF);
+    assert_eq!(timers.pending(), HALF);
     let start = cpu_now();
     tokio::time::advance(ms(3_600_001)).await;
     sleep(ms(1)).await;
     each("ring", MANY / 2, start.elapsed());
     assert_eq!(RUNG.load(Ordering::Relaxed), HALF);
-    assert_eq!(alarms.pending(), 0);
+    assert_eq!(timers.pending(), 0);
     assert!(
         bytes() < 100_000,
         "the memory is given back: {} bytes",
@@ -236,15 +236,15 @@ async fn a_million_alarms_cost_little() {
 
 #[tokio::test]
 async fn a_driver_without_alarms_does_not_wake_up() {
-    let alarms = alarms();
-    let rung = Rung::new();
-    alarms.set(now(), rung.job(1));
+    let timers = timers();
+    let fired = Rung::new();
+    timers.set(now(), fired.job(1));
     let metrics = Handle::current().metrics();
-    while rung.all().is_empty() {
+    while fired.all().is_empty() {
         tokio::task::yield_now().await;
     }
     // The driver goes to sleep in the same poll that fires the last timer.
-    assert_eq!(alarms.shared.wake.load(Ordering::Acquire), super::NEVER);
+    assert_eq!(timers.shared.wake.load(Ordering::Acquire), super::NEVER);
     assert_eq!(metrics.num_alive_tasks(), 1);
 }
 
@@ -252,21 +252,21 @@ async fn a_driver_without_alarms_does_not_wake_up() {
 async fn many_threads_set_and_cancel_and_each_alarm_rings_once_or_is_taken_back() {
     const THREADS: usize = 4;
     const EACH: usize = 5_000;
-    let alarms = Arc::new(alarms());
-    let rung = Arc::new(AtomicUsize::new(0));
+    let timers = Arc::new(timers());
+    let fired = Arc::new(AtomicUsize::new(0));
     let threads = (0..THREADS).map(|number| {
-        let (alarms, rung) = (Arc::clone(&alarms), Arc::clone(&rung));
+        let (timers, fired) = (Arc::clone(&timers), Arc::clone(&fired));
         let body = move || {
             let mut taken = 0;
             for count in 0..EACH {
-                let (due, rung) = (now(), Arc::clone(&rung));
+                let (due, fired) = (now(), Arc::clone(&fired));
                 let due = due + Duration::from_micros((count as u64 * 37 + number as u64) % 5_000);
                 let job = move || {
                     assert!(now() >= due, "rung early");
-                    rung.fetch_add(1, Ordering::Relaxed);
+                    fired.fetch_add(1, Ordering::Relaxed);
                 };
-                let id = alarms.set(due, Box::new(job));
-                if count % 3 == 0 && alarms.cancel(id).is_some() {
+                let id = timers.set(due, Box::new(job));
+                if count % 3 == 0 && timers.cancel(id).is_some() {
                     taken += 1;
                 }
             }
@@ -280,10 +280,10 @@ async fn many_threads_set_and_cancel_and_each_alarm_rings_once_or_is_taken_back(
         .map(|thread| thread.join().expect("no panic"))
         .sum();
     let deadline = now() + Duration::from_secs(60);
-    while rung.load(Ordering::Relaxed) + taken < THREADS * EACH {
+    while fired.load(Ordering::Relaxed) + taken < THREADS * EACH {
         assert!(now() < deadline, "an alarm was overslept");
         tokio::task::yield_now().await;
     }
-    assert_eq!(rung.load(Ordering::Relaxed) + taken, THREADS * EACH);
-    assert_eq!(alarms.pending(), 0);
+    assert_eq!(fired.load(Ordering::Relaxed) + taken, THREADS * EACH);
+    assert_eq!(timers.pending(), 0);
 }

@@ -16,14 +16,14 @@
 //!
 //! ```text
 //!   watchdog                              worker, at the end of a turn
-//!   set `guest`                           clear `turn`
+//!   set `watchdog_inside`                           clear `turn`
 //!   heavy barrier                         light barrier
-//!   same turn? take the claim             `guest` set? wait until it is clear
+//!   same turn? take the claim             `watchdog_inside` set? wait until it is clear
 //! ```
 //!
 //! The [barriers](crate::dispatch::watchdog::barrier) ensure that at least one side sees the
 //! other's write. The worker's barrier is normally just a compiler fence. Only the watchdog sets
-//! `guest`, so a flag is sufficient.
+//! `watchdog_inside`, so a flag is sufficient.
 
 use std::ptr;
 
@@ -42,7 +42,7 @@ pub(in crate::dispatch) struct WorkerSlot {
     /// The LIFO slot: a raw claim, or null.
     next: AtomicPtr<TaskHead>,
     /// Nonzero while the watchdog is trying to take the claim.
-    guest: AtomicUsize,
+    watchdog_inside: AtomicUsize,
     /// The number of slices that the worker has started.
     slices: AtomicUsize,
 }
@@ -60,7 +60,7 @@ impl WorkerSlot {
             turn: AtomicUsize::new(0),
             actor: AtomicUsize::new(0),
             next: AtomicPtr::new(ptr::null_mut()),
-            guest: AtomicUsize::new(0),
+            watchdog_inside: AtomicUsize::new(0),
             slices: AtomicUsize::new(0),
         }
     }
@@ -71,7 +71,7 @@ impl WorkerSlot {
             turn: AtomicUsize::new(0),
             actor: AtomicUsize::new(0),
             next: AtomicPtr::new(ptr::null_mut()),
-            guest: AtomicUsize::new(0),
+            watchdog_inside: AtomicUsize::new(0),
             slices: AtomicUsize::new(0),
         }
     }
@@ -172,7 +172,7 @@ impl WorkerSlot {
     #[inline]
     #[allow(unsafe_code)]
     pub(in crate::dispatch) fn take(&self) -> Option<Runnable> {
-        if self.guest.load(Ordering::Acquire) != 0 {
+        if self.watchdog_inside.load(Ordering::Acquire) != 0 {
             self.see_off();
         }
         let next = self.next.load(Ordering::Relaxed);
@@ -184,11 +184,11 @@ impl WorkerSlot {
         unsafe { Runnable::from_raw(next) }
     }
 
-    /// Spins until the watchdog clears `guest`, which it holds only briefly.
+    /// Spins until the watchdog clears `watchdog_inside`, which it holds only briefly.
     #[cold]
     fn see_off(&self) {
         let mut step = 0;
-        while self.guest.load(Ordering::Acquire) != 0 {
+        while self.watchdog_inside.load(Ordering::Acquire) != 0 {
             spin(&mut step);
         }
     }
@@ -199,14 +199,14 @@ impl WorkerSlot {
         if self.is_empty() {
             return None;
         }
-        self.guest.store(1, Ordering::Relaxed);
+        self.watchdog_inside.store(1, Ordering::Relaxed);
         let goes_on = barrier::heavy() && self.turn.load(Ordering::Acquire) == turn;
         let saved = if goes_on {
             self.next.swap(ptr::null_mut(), Ordering::AcqRel)
         } else {
             ptr::null_mut()
         };
-        self.guest.store(0, Ordering::Release);
+        self.watchdog_inside.store(0, Ordering::Release);
         // SAFETY: the slot holds a claim or null, and the exchange transfers ownership.
         unsafe { Runnable::from_raw(saved) }
     }

@@ -128,7 +128,7 @@ impl<P: WireProtocol + Send> RefTarget<P> for ClientTarget {
                     }
                     done => done,
                 };
-                match remote.when_room(to, target, message, send).await {
+                match remote.with_backpressure(to, target, message, send).await {
                     Err(unsent) if unsent.fault == SendFault::GrainMoving => {
                         message = unsent.message
                     }

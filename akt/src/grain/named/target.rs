@@ -177,7 +177,7 @@ impl<P: WireProtocol + Send> RefTarget<P> for NamedTarget {
                     }
                     (Some(Location::At(node)), Some(remote)) => {
                         return remote
-                            .when_room(node.addr, self.target(), message, |message| {
+                            .with_backpressure(node.addr, self.target(), message, |message| {
                                 self.deliver(message)
                             })
                             .await;

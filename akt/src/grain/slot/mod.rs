@@ -355,7 +355,7 @@ impl<M, A: Activation<M>> Slot<A, M> {
     }
 
     /// Whether fewer than `room` messages wait.
-    pub(super) fn has_room(&self, room: usize) -> bool {
+    pub(super) fn has_capacity(&self, room: usize) -> bool {
         match &*self.state.lock() {
             State::Fed(_, backlog) | State::Ending(_, backlog) => !backlog.is_full(room),
             State::Held(backlog) => !backlog.is_full(room) && backlog.allowance != Some(0),

@@ -322,11 +322,11 @@ fn what_waits_for_an_activation_that_fails_is_given_back() {
 fn while_an_activation_is_fed_only_so_many_wait_and_portions_make_room() {
     let (slot, new) = fed();
     assert_eq!(kind(&send(&slot, 0)), "full", "what is left counts as well");
-    assert!(!slot.has_room(ROOM));
+    assert!(!slot.has_capacity(ROOM));
     while !slot.feed(ROOM, |_| {}) {
         assert_eq!(kind(&send(&slot, 0)), "full");
     }
-    assert!(slot.has_room(ROOM));
+    assert!(slot.has_capacity(ROOM));
     assert_eq!(kind(&send(&slot, MANY)), "delivered");
     assert_eq!(new.messages(), (0..=MANY).collect::<Vec<_>>());
 }
@@ -467,5 +467,5 @@ fn local_sender_cannot_keep_a_forwarding_slot_alive() {
         [10, 1].map(|message| kind(&send(&slot, message))),
         ["full", "waiting"]
     );
-    assert!(!slot.has_room(ROOM));
+    assert!(!slot.has_capacity(ROOM));
 }

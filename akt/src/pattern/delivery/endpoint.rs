@@ -18,7 +18,7 @@ use crate::base::limits::{DELIVERY_LINK_FRAMES, DELIVERY_MEMORY};
 use crate::base::time::{self, Instant};
 use crate::pattern::delivery::asks::{Answer, Asks};
 use crate::pattern::delivery::hub::{Hub, Key, SystemEnd};
-use crate::pattern::delivery::message::Kept;
+use crate::pattern::delivery::message::Retained;
 use crate::pattern::delivery::proto::{
     Consumer, Intake, Outcome, Ticket, ToConsumer, ToProducer, fenced, gone,
 };
@@ -31,12 +31,12 @@ pub(super) enum ToEndpoint<M> {
     Connect {
         session: u64,
         log: u64,
-        intake: Intake<Kept<M>>,
+        intake: Intake<Retained<M>>,
         back: mpsc::Sender<ToProducer>,
         /// Dropped unanswered if the endpoint has ended.
         taken: oneshot::Sender<()>,
     },
-    Frame(ToConsumer<Kept<M>>),
+    Frame(ToConsumer<Retained<M>>),
 }
 
 /// The channel to an endpoint.
@@ -49,7 +49,7 @@ pub(super) async fn connect<M, P>(
     consumer: &ActorRef<P>,
     name: &Arc<str>,
     (session, log): (u64, u64),
-    intake: Intake<Kept<M>>,
+    intake: Intake<Retained<M>>,
 ) -> Option<(Link<M>, mpsc::Receiver<ToProducer>)>
 where
     M: Send + Sync + 'static,
@@ -95,14 +95,14 @@ type Stopped = Pin<Box<dyn Future<Output = ()> + Send>>;
 /// A connected session.
 struct Connected<M> {
     back: mpsc::Sender<ToProducer>,
-    intake: Intake<Kept<M>>,
+    intake: Intake<Retained<M>>,
 }
 
 struct Endpoint<M, P: Accepts<Delivery<M>>> {
     hub: Arc<Hub>,
     key: Key,
     consumer: ActorRef<P>,
-    proto: Consumer<Kept<M>>,
+    proto: Consumer<Retained<M>>,
     inbox: mpsc::Receiver<ToEndpoint<M>>,
     /// Connected producers, by session and log.
     sessions: BTreeMap<(u64, u64), Connected<M>>,
@@ -128,7 +128,12 @@ where
     P: Accepts<Delivery<M>, Ok = ()> + Send,
     P::Err: fmt::Display,
 {
-    fn start(hub: &Arc<Hub>, consumer: &ActorRef<P>, key: Key, intake: Intake<Kept<M>>) -> Link<M> {
+    fn start(
+        hub: &Arc<Hub>,
+        consumer: &ActorRef<P>,
+        key: Key,
+        intake: Intake<Retained<M>>,
+    ) -> Link<M> {
         let (link, inbox) = mpsc::channel(DELIVERY_LINK_FRAMES);
         let watched = consumer.clone();
         let stopped: Stopped = if consumer.is_local() {

@@ -11,7 +11,7 @@ use tokio::sync::{mpsc, oneshot, watch};
 
 use crate::base::panic::{Contained, contain};
 use crate::pattern::delivery::group_commit::Ledger;
-use crate::pattern::delivery::message::Kept;
+use crate::pattern::delivery::message::Retained;
 use crate::pattern::delivery::{Batch, DeliveryFault, DeliveryId, Rejected, SendError};
 use crate::wire::EncodeError;
 
@@ -50,7 +50,7 @@ pub(super) type Hook<M> = Contained<Box<dyn FnMut(Rejected<M>) + Send>>;
 /// A message that is accepted, for the state machine.
 pub(super) struct Accepted<M> {
     pub(super) seq: u64,
-    pub(super) message: Kept<M>,
+    pub(super) message: Retained<M>,
     pub(super) parts: Option<Vec<Bytes>>,
 }
 
@@ -67,7 +67,7 @@ pub(super) enum FrontEvent<M> {
 /// A message being stored. This reference outlives the batch's, whose drop is not panic-guarded.
 struct Pending<M> {
     seq: u64,
-    message: Kept<M>,
+    message: Retained<M>,
     accepted: oneshot::Sender<Result<u64, SendError<M>>>,
     confirmed: oneshot::Sender<Result<(), DeliveryFault>>,
     parts: Option<Vec<Bytes>>,
@@ -258,7 +258,13 @@ impl<M: Send + Sync + 'static> Front<M> {
     }
 
     /// Marks a message as rejected. The hook runs before the message is removed from the queue.
-    pub(super) fn rejected(&mut self, seq: u64, attempts: u32, reason: Arc<str>, message: Kept<M>) {
+    pub(super) fn rejected(
+        &mut self,
+        seq: u64,
+        attempts: u32,
+        reason: Arc<str>,
+        message: Retained<M>,
+    ) {
         let name = &self.parts.shared.name;
         let fault = DeliveryFault::Rejected {
             attempts,

@@ -42,13 +42,13 @@ use crate::pattern::delivery::producer::ProducerBuilder;
 /// # Ok::<_, Box<dyn std::error::Error>>(()) }).unwrap(); }
 /// ```
 pub struct Delivery<M> {
-    message: Kept<M>,
+    message: Retained<M>,
     id: DeliveryId,
     attempt: u32,
 }
 
 /// A retained message. Dropping the last reference runs user code, which may panic.
-pub(super) type Kept<M> = Contained<Arc<M>>;
+pub(super) type Retained<M> = Contained<Arc<M>>;
 
 /// A unique message ID that is stable across redeliveries.
 ///
@@ -80,7 +80,7 @@ impl<M: Send + Sync + 'static> Delivery<M> {
 }
 
 impl<M> Delivery<M> {
-    pub(super) fn new(message: Kept<M>, id: DeliveryId, attempt: u32) -> Self {
+    pub(super) fn new(message: Retained<M>, id: DeliveryId, attempt: u32) -> Self {
         Self {
             message,
             id,

@@ -14,7 +14,7 @@ use crate::base::time;
 use crate::pattern::delivery::DeliveryFault;
 use crate::pattern::delivery::front::{Front, FrontEvent};
 use crate::pattern::delivery::hub::{Hub, SystemEnd};
-use crate::pattern::delivery::message::Kept;
+use crate::pattern::delivery::message::Retained;
 use crate::pattern::delivery::proto::{Outcome, Verdict, WorkQueue, WorkerId};
 use crate::pattern::delivery::timer::Timer;
 use crate::pattern::delivery::worker::{Ended, FromWorker, Hire, Jobs};
@@ -37,7 +37,7 @@ pub(super) enum Staff<M> {
 }
 
 /// The pool's handle to a worker.
-struct Hand<M> {
+struct WorkerHandle<M> {
     key: WorkerKey,
     jobs: Jobs<M>,
     /// `None` once the worker has been removed.
@@ -47,12 +47,12 @@ struct Hand<M> {
 
 pub(super) struct PoolTask<M> {
     front: Front<M>,
-    queue: WorkQueue<Kept<M>>,
+    queue: WorkQueue<Retained<M>>,
     changes: mpsc::Receiver<Staff<M>>,
     /// No handle is left.
     deserted: bool,
     ids: BTreeMap<WorkerKey, WorkerId>,
-    workers: BTreeMap<WorkerId, Hand<M>>,
+    workers: BTreeMap<WorkerId, WorkerHandle<M>>,
     /// Completion signals of the worker tasks.
     ends: FuturesUnordered<Join<Ready<WorkerId>, Ended>>,
     hired: u64,
@@ -78,7 +78,7 @@ impl<M: Send + Sync + 'static> PoolTask<M> {
     pub(super) fn new(
         hub: &Hub,
         front: Front<M>,
-        queue: WorkQueue<Kept<M>>,
+        queue: WorkQueue<Retained<M>>,
         changes: mpsc::Receiver<Staff<M>>,
         name: Arc<str>,
         log: u64,
@@ -224,7 +224,7 @@ impl<M: Send + Sync + 'static> PoolTask<M> {
         self.ids.insert(key, id);
         self.workers.insert(
             id,
-            Hand {
+            WorkerHandle {
                 key,
                 jobs,
                 demand: Some(demand),
@@ -245,7 +245,7 @@ impl<M: Send + Sync + 'static> PoolTask<M> {
         }
     }
 
-    fn update(&mut self, id: WorkerId, change: impl FnOnce(&mut Hand<M>)) {
+    fn update(&mut self, id: WorkerId, change: impl FnOnce(&mut WorkerHandle<M>)) {
         let Some(hand) = self.workers.get_mut(&id) else {
             return;
         };

@@ -17,7 +17,7 @@ use crate::pattern::delivery::front::{Cut, Front, FrontParts, Parts};
 use crate::pattern::delivery::group_commit::Ledger;
 use crate::pattern::delivery::handle::{Sender, pair};
 use crate::pattern::delivery::hub::Hub;
-use crate::pattern::delivery::message::Kept;
+use crate::pattern::delivery::message::Retained;
 use crate::pattern::delivery::options::{Options, unnamed};
 use crate::pattern::delivery::producer_task::{ProducerTask, resume};
 use crate::pattern::delivery::proto::{Intake, Join, Producer as Proto, Session, cut};
@@ -41,7 +41,7 @@ pub struct ProducerBuilder<M, P> {
 struct Chunks<M> {
     size: usize,
     cut: fn(&M, usize, usize) -> Parts,
-    join: Join<Kept<M>>,
+    join: Join<Retained<M>>,
 }
 
 impl<M, P> ProducerBuilder<M, P>

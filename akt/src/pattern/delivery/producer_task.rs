@@ -13,14 +13,14 @@ use crate::pattern::delivery::DeliveryFault;
 use crate::pattern::delivery::endpoint::{Link, ToEndpoint};
 use crate::pattern::delivery::front::{Accepted, Cut, Front, FrontEvent};
 use crate::pattern::delivery::hub::{Hub, SystemEnd};
-use crate::pattern::delivery::message::Kept;
+use crate::pattern::delivery::message::Retained;
 use crate::pattern::delivery::proto::{Event, Producer as Proto, ToProducer};
 use crate::pattern::delivery::timer::Timer;
 
 /// Restores stored messages into the state machine, marking sequence gaps as settled.
 pub(super) fn resume<M>(
-    proto: &mut Proto<Kept<M>>,
-    unconfirmed: Vec<(u64, Kept<M>)>,
+    proto: &mut Proto<Retained<M>>,
+    unconfirmed: Vec<(u64, Retained<M>)>,
     next: u64,
     cut: Option<&Cut<M>>,
 ) {
@@ -38,16 +38,16 @@ pub(super) fn resume<M>(
 }
 
 /// Waits for capacity on the link.
-type Room = Pin<Box<dyn Future<Output = ()> + Send>>;
+type CapacityWait = Pin<Box<dyn Future<Output = ()> + Send>>;
 
 pub(super) struct ProducerTask<M> {
     hub: Arc<Hub>,
     front: Front<M>,
-    proto: Proto<Kept<M>>,
+    proto: Proto<Retained<M>>,
     link: Link<M>,
     answers: mpsc::Receiver<ToProducer>,
     /// Some while the link is full.
-    room: Option<Room>,
+    room: Option<CapacityWait>,
     system_end: SystemEnd,
     timer: Timer,
 }
@@ -56,7 +56,7 @@ enum Input<M> {
     Answer(Option<ToProducer>),
     Front(FrontEvent<M>),
     /// The link has capacity or is closed.
-    Room,
+    CapacityWait,
     SystemEnded,
     Timer,
 }
@@ -65,7 +65,7 @@ impl<M: Send + Sync + 'static> ProducerTask<M> {
     pub(super) fn new(
         hub: Arc<Hub>,
         front: Front<M>,
-        proto: Proto<Kept<M>>,
+        proto: Proto<Retained<M>>,
         link: Link<M>,
         answers: mpsc::Receiver<ToProducer>,
     ) -> Self {
@@ -115,7 +115,7 @@ impl<M: Send + Sync + 'static> ProducerTask<M> {
         if let Some(room) = &mut self.room
             && room.as_mut().poll(cx).is_ready()
         {
-            return Poll::Ready(Input::Room);
+            return Poll::Ready(Input::CapacityWait);
         }
         self.timer
             .poll(cx, self.proto.poll_timeout())
@@ -155,7 +155,7 @@ impl<M: Send + Sync + 'static> ProducerTask<M> {
             Input::Front(FrontEvent::Changed) => {}
             Input::Front(FrontEvent::End(fault)) => return Some(fault),
             // A closed link is detected through `answers`.
-            Input::Room => self.room = None,
+            Input::CapacityWait => self.room = None,
             Input::Timer => self.proto.handle_timeout(time::now()),
         }
         None

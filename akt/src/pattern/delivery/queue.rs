@@ -15,7 +15,7 @@ use parking_lot::Mutex;
 use crate::base::panic::Contained;
 use crate::base::rng::Rng;
 use crate::pattern::delivery::QueueError;
-use crate::pattern::delivery::message::Kept;
+use crate::pattern::delivery::message::Retained;
 use crate::wire::EncodeError;
 
 /// The contents of a durable queue at load time.
@@ -48,7 +48,7 @@ impl<M> Loaded<M> {
     }
 
     /// Takes the messages out.
-    pub(super) fn take_messages(&mut self) -> Vec<(u64, Kept<M>)> {
+    pub(super) fn take_messages(&mut self) -> Vec<(u64, Retained<M>)> {
         let messages = std::mem::take(&mut self.unconfirmed).into_iter();
         messages
             .map(|(seq, message)| (seq, Contained::new(message)))
@@ -202,7 +202,7 @@ struct Memory<M> {
     log: u64,
     epoch: u64,
     next: u64,
-    messages: BTreeMap<u64, Kept<M>>,
+    messages: BTreeMap<u64, Retained<M>>,
 }
 
 impl<M> MemoryQueue<M> {

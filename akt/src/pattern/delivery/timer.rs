@@ -26,10 +26,10 @@ impl Timer {
         if sleep.deadline() > wanted {
             sleep.as_mut().reset(wanted);
         }
-        let rung = sleep.as_mut().poll(cx);
-        if rung.is_ready() {
+        let fired = sleep.as_mut().poll(cx);
+        if fired.is_ready() {
             self.sleep = None;
         }
-        rung
+        fired
     }
 }

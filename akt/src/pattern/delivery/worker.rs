@@ -14,7 +14,7 @@ use crate::actor::{Protocol, StopReason};
 use crate::base::limits::DELIVERY_WINDOW_MAX;
 use crate::dispatch::task;
 use crate::pattern::delivery::asks::{Answer, Asks};
-use crate::pattern::delivery::message::Kept;
+use crate::pattern::delivery::message::Retained;
 use crate::pattern::delivery::proto::{Assignment, Outcome, WorkerId};
 use crate::pattern::delivery::{Delivery, DeliveryId};
 
@@ -32,7 +32,7 @@ pub(super) enum FromWorker {
 }
 
 /// The job channel to a worker. The pool never exceeds the worker's current demand.
-pub(super) type Jobs<M> = mpsc::Sender<Assignment<Kept<M>>>;
+pub(super) type Jobs<M> = mpsc::Sender<Assignment<Retained<M>>>;
 
 /// Completes when a worker task exits for any reason.
 pub(super) type Ended = oneshot::Receiver<Infallible>;
@@ -85,7 +85,7 @@ async fn watch<P: Protocol + Send>(actor: ActorRef<P>, is_reachable: bool) -> Op
 struct Worker<M, P: Accepts<Delivery<M>>> {
     id: WorkerId,
     actor: ActorRef<P>,
-    jobs: mpsc::Receiver<Assignment<Kept<M>>>,
+    jobs: mpsc::Receiver<Assignment<Retained<M>>>,
     /// The pool sends no more jobs.
     dismissed: bool,
     asks: Asks<u64, P::Err>,
@@ -99,7 +99,7 @@ struct Worker<M, P: Accepts<Delivery<M>>> {
 }
 
 enum Input<M> {
-    Job(Option<Assignment<Kept<M>>>),
+    Job(Option<Assignment<Retained<M>>>),
     Answer(u64, Answer),
     Reachable(bool),
     Stopped,

@@ -33,7 +33,7 @@ fn give_up<P>(fault: SendFault, message: P) {
 const LOOKS: Backoff = Backoff::exponential(Duration::from_millis(1), ROUTER_POLL_INTERVAL);
 
 /// A permit for one pending ask.
-pub(super) type Room = OwnedSemaphorePermit;
+pub(super) type AskPermit = OwnedSemaphorePermit;
 
 /// The routees that rejected a copy, with their faults.
 type Missing<'a, P> = SmallVec<[(&'a Arc<Routee<P>>, SendFault); 1]>;
@@ -94,41 +94,46 @@ impl<P: Protocol + Send> Target<P> {
         table: &Table<P>,
         mut message: P,
         deadline: Instant,
-        room: Option<Room>,
+        permit: Option<AskPermit>,
     ) -> Result<(), Refused<P>> {
         match observer(&mut message) {
             Err(Uncopied) => Err(refused(NotRouted::NotCloneable.into(), message)),
             Ok(None) => self.broadcast(table, message),
             Ok(Some(whole)) => {
-                let Some(room) = room.or_else(|| self.room()) else {
+                let Some(permit) = permit.or_else(|| self.permit()) else {
                     return Err(refused(SendFault::MailboxFull, message));
                 };
                 self.broadcast(table, message)?;
-                self.end_at(deadline, whole, room);
+                self.end_at(deadline, whole, permit);
                 Ok(())
             }
         }
     }
 
-    fn room(&self) -> Option<Room> {
+    fn permit(&self) -> Option<AskPermit> {
         Arc::clone(&self.core.held).try_acquire_owned().ok()
     }
 
     /// Waits for a permit until `deadline`. The caller must hold on to it, or another waiter would
     /// take it before the retry.
-    pub(super) async fn room_by(&self, deadline: Instant) -> Option<Room> {
-        let room = Arc::clone(&self.core.held).acquire_owned();
-        time::within(until(deadline), room).await?.ok()
+    pub(super) async fn permit_by(&self, deadline: Instant) -> Option<AskPermit> {
+        let permit = Arc::clone(&self.core.held).acquire_owned();
+        time::within(until(deadline), permit).await?.ok()
     }
 
     /// Spawns a task that times the ask out at `deadline`. The permit is released when the caller
     /// stops waiting or the task is aborted.
-    fn end_at(&self, deadline: Instant, whole: Arc<dyn Whole>, room: Room) -> task::AbortHandle {
+    fn end_at(
+        &self,
+        deadline: Instant,
+        whole: Arc<dyn Whole>,
+        permit: AskPermit,
+    ) -> task::AbortHandle {
         let end = async move {
             if !over_by(deadline, &*whole).await {
                 whole.end(AskFault::Timeout);
             }
-            drop(room);
+            drop(permit);
         };
         task::spawn_on(self.core.system.runtime(), end).abort_handle()
     }
@@ -147,11 +152,11 @@ impl<P: Protocol + Send> Target<P> {
         let Ok(Some(whole)) = observer(&mut message) else {
             return send(message).await;
         };
-        let Some(room) = self.room_by(deadline).await else {
+        let Some(permit) = self.permit_by(deadline).await else {
             whole.end(AskFault::Timeout);
             return late(message);
         };
-        let end = self.end_at(deadline, Arc::clone(&whole), room);
+        let end = self.end_at(deadline, Arc::clone(&whole), permit);
         let mut sending = pin!(send(message));
         match time::within(until(deadline), sending.as_mut()).await {
             Some(sent) => {
@@ -176,14 +181,14 @@ impl<P: Protocol + Send> Target<P> {
         mut message: P,
         interval: Duration,
         deadline: Instant,
-        room: Option<Room>,
+        permit: Option<AskPermit>,
     ) -> Result<(), Refused<P>> {
         let whole = match observer(&mut message) {
             Err(Uncopied) => return Err(refused(NotRouted::NotCloneable.into(), message)),
             Ok(None) => return self.one(table, message),
             Ok(Some(whole)) => whole,
         };
-        let Some(room) = room.or_else(|| self.room()) else {
+        let Some(permit) = permit.or_else(|| self.permit()) else {
             return Err(refused(SendFault::MailboxFull, message));
         };
         let mut order = table.routees.clone();
@@ -206,7 +211,7 @@ impl<P: Protocol + Send> Target<P> {
         }
         let chopping = async move {
             tail.run(interval, deadline).await;
-            drop(room);
+            drop(permit);
         };
         task::spawn_on(self.core.system.runtime(), chopping);
         Ok(())
@@ -322,10 +327,10 @@ impl<P: Protocol + Send> Tail<P> {
 async fn over_by(moment: Instant, whole: &dyn Whole) -> bool {
     let mut looks = LOOKS.delays_from(0);
     loop {
-        let rung = whole.cancel_signal().rung();
-        tokio::pin!(rung);
+        let fired = whole.cancel_signal().fired();
+        tokio::pin!(fired);
         // Register before checking, to avoid a lost wakeup.
-        rung.as_mut().enable();
+        fired.as_mut().enable();
         if whole.is_over() {
             return true;
         }
@@ -341,7 +346,7 @@ async fn over_by(moment: Instant, whole: &dyn Whole) -> bool {
         } else {
             left.min(looks.advance())
         };
-        time::within(wait, rung).await;
+        time::within(wait, fired).await;
     }
 }
 

@@ -75,7 +75,7 @@ pub(super) struct PoolTask<A: Actor> {
     /// The total number of routees spawned.
     hired: u64,
     closing: bool,
-    /// The number of groups of removed routees still draining. See [`PoolTask::let_go`].
+    /// The number of groups of removed routees still draining. See [`PoolTask::retire`].
     leaving: usize,
     events: FuturesUnordered<Pending<A>>,
 }
@@ -152,7 +152,7 @@ impl<A: Actor> PoolTask<A> {
                     let hired = self.hire();
                     self.when(async move { Event::Hired(place, hired.await) });
                 }
-                Event::Hired(place, Ok(actor)) => self.seat(vec![(place, actor)]),
+                Event::Hired(place, Ok(actor)) => self.assign_slots(vec![(place, actor)]),
                 Event::Hired(place, Err(error)) if !self.closing => {
                     tracing::warn!(router = %self.core.path, %error, "a routee could not be replaced");
                     self.vacant(place);
@@ -208,7 +208,7 @@ impl<A: Actor> PoolTask<A> {
     }
 
     /// Assigns new routees to their slots and adds them to the table.
-    fn seat(&mut self, hired: Vec<(u64, ActorRef<A::Protocol>)>) {
+    fn assign_slots(&mut self, hired: Vec<(u64, ActorRef<A::Protocol>)>) {
         let now = time::now();
         let mut seated = Vec::with_capacity(hired.len());
         for (place, actor) in hired {
@@ -334,7 +334,7 @@ impl<A: Actor> PoolTask<A> {
                 }
             }
         }
-        self.seat(new);
+        self.assign_slots(new);
         let outcome = failure.map_or(Ok(()), |error| Err(error.into()));
         // The caller may have stopped waiting.
         drop(answer.send(outcome));
@@ -356,14 +356,14 @@ impl<A: Actor> PoolTask<A> {
                 uid: routee.actor.uid(),
             });
         }
-        self.let_go(gone, retired, Some(answer));
+        self.retire(gone, retired, Some(answer));
     }
 
     /// Drains removed routees, and replies to `answer` once they accept no more messages.
     ///
     /// Draining the pool also waits for them, because stopping the supervisor would discard their
     /// queued messages.
-    fn let_go(
+    fn retire(
         &mut self,
         routees: Vec<Arc<Routee<A::Protocol>>>,
         retired: Retired<A::Protocol>,
@@ -393,7 +393,7 @@ impl<A: Actor> PoolTask<A> {
         self.closing = true;
         let closed = self.core.tables.close();
         match (how, closed) {
-            (StopKind::Drain, Some((routees, retired))) => self.let_go(routees, retired, None),
+            (StopKind::Drain, Some((routees, retired))) => self.retire(routees, retired, None),
             (StopKind::Kill, _) => self.supervisor.kill(),
             _ => self.supervisor.stop(),
         }

@@ -140,7 +140,7 @@ impl Turns {
     }
 
     /// Returns a random index. `routees` must be nonzero.
-    pub(super) fn by_lot(&self, routees: usize) -> usize {
+    pub(super) fn random_index(&self, routees: usize) -> usize {
         // Seeding from an atomic counter gives a random sequence without a lock.
         let draw = Rng::seeded(self.lot.fetch_add(1, Ordering::Relaxed)).next_u64();
         let wide = u128::from(draw) * routees as u128;
@@ -198,11 +198,15 @@ mod tests {
         assert_eq!(counts, [100; 4]);
         let mut counts = [0_u32; 4];
         for _ in 0..40_000 {
-            counts[turns.by_lot(4)] += 1;
+            counts[turns.random_index(4)] += 1;
         }
         assert!(counts.iter().all(|&count| count.abs_diff(10_000) < 500));
         let (a, b, c) = (Turns::new(1), Turns::new(1), Turns::new(2));
-        let draw = |turns: &Turns| (0..50).map(|_| turns.by_lot(1000)).collect::<Vec<_>>();
+        let draw = |turns: &Turns| {
+            (0..50)
+                .map(|_| turns.random_index(1000))
+                .collect::<Vec<_>>()
+        };
         let (a, b, c) = (draw(&a), draw(&b), draw(&c));
         assert_eq!(a, b);
         assert_ne!(a, c);

@@ -18,7 +18,7 @@ use crate::actor::{
 };
 use crate::base::time::{self, Instant};
 use crate::pattern::router::event::RouterEvent;
-use crate::pattern::router::fan_out::{Room, late};
+use crate::pattern::router::fan_out::{AskPermit, late};
 use crate::pattern::router::ring::hash_of;
 use crate::pattern::router::strategy::{Load, Routing, Turns, least, total};
 use crate::pattern::router::table::{Routee, Table, Tables};
@@ -234,7 +234,7 @@ impl<P: Protocol + Send> Target<P> {
             (Routing::BoundedHash { factor }, Some(hash)) => {
                 return self.bounded(table, factor, hash, message);
             }
-            (Routing::Random, _) => turns.by_lot(count),
+            (Routing::Random, _) => turns.random_index(count),
             (Routing::LeastMailbox, _) => {
                 let loads = loads(routees, Load::halves);
                 least(&loads, turns.in_turn(count))
@@ -254,13 +254,13 @@ impl<P: Protocol + Send> Target<P> {
         let routees = &table.routees;
         let loads = loads(routees, Load::messages);
         let bound = super::ring::capacity(total(loads.iter().copied()), routees.len(), factor);
-        let has_room = |&place: &usize| {
+        let has_capacity = |&place: &usize| {
             let load = loads.get(place).copied().flatten();
             load.is_none_or(|load| load < bound)
         };
         // At least one routee is below the bound. Overloaded routees are a last resort.
-        let below = table.ring.walk(hash).filter(has_room);
-        let above = table.ring.walk(hash).filter(|place| !has_room(place));
+        let below = table.ring.walk(hash).filter(has_capacity);
+        let above = table.ring.walk(hash).filter(|place| !has_capacity(place));
         self.along(routees, below.chain(above), message)
     }
 
@@ -302,13 +302,13 @@ impl<P: Protocol + Send> Target<P> {
 
     /// Routes a message with the router's strategy.
     ///
-    /// For fan-out asks, `deadline` defaults to the strategy's timeout from now, and `room` is a
+    /// For fan-out asks, `deadline` defaults to the strategy's timeout from now, and `permit` is a
     /// permit that the caller has already acquired.
     fn route(
         &self,
         message: P,
         deadline: Option<Instant>,
-        room: Option<Room>,
+        permit: Option<AskPermit>,
     ) -> Result<(), Refused<P>> {
         let table = self.core.tables.load();
         if table.closed {
@@ -319,9 +319,9 @@ impl<P: Protocol + Send> Target<P> {
         let by = |within| deadline.unwrap_or_else(|| time::later(time::now(), within));
         match self.core.tables.routing() {
             Routing::Broadcast => self.broadcast(&table, message),
-            Routing::ScatterGather { within } => self.scatter(&table, message, by(within), room),
+            Routing::ScatterGather { within } => self.scatter(&table, message, by(within), permit),
             Routing::TailChopping { interval, within } => {
-                self.chop(&table, message, interval, by(within), room)
+                self.chop(&table, message, interval, by(within), permit)
             }
             _ => self.one(&table, message),
         }
@@ -345,9 +345,9 @@ impl<P: Protocol + Send> Target<P> {
     async fn wait(&self, mut message: P) -> Result<(), Unsent<P>> {
         let within = self.core.tables.routing().within();
         let deadline = within.map(|within| time::later(time::now(), within));
-        let mut room = None;
+        let mut permit = None;
         loop {
-            let Refused { unsent, full } = match self.route(message, deadline, room.take()) {
+            let Refused { unsent, full } = match self.route(message, deadline, permit.take()) {
                 Ok(()) => return Ok(()),
                 Err(refused) => refused,
             };
@@ -358,8 +358,8 @@ impl<P: Protocol + Send> Target<P> {
             let Some(routee) = full else {
                 // The router has reached its limit of pending asks.
                 let deadline = deadline.unwrap_or_else(time::now);
-                room = self.room_by(deadline).await;
-                if room.is_none() {
+                permit = self.permit_by(deadline).await;
+                if permit.is_none() {
                     return late(message);
                 }
                 continue;

@@ -44,7 +44,7 @@ impl Model {
     }
 
     fn signal(&self, value: u32) {
-        if self.system.push(value).is_ok() && self.gate.nudge() {
+        if self.system.push(value).is_ok() && self.gate.notify() {
             self.schedule();
         }
     }
@@ -196,7 +196,7 @@ fn loom_a_wake_races_the_suspension() {
             let model = Arc::clone(&model);
             thread::spawn(move || {
                 // The wake-up, and a message beside it.
-                if model.gate.nudge() {
+                if model.gate.notify() {
                     model.schedule();
                 }
                 assert!(model.send(2));
@@ -221,7 +221,7 @@ fn loom_a_second_nudge_races_the_begin_of_a_turn() {
     loom::model(|| {
         let model = Model::new();
         // A wake-up without a message, which would make the owner check again.
-        assert!(model.gate.nudge());
+        assert!(model.gate.notify());
         let other = {
             let model = Arc::clone(&model);
             thread::spawn(move || model.signal(2))

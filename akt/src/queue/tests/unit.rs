@@ -178,11 +178,11 @@ fn a_mark_is_passed_when_everything_before_it_was_taken() {
 #[test]
 fn a_nudge_schedules_once_and_a_push_beside_it_does_not() {
     let queue = Queue::new();
-    assert!(queue.gate.nudge());
-    assert!(!queue.gate.nudge(), "already scheduled");
+    assert!(queue.gate.notify());
+    assert!(!queue.gate.notify(), "already scheduled");
     assert_eq!(queue.push(1), Ok(false), "already scheduled");
     assert!(queue.gate.begin());
-    assert!(!queue.gate.nudge(), "the owner will look");
+    assert!(!queue.gate.notify(), "the owner will look");
     assert_eq!(queue.drain(), [1]);
     assert_eq!(queue.settle(), Settle::Nudged);
     assert!(queue.gate.begin());
@@ -196,9 +196,9 @@ fn a_suspended_actor_is_woken_by_a_nudge_only() {
     assert!(!queue.gate.begin());
     assert!(queue.gate.suspend());
     assert_eq!(queue.push(2), Ok(false), "messages only queue");
-    assert!(queue.gate.nudge(), "the wake-up schedules");
+    assert!(queue.gate.notify(), "the wake-up schedules");
     assert!(queue.gate.begin());
-    assert!(!queue.gate.nudge());
+    assert!(!queue.gate.notify());
     assert!(!queue.gate.suspend(), "nudged meanwhile: look again");
     assert_eq!(queue.drain(), [1, 2]);
 }
@@ -211,7 +211,7 @@ fn closing_returns_what_is_left_and_refuses_the_rest() {
     }
     assert_eq!(queue.close(), (0..100).collect::<Vec<_>>());
     assert_eq!(queue.push(100), Err(100));
-    assert!(!queue.gate.nudge());
+    assert!(!queue.gate.notify());
     assert!(queue.gate.is_dead());
 }
 

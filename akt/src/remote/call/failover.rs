@@ -53,16 +53,16 @@ impl Remote {
 pub(super) struct Failover {
     pending: Box<dyn PendingReply>,
     reroute: Arc<dyn Reroute>,
-    kept: Kept,
+    kept: RetryCopy,
     kind: u64,
     key: Vec<u8>,
     deadline: Instant,
 }
 
 /// A copy of the ask, which counts toward its first peer's memory for retries.
-struct Kept(Arc<Peer>, Vec<u8>);
+struct RetryCopy(Arc<Peer>, Vec<u8>);
 
-impl Drop for Kept {
+impl Drop for RetryCopy {
     fn drop(&mut self) {
         self.0.kept.fetch_sub(self.1.len(), Ordering::Relaxed);
     }
@@ -77,7 +77,7 @@ impl Failover {
         (kind, key): (u64, &[u8]),
         frame: &AlignedBuffer,
     ) -> Box<dyn PendingReply> {
-        let kept = Kept(Arc::clone(peer), frame.as_slice().to_vec());
+        let kept = RetryCopy(Arc::clone(peer), frame.as_slice().to_vec());
         if peer.kept.fetch_add(frame.len(), Ordering::Relaxed) > peer.options.queue_bytes {
             return pending;
         }

@@ -101,7 +101,7 @@ impl Peer {
             self.admit_to(key)
                 .map_err(|fault| Unsent { fault, message })
         };
-        self.when_room(key, (), admit)
+        self.with_backpressure(key, (), admit)
             .await
             .map_err(|unsent| unsent.fault)
     }

@@ -186,7 +186,7 @@ impl Peer {
         let out = work(&mut association);
         let full = association.is_full();
         // The flags change only under the lock, so they need no atomic swap.
-        let made_room = self.full.load(Ordering::Relaxed) && !full;
+        let freed_capacity = self.full.load(Ordering::Relaxed) && !full;
         self.full.store(full, Ordering::Relaxed);
         let idle = association.is_idle();
         let became_idle = !self.idle.load(Ordering::Relaxed) && idle;
@@ -194,7 +194,7 @@ impl Peer {
         let timed = association.poll_timeout().is_some();
         let mut event = association.poll_event();
         drop(association);
-        self.wake_waiting(made_room, became_idle);
+        self.wake_waiting(freed_capacity, became_idle);
         if timed
             && !self.armed.load(Ordering::Acquire)
             && !self.armed.swap(true, Ordering::AcqRel)
@@ -250,7 +250,7 @@ impl Peer {
 
     /// Retries `send` while it returns [`SendFault::Backpressure`], waiting for capacity. All
     /// waiters fail if the peer is unreachable or this node shuts down.
-    pub(crate) async fn when_room<P>(
+    pub(crate) async fn with_backpressure<P>(
         &self,
         key: u64,
         mut message: P,

@@ -63,14 +63,17 @@ pub(in crate::remote) fn within<R>(core: &Weak<Core>, work: impl FnOnce() -> R) 
 }
 
 /// A system extension that gives deserialization access to the node.
-pub(in crate::remote) struct Door(pub(in crate::remote) Weak<Core>);
+pub(in crate::remote) struct CoreExtension(pub(in crate::remote) Weak<Core>);
 
 /// Returns the node in the current serialization context.
 pub(in crate::remote) fn node() -> Option<Arc<Core>> {
     if WORKS.get() {
         return NODE.with_borrow(Weak::upgrade);
     }
-    ActorSystem::of_turn()?.extension::<Door>()?.0.upgrade()
+    ActorSystem::of_turn()?
+        .extension::<CoreExtension>()?
+        .0
+        .upgrade()
 }
 
 /// Returns the system in the current serialization context.

@@ -56,7 +56,7 @@ impl<P: WireProtocol> RefTarget<P> for RemoteActor<P> {
     {
         Box::pin(
             self.peer
-                .when_room(self.uid, message, |message| self.deliver(message)),
+                .with_backpressure(self.uid, message, |message| self.deliver(message)),
         )
     }
 

@@ -106,13 +106,16 @@ pub(super) fn offer<T: Schema>(core: &Arc<Core>, stream: &Streaming<T>) -> Resul
     let looked_after = std::mem::replace(&mut waiting.looked_after, true);
     drop(waiting);
     if !looked_after {
-        task::spawn_on(core.system().runtime(), look_after(Arc::downgrade(core)));
+        task::spawn_on(
+            core.system().runtime(),
+            expire_unclaimed(Arc::downgrade(core)),
+        );
     }
     Ok(id)
 }
 
 /// Expires unclaimed streams until none remain.
-async fn look_after(core: Weak<Core>) {
+async fn expire_unclaimed(core: Weak<Core>) {
     loop {
         time::sleep(limits::REMOTE_STREAM_CLAIM / LOOKS).await;
         let Some(core) = core.upgrade() else { return };

@@ -77,21 +77,21 @@ async fn passes(time: Duration) {
     time::within(time, std::future::pending::<()>()).await;
 }
 
-fn flood(office: &DeadLetterSink, count: usize) {
+fn flood(dead_letter_sink: &DeadLetterSink, count: usize) {
     for _ in 0..count {
-        office.post(letter());
+        dead_letter_sink.post(letter());
     }
 }
 
 #[test]
 fn a_flood_is_logged_in_part_and_the_rest_is_counted() {
     let log = DeadLetterLog::at(Level::INFO).per_second(2);
-    let lines = logged(log, async |office| {
-        flood(office, 7);
+    let lines = logged(log, async |dead_letter_sink| {
+        flood(dead_letter_sink, 7);
         passes(Duration::from_millis(1500)).await;
-        flood(office, 1);
+        flood(dead_letter_sink, 1);
         passes(Duration::from_secs(5)).await;
-        assert_eq!(office.total(), 8);
+        assert_eq!(dead_letter_sink.total(), 8);
     });
     let one = (Level::INFO, "dead letter ".to_owned());
     let rest = (Level::INFO, "more dead letters 5 ".to_owned());
@@ -108,10 +108,10 @@ fn a_flood_is_logged_in_part_and_the_rest_is_counted() {
 #[test]
 fn what_was_only_counted_is_told_at_the_end() {
     let log = DeadLetterLog::default().per_second(0);
-    let lines = logged(log, async |office| {
-        flood(office, 3);
-        office.finish();
-        office.finish();
+    let lines = logged(log, async |dead_letter_sink| {
+        flood(dead_letter_sink, 3);
+        dead_letter_sink.finish();
+        dead_letter_sink.finish();
     });
     assert_eq!(lines.len(), 1, "{lines:?}");
     assert_eq!(lines[0].0, Level::WARN);
@@ -120,10 +120,10 @@ fn what_was_only_counted_is_told_at_the_end() {
 
 #[test]
 fn what_an_orderly_end_leaves_over_is_no_warning() {
-    let lines = logged(DeadLetterLog::default(), async |office| {
-        flood(office, 1);
-        office.expect();
-        flood(office, 1);
+    let lines = logged(DeadLetterLog::default(), async |dead_letter_sink| {
+        flood(dead_letter_sink, 1);
+        dead_letter_sink.expect();
+        flood(dead_letter_sink, 1);
     });
     let levels: Vec<Level> = lines.iter().map(|line| line.0).collect();
     assert_eq!(levels, [Level::WARN, Level::DEBUG]);
@@ -131,10 +131,10 @@ fn what_an_orderly_end_leaves_over_is_no_warning() {
 
 #[test]
 fn nothing_is_logged_when_the_log_is_off() {
-    let lines = logged(DeadLetterLog::off(), async |office| {
-        flood(office, 30);
-        office.finish();
-        assert_eq!(office.total(), 30);
+    let lines = logged(DeadLetterLog::off(), async |dead_letter_sink| {
+        flood(dead_letter_sink, 30);
+        dead_letter_sink.finish();
+        assert_eq!(dead_letter_sink.total(), 30);
     });
     assert_eq!(lines, []);
 }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::{Schedule, ScheduleError, Scheduler};
-use crate::actor::cell::services::Tenant;
+use crate::actor::cell::services::HomeServices;
 use crate::actor::{ActorRef, Call, Protocol};
 use crate::system::core::Core;
 
@@ -50,6 +50,6 @@ impl<P: Protocol + Send, T, E> Call<'_, P, T, E> {
 
 fn system_of<P: Protocol>(target: &ActorRef<P>) -> Option<Arc<Core>> {
     let home = target.home()?;
-    let core = Tenant::of(&home).as_any().downcast_ref::<Core>()?;
+    let core = HomeServices::of(&home).as_any().downcast_ref::<Core>()?;
     core.me.upgrade()
 }

@@ -10,11 +10,11 @@ use std::time::{Duration, SystemTime};
 
 use parking_lot::Mutex;
 
-use crate::actor::cell::services::{Alarm, Services};
+use crate::actor::cell::services::{Services, TimerEvent};
 use crate::actor::{ActorPath, AnyRef, DeadLetter};
 use crate::base::panic::{catch, contain, discard};
 use crate::base::time::Instant;
-use crate::dispatch::AlarmId;
+use crate::dispatch::TimerId;
 use crate::system::core::Core;
 use crate::system::scheduler::timing::Course;
 
@@ -92,7 +92,7 @@ pub struct ScheduleInfo {
 
 struct State {
     course: Course,
-    alarm: Option<AlarmId>,
+    alarm: Option<TimerId>,
     /// The timer generation, used to ignore stale timers.
     armed: u64,
     fired: u64,
@@ -159,24 +159,24 @@ impl Entry {
     fn arm(self: &Arc<Self>, core: &Core, state: &mut State, at: Instant) {
         state.armed += 1;
         let (me, armed) = (Arc::downgrade(self), state.armed);
-        let ring = move || {
+        let fire = move || {
             if let Some(me) = me.upgrade()
-                && !contain(|| me.ring(armed))
+                && !contain(|| me.fire(armed))
             {
                 me.end();
             }
         };
-        state.alarm = Some(core.set_alarm(at, Alarm::Job(Box::new(ring))));
+        state.alarm = Some(core.set_timer_event(at, TimerEvent::Job(Box::new(fire))));
     }
 
     fn disarm(&self, core: &Core, state: &mut State) {
         state.armed += 1;
         if let Some(alarm) = state.alarm.take() {
-            core.cancel_alarm(alarm);
+            core.cancel_timer_event(alarm);
         }
     }
 
-    fn ring(self: &Arc<Self>, armed: u64) {
+    fn fire(self: &Arc<Self>, armed: u64) {
         let Some(core) = self.core.upgrade() else {
             return;
         };

@@ -117,7 +117,7 @@ struct Finish(Arc<Core>);
 impl Finish {
     fn with(&self, report: ShutdownReport) {
         let core = &self.0;
-        core.office.finish();
+        core.dead_letter_sink.finish();
         core.events.close();
         core.shutdown.report.send_replace(Some(Arc::new(report)));
     }
@@ -259,7 +259,7 @@ async fn run_hook(core: Arc<Core>, hook: ShutdownHook, end: Instant) -> (HookRep
 /// Stops all actors, and kills those that do not stop in time.
 async fn actors(core: &Core, spec: &PhaseSpec, report: &mut ShutdownReport) {
     core.schedules.close();
-    core.office.expect();
+    core.dead_letter_sink.expect();
     core.roots.close();
     stop_all(core, StopKind::Stop);
     let limit = spec.deadline.unwrap_or(core.shutdown_timeout);
@@ -289,7 +289,7 @@ async fn actors(core: &Core, spec: &PhaseSpec, report: &mut ShutdownReport) {
     for activation_slot in unsettled {
         contain(|| drop(activation_slot));
     }
-    core.alarms.close();
+    core.timers.close();
 }
 
 /// Lists the actors still running. Includes named children, because a parent waits for its children
@@ -315,14 +315,14 @@ fn stop_all(core: &Core, how: StopKind) {
 async fn empty_within(core: &Core, limit: Duration) -> bool {
     let empty = async {
         loop {
-            let rung = core.empty.notified();
-            tokio::pin!(rung);
+            let fired = core.empty.notified();
+            tokio::pin!(fired);
             // Register before reading the count, to avoid a lost wakeup.
-            rung.as_mut().enable();
+            fired.as_mut().enable();
             if core.roots.count() == 0 {
                 return;
             }
-            rung.await;
+            fired.await;
         }
     };
     time::within(limit, empty).await.is_some()

@@ -32,8 +32,8 @@ impl<A> Ctx<A> {
     /// Makes the callee discard the already sent message that closed `cycle`.
     pub(crate) fn have_dropped(&mut self, cycle: &Cycle) {
         if cycle.asks(self.base().uid) {
-            let (engine, rare) = self.rare_of_cell();
-            rare.expect_refused();
+            let (engine, extras) = self.extras_of_cell();
+            extras.expect_refused();
             engine.observes();
         } else {
             cycle.drop_message();
@@ -44,13 +44,15 @@ impl<A> Ctx<A> {
 impl Turn {
     /// Records that one more queued message must be discarded.
     pub(in crate::actor::cell) fn expect_refused(&mut self) {
-        self.rare().expect_refused();
+        self.extras().expect_refused();
         self.engine().observes();
     }
 
     /// Returns `true` if `message` is one of the expected refused messages.
     pub(in crate::actor::cell) fn is_refused(&mut self, message: &dyn AnyMessage) -> bool {
-        let observer = self.rare_if_any().and_then(|rare| rare.observer.as_mut());
+        let observer = self
+            .extras_if_any()
+            .and_then(|extras| extras.observer.as_mut());
         let Some(observer) = observer.filter(|observer| observer.refused > 0) else {
             return false;
         };
@@ -73,7 +75,10 @@ impl Turn {
         if is_kept || !self.is_queue_empty() {
             return;
         }
-        if let Some(observer) = self.rare_if_any().and_then(|rare| rare.observer.as_mut()) {
+        if let Some(observer) = self
+            .extras_if_any()
+            .and_then(|extras| extras.observer.as_mut())
+        {
             observer.refused = 0;
             self.observe_less();
         }
@@ -81,10 +86,10 @@ impl Turn {
 
     /// Returns to the fast path if inspection is no longer needed.
     pub(in crate::actor::cell) fn observe_less(&mut self) {
-        let Some(rare) = self.rare_if_any() else {
+        let Some(extras) = self.extras_if_any() else {
             return;
         };
-        if rare
+        if extras
             .observer
             .take_if(|observer| observer.is_idle())
             .is_some()

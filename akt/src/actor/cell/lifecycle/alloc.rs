@@ -77,12 +77,12 @@ impl CellInit {
 /// it is idle.
 #[cfg_attr(not(debug_assertions), inline(always))]
 #[allow(unsafe_code)]
-pub(crate) fn create<A: Actor>(actor: A, birth: CellInit) -> NonNull<Head<A::Protocol>> {
+pub(crate) fn create<A: Actor>(actor: A, cell_init: CellInit) -> NonNull<Head<A::Protocol>> {
     const { assert!(offset_of!(Cell<A>, body) == BODY) };
     // Allocation does not unwind. A cleanup path would force the arguments into memory.
-    let birth = ManuallyDrop::new(birth);
+    let cell_init = ManuallyDrop::new(cell_init);
     let memory = pool::raw_alloc(const { Layout::new::<Cell<A>>() });
-    let birth = ManuallyDrop::into_inner(birth);
+    let cell_init = ManuallyDrop::into_inner(cell_init);
     let cell = memory.cast::<Cell<A>>().as_ptr();
     // SAFETY: fresh memory of this layout.
     let queue = unsafe { &raw mut (*cell).head.lane };
@@ -93,7 +93,7 @@ pub(crate) fn create<A: Actor>(actor: A, birth: CellInit) -> NonNull<Head<A::Pro
     // SAFETY: as above.
     unsafe { (state as *mut A).write(actor) };
     // SAFETY: the queue and the state are written.
-    unsafe { init(memory.cast(), CellVTable::of::<A>(), birth) };
+    unsafe { init(memory.cast(), CellVTable::of::<A>(), cell_init) };
     memory.cast()
 }
 
@@ -103,8 +103,8 @@ pub(crate) fn create<A: Actor>(actor: A, birth: CellInit) -> NonNull<Head<A::Pro
 /// `cell` is fresh memory for a cell with this vtable, in which the queue and state are written.
 #[cfg_attr(not(debug_assertions), inline(always))]
 #[allow(unsafe_code)]
-unsafe fn init(cell: NonNull<Base>, vtable: &'static CellVTable, birth: CellInit) {
-    let begins = birth.begins(vtable);
+unsafe fn init(cell: NonNull<Base>, vtable: &'static CellVTable, cell_init: CellInit) {
+    let begins = cell_init.begins(vtable);
     let CellInit {
         factory,
         options,
@@ -119,12 +119,12 @@ unsafe fn init(cell: NonNull<Base>, vtable: &'static CellVTable, birth: CellInit
         observation,
         uid,
         ..
-    } = birth;
+    } = cell_init;
     let leaves = idle.is_some();
     let engine = engine(vtable, bound.as_deref(), observation.is_needed(), leaves);
     let dependencies = options.as_ref().map(|options| options.dependencies.clone());
     let is_plain = factory.is_none() && options.is_none() && spawner.is_none() && handoff.is_none();
-    let rare = if is_plain && !leaves {
+    let extras = if is_plain && !leaves {
         // All are `None`, and their destructors are not inlined.
         std::mem::forget((factory, options, spawner, handoff, idle));
         None
@@ -138,7 +138,7 @@ unsafe fn init(cell: NonNull<Base>, vtable: &'static CellVTable, birth: CellInit
             ..OwnedExtras::default()
         }))
     };
-    let cold = LazyExtras::new(named, observation);
+    let shared_extras = LazyExtras::new(named, observation);
     let ctx = Ctx::new(cell, identity, dependencies);
     let base = Base {
         task: TaskHead {
@@ -154,7 +154,7 @@ unsafe fn init(cell: NonNull<Base>, vtable: &'static CellVTable, birth: CellInit
         system: Stack::new(),
         bound,
         uid,
-        cold,
+        shared_extras,
         parent,
         processed: AtomicU64::new(0),
         place: AtomicU32::new(u32::MAX),
@@ -167,7 +167,7 @@ unsafe fn init(cell: NonNull<Base>, vtable: &'static CellVTable, birth: CellInit
         ctx,
         pending: None,
         engine,
-        rare,
+        extras,
     };
     // SAFETY: guaranteed by the caller.
     unsafe { cell.write(base) };
@@ -228,14 +228,14 @@ pub(crate) unsafe fn abort(cell: NonNull<Base>) {
     // SAFETY: guaranteed by the caller.
     let body = unsafe { body_of(cell) };
     // SAFETY: the cell has never been in a run queue, so nothing else accesses its body.
-    let extras = unsafe { &mut (*body).rare }.get_or_insert_default();
+    let extras = unsafe { &mut (*body).extras }.get_or_insert_default();
     (extras.handoff, extras.is_attached) = (None, true);
     // SAFETY: guaranteed by the caller.
     let base = unsafe { cell.as_ref() };
     // A cell that was never run is not closed, and takes the message.
     let _ = base.system.push(SystemMessage::Stop(StopKind::Kill));
     // The result is irrelevant: the caller holds the only claim whether the cell is idle or open.
-    let _ = base.gate.nudge();
+    let _ = base.gate.notify();
     // SAFETY: we hold the claim, because the cell was created open or is idle and unshared.
     let over = unsafe { Runnable::claim(cell.cast()) }.run(Pace::Blocking);
     debug_assert!(

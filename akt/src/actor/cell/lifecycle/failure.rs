@@ -8,11 +8,11 @@
 //! # Soundness
 //!
 //! [`Turn::follow`] and [`Turn::child_escalated`] may run while a parked future borrows the state
-//! and context. Only the engine and `rare` are accessed until [`Turn::drop_pending`] drops that
+//! and context. Only the engine and `extras` are accessed until [`Turn::drop_pending`] drops that
 //! future, and every path that replaces the state calls it first.
 //!
-//! Deciders and factories are user code stored in `rare`, which is borrowed while they run. They
-//! receive no context and the parked future is not polled meanwhile, so `rare` is never aliased.
+//! Deciders and factories are user code stored in `extras`, which is borrowed while they run. They
+//! receive no context and the parked future is not polled meanwhile, so `extras` is never aliased.
 //!
 //! `has_state` is cleared before the old state is dropped, and set after the factory returns. If
 //! either panics, the actor has no state.
@@ -36,13 +36,13 @@ use crate::supervision::{ChildFailure, Directive, ErasedFailure, Failure, HookTi
 #[allow(unsafe_code)]
 impl Turn {
     pub(in crate::actor::cell) fn options(&mut self) -> Option<&mut Options> {
-        self.rare_if_any()?.options.as_deref_mut()
+        self.extras_if_any()?.options.as_deref_mut()
     }
 
     fn has_factory(&mut self) -> bool {
         self.attach();
-        self.rare_if_any()
-            .is_some_and(|rare| rare.factory.is_some())
+        self.extras_if_any()
+            .is_some_and(|extras| extras.factory.is_some())
     }
 
     /// Takes the failure reported through `ctx.fail(…)`.
@@ -105,15 +105,15 @@ impl Turn {
     /// Retries a failed first start, or stops the actor.
     fn not_started(&mut self, failure: ErasedFailure) {
         self.engine().is_down();
-        let (has_factory, tried) = self.rare_if_any().map_or((false, 0), |rare| {
-            (rare.factory.is_some(), rare.start_retries)
+        let (has_factory, tried) = self.extras_if_any().map_or((false, 0), |extras| {
+            (extras.factory.is_some(), extras.start_retries)
         });
         let again = self
             .options()
             .filter(|options| has_factory && tried < options.start_retries)
             .map(|options| options.start_backoff);
         if let Some(backoff) = again {
-            self.rare().start_retries = tried + 1;
+            self.extras().start_retries = tried + 1;
             let pause = backoff.delay(tried, self.base().services().random());
             log::warn(
                 &self.base().path(),
@@ -158,7 +158,10 @@ impl Turn {
         });
         match directive {
             Directive::Restart if !has_factory => Verdict::Stop,
-            directive => self.rare().budget.verdict(directive, &restart, now, random),
+            directive => self
+                .extras()
+                .budget
+                .verdict(directive, &restart, now, random),
         }
     }
 
@@ -216,7 +219,7 @@ impl Turn {
     fn hold_failed(&mut self) {
         self.drop_pending();
         self.suspend();
-        self.rare().suspended_by_failure = true;
+        self.extras().suspended_by_failure = true;
         let engine = self.engine();
         engine.is_down();
         // Suspension is part of the `Running` phase.
@@ -235,11 +238,11 @@ impl Turn {
             );
             if let Failure::Child(child) = &*failure {
                 let waiting = child.uid;
-                self.rare().escalated.push(waiting);
+                self.extras().escalated.push(waiting);
             } else {
                 // A starting or restarting actor has no state to resume, so reinstatement must
                 // restart it.
-                self.rare().suspended_by_failure = self.engine().phase != Phase::Running;
+                self.extras().suspended_by_failure = self.engine().phase != Phase::Running;
                 let engine = self.engine();
                 engine.is_down();
                 engine.phase = Phase::Running;
@@ -325,14 +328,14 @@ impl Turn {
             );
             return;
         }
-        self.rare().restart_asked = true;
+        self.extras().restart_asked = true;
         self.engine().attention = true;
     }
 
     /// Takes the pending restart request.
     pub(in crate::actor::cell) fn take_restart(&mut self) -> bool {
-        let rare = self.rare_if_any();
-        rare.is_some_and(|rare| std::mem::take(&mut rare.restart_asked))
+        let extras = self.extras_if_any();
+        extras.is_some_and(|extras| std::mem::take(&mut extras.restart_asked))
     }
 
     /// Restarts the actor, once its children have terminated and `pause` has elapsed.
@@ -343,12 +346,12 @@ impl Turn {
         if std::mem::take(&mut engine.held) {
             self.base().suspended.store(false, Ordering::Release);
         }
-        if let Some(rare) = self.rare_if_any() {
+        if let Some(extras) = self.extras_if_any() {
             // A suspension of the old state does not apply to the new one.
-            rare.suspended_by_failure = false;
-            rare.escalated.clear();
+            extras.suspended_by_failure = false;
+            extras.escalated.clear();
             // This satisfies any pending restart request.
-            rare.restart_asked = false;
+            extras.restart_asked = false;
         }
         self.renew_after(pause);
     }
@@ -414,7 +417,10 @@ impl Turn {
     /// Runs the factory, if there is one. The actor must then have no state.
     fn build_state(&mut self) {
         let (rebuild, base) = (self.vtable().rebuild, self.base_ptr());
-        if let Some(factory) = self.rare_if_any().and_then(|rare| rare.factory.as_deref()) {
+        if let Some(factory) = self
+            .extras_if_any()
+            .and_then(|extras| extras.factory.as_deref())
+        {
             // SAFETY: the vtable fits the cell, which this turn owns, and no future is parked.
             unsafe { rebuild(base, factory) };
             self.engine().has_state = true;

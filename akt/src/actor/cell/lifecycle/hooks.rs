@@ -16,7 +16,7 @@ impl Turn {
     /// Begins a restart that builds new state after `pause`.
     pub(in crate::actor::cell) fn renew_after(&mut self, pause: Duration) {
         if self.vtable().has_restart && self.engine().start != Start::First {
-            self.rare().pause = pause;
+            self.extras().pause = pause;
             self.enter(Phase::Renewing);
         } else {
             self.rebuild_after(pause);
@@ -41,7 +41,7 @@ impl Turn {
 
     pub(in crate::actor::cell) fn given_up(&mut self, outcome: &Outcome) {
         self.log_moment("restart", outcome);
-        let pause = self.rare().pause;
+        let pause = self.extras().pause;
         self.rebuild_after(pause);
     }
 

@@ -16,7 +16,7 @@
 //! parked future returns its result from `poll`.
 //!
 //! Stop, suspend and reinstate requests arrive on the system queue, possibly while a future is
-//! parked. They are recorded in the engine and `rare`. A kill or a replacement of the state drops
+//! parked. They are recorded in the engine and `extras`. A kill or a replacement of the state drops
 //! the future first. Requests made through the context are stored there until the next decision.
 //!
 //! A future is removed from its slot before it is dropped. If its destructor panics, its memory is
@@ -37,7 +37,7 @@ use crate::actor::cell::deadlock;
 use crate::actor::cell::future::{HookSlot, Outcome};
 use crate::actor::cell::log;
 use crate::actor::cell::pending::deferred::Origin;
-use crate::actor::cell::services::Alarm;
+use crate::actor::cell::services::TimerEvent;
 use crate::actor::cell::turn::{Attend, Exit, Turn};
 use crate::actor::cell::waker::waker;
 use crate::actor::durable::Access;
@@ -208,10 +208,13 @@ impl Turn {
     /// Frees the extras if only a completed hook or handler needed them. They are larger than the
     /// rest of an idle actor.
     pub(super) fn shed(&mut self) {
-        if self.rare_if_any().is_some_and(|rare| rare.is_vacant()) {
+        if self
+            .extras_if_any()
+            .is_some_and(|extras| extras.is_vacant())
+        {
             // SAFETY: the hook or handler has completed, ending its context's borrows, and the
             // borrow above has ended too.
-            unsafe { (*self.body()).rare = None };
+            unsafe { (*self.body()).extras = None };
         }
     }
 
@@ -219,10 +222,10 @@ impl Turn {
     pub(super) fn attach(&mut self) {
         if self.vtable().remote
             && let Some(owner) = self.base().owner().cloned()
-            && !std::mem::replace(&mut self.rare().is_attached, true)
+            && !std::mem::replace(&mut self.extras().is_attached, true)
             && let Some((factory, handoff)) = owner.parts()
         {
-            let extras = self.rare();
+            let extras = self.extras();
             (extras.factory, extras.handoff) = (Some(factory), Some(handoff));
         }
     }
@@ -247,7 +250,10 @@ impl Turn {
     /// Passes the reason for a failed start to the handoff, which reports it to waiting callers.
     pub(super) fn notify_handoff(&mut self, why: &(impl fmt::Display + ?Sized)) {
         self.attach();
-        if let Some(handoff) = self.rare_if_any().and_then(|rare| rare.handoff.as_mut()) {
+        if let Some(handoff) = self
+            .extras_if_any()
+            .and_then(|extras| extras.handoff.as_mut())
+        {
             handoff.not_started(&why.to_string());
         }
     }
@@ -260,7 +266,10 @@ impl Turn {
                 .publish(path, AnyRef::borrow(self.base_ptr()));
         }
         base.event(|path, uid| Lifecycle::Started { path, uid });
-        if let Some(spawner) = self.rare_if_any().and_then(|rare| rare.spawner.take()) {
+        if let Some(spawner) = self
+            .extras_if_any()
+            .and_then(|extras| extras.spawner.take())
+        {
             spawner.send(Ok(()));
         }
     }
@@ -287,7 +296,7 @@ impl Turn {
                 if let Some(bound) = &self.base().bound {
                     bound.drain();
                 }
-                self.rare().drain = Some(end);
+                self.extras().drain = Some(end);
             }
         }
         if kind == StopKind::Kill {
@@ -333,14 +342,14 @@ impl Turn {
             // A suspended actor would never finish draining.
             Some(StopKind::Drain) if engine.held => true,
             Some(StopKind::Drain) => {
-                let end = self.rare().drain;
+                let end = self.extras().drain;
                 // SAFETY: this turn owns the actor and checks before each message, so before the
                 // queue settles.
                 if end.is_some_and(|end| unsafe { self.queue().is_past(end) }) {
                     // Remember the result, because the mark is valid only until the queue advances.
-                    self.rare().drain = None;
+                    self.extras().drain = None;
                 }
-                self.rare().drain.is_none() && !self.has_messages_inside() && !self.owes_answers()
+                self.extras().drain.is_none() && !self.has_messages_inside() && !self.owes_answers()
             }
         }
     }
@@ -349,7 +358,7 @@ impl Turn {
     /// Always `false` for a locked mailbox, which rejects later messages instead.
     pub(super) fn drains_past(&mut self) -> bool {
         let engine = self.engine();
-        engine.stop == Some(StopKind::Drain) && !engine.side && self.rare().drain.is_none()
+        engine.stop == Some(StopKind::Drain) && !engine.side && self.extras().drain.is_none()
     }
 
     /// Waits for a draining actor's outstanding replies. Of the later messages, only `reentrant`
@@ -376,12 +385,12 @@ impl Turn {
         };
         self.budget -= 1;
         self.busy = 0;
-        let room = self.room_of_lane();
+        let permit = self.dequeued_permit();
         if message.is_special() || message.options().reentrant {
-            self.special(&mut *message, room);
+            self.special(&mut *message, permit);
         } else {
-            let kept = self.keep(message, Origin::mailbox(room));
-            let work = self.rare().work.get_or_insert_default();
+            let kept = self.keep(message, Origin::mailbox(permit));
+            let work = self.extras().work.get_or_insert_default();
             work.late.push(kept);
             self.publish_waiting();
         }
@@ -418,14 +427,14 @@ impl Turn {
         base.count(Measure::ActorReinstatement);
         base.event(|path, uid| Lifecycle::Reinstated { path, uid });
         self.touch_idle();
-        let Some(rare) = self.rare_if_any() else {
+        let Some(extras) = self.extras_if_any() else {
             return;
         };
-        let failed = std::mem::take(&mut rare.suspended_by_failure);
-        let waiting = std::mem::take(&mut rare.escalated);
+        let failed = std::mem::take(&mut extras.suspended_by_failure);
+        let waiting = std::mem::take(&mut extras.escalated);
         if failed {
             let random = self.base().services().random();
-            let pause = self.rare().budget.renew(time::now(), random);
+            let pause = self.extras().budget.renew(time::now(), random);
             self.restart_after(pause);
         }
         self.reinstate_children(&waiting);
@@ -493,7 +502,7 @@ impl Turn {
         if self.base().gate.suspend() {
             return Some(Exit::Released);
         }
-        self.look_again();
+        self.poll_system_queue();
         None
     }
 
@@ -532,13 +541,16 @@ impl Turn {
     pub(super) fn wake_at(&mut self, at: time::Instant) {
         self.forget_due();
         let actor = AnyRef::borrow(self.base_ptr());
-        let alarm = self.base().services().set_alarm(at, Alarm::Wake(actor));
-        self.rare().due = Some(Due { at, alarm });
+        let timer_id = self
+            .base()
+            .services()
+            .set_timer_event(at, TimerEvent::Wake(actor));
+        self.extras().due = Some(Due { at, timer_id });
     }
 
     /// Returns `true` unless a scheduled wakeup is still in the future.
     pub(super) fn is_due(&mut self) -> bool {
-        let due = self.rare_if_any().and_then(|rare| rare.due.as_ref());
+        let due = self.extras_if_any().and_then(|extras| extras.due.as_ref());
         let is_due = due.is_none_or(|due| due.at <= time::now());
         if is_due {
             self.forget_due();
@@ -547,8 +559,8 @@ impl Turn {
     }
 
     pub(super) fn forget_due(&mut self) {
-        if let Some(due) = self.rare_if_any().and_then(|rare| rare.due.take()) {
-            self.base().services().cancel_alarm(due.alarm);
+        if let Some(due) = self.extras_if_any().and_then(|extras| extras.due.take()) {
+            self.base().services().cancel_timer_event(due.timer_id);
         }
     }
 }

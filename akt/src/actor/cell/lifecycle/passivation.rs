@@ -23,7 +23,7 @@
 
 use std::time::Duration;
 
-use crate::actor::cell::services::Alarm;
+use crate::actor::cell::services::TimerEvent;
 use crate::actor::cell::turn::Turn;
 use crate::actor::cell::{Cause, Due, Phase};
 use crate::actor::event::Lifecycle;
@@ -55,7 +55,7 @@ pub(crate) struct Idle {
     touched: bool,
     /// When the actor was last used, as far as is known.
     last: Option<Instant>,
-    alarm: Option<Due>,
+    timer_id: Option<Due>,
 }
 
 /// The result of a passivation check.
@@ -81,7 +81,7 @@ impl Idle {
                 ticks: 0,
                 touched: false,
                 last: None,
-                alarm: None,
+                timer_id: None,
             })
         })
     }
@@ -132,7 +132,7 @@ impl Idle {
 #[allow(unsafe_code)]
 impl Turn {
     pub(in crate::actor::cell) fn idle(&mut self) -> Option<&mut Idle> {
-        self.rare_if_any()?.idle.as_deref_mut()
+        self.extras_if_any()?.idle.as_deref_mut()
     }
 
     /// Records activity other than a message.
@@ -145,13 +145,13 @@ impl Turn {
     /// Checks for passivation when the mailbox is empty. Returns `true` if the actor began to
     /// passivate or handled system messages, so the turn must reevaluate its state.
     #[cold]
-    pub(in crate::actor::cell) fn look_idle(&mut self) -> bool {
+    pub(in crate::actor::cell) fn check_idle(&mut self) -> bool {
         let (processed, now) = (self.base().processed(), time::now());
         let verdict = self.idle().map(|idle| idle.look(processed, now));
         match verdict {
             None | Some(Verdict::Stay) => false,
             Some(Verdict::At(at)) => {
-                self.look_at(at, now);
+                self.check_by(at, now);
                 false
             }
             Some(Verdict::Leave) => {
@@ -202,7 +202,7 @@ impl Turn {
         }
         // SAFETY: both callers ensure that no future is parked.
         if unsafe { &(*self.body()).ctx }.has_tasks() {
-            self.look_at(time::later(now, PASSIVATION_POLL_INTERVAL), now);
+            self.check_by(time::later(now, PASSIVATION_POLL_INTERVAL), now);
             return false;
         }
         // The last child wakes the actor when it ends.
@@ -221,23 +221,26 @@ impl Turn {
     }
 
     /// Ensures that a check runs no later than `at`.
-    fn look_at(&mut self, at: Instant, now: Instant) {
-        let set = self.idle().and_then(|idle| idle.alarm.as_ref());
+    fn check_by(&mut self, at: Instant, now: Instant) {
+        let set = self.idle().and_then(|idle| idle.timer_id.as_ref());
         if set.is_some_and(|set| set.at > now && set.at <= at) {
             return;
         }
         self.forget_idle();
         let actor = AnyRef::borrow(self.base_ptr());
-        let alarm = self.base().services().set_alarm(at, Alarm::Wake(actor));
+        let timer_id = self
+            .base()
+            .services()
+            .set_timer_event(at, TimerEvent::Wake(actor));
         if let Some(idle) = self.idle() {
-            idle.alarm = Some(Due { at, alarm });
+            idle.timer_id = Some(Due { at, timer_id });
         }
     }
 
     /// Cancels the passivation timer.
     pub(in crate::actor::cell) fn forget_idle(&mut self) {
-        if let Some(due) = self.idle().and_then(|idle| idle.alarm.take()) {
-            self.base().services().cancel_alarm(due.alarm);
+        if let Some(due) = self.idle().and_then(|idle| idle.timer_id.take()) {
+            self.base().services().cancel_timer_event(due.timer_id);
         }
     }
 }

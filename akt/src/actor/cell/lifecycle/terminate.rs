@@ -20,7 +20,7 @@ use crate::actor::cell::lifecycle::failure::start_error;
 use crate::actor::cell::lifecycle::watchers::Watchers;
 use crate::actor::cell::log;
 use crate::actor::cell::message::AnyMessage;
-use crate::actor::cell::pending::deferred::{Deferred, Row};
+use crate::actor::cell::pending::deferred::{Deferred, DeferredQueue};
 use crate::actor::cell::services::{AnyFactory, Handoff, Tally};
 use crate::actor::cell::turn::Turn;
 use crate::actor::cell::{Base, Cause, SystemMessage};
@@ -48,7 +48,9 @@ impl Turn {
             Some(Cause::Passivated) => StopReason::Passivated,
             None => StopReason::Stopped,
         };
-        let mut handoff = self.rare_if_any().and_then(|rare| rare.handoff.take());
+        let mut handoff = self
+            .extras_if_any()
+            .and_then(|extras| extras.handoff.take());
         let idle = self.vtable().has_startup && self.base().processed() == 0;
         let mut inherits = false;
         if let Some(handoff) = &mut handoff {
@@ -109,7 +111,7 @@ impl Turn {
     /// fail with `Stopped`.
     fn close_mailbox(&mut self, reason: StopReason, handoff: Option<&dyn Handoff>) {
         let stashed = self.work_if_any().map(|work| work.stashed_places());
-        let kept = self.take_kept();
+        let kept = self.take_deferred();
         let base = self.base();
         if let Some(bound) = &base.bound {
             bound.close();
@@ -165,8 +167,8 @@ impl Turn {
     }
 
     /// Takes the deferred messages, cancels all timers and drops other pending work.
-    fn take_kept(&mut self) -> Option<Row> {
-        let mut work = self.rare_if_any()?.work.take()?;
+    fn take_deferred(&mut self) -> Option<DeferredQueue> {
+        let mut work = self.extras_if_any()?.work.take()?;
         self.silence(&mut work);
         self.base().set_stashed(0);
         self.base().set_inside(0);
@@ -179,12 +181,12 @@ impl Turn {
 
     /// Takes the watchers and the spawner's reply.
     fn take_listeners(&mut self) -> (Option<Watchers>, Option<Reply<(), SpawnError>>) {
-        let Some(rare) = self.rare_if_any() else {
+        let Some(extras) = self.extras_if_any() else {
             return (None, None);
         };
         (
-            Some(std::mem::take(&mut rare.watchers)),
-            rare.spawner.take(),
+            Some(std::mem::take(&mut extras.watchers)),
+            extras.spawner.take(),
         )
     }
 
@@ -257,18 +259,18 @@ impl Turn {
 
     /// Takes the actor's factory and options.
     fn take_spawn_parts(&mut self) -> Option<(AnyFactory, Option<Box<Options>>)> {
-        let rare = self.rare_if_any()?;
-        Some((rare.factory.take()?, rare.options.take()))
+        let extras = self.extras_if_any()?;
+        Some((extras.factory.take()?, extras.options.take()))
     }
 
     /// Drops user-supplied values now, instead of wherever the last reference frees the cell.
     fn drop_rest(&mut self) {
         // SAFETY: no future is parked. The borrow ends before anything is dropped.
         let body = unsafe { &mut *self.body() };
-        let rare = body.rare.take();
-        let of_context = body.ctx.take_rare();
-        if rare.is_some() {
-            contain(|| drop(rare));
+        let extras = body.extras.take();
+        let of_context = body.ctx.take_extras();
+        if extras.is_some() {
+            contain(|| drop(extras));
         }
         if of_context.is_some() {
             contain(|| drop(of_context));

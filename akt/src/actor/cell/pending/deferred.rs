@@ -13,16 +13,16 @@ pub(in crate::actor::cell) struct Origin {
     /// The sequence number from `OwnedExtras::next_id`, or 0 if the message was never deferred.
     pub(in crate::actor::cell) place: u64,
     /// The sender, if the message still holds a mailbox permit.
-    pub(in crate::actor::cell) room: Option<u64>,
+    pub(in crate::actor::cell) permit: Option<u64>,
     /// The ID of the timer that produced the message, or 0.
     pub(in crate::actor::cell) timer: u64,
 }
 
 impl Origin {
-    /// Returns the origin of a just-dequeued message with the permit `room`.
-    pub(in crate::actor::cell) fn mailbox(room: Option<u64>) -> Self {
+    /// Returns the origin of a just-dequeued message with its permit.
+    pub(in crate::actor::cell) fn mailbox(permit: Option<u64>) -> Self {
         Self {
-            room,
+            permit,
             ..Self::default()
         }
     }
@@ -46,15 +46,15 @@ impl<M> Deferred<M> {
 }
 
 /// A queue of deferred messages, sorted by sequence number to preserve arrival order.
-pub(crate) struct Row<M = Box<dyn AnyMessage>>(VecDeque<Deferred<M>>);
+pub(crate) struct DeferredQueue<M = Box<dyn AnyMessage>>(VecDeque<Deferred<M>>);
 
-impl<M> Default for Row<M> {
+impl<M> Default for DeferredQueue<M> {
     fn default() -> Self {
         Self(VecDeque::new())
     }
 }
 
-impl<M> Row<M> {
+impl<M> DeferredQueue<M> {
     pub(crate) fn len(&self) -> usize {
         self.0.len()
     }
@@ -116,10 +116,10 @@ impl<M> Row<M> {
 
 #[cfg(all(test, not(akt_loom)))]
 mod tests {
-    use super::{Deferred, Row};
+    use super::{Deferred, DeferredQueue};
 
-    fn row(places: &[u64]) -> Row<u64> {
-        let mut row = Row::default();
+    fn row(places: &[u64]) -> DeferredQueue<u64> {
+        let mut row = DeferredQueue::default();
         for place in places {
             let mut kept = Deferred::new(*place, *place);
             kept.origin.timer = place % 2;
@@ -128,7 +128,7 @@ mod tests {
         row
     }
 
-    fn messages(row: Row<u64>) -> Vec<u64> {
+    fn messages(row: DeferredQueue<u64>) -> Vec<u64> {
         row.take_all().map(|kept| kept.message).collect()
     }
 

@@ -32,9 +32,9 @@ impl Turn {
     /// Defers a signal behind the messages that must precede it.
     pub(in crate::actor::cell) fn put_behind(&mut self, kept: Deferred) {
         let is_exclusive = self.is_exclusive();
-        let work = self.rare().work.get_or_insert_default();
+        let work = self.extras().work.get_or_insert_default();
         if is_exclusive {
-            work.aside.push(kept);
+            work.deferred.push(kept);
         } else {
             work.later.push(kept);
         }
@@ -48,27 +48,27 @@ impl Turn {
         let goes_on =
             self.side().is_some() && self.work_if_any().is_some_and(|work| work.goes_on());
         if goes_on {
-            self.take_from_aside();
+            self.requeue_deferred();
         }
         goes_on
     }
 
-    /// Moves messages from `aside` into the mailbox if it is a locked one, and otherwise to
+    /// Moves messages from `deferred` into the mailbox if it is a locked one, and otherwise to
     /// `front`.
-    pub(in crate::actor::cell) fn take_from_aside(&mut self) {
+    pub(in crate::actor::cell) fn requeue_deferred(&mut self) {
         let (bound, me) = (self.base().bound.clone(), self.base().uid);
         let Some(work) = self.work_if_any() else {
             return;
         };
-        let aside = std::mem::take(&mut work.aside);
+        let deferred = std::mem::take(&mut work.deferred);
         let Some(side) = bound.as_ref().and_then(|bound| bound.side()) else {
-            return work.front.merge(aside);
+            return work.front.merge(deferred);
         };
-        let mut taken = Vec::with_capacity(aside.len());
-        for kept in aside.take_all() {
+        let mut taken = Vec::with_capacity(deferred.len());
+        for kept in deferred.take_all() {
             // Unstashed messages and timer ticks hold no permit and precede the mailbox.
-            match kept.origin.room {
-                Some(room) => taken.push((kept.message, room)),
+            match kept.origin.permit {
+                Some(permit) => taken.push((kept.message, permit)),
                 None if kept.message.signal().is_some() => taken.push((kept.message, 0)),
                 None => work.front.push(kept),
             }

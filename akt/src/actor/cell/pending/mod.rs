@@ -17,9 +17,9 @@
 //!
 //! # Soundness
 //!
-//! This data is stored in `rare`, which both the turn and a handler's context access.
-//! [`Ctx::rare_of_cell`] requires that the cell is the context's own and that no other reference
-//! to `engine` or `rare` exists. The first holds because a moved context is rejected
+//! This data is stored in `extras`, which both the turn and a handler's context access.
+//! [`Ctx::extras_of_cell`] requires that the cell is the context's own and that no other reference
+//! to `engine` or `extras` exists. The first holds because a moved context is rejected
 //! ([`Ctx::base_ptr`]), the second because a turn ends such borrows before passing the context to
 //! user code. The result borrows the context, so it cannot be obtained twice.
 //!
@@ -39,7 +39,7 @@ use std::sync::Arc;
 use super::message::AnyMessage;
 use super::{Engine, OwnedExtras, Parts, body_of};
 use crate::actor::cell::deadlock::request::Open;
-use crate::actor::cell::pending::deferred::{Deferred, Origin, Row};
+use crate::actor::cell::pending::deferred::{Deferred, DeferredQueue, Origin};
 use crate::actor::cell::pending::timers::Timers;
 use crate::actor::cell::turn::{Exit, Turn};
 use crate::actor::context::Ctx;
@@ -50,7 +50,7 @@ use crate::actor::reply::refused;
 use crate::base::numbered::Numbered;
 use crate::base::panic::contain;
 use crate::dispatch::task::TaskHandle;
-use crate::dispatch::{AlarmId, Pace};
+use crate::dispatch::{Pace, TimerId};
 use crate::queue::Settle;
 
 /// A callback that runs in the actor with a result, or with `None` on timeout.
@@ -62,7 +62,7 @@ pub(crate) struct Wait {
     /// Whether other messages have to wait for it.
     pub(crate) exclusive: bool,
     /// The timer for the timeout.
-    pub(crate) alarm: Option<AlarmId>,
+    pub(crate) timer_id: Option<TimerId>,
     /// The task that produces the result.
     pub(crate) task: Option<TaskHandle>,
     /// Lets the replier see whether the request is still pending.
@@ -73,17 +73,17 @@ pub(crate) struct Wait {
 #[derive(Default)]
 pub(crate) struct Work {
     /// To be handled before the mailbox.
-    pub(super) front: Row,
+    pub(super) front: DeferredQueue,
     /// Deferred during an exclusive request. These keep their mailbox permits.
-    pub(super) aside: Row,
+    pub(super) deferred: DeferredQueue,
     /// Messages for deferred-reply handlers, held at the in-flight limit. These keep their permits.
-    pub(super) later: Row,
+    pub(super) later: DeferredQueue,
     /// Messages that arrived after a drain began and will not be handled. These keep their permits.
-    pub(super) late: Row,
+    pub(super) late: DeferredQueue,
     /// Deferred until the behavior state changes.
-    pub(super) postponed: Row,
+    pub(super) postponed: DeferredQueue,
     /// Deferred by `ctx.stash(…)`.
-    pub(super) stash: Row,
+    pub(super) stash: DeferredQueue,
     /// The states under the current one.
     pub(crate) states: Vec<u8>,
     /// The previous behavior state, until the state-change hook runs.
@@ -107,16 +107,16 @@ impl Work {
 
     /// Returns `true` if messages deferred by an exclusive request can now be handled.
     pub(super) fn goes_on(&self) -> bool {
-        self.exclusive == 0 && !self.aside.is_empty()
+        self.exclusive == 0 && !self.deferred.is_empty()
     }
 
-    /// Takes the oldest deferred message that is ready, from `front` or `aside`.
+    /// Takes the oldest deferred message that is ready, from `front` or `deferred`.
     pub(super) fn next_inside(&mut self) -> Option<Deferred> {
-        let aside = self.aside.first_place().filter(|_| self.exclusive == 0);
+        let deferred = self.deferred.first_place().filter(|_| self.exclusive == 0);
         let front = self.front.first_place();
-        let row = match (aside, front) {
-            (Some(aside), Some(front)) if aside < front => &mut self.aside,
-            (Some(_), None) => &mut self.aside,
+        let row = match (deferred, front) {
+            (Some(deferred), Some(front)) if deferred < front => &mut self.deferred,
+            (Some(_), None) => &mut self.deferred,
             _ => &mut self.front,
         };
         row.pop()
@@ -130,7 +130,7 @@ impl Work {
     /// Returns `true` if pending work prevents passivation.
     pub(super) fn holds(&self) -> bool {
         self.awaits()
-            || !(self.front.is_empty() && self.aside.is_empty() && self.later.is_empty())
+            || !(self.front.is_empty() && self.deferred.is_empty() && self.later.is_empty())
             || self.stashed() > 0
     }
 
@@ -141,7 +141,7 @@ impl Work {
 
     /// Returns the number of deferred messages outside the stash.
     pub(super) fn waiting(&self) -> usize {
-        self.front.len() + self.aside.len() + self.later.len() + self.late.len()
+        self.front.len() + self.deferred.len() + self.later.len() + self.late.len()
     }
 
     /// Stashes a message.
@@ -185,9 +185,9 @@ impl Work {
 
     /// Takes the deferred messages in order, except those in `late`. Ticks are dropped, because
     /// timers end with the state that set them.
-    pub(super) fn take_messages(&mut self) -> Row {
+    pub(super) fn take_messages(&mut self) -> DeferredQueue {
         let mut all = std::mem::take(&mut self.front);
-        all.merge(std::mem::take(&mut self.aside));
+        all.merge(std::mem::take(&mut self.deferred));
         all.merge(std::mem::take(&mut self.later));
         all.merge(std::mem::take(&mut self.postponed));
         all.merge(std::mem::take(&mut self.stash));
@@ -201,29 +201,29 @@ impl Work {
 impl<A> Ctx<A> {
     /// Returns the pending work, allocating it on first use.
     pub(crate) fn work(&mut self) -> &mut Work {
-        self.rare_of_cell().1.work.get_or_insert_default()
+        self.extras_of_cell().1.work.get_or_insert_default()
     }
 
     /// Returns an ID that is unique across restarts, so that a late result cannot match a new wait.
     pub(crate) fn next_id(&mut self) -> u64 {
-        self.rare_of_cell().1.next_id()
+        self.extras_of_cell().1.next_id()
     }
 
     /// The parts of this context's cell that belong to the actor's engine.
-    pub(super) fn rare_of_cell(&mut self) -> (&mut Engine, &mut OwnedExtras) {
+    pub(super) fn extras_of_cell(&mut self) -> (&mut Engine, &mut OwnedExtras) {
         // SAFETY: the context is stored in this cell.
         let body = unsafe { body_of(self.base_ptr()) };
         // SAFETY: the turn ends its engine borrows before passing out the context, and the engine
         // is disjoint from the state and context.
         let engine = unsafe { &mut (*body).engine };
         // SAFETY: as for the engine, and the two fields are disjoint.
-        let rare = unsafe { &mut (*body).rare };
-        (engine, rare.get_or_insert_default())
+        let extras = unsafe { &mut (*body).extras };
+        (engine, extras.get_or_insert_default())
     }
 
     /// Returns the index of the behavior state.
     pub(crate) fn state_index(&self) -> u8 {
-        // SAFETY: as in `rare_of_cell`.
+        // SAFETY: as in `extras_of_cell`.
         let body = unsafe { body_of(self.base_ptr()) };
         // SAFETY: it is written only through `&mut Ctx` or by a turn while the context is not
         // borrowed, and `&self` excludes both.
@@ -242,13 +242,13 @@ impl<A> Ctx<A> {
     /// Returns the capacity of the stash.
     pub(crate) fn stash_limit(&mut self) -> usize {
         let default = self.base().vtable().stash;
-        let options = self.rare_of_cell().1.options.as_ref();
+        let options = self.extras_of_cell().1.options.as_ref();
         options.and_then(|options| options.stash).unwrap_or(default)
     }
 
     /// Publishes the numbers of stashed and deferred messages.
     pub(crate) fn publish_stash(&mut self) {
-        let work = self.rare_of_cell().1.work.as_ref();
+        let work = self.extras_of_cell().1.work.as_ref();
         let (stashed, waiting) = work.map_or((0, 0), |work| (work.stashed(), work.waiting()));
         self.base().set_stashed(stashed);
         self.base().set_inside(waiting);
@@ -256,13 +256,13 @@ impl<A> Ctx<A> {
 
     pub(crate) fn set_state_index(&mut self, state: u8) {
         let has_hook = self.base().vtable().has_state_change;
-        let (engine, rare) = self.rare_of_cell();
+        let (engine, extras) = self.extras_of_cell();
         let before = std::mem::replace(&mut engine.state, state);
         if has_hook {
-            let work = rare.work.get_or_insert_default();
+            let work = extras.work.get_or_insert_default();
             work.left.get_or_insert(before);
         }
-        if let Some(work) = &mut rare.work {
+        if let Some(work) = &mut extras.work {
             work.state_changed();
         }
         self.base().set_state(state);
@@ -280,7 +280,7 @@ impl Turn {
         if !matches!(self.pace, Pace::Messages(_)) {
             return Exit::Again;
         }
-        if self.engine().leaves && self.is_queue_empty() && self.look_idle() {
+        if self.engine().leaves && self.is_queue_empty() && self.check_idle() {
             return Exit::Again;
         }
         // SAFETY: this turn owns the actor, and does not touch it again if it idles.
@@ -297,7 +297,7 @@ impl Turn {
     }
 
     pub(super) fn work_if_any(&mut self) -> Option<&mut Work> {
-        self.rare_if_any()?.work.as_deref_mut()
+        self.extras_if_any()?.work.as_deref_mut()
     }
 
     /// Returns `true` if pending work precedes the next mailbox message.
@@ -312,7 +312,7 @@ impl Turn {
     /// Returns `true` if deferred messages or messages in a locked mailbox remain to be handled.
     pub(super) fn has_messages_inside(&mut self) -> bool {
         self.work_if_any().is_some_and(|work| {
-            !(work.front.is_empty() && work.aside.is_empty() && work.later.is_empty())
+            !(work.front.is_empty() && work.deferred.is_empty() && work.later.is_empty())
         }) || self.side().is_some_and(|side| side.len() > 0)
     }
 
@@ -349,7 +349,7 @@ impl Turn {
         let state = self.engine().state;
         (manner.states >> state) & 1 == 1
             && (manner.reentrant || !self.is_exclusive())
-            && (!manner.later || !self.waits_for_room(place))
+            && (!manner.later || !self.waits_for_capacity(place))
             && (!manner.blocking || self.may_block())
     }
 
@@ -360,13 +360,13 @@ impl Turn {
 
     /// Returns `true` if a deferred-reply message must wait for in-flight capacity, or behind older
     /// ones. Those may still be queued although capacity has just been freed.
-    fn waits_for_room(&mut self, place: u64) -> bool {
+    fn waits_for_capacity(&mut self, place: u64) -> bool {
         let first = self.work_if_any().and_then(|work| work.later.first_place());
-        first.is_some_and(|first| place == 0 || first < place) || !self.has_room_in_flight()
+        first.is_some_and(|first| place == 0 || first < place) || !self.has_in_flight_capacity()
     }
 
     /// Defers or rejects a message that cannot be handled now.
-    pub(super) fn put_aside(
+    pub(super) fn defer_message(
         &mut self,
         message: Box<dyn AnyMessage>,
         manner: HandlerOptions,
@@ -376,23 +376,23 @@ impl Turn {
         let (is_late, place) = (self.is_late(manner, origin.place), origin.place);
         let mut kept = self.keep(message, origin);
         if is_late {
-            let work = self.rare().work.get_or_insert_default();
+            let work = self.extras().work.get_or_insert_default();
             work.late.push(kept);
             return self.publish_waiting();
         }
         if (manner.states >> state) & 1 == 1 && !manner.reentrant && self.is_exclusive() {
-            let work = self.rare().work.get_or_insert_default();
-            work.aside.push(kept);
+            let work = self.extras().work.get_or_insert_default();
+            work.deferred.push(kept);
             return self.publish_waiting();
         }
-        if (manner.states >> state) & 1 == 1 && manner.later && self.waits_for_room(place) {
-            let work = self.rare().work.get_or_insert_default();
+        if (manner.states >> state) & 1 == 1 && manner.later && self.waits_for_capacity(place) {
+            let work = self.extras().work.get_or_insert_default();
             work.later.push(kept);
             // There may be capacity for the oldest one.
             self.engine().attention = true;
             return self.publish_waiting();
         }
-        self.give_room(kept.origin.room.take());
+        self.release_permit(kept.origin.permit.take());
         if (manner.states >> state) & 1 == 1 {
             self.keep_for_thread(kept);
             return;
@@ -400,7 +400,7 @@ impl Turn {
         let reason = match manner.otherwise {
             WrongStatePolicy::Stash => {
                 let limit = self.stash_limit();
-                let work = self.rare().work.get_or_insert_default();
+                let work = self.extras().work.get_or_insert_default();
                 if work.stashed() < limit {
                     work.postponed.push(kept);
                     let stashed = work.stashed();
@@ -426,14 +426,14 @@ impl Turn {
     /// Assigns a sequence number to a message that has none.
     pub(super) fn keep(&mut self, message: Box<dyn AnyMessage>, mut origin: Origin) -> Deferred {
         if origin.place == 0 {
-            origin.place = self.rare().next_id();
+            origin.place = self.extras().next_id();
         }
         Deferred { message, origin }
     }
 
     /// Queues a message ahead of the mailbox.
     pub(super) fn keep_first(&mut self, kept: Deferred) {
-        let work = self.rare().work.get_or_insert_default();
+        let work = self.extras().work.get_or_insert_default();
         work.front.push(kept);
         self.engine().attention = true;
         self.publish_waiting();
@@ -441,13 +441,13 @@ impl Turn {
 
     /// Returns `true` if the next message from a locked mailbox may need to keep its permit.
     pub(super) fn holds_back(&mut self) -> bool {
-        self.vtable().has_options && (self.is_exclusive() || self.waits_for_room(0))
+        self.vtable().has_options && (self.is_exclusive() || self.waits_for_capacity(0))
     }
 
     /// Returns `true` below the in-flight limit. Otherwise the actor is woken when capacity is
     /// freed.
     #[allow(unsafe_code)]
-    fn has_room_in_flight(&mut self) -> bool {
+    fn has_in_flight_capacity(&mut self) -> bool {
         let waits = self.work_if_any().map_or(0, |work| work.waits.len());
         let limit = usize::try_from(self.vtable().in_flight)
             .unwrap_or(usize::MAX)
@@ -462,7 +462,7 @@ impl Turn {
     fn may_answer_later(&mut self) -> bool {
         self.work_if_any()
             .is_some_and(|work| !work.later.is_empty() && work.exclusive == 0)
-            && self.has_room_in_flight()
+            && self.has_in_flight_capacity()
     }
 
     /// Takes the next message held at the in-flight limit, if there is capacity.
@@ -474,10 +474,10 @@ impl Turn {
     }
 
     /// Releases a message's mailbox permit.
-    pub(super) fn give_room(&mut self, room: Option<u64>) {
-        let Some(sender) = room else { return };
+    pub(super) fn release_permit(&mut self, permit: Option<u64>) {
+        let Some(sender) = permit else { return };
         match self.side() {
-            Some(side) => side.give_room(sender),
+            Some(side) => side.release_permit(sender),
             None => self.took_one(),
         }
     }
@@ -504,15 +504,15 @@ impl Turn {
     /// Queues `job` like the callback of a completed request.
     #[cfg(feature = "remote")]
     pub(super) fn run_later(&mut self, job: Box<dyn FnOnce(&mut Ctx) + Send>) {
-        let id = self.rare().next_id();
+        let id = self.extras().next_id();
         let wait = Wait {
             then: Box::new(|parts, _| job(parts.untyped().1)),
             exclusive: false,
-            alarm: None,
+            timer_id: None,
             task: None,
             open: None,
         };
-        self.rare()
+        self.extras()
             .work
             .get_or_insert_default()
             .waits
@@ -531,8 +531,8 @@ impl Turn {
             contain(|| drop(answer));
             return true;
         };
-        if let Some(alarm) = wait.alarm {
-            self.base().services().cancel_alarm(alarm);
+        if let Some(timer_id) = wait.timer_id {
+            self.base().services().cancel_timer_event(timer_id);
         }
         self.touch_idle();
         self.call(|parts| (wait.then)(parts, answer));
@@ -545,8 +545,8 @@ impl Turn {
         self.engine().state = 0;
         self.base().set_state(0);
         self.base().set_stashed(0);
-        self.take_from_aside();
-        let Some(mut work) = self.rare_if_any().and_then(|rare| rare.work.take()) else {
+        self.requeue_deferred();
+        let Some(mut work) = self.extras_if_any().and_then(|extras| extras.work.take()) else {
             return;
         };
         let front = work.take_messages();
@@ -558,7 +558,7 @@ impl Turn {
                 late,
                 ..Work::default()
             };
-            self.rare().work = Some(Box::new(fresh));
+            self.extras().work = Some(Box::new(fresh));
             self.engine().attention = true;
         }
         self.publish_waiting();
@@ -569,9 +569,12 @@ impl Turn {
     /// Cancels all timers.
     pub(super) fn silence(&self, work: &mut Work) {
         let services = self.base().services();
-        let late = work.waits.values_mut().filter_map(|wait| wait.alarm.take());
-        for alarm in late {
-            services.cancel_alarm(alarm);
+        let late = work
+            .waits
+            .values_mut()
+            .filter_map(|wait| wait.timer_id.take());
+        for timer_id in late {
+            services.cancel_timer_event(timer_id);
         }
         work.timers.silence(services);
     }

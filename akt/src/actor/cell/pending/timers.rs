@@ -13,7 +13,7 @@ use std::time::Duration;
 use crate::actor::cell::Parts;
 use crate::actor::cell::message::AnyMessage;
 use crate::actor::cell::pending::deferred::Origin;
-use crate::actor::cell::services::{Alarm, Services};
+use crate::actor::cell::services::{Services, TimerEvent};
 use crate::actor::cell::turn::Turn;
 use crate::actor::refs::any::AnyRef;
 use crate::base::catch_up::MissedTickPolicy;
@@ -21,7 +21,7 @@ use crate::base::limits::SCHEDULE_CATCH_UP_MAX;
 use crate::base::numbered::Numbered;
 use crate::base::panic::catch;
 use crate::base::time::{self, Instant};
-use crate::dispatch::AlarmId;
+use crate::dispatch::TimerId;
 
 /// Runs in the actor.
 type Callback = Box<dyn FnMut(Parts<'_>) + Send>;
@@ -43,7 +43,7 @@ pub(crate) struct Timer {
     /// The period of a repeating timer.
     pub(crate) interval: Option<Duration>,
     pub(crate) catch_up: MissedTickPolicy,
-    pub(crate) alarm: AlarmId,
+    pub(crate) timer_id: TimerId,
     /// The number of its ticks that are deferred.
     pub(crate) waiting: u32,
 }
@@ -104,7 +104,7 @@ impl Timers {
     /// Cancels all timers.
     pub(in crate::actor::cell) fn silence(&self, services: &dyn Services) {
         for (_, timer) in self.by_number.values() {
-            services.cancel_alarm(timer.alarm);
+            services.cancel_timer_event(timer.timer_id);
         }
     }
 }
@@ -165,10 +165,10 @@ impl Turn {
         let (due, times) = next(timer.due, interval, now, timer.catch_up);
         let actor = AnyRef::borrow(self.base_ptr());
         timer.due = due;
-        timer.alarm = self
+        timer.timer_id = self
             .base()
             .services()
-            .set_alarm(due, Alarm::Timer { actor, number });
+            .set_timer_event(due, TimerEvent::Timer { actor, number });
         let most = most(timer.catch_up).saturating_sub(timer.waiting);
         // Taken out while it runs, since it may cancel itself, or set another one with its key.
         let mut action = std::mem::replace(&mut timer.action, Action::Run(Box::new(|_| ())));
@@ -252,7 +252,7 @@ impl Turn {
     }
 
     fn keep_timer(&mut self, number: u64, key: Key, timer: Timer) {
-        let work = self.rare().work.get_or_insert_default();
+        let work = self.extras().work.get_or_insert_default();
         work.timers.by_number.insert(number, (key, timer));
     }
 }

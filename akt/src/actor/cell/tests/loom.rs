@@ -15,7 +15,7 @@ use std::task::{Context, Poll, Wake, Waker};
 use loom::sync::atomic::{AtomicUsize, Ordering};
 use loom::thread;
 
-use crate::actor::cell::services::{Alarm, RootFailurePolicy, Services, Tenant};
+use crate::actor::cell::services::{HomeServices, RootFailurePolicy, Services, TimerEvent};
 use crate::actor::cell::{CellInit, HookSlot, Slot, Step, create};
 use crate::actor::context::Ctx;
 use crate::actor::dead_letter::DeadLetter;
@@ -31,7 +31,7 @@ use crate::actor::reply::{Receiver, Reply};
 use crate::actor::traits::{Actor, ActorSpec, Protocol, TypedRef};
 use crate::base::time::Instant;
 use crate::dispatch::task::TaskHandle;
-use crate::dispatch::{AlarmId, Fairness, Handle, Home, Pace};
+use crate::dispatch::{Fairness, Handle, Home, Pace, TimerId};
 use crate::supervision::Supervision;
 
 /// A mock system that records what happened.
@@ -55,10 +55,10 @@ impl Services for World {
         false
     }
     fn orphan(&self, _: u32) {}
-    fn set_alarm(&self, _: Instant, _: Alarm) -> AlarmId {
-        AlarmId::NONE
+    fn set_timer_event(&self, _: Instant, _: TimerEvent) -> TimerId {
+        TimerId::NONE
     }
-    fn cancel_alarm(&self, _: AlarmId) -> bool {
+    fn cancel_timer_event(&self, _: TimerId) -> bool {
         false
     }
     fn supervision(&self) -> &Supervision {
@@ -207,11 +207,11 @@ pub(in crate::actor) struct Model {
 
 impl Model {
     fn new() -> Self {
-        Self::born(1, None)
+        Self::spawned(1, None)
     }
 
     #[allow(unsafe_code)]
-    fn born(uid: u64, named: Option<ActorPath>) -> Self {
+    fn spawned(uid: u64, named: Option<ActorPath>) -> Self {
         let world = std::sync::Arc::new(World::default());
         let handle = Handle::detached();
         let services: std::sync::Arc<dyn Services> = std::sync::Arc::clone(&world) as _;
@@ -224,7 +224,7 @@ impl Model {
                 factory: None,
                 options: None,
                 spawner: None,
-                home: Tenant::home(handle.clone(), Fairness::DEFAULT, None, services),
+                home: HomeServices::home(handle.clone(), Fairness::DEFAULT, None, services),
                 parent: None,
                 named,
                 identity: None,
@@ -248,7 +248,7 @@ impl Model {
 
     /// A named actor that was scheduled for a message, and has not run.
     pub(in crate::actor) fn scheduled(uid: u64) -> AnyRef {
-        let model = Self::born(uid, Some(ActorPath::new(ActorPath::USER)));
+        let model = Self::spawned(uid, Some(ActorPath::new(ActorPath::USER)));
         assert!(model.tell(Message::Note(1)));
         model.actor.local().unwrap()
     }

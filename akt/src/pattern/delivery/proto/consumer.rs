@@ -225,7 +225,7 @@ impl<T: Clone> Consumer<T> {
         let most = usize::try_from(self.intake.parts).unwrap_or(usize::MAX);
         let least = self.intake.message_bytes / most;
         let next = seq == self.confirmed + 1;
-        let room = self.entries.part_room();
+        let room = self.entries.chunk_bytes();
         let more = part.bytes.len().max(least);
         if !next && room.saturating_add(more) > self.intake.buffer_bytes {
             return;

@@ -38,7 +38,7 @@ pub(super) struct Entries<T> {
     held: RangeSet,
     done: RangeSet,
     /// Buffer space charged to chunks.
-    part_room: usize,
+    chunk_bytes: usize,
     /// The first sequence number not fully received.
     whole: u64,
 }
@@ -52,7 +52,7 @@ impl<T> Entries<T> {
             ready: BTreeSet::new(),
             held: RangeSet::default(),
             done: RangeSet::default(),
-            part_room: 0,
+            chunk_bytes: 0,
             whole: first,
         }
     }
@@ -69,8 +69,8 @@ impl<T> Entries<T> {
     }
 
     /// Returns the buffer space charged to chunks, in bytes.
-    pub(super) fn part_room(&self) -> usize {
-        self.part_room
+    pub(super) fn chunk_bytes(&self) -> usize {
+        self.chunk_bytes
     }
 
     /// Returns the first ready message and its retry time, if all earlier messages have arrived.
@@ -133,7 +133,7 @@ impl<T> Entries<T> {
         };
         let before = assembly.room();
         assembly.add(part);
-        self.part_room += assembly.room() - before;
+        self.chunk_bytes += assembly.room() - before;
         Some((assembly.bytes(), assembly.complete()))
     }
 
@@ -184,7 +184,7 @@ impl<T> Entries<T> {
         match self.entries.get(&seq) {
             Some(Entry::Parts(assembly)) => {
                 self.parts.insert(seq);
-                self.part_room += assembly.room();
+                self.chunk_bytes += assembly.room();
             }
             Some(Entry::Ready { .. }) => {
                 self.ready.insert(seq);
@@ -200,7 +200,7 @@ impl<T> Entries<T> {
         match entry {
             Entry::Parts(assembly) => {
                 self.parts.remove(&seq);
-                self.part_room -= assembly.room();
+                self.chunk_bytes -= assembly.room();
             }
             Entry::Ready { .. } => {
                 self.ready.remove(&seq);

@@ -235,7 +235,7 @@ impl<T: Clone> Producer<T> {
             _ => (report.confirmed, self.next()),
         };
         if report.life > self.life {
-            self.begin_life(report.life);
+            self.begin_incarnation(report.life);
         } else if report.serial <= self.serial {
             return;
         }
@@ -267,7 +267,7 @@ impl<T: Clone> Producer<T> {
     }
 
     /// Resets the send state for a new consumer incarnation, whose buffer is empty.
-    fn begin_life(&mut self, life: u64) {
+    fn begin_incarnation(&mut self, life: u64) {
         self.life = life;
         self.serial = 0;
         self.credit = 0;
