@@ -196,6 +196,22 @@ fn discovery_outage_blocks_joins_but_removes_nobody() {
     sim.start_all();
 }
 
+#[test]
+fn too_many_discovered_addresses_are_an_error() {
+    let all = (1..=5000).map(|port| SocketAddr::from(([127, 0, 0, 1], port)));
+    let registry = FakeRegistry(Arc::new(Mutex::new(Some(all.collect()))));
+    let mut sim = Simulation::new(seed(), 1, move |_, node| {
+        node.seeds([""; 0])
+            .discovery(registry.clone())
+            .expected_size(3)
+            .join_timeout(SECOND)
+    });
+    sim.start(0);
+    sim.run_for(2 * SECOND);
+    let error = sim.start_error(0).unwrap().to_string();
+    assert!(error.contains("more than 4096 addresses"), "{error}");
+}
+
 /// `AKT_NODES=100` runs a larger cluster.
 #[test]
 fn large_cluster_converges() {

@@ -7,7 +7,9 @@ use crate::persistence::Durable;
 use crate::persistence::encryption::Encryption;
 
 impl NodeBuilder {
-    /// Encrypts the store, also if `AKT_STORE` selects it. With the wrong keys, the node fails to start.
+    /// Encrypts the store, also if `AKT_STORE` selects it.
+    ///
+    /// With the wrong keys, the store cannot be opened. A node that hosts durable grains fails to start.
     pub fn encryption(self, encryption: Encryption) -> Self {
         self.system(|system| system.encryption(encryption))
     }

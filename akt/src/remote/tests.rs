@@ -275,6 +275,31 @@ async fn a_call_that_is_late_is_not_passed_on() {
 }
 
 #[tokio::test]
+async fn backlog_limit_applies_to_calls_on_the_control_lane() {
+    let limited = Remote::builder().backlog_limit(16 << 20);
+    let (a, b) = (node().await, start(limited).await);
+    let (sender, calls) = flume::unbounded();
+    b.set_grain_handler(Arc::new(Keeper(sender)));
+    soon(a.ping(b.local_addr())).await.unwrap();
+    let tell = frame(Header::new(Kind::GrainCall), b"key", &vec![0; 32 << 10]);
+    let mut unhandled = Vec::new();
+    // The receiver stops reading at half of its limit, which is 256 of these calls.
+    for sent in 0..512 {
+        let mut buffer = AlignedBuffer::new();
+        buffer.extend_from_slice(&tell);
+        assert!(a.core.peer(b.local_addr()).request(None, &mut buffer, None));
+        let wait = Duration::from_millis(if sent < 200 { 20_000 } else { 200 });
+        match time::within(wait, calls.recv_async()).await {
+            Some(call) => unhandled.push(call),
+            None => break,
+        }
+    }
+    assert!((200..300).contains(&unhandled.len()), "{}", unhandled.len());
+    drop(unhandled);
+    soon(calls.recv_async()).await.unwrap();
+}
+
+#[tokio::test]
 async fn a_call_that_cannot_be_passed_on_is_given_back() {
     let (a, b) = (node().await, node().await);
     let _known = a.core.peer(b.local_addr());
