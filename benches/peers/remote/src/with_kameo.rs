@@ -3,8 +3,8 @@
 use futures::StreamExt;
 use kameo::prelude::*;
 use kameo::remote::{Behaviour, messaging};
-use libp2p::SwarmBuilder;
 use libp2p::swarm::SwarmEvent;
+use libp2p::{Multiaddr, PeerId, SwarmBuilder};
 use serde::{Deserialize, Serialize};
 
 use crate::workloads::{Caller, measure, serve_at};
@@ -61,7 +61,18 @@ pub async fn run(server: Option<String>) {
         }
     };
     if let Some((peer, address)) = server.as_ref().and_then(|server| server.split_once(' ')) {
-        swarm.add_peer_address(peer.parse().unwrap(), address.parse().unwrap());
+        // A lookup asks only the peers that are already connected.
+        let (peer, address): (PeerId, Multiaddr) =
+            (peer.parse().unwrap(), address.parse().unwrap());
+        swarm.add_peer_address(peer, address.clone());
+        swarm.dial(address.with_p2p(peer).unwrap()).unwrap();
+        loop {
+            match swarm.select_next_some().await {
+                SwarmEvent::ConnectionEstablished { .. } => break,
+                SwarmEvent::OutgoingConnectionError { error, .. } => panic!("{error}"),
+                _ => {}
+            }
+        }
     }
     tokio::spawn(swarm.for_each(|_| async {}));
     if server.is_some() {
