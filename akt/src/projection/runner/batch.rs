@@ -10,6 +10,7 @@ use super::retry::Verdict;
 use crate::actor::StoreError;
 use crate::base::limits::{PROJECTION_BATCH, PROJECTION_BATCH_TIME};
 use crate::base::time::{self, Instant};
+use crate::dispatch::task;
 use crate::persistence::store::{ProjectionChange, SaveOutcome, SliceRange, Statement};
 use crate::projection::handler::Failure;
 use crate::projection::page::{self, Page, position, set_position};
@@ -44,7 +45,12 @@ impl Runner {
         }
         let next = self.ready(&expected);
         let prefetch = self.read(next);
-        let (prefetched, result) = join(prefetch, self.handle_and_commit(pages)).await;
+        let work = async {
+            // The store's connection task must send the read before the handlers occupy this thread.
+            task::yield_now().await;
+            self.handle_and_commit(pages).await
+        };
+        let (prefetched, result) = join(prefetch, work).await;
         // A smaller transaction may succeed where this one timed out.
         self.batch_size = match result {
             Ok(()) => PROJECTION_BATCH.min(self.batch_size * 2),

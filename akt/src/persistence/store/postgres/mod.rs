@@ -252,12 +252,11 @@ impl Store for PostgresStore {
         Box::pin(async move {
             let [slices, after, to] = &range_columns(ranges);
             let (limit, bytes) = (int(limit), int(STORE_BATCH_BYTES));
-            let rows = self
-                .readers
-                .query(SELECT, &[&kind, slices, after, to, &limit, &bytes])
-                .await?;
-            let kind = Arc::from(kind);
-            Ok(rows.iter().map(|row| event(&kind, row)).collect())
+            let shared_kind = Arc::from(kind);
+            let convert = |row| event(&shared_kind, &row);
+            self.readers
+                .query_map(SELECT, &[&kind, slices, after, to, &limit, &bytes], convert)
+                .await
         })
     }
 

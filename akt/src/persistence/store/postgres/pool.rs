@@ -3,6 +3,7 @@
 use std::error::Error as _;
 
 use deadpool_postgres::{Hook, HookError, Manager, Object, PoolError};
+use futures_util::TryStreamExt;
 use tokio_postgres::error::{Severity, SqlState};
 use tokio_postgres::types::ToSql;
 use tokio_postgres::{Config, Error, Row};
@@ -101,6 +102,16 @@ impl Pool {
         sql: &str,
         parameters: &[&(dyn ToSql + Sync)],
     ) -> Result<Vec<Row>, StoreError> {
+        self.query_map(sql, parameters, |row| row).await
+    }
+
+    /// Like [`query`](Self::query), but converts each row while the server sends the next ones.
+    pub(super) async fn query_map<T>(
+        &self,
+        sql: &str,
+        parameters: &[&(dyn ToSql + Sync)],
+        convert: impl Fn(Row) -> T,
+    ) -> Result<Vec<T>, StoreError> {
         let mut in_use = self.acquire().await?;
         let client = in_use.client();
         let statement = client
@@ -108,7 +119,11 @@ impl Pool {
             .await
             .map_err(|error| classify(&error).unwritten())?;
         let rows = loop {
-            match client.query(&statement, parameters).await {
+            let read = async {
+                let rows = client.query_raw(&statement, parameters.iter().copied());
+                rows.await?.map_ok(&convert).try_collect().await
+            };
+            match read.await {
                 Err(error) if error.code() == Some(&SqlState::T_R_DEADLOCK_DETECTED) => {}
                 // An error closes the connection too, in case its server is no longer the primary.
                 result => break result.map_err(|error| classify(&error))?,
