@@ -13,7 +13,7 @@ use crate::remote::authorize::Permissions;
 use crate::remote::call::inbound::Inbound;
 use crate::remote::proto::association::Why;
 use crate::remote::proto::compression::unpack;
-use crate::remote::proto::frame::{Frame, Kind};
+use crate::remote::proto::frame::{Frame, Kind, NODE_SERVICE};
 use crate::remote::proto::reader::Read;
 use crate::remote::quic::connection::Shared;
 use crate::remote::quic::endpoint::CLOSE_CODE;
@@ -72,11 +72,10 @@ impl Readers {
             blocked: HashMap::new(),
             barriers: 0,
             count: 0,
+            is_exempt: is_control
+                && (caller.permissions == Permissions::MEMBER || peer.is_foreign()),
         };
-        // A node's control lane carries no calls, and must not wait for them.
-        let is_exempt =
-            is_control && (caller.permissions == Permissions::MEMBER || peer.is_foreign());
-        if let Err(StreamEnd::Violation(text)) = lane.run(frames, is_exempt).await {
+        if let Err(StreamEnd::Violation(text)) = lane.run(frames).await {
             tracing::warn!(peer = %caller.node, violation = %text, "protocol violation by peer");
             connection.close(CLOSE_CODE, text.as_bytes());
             peer.lost(*ticket, &Why::from(text.as_str()));
@@ -131,10 +130,12 @@ struct Lane<'a> {
     barriers: usize,
     /// Frames that are not in the metrics yet.
     count: u64,
+    /// A node's control lane must not wait for the backlog, unless it adds to it.
+    is_exempt: bool,
 }
 
 impl Lane<'_> {
-    async fn run(&mut self, mut frames: FrameStream, is_exempt: bool) -> Result<(), StreamEnd> {
+    async fn run(&mut self, mut frames: FrameStream) -> Result<(), StreamEnd> {
         let Shared {
             core,
             peer,
@@ -148,7 +149,7 @@ impl Lane<'_> {
                     .map_err(StreamEnd::Violation)?;
             }
             core.stats.received_frames(std::mem::take(&mut self.count));
-            if !is_exempt && peer.backlog.is_full() {
+            if !self.is_exempt && peer.backlog.is_full() {
                 tokio::select! {
                     biased;
                     () = peer.backlog.drained() => {}
@@ -230,6 +231,10 @@ impl Lane<'_> {
 
     fn deliver(&mut self, frame: Frame, context: Option<Frame>) -> Result<(), String> {
         self.count += 1;
+        self.is_exempt &= match frame.header.kind {
+            Kind::Call => frame.header.target == NODE_SERVICE,
+            kind => kind != Kind::GrainCall,
+        };
         self.inbound.frame(frame, context)
     }
 
