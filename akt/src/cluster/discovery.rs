@@ -14,7 +14,8 @@ use futures_util::future::{join_all, select};
 use futures_util::{StreamExt, stream};
 use tokio::sync::watch;
 
-use crate::base::{limits, time};
+use crate::base::limits::DISCOVERY_ADDRESSES;
+use crate::base::time;
 use crate::remote::dns;
 
 /// The interval between lookups of static seeds, and the first delay after a failure.
@@ -164,12 +165,11 @@ impl Provider {
         loop {
             let mut lists = self.0.watch(local);
             while let Some(list) = lists.next().await {
-                match list {
+                match list.and_then(|list| check_count(list.len()).map(|()| list)) {
                     Ok(mut addresses) => {
                         addresses.retain(|addr| addr.is_ipv4() == local.address.is_ipv4());
                         addresses.sort_unstable();
                         addresses.dedup();
-                        addresses.truncate(limits::DISCOVERY_ADDRESSES);
                         found.send_replace(Discovered {
                             addresses,
                             error: None,
@@ -177,7 +177,11 @@ impl Provider {
                         delay = INTERVAL;
                     }
                     Err(error) => {
-                        found.send_modify(|found| if found.error.replace(error.to_string()).is_none() { tracing::warn!(%error, "discovery failed; keeping the last addresses"); });
+                        found.send_modify(|found| {
+                            if found.error.replace(error.to_string()).is_none() {
+                                tracing::warn!(%error, "discovery failed; keeping the last addresses");
+                            }
+                        });
                         break;
                     }
                 }
@@ -187,4 +191,14 @@ impl Provider {
             delay = (delay * 2).min(MAX_BACKOFF);
         }
     }
+}
+
+/// Enforces [`DISCOVERY_ADDRESSES`]. Truncating instead could give nodes disjoint lists.
+pub(crate) fn check_count(count: usize) -> Result<(), DiscoveryError> {
+    if count > DISCOVERY_ADDRESSES {
+        return Err(DiscoveryError::config(format!(
+            "more than {DISCOVERY_ADDRESSES} addresses found; select only this cluster's nodes"
+        )));
+    }
+    Ok(())
 }

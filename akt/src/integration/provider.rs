@@ -7,7 +7,7 @@ use std::time::Duration;
 use futures_util::{StreamExt, stream};
 use tokio::sync::mpsc;
 
-use crate::base::limits::DISCOVERY_ADDRESSES;
+pub(super) use crate::cluster::discovery::check_count;
 use crate::cluster::discovery::{Addresses, DiscoveryError};
 
 pub(super) type Result<T> = std::result::Result<T, DiscoveryError>;
@@ -50,16 +50,6 @@ where
         })
     })
     .boxed()
-}
-
-/// Enforces [`DISCOVERY_ADDRESSES`]. Truncating instead could give nodes disjoint lists.
-pub(super) fn check_count(count: usize) -> Result<()> {
-    if count > DISCOVERY_ADDRESSES {
-        return Err(DiscoveryError::config(format!(
-            "more than {DISCOVERY_ADDRESSES} addresses found; select only this cluster's nodes"
-        )));
-    }
-    Ok(())
 }
 
 /// Checks that the setting `name` is between `min_secs` and one hour.
