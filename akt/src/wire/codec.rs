@@ -424,6 +424,12 @@ impl AlignedBuffer {
         self.bytes.resize(self.bytes.len() + count, 0);
     }
 
+    /// Reserves capacity without rounding it up to a power of two.
+    #[cfg(feature = "remote")]
+    pub(crate) fn reserve_exact(&mut self, additional: usize) {
+        self.bytes.reserve_exact(additional);
+    }
+
     /// Converts the buffer to `Bytes` without copying, which preserves its alignment.
     #[must_use]
     pub fn into_bytes(self) -> Bytes {

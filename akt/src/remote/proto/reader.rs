@@ -55,6 +55,8 @@ pub(crate) struct FrameReader {
     /// with receivers on other cores.
     ready: VecDeque<Frame>,
     mode: Mode,
+    /// Whether the last read completed a large frame.
+    follows_large: bool,
     message_limit: usize,
 }
 
@@ -66,6 +68,7 @@ impl FrameReader {
             end: 0,
             ready: VecDeque::new(),
             mode: Mode::Buffered,
+            follows_large: false,
             message_limit,
         }
     }
@@ -80,7 +83,10 @@ impl FrameReader {
         {
             let left = header.frame_bytes() - *filled;
             if *filled == bytes.len() {
-                bytes.extend_zeroed(left.min((*filled).max(BUFFER_BYTES)));
+                // Grow with the received bytes, since the header may lie about the size.
+                let more = left.min((*filled).max(2 * BUFFER_BYTES));
+                bytes.reserve_exact(more);
+                bytes.extend_zeroed(more);
             }
             return bytes.as_mut_slice().get_mut(*filled..).unwrap_or_default();
         }
@@ -95,9 +101,15 @@ impl FrameReader {
                 .copy_within(self.start..self.end, 0);
             (self.start, self.end) = (0, self.end - self.start);
         }
+        // Another large frame is likely to follow one, and what is read of it here is copied twice.
+        let end = if std::mem::take(&mut self.follows_large) {
+            self.buffer.len().min(self.end + FIRST_BUFFER_BYTES)
+        } else {
+            self.buffer.len()
+        };
         self.buffer
             .as_mut_slice()
-            .get_mut(self.end..)
+            .get_mut(self.end..end)
             .unwrap_or_default()
     }
 
@@ -129,7 +141,7 @@ impl FrameReader {
                         header: *header,
                         bytes: core::mem::take(bytes).into_bytes(),
                     };
-                    self.mode = Mode::Buffered;
+                    (self.mode, self.follows_large) = (Mode::Buffered, true);
                     return Ok(Some(Read::Frame(frame)));
                 }
                 Mode::Skipping(left) => {
