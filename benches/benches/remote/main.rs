@@ -1,6 +1,6 @@
 //! Calls between two processes over loopback, beside raw quinn and other frameworks.
 //!
-//! `cargo bench -p akt-benches --bench remote [-- COLUMN...]` prints the median of five interleaved
+//! `cargo bench -p akt-benches --bench remote [-- COLUMN...]` prints the median of 11 interleaved
 //! rounds. Each column is a program: `run COLUMN` serves and prints its address, and
 //! `run COLUMN ADDRESS` prints one rate per workload.
 
@@ -21,7 +21,7 @@ use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-const ROUNDS: usize = 5;
+const ROUNDS: usize = 11;
 const COLUMNS: [&str; 7] = [
     "akt", "grain", "strict", "quinn", "ractor", "kameo", "goakt",
 ];
