@@ -84,7 +84,7 @@ impl FrameReader {
             let left = header.frame_bytes() - *filled;
             if *filled == bytes.len() {
                 // Grow with the received bytes, since the header may lie about the size.
-                let more = left.min((*filled).max(2 * BUFFER_BYTES));
+                let more = left.min((*filled).max(BUFFER_BYTES));
                 bytes.reserve_exact(more);
                 bytes.extend_zeroed(more);
             }
