@@ -226,12 +226,12 @@ impl<E: Error + 'static> Error for RetryError<E> {
 ///
 /// let policy = RetryPolicy::new().attempts(3).backoff(Backoff::none());
 /// let mut tries = 0;
-/// let answer = retry(policy, || {
+/// let attempts = retry(policy, || {
 ///     tries += 1;
 ///     let works = tries == 3;
 ///     async move { if works { Ok("pong") } else { Err("no line") } }
 /// });
-/// assert_eq!(answer.only_if(|error| *error == "no line").await, Ok("pong"));
+/// assert_eq!(attempts.only_if(|error| *error == "no line").await, Ok("pong"));
 /// # });
 /// ```
 ///

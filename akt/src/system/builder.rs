@@ -318,7 +318,7 @@ impl ActorSystemBuilder {
     /// let system = ActorSystem::builder("shop")
     ///     .shutdown_phase(PhaseSpec::new(CACHE).after(Phase::DRAIN).before(Phase::ACTORS))
     ///     .start()?;
-    /// system.on_shutdown(CACHE, "pages", || async { /* actors still answer */ })?;
+    /// system.on_shutdown(CACHE, "pages", || async { /* actors still reply */ })?;
     /// let report = system.shutdown().await;
     /// let order: Vec<_> = report.phases.iter().map(|phase| phase.phase.name()).collect();
     /// assert_eq!(order[2..5], ["drain", "write-back-cache", "actors"]);

@@ -58,11 +58,11 @@ struct Shared<P> {
 ///
 /// testkit::run(async |kit| {
 ///     let (account, mock) = kit.mock::<Account>();
-///     let answer = account.deposit(5).into_future(); // what is tested asks
+///     let reply = account.deposit(5).into_future(); // what is tested asks
 ///     let call = mock.expect(|account| account.deposit(0)).await;
 ///     assert_eq!(call.argument::<u64>("amount"), &5);
 ///     call.reply(12);
-///     assert_eq!(answer.await, Ok(12));
+///     assert_eq!(reply.await, Ok(12));
 ///
 ///     mock.reply_with(|account| account.deposit(0), |_| Ok(1)); // from now on
 ///     assert_eq!(account.deposit(100).await, Ok(1));

@@ -341,16 +341,16 @@ impl<T, E> Ask<T, E> {
     /// ```
     /// # use akt::prelude::*;
     /// # async fn example<P: Protocol + Send>(calls: Vec<akt::actor::Call<'_, P, u64>>) -> Result<u64, AskError> {
-    /// let mut answers = Vec::new();
+    /// let mut replies = Vec::new();
     /// for call in calls {
-    ///     let mut answer = call.into_future();
+    ///     let mut reply = call.into_future();
     ///     // However full the mailbox is, the next one comes after this one.
-    ///     answer.sent().await;
-    ///     answers.push(answer);
+    ///     reply.sent().await;
+    ///     replies.push(reply);
     /// }
     /// let mut sum = 0;
-    /// for answer in answers {
-    ///     sum += answer.await?;
+    /// for reply in replies {
+    ///     sum += reply.await?;
     /// }
     /// # Ok(sum) }
     /// ```
