@@ -10,9 +10,10 @@
 )]
 #![cfg(target_os = "linux")]
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use akt::actor::MailboxKind;
+use akt::base::limits::POOL_TRIM_INTERVAL;
 use akt::prelude::*;
 
 /// An actor that uses every feature that allocates.
@@ -135,19 +136,19 @@ fn memory_does_not_grow_with_actors_that_have_ended() {
         for _ in 0..3 {
             round().await;
         }
-        let mut grown = Vec::new();
-        for _ in 0..7 {
-            let before = resident();
+        // The pools release unused pages with a delay, so only idle levels are comparable. If the
+        // release is late here, the baseline is merely higher.
+        tokio::time::sleep(3 * POOL_TRIM_INTERVAL).await;
+        let before = resident();
+        for _ in 0..10 {
             round().await;
-            grown.push(resident().saturating_sub(before));
         }
-        // A new peak in live actors occasionally grows memory, but a leak grows it in every round.
-        // One small object per actor would add 3 MB per round.
-        grown.sort_unstable();
-        assert!(
-            grown[3] < 1_000_000,
-            "grew by {grown:?} bytes in the rounds"
-        );
+        // One small object per actor would keep 32 MB.
+        let deadline = Instant::now() + Duration::from_secs(60);
+        while let grown @ 20_000_000.. = resident().saturating_sub(before) {
+            assert!(Instant::now() < deadline, "grew by {grown} bytes");
+            tokio::time::sleep(POOL_TRIM_INTERVAL / 10).await;
+        }
         system.shutdown().await;
         assert_eq!(system.top_level_actors(), 0);
     });
