@@ -181,5 +181,12 @@ async fn foreign_node_cannot_take_the_address_of_a_member() {
     })
     .await;
     let us = start(node(2, "us").advertise(member.cluster().local_node().addr)).await;
-    is_refused(&us, "eu", "is in use").await;
+    // The table shows the error of only one contact, and the other has this node's own address.
+    is_refused(&us, "eu", "refused the connection").await;
+    eventually("the reason", async || {
+        let ping = us.remote().unwrap().ping(eu.cluster().local_node().addr);
+        ping.await
+            .is_err_and(|error| error.to_string().contains("is in use"))
+    })
+    .await;
 }
