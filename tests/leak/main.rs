@@ -10,11 +10,11 @@
 )]
 #![cfg(target_os = "linux")]
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use akt::actor::MailboxKind;
-use akt::base::limits::POOL_TRIM_INTERVAL;
 use akt::prelude::*;
+use akt_tests::support::until;
 
 /// An actor that uses every feature that allocates.
 #[actor]
@@ -128,27 +128,16 @@ fn memory_does_not_grow_with_actors_that_have_ended() {
         .expect("a runtime");
     runtime.block_on(async {
         let system = ActorSystem::new("leak").expect("a system");
-        let round = async || {
+        let before = resident();
+        for _ in 0..13 {
             passers(&system, passing).await;
             tenants(&system, living).await;
-        };
-        // Warm up the pools, the registry and the allocator.
-        for _ in 0..3 {
-            round().await;
         }
-        // The pools release unused pages with a delay, so only idle levels are comparable. If the
-        // release is late here, the baseline is merely higher.
-        tokio::time::sleep(3 * POOL_TRIM_INTERVAL).await;
-        let before = resident();
-        for _ in 0..10 {
-            round().await;
-        }
-        // One small object per actor would keep 32 MB.
-        let deadline = Instant::now() + Duration::from_secs(60);
-        while let grown @ 20_000_000.. = resident().saturating_sub(before) {
-            assert!(Instant::now() < deadline, "grew by {grown} bytes");
-            tokio::time::sleep(POOL_TRIM_INTERVAL / 10).await;
-        }
+        // The pools release unused pages with a delay. One small object per actor would keep 42 MB.
+        until("the memory is released", || {
+            resident() < before + 32_000_000
+        })
+        .await;
         system.shutdown().await;
         assert_eq!(system.top_level_actors(), 0);
     });
