@@ -4,7 +4,7 @@ use akt::cluster::JoinError;
 use akt::remote::{LookupError, RefusalReason};
 use rcgen::{
     BasicConstraints, CertificateParams, CertificateRevocationListParams, CertifiedIssuer, DnType,
-    ExtendedKeyUsagePurpose, IsCa, KeyIdMethod, KeyPair, RevokedCertParams, date_time_ymd,
+    ExtendedKeyUsagePurpose, IsCa, KeyIdMethod, KeyPair, RevokedCertParams, SanType, date_time_ymd,
 };
 
 use super::*;
@@ -63,17 +63,26 @@ async fn with(identity: Identity) -> Result<Node, Box<dyn std::error::Error>> {
     start(Remote::builder().bind("127.0.0.1:0").identity(identity)).await
 }
 
-async fn until_refused(from: &Node, to: &Node) {
-    let is_refused = |result| {
-        matches!(
-            result,
-            Err(LookupError::Refused {
+fn expire_soon(params: &mut CertificateParams) {
+    let now = Duration::from_secs(std::time::UNIX_EPOCH.elapsed().unwrap().as_secs());
+    params.not_after = date_time_ymd(1970, 1, 1) + now + Duration::from_secs(6);
+}
+
+/// Returns the description of the refusal.
+async fn until_refused(from: &Node, to: &Node) -> String {
+    soon(async {
+        loop {
+            if let Err(LookupError::Refused {
                 reason: RefusalReason::Identity,
+                text,
                 ..
-            })
-        )
-    };
-    soon(async { while !is_refused(from.remote.ping(to.addr()).await) {} }).await;
+            }) = from.remote.ping(to.addr()).await
+            {
+                return text.to_string();
+            }
+        }
+    })
+    .await
 }
 
 async fn until_connected(from: &Node, to: &Node) {
@@ -137,8 +146,10 @@ async fn revocation_closes_only_the_revoked_connection() -> TestResult {
     bad.remote.ping(server.addr()).await?;
 
     std::fs::write(&file, authority.revoke(3))?;
-    until_refused(&bad, &server).await;
-    until_refused(&server, &bad).await;
+    for (from, to) in [(&bad, &server), (&server, &bad)] {
+        let text = until_refused(from, to).await;
+        assert!(text.ends_with("replace the revoked certificate"), "{text}");
+    }
     local.reinstate()?;
     assert_eq!(pending.await, Ok(1));
     bad.remote.set_identity(authority.identity(4, |_| ()))?;
@@ -151,13 +162,9 @@ async fn expiry_closes_the_connection_unless_the_peer_has_renewed() -> TestResul
     let authority = Authority::new("one");
     let server = with(authority.identity(1, |_| ())).await?;
     let local = server.account().await?;
-    let short = |params: &mut CertificateParams| {
-        let now = Duration::from_secs(std::time::UNIX_EPOCH.elapsed().unwrap().as_secs());
-        params.not_after = date_time_ymd(1970, 1, 1) + now + Duration::from_secs(6);
-    };
     let (renewing, expiring) = (
-        with(authority.identity(2, short)).await?,
-        with(authority.identity(3, short)).await?,
+        with(authority.identity(2, expire_soon)).await?,
+        with(authority.identity(3, expire_soon)).await?,
     );
     let account = renewing
         .remote
@@ -170,6 +177,41 @@ async fn expiry_closes_the_connection_unless_the_peer_has_renewed() -> TestResul
     renewing
         .remote
         .set_identity(authority.identity(4, |_| ()))?;
+    let text = until_refused(&expiring, &server).await;
+    assert!(text.contains("renew the certificate"), "{text}");
+    local.reinstate()?;
+    assert_eq!(pending.await, Ok(1));
+    Ok(())
+}
+
+#[tokio::test]
+async fn renewal_counts_if_its_authority_is_trusted_later() -> TestResult {
+    let (old, new) = (Authority::new("old"), Authority::new("new"));
+    let trusting_both = |[_, certificate, key]: [String; 3]| {
+        Identity::from_pem(&(old.0.pem() + &new.0.pem()), &certificate, &key)
+    };
+    let server = with(old.identity(1, |_| ())).await?;
+    let local = server.account().await?;
+    let (renewing, expiring) = (
+        with(old.identity(2, expire_soon)).await?,
+        with(old.identity(3, expire_soon)).await?,
+    );
+    let account = renewing
+        .remote
+        .lookup::<Account>(server.addr(), "account")
+        .await?;
+    local.suspend()?;
+    let pending = account.deposit(1).into_future();
+
+    renewing
+        .remote
+        .set_identity(trusting_both(new.issue(4, |_| ()))?)?;
+    // The renewal arrives during these round trips.
+    expiring.remote.ping(server.addr()).await?;
+    renewing.remote.ping(server.addr()).await?;
+    server
+        .remote
+        .set_identity(trusting_both(old.issue(5, |_| ()))?)?;
     until_refused(&expiring, &server).await;
     local.reinstate()?;
     assert_eq!(pending.await, Ok(1));
@@ -193,9 +235,23 @@ async fn changed_files_are_reloaded() -> TestResult {
     write(&old)?;
     let server = with(Identity::from_files(&paths[0], &paths[1], &paths[2])?).await?;
     let client = with(new.identity(2, |_| ())).await?;
-    until_refused(&client, &server).await;
+    let text = until_refused(&client, &server).await;
+    assert!(text.contains("the same authority"), "{text}");
     write(&new)?;
     until_connected(&client, &server).await;
+    Ok(())
+}
+
+#[tokio::test]
+async fn refusal_for_another_server_name_names_the_setting() -> TestResult {
+    let authority = Authority::new("one");
+    let other = authority.identity(1, |params| {
+        params.subject_alt_names = vec![SanType::DnsName("other".try_into().unwrap())];
+    });
+    let server = with(other.server_name("other")?).await?;
+    let client = with(authority.identity(2, |_| ())).await?;
+    let text = until_refused(&client, &server).await;
+    assert!(text.contains("`server_name`"), "{text}");
     Ok(())
 }
 

@@ -11,6 +11,7 @@ use quinn::{
     ClientConfig, ConnectionError, Endpoint, EndpointConfig, IdleTimeout, MtuDiscoveryConfig,
     ServerConfig, TransportConfig, VarInt,
 };
+use rustls::AlertDescription;
 
 use crate::base::{limits, time};
 use crate::remote::RemoteError;
@@ -35,8 +36,8 @@ const SOCKET_BUFFER: usize = 4 * 1024 * 1024;
 const DATAGRAM_BUFFER: usize = 256 * 1024;
 /// The control stream and the streams of large messages.
 const BIDI_STREAMS: u32 = 1 + limits::REMOTE_BULK_STREAMS;
-/// The QUIC error codes for TLS alerts.
-const CRYPTO_ERRORS: core::ops::Range<u64> = 0x100..0x200;
+/// QUIC reports a TLS alert as this error code plus the alert's number.
+const FIRST_CRYPTO_ERROR: u64 = 0x100;
 /// The code for every close. The reason string carries the detail.
 pub(crate) const CLOSE_CODE: VarInt = VarInt::from_u32(1);
 /// The close reason sent on shutdown.
@@ -236,8 +237,8 @@ fn transport_config(transport: Transport) -> TransportConfig {
     config
 }
 
-/// Whether a connection ended because a certificate was refused, by us or by the peer.
-fn is_identity_error(error: &ConnectionError) -> bool {
+/// Returns the TLS alert that ended a connection, whichever side sent it.
+fn tls_alert(error: &ConnectionError) -> Option<AlertDescription> {
     let code = match error {
         ConnectionError::TransportError(error) => u64::from(error.code),
         ConnectionError::ConnectionClosed(close) => u64::from(close.error_code),
@@ -246,21 +247,25 @@ fn is_identity_error(error: &ConnectionError) -> bool {
         | ConnectionError::Reset
         | ConnectionError::TimedOut
         | ConnectionError::LocallyClosed
-        | ConnectionError::CidsExhausted => return false,
+        | ConnectionError::CidsExhausted => return None,
     };
-    CRYPTO_ERRORS.contains(&code)
+    let alert = u8::try_from(code.checked_sub(FIRST_CRYPTO_ERROR)?).ok()?;
+    Some(alert.into())
 }
 
 /// Converts a connection error to a failure reason.
 pub(crate) fn why_of(error: &ConnectionError) -> Why {
-    if is_identity_error(error) {
-        let text = format!(
-            "the nodes do not trust each other's certificates ({error}); give both an identity of the same authority, \
-             or the same development phrase"
-        );
-        return Refusal::new(RefusalReason::Identity, text).into();
-    }
-    Why::from(error.to_string().as_str())
+    let fix = match tls_alert(error) {
+        None => return Why::from(error.to_string().as_str()),
+        Some(AlertDescription::CertificateRevoked) => "replace the revoked certificate",
+        Some(AlertDescription::CertificateExpired) => "renew the certificate, or correct the clock",
+        Some(AlertDescription::BadCertificate | AlertDescription::UnsupportedCertificate) => {
+            "check the certificate's DNS names and key usages, and `server_name`"
+        }
+        Some(_) => "give both an identity of the same authority, or the same development phrase",
+    };
+    let text = format!("the nodes do not trust each other's certificates ({error}); {fix}");
+    Refusal::new(RefusalReason::Identity, text).into()
 }
 
 fn configs(

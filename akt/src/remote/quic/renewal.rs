@@ -57,7 +57,9 @@ impl Shared {
             self.core.reloads.subscribe(),
             self.caller.renewal.subscribe(),
         );
-        renewals.mark_changed();
+        if renewals.borrow().is_some() {
+            renewals.mark_changed();
+        }
         if *reloads.borrow() {
             // The handshake may have used the previous identity.
             reloads.mark_changed();
@@ -71,13 +73,17 @@ impl Shared {
                     self.present(&self.core.identity()?);
                 }
                 () = time::sleep(left.min(CHECK_INTERVAL)) => {}
-                Ok(()) = renewals.changed() => {
-                    let Some(renewal) = renewals.borrow_and_update().clone() else { continue };
-                    match self.verify(&renewal) {
-                        Some(renewed) => chain = renewed,
-                        None => tracing::debug!(peer = %self.caller.node, "ignored a renewed certificate"),
-                    }
+                Ok(()) = renewals.changed() => {}
+            }
+            // A rejected renewal is verified again, since it can become valid: this node's clock may
+            // be behind, or it may not have the new authority yet.
+            let renewal = renewals.borrow_and_update().clone();
+            match renewal.map(|renewal| self.verify(&renewal)) {
+                Some(Some(renewed)) => chain = renewed,
+                Some(None) => {
+                    tracing::debug!(peer = %self.caller.node, "ignored a renewed certificate")
                 }
+                None => {}
             }
             if !self.core.identity()?.trusts(&chain) {
                 tracing::warn!(peer = %self.caller.node, "closing a connection: certificate expired or no longer trusted");
