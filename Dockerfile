@@ -2,7 +2,7 @@
 FROM rust:1.95.0-bookworm AS build
 WORKDIR /src
 COPY . .
-RUN cargo build --locked --release -p akt -p akt-examples --features akt/cli --bin bank --bin akt
+RUN cargo build --locked --release -p akt -p akt-examples --features akt/cli,akt-examples/bank --bin bank --bin akt
 
 FROM debian:bookworm-slim
 # The roots verify PostgreSQL's certificate.

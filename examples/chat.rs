@@ -1,5 +1,11 @@
 //! Chat rooms on three nodes, with topics and a wildcard subscription.
 //!
+//! ```sh
+//! cargo run -p akt-examples --bin chat --features pubsub
+//! ```
+//!
+//! It prints:
+//!
 //! ```text
 //! rooms.rust reached 2 node(s)
 //! rooms.go reached 1 node(s)

@@ -1,5 +1,11 @@
 //! A shopping cart that is replicated on three nodes and can be edited on any of them.
 //!
+//! ```sh
+//! cargo run -p akt-examples --bin shopping_cart --features crdt
+//! ```
+//!
+//! It prints:
+//!
 //! ```text
 //! after three edits: {"milk": 1, "tea": 3}
 //! after a node left: {"tea": 3}

@@ -41,8 +41,8 @@ pub(crate) struct Args {
     #[arg(long)]
     pub(crate) chaos: bool,
 
-    /// Use durable grains in this store: sqlite:PATH or postgres://… [default with --chaos: a
-    /// temporary SQLite file].
+    /// Use durable grains in this store: sqlite:PATH, or postgres://… if built with
+    /// `--features postgres` [default with --chaos: a temporary SQLite file].
     #[arg(long, value_name = "URL")]
     pub(crate) store: Option<String>,
 
@@ -154,6 +154,11 @@ impl Args {
             let message = "--chaos needs at least 2 nodes, since the first reads the flights";
             return Err(Self::command().error(ErrorKind::ArgumentConflict, message));
         }
+        if let Some(url) = &self.store
+            && let Some(message) = missing_feature(url, cfg!(feature = "postgres"))
+        {
+            return Err(Self::command().error(ErrorKind::ValueValidation, message));
+        }
         if let Some(port) = self.port
             && port.checked_add(self.nodes - 1).is_none()
         {
@@ -166,6 +171,18 @@ impl Args {
         }
         Ok(self)
     }
+}
+
+/// Returns an error message if the store at `url` is not compiled in. The message does not quote
+/// the URL, which may contain a password.
+fn missing_feature(url: &str, has_postgres: bool) -> Option<&'static str> {
+    let is_postgres = matches!(
+        url.trim().split_once(':'),
+        Some(("postgres" | "postgresql", _))
+    );
+    (is_postgres && !has_postgres).then_some(
+        "this build has no PostgreSQL store; add `--features postgres` to the cargo command, before `--`",
+    )
 }
 
 fn nodes(text: &str) -> Result<u16, String> {
@@ -233,6 +250,23 @@ mod tests {
         );
         assert_eq!(args.rate.unwrap().get(), 9);
         assert!(args.verify && args.no_progress && args.json.is_some() && args.data.is_some());
+    }
+
+    #[test]
+    fn postgres_store_names_its_feature() {
+        for url in ["postgres://localhost/db", "postgresql://localhost/db"] {
+            assert!(
+                missing_feature(url, false)
+                    .unwrap()
+                    .contains("--features postgres")
+            );
+            assert_eq!(missing_feature(url, true), None);
+            assert_eq!(
+                parse(&format!("--store {url}")).is_ok(),
+                cfg!(feature = "postgres")
+            );
+        }
+        assert_eq!(missing_feature("sqlite:postgres.db", false), None);
     }
 
     #[test]

@@ -55,6 +55,7 @@ fn flights_serves_the_printed_link_until_it_is_interrupted() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "bank"), ignore = "needs the feature `bank`")]
 fn bank_names_an_invalid_admin_variable() {
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("token"), "hunter2\n").unwrap();
