@@ -37,6 +37,15 @@ impl<const N: usize> Code<N> {
         Some(Self { bytes })
     }
 
+    /// Like [`new`](Self::new), but accepts any letter case.
+    pub(crate) fn from_any_case(text: &[u8]) -> Option<Self> {
+        let mut bytes = [0; N];
+        let upper = bytes.get_mut(..text.len())?;
+        upper.copy_from_slice(text);
+        upper.make_ascii_uppercase();
+        Self::new(upper)
+    }
+
     /// Returns the code as a string.
     pub(crate) fn as_str(&self) -> &str {
         let text = self

@@ -282,7 +282,7 @@ pub(crate) mod tests {
         let shown = all[3].as_ref().unwrap_err().to_string();
         assert_eq!(
             shown,
-            "test, line 5: column origin: invalid value \"?\", expected at most 3 uppercase letters or digits"
+            "test, line 5: column origin: invalid value \"?\", expected at most 3 letters or digits"
         );
     }
 

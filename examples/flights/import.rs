@@ -5,6 +5,7 @@ use std::path::Path;
 use csv::{ByteRecord, Reader, ReaderBuilder};
 
 use crate::data::DataError;
+use crate::number::Comma;
 use crate::row::{Flight, REQUIRED, RowError};
 
 /// The number of non-empty lines searched for the header.
@@ -112,6 +113,11 @@ pub(crate) fn parse(path: &Path, text: &[u8]) -> Result<Vec<Flight>, DataError> 
     let unnamed = header.names.iter().rev().take_while(|name| name.is_empty());
     let widths = expected - unnamed.count()..=expected;
 
+    let comma = match header.delimiter {
+        b';' => Comma::Ambiguous,
+        _ => Comma::Thousands,
+    };
+
     let mut reader = reader(text.split_at(header.offset).1, header.delimiter);
     let offset = |position: &csv::Position| {
         usize::try_from(position.byte()).map_or(text.len(), |byte| header.offset + byte)
@@ -133,6 +139,7 @@ pub(crate) fn parse(path: &Path, text: &[u8]) -> Result<Vec<Flight>, DataError> 
         } else if widths.contains(&found) {
             Flight::from_fields(
                 indices.map(|index| record.get(index).unwrap_or_default().trim_ascii()),
+                comma,
             )
         } else {
             Err(RowError::Fields { found, expected })
@@ -214,6 +221,7 @@ mod tests {
         for text in [
             plain.clone(),
             plain.to_uppercase(),
+            plain.to_lowercase(),
             plain.replace('_', " "),
             plain.replace('\n', "\r\n"),
             plain.replace('\n', "\r"),
@@ -223,6 +231,10 @@ mod tests {
             plain.replace(',', " , "),
             plain.replace("NA", ""),
             plain.replace(",1400,", ",1400.0,"),
+            plain
+                .replace(",1400,", ",\"1,400\",")
+                .replace(",1545,", ",\"1,545\","),
+            plain.replace(',', ";").replace(";1400;", ";1.400,00;"),
             plain.replace(",830,", ",\"a,\n\"\"b\"\"\","),
             plain.replace("T10:00:00Z", " 10:00:00+00:00"),
             plain.replace("T10:00:00Z", "T15:30:00+05:30"),
@@ -274,6 +286,12 @@ mod tests {
             (
                 HEADER.replace("origin,dest", "a,b"),
                 "missing columns: origin, dest",
+            ),
+            (
+                format!("{HEADER}\n{ROW}")
+                    .replace(',', ";")
+                    .replace("1400", "1,400"),
+                "line 2: column distance: invalid value \"1,400\"",
             ),
             (format!("{HEADER},Dest"), "duplicate column dest"),
             (

@@ -6,7 +6,7 @@
 //! | Module | Purpose |
 //! |---|---|
 //! | [`args`] | the command line |
-//! | [`code`], [`row`], [`data`], [`import`] | loading and parsing flights |
+//! | [`code`], [`number`], [`row`], [`data`], [`import`] | loading and parsing flights |
 //! | [`tally`] | counters and consistency checks |
 //! | [`grains`] | the actors that count |
 //! | [`desk`] | the per-node registry of grains |
@@ -46,6 +46,7 @@ mod json;
 mod launch;
 mod names;
 mod node;
+mod number;
 mod orders;
 mod pace;
 mod progress;

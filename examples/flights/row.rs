@@ -1,6 +1,7 @@
 //! The flight record and its field parsers.
 
 use std::fmt;
+use std::ops::RangeInclusive;
 
 use akt::prelude::*;
 use jiff::Timestamp;
@@ -8,6 +9,7 @@ use jiff::civil::DateTime;
 use serde::{Deserialize, Serialize};
 
 use crate::code::{Airport, Carrier, Tail};
+use crate::number::{self, Comma};
 
 /// The header of an archive.
 pub(crate) const HEADER: &str = "year,month,day,dep_time,sched_dep_time,dep_delay,arr_time,sched_arr_time,arr_delay,\
@@ -107,13 +109,19 @@ impl Flight {
             minute,
             time_hour,
         ] = split(line)?;
-        Self::from_fields([
-            time_hour, minute, carrier, flight, tailnum, origin, dest, dep_delay, distance,
-        ])
+        Self::from_fields(
+            [
+                time_hour, minute, carrier, flight, tailnum, origin, dest, dep_delay, distance,
+            ],
+            Comma::Thousands,
+        )
     }
 
     /// Parses the values of the [`REQUIRED`] columns.
-    pub(crate) fn from_fields(fields: [&[u8]; REQUIRED.len()]) -> Result<Self, RowError> {
+    pub(crate) fn from_fields(
+        fields: [&[u8]; REQUIRED.len()],
+        comma: Comma,
+    ) -> Result<Self, RowError> {
         let [
             time_hour,
             minute,
@@ -128,31 +136,26 @@ impl Flight {
         let tail = if is_missing(tailnum) {
             Some(Tail::UNKNOWN)
         } else {
-            Tail::new(tailnum)
+            Tail::from_any_case(tailnum)
         };
         Ok(Self {
             scheduled: scheduled(time_hour, minute)?,
-            carrier: Carrier::new(carrier)
+            carrier: Carrier::from_any_case(carrier)
                 .filter(|_| !is_missing(carrier))
-                .ok_or_else(|| bad("carrier", carrier, "2 uppercase letters or digits"))?,
-            number: number(flight, 1..=9_999)
+                .ok_or_else(|| bad("carrier", carrier, "2 letters or digits"))?,
+            number: number::parse(flight, comma, 1..=9_999)
                 .ok_or_else(|| bad("flight", flight, "an integer from 1 to 9999"))?,
-            tail: tail.ok_or_else(|| {
-                bad(
-                    "tailnum",
-                    tailnum,
-                    "at most 6 uppercase letters and digits, or NA",
-                )
-            })?,
+            tail: tail
+                .ok_or_else(|| bad("tailnum", tailnum, "at most 6 letters and digits, or NA"))?,
             origin: airport("origin", origin)?,
             dest: airport("dest", dest)?,
-            dep_delay: delay(dep_delay)
+            dep_delay: delay(dep_delay, comma)
                 .ok_or_else(|| bad("dep_delay", dep_delay, "a whole number of minutes, or NA"))?,
-            distance: number(distance, 1..=99_999).ok_or_else(|| {
+            distance: number::parse(distance, comma, 1..=99_999).ok_or_else(|| {
                 bad(
                     "distance",
                     distance,
-                    "a whole number of miles from 1 to 99999",
+                    "a whole number of miles from 1 to 99999, such as 1576",
                 )
             })?,
         })
@@ -213,44 +216,27 @@ fn bad(column: &'static str, value: &[u8], expected: &'static str) -> RowError {
 }
 
 fn airport(column: &'static str, text: &[u8]) -> Result<Airport, RowError> {
-    Airport::new(text)
-        .filter(|_| !is_missing(text))
-        .ok_or_else(|| bad(column, text, "at most 3 uppercase letters or digits"))
+    // `NAN` is the airport of Nadi, while `NaN` and `nan` are what data frames write for no value.
+    Airport::from_any_case(text)
+        .filter(|_| text == b"NAN" || !is_missing(text))
+        .ok_or_else(|| bad(column, text, "at most 3 letters or digits"))
 }
 
 fn is_missing(text: &[u8]) -> bool {
-    matches!(text, b"" | b"NA" | b"N/A" | b"NaN" | b"NULL")
+    ["", "NA", "N/A", "NaN", "NULL"]
+        .iter()
+        .any(|word| text.eq_ignore_ascii_case(word.as_bytes()))
 }
 
-fn delay(text: &[u8]) -> Option<Option<i32>> {
+fn delay(text: &[u8], comma: Comma) -> Option<Option<i32>> {
     const MOST: i32 = 99_999;
     match text {
         _ if is_missing(text) => Some(None),
-        [b'-', minutes @ ..] => number::<i32>(minutes, 0..=MOST).map(|late| Some(-late)),
-        minutes => number(minutes, 0..=MOST).map(Some),
+        [b'-', minutes @ ..] => {
+            number::parse::<i32>(minutes, comma, 0..=MOST).map(|late| Some(-late))
+        }
+        minutes => number::parse(minutes, comma, 0..=MOST).map(Some),
     }
-}
-
-/// Parses an unsigned integer. Accepts `12.0`, as pandas writes it, but not `1.000`, where the
-/// point may be a thousands separator.
-fn number<T: TryFrom<u32> + PartialOrd>(
-    text: &[u8],
-    range: std::ops::RangeInclusive<T>,
-) -> Option<T> {
-    let ([text @ .., b'.', b'0'] | [text @ .., b'.', b'0', b'0'] | text) = text;
-    if text.is_empty() || text.len() > 9 {
-        return None;
-    }
-    let value = text
-        .iter()
-        .try_fold(0_u32, |value, byte| Some(value * 10 + digit(*byte)?))?;
-    T::try_from(value)
-        .ok()
-        .filter(|value| range.contains(value))
-}
-
-fn digit(byte: u8) -> Option<u32> {
-    byte.is_ascii_digit().then(|| u32::from(byte - b'0'))
 }
 
 fn scheduled(time_hour: &[u8], minute: &[u8]) -> Result<Scheduled, RowError> {
@@ -263,8 +249,8 @@ fn scheduled(time_hour: &[u8], minute: &[u8]) -> Result<Scheduled, RowError> {
                 "a full hour such as 2013-12-31T23:00:00Z",
             )
         })?;
-    let minute: u32 =
-        number(minute, 0..=59).ok_or_else(|| bad("minute", minute, "an integer from 0 to 59"))?;
+    let minute: u32 = number::parse(minute, Comma::Ambiguous, 0..=59)
+        .ok_or_else(|| bad("minute", minute, "an integer from 0 to 59"))?;
     Ok(Scheduled(hour * 60 + minute))
 }
 
@@ -294,10 +280,13 @@ fn hours_since_1970(text: &[u8]) -> Option<u32> {
     let [h1, h2, b':', b'0', b'0', b':', b'0', b'0', b'Z'] = *time else {
         return None;
     };
-    let year = number(&[y1, y2, y3, y4], 1970..=9999)?;
-    let month = number(&[m1, m2], 1..=12)?;
-    let day = number(&[d1, d2], 1..=days_of_month(year, month))?;
-    let hour = number(&[h1, h2], 0..=23)?;
+    let part = |text: &[u8], range: RangeInclusive<u32>| {
+        number::digits(text).filter(|value| range.contains(value))
+    };
+    let year = part(&[y1, y2, y3, y4], 1970..=9999)?;
+    let month = part(&[m1, m2], 1..=12)?;
+    let day = part(&[d1, d2], 1..=days_of_month(year, month))?;
+    let hour = part(&[h1, h2], 0..=23)?;
     let leap_days = |year: u32| year / 4 - year / 100 + year / 400;
     let days_before_year = (year - 1970) * 365 + leap_days(year - 1) - leap_days(1969);
     let days_before_month: u32 = (1..month).map(|month| days_of_month(year, month)).sum();
@@ -370,19 +359,33 @@ pub(crate) mod tests {
     }
 
     #[test]
+    fn codes_and_missing_values_have_any_case() {
+        assert_eq!(
+            Flight::parse(ROW.to_lowercase().as_bytes()),
+            Flight::parse(ROW.as_bytes())
+        );
+        assert_eq!(parse_with("origin", "Jfk").unwrap().origin.as_str(), "JFK");
+        assert_eq!(parse_with("dest", "NAN").unwrap().dest.as_str(), "NAN");
+        for text in ["na", "n/a", "nan", "Null"] {
+            assert_eq!(parse_with("tailnum", text).unwrap().tail, Tail::UNKNOWN);
+            assert_eq!(parse_with("dep_delay", text).unwrap().dep_delay, None);
+        }
+    }
+
+    #[test]
     fn every_malformed_field_is_named() {
         let bad: [(&str, &[&str]); 11] = [
             (
                 "dep_delay",
-                &["-", "--1", "+1", "1.5", "na", " 1", "100000", "99999999999"],
+                &["-", "--1", "+1", "1.5", " 1", "100000", "99999999999"],
             ),
-            ("carrier", &["", "ua", "UAL", "U A", "É"]),
+            ("carrier", &["", "na", "UAL", "U A", "É"]),
             (
                 "flight",
                 &["", "0", "NA", "-1", "10000", "1e3", "4294967297"],
             ),
-            ("tailnum", &["N142288", "n1", "N-1"]),
-            ("origin", &["", "EWRR", "ewr", "É"]),
+            ("tailnum", &["N142288", "N-1"]),
+            ("origin", &["", "EWRR", "nan", "É"]),
             ("dest", &["", "IAHH", "I H"]),
             ("distance", &["", "0", "-5", "NA", "100000", "1.000"]),
             ("carrier", &["NA"]),
@@ -449,7 +452,7 @@ pub(crate) mod tests {
             "{shown}"
         );
         assert!(
-            shown.ends_with("…\", expected 2 uppercase letters or digits"),
+            shown.ends_with("…\", expected 2 letters or digits"),
             "{shown}"
         );
         let line = [ROW.as_bytes(), b"\xff"].concat();
