@@ -1,5 +1,6 @@
 //! Joining, leaving and failure detection over QUIC.
 
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use akt::cluster::{Cluster, JoinError, MemberEvent};
@@ -194,4 +195,41 @@ async fn a_solo_cluster_has_one_member() {
         .unwrap_err();
     assert_eq!((error.wanted, error.found), (2, 1));
     cluster.leave().await;
+}
+
+#[tokio::test]
+async fn seedless_node_with_the_highest_address_founds_the_cluster() {
+    // The addresses must be known in advance, so each process uses loopback addresses of its own.
+    let [_, _, high, low] = std::process::id().to_be_bytes();
+    let address = |host| SocketAddr::from(([127, high, low, host], 7100));
+    let identity = || Identity::development("a phrase that the tests share").unwrap();
+    let with_cluster_builder = async |host, seed: Option<SocketAddr>| {
+        let system = ActorSystem::new("seeds").unwrap();
+        let remote = Remote::builder()
+            .bind(address(host))
+            .cluster_id("seeds")
+            .identity(identity());
+        let remote = remote.start(&system).await.unwrap();
+        Cluster::builder().seeds(seed).start(&remote).await.unwrap()
+    };
+    let with_node_builder = async |host, seed: Option<SocketAddr>| {
+        let node = akt::Node::builder("seeds")
+            .read_env(false)
+            .handle_signals(false)
+            .listen(address(host))
+            .seeds(seed)
+            .identity(identity());
+        node.start().await.unwrap()
+    };
+    let (a, b, c, d, e, f) = tokio::join!(
+        with_cluster_builder(33, None),
+        with_cluster_builder(32, Some(address(33))),
+        with_cluster_builder(31, Some(address(33))),
+        with_node_builder(43, None),
+        with_node_builder(42, Some(address(43))),
+        with_node_builder(41, Some(address(43))),
+    );
+    for cluster in [&a, &b, &c, d.cluster(), e.cluster(), f.cluster()] {
+        cluster.wait_for_members(3, PATIENCE).await.unwrap();
+    }
 }

@@ -12,6 +12,7 @@ mod names;
 mod placement;
 mod processes;
 mod register;
+mod seeds;
 
 const SECOND: Duration = Duration::from_secs(1);
 

@@ -2,6 +2,9 @@
 //!
 //! Waiting nodes gossip with each other. Once they are a majority, the one with the lowest address
 //! founds the cluster. Two majorities share a node, so they cannot stay unaware of each other.
+//!
+//! A node that only names others as its seeds never founds one. It says so in gossip, and is then
+//! passed over, because it and the founder would otherwise wait for each other.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::net::SocketAddr;
@@ -17,7 +20,7 @@ use crate::cluster::error::JoinError;
 use crate::cluster::event::MemberEvent;
 use crate::cluster::gossip::Carrier;
 use crate::cluster::launch::Settings;
-use crate::cluster::proto::{Join, View};
+use crate::cluster::proto::{Founding, Join, View};
 
 /// The number of absent seeds that are contacted per tick.
 const SEEDS_PER_TICK: usize = 4;
@@ -26,6 +29,9 @@ const FORMER_INTERVAL: usize = 10;
 const FORMER_MAX: usize = 64;
 /// The multiple of `down_after` after which absent members no longer count toward the known size.
 const SHRINK_AFTER: u32 = 10;
+/// The multiple of the founding wait that a node without seeds leaves to nodes of older versions:
+/// one for them to found a cluster, and one for the news to arrive.
+const OLD_NODE_WAITS: u32 = 2;
 
 /// What a data directory records about the cluster.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -42,6 +48,9 @@ pub(super) struct Contacts {
     former: VecDeque<SocketAddr>,
     ticks: usize,
     majority_since: Option<Duration>,
+    /// The waiting nodes that count toward a majority.
+    waiting: BTreeSet<SocketAddr>,
+    waiting_changed: Duration,
     /// The number of members, and when it last changed.
     members: (usize, Duration),
 }
@@ -66,6 +75,8 @@ impl Contacts {
             former,
             ticks: 0,
             majority_since: None,
+            waiting: BTreeSet::new(),
+            waiting_changed: Duration::ZERO,
             members: (0, Duration::ZERO),
         }
     }
@@ -168,7 +179,8 @@ impl Contacts {
         view: &View,
         carrier: &dyn Carrier,
     ) -> (BTreeSet<SocketAddr>, usize) {
-        let waiting: BTreeSet<_> = view.joining(now).chain([self.me]).collect();
+        let others = view.joining(now).map(|joiner| joiner.addr);
+        let waiting: BTreeSet<_> = others.chain([self.me]).collect();
         let seeds: BTreeSet<_> = self
             .seeds()
             .into_iter()
@@ -191,6 +203,39 @@ impl Contacts {
         (&waiting & &seeds, seed_count / 2 + 1)
     }
 
+    /// Returns `false` if [`count`](Self::count) leaves this node out however many are waiting.
+    pub(super) fn may_found(&self, carrier: &dyn Carrier) -> bool {
+        let seeds = self.seeds();
+        // Seed names that have not resolved yet may turn out to include this node.
+        if self.settings.expected_size.is_some() || seeds.is_empty() {
+            return true;
+        }
+        let is_me = |seed: &SocketAddr| carrier.canonical(*seed) == self.me;
+        match self.settings.seeds.first() {
+            Some(first) if self.size() <= 1 => is_me(first),
+            _ => seeds.iter().any(is_me),
+        }
+    }
+
+    /// Returns `true` if a waiting node with a lower address may found the cluster instead.
+    fn defers(&self, now: Duration, view: &View, founding_wait: Duration) -> bool {
+        // An older node does not say whether it may found a cluster. If it can, it does so soon
+        // after the last node arrives. Only a node without seeds relies on this timing, since the
+        // nodes that name it would otherwise never start.
+        let is_seedless = self.settings.seeds.is_empty() && self.settings.discovery.is_none();
+        let have_old_nodes_declined = is_seedless
+            && now.saturating_sub(self.waiting_changed)
+                >= founding_wait.saturating_mul(OLD_NODE_WAITS);
+        view.joining(now)
+            .filter(|joiner| joiner.addr < self.me && self.waiting.contains(&joiner.addr))
+            .any(|joiner| match joiner.founding {
+                // Even if it lacks a majority: it may remember a larger cluster than this node does.
+                Founding::Eligible => true,
+                Founding::Ineligible => false,
+                Founding::Unknown => !have_old_nodes_declined,
+            })
+    }
+
     pub(super) fn update(
         &mut self,
         join: &mut Join,
@@ -199,7 +244,13 @@ impl Contacts {
         carrier: &dyn Carrier,
     ) {
         let (waiting, needed) = self.count(now, view, carrier);
-        let leads = waiting.len() >= needed && waiting.first() == Some(&self.me);
+        if waiting != self.waiting {
+            self.waiting = waiting;
+            self.waiting_changed = now;
+        }
+        let leads = self.waiting.len() >= needed
+            && self.waiting.contains(&self.me)
+            && !self.defers(now, view, join.founding_wait);
         self.majority_since = leads.then(|| self.majority_since.unwrap_or(now));
         // The delay lets a lower address, or a founder that needs no majority, become known.
         join.founder = self
@@ -225,5 +276,72 @@ impl Contacts {
             },
             None => JoinError::NoSeedAnswered { tried, within },
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use bytes::Bytes;
+
+    use super::*;
+    use crate::cluster::proto::{Observation, Phase};
+    use crate::remote::NodeId;
+
+    const SECOND: Duration = Duration::from_secs(1);
+
+    struct FakeCarrier;
+
+    impl Carrier for FakeCarrier {
+        fn send(&self, _: SocketAddr, _: Bytes) {}
+    }
+
+    fn node(port: u16) -> NodeId {
+        NodeId {
+            addr: SocketAddr::from(([10, 0, 0, 1], port)),
+            incarnation: 1,
+        }
+    }
+
+    /// Returns when node 2 may first found a cluster, while node 1 waits without founding one.
+    fn founds_at(settings: Settings, lower: Founding) -> Option<Duration> {
+        let mut join = settings.join(&[]);
+        let mut view = View::new(node(2), "2".into(), settings.detection());
+        let (_, discovered) = watch::channel(Discovered::default());
+        let mut contacts = Contacts::new(node(2).addr, settings, discovered);
+        (0..300_u32).find_map(|tick| {
+            let now = SECOND / 10 * tick;
+            let observation = Observation {
+                node: node(1),
+                name: "1".into(),
+                metadata: Arc::default(),
+                phase: Phase::Joining,
+                heartbeat: (1, tick.into()),
+                founding: lower,
+            };
+            view.handle_observations(now, &[observation]);
+            contacts.update(&mut join, now, &view, &FakeCarrier);
+            (join.founder && now >= join.founding_wait).then_some(now)
+        })
+    }
+
+    #[test]
+    fn seedless_node_lets_an_older_node_found_first() {
+        let founds_at = |lower| founds_at(Settings::default(), lower);
+        assert_eq!(founds_at(Founding::Ineligible), Some(SECOND));
+        assert_eq!(founds_at(Founding::Unknown), Some(SECOND * 21 / 10));
+        assert_eq!(founds_at(Founding::Eligible), None);
+    }
+
+    #[test]
+    fn node_with_seeds_always_defers_to_an_older_node() {
+        let settings = Settings {
+            seeds: vec![node(1).addr, node(2).addr],
+            expected_size: Some(2),
+            ..Settings::default()
+        };
+        assert_eq!(founds_at(settings.clone(), Founding::Unknown), None);
+        assert!(founds_at(settings, Founding::Ineligible).is_some());
     }
 }

@@ -69,6 +69,9 @@ impl Driver {
                 },
             }
             if let Some((mut join, joined)) = joining.take() {
+                // This can change while seed names are being resolved.
+                let may_found = self.contacts.may_found(&*self.wire.carrier);
+                self.agent.set_may_found(may_found).await;
                 let now = self.now();
                 self.contacts
                     .update(&mut join, now, &self.view, &*self.wire.carrier);

@@ -90,7 +90,7 @@ pub(super) struct Running {
 }
 
 impl Settings {
-    fn join(&self, tried: &[SocketAddr]) -> Join {
+    pub(super) fn join(&self, tried: &[SocketAddr]) -> Join {
         let redial = if self.may_be_seed {
             4 * limits::REMOTE_REDIAL
         } else {
@@ -112,7 +112,7 @@ impl Settings {
         }
     }
 
-    fn detection(&self) -> Detection {
+    pub(super) fn detection(&self) -> Detection {
         Detection {
             suspect_after: self.suspect_after,
             down_after: self.down_after.max(self.suspect_after),

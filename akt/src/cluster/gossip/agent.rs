@@ -16,7 +16,7 @@ use super::Wire;
 use crate::base::is_simulated;
 use crate::base::{limits, time};
 use crate::cluster::member::Metadata;
-use crate::cluster::proto::{Observation, Phase};
+use crate::cluster::proto::{Founding, Observation, Phase};
 use crate::remote::NodeId;
 
 /// The prefix of metadata keys.
@@ -26,6 +26,8 @@ const KEY_PHASE: &str = "phase";
 /// Key of the node's incarnation: chitchat's generation may grow faster when gossip had to be
 /// restarted.
 const KEY_INCARNATION: &str = "incarnation";
+/// Key of the node's [`Founding`]: `true` or `false`, and absent while it is unknown.
+const KEY_MAY_FOUND: &str = "may_found";
 
 /// chitchat's suspicion threshold, in mean heartbeat intervals. It affects only the choice of
 /// gossip partners.
@@ -83,6 +85,16 @@ impl Agent {
                 .with_chitchat(|chitchat| {
                     put(chitchat.self_node_state(), KEY_PHASE, phase.as_str())
                 })
+                .await;
+        }
+    }
+
+    /// Publishes whether this node may found a cluster. Repeating a value sends nothing.
+    pub(in crate::cluster) async fn set_may_found(&self, may_found: bool) {
+        if let Some(handle) = &self.handle {
+            let value = may_found.to_string();
+            handle
+                .with_chitchat(|chitchat| put(chitchat.self_node_state(), KEY_MAY_FOUND, &value))
                 .await;
         }
     }
@@ -246,6 +258,11 @@ fn observation(id: &ChitchatId, state: &NodeState, known: &mut Known) -> Option<
             Arc::new(entries.collect())
         })),
         phase,
+        founding: match state.get(KEY_MAY_FOUND) {
+            Some("true") => Founding::Eligible,
+            Some("false") => Founding::Ineligible,
+            _ => Founding::Unknown,
+        },
         heartbeat: (id.generation_id, state.heartbeat().into()),
     })
 }

@@ -13,4 +13,4 @@ mod view;
 
 pub(crate) use detector::Detection;
 pub(crate) use join::{Join, Verdict};
-pub(crate) use view::{Observation, Phase, View};
+pub(crate) use view::{Founding, Observation, Phase, View};

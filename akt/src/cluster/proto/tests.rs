@@ -87,6 +87,7 @@ impl World {
             .iter()
             .map(|&(node, phase, beating)| Observation {
                 metadata: Arc::default(),
+                founding: super::Founding::Unknown,
                 node,
                 name: name(node),
                 phase,

@@ -67,6 +67,24 @@ pub(crate) struct Observation {
     pub(crate) phase: Phase,
     /// Increases while the node is running.
     pub(crate) heartbeat: Heartbeat,
+    pub(crate) founding: Founding,
+}
+
+/// Whether a node's configuration lets it found a cluster, once enough nodes are waiting.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Founding {
+    Eligible,
+    /// The node only ever joins through its seeds.
+    Ineligible,
+    /// The node has not said. Versions before 0.1.2 never do.
+    Unknown,
+}
+
+/// Another node that is running and waiting to join.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Joiner {
+    pub(crate) addr: SocketAddr,
+    pub(crate) founding: Founding,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -83,6 +101,7 @@ struct Peer {
     name: Arc<str>,
     metadata: Metadata,
     phase: Phase,
+    founding: Founding,
     standing: Standing,
     heartbeat: Heartbeat,
     /// Whether the heartbeat has advanced since the node was discovered or marked down.
@@ -149,8 +168,8 @@ impl View {
         self.phase == Phase::Up && self.peers.values().all(is_quiet)
     }
 
-    /// Returns the addresses of the other nodes that are running and waiting to join.
-    pub(crate) fn joining(&self, now: Duration) -> impl Iterator<Item = SocketAddr> {
+    /// Returns the other nodes that are running and waiting to join.
+    pub(crate) fn joining(&self, now: Duration) -> impl Iterator<Item = Joiner> {
         let is_waiting = move |peer: &Peer| {
             peer.phase == Phase::Joining
                 && peer.moved
@@ -159,7 +178,10 @@ impl View {
         self.peers
             .iter()
             .filter(move |(_, peer)| is_waiting(peer))
-            .map(|(node, _)| node.addr)
+            .map(|(node, peer)| Joiner {
+                addr: node.addr,
+                founding: peer.founding,
+            })
     }
 
     /// The live members other than this node.
@@ -300,6 +322,7 @@ impl View {
             name: Arc::clone(&observation.name),
             metadata: Arc::clone(&observation.metadata),
             phase: observation.phase,
+            founding: observation.founding,
             standing: Standing::Seen,
             heartbeat: observation.heartbeat,
             moved: false,
@@ -310,6 +333,7 @@ impl View {
             return;
         }
         peer.phase = observation.phase;
+        peer.founding = observation.founding;
         if observation.heartbeat > peer.heartbeat {
             peer.heartbeat = observation.heartbeat;
             if peer.is_live() {
