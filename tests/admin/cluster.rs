@@ -1,11 +1,16 @@
 //! One node's API reports on the whole cluster.
 
+use std::net::SocketAddr;
+
 use akt::admin::Admin;
+use akt::node::NodeBuilder;
+use akt::remote::Identity;
 use akt_tests::nodes::{Node, three};
+use akt_tests::support::threads;
 use serde_json::{Value, json};
 
-use crate::fixtures::{Cart, MARKUP, carts, column, enable, fill_cart, serve};
-use crate::http::{escape, eventually};
+use crate::fixtures::{Api, Cart, MARKUP, TOKEN, carts, column, enable, fill_cart, serve};
+use crate::http::{escape, eventually, send};
 
 #[test]
 fn reports_members_grains_and_a_crash() {
@@ -123,4 +128,54 @@ fn draining_keeps_one_member_and_a_drained_node_refuses_to_act() {
         Err(akt::cluster::RecoveryError::NotAMember)
     );
     assert_eq!((drain(1, 2), drain(1, 1)), (202, 409));
+}
+
+fn versioned(version: Option<&str>, seed: Option<SocketAddr>) -> NodeBuilder {
+    let node = akt::Node::builder("shop")
+        .read_env(false)
+        .handle_signals(false)
+        .listen("127.0.0.1:0")
+        .seeds(seed)
+        .identity(Identity::development("phrase").unwrap())
+        .admin(Admin::builder().listen("127.0.0.1:0").token(TOKEN));
+    version.into_iter().fold(node, NodeBuilder::app_version)
+}
+
+#[test]
+fn reports_application_versions() {
+    const AKT: &str = env!("CARGO_PKG_VERSION");
+    let runtime = threads(2);
+    let start = |name, version, seed| {
+        let node = versioned(version, seed).node_name(name);
+        runtime.block_on(node.start()).unwrap()
+    };
+    let first = start("a", Some("2.1 \"beta\""), None);
+    let second = start("b", None, Some(first.cluster().local_node().addr));
+    let [first_api, second_api] =
+        [&first, &second].map(|node| Api(node.admin().unwrap().local_addr().unwrap()));
+
+    let rows = eventually(
+        || second_api.get("tables/members")["rows"].clone(),
+        |rows| column(rows, "version") == json!([AKT, AKT]),
+    );
+    assert_eq!(column(&rows, "app_version"), json!(["2.1 \"beta\"", null]));
+    for (api, label) in [(first_api, r#"2.1 \"beta\""#), (second_api, "")] {
+        let metrics = send(api.0, "GET /metrics", &[], "").unwrap().body;
+        let line = format!(r#"akt_build_info{{version="{AKT}",app_version="{label}"}} 1"#);
+        assert!(metrics.contains(&line), "{metrics}");
+    }
+}
+
+#[test]
+fn rejects_an_invalid_application_version() {
+    let runtime = threads(1);
+    let start = |version: &str| runtime.block_on(versioned(Some(version), None).start());
+    for version in ["", "1.0\n", &"1".repeat(129)] {
+        let error = start(version).unwrap_err().to_string();
+        assert!(
+            error.contains("`app_version` must have 1 to 128 bytes"),
+            "{error}"
+        );
+    }
+    start(&"1".repeat(128)).unwrap();
 }

@@ -514,6 +514,9 @@ pub const GOSSIP_STATE_BYTES: usize = 16 * 1024 * 1024;
 /// Maximum length of a node name, in bytes. Every gossip digest includes it.
 pub const NODE_NAME_BYTES_MAX: usize = 64;
 
+/// Maximum length of a node's application version, in bytes.
+pub const APP_VERSION_BYTES_MAX: usize = 128;
+
 /// Number of member events buffered per subscriber. On overflow, the oldest are counted as lost.
 pub const EVENT_BUFFER: usize = 1024;
 

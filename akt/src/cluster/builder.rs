@@ -16,7 +16,7 @@ use crate::cluster::error::JoinError;
 use crate::cluster::gossip::Carrier;
 use crate::cluster::handle::Cluster;
 use crate::cluster::launch::{Link, Settings, launch};
-use crate::cluster::member::{RESERVED, ROLE};
+use crate::cluster::member::{APP_VERSION, RESERVED, ROLE};
 use crate::remote::{GossipPort, Remote, dns};
 use crate::system::ActorSystem;
 
@@ -111,6 +111,16 @@ impl ClusterBuilder {
         self
     }
 
+    /// States the application's version, such as `env!("CARGO_PKG_VERSION")` or a commit hash.
+    ///
+    /// akt only reports it: in [`Member::app_version`](crate::cluster::Member::app_version), the
+    /// admin server's members table and the metric `akt_build_info`. It must have 1 to
+    /// [`APP_VERSION_BYTES_MAX`](limits::APP_VERSION_BYTES_MAX) bytes and no control characters.
+    pub fn app_version(mut self, version: impl Into<String>) -> Self {
+        Arc::make_mut(&mut self.settings.metadata).insert(APP_VERSION.to_owned(), version.into());
+        self
+    }
+
     /// Checks the settings and opens the data directory.
     async fn prepare(&mut self, cluster_id: &str) -> Result<Disk, JoinError> {
         let (settings, limit) = (&mut self.settings, limits::NODE_METADATA_BYTES);
@@ -122,6 +132,11 @@ impl ClusterBuilder {
             > limit
         {
             self.invalid = Some(format!("roles and metadata exceed {limit} bytes"));
+        }
+        if let Some(version) = settings.metadata.get(APP_VERSION)
+            && let Err(reason) = check_app_version(version)
+        {
+            self.invalid = Some(format!("`app_version` {reason}"));
         }
         if settings.discovery.is_some()
             && settings.seed_hosts == 0
@@ -228,6 +243,18 @@ impl ClusterBuilder {
             cluster.control().restore().await?;
             Ok(cluster)
         })
+    }
+}
+
+/// Returns why `version` cannot be an application version.
+pub(crate) fn check_app_version(version: &str) -> Result<(), String> {
+    let limit = limits::APP_VERSION_BYTES_MAX;
+    if (1..=limit).contains(&version.len()) && !version.contains(char::is_control) {
+        Ok(())
+    } else {
+        Err(format!(
+            "must have 1 to {limit} bytes and no control characters"
+        ))
     }
 }
 

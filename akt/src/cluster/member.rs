@@ -23,6 +23,7 @@ pub(super) type Metadata = Arc<BTreeMap<String, String>>;
 /// The prefix of the keys that akt itself publishes.
 pub(super) const RESERVED: &str = "akt.";
 pub(super) const ROLE: &str = "akt.role.";
+pub(super) const APP_VERSION: &str = "akt.app_version";
 
 impl Member {
     /// Returns the member's roles, sorted.
@@ -35,6 +36,12 @@ impl Member {
     /// Returns `true` if the member has this role.
     pub fn has_role(&self, role: &str) -> bool {
         self.roles().any(|own| own == role)
+    }
+
+    /// Returns the version of the member's application, if it
+    /// [states one](crate::cluster::ClusterBuilder::app_version).
+    pub fn app_version(&self) -> Option<&str> {
+        self.metadata(APP_VERSION)
     }
 
     /// Returns a value that the member was configured with.

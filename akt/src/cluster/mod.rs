@@ -45,6 +45,7 @@ pub(crate) mod service;
 mod tests;
 
 pub use builder::ClusterBuilder;
+pub(crate) use builder::check_app_version;
 pub use control::{NoQuorum, Quorum, RecoveryError};
 pub use error::{JoinError, TooFewMembers};
 pub use event::{MemberEvent, MemberEvents};

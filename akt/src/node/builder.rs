@@ -30,6 +30,7 @@ type Register = Box<dyn FnOnce(GrainsBuilder) -> GrainsBuilder + Send>;
 /// | `AKT_DATA_DIR` | [`data_dir`](Self::data_dir) |
 /// | `AKT_ROLES` | [`roles`](Self::roles), separated by commas |
 /// | `AKT_NODE_NAME` | [`node_name`](Self::node_name) |
+/// | `AKT_APP_VERSION` | [`app_version`](Self::app_version) |
 /// | `AKT_TLS_CA`, `AKT_TLS_CERT`, `AKT_TLS_KEY` | paths of the files for [`Identity::from_pem`] |
 /// | `AKT_TLS_CRL` | [`Identity::with_crl_file`] |
 /// | `AKT_STORE` | `store`, with the feature `persistence` |
@@ -170,6 +171,11 @@ impl NodeBuilder {
     /// Sets the node's roles. See [`ClusterBuilder::roles`].
     pub fn roles(self, roles: impl IntoIterator<Item: ToString>) -> Self {
         self.cluster(|cluster| cluster.roles(roles))
+    }
+
+    /// States the application's version. See [`ClusterBuilder::app_version`].
+    pub fn app_version(self, version: impl Into<String>) -> Self {
+        self.cluster(|cluster| cluster.app_version(version))
     }
 
     /// Keeps the grain with this key running on one node. See [`GrainKind::singleton`].
@@ -322,6 +328,9 @@ async fn join(
                 .map(str::trim)
                 .filter(|role| !role.is_empty()),
         );
+    }
+    if let Some(version) = &settings.app_version {
+        cluster = cluster.app_version(version);
     }
     if let Some(path) = &settings.data_dir {
         cluster = cluster.data_dir(path);

@@ -4,6 +4,7 @@ use std::env::{self, VarError};
 use std::time::Duration;
 
 use crate::base::limits;
+use crate::cluster::check_app_version;
 use crate::node::error::{NodeError, invalid};
 use crate::remote::Identity;
 
@@ -40,6 +41,7 @@ pub(super) struct Settings {
     pub(super) seeds: Vec<Address>,
     pub(super) identity: Option<Identity>,
     pub(super) node_name: Option<String>,
+    pub(super) app_version: Option<String>,
     pub(super) roles: Option<String>,
     pub(super) data_dir: Option<String>,
     pub(super) expected_size: Option<usize>,
@@ -66,6 +68,10 @@ impl Settings {
                 format!("longer than {limit} bytes"),
             ));
         }
+        let app_version = var("AKT_APP_VERSION")?;
+        if let Some(version) = &app_version {
+            check_app_version(version).map_err(|reason| invalid("AKT_APP_VERSION", reason))?;
+        }
         let mut identity = identity()?.or(self.identity);
         if let Some(path) = var("AKT_TLS_CRL")? {
             let checking = identity
@@ -83,6 +89,7 @@ impl Settings {
             listen: address("AKT_LISTEN")?.or(self.listen),
             advertise: address("AKT_ADVERTISE")?.or(self.advertise),
             seeds: seeds.unwrap_or(self.seeds),
+            app_version,
             roles: var("AKT_ROLES")?,
             data_dir: var("AKT_DATA_DIR")?,
             expected_size: var("AKT_EXPECTED_SIZE")?

@@ -4,6 +4,8 @@
 //! Its value can come from a `Measure` that the subsystem counts or times, or from statistics that
 //! it exposes; see `system::metering`.
 
+use std::borrow::Cow;
+
 use crate::actor::DeadLetterReason;
 use crate::actor::meter::Measure;
 #[cfg(feature = "cluster")]
@@ -21,7 +23,7 @@ use crate::remote::RemoteStats;
 #[cfg(any(feature = "cluster", feature = "stream"))]
 use crate::telemetry::scrape::labeled;
 use crate::telemetry::scrape::{Rows, Scrape, single};
-use crate::telemetry::{Family, Kind, Sample};
+use crate::telemetry::{Family, Kind, Sample, Value};
 
 /// The description of a metric.
 #[derive(Debug)]
@@ -40,9 +42,9 @@ pub struct Definition {
 impl Definition {
     pub(super) fn read(&self, scrape: &Scrape<'_>) -> Family {
         let mut rows = (self.rows)(scrape);
-        rows.sort_by_key(|(labels, _)| *labels);
+        rows.sort_by(|(a, _), (b, _)| a.cmp(b));
         let samples = rows.into_iter().map(|(values, value)| {
-            let labels = self.labels.iter().copied().zip(values.map(str::to_owned));
+            let labels = self.labels.iter().copied().zip(values.map(Cow::into_owned));
             let labels = labels.collect();
             Sample { labels, value }
         });
@@ -136,6 +138,9 @@ const ACTORS: &[Definition] = metrics! {
         => |s| single(s.stats.alarms as f64);
     Gauge akt_schedules() "Active schedules."
         => |s| single(s.system.schedule_count() as f64);
+    Gauge akt_build_info(version, app_version)
+        "Always 1. The labels are the versions of akt and of the application, if the node states one."
+        => build_info;
     Gauge akt_uptime_seconds() "Time since the actor system started."
         => |s| single(s.stats.uptime.as_secs_f64());
     Counter akt_topic_published_total()
@@ -342,6 +347,22 @@ const STREAMS: &[Definition] = metrics! {
         "Time that a named stage waited for demand."
         => |s| stages(s, |stage| stage.backpressure.as_secs_f64());
 };
+
+#[cfg_attr(not(feature = "cluster"), allow(unused_variables))]
+fn build_info(scrape: &Scrape<'_>) -> Rows {
+    #[cfg(feature = "cluster")]
+    let app_version = scrape
+        .system
+        .exposed::<ClusterStats>()
+        .and_then(|stats| stats.app_version);
+    #[cfg(not(feature = "cluster"))]
+    let app_version = None::<String>;
+    let labels = [
+        env!("CARGO_PKG_VERSION").into(),
+        app_version.unwrap_or_default().into(),
+    ];
+    vec![(labels, Value::Number(1.0))]
+}
 
 #[cfg(feature = "cluster")]
 fn members(scrape: &Scrape<'_>) -> Rows {

@@ -1,5 +1,6 @@
 //! The sources of one collection, and their conversion to rows.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use crate::actor::meter::{BOUNDS, Measure, Meter, Series, Totals};
@@ -7,8 +8,9 @@ use crate::system::{ActorSystem, SystemStats};
 use crate::telemetry::Value;
 use crate::telemetry::census::{Population, Populations};
 
-/// Label values and a value for each series. Static label values keep instances out of labels.
-pub(super) type Rows = Vec<([&'static str; 2], Value)>;
+/// Label values and a value for each series. The functions here take only static label values,
+/// which keeps instances out of labels.
+pub(super) type Rows = Vec<([Cow<'static, str>; 2], Value)>;
 
 pub(super) struct Scrape<'a> {
     pub(super) system: &'a ActorSystem,
@@ -24,7 +26,7 @@ pub(super) fn single(value: f64) -> Rows {
 
 /// Returns the rows of a metric with one label.
 pub(super) fn labeled(values: impl IntoIterator<Item = (&'static str, f64)>) -> Rows {
-    let row = |(label, value)| ([label, ""], Value::Number(value));
+    let row = |(label, value)| ([label, ""].map(Cow::Borrowed), Value::Number(value));
     values.into_iter().map(row).collect()
 }
 
@@ -41,14 +43,19 @@ impl<'a> Scrape<'a> {
     pub(super) fn messages(&self) -> Rows {
         let handlers = self.handlers.iter();
         handlers
-            .map(|(labels, totals)| (*labels, Value::Number(totals.count as f64)))
+            .map(|(labels, totals)| {
+                (
+                    labels.map(Cow::Borrowed),
+                    Value::Number(totals.count as f64),
+                )
+            })
             .collect()
     }
 
     pub(super) fn handler_durations(&self) -> Rows {
         let handlers = self.handlers.iter();
         handlers
-            .map(|(labels, totals)| (*labels, histogram(totals)))
+            .map(|(labels, totals)| (labels.map(Cow::Borrowed), histogram(totals)))
             .collect()
     }
 
@@ -86,7 +93,7 @@ impl<'a> Scrape<'a> {
     #[allow(dead_code, reason = "only used by optional subsystems")]
     pub(super) fn durations(&self, measure: Measure) -> Rows {
         let all = self.totals(measure).into_iter();
-        all.map(|(label, totals)| ([label, ""], histogram(&totals)))
+        all.map(|(label, totals)| ([label, ""].map(Cow::Borrowed), histogram(&totals)))
             .collect()
     }
 

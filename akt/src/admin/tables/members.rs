@@ -28,7 +28,8 @@ pub(super) const MEMBERS: Table = Table {
         Column::new("status", "Status", Format::Status),
         ADDRESS,
         Column::new("roles", "Roles", Format::Text),
-        Column::new("version", "Version", Format::Text),
+        Column::new("app_version", "App version", Format::Text),
+        Column::new("version", "akt version", Format::Text),
         Column::new("uptime", "Uptime", Format::Seconds),
         Column::new("actors", "Actors", Format::Count),
         Column::new("grains", "Grains", Format::Count),
@@ -136,6 +137,7 @@ fn row(member: &Member, mut fields: Value) -> Value {
             "roles".into(),
             member.roles().collect::<Vec<_>>().join(", ").into(),
         );
+        fields.insert("app_version".into(), member.app_version().into());
         fields.insert("incarnation".into(), member.node.incarnation.into());
     }
     peers::of_member(member, fields)

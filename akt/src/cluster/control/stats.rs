@@ -5,20 +5,24 @@
 use std::collections::BTreeMap;
 
 use super::Control;
-use crate::cluster::member::MemberStatus;
+use crate::cluster::member::{Member, MemberStatus};
 
 pub(crate) struct ClusterStats {
     pub(crate) up: usize,
     pub(crate) suspected: usize,
     pub(crate) is_leader: bool,
     pub(crate) events: BTreeMap<&'static str, u64>,
+    pub(crate) app_version: Option<String>,
 }
 
 impl Control {
     pub(super) fn stats(&self) -> ClusterStats {
         let members = self.members();
         let count = |status| members.iter().filter(|m| m.status == status).count();
+        let me = self.membership.local_node();
+        let local = members.iter().find(|member| member.node == me);
         ClusterStats {
+            app_version: local.and_then(Member::app_version).map(str::to_owned),
             up: count(MemberStatus::Up),
             suspected: count(MemberStatus::Suspected),
             is_leader: self.leading.borrow().is_some(),
