@@ -1,7 +1,9 @@
-//! Checks that data written by the released version is still readable.
+//! Checks that data written by the releases is still readable.
 //!
 //! `.ci/compat` checks API and network compatibility. The unit tests of `akt::integration::redb`
-//! read `delivery-format-2.redb`.
+//! read `delivery-format-2.redb`, and the tests of each subsystem read the other files.
 
 mod delivery_queue;
+mod in_flight;
 mod queue_contents;
+mod workload;

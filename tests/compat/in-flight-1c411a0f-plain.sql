@@ -1,0 +1,429 @@
+--
+-- PostgreSQL database dump
+--
+
+
+-- Dumped from database version 15.18 (Debian 15.18-0+deb12u1)
+-- Dumped by pg_dump version 15.18 (Debian 15.18-0+deb12u1)
+
+SET statement_timeout = 0;
+SET lock_timeout = 0;
+SET idle_in_transaction_session_timeout = 0;
+SET client_encoding = 'UTF8';
+SET standard_conforming_strings = on;
+SELECT pg_catalog.set_config('search_path', '', false);
+SET check_function_bodies = false;
+SET xmloption = content;
+SET client_min_messages = warning;
+SET row_security = off;
+
+SET default_tablespace = '';
+
+SET default_table_access_method = heap;
+
+--
+-- Name: akt_entities; Type: TABLE; Schema: public; Owner: -
+--
+
+CREATE TABLE public.akt_entities (
+    kind text NOT NULL COLLATE pg_catalog."C",
+    key bytea NOT NULL,
+    epoch bigint DEFAULT 1 NOT NULL,
+    sequence bigint DEFAULT 0 NOT NULL,
+    last_event bigint DEFAULT 0 NOT NULL,
+    state_event bigint DEFAULT 0 NOT NULL,
+    state bytea
+)
+WITH (fillfactor='50');
+
+
+--
+-- Name: akt_events; Type: TABLE; Schema: public; Owner: -
+--
+
+CREATE TABLE public.akt_events (
+    kind text NOT NULL COLLATE pg_catalog."C",
+    key bytea NOT NULL,
+    number bigint NOT NULL,
+    slice bigint NOT NULL,
+    "position" bigint NOT NULL,
+    "time" bigint NOT NULL,
+    data bytea NOT NULL,
+    is_expired boolean DEFAULT false NOT NULL
+);
+
+
+--
+-- Name: akt_meta; Type: TABLE; Schema: public; Owner: -
+--
+
+CREATE TABLE public.akt_meta (
+    version bigint NOT NULL,
+    id bigint NOT NULL
+);
+
+
+--
+-- Name: akt_offsets; Type: TABLE; Schema: public; Owner: -
+--
+
+CREATE TABLE public.akt_offsets (
+    kind text NOT NULL COLLATE pg_catalog."C",
+    slice bigint NOT NULL,
+    projection text NOT NULL COLLATE pg_catalog."C",
+    "position" bigint NOT NULL
+)
+WITH (fillfactor='20');
+
+
+--
+-- Name: akt_projections; Type: TABLE; Schema: public; Owner: -
+--
+
+CREATE TABLE public.akt_projections (
+    name text NOT NULL COLLATE pg_catalog."C",
+    kind text NOT NULL COLLATE pg_catalog."C",
+    version bigint NOT NULL,
+    data bytea NOT NULL
+);
+
+
+--
+-- Name: akt_records; Type: TABLE; Schema: public; Owner: -
+--
+
+CREATE TABLE public.akt_records (
+    kind text NOT NULL COLLATE pg_catalog."C",
+    key bytea NOT NULL,
+    name bytea NOT NULL,
+    due bigint,
+    wake bigint,
+    data bytea NOT NULL
+);
+
+
+--
+-- Name: akt_slices; Type: TABLE; Schema: public; Owner: -
+--
+
+CREATE TABLE public.akt_slices (
+    kind text NOT NULL COLLATE pg_catalog."C",
+    slice bigint NOT NULL,
+    "position" bigint NOT NULL
+)
+WITH (fillfactor='20');
+
+
+--
+-- Name: totals; Type: TABLE; Schema: public; Owner: -
+--
+
+CREATE TABLE public.totals (
+    id bigint NOT NULL,
+    amount bigint,
+    events bigint
+);
+
+
+--
+-- Data for Name: akt_entities; Type: TABLE DATA; Schema: public; Owner: -
+--
+
+INSERT INTO public.akt_entities VALUES ('compat.Journal', '\x0000000000000000', 2, 18, 0, 0, '\x010c01000000010000000700656e7472696573860000000c010000000400000008007265636f726465641700000008060000000301010301020301030301040301050301060800726563656976656429000000080c00000003010103010203010303010403010503010603010703010803010903010a03010b03010c080072656d696e64656405000000080000000006007469636b6564020000000300');
+INSERT INTO public.akt_entities VALUES ('compat.Journal', '\x0000000000000001', 2, 18, 0, 0, '\x010c01000000010000000700656e7472696573860000000c010000000400000008007265636f726465641700000008060000000301010301020301030301040301050301060800726563656976656429000000080c00000003010103010203010303010403010503010603010703010803010903010a03010b03010c080072656d696e64656405000000080000000006007469636b6564020000000300');
+INSERT INTO public.akt_entities VALUES ('compat.Account', '\x00000000000003fc', 1, 1, 1, 0, NULL);
+INSERT INTO public.akt_entities VALUES ('compat.Transfer', '\x00000000000000023131', 1, 3, 0, 0, '\x010c0100000001000000050073746174651a0200000d01000000060041637469766501000000010030020200000c01000000090000000500696e7075741e0000000719000000010c01000000010000000600616d6f756e740300000003010b070073746172746564060000000304b6f2a33b05007374657073e700000008020000000c0100000004000000020069640a00000003083be310d4432ca9f305006c6162656c2700000006220000002f677261696e2f636f6d7061742e4163636f756e742f313032322e6465706f7369740600726573756c74090000000704000000010401f5040074696d65060000000304bcf2a33b0c0100000004000000020069640a0000000308e441b748872c8d5305006c6162656c2600000006210000002f677261696e2f636f6d7061742e53657175656e63652f313032322e76616c75650600726573756c74080000000703000000010300040074696d65060000000304c3f2a33b05006361757365010000000a0b00636f6d70656e7361746564050000000800000000070070656e64696e67680000000b0c0100000004000000020069640a0000000308aceb09711c84896905006c6162656c0a0000000605000000736c65657008006661696c757265730200000003000400776169741d0000000d010000000500536c6565700100000001003006000000030493faa33b0800617474656d707473030000000301030b0069735f63616e63656c656401000000010a0073757370656e73696f6e010000000a');
+INSERT INTO public.akt_entities VALUES ('compat.Account', '\x0000000000000000', 2, 6, 6, 4, '\x010c0100000001000000070062616c616e63650300000004010a');
+INSERT INTO public.akt_entities VALUES ('compat.Account', '\x0000000000000001', 2, 6, 6, 4, '\x010c0100000001000000070062616c616e63650300000004010a');
+INSERT INTO public.akt_entities VALUES ('compat.Inbox', '\x0000000000000000', 1, 6, 0, 0, '\x010c010000000100000008007265636569766564170000000806000000030101030102030103030104030105030106');
+INSERT INTO public.akt_entities VALUES ('compat.Sequence', '\x00000000000003fc', 1, 1, 0, 0, NULL);
+INSERT INTO public.akt_entities VALUES ('compat.Transfer', '\x00000000000000023130', 1, 3, 0, 0, '\x010c0100000001000000050073746174651a0200000d01000000060041637469766501000000010030020200000c01000000090000000500696e7075741e0000000719000000010c01000000010000000600616d6f756e740300000003010a0700737461727465640600000003047ef2a33b05007374657073e700000008020000000c0100000004000000020069640a000000030841fd8e14a5bd86a805006c6162656c2700000006220000002f677261696e2f636f6d7061742e4163636f756e742f313032302e6465706f7369740600726573756c74090000000704000000010401f6040074696d6506000000030485f2a33b0c0100000004000000020069640a0000000308764e2bf12ce934bf05006c6162656c2600000006210000002f677261696e2f636f6d7061742e53657175656e63652f313032302e76616c75650600726573756c74080000000703000000010300040074696d650600000003048cf2a33b05006361757365010000000a0b00636f6d70656e7361746564050000000800000000070070656e64696e67680000000b0c0100000004000000020069640a0000000308aceb09711c84896905006c6162656c0a0000000605000000736c65657008006661696c757265730200000003000400776169741d0000000d010000000500536c656570010000000100300600000003045cfaa33b0800617474656d707473030000000301030b0069735f63616e63656c656401000000010a0073757370656e73696f6e010000000a');
+INSERT INTO public.akt_entities VALUES ('compat.Sequence', '\x0000000000000000', 2, 6, 0, 0, '\x010c0100000001000000050076616c756503000000030106');
+INSERT INTO public.akt_entities VALUES ('compat.Sequence', '\x0000000000000001', 2, 6, 0, 0, '\x010c0100000001000000050076616c756503000000030106');
+INSERT INTO public.akt_entities VALUES ('compat.Inbox', '\x0000000000000001', 1, 6, 0, 0, '\x010c010000000100000008007265636569766564170000000806000000030101030102030103030104030105030106');
+INSERT INTO public.akt_entities VALUES ('compat.Account', '\x00000000000003fe', 1, 1, 1, 0, NULL);
+INSERT INTO public.akt_entities VALUES ('compat.Sequence', '\x00000000000003fe', 1, 1, 0, 0, NULL);
+
+
+--
+-- Data for Name: akt_events; Type: TABLE DATA; Schema: public; Owner: -
+--
+
+INSERT INTO public.akt_events VALUES ('compat.Account', '\x0000000000000000', 1, 44, 1, 1000000128, '\x010c010000000100000001003003000000040101', false);
+INSERT INTO public.akt_events VALUES ('compat.Account', '\x0000000000000001', 1, 33, 1, 1000000137, '\x010c010000000100000001003003000000040101', false);
+INSERT INTO public.akt_events VALUES ('compat.Account', '\x0000000000000000', 2, 44, 2, 1000000298, '\x010c010000000100000001003003000000040102', false);
+INSERT INTO public.akt_events VALUES ('compat.Account', '\x0000000000000001', 2, 33, 2, 1000000299, '\x010c010000000100000001003003000000040102', false);
+INSERT INTO public.akt_events VALUES ('compat.Account', '\x0000000000000001', 3, 33, 3, 1000000317, '\x010c010000000100000001003003000000040103', false);
+INSERT INTO public.akt_events VALUES ('compat.Account', '\x0000000000000000', 3, 44, 3, 1000000317, '\x010c010000000100000001003003000000040103', false);
+INSERT INTO public.akt_events VALUES ('compat.Account', '\x0000000000000000', 4, 44, 4, 1000600071, '\x010c010000000100000001003003000000040104', false);
+INSERT INTO public.akt_events VALUES ('compat.Account', '\x0000000000000001', 4, 33, 4, 1000600078, '\x010c010000000100000001003003000000040104', false);
+INSERT INTO public.akt_events VALUES ('compat.Account', '\x0000000000000000', 5, 44, 5, 1000600167, '\x010c010000000100000001003003000000040105', false);
+INSERT INTO public.akt_events VALUES ('compat.Account', '\x0000000000000001', 5, 33, 5, 1000600168, '\x010c010000000100000001003003000000040105', false);
+INSERT INTO public.akt_events VALUES ('compat.Account', '\x0000000000000001', 6, 33, 6, 1000600178, '\x010c010000000100000001003003000000040106', false);
+INSERT INTO public.akt_events VALUES ('compat.Account', '\x0000000000000000', 6, 44, 6, 1000600177, '\x010c010000000100000001003003000000040106', false);
+INSERT INTO public.akt_events VALUES ('compat.Account', '\x00000000000003fc', 1, 52, 1, 1000600194, '\x010c0100000001000000010030030000000401f6', false);
+INSERT INTO public.akt_events VALUES ('compat.Account', '\x00000000000003fe', 1, 3, 1, 1000600250, '\x010c0100000001000000010030030000000401f5', false);
+
+
+--
+-- Data for Name: akt_meta; Type: TABLE DATA; Schema: public; Owner: -
+--
+
+INSERT INTO public.akt_meta VALUES (2, -702327489463590889);
+
+
+--
+-- Data for Name: akt_offsets; Type: TABLE DATA; Schema: public; Owner: -
+--
+
+INSERT INTO public.akt_offsets VALUES ('compat.Account', 0, 'totals', 0);
+INSERT INTO public.akt_offsets VALUES ('compat.Account', 1, 'totals', 0);
+INSERT INTO public.akt_offsets VALUES ('compat.Account', 2, 'totals', 0);
+INSERT INTO public.akt_offsets VALUES ('compat.Account', 3, 'totals', 0);
+INSERT INTO public.akt_offsets VALUES ('compat.Account', 4, 'totals', 0);
+INSERT INTO public.akt_offsets VALUES ('compat.Account', 5, 'totals', 0);
+INSERT INTO public.akt_offsets VALUES ('compat.Account', 6, 'totals', 0);
+INSERT INTO public.akt_offsets VALUES ('compat.Account', 7, 'totals', 0);
+INSERT INTO public.akt_offsets VALUES ('compat.Account', 8, 'totals', 0);
+INSERT INTO public.akt_offsets VALUES ('compat.Account', 9, 'totals', 0);
+INSERT INTO public.akt_offsets VALUES ('compat.Account', 10, 'totals', 0);
+INSERT INTO public.akt_offsets VALUES ('compat.Account', 11, 'totals', 0);
+INSERT INTO public.akt_offsets VALUES ('compat.Account', 12, 'totals', 0);
+INSERT INTO public.akt_offsets VALUES ('compat.Account', 13, 'totals', 0);
+INSERT INTO public.akt_offsets VALUES ('compat.Account', 14, 'totals', 0);
+INSERT INTO public.akt_offsets VALUES ('compat.Account', 15, 'totals', 0);
+INSERT INTO public.akt_offsets VALUES ('compat.Account', 16, 'totals', 0);
+INSERT INTO public.akt_offsets VALUES ('compat.Account', 17, 'totals', 0);
+INSERT INTO public.akt_offsets VALUES ('compat.Account', 18, 'totals', 0);
+INSERT INTO public.akt_offsets VALUES ('compat.Account', 19, 'totals', 0);
+INSERT INTO public.akt_offsets VALUES ('compat.Account', 20, 'totals', 0);
+INSERT INTO public.akt_offsets VALUES ('compat.Account', 21, 'totals', 0);
+INSERT INTO public.akt_offsets VALUES ('compat.Account', 22, 'totals', 0);
+INSERT INTO public.akt_offsets VALUES ('compat.Account', 23, 'totals', 0);
+INSERT INTO public.akt_offsets VALUES ('compat.Account', 24, 'totals', 0);
+INSERT INTO public.akt_offsets VALUES ('compat.Account', 25, 'totals', 0);
+INSERT INTO public.akt_offsets VALUES ('compat.Account', 26, 'totals', 0);
+INSERT INTO public.akt_offsets VALUES ('compat.Account', 27, 'totals', 0);
+INSERT INTO public.akt_offsets VALUES ('compat.Account', 28, 'totals', 0);
+INSERT INTO public.akt_offsets VALUES ('compat.Account', 29, 'totals', 0);
+INSERT INTO public.akt_offsets VALUES ('compat.Account', 30, 'totals', 0);
+INSERT INTO public.akt_offsets VALUES ('compat.Account', 31, 'totals', 0);
+INSERT INTO public.akt_offsets VALUES ('compat.Account', 32, 'totals', 0);
+INSERT INTO public.akt_offsets VALUES ('compat.Account', 34, 'totals', 0);
+INSERT INTO public.akt_offsets VALUES ('compat.Account', 35, 'totals', 0);
+INSERT INTO public.akt_offsets VALUES ('compat.Account', 36, 'totals', 0);
+INSERT INTO public.akt_offsets VALUES ('compat.Account', 37, 'totals', 0);
+INSERT INTO public.akt_offsets VALUES ('compat.Account', 38, 'totals', 0);
+INSERT INTO public.akt_offsets VALUES ('compat.Account', 39, 'totals', 0);
+INSERT INTO public.akt_offsets VALUES ('compat.Account', 40, 'totals', 0);
+INSERT INTO public.akt_offsets VALUES ('compat.Account', 41, 'totals', 0);
+INSERT INTO public.akt_offsets VALUES ('compat.Account', 42, 'totals', 0);
+INSERT INTO public.akt_offsets VALUES ('compat.Account', 43, 'totals', 0);
+INSERT INTO public.akt_offsets VALUES ('compat.Account', 45, 'totals', 0);
+INSERT INTO public.akt_offsets VALUES ('compat.Account', 33, 'totals', 3);
+INSERT INTO public.akt_offsets VALUES ('compat.Account', 44, 'totals', 3);
+INSERT INTO public.akt_offsets VALUES ('compat.Account', 46, 'totals', 0);
+INSERT INTO public.akt_offsets VALUES ('compat.Account', 47, 'totals', 0);
+INSERT INTO public.akt_offsets VALUES ('compat.Account', 48, 'totals', 0);
+INSERT INTO public.akt_offsets VALUES ('compat.Account', 49, 'totals', 0);
+INSERT INTO public.akt_offsets VALUES ('compat.Account', 50, 'totals', 0);
+INSERT INTO public.akt_offsets VALUES ('compat.Account', 51, 'totals', 0);
+INSERT INTO public.akt_offsets VALUES ('compat.Account', 52, 'totals', 0);
+INSERT INTO public.akt_offsets VALUES ('compat.Account', 53, 'totals', 0);
+INSERT INTO public.akt_offsets VALUES ('compat.Account', 54, 'totals', 0);
+INSERT INTO public.akt_offsets VALUES ('compat.Account', 55, 'totals', 0);
+INSERT INTO public.akt_offsets VALUES ('compat.Account', 56, 'totals', 0);
+INSERT INTO public.akt_offsets VALUES ('compat.Account', 57, 'totals', 0);
+INSERT INTO public.akt_offsets VALUES ('compat.Account', 58, 'totals', 0);
+INSERT INTO public.akt_offsets VALUES ('compat.Account', 59, 'totals', 0);
+INSERT INTO public.akt_offsets VALUES ('compat.Account', 60, 'totals', 0);
+INSERT INTO public.akt_offsets VALUES ('compat.Account', 61, 'totals', 0);
+INSERT INTO public.akt_offsets VALUES ('compat.Account', 62, 'totals', 0);
+INSERT INTO public.akt_offsets VALUES ('compat.Account', 63, 'totals', 0);
+
+
+--
+-- Data for Name: akt_projections; Type: TABLE DATA; Schema: public; Owner: -
+--
+
+INSERT INTO public.akt_projections VALUES ('totals', 'compat.Account', 206756137345503, '\x01080700000003000208000000000900000000090000000009000000000a');
+
+
+--
+-- Data for Name: akt_records; Type: TABLE DATA; Schema: public; Owner: -
+--
+
+INSERT INTO public.akt_records VALUES ('compat.Account', '\x0000000000000000', '\x6baaa14e24726f756e642d31', NULL, NULL, '\x01080200000003000b0703000000040101');
+INSERT INTO public.akt_records VALUES ('compat.Account', '\x0000000000000001', '\x6baaa14e24726f756e642d31', NULL, NULL, '\x01080200000003000b0703000000040101');
+INSERT INTO public.akt_records VALUES ('compat.Journal', '\x0000000000000000', '\x6b17f91bab726f756e642d31', NULL, NULL, '\x01080200000003000b0703000000030101');
+INSERT INTO public.akt_records VALUES ('compat.Journal', '\x0000000000000000', '\x72726f756e642d31', 1003600164, 1003600164, '\x0108040000000304ca6f583a07170000000c01000000010000000500726f756e64030000000301010a0a');
+INSERT INTO public.akt_records VALUES ('compat.Journal', '\x0000000000000000', '\x727469636b', 1003600164, 1003600164, '\x0108040000000304c8d72a0507090000000c01000000000000000b030380ee360a');
+INSERT INTO public.akt_records VALUES ('compat.Journal', '\x0000000000000001', '\x6b17f91bab726f756e642d31', NULL, NULL, '\x01080200000003000b0703000000030101');
+INSERT INTO public.akt_records VALUES ('compat.Journal', '\x0000000000000001', '\x72726f756e642d31', 1003600169, 1003600169, '\x0108040000000304ca6f583a07170000000c01000000010000000500726f756e64030000000301010a0a');
+INSERT INTO public.akt_records VALUES ('compat.Journal', '\x0000000000000001', '\x727469636b', 1003600169, 1003600169, '\x0108040000000304c8d72a0507090000000c01000000000000000b030380ee360a');
+INSERT INTO public.akt_records VALUES ('compat.Sequence', '\x0000000000000000', '\x6b482a595f726f756e642d31', NULL, NULL, '\x01080200000003000b0703000000030101');
+INSERT INTO public.akt_records VALUES ('compat.Sequence', '\x0000000000000001', '\x6b482a595f726f756e642d31', NULL, NULL, '\x01080200000003000b0703000000030101');
+INSERT INTO public.akt_records VALUES ('compat.Account', '\x0000000000000000', '\x6baaa14e24726f756e642d32', NULL, NULL, '\x0108020000000301010b0703000000040103');
+INSERT INTO public.akt_records VALUES ('compat.Account', '\x0000000000000001', '\x6baaa14e24726f756e642d32', NULL, NULL, '\x0108020000000301010b0703000000040103');
+INSERT INTO public.akt_records VALUES ('compat.Journal', '\x0000000000000000', '\x6b17f91bab726f756e642d32', NULL, NULL, '\x0108020000000301010b0703000000030102');
+INSERT INTO public.akt_records VALUES ('compat.Journal', '\x0000000000000000', '\x72726f756e642d32', 1003600301, 1003600301, '\x0108040000000304ca6f583a07170000000c01000000010000000500726f756e64030000000301020a0a');
+INSERT INTO public.akt_records VALUES ('compat.Journal', '\x0000000000000001', '\x6b17f91bab726f756e642d32', NULL, NULL, '\x0108020000000301010b0703000000030102');
+INSERT INTO public.akt_records VALUES ('compat.Journal', '\x0000000000000001', '\x72726f756e642d32', 1003600302, 1003600302, '\x0108040000000304ca6f583a07170000000c01000000010000000500726f756e64030000000301020a0a');
+INSERT INTO public.akt_records VALUES ('compat.Sequence', '\x0000000000000000', '\x6b482a595f726f756e642d32', NULL, NULL, '\x0108020000000301010b0703000000030102');
+INSERT INTO public.akt_records VALUES ('compat.Sequence', '\x0000000000000001', '\x6b482a595f726f756e642d32', NULL, NULL, '\x0108020000000301010b0703000000030102');
+INSERT INTO public.akt_records VALUES ('compat.Account', '\x0000000000000000', '\x6baaa14e24726f756e642d33', NULL, NULL, '\x0108020000000301020b0703000000040106');
+INSERT INTO public.akt_records VALUES ('compat.Account', '\x0000000000000001', '\x6baaa14e24726f756e642d33', NULL, NULL, '\x0108020000000301020b0703000000040106');
+INSERT INTO public.akt_records VALUES ('compat.Journal', '\x0000000000000000', '\x6b17f91bab726f756e642d33', NULL, NULL, '\x0108020000000301020b0703000000030103');
+INSERT INTO public.akt_records VALUES ('compat.Journal', '\x0000000000000000', '\x72726f756e642d33', 1003600321, 1003600321, '\x0108040000000304ca6f583a07170000000c01000000010000000500726f756e64030000000301030a0a');
+INSERT INTO public.akt_records VALUES ('compat.Journal', '\x0000000000000001', '\x6b17f91bab726f756e642d33', NULL, NULL, '\x0108020000000301020b0703000000030103');
+INSERT INTO public.akt_records VALUES ('compat.Journal', '\x0000000000000001', '\x72726f756e642d33', 1003600322, 1003600322, '\x0108040000000304ca6f583a07170000000c01000000010000000500726f756e64030000000301030a0a');
+INSERT INTO public.akt_records VALUES ('compat.Sequence', '\x0000000000000000', '\x6b482a595f726f756e642d33', NULL, NULL, '\x0108020000000301020b0703000000030103');
+INSERT INTO public.akt_records VALUES ('compat.Sequence', '\x0000000000000001', '\x6b482a595f726f756e642d33', NULL, NULL, '\x0108020000000301020b0703000000030103');
+INSERT INTO public.akt_records VALUES ('compat.Account', '\x0000000000000000', '\x6baaa14e24726f756e642d34', NULL, NULL, '\x0108020000000301030b070300000004010a');
+INSERT INTO public.akt_records VALUES ('compat.Account', '\x0000000000000001', '\x6baaa14e24726f756e642d34', NULL, NULL, '\x0108020000000301030b070300000004010a');
+INSERT INTO public.akt_records VALUES ('compat.Journal', '\x0000000000000000', '\x6b17f91bab726f756e642d34', NULL, NULL, '\x0108020000000301030b0703000000030104');
+INSERT INTO public.akt_records VALUES ('compat.Journal', '\x0000000000000000', '\x72726f756e642d34', 1004200094, 1004200094, '\x0108040000000304ca6f583a07170000000c01000000010000000500726f756e64030000000301040a0a');
+INSERT INTO public.akt_records VALUES ('compat.Inbox', '\x0000000000000001', '\x73a0cac3fd20b92f5e000000000000000200000000000000020000000000000000', 0, 1000605094, '\x010804000000030443aae89007180000000c010000000100000006006e756d626572030000000301070a0a');
+INSERT INTO public.akt_records VALUES ('compat.Inbox', '\x0000000000000001', '\x73a0cac3fd20b92f5e000000000000000200000000000000040000000000000000', 0, 1000605094, '\x010804000000030443aae89007180000000c010000000100000006006e756d626572030000000301080a0a');
+INSERT INTO public.akt_records VALUES ('compat.Journal', '\x0000000000000001', '\x6b17f91bab726f756e642d34', NULL, NULL, '\x0108020000000301030b0703000000030104');
+INSERT INTO public.akt_records VALUES ('compat.Journal', '\x0000000000000001', '\x72726f756e642d34', 1004200108, 1004200108, '\x0108040000000304ca6f583a07170000000c01000000010000000500726f756e64030000000301040a0a');
+INSERT INTO public.akt_records VALUES ('compat.Inbox', '\x0000000000000000', '\x73a0cac3fd20b92f5e000000000000000200000000000000020000000000000001', 0, 1000605108, '\x010804000000030443aae89007180000000c010000000100000006006e756d626572030000000301070a0a');
+INSERT INTO public.akt_records VALUES ('compat.Inbox', '\x0000000000000000', '\x73a0cac3fd20b92f5e000000000000000200000000000000040000000000000001', 0, 1000605108, '\x010804000000030443aae89007180000000c010000000100000006006e756d626572030000000301080a0a');
+INSERT INTO public.akt_records VALUES ('compat.Sequence', '\x0000000000000001', '\x6b482a595f726f756e642d34', NULL, NULL, '\x0108020000000301030b0703000000030104');
+INSERT INTO public.akt_records VALUES ('compat.Sequence', '\x0000000000000000', '\x6b482a595f726f756e642d34', NULL, NULL, '\x0108020000000301030b0703000000030104');
+INSERT INTO public.akt_records VALUES ('compat.Account', '\x0000000000000000', '\x6baaa14e24726f756e642d35', NULL, NULL, '\x0108020000000301040b070300000004010f');
+INSERT INTO public.akt_records VALUES ('compat.Account', '\x0000000000000001', '\x6baaa14e24726f756e642d35', NULL, NULL, '\x0108020000000301040b070300000004010f');
+INSERT INTO public.akt_records VALUES ('compat.Journal', '\x0000000000000000', '\x6b17f91bab726f756e642d35', NULL, NULL, '\x0108020000000301040b0703000000030105');
+INSERT INTO public.akt_records VALUES ('compat.Journal', '\x0000000000000000', '\x72726f756e642d35', 1004200169, 1004200169, '\x0108040000000304ca6f583a07170000000c01000000010000000500726f756e64030000000301050a0a');
+INSERT INTO public.akt_records VALUES ('compat.Inbox', '\x0000000000000001', '\x73a0cac3fd20b92f5e000000000000000200000000000000080000000000000000', 0, 1000605169, '\x010804000000030443aae89007180000000c010000000100000006006e756d626572030000000301090a0a');
+INSERT INTO public.akt_records VALUES ('compat.Inbox', '\x0000000000000001', '\x73a0cac3fd20b92f5e0000000000000002000000000000000a0000000000000000', 0, 1000605169, '\x010804000000030443aae89007180000000c010000000100000006006e756d6265720300000003010a0a0a');
+INSERT INTO public.akt_records VALUES ('compat.Journal', '\x0000000000000001', '\x6b17f91bab726f756e642d35', NULL, NULL, '\x0108020000000301040b0703000000030105');
+INSERT INTO public.akt_records VALUES ('compat.Journal', '\x0000000000000001', '\x72726f756e642d35', 1004200170, 1004200170, '\x0108040000000304ca6f583a07170000000c01000000010000000500726f756e64030000000301050a0a');
+INSERT INTO public.akt_records VALUES ('compat.Inbox', '\x0000000000000000', '\x73a0cac3fd20b92f5e000000000000000200000000000000080000000000000001', 0, 1000605170, '\x010804000000030443aae89007180000000c010000000100000006006e756d626572030000000301090a0a');
+INSERT INTO public.akt_records VALUES ('compat.Inbox', '\x0000000000000000', '\x73a0cac3fd20b92f5e0000000000000002000000000000000a0000000000000001', 0, 1000605170, '\x010804000000030443aae89007180000000c010000000100000006006e756d6265720300000003010a0a0a');
+INSERT INTO public.akt_records VALUES ('compat.Sequence', '\x0000000000000000', '\x6b482a595f726f756e642d35', NULL, NULL, '\x0108020000000301040b0703000000030105');
+INSERT INTO public.akt_records VALUES ('compat.Sequence', '\x0000000000000001', '\x6b482a595f726f756e642d35', NULL, NULL, '\x0108020000000301040b0703000000030105');
+INSERT INTO public.akt_records VALUES ('compat.Account', '\x0000000000000000', '\x6baaa14e24726f756e642d36', NULL, NULL, '\x0108020000000301050b0703000000040115');
+INSERT INTO public.akt_records VALUES ('compat.Account', '\x0000000000000001', '\x6baaa14e24726f756e642d36', NULL, NULL, '\x0108020000000301050b0703000000040115');
+INSERT INTO public.akt_records VALUES ('compat.Journal', '\x0000000000000000', '\x6b17f91bab726f756e642d36', NULL, NULL, '\x0108020000000301050b0703000000030106');
+INSERT INTO public.akt_records VALUES ('compat.Journal', '\x0000000000000000', '\x72726f756e642d36', 1004200182, 1004200182, '\x0108040000000304ca6f583a07170000000c01000000010000000500726f756e64030000000301060a0a');
+INSERT INTO public.akt_records VALUES ('compat.Inbox', '\x0000000000000001', '\x73a0cac3fd20b92f5e0000000000000002000000000000000e0000000000000000', 0, 1000605182, '\x010804000000030443aae89007180000000c010000000100000006006e756d6265720300000003010b0a0a');
+INSERT INTO public.akt_records VALUES ('compat.Inbox', '\x0000000000000001', '\x73a0cac3fd20b92f5e000000000000000200000000000000100000000000000000', 0, 1000605182, '\x010804000000030443aae89007180000000c010000000100000006006e756d6265720300000003010c0a0a');
+INSERT INTO public.akt_records VALUES ('compat.Journal', '\x0000000000000001', '\x6b17f91bab726f756e642d36', NULL, NULL, '\x0108020000000301050b0703000000030106');
+INSERT INTO public.akt_records VALUES ('compat.Journal', '\x0000000000000001', '\x72726f756e642d36', 1004200182, 1004200182, '\x0108040000000304ca6f583a07170000000c01000000010000000500726f756e64030000000301060a0a');
+INSERT INTO public.akt_records VALUES ('compat.Inbox', '\x0000000000000000', '\x73a0cac3fd20b92f5e0000000000000002000000000000000e0000000000000001', 0, 1000605182, '\x010804000000030443aae89007180000000c010000000100000006006e756d6265720300000003010b0a0a');
+INSERT INTO public.akt_records VALUES ('compat.Inbox', '\x0000000000000000', '\x73a0cac3fd20b92f5e000000000000000200000000000000100000000000000001', 0, 1000605182, '\x010804000000030443aae89007180000000c010000000100000006006e756d6265720300000003010c0a0a');
+INSERT INTO public.akt_records VALUES ('compat.Sequence', '\x0000000000000000', '\x6b482a595f726f756e642d36', NULL, NULL, '\x0108020000000301050b0703000000030106');
+INSERT INTO public.akt_records VALUES ('compat.Sequence', '\x0000000000000001', '\x6b482a595f726f756e642d36', NULL, NULL, '\x0108020000000301050b0703000000030106');
+INSERT INTO public.akt_records VALUES ('compat.Transfer', '\x00000000000000023130', '\x7277616b65', 1000602204, 1000602204, '\x01080400000003041d43c61707090000000c01000000000000000a0a');
+INSERT INTO public.akt_records VALUES ('compat.Transfer', '\x00000000000000023131', '\x7277616b65', 1000602259, 1000602259, '\x01080400000003041d43c61707090000000c01000000000000000a0a');
+
+
+--
+-- Data for Name: akt_slices; Type: TABLE DATA; Schema: public; Owner: -
+--
+
+INSERT INTO public.akt_slices VALUES ('compat.Account', 33, 6);
+INSERT INTO public.akt_slices VALUES ('compat.Account', 44, 6);
+INSERT INTO public.akt_slices VALUES ('compat.Account', 52, 1);
+INSERT INTO public.akt_slices VALUES ('compat.Account', 3, 1);
+
+
+--
+-- Data for Name: totals; Type: TABLE DATA; Schema: public; Owner: -
+--
+
+INSERT INTO public.totals VALUES (0, 6, 3);
+INSERT INTO public.totals VALUES (1, 6, 3);
+
+
+--
+-- Name: akt_entities akt_entities_pkey; Type: CONSTRAINT; Schema: public; Owner: -
+--
+
+ALTER TABLE ONLY public.akt_entities
+    ADD CONSTRAINT akt_entities_pkey PRIMARY KEY (kind, key);
+
+
+--
+-- Name: akt_events akt_events_pkey; Type: CONSTRAINT; Schema: public; Owner: -
+--
+
+ALTER TABLE ONLY public.akt_events
+    ADD CONSTRAINT akt_events_pkey PRIMARY KEY (kind, key, number);
+
+
+--
+-- Name: akt_events akt_events_slice_kind_position_key; Type: CONSTRAINT; Schema: public; Owner: -
+--
+
+ALTER TABLE ONLY public.akt_events
+    ADD CONSTRAINT akt_events_slice_kind_position_key UNIQUE (slice, kind, "position");
+
+
+--
+-- Name: akt_offsets akt_offsets_pkey; Type: CONSTRAINT; Schema: public; Owner: -
+--
+
+ALTER TABLE ONLY public.akt_offsets
+    ADD CONSTRAINT akt_offsets_pkey PRIMARY KEY (kind, slice, projection);
+
+
+--
+-- Name: akt_projections akt_projections_pkey; Type: CONSTRAINT; Schema: public; Owner: -
+--
+
+ALTER TABLE ONLY public.akt_projections
+    ADD CONSTRAINT akt_projections_pkey PRIMARY KEY (name);
+
+
+--
+-- Name: akt_records akt_records_pkey; Type: CONSTRAINT; Schema: public; Owner: -
+--
+
+ALTER TABLE ONLY public.akt_records
+    ADD CONSTRAINT akt_records_pkey PRIMARY KEY (kind, key, name);
+
+
+--
+-- Name: akt_slices akt_slices_pkey; Type: CONSTRAINT; Schema: public; Owner: -
+--
+
+ALTER TABLE ONLY public.akt_slices
+    ADD CONSTRAINT akt_slices_pkey PRIMARY KEY (kind, slice);
+
+
+--
+-- Name: totals totals_pkey; Type: CONSTRAINT; Schema: public; Owner: -
+--
+
+ALTER TABLE ONLY public.totals
+    ADD CONSTRAINT totals_pkey PRIMARY KEY (id);
+
+
+--
+-- Name: akt_events_expired; Type: INDEX; Schema: public; Owner: -
+--
+
+CREATE INDEX akt_events_expired ON public.akt_events USING btree (slice, kind, "position") WHERE is_expired;
+
+
+--
+-- Name: akt_records_due; Type: INDEX; Schema: public; Owner: -
+--
+
+CREATE INDEX akt_records_due ON public.akt_records USING btree (kind, key, name) WHERE (due IS NOT NULL);
+
+
+--
+-- Name: akt_records_wake; Type: INDEX; Schema: public; Owner: -
+--
+
+CREATE INDEX akt_records_wake ON public.akt_records USING btree (kind, wake) WHERE (wake IS NOT NULL);
+
+
+--
+-- PostgreSQL database dump complete
+--
+
+
