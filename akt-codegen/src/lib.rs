@@ -81,6 +81,10 @@ fn finish_actor(
     validate::actor::actor(&model, &mut diagnostics);
     let item = match &mut model.durable {
         Some(durable) => {
+            if let Some(ttl) = &durable.idempotency_ttl {
+                let example = parse::durable::IDEMPOTENCY_TTL;
+                validate::actor::is_a_duration(example, ttl, &mut diagnostics);
+            }
             validate::message::stored_state(&mut durable.state, &mut diagnostics);
             parse::durable::without_helpers(&item)
         }

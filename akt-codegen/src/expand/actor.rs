@@ -154,7 +154,7 @@ fn passivation(model: &Actor) -> Option<TokenStream> {
     Some(quote!(const PASSIVATION: #akt::Passivation = #akt::Passivation::#passivation;))
 }
 
-fn duration(idle: &DurationLit) -> Option<TokenStream> {
+pub(super) fn duration(idle: &DurationLit) -> Option<TokenStream> {
     let millis = Literal::u64_unsuffixed(idle.millis?);
     Some(quote!(::core::time::Duration::from_millis(#millis)))
 }

@@ -4,9 +4,10 @@ use proc_macro2::{Literal, TokenStream};
 use quote::{format_ident, quote};
 use syn::spanned::Spanned;
 
+use super::actor::duration;
 use super::generics;
 use super::message::named;
-use crate::model::actor::Actor;
+use crate::model::actor::{Actor, Durable};
 use crate::span::at;
 
 /// Returns the `ActorSpec` item that makes the engine load and save the actor.
@@ -25,14 +26,7 @@ pub(crate) fn impls(model: &Actor) -> Option<TokenStream> {
     let head = |name: TokenStream| quote!(#conditions #[automatically_derived] impl #declared #akt::#name for #ident #used #clause);
     let (stored, marker) = (head(quote!(StoredState)), head(quote!(Durable)));
     let fields = named::stored_fields(&durable.state);
-    let has_events = durable.events.is_some();
-    let changes = durable
-        .records_changes
-        .then(|| quote!(__options.records_changes = true;));
-    let numbers = durable.numbers.iter().map(|(name, value)| {
-        let (name, value) = (format_ident!("{name}"), Literal::u64_unsuffixed(*value));
-        quote!(__options.#name = #value;)
-    });
+    let options = options(durable);
     let (replay, sourced): (Option<_>, Option<_>) = durable.events.as_ref().map(|events| {
         let function = at(events.span(), quote!(#akt::replay_event::<Self>));
         let sourced = head(quote!(EventSourced));
@@ -50,9 +44,7 @@ pub(crate) fn impls(model: &Actor) -> Option<TokenStream> {
             #marker {
                 const OPTIONS: #akt::DurableOptions = {
                     let mut __options = #akt::DurableOptions::DEFAULT;
-                    __options.has_events = #has_events;
-                    #changes
-                    #(#numbers)*
+                    #options
                     __options
                 };
             }
@@ -60,4 +52,34 @@ pub(crate) fn impls(model: &Actor) -> Option<TokenStream> {
             #sourced
         }
     })
+}
+
+/// Generates the assignments to the fields of `DurableOptions`.
+fn options(durable: &Durable) -> TokenStream {
+    let has_events = durable.events.is_some();
+    let has_window = durable
+        .numbers
+        .iter()
+        .any(|(name, _)| *name == "idempotency_window");
+    let flags = [
+        ("records_changes", durable.records_changes),
+        ("has_idempotency_window", has_window),
+        ("check_arguments", durable.check_arguments),
+    ];
+    let flags = flags.iter().filter(|(_, is_set)| *is_set);
+    let flags = flags.map(|(name, _)| format_ident!("{name}"));
+    let numbers = durable.numbers.iter().map(|(name, value)| {
+        let name = format_ident!("{name}");
+        let value = Literal::u64_unsuffixed(*value);
+        quote!(__options.#name = #value;)
+    });
+    let ttl = durable.idempotency_ttl.as_ref().and_then(duration);
+    let ttl =
+        ttl.map(|ttl| quote!(__options.idempotency_ttl = ::core::option::Option::Some(#ttl);));
+    quote! {
+        __options.has_events = #has_events;
+        #(__options.#flags = true;)*
+        #(#numbers)*
+        #ttl
+    }
 }

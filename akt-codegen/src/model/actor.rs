@@ -36,6 +36,8 @@ pub(crate) struct Durable {
     pub(crate) records_changes: bool,
     /// The fields of `DurableOptions` that were set.
     pub(crate) numbers: Vec<(&'static str, u64)>,
+    pub(crate) idempotency_ttl: Option<DurationLit>,
+    pub(crate) check_arguments: bool,
     /// The struct without its transient fields. It is stored as this message would be.
     pub(crate) state: super::message::Message,
 }

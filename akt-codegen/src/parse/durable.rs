@@ -3,6 +3,7 @@
 use proc_macro2::{TokenStream, TokenTree};
 use syn::{Data, DeriveInput, Meta};
 
+use super::actor::period;
 use super::args::{Entry, Options, Spec, bad_value};
 use super::attributes::strip_named;
 use super::message;
@@ -18,11 +19,16 @@ const DURABLE: Spec = Spec {
         "keep_events",
         "changes",
         "idempotency_window",
+        "idempotency_ttl",
+        "check_arguments",
         "version",
         "from",
     ],
     foreign: &[],
 };
+
+/// The example in diagnostics.
+pub(crate) const IDEMPOTENCY_TTL: &str = "idempotency_ttl = \"1h\"";
 
 /// The numeric options, with their minimum and whether they need `events`.
 const NUMBERS: [(&str, u64, bool); 3] = [
@@ -73,6 +79,10 @@ pub(crate) fn durable(
         );
         numbers.extend(value.map(|value| (name, value)));
     }
+    let idempotency_ttl = options
+        .string("idempotency_ttl", IDEMPOTENCY_TTL, diagnostics)
+        .map(period);
+    let check_arguments = options.flag("check_arguments", diagnostics);
     let Data::Struct(data) = syn::parse2::<DeriveInput>(item.clone()).ok()?.data else {
         let help = "put the `#[message]` enum in a field of a struct";
         diagnostics.report(
@@ -99,6 +109,8 @@ pub(crate) fn durable(
         events,
         records_changes: changes.is_some(),
         numbers,
+        idempotency_ttl,
+        check_arguments,
         state,
     })
 }

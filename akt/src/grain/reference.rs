@@ -23,6 +23,7 @@ pub struct GrainReference<G>(PhantomData<fn() -> G>);
 
 impl<G: Grain> MessageCodec<G::Ref> for GrainReference<G> {
     const NAME: &'static str = "grain";
+    const IS_ADDRESS: bool = true;
 
     fn encode(reference: &G::Ref, out: &mut Vec<u8>) -> Result<(), CodecError> {
         write_reference(reference, out)

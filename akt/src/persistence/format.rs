@@ -13,7 +13,8 @@ use crate::actor::remoting::loopback::Way;
 use crate::actor::{InboundCall, ReplySink, SendFault, StoredState, WireProtocol};
 use crate::base::limits::{DURABLE_NAME_BYTES, DURABLE_RECORD_BYTES, DURABLE_STATE_BYTES};
 use crate::wire::{
-    AlignedBuffer, Arguments, EncodeError, Encoding, MethodId, NamedReader, NamedWriter, Wire,
+    AlignedBuffer, Arguments, EncodeError, Encoding, MethodId, NamedReader, NamedWriter, Purpose,
+    Wire,
 };
 
 const VERSION: u8 = 1;
@@ -56,9 +57,10 @@ pub(crate) fn check_name(what: &str, name: &[u8]) -> Result<(), StoreError> {
 fn write(
     what: &str,
     limit: usize,
+    purpose: Purpose,
     write: &mut dyn FnMut(&mut AlignedBuffer) -> Result<(), EncodeError>,
 ) -> Result<Bytes, StoreError> {
-    let mut buffer = AlignedBuffer::with_limit(limit);
+    let mut buffer = AlignedBuffer::with_limit(limit).with_purpose(purpose);
     match write(&mut buffer) {
         Ok(()) => Ok([&[VERSION], buffer.as_slice()].concat().into()),
         Err(EncodeError::TooLarge { bytes, .. }) => Err(rejected(format!(
@@ -75,7 +77,12 @@ pub(crate) fn encode(value: &impl Wire) -> Result<Bytes, StoreError> {
 pub(crate) fn encode_with(
     encode: &mut dyn FnMut(&mut AlignedBuffer) -> Result<(), EncodeError>,
 ) -> Result<Bytes, StoreError> {
-    write("event or message", DURABLE_RECORD_BYTES, encode)
+    write(
+        "event or message",
+        DURABLE_RECORD_BYTES,
+        Purpose::Storage,
+        encode,
+    )
 }
 
 /// Returns a value that fails to decode, with `reason`.
@@ -91,12 +98,17 @@ pub(crate) fn is_unreadable(stored: &[u8]) -> bool {
 }
 
 pub(crate) fn encode_state(state: &dyn StoredState) -> Result<Bytes, StoreError> {
-    write("state", DURABLE_STATE_BYTES, &mut |out| {
-        let mut writer = NamedWriter::new(out, None);
-        state.save(&mut writer);
-        writer.finish()?;
-        out.finish(0)
-    })
+    write(
+        "state",
+        DURABLE_STATE_BYTES,
+        Purpose::Transfer,
+        &mut |out| {
+            let mut writer = NamedWriter::new(out, None);
+            state.save(&mut writer);
+            writer.finish()?;
+            out.finish(0)
+        },
+    )
 }
 
 /// Returns the event that records an encoded state, or its deletion.
@@ -168,7 +180,8 @@ impl StoredCall {
     }
 
     pub(crate) fn of(message: impl WireProtocol) -> Result<Self, StoreError> {
-        let (method, mut way) = (message.method(), Way::new(Encoding::Named));
+        let method = message.method();
+        let mut way = Way::named(Purpose::Storage);
         message
             .encode(&mut way)
             .map_err(|unsent| match unsent.fault {

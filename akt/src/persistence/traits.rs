@@ -2,6 +2,7 @@
 
 use std::any::Any;
 use std::sync::Arc;
+use std::time::Duration;
 
 use super::entity::Entity;
 use super::format;
@@ -54,6 +55,10 @@ pub struct DurableOptions {
     pub snapshot_every: u64,
     pub keep_events: u64,
     pub idempotency_window: u64,
+    /// Whether `idempotency_window` was given.
+    pub has_idempotency_window: bool,
+    pub idempotency_ttl: Option<Duration>,
+    pub check_arguments: bool,
 }
 
 impl DurableOptions {
@@ -64,6 +69,9 @@ impl DurableOptions {
         snapshot_every: limits::SNAPSHOT_EVERY,
         keep_events: u64::MAX,
         idempotency_window: limits::IDEMPOTENCY_WINDOW,
+        has_idempotency_window: false,
+        idempotency_ttl: None,
+        check_arguments: false,
     };
 }
 
@@ -72,7 +80,9 @@ impl DurableOptions {
 pub const fn durability<A: Durable>() -> Option<Durability<A>> {
     Some(Durability {
         state: |actor| actor,
-        open: |actor, previous| Ok(Arc::new(Entity::new(actor, A::OPTIONS, previous)?)),
+        open: |actor, methods, previous| {
+            Ok(Arc::new(Entity::new(actor, A::OPTIONS, methods, previous)?))
+        },
     })
 }
 

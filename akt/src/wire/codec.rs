@@ -173,6 +173,7 @@ impl<T: Schema> Wire for T {
         let start = out.len();
         let mut writer = NamedWriter::new(out, arguments);
         self.put(&mut writer);
+        writer.check_budget(start);
         writer.finish().inspect_err(|_| out.rewind(start))?;
         out.finish(start)
     }
@@ -311,6 +312,18 @@ pub(super) fn invalid<T>(failure: WireFailure) -> DecodeError {
     }
 }
 
+/// What an encoded value is used for. It affects only the named encoding.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[cfg_attr(not(feature = "persistence"), allow(dead_code))]
+pub(crate) enum Purpose {
+    /// The value is read at once, so its reader reports any error.
+    Transfer,
+    /// The value is read long after it was acknowledged, so encoding fails unless it reads back.
+    Storage,
+    /// Equal values must have equal bytes, so maps and sets are sorted. The result is never read.
+    Comparison,
+}
+
 /// A growable, size-limited serialization buffer aligned to [`WIRE_ALIGN`].
 ///
 /// Bytes past the limit are counted but not stored, so an oversized message uses no extra memory
@@ -320,6 +333,7 @@ pub struct AlignedBuffer {
     /// Bytes that were written beyond the limit and not stored.
     overflow: usize,
     limit: usize,
+    purpose: Purpose,
 }
 
 impl Default for AlignedBuffer {
@@ -351,7 +365,18 @@ impl AlignedBuffer {
             bytes: AlignedVec::new(),
             overflow: 0,
             limit,
+            purpose: Purpose::Transfer,
         }
+    }
+
+    /// Sets what the contents are used for.
+    pub(crate) fn with_purpose(mut self, purpose: Purpose) -> Self {
+        self.purpose = purpose;
+        self
+    }
+
+    pub(crate) fn purpose(&self) -> Purpose {
+        self.purpose
     }
 
     /// Returns the number of bytes in the buffer.

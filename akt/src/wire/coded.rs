@@ -14,7 +14,7 @@ use rkyv::ser::{Allocator, Writer};
 use rkyv::vec::{ArchivedVec, VecResolver};
 use rkyv::{Deserialize, Place, Portable};
 
-use crate::wire::{NamedError, NamedReader, NamedWriter, SchemaWriter};
+use crate::wire::{EncodeError, NamedError, NamedReader, NamedWriter, Purpose, SchemaWriter};
 
 /// An error returned by a custom codec.
 pub type CodecError = Box<dyn Error + Send + Sync>;
@@ -69,6 +69,31 @@ pub trait MessageCodec<T> {
     ///
     /// Fails if the input is not a valid `T`.
     fn decode(bytes: &[u8]) -> Result<T, CodecError>;
+
+    /// Whether values are addresses. An address has one encoding, and decoding it has side effects.
+    #[doc(hidden)]
+    const IS_ADDRESS: bool = false;
+
+    /// Checks that `value` can be read back from its encoding, before it is stored.
+    ///
+    /// # Errors
+    ///
+    /// Fails if it cannot.
+    #[doc(hidden)]
+    fn check_encoded(_value: &T, encoded: &[u8]) -> Result<(), CodecError> {
+        Self::decode(encoded).map(drop)
+    }
+
+    /// Converts an encoding to bytes that do not depend on the order of any maps and sets in it.
+    ///
+    /// Equal values must give equal bytes. The default knows nothing about the format, so it also
+    /// equates values whose encodings are permutations of each other.
+    #[doc(hidden)]
+    #[must_use]
+    fn normalize_encoded(mut encoded: Vec<u8>) -> Vec<u8> {
+        encoded.sort_unstable();
+        encoded
+    }
 }
 
 /// The JSON codec for serde types: `#[message(codec = json)]`. Requires the `json` feature.
@@ -191,10 +216,27 @@ pub fn put_coded<T: Coded>(value: &T, out: &mut NamedWriter<'_>) {
 }
 
 pub(super) fn put_by<C: MessageCodec<T>, T>(value: &T, out: &mut NamedWriter<'_>) {
-    match written::<C, T>(value) {
+    match written_for::<C, T>(value, out.purpose()) {
         Ok(bytes) => out.bytes(&bytes),
-        Err(error) => out.fail(crate::wire::EncodeError::Failed(error.to_string().into())),
+        Err(error) => out.fail(EncodeError::Failed(error.to_string().into())),
     }
+}
+
+fn written_for<C: MessageCodec<T>, T>(value: &T, purpose: Purpose) -> Result<Vec<u8>, CodecError> {
+    let bytes = written::<C, T>(value)?;
+    match purpose {
+        Purpose::Storage if !C::IS_ADDRESS => match C::check_encoded(value, &bytes) {
+            Ok(()) => Ok(bytes),
+            Err(error) => Err(unreadable(core::any::type_name::<T>(), C::NAME, &error)),
+        },
+        Purpose::Comparison if !C::IS_ADDRESS => Ok(C::normalize_encoded(bytes)),
+        _ => Ok(bytes),
+    }
+}
+
+#[cold]
+fn unreadable(type_name: &str, codec: &str, error: &CodecError) -> CodecError {
+    format!("the {codec} codec cannot read this `{type_name}` back: {error}").into()
 }
 
 /// Implements `Schema::take` for a type with a codec.

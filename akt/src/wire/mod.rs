@@ -25,6 +25,7 @@ mod times;
 mod view;
 
 pub use borrowed::{Lends, Lent};
+pub(crate) use codec::Purpose;
 pub use codec::{
     AlignedBuffer, Encoding, WIRE_ALIGN, Wire, WireDecoder, WireEncoder, WireValidator,
 };

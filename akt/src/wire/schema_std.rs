@@ -167,6 +167,7 @@ impl<T: Schema> Schema for Box<T> {
     }
 
     fn put(&self, out: &mut NamedWriter<'_>) {
+        out.claim::<T>(1);
         (**self).put(out);
     }
 
@@ -276,7 +277,7 @@ macro_rules! sets {
             }
 
             fn put(&self, out: &mut NamedWriter<'_>) {
-                out.list(self.iter());
+                out.set(self.iter());
             }
 
             fn take(input: &mut NamedReader<'_>) -> Result<Self, NamedError> {

@@ -286,6 +286,7 @@ impl<T, W: Carries<T>> Carries<Option<T>> for Map<W> {
 
 impl<T, W: Carries<T>> Carries<Vec<T>> for Map<W> {
     fn put_as(value: &Vec<T>, out: &mut NamedWriter<'_>) {
+        out.claim::<T>(value.len());
         out.open_list(value.len());
         value
             .iter()

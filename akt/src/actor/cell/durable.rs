@@ -53,7 +53,8 @@ pub(super) fn recover<'a>(
     let (actor, ctx) = parts.untyped();
     let me = AnyRef::borrow(ctx.base_ptr());
     let session = &mut ctx.extras_of_cell().1.session;
-    let gate = match (durability.open)(me, session.take().map(|previous| previous.gate)) {
+    let previous = session.take().map(|previous| previous.gate);
+    let gate = match (durability.open)(me, durability.methods, previous) {
         Ok(gate) => gate,
         Err(error) => return slot.done(Err(error.into())),
     };

@@ -19,6 +19,7 @@ use super::future::{HookSlot, Slot, Step};
 use super::message::{AnyMessage, downcast, take};
 use super::{Activity, Base, Cell, Head, turn};
 use crate::actor::context::Ctx;
+use crate::actor::durable::methods::MethodTable;
 use crate::actor::durable::ticket::Ticket;
 use crate::actor::durable::{Open, StoredState};
 use crate::actor::macro_support::future_size::assert_futures_fit;
@@ -88,6 +89,7 @@ pub(crate) struct CellVTable {
 /// The operations that only durable actors need.
 pub(super) struct DurableVTable {
     pub(super) open: Open,
+    pub(super) methods: MethodTable,
     pub(super) stored: fn(&mut dyn Any) -> &mut dyn StoredState,
     /// Makes the reply wait for the step, if one is given. Returns whether the handler takes `&self`.
     pub(super) admit: fn(&mut dyn AnyMessage, Option<&Ticket>) -> bool,
@@ -118,6 +120,7 @@ impl<A: Actor> VTableOf<A> {
         durable: match A::DURABILITY {
             Some(durability) => Some(DurableVTable {
                 open: durability.open,
+                methods: MethodTable::of::<A::Protocol>(),
                 stored: stored::<A>,
                 admit: admit::<A::Protocol>,
                 options: |call| Some(A::Protocol::decode(call).ok()?.manner()),

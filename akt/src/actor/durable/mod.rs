@@ -7,6 +7,7 @@
 #![cfg_attr(not(feature = "persistence"), allow(dead_code))]
 
 mod error;
+pub(crate) mod methods;
 pub(crate) mod output;
 pub(crate) mod ticket;
 
@@ -16,6 +17,7 @@ use std::sync::Arc;
 use futures_util::future::BoxFuture;
 
 pub use self::error::{StoreError, StoreErrorKind};
+use self::methods::MethodTable;
 use self::output::Output;
 use crate::actor::error::AskFault;
 use crate::actor::refs::any::AnyRef;
@@ -49,7 +51,8 @@ pub trait StoredState: Send {
 }
 
 /// Creates the gate of an activation. After a restart, it also receives the previous gate.
-pub(crate) type Open = fn(AnyRef, Option<Arc<dyn Gate>>) -> Result<Arc<dyn Gate>, StoreError>;
+pub(crate) type Open =
+    fn(AnyRef, MethodTable, Option<Arc<dyn Gate>>) -> Result<Arc<dyn Gate>, StoreError>;
 
 /// Connects a durable actor type to the persistence layer.
 #[derive(Debug)]

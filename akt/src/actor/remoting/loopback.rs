@@ -11,7 +11,7 @@ use crate::actor::error::{AskFault, SendFault, Unsent};
 use crate::actor::remoting::codec::WireProtocol;
 use crate::actor::remoting::transport::{Encode, InboundCall, Outbound, PendingReply, ReplySink};
 use crate::actor::reply::Handover;
-use crate::wire::{AlignedBuffer, EncodeError, Encoding, Method, MethodId, Wire};
+use crate::wire::{AlignedBuffer, EncodeError, Encoding, Method, MethodId, Purpose, Wire};
 
 /// The result of a round trip.
 pub(crate) enum RoundTripResult<P> {
@@ -129,6 +129,14 @@ impl Way {
             fingerprint: 0,
             body: AlignedBuffer::new(),
             sink: None,
+        }
+    }
+
+    /// Creates a transport that uses the named encoding for `purpose`.
+    pub(crate) fn named(purpose: Purpose) -> Self {
+        Self {
+            body: AlignedBuffer::new().with_purpose(purpose),
+            ..Self::new(Encoding::Named)
         }
     }
 

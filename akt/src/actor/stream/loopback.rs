@@ -14,7 +14,7 @@ use rkyv::{Archive, Place, Serialize};
 use crate::actor::remoting::loopback;
 use crate::actor::stream::{StreamError, Streaming, Values};
 use crate::wire::{
-    ArchivedCoded, Coded, CodedResolver, NamedError, NamedReader, NamedWriter, Schema,
+    ArchivedCoded, Coded, CodedResolver, NamedError, NamedReader, NamedWriter, Purpose, Schema,
     SchemaWriter, put_coded, resolve_coded, serialize_coded, take_coded,
 };
 
@@ -45,6 +45,10 @@ impl<T: Schema> Schema for Streaming<T> {
     }
 
     fn put(&self, out: &mut NamedWriter<'_>) {
+        // A stream has no value to compare, and serializing it would start sending it.
+        if out.purpose() == Purpose::Comparison {
+            return out.nothing();
+        }
         put_coded(self, out);
     }
 

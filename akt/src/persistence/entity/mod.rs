@@ -30,6 +30,7 @@ use super::format::{self, Envelope, named_call, rejected};
 use super::journal::{Journal, unix_millis};
 use super::store::{EntityId, Record, Snapshot};
 use super::{DurableOptions, StoreError, StoreErrorKind};
+use crate::actor::durable::methods::MethodTable;
 use crate::actor::durable::output::{Output, Verdict};
 use crate::actor::durable::{Access, Gate, Status};
 use crate::actor::meter::Measure;
@@ -46,6 +47,7 @@ pub(crate) struct Entity {
     system: ActorSystem,
     journal: Arc<Journal>,
     options: DurableOptions,
+    methods: MethodTable,
     /// The stored fields as the actor was created, for an entity that has no stored state.
     initial: OnceLock<Bytes>,
     /// No user code runs under this lock.
@@ -109,6 +111,7 @@ impl Entity {
     pub(super) fn new(
         actor: AnyRef,
         options: DurableOptions,
+        methods: MethodTable,
         previous: Option<Arc<dyn Gate>>,
     ) -> Result<Self, StoreError> {
         let invalid = |detail| StoreError::new(StoreErrorKind::Config, detail);
@@ -132,6 +135,7 @@ impl Entity {
             journal: Journal::of(&system),
             system,
             options,
+            methods,
             initial: previous
                 .as_ref()
                 .map(|entity| entity.initial.clone())

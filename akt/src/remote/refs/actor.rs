@@ -91,6 +91,7 @@ pub struct Reference;
 
 impl<R: TypedRef<Protocol: WireProtocol>> MessageCodec<R> for Reference {
     const NAME: &'static str = "reference";
+    const IS_ADDRESS: bool = true;
 
     fn encode(reference: &R, out: &mut Vec<u8>) -> Result<(), CodecError> {
         write_reference(reference, out)
@@ -123,6 +124,7 @@ pub struct NarrowReference;
 
 impl<R: ContractRef> MessageCodec<R> for NarrowReference {
     const NAME: &'static str = "protocol";
+    const IS_ADDRESS: bool = true;
 
     fn encode(reference: &R, out: &mut Vec<u8>) -> Result<(), CodecError> {
         write(reference, reference.as_narrow_ref().as_actor_ref(), out)

@@ -37,6 +37,7 @@ impl<T: Schema> Coded for Streaming<T> {
 
 impl<T: Schema> MessageCodec<Streaming<T>> for Reference {
     const NAME: &'static str = "stream";
+    const IS_ADDRESS: bool = true;
 
     fn encode(stream: &Streaming<T>, out: &mut Vec<u8>) -> Result<(), CodecError> {
         if let Some(place) = loopback::keep(stream) {

@@ -2,7 +2,9 @@
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use serde_json::Value;
 
+use super::finite::FiniteFloats;
 use crate::wire::{CodecError, Json, MessageCodec};
 
 impl<T: Serialize + DeserializeOwned> MessageCodec<T> for Json {
@@ -14,5 +16,36 @@ impl<T: Serialize + DeserializeOwned> MessageCodec<T> for Json {
 
     fn decode(bytes: &[u8]) -> Result<T, CodecError> {
         Ok(serde_json::from_slice(bytes)?)
+    }
+
+    fn check_encoded(value: &T, encoded: &[u8]) -> Result<(), CodecError> {
+        // NaN and the infinities are written as `null`, which an `Option` would read as `None`.
+        if encoded.windows(4).any(|bytes| bytes == b"null") {
+            value.serialize(FiniteFloats)?;
+        }
+        <Self as MessageCodec<T>>::decode(encoded).map(drop)
+    }
+
+    fn normalize_encoded(encoded: Vec<u8>) -> Vec<u8> {
+        let Ok(mut value) = serde_json::from_slice(&encoded) else {
+            return encoded;
+        };
+        sort(&mut value);
+        value.to_string().into_bytes()
+    }
+}
+
+/// Sorts all objects, and all arrays, since any of them may be a set.
+fn sort(value: &mut Value) {
+    match value {
+        Value::Array(items) => {
+            items.iter_mut().for_each(sort);
+            items.sort_by_cached_key(Value::to_string);
+        }
+        Value::Object(fields) => {
+            fields.values_mut().for_each(sort);
+            fields.sort_keys();
+        }
+        _ => {}
     }
 }

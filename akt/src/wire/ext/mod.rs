@@ -3,6 +3,8 @@
 #[cfg(feature = "cbor")]
 mod cbor;
 #[cfg(feature = "json")]
+mod finite;
+#[cfg(feature = "json")]
 mod json;
 #[cfg(feature = "protobuf")]
 mod protobuf;

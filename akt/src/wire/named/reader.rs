@@ -23,7 +23,12 @@ const TEXT_BYTES: usize = 256;
 /// Returns the memory budget for all list elements of a message. A `None` takes one byte on the
 /// wire, but the full size of its type in memory.
 pub(crate) fn room(bytes: &[u8]) -> Cell<usize> {
-    Cell::new(bytes.len().saturating_mul(256).min(4 * WIRE_MESSAGE_BYTES))
+    Cell::new(budget(bytes.len()))
+}
+
+/// Returns the [`room`] of a message with this length.
+pub(super) fn budget(length: usize) -> usize {
+    length.saturating_mul(256).min(4 * WIRE_MESSAGE_BYTES)
 }
 
 impl NamedError {

@@ -6,8 +6,9 @@ use core::time::Duration;
 use rkyv::ser::{Positional, Writer};
 
 use crate::base::limits::WIRE_DEPTH;
+use crate::wire::named::reader::budget;
 use crate::wire::named::{Arguments, DEPTH, Part, Tag};
-use crate::wire::{AlignedBuffer, EncodeError, Schema, WireFailure};
+use crate::wire::{AlignedBuffer, EncodeError, Purpose, Schema, WireFailure};
 
 /// The serializer for the named encoding. Used by code that `#[message]` generates.
 pub struct NamedWriter<'a> {
@@ -15,6 +16,8 @@ pub struct NamedWriter<'a> {
     /// The argument names for the outermost tuple.
     arguments: Option<&'static Arguments>,
     depth: usize,
+    /// The memory that a reader will charge to its budget.
+    claimed: usize,
     fault: Option<EncodeError>,
 }
 
@@ -32,6 +35,7 @@ impl<'a> NamedWriter<'a> {
             out,
             arguments,
             depth: 0,
+            claimed: 0,
             fault: None,
         }
     }
@@ -44,6 +48,24 @@ impl<'a> NamedWriter<'a> {
     /// Records an error, unless there already is one.
     pub(crate) fn fail(&mut self, fault: EncodeError) {
         self.fault.get_or_insert(fault);
+    }
+
+    pub(crate) fn purpose(&self) -> Purpose {
+        self.out.purpose()
+    }
+
+    /// Counts `count` heap-allocated values of type `T`, as a reader will.
+    pub(crate) fn claim<T>(&mut self, count: usize) {
+        let bytes = size_of::<T>().saturating_mul(count);
+        self.claimed = self.claimed.saturating_add(bytes);
+    }
+
+    /// Fails if the value that began at `start` is to be stored and exceeds a reader's budget.
+    pub(crate) fn check_budget(&mut self, start: usize) {
+        if self.purpose() == Purpose::Storage && self.claimed > budget(self.out.pos() - start) {
+            let reason = "its elements take too much memory for their encoded size to be read back";
+            self.fail(EncodeError::Failed(reason.into()));
+        }
     }
 
     /// Takes the names for the current tuple, if it is an argument list.
@@ -148,8 +170,46 @@ impl<'a> NamedWriter<'a> {
     }
 
     pub(crate) fn list<'v, T: Schema>(&mut self, items: impl ExactSizeIterator<Item = &'v T>) {
+        self.claim::<T>(items.len());
         self.open_list(items.len());
         items.for_each(|item| self.value(item));
+    }
+
+    /// Writes a list whose order has no meaning.
+    pub(crate) fn set<'v, T: Schema>(&mut self, items: impl ExactSizeIterator<Item = &'v T>) {
+        self.claim::<T>(items.len());
+        self.open_list(items.len());
+        let mut starts = Vec::new();
+        for item in items {
+            self.start_unordered(&mut starts);
+            self.value(item);
+        }
+        self.sort(&starts);
+    }
+
+    /// Records where the next element of a map or set starts, if they are to be sorted.
+    fn start_unordered(&self, starts: &mut Vec<usize>) {
+        if self.purpose() == Purpose::Comparison {
+            starts.push(self.out.pos());
+        }
+    }
+
+    /// Sorts the elements at the end of the buffer by their bytes.
+    fn sort(&mut self, starts: &[usize]) {
+        let Some(&first) = starts.first() else {
+            return;
+        };
+        let ends = starts.iter().copied().skip(1).chain([self.out.pos()]);
+        let ranges = starts.iter().copied().zip(ends);
+        let elements = ranges.map(|(start, end)| self.out.as_slice().get(start..end));
+        // Elements are missing only if the value is too large, which is reported at the end.
+        let Some(mut elements) = elements.collect::<Option<Vec<_>>>() else {
+            return;
+        };
+        elements.sort_unstable();
+        let sorted = elements.concat();
+        self.out.rewind(first);
+        self.raw(&sorted);
     }
 
     /// Opens a list whose values follow.
@@ -162,12 +222,16 @@ impl<'a> NamedWriter<'a> {
         &mut self,
         entries: impl ExactSizeIterator<Item = (&'v K, &'v V)>,
     ) {
+        self.claim::<(K, V)>(entries.len());
         self.tag(Tag::Map);
         self.count(entries.len());
-        entries.for_each(|(key, value)| {
+        let mut starts = Vec::new();
+        for (key, value) in entries {
+            self.start_unordered(&mut starts);
             self.value(key);
             self.value(value);
-        });
+        }
+        self.sort(&starts);
     }
 
     /// Writes a nested value.
