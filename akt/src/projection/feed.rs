@@ -49,8 +49,13 @@ impl<K, T> Event<K, T> {
     pub fn id(&self) -> String {
         // The time distinguishes events of a store that was recreated or restored.
         let time = self.time.duration_since(UNIX_EPOCH).unwrap_or_default();
-        let (kind, slice, position) = (self.kind_id, self.slice, self.position);
-        format!("{kind:016x}-{slice}-{position}-{}", time.as_millis())
+        format!(
+            "{:016x}-{}-{}-{}",
+            self.kind_id,
+            self.slice,
+            self.position,
+            time.as_millis()
+        )
     }
 }
 

@@ -54,8 +54,10 @@ impl Projections {
 
     /// Refers to the projection with this name.
     pub fn get(&self, name: impl Into<String>) -> ProjectionHandle {
-        let (all, name) = (self.clone(), name.into());
-        ProjectionHandle { all, name }
+        ProjectionHandle {
+            all: self.clone(),
+            name: name.into(),
+        }
     }
 
     /// Returns the status of each projection, ordered by name.
@@ -63,7 +65,8 @@ impl Projections {
     /// # Errors
     /// Fails if the store does.
     pub async fn list(&self) -> Result<Vec<Status>, StoreError> {
-        let (store, mut all) = (self.store().await?, Vec::new());
+        let store = self.store().await?;
+        let mut all = Vec::new();
         for record in Record::load(&*store, None).await? {
             all.push(self.status(&*store, record).await?);
         }
@@ -80,7 +83,8 @@ impl Projections {
         sql: &'static str,
         parameters: impl Parameters,
     ) -> Result<Vec<Vec<Value>>, StoreError> {
-        let (statement, store) = (Statement::new(sql, parameters), self.store().await?);
+        let statement = Statement::new(sql, parameters);
+        let store = self.store().await?;
         let rows = bounded(store.projections().query(statement)).await;
         rows.map_err(StoreError::unwritten)
     }
@@ -115,7 +119,8 @@ impl Projections {
 
     /// Returns the number of slices that each live runner owns, by name.
     fn owners(&self, record: &Record) -> BTreeMap<String, usize> {
-        let (runners, mut owners) = (self.runners(record), BTreeMap::new());
+        let runners = self.runners(record);
+        let mut owners = BTreeMap::new();
         for id in record.control.owners.values() {
             if let Some(name) = runners.get(id) {
                 *owners.entry(name.clone()).or_default() += 1;
@@ -134,7 +139,8 @@ impl Projections {
                 .unwrap_or_default()
         };
         let oldest = |events: Vec<Event>| events.into_iter().map(age).max().unwrap_or_default();
-        let (control, nodes) = (&record.control, self.owners(&record));
+        let control = &record.control;
+        let nodes = self.owners(&record);
         let failing_slices = record.pending(&control.failures).count();
         let state = match control.mode {
             Mode::Halted => State::Halted,
@@ -152,9 +158,9 @@ impl Projections {
             lag: unread.iter().map(|range| range.to - range.after).sum(),
             delay: next.ok().map(oldest),
             failing_slices,
-            last_error: record.control.last_error.map(|(time, message)| LastError {
-                time: system_time(time),
-                message,
+            last_error: record.control.last_error.map(|error| LastError {
+                time: system_time(error.time),
+                message: error.message,
             }),
             nodes,
         })
@@ -191,8 +197,8 @@ impl ProjectionHandle {
             if control.is_set_up && page::unread(&offsets, &heads).is_empty() {
                 Ok(Some(()))
             } else if control.mode == Mode::Halted {
-                let (_, message) = control.last_error.unwrap_or_default();
-                Err(ProjectionError::Halted(message))
+                let error = control.last_error.unwrap_or_default();
+                Err(ProjectionError::Halted(error.message))
             } else {
                 Ok(None)
             }
@@ -253,6 +259,7 @@ impl ProjectionHandle {
     /// Stores a command's effect, without waiting for the runners.
     pub(crate) async fn send(&self, command: Command) -> Result<(), ProjectionError> {
         let store = self.all.store().await?;
+        // A conflict means that the record has changed, so the command is applied to it anew.
         loop {
             let record = self.load(&*store).await?;
             let change = self.change(&record, command)?;
@@ -277,7 +284,8 @@ impl ProjectionHandle {
             Command::Pause => control.mode = Mode::Paused,
             Command::Resume => control.mode = Mode::Running,
             Command::Skip => {
-                control.skips = record.pending(&record.control.failures).collect();
+                let failing = record.pending(&record.control.failures);
+                control.skips = failing.map(|at| (at.slice, at.position)).collect();
                 if control.skips.is_empty() {
                     return Err(ProjectionError::NothingToSkip(self.name.clone()));
                 }
@@ -285,6 +293,7 @@ impl ProjectionHandle {
                     control.mode = Mode::Running;
                 }
             }
+            // The owners stay, so that the setup waits until they have finished their batches.
             Command::Rebuild => {
                 control = Control {
                     runners: control.runners,

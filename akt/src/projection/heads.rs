@@ -35,7 +35,8 @@ pub(super) struct Heads {
 
 impl Heads {
     pub(super) fn subscribe(system: &ActorSystem, kind: &'static str) -> Self {
-        let (pollers, journal) = (system.extension_or(Pollers::default), Journal::of(system));
+        let pollers = system.extension_or(Pollers::default);
+        let journal = Journal::of(system);
         let mut pollers = pollers.0.lock();
         let poller = pollers.get(kind).and_then(Weak::upgrade);
         let poller = poller.unwrap_or_else(|| {
@@ -65,7 +66,8 @@ impl Heads {
 }
 
 async fn poll(journal: Arc<Journal>, kind: &'static str, sender: watch::Sender<Positions>) {
-    let (local_writes, mut changed_at) = (journal.watch_writes(kind), time::now());
+    let local_writes = journal.watch_writes(kind);
+    let mut changed_at = time::now();
     loop {
         let read =
             async { bounded(journal.connect().await?.store.projections().heads(kind)).await };

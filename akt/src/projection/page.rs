@@ -11,6 +11,13 @@ pub(super) struct Page {
     pub(super) events: Vec<Event>,
 }
 
+/// A position in one slice.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct SlicePosition {
+    pub(super) slice: u16,
+    pub(super) position: u64,
+}
+
 pub(super) fn position(positions: &Positions, slice: u16) -> u64 {
     positions.get(usize::from(slice)).copied().unwrap_or(0)
 }
@@ -45,7 +52,8 @@ pub(super) async fn read(
     ranges.rotate_left(first);
     let limit = share(&ranges, batch);
     let events = bounded(store.slice_events(kind, &ranges, limit)).await?;
-    let (mut rest, mut pages) = (events.into_iter().peekable(), Vec::new());
+    let mut rest = events.into_iter().peekable();
+    let mut pages = Vec::new();
     for mut range in ranges {
         let is_in_range = |event: &Event| event.entity.slice() == range.slice;
         let events: Vec<_> = std::iter::from_fn(|| rest.next_if(is_in_range)).collect();

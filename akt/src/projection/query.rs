@@ -163,8 +163,8 @@ impl Reader {
                 let ranges = page::unread(offsets, &self.heads.unwrap_or([0; _]));
                 self.reads = self.reads.wrapping_add(1);
                 let pages = page::read(store, self.kind, ranges, PROJECTION_BATCH, self.reads);
-                let (pages, mut events) = (pages.await?, None::<Vec<_>>);
-                for page in pages {
+                let mut events = None::<Vec<_>>;
+                for page in pages.await? {
                     set_position(offsets, page.range.slice, page.range.to);
                     events.get_or_insert_default().extend(page.events);
                 }

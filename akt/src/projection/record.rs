@@ -1,13 +1,20 @@
 //! A projection's entry in the store, through which its runners and operators coordinate.
 //!
-//! Every change to [`Control`] increments the version, and an offset commit must match the version.
-//! So a commit that was prepared before a handoff or a rebuild cannot take effect after it.
+//! Two conditions, which the store checks in the transaction of each write, make SQL take effect
+//! once, even if several nodes believe that they own a slice:
+//!
+//! - **Fencing.** Every change to [`Control`] increments the version, and every write must match the
+//!   version. So a commit that was prepared before a handoff or a rebuild fails after it.
+//! - **Offsets.** A commit moves each offset from the position at which its events were read. So of
+//!   two commits that contain the same event, one fails.
+//!
+//! Ownership only avoids wasted work, and repeated calls of asynchronous handlers.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 
-use super::page::position;
+use super::page::{SlicePosition, position};
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::persistence::journal::bounded;
 use crate::persistence::store::{
@@ -36,8 +43,14 @@ pub(super) struct Control {
     /// An entry has no meaning once the offset has reached it.
     pub(super) failures: BTreeMap<u16, u64>,
     pub(super) skips: BTreeMap<u16, u64>,
-    /// A time and a message.
-    pub(super) last_error: Option<(u64, String)>,
+    pub(super) last_error: Option<StoredError>,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(super) struct StoredError {
+    /// In milliseconds since the Unix epoch.
+    pub(super) time: u64,
+    pub(super) message: String,
 }
 
 impl Control {
@@ -50,7 +63,7 @@ impl Control {
             copy.owners,
             copy.failures,
             copy.skips,
-            copy.last_error,
+            copy.last_error.map(|error| (error.time, error.message)),
         ))
     }
 
@@ -62,7 +75,7 @@ impl Control {
             _,
             _,
             _,
-            _,
+            Option<_>,
         ) = format::decode(stored)?;
         let mut modes = [Mode::Running, Mode::Paused, Mode::Halted].into_iter();
         let known = modes.find(|known| *known as u8 == mode);
@@ -73,7 +86,7 @@ impl Control {
             owners,
             failures,
             skips,
-            last_error,
+            last_error: last_error.map(|(time, message)| StoredError { time, message }),
         })
     }
 
@@ -90,7 +103,8 @@ impl Control {
     /// Hands the slices of `node`, and those without a runner, to whichever runner should have them.
     ///
     /// A slice is never taken from another runner, which may be handling it. The owner of slice 0
-    /// runs the setup, and gets that slice only after all others have been released.
+    /// runs the setup, and gets that slice only after all others have been released. So no handler
+    /// of a member is still writing to the output when the setup clears it.
     pub(super) fn reassign(&mut self, node: &str) {
         let runners = &self.runners;
         self.owners
@@ -157,12 +171,14 @@ impl Record {
         bounded(store.projections().save(write)).await
     }
 
-    /// Returns the pairs of slice and position that the offsets have not reached.
+    /// Returns the positions that the offsets have not reached.
     pub(super) fn pending<'a>(
         &'a self,
         positions: &'a BTreeMap<u16, u64>,
-    ) -> impl Iterator<Item = (u16, u64)> + 'a {
-        let all = positions.iter().map(|(slice, at)| (*slice, *at));
-        all.filter(|(slice, at)| position(&self.offsets, *slice) < *at)
+    ) -> impl Iterator<Item = SlicePosition> + 'a {
+        let all = positions
+            .iter()
+            .map(|(&slice, &position)| SlicePosition { slice, position });
+        all.filter(|at| position(&self.offsets, at.slice) < at.position)
     }
 }

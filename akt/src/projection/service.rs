@@ -12,7 +12,7 @@ use tokio::sync::watch;
 
 use super::handler::{Definition, Options};
 use super::heads::Heads;
-use super::page::position;
+use super::page::{SlicePosition, position};
 use super::record::{Control, Record};
 use super::runner::Runner;
 use super::{ProjectionError, ProjectionHandle, Projections};
@@ -47,7 +47,7 @@ struct Running {
 pub(super) struct Progress {
     pub(super) stats: Stats,
     /// The offsets of the slices that are assigned to this node.
-    pub(super) offsets: Vec<(u16, u64)>,
+    pub(super) offsets: Vec<SlicePosition>,
 }
 
 /// The metrics of one projection on this node.
@@ -68,10 +68,13 @@ pub(crate) fn stats(system: &ActorSystem) -> Vec<(&'static str, Stats)> {
         return Vec::new();
     };
     let read = |(name, running): (&&'static str, &Running)| {
-        let (heads, progress) = (*running.heads.borrow(), running.progress.lock());
-        let lag = |(slice, offset): &(u16, u64)| position(&heads, *slice).saturating_sub(*offset);
-        let (lag, stats) = (progress.offsets.iter().map(lag).sum(), progress.stats);
-        (*name, Stats { lag, ..stats })
+        let heads = *running.heads.borrow();
+        let progress = running.progress.lock();
+        let lag =
+            |offset: &SlicePosition| position(&heads, offset.slice).saturating_sub(offset.position);
+        let mut stats = progress.stats;
+        stats.lag = progress.offsets.iter().map(lag).sum();
+        (*name, stats)
     };
     service.running.lock().iter().map(read).collect()
 }
@@ -168,9 +171,11 @@ pub(super) async fn load_or_create(
 
 impl Registered {
     pub(crate) fn start(self) -> Result<ProjectionHandle, ProjectionError> {
-        let (cluster, store) = (self.cluster.clone(), Arc::clone(&self.store));
-        let (name, kind) = (self.definition.options.name, self.definition.options.kind);
-        let (system, service) = (cluster.system(), Service::of(cluster.system()));
+        let cluster = self.cluster.clone();
+        let store = Arc::clone(&self.store);
+        let Options { name, kind, .. } = self.definition.options;
+        let system = cluster.system();
+        let service = Service::of(system);
         let mut running = service.running.lock();
         if running.contains_key(name) {
             return Err(ProjectionError::Duplicate(name.to_owned()));
@@ -181,8 +186,10 @@ impl Registered {
         if system.is_shutting_down() || (running.is_empty() && add_hook().is_err()) {
             return Err(ProjectionError::ShuttingDown);
         }
-        let (heads, progress) = (Heads::subscribe(system, kind), Arc::default());
-        let (receiver, signal) = (heads.receiver.clone(), service.signal.subscribe());
+        let heads = Heads::subscribe(system, kind);
+        let receiver = heads.receiver.clone();
+        let signal = service.signal.subscribe();
+        let progress = Arc::default();
         let runner = Runner::new(self, heads, signal, Arc::clone(&progress));
         let runner = runner.run().boxed();
         let task = task::spawn_on(system.runtime(), async move {

@@ -27,7 +27,8 @@ pub(super) const PROJECTIONS: Table = Table {
     scope: Scope::Cluster,
     rows: |state| {
         Box::pin(async move {
-            let (projections, mut rows) = (Projections::of(state.cluster()?), Vec::new());
+            let projections = Projections::of(state.cluster()?);
+            let mut rows = Vec::new();
             if projections.has_store() {
                 let all = time::within(limits::ADMIN_QUERY_TIMEOUT, projections.list()).await;
                 let all = all.ok_or_else(|| ApiError::unavailable("the store did not respond"))?;

@@ -31,8 +31,10 @@ impl Runner {
         ranges: Vec<SliceRange>,
     ) -> BoxFuture<'static, Result<Vec<Page>, StoreError>> {
         self.batches = self.batches.wrapping_add(1);
-        let (store, kind) = (Arc::clone(&self.store), self.definition.options.kind);
-        let (size, turn) = (self.batch_size, self.batches);
+        let store = Arc::clone(&self.store);
+        let kind = self.definition.options.kind;
+        let size = self.batch_size;
+        let turn = self.batches;
         let read = async move { page::read(&*store, kind, ranges, size, turn).await };
         read.map(|pages| pages.map_err(StoreError::unwritten))
             .boxed()

@@ -22,8 +22,8 @@ use self::retry::Retry;
 use super::BoxError;
 use super::handler::Definition;
 use super::heads::Heads;
-use super::page::{self, Page, position};
-use super::record::{Mode, Record};
+use super::page::{self, Page, SlicePosition, position};
+use super::record::{Mode, Record, StoredError};
 use super::service::{Progress, Registered};
 use crate::base::backoff::Backoff;
 use crate::base::limits::{
@@ -41,6 +41,8 @@ pub(super) struct Runner {
     store: Arc<dyn Store>,
     /// This node's ID.
     node: String,
+    /// May be outdated at any time. That is safe, because the store rejects a write that is based
+    /// on an outdated version or offset.
     record: Record,
     reload_at: Instant,
     heads: Heads,
@@ -50,7 +52,7 @@ pub(super) struct Runner {
     absent: BTreeMap<String, Instant>,
     retries: BTreeMap<u16, Retry>,
     /// The last error, until it is in the record.
-    error: Option<(u64, String)>,
+    error: Option<StoredError>,
     prefetched: Vec<Page>,
     batch_size: usize,
     batches: usize,
@@ -116,12 +118,14 @@ impl Runner {
         }
         let offsets = self.record.offsets;
         let ranges = self.ready(&offsets);
+        // The prefetch assumed that the last batch would be committed whole. A page that does not
+        // start at its slice's offset would omit or repeat events.
         let mut pages = std::mem::take(&mut self.prefetched);
         pages.retain(|page| {
-            let start = (page.range.slice, page.range.after);
+            let SliceRange { slice, after, .. } = page.range;
             ranges
                 .iter()
-                .any(|range| (range.slice, range.after) == start)
+                .any(|range| range.slice == slice && range.after == after)
         });
         if ranges.is_empty() {
             if !is_stopping {
@@ -137,7 +141,8 @@ impl Runner {
 
     /// Returns the unread ranges of this node's slices, except those that wait for a retry.
     fn ready(&mut self, offsets: &Positions) -> Vec<SliceRange> {
-        let (mut ranges, now) = (page::unread(offsets, &self.heads.get()), time::now());
+        let mut ranges = page::unread(offsets, &self.heads.get());
+        let now = time::now();
         ranges.retain(|range| {
             let retry = self.retries.get(&range.slice);
             self.may_handle(range.slice) && retry.is_none_or(|retry| retry.at <= now)
@@ -150,7 +155,8 @@ impl Runner {
     }
 
     async fn wait(&mut self) {
-        let (now, heads) = (time::now(), *self.heads.receiver.borrow());
+        let now = time::now();
+        let heads = *self.heads.receiver.borrow();
         let retries = self.retries.iter();
         let retries = retries.filter(|(slice, retry)| retry.position <= position(&heads, **slice));
         let until = retries.fold(self.reload_at, |until, (_, retry)| until.min(retry.at));
@@ -164,13 +170,16 @@ impl Runner {
 
     async fn set_up(&mut self) -> Result<(), BoxError> {
         let definition = Arc::clone(&self.definition);
-        let (options, system) = (&definition.options, self.cluster.system().clone());
+        let options = &definition.options;
+        let system = self.cluster.system().clone();
         let hook = options.guard(|| Ok(options.setup.as_ref().map(|hook| hook(system))));
         let failed = |reason: String| BoxError::from(format!("setup failed: {reason}"));
         hook.await.map_err(|failure| failed(failure.message))?;
         let mut control = self.record.control.clone();
         control.is_set_up = true;
         control.reassign(&self.node);
+        // The statements and `is_set_up` are committed together, so the statements run once in each
+        // build, and before those of any event.
         match self.replace(control, options.setup_sql.clone()).await? {
             SaveOutcome::Rejected { reason, .. } => Err(failed(reason)),
             _ => Ok(()),
@@ -180,7 +189,7 @@ impl Runner {
     fn note_error(&mut self, mut message: String) {
         message.truncate(message.floor_char_boundary(PROJECTION_ERROR_BYTES));
         let time = unix_millis(self.cluster.system().wall_time());
-        self.error = Some((time, message));
+        self.error = Some(StoredError { time, message });
         let stats = &mut self.progress.lock().stats;
         stats.errors += 1;
         stats.last_error_millis = time;
@@ -188,12 +197,15 @@ impl Runner {
 
     /// Updates the values that metrics read.
     fn report(&self) {
-        let (record, mut progress) = (&self.record, self.progress.lock());
-        let is_assigned = |slice: u16| record.control.assignee(slice) == Some(&self.node);
+        let record = &self.record;
+        let mut progress = self.progress.lock();
+        let is_assigned =
+            |at: &SlicePosition| record.control.assignee(at.slice) == Some(&self.node);
         let offsets = (0..SLICES).zip(record.offsets);
-        progress.offsets = offsets.filter(|(slice, _)| is_assigned(*slice)).collect();
+        let offsets = offsets.map(|(slice, position)| SlicePosition { slice, position });
+        progress.offsets = offsets.filter(is_assigned).collect();
         let failures = record.pending(&record.control.failures);
-        progress.stats.failing_slices = failures.filter(|at| is_assigned(at.0)).count() as u64;
+        progress.stats.failing_slices = failures.filter(is_assigned).count() as u64;
         progress.stats.is_halted = record.control.mode == Mode::Halted;
     }
 }

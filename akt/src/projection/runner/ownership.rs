@@ -11,7 +11,7 @@ use crate::base::time;
 use crate::persistence::journal::millis;
 use crate::persistence::store::{ProjectionChange, SaveOutcome, Statement};
 use crate::projection::BoxError;
-use crate::projection::record::{Control, Mode};
+use crate::projection::record::{Control, Mode, StoredError};
 use crate::projection::service::load_or_create;
 
 impl Runner {
@@ -23,6 +23,9 @@ impl Runner {
     }
 
     /// Writes the membership, this node's handoffs and its failures, if any have changed.
+    ///
+    /// It runs only between batches. So when a slice has a new owner, the previous one has committed
+    /// all that it handled, unless it was removed for not being a member.
     pub(super) async fn update_control(&mut self, is_stopping: bool) -> Result<(), BoxError> {
         loop {
             self.update_retries();
@@ -61,7 +64,8 @@ impl Runner {
     /// Removes runners that have not been members for a while. The delay covers a node that has just
     /// joined, and that gossip has not announced yet.
     fn update_runners(&mut self, runners: &mut BTreeSet<String>, is_stopping: bool) {
-        let (members, now) = (self.cluster.members(), time::now());
+        let now = time::now();
+        let members = self.cluster.members();
         let members: BTreeSet<_> = members.iter().map(|m| m.node.to_string()).collect();
         self.absent
             .retain(|node, _| runners.contains(node) && !members.contains(node));
@@ -81,17 +85,21 @@ impl Runner {
         for (slice, retry) in &self.retries {
             control.failures.insert(*slice, retry.position);
             if retry.verdict == Verdict::Halt && control.mode == Mode::Running {
-                (control.mode, halts_with) = (Mode::Halted, Some(&retry.error));
+                control.mode = Mode::Halted;
+                halts_with = Some(&retry.error);
             }
         }
-        let Some((time, message)) = &self.error else {
+        let Some(StoredError { time, message }) = &self.error else {
             return;
         };
         // A repeated error does not need a write each time.
         let is_outdated =
-            |(last, _): &(u64, String)| time.abs_diff(*last) >= millis(PROJECTION_ERROR_INTERVAL);
+            |last: &StoredError| time.abs_diff(last.time) >= millis(PROJECTION_ERROR_INTERVAL);
         if *control != self.record.control || control.last_error.as_ref().is_none_or(is_outdated) {
-            control.last_error = Some((*time, halts_with.unwrap_or(message).clone()));
+            control.last_error = Some(StoredError {
+                time: *time,
+                message: halts_with.unwrap_or(message).clone(),
+            });
         }
     }
 }

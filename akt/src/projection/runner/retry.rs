@@ -1,12 +1,12 @@
 //! Applies the error policy to the event at which a slice is stuck.
 
 use super::Runner;
+use crate::base::backoff::Delays;
 use crate::base::limits::PROJECTION_ERROR_BYTES;
-use crate::base::rng::Rng;
 use crate::base::time::{self, Instant};
 use crate::projection::OnError;
 use crate::projection::handler::Failure;
-use crate::projection::page::position;
+use crate::projection::page::{SlicePosition, position};
 
 pub(super) struct Retry {
     pub(super) position: u64,
@@ -14,7 +14,7 @@ pub(super) struct Retry {
     pub(super) at: Instant,
     pub(super) verdict: Verdict,
     pub(super) error: String,
-    attempts: u32,
+    delays: Delays,
     /// The attempts that count toward the policy.
     faults: u32,
 }
@@ -26,46 +26,36 @@ pub(super) enum Verdict {
     Halt,
 }
 
-impl Retry {
-    fn new(position: u64, error: &str) -> Self {
-        Self {
-            position,
-            at: time::now(),
-            verdict: Verdict::Retry,
-            error: error.to_owned(),
-            attempts: 0,
-            faults: 0,
-        }
-    }
-}
-
 impl Runner {
     fn take_retry(&mut self, slice: u16, position: u64, error: &str) -> Retry {
         let retry = self.retries.remove(&slice);
         let retry = retry.filter(|retry| retry.position == position);
-        retry.unwrap_or_else(|| Retry::new(position, error))
+        retry.unwrap_or_else(|| Retry {
+            position,
+            at: time::now(),
+            verdict: Verdict::Retry,
+            error: error.to_owned(),
+            delays: self.definition.options.backoff.delays(),
+            faults: 0,
+        })
     }
 
     pub(super) fn note_failure(&mut self, slice: u16, position: u64, failure: Failure) {
         let mut error = failure.message;
         error.truncate(error.floor_char_boundary(PROJECTION_ERROR_BYTES));
         let mut retry = self.take_retry(slice, position, &error);
-        let (options, projection) = (&self.definition.options, self.definition.options.name);
-        let (delay, now) = (
-            options
-                .backoff
-                .delay(retry.attempts, Rng::fresh().next_u64()),
-            time::now(),
-        );
-        retry.at = time::later(now, delay);
-        retry.attempts = retry.attempts.saturating_add(1);
+        let options = &self.definition.options;
+        let projection = options.name;
+        let now = time::now();
+        retry.at = time::later(now, retry.delays.advance());
         // If the event is being skipped, it was the dead-letter hook that failed.
         if retry.verdict != Verdict::Skip {
             retry.faults = retry.faults.saturating_add((!failure.is_transient).into());
             retry.error.clone_from(&error);
             match options.on_error {
                 OnError::Skip { retries } if retry.faults > retries => {
-                    (retry.verdict, retry.at) = (Verdict::Skip, now);
+                    retry.verdict = Verdict::Skip;
+                    retry.at = now;
                 }
                 OnError::Halt { retries } if retry.faults > retries => {
                     tracing::error!(projection, %error, "projection halted");
@@ -74,7 +64,7 @@ impl Runner {
                 _ => {}
             }
         }
-        if retry.attempts == 1 && retry.verdict == Verdict::Retry {
+        if retry.delays.attempts() == 1 && retry.verdict == Verdict::Retry {
             tracing::warn!(projection, %error, "event failed; retrying");
         }
         self.retries.insert(slice, retry);
@@ -85,7 +75,7 @@ impl Runner {
     pub(super) fn update_retries(&mut self) {
         let record = &self.record;
         let skips: Vec<_> = record.pending(&record.control.skips).collect();
-        for (slice, position) in skips {
+        for SlicePosition { slice, position } in skips {
             let mut retry = self.take_retry(slice, position, "skipped by an operator");
             if std::mem::replace(&mut retry.verdict, Verdict::Skip) != Verdict::Skip {
                 retry.at = time::now();

@@ -67,10 +67,8 @@ async fn slices(store: &dyn Store) -> Checked {
     let events = store.slice_events("slices", &ranges, 3).await?;
     assert_eq!(numbers(&events), [1, 2, 2, 3, 4]);
 
-    let (id, fitting) = (
-        in_slice("large", 1),
-        STORE_BATCH_BYTES / DURABLE_RECORD_BYTES,
-    );
+    let id = in_slice("large", 1);
+    let fitting = STORE_BATCH_BYTES / DURABLE_RECORD_BYTES;
     let write = Write {
         events: vec![Bytes::from(vec![0; DURABLE_RECORD_BYTES]); fitting + 2],
         last_event: fitting as u64 + 2,
@@ -121,7 +119,8 @@ async fn offsets(store: &dyn Store, other: &dyn Store) -> Checked {
 }
 
 async fn retention(store: &dyn Store) -> Checked {
-    let (name, id) = ("retention", in_slice("retention", 1));
+    let name = "retention";
+    let id = in_slice(name, 1);
     let stored = || async {
         let events = store.slice_events(name, &[range(1, 0, 99)], 99).await?;
         Checked::Ok(numbers(&events))

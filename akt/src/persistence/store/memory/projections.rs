@@ -35,7 +35,8 @@ impl Data {
             })?,
             ProjectionChange::Update { data, rewinds } => {
                 let mut next = current?;
-                (next.version, next.data) = (next.version + 1, data);
+                next.version += 1;
+                next.data = data;
                 if rewinds {
                     next.offsets.fill(0);
                 }

@@ -144,12 +144,17 @@ async fn change(transaction: &Transaction<'_>, write: &ProjectionWrite) -> Resul
             DELETE FROM akt_projections WHERE (name, kind, version) = ($1, $2, $3) RETURNING name
         ) DELETE FROM akt_offsets USING deleted WHERE projection = name";
 
-    let (name, kind, version) = (&write.name, &write.kind, &int(write.version));
+    let ProjectionWrite { name, kind, .. } = write;
+    let version = &int(write.version);
+    // `ADVANCE` reads the version without locking its row. The advisory lock keeps an update from
+    // committing between that read and this transaction's commit. It is taken in a statement of
+    // its own, so that the next one's snapshot includes any update that it waited for.
     let is_shared = matches!(write.change, ProjectionChange::Advance(_));
     count(transaction, if is_shared { SHARE } else { LOCK }, &[name]).await?;
     Ok(match &write.change {
         ProjectionChange::Create { data, offsets } => {
-            let (data, offsets) = (&**data, offsets.map(int).to_vec());
+            let data = &**data;
+            let offsets = offsets.map(int).to_vec();
             count(transaction, CREATE, &[name, kind, version, &data, &offsets]).await? > 0
         }
         ProjectionChange::Update { data, rewinds } => {
@@ -186,7 +191,8 @@ async fn execute(
     transaction: &Transaction<'_>,
     statements: &[Statement],
 ) -> Result<SaveOutcome, Error> {
-    let (mut prepared, mut sent) = (HashMap::new(), FuturesOrdered::new());
+    let mut prepared = HashMap::new();
+    let mut sent = FuturesOrdered::new();
     let mut rest = statements.iter().enumerate().peekable();
     while let Some(&(index, next)) = rest.peek() {
         // A statement may need a table that an earlier one creates, so those have finished by now.

@@ -31,7 +31,8 @@ impl ProjectionStore for SqliteStore {
     }
 
     fn purge<'a>(&'a self, kind: &'a str, limit: usize) -> StoreFuture<'a, usize> {
-        let (kind, again) = (kind.to_owned(), kind.to_owned());
+        let kind = kind.to_owned();
+        let again = kind.clone();
         Box::pin(async move {
             // Polling must not take the write lock.
             if self
@@ -75,7 +76,8 @@ fn load(db: &Connection, name: Option<&str>) -> Result<Vec<StoredProjection>> {
          WHERE name = coalesce(?, name) ORDER BY name",
     )?;
     let projection = |row: &Row<'_>| {
-        let (name, kind): (String, String) = (row.get(0)?, row.get(1)?);
+        let name: String = row.get(0)?;
+        let kind: String = row.get(1)?;
         Ok(StoredProjection {
             offsets: read_positions(db, OFFSETS, (&*kind, &*name))?,
             name,
@@ -102,9 +104,10 @@ fn save(db: &Connection, write: &ProjectionWrite) -> Result<SaveOutcome> {
     Ok(SaveOutcome::Committed)
 }
 
-/// Returns `false` on a conflict.
+/// Returns `false` on a conflict. The transaction holds the write lock from its start, so the
+/// version cannot change between this check and the commit.
 fn change(db: &Connection, write: &ProjectionWrite) -> Result<bool> {
-    let (name, kind) = (&*write.name, &*write.kind);
+    let ProjectionWrite { name, kind, .. } = write;
     let version = db
         .prepare_cached("SELECT version FROM akt_projections WHERE name = ?")?
         .query_row([name], |row| number(row, 0))
@@ -162,7 +165,8 @@ fn purgeable(db: &Connection, kind: &str, limit: usize) -> Result<Vec<i64>> {
     )?;
     let mut rows = Vec::new();
     for slice in 0..SLICES {
-        let (read, left) = (read_by_all(db, kind, slice)?, int(limit - rows.len()));
+        let read = read_by_all(db, kind, slice)?;
+        let left = int(limit - rows.len());
         for row in select.query_map((slice, kind, read, left), |row| row.get(0))? {
             rows.push(row?);
         }
