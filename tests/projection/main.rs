@@ -4,6 +4,7 @@
 mod brokers;
 mod cluster;
 mod control;
+mod deferred;
 mod failures;
 mod fixtures;
 mod queries;

@@ -845,6 +845,14 @@ pub const PROJECTION_BATCH: usize = 4096;
 /// The time after which a projection starts no more events of a batch, and commits it.
 pub const PROJECTION_BATCH_TIME: Duration = Duration::from_secs(1);
 
+/// After a commit was rejected, the number of consecutive events of a slice within which a
+/// projection finds those that satisfy a deferred constraint only together.
+pub const PROJECTION_TRACE_EVENTS: usize = 16;
+
+/// After a commit was rejected, the number of combinations of slices that a projection tries before
+/// it treats their next events as failed.
+pub const PROJECTION_TRACE_COMBINATIONS: usize = 256;
+
 /// Default timeout of a projection's handler. Set by `Projection::timeout`.
 pub const PROJECTION_TIMEOUT: Duration = Duration::from_secs(30);
 

@@ -25,7 +25,8 @@ pub struct Transaction {
 impl Transaction {
     /// Adds a statement, which refers to its parameters as `$1`, `$2` and so on.
     ///
-    /// It runs after the handler has returned `Ok`. If the database rejects it, the event fails.
+    /// It runs after the handler has returned `Ok`. If the database rejects it, at once or at the
+    /// commit, the event fails.
     pub fn execute(&mut self, sql: &'static str, parameters: impl Parameters) {
         self.statements.push(Statement::new(sql, parameters));
     }

@@ -106,9 +106,10 @@ pub enum SaveOutcome {
     Committed,
     /// The version or an offset did not match, and nothing was changed.
     Conflict,
-    /// The database rejected a statement, and nothing was changed.
+    /// The database rejected a statement or the commit, and nothing was changed.
     Rejected {
-        /// The statement's index.
+        /// The statement's index. If it was the commit, which checks deferred constraints and runs
+        /// deferred triggers, this is the number of statements.
         statement: usize,
         /// The database's message.
         reason: String,

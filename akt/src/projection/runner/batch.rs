@@ -1,4 +1,4 @@
-//! Handles a batch of pages, and commits its statements and offsets in one transaction.
+//! Reads a batch of pages, and passes their events to the handler.
 
 use std::sync::Arc;
 
@@ -6,23 +6,52 @@ use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, join, join_all};
 
 use super::Runner;
-use super::retry::Verdict;
+use super::retry::{FailedEvent, Verdict};
 use crate::actor::StoreError;
 use crate::base::limits::{PROJECTION_BATCH, PROJECTION_BATCH_TIME};
 use crate::base::time::{self, Instant};
 use crate::dispatch::task;
-use crate::persistence::store::{ProjectionChange, SaveOutcome, SliceRange, Statement};
-use crate::projection::handler::Failure;
-use crate::projection::page::{self, Page, position, set_position};
+use crate::persistence::store::{Event, SliceRange, Statement};
+use crate::projection::handler::{Definition, Failure};
+use crate::projection::page::{self, Page, set_position};
 use crate::projection::{BoxError, Transaction};
 
-/// The part of a page that was handled.
-struct Handled {
-    page: Page,
-    /// Each statement, with the index of its event.
-    statements: Vec<(usize, Statement)>,
-    /// The position and error of the event after the page.
-    failure: Option<(u64, Failure)>,
+/// The part of a page that was handled, and is not committed yet.
+pub(super) struct Handled {
+    /// Starts at the slice's offset, and has no stored events other than `events`.
+    pub(super) range: SliceRange,
+    pub(super) events: Vec<HandledEvent>,
+    /// The event after the range, if it has failed.
+    pub(super) failed: Option<FailedEvent>,
+}
+
+pub(super) struct HandledEvent {
+    pub(super) stored: Event,
+    pub(super) statements: Vec<Statement>,
+}
+
+impl Handled {
+    /// Returns the range that ends just before the event at `index`, or the whole range.
+    pub(super) fn range_before(&self, index: usize) -> SliceRange {
+        let next = self.events.get(index);
+        SliceRange {
+            to: next.map_or(self.range.to, |next| next.stored.position - 1),
+            ..self.range
+        }
+    }
+
+    /// Removes the event at `index` and all later ones, so that the next batch reads them again.
+    pub(super) fn truncate(&mut self, index: usize) {
+        self.range = self.range_before(index);
+        self.events.truncate(index);
+        self.failed = None;
+    }
+
+    /// Removes everything, including the positions of deleted events.
+    pub(super) fn clear(&mut self) {
+        self.truncate(0);
+        self.range.to = self.range.after;
+    }
 }
 
 impl Runner {
@@ -65,113 +94,60 @@ impl Runner {
     }
 
     async fn handle_and_commit(&mut self, pages: Vec<Page>) -> Result<(), BoxError> {
-        let (deadline, mut handling) = (time::now() + PROJECTION_BATCH_TIME, Vec::new());
+        let deadline = time::now() + PROJECTION_BATCH_TIME;
+        let mut handling = Vec::new();
         for page in pages {
             handling.push(self.handle(page, deadline));
         }
         let mut batch = join_all(handling).await;
         self.commit(&mut batch).await?;
-        for Handled { page, failure, .. } in batch {
-            let SliceRange { slice, to, .. } = page.range;
-            set_position(&mut self.record.offsets, slice, to);
-            self.progress.lock().stats.events += page.events.len() as u64;
-            if self.retries.get(&slice).is_some_and(|at| at.position <= to)
-                && let Some(retry) = self.retries.remove(&slice)
-                && retry.verdict == Verdict::Skip
-            {
-                tracing::warn!(projection = %self.record.name, error = %retry.error, "event skipped");
-                self.progress.lock().stats.skipped += 1;
-            }
-            if let Some((position, failure)) = failure {
-                self.note_failure(slice, position, failure);
+        for Handled { range, failed, .. } in batch {
+            if let Some(failed) = failed {
+                self.note_failure(range.slice, failed);
             }
         }
         Ok(())
     }
 
+    /// Handles a page's events in order, until one fails or the deadline has passed.
     async fn handle(&self, page: Page, deadline: Instant) -> Handled {
-        let (options, handler) = (&self.definition.options, &*self.definition.handler);
-        let (system, mut sql) = (self.cluster.system(), Transaction::default());
+        let Definition { options, handler } = &*self.definition;
+        let system = self.cluster.system();
         let skip = self.retries.get(&page.range.slice);
         let skip = skip.filter(|retry| retry.verdict == Verdict::Skip);
-        let (mut statements, mut end) = (Vec::new(), None);
-        for (index, event) in page.events.iter().enumerate() {
-            if index > 0 && time::now() >= deadline {
-                end = Some((index, None));
+        let mut handled = Handled {
+            range: page.range,
+            events: Vec::with_capacity(page.events.len()),
+            failed: None,
+        };
+        for stored in page.events {
+            if !handled.events.is_empty() && time::now() >= deadline {
+                handled.range.to = stored.position - 1;
                 break;
             }
-            let start = || match skip.filter(|skip| skip.position == event.position) {
-                Some(skip) => Ok(handler.skip(system, event, &skip.error)),
-                None => handler.handle(system, event, &mut sql),
+            let mut sql = Transaction::default();
+            let start = || match skip.filter(|skip| skip.position == stored.position) {
+                Some(skip) => Ok(handler.skip(system, &stored, &skip.error)),
+                None => handler.handle(system, &stored, &mut sql),
             };
             if let Err(failure) = options.guard(start).await {
-                end = Some((index, Some(failure)));
+                handled.range.to = stored.position - 1;
+                handled.failed = Some(self.failed_event(&stored, failure));
                 break;
             }
-            for statement in sql.statements.drain(..) {
-                statements.push((index, statement));
-            }
-        }
-        let mut handled = Handled {
-            page,
-            statements,
-            failure: None,
-        };
-        if let Some((index, failure)) = end {
-            self.end_before(&mut handled, index, failure);
+            let statements = sql.statements;
+            handled.events.push(HandledEvent { stored, statements });
         }
         handled
     }
 
-    /// Removes the event at `index` and all later ones.
-    fn end_before(&self, handled: &mut Handled, index: usize, failure: Option<Failure>) {
-        let Some(event) = handled.page.events.drain(index..).next() else {
-            return;
-        };
-        handled.page.range.to = event.position - 1;
-        handled.statements.retain(|(event, _)| *event < index);
-        handled.failure = failure.map(|failure| {
-            let name = self.definition.handler.describe(&event);
-            let message = format!("{name}: {}", failure.message);
-            (event.position, Failure { message, ..failure })
-        });
-    }
-
-    /// Commits as much of the batch as it can, and removes the rest from it.
-    async fn commit(&mut self, batch: &mut Vec<Handled>) -> Result<(), BoxError> {
-        loop {
-            let (mut ranges, mut statements, mut sources) = (Vec::new(), Vec::new(), Vec::new());
-            for (page, handled) in batch.iter().enumerate() {
-                let range = handled.page.range;
-                ranges.extend((range.after < range.to).then_some(range));
-                for (event, statement) in &handled.statements {
-                    statements.push(statement.clone());
-                    sources.push((page, *event));
-                }
-            }
-            if ranges.is_empty() {
-                return Ok(());
-            }
-            let change = ProjectionChange::Advance(ranges);
-            // After an error, the next reload shows whether the commit took effect.
-            match self.record.save(&*self.store, change, statements).await? {
-                SaveOutcome::Committed => return Ok(()),
-                SaveOutcome::Conflict => {
-                    self.reload().await?;
-                    batch.retain(|Handled { page, .. }| {
-                        let SliceRange { slice, after, .. } = page.range;
-                        self.may_handle(slice) && position(&self.record.offsets, slice) == after
-                    });
-                }
-                SaveOutcome::Rejected { statement, reason } => {
-                    let source = sources.get(statement).copied();
-                    let source = source.and_then(|(page, at)| Some((batch.get_mut(page)?, at)));
-                    let Some((handled, event)) = source else {
-                        return Err(reason.into());
-                    };
-                    self.end_before(handled, event, Some(Failure::new(reason)));
-                }
-            }
+    pub(super) fn failed_event(&self, event: &Event, failure: Failure) -> FailedEvent {
+        let name = self.definition.handler.describe(event);
+        let message = format!("{name}: {}", failure.message);
+        FailedEvent {
+            position: event.position,
+            failure: Failure { message, ..failure },
+            is_deferred: false,
         }
     }
 }

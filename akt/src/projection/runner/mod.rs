@@ -9,6 +9,8 @@
 //! read while the current one is handled and committed.
 
 mod batch;
+mod commit;
+mod deferred;
 mod ownership;
 mod retry;
 
@@ -143,9 +145,14 @@ impl Runner {
     fn ready(&mut self, offsets: &Positions) -> Vec<SliceRange> {
         let mut ranges = page::unread(offsets, &self.heads.get());
         let now = time::now();
+        // Events that were rejected at commit may succeed only together, so they share a retry.
+        let is_deferred_due = self
+            .retries
+            .values()
+            .any(|retry| retry.is_deferred && retry.at <= now);
+        let is_due = |retry: &Retry| retry.at <= now || (retry.is_deferred && is_deferred_due);
         ranges.retain(|range| {
-            let retry = self.retries.get(&range.slice);
-            self.may_handle(range.slice) && retry.is_none_or(|retry| retry.at <= now)
+            self.may_handle(range.slice) && self.retries.get(&range.slice).is_none_or(is_due)
         });
         ranges
     }

@@ -14,9 +14,18 @@ pub(super) struct Retry {
     pub(super) at: Instant,
     pub(super) verdict: Verdict,
     pub(super) error: String,
+    /// The event was rejected at commit, and will be tried again.
+    pub(super) is_deferred: bool,
     delays: Delays,
     /// The attempts that count toward the policy.
     faults: u32,
+}
+
+pub(super) struct FailedEvent {
+    pub(super) position: u64,
+    pub(super) failure: Failure,
+    /// The database accepted its statements, but rejected their commit.
+    pub(super) is_deferred: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -35,12 +44,18 @@ impl Runner {
             at: time::now(),
             verdict: Verdict::Retry,
             error: error.to_owned(),
+            is_deferred: false,
             delays: self.definition.options.backoff.delays(),
             faults: 0,
         })
     }
 
-    pub(super) fn note_failure(&mut self, slice: u16, position: u64, failure: Failure) {
+    pub(super) fn note_failure(&mut self, slice: u16, failed: FailedEvent) {
+        let FailedEvent {
+            position,
+            failure,
+            is_deferred,
+        } = failed;
         let mut error = failure.message;
         error.truncate(error.floor_char_boundary(PROJECTION_ERROR_BYTES));
         let mut retry = self.take_retry(slice, position, &error);
@@ -64,6 +79,7 @@ impl Runner {
                 _ => {}
             }
         }
+        retry.is_deferred = is_deferred && retry.verdict == Verdict::Retry;
         if retry.delays.attempts() == 1 && retry.verdict == Verdict::Retry {
             tracing::warn!(projection, %error, "event failed; retrying");
         }

@@ -55,11 +55,16 @@ impl ProjectionStore for PostgresStore {
                     true => execute(&transaction, &write.statements).await?,
                     false => SaveOutcome::Conflict,
                 };
-                match outcome {
-                    SaveOutcome::Committed => transaction.commit().await?,
-                    _ => transaction.rollback().await?,
+                if outcome != SaveOutcome::Committed {
+                    transaction.rollback().await?;
+                    return Ok(outcome);
                 }
-                Ok::<_, Error>(outcome)
+                match transaction.commit().await {
+                    Ok(()) => Ok(outcome),
+                    Err(error) if write.statements.is_empty() => Err(error),
+                    // A deferred constraint or trigger that fails aborts the transaction.
+                    Err(error) => rejection(write.statements.len(), error),
+                }
             };
             let outcome = saved.await.map_err(|error| classify(&error))?;
             connection.release();

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use rusqlite::{Connection, ErrorCode, TransactionBehavior};
+use rusqlite::{Connection, ErrorCode, Transaction, TransactionBehavior};
 use tokio::sync::Mutex;
 
 use super::{
@@ -105,31 +105,11 @@ impl SqliteStore {
         &self,
         change: impl FnOnce(&Connection) -> rusqlite::Result<T> + Send + 'static,
     ) -> StoreFuture<'_, T> {
-        self.write_if(change, |_| true)
-    }
-
-    /// Runs `change` in a transaction, which is rolled back unless `commits` accepts the result.
-    fn write_if<T: Send + 'static>(
-        &self,
-        change: impl FnOnce(&Connection) -> rusqlite::Result<T> + Send + 'static,
-        commits: fn(&T) -> bool,
-    ) -> StoreFuture<'_, T> {
         blocking(&self.writer, move |writer| {
-            let transaction = writer
-                .connection
-                .transaction_with_behavior(TransactionBehavior::Immediate)
-                .map_err(failed)?;
+            let transaction = writer.begin()?;
             let result = change(&transaction).map_err(failed)?;
-            if !commits(&result) {
-                return Ok(result);
-            }
-            // The commit record may be on disk although a later write or the sync failed.
-            transaction
-                .commit()
-                .map_err(|error| StoreError::new(StoreErrorKind::OutcomeUnknown, error))?;
-            if let Err(error) = writer.checkpoint() {
-                tracing::warn!(%error, "SQLite checkpoint failed");
-            }
+            transaction.commit().map_err(commit_failed)?;
+            writer.after_commit();
             Ok(result)
         })
     }
@@ -143,6 +123,19 @@ struct Writer {
 }
 
 impl Writer {
+    /// Begins a transaction that holds the write lock. It is rolled back if it is dropped.
+    fn begin(&mut self) -> Result<Transaction<'_>, StoreError> {
+        self.connection
+            .transaction_with_behavior(TransactionBehavior::Immediate)
+            .map_err(failed)
+    }
+
+    fn after_commit(&mut self) {
+        if let Err(error) = self.checkpoint() {
+            tracing::warn!(%error, "SQLite checkpoint failed");
+        }
+    }
+
     /// Empties the log if it has grown. SQLite's automatic checkpoints let other processes keep
     /// writing, so under load they never catch up and the log grows without limit.
     fn checkpoint(&mut self) -> rusqlite::Result<()> {
@@ -205,6 +198,11 @@ fn failed(error: rusqlite::Error) -> StoreError {
         _ => StoreErrorKind::Unavailable,
     };
     StoreError::new(kind, error)
+}
+
+/// The commit record may be on disk although a later write or the sync failed.
+fn commit_failed(error: rusqlite::Error) -> StoreError {
+    StoreError::new(StoreErrorKind::OutcomeUnknown, error)
 }
 
 impl Store for SqliteStore {

@@ -4,7 +4,7 @@ use rusqlite::types::ValueRef;
 use rusqlite::{Connection, ErrorCode, OptionalExtension, Result, Row};
 
 use super::queries::{bytes, number, read_by_all};
-use super::{SqliteStore, blocking, failed};
+use super::{SqliteStore, blocking, commit_failed, failed};
 use crate::persistence::format::rejected;
 use crate::persistence::store::{
     Positions, ProjectionChange, ProjectionStore, ProjectionWrite, SLICES, SaveOutcome, Statement,
@@ -24,10 +24,27 @@ impl ProjectionStore for SqliteStore {
     }
 
     fn save(&self, write: ProjectionWrite) -> StoreFuture<'_, SaveOutcome> {
-        self.write_if(
-            move |db| save(db, &write),
-            |outcome| *outcome == SaveOutcome::Committed,
-        )
+        blocking(&self.writer, move |writer| {
+            let transaction = writer.begin()?;
+            let outcome = save(&transaction, &write).map_err(failed)?;
+            if outcome != SaveOutcome::Committed {
+                return Ok(outcome);
+            }
+            match transaction.commit() {
+                Ok(()) => {}
+                // Deferred foreign keys are checked before the commit record is written, and the
+                // failed transaction is rolled back when it is dropped.
+                Err(error) if error.sqlite_error_code() == Some(ErrorCode::ConstraintViolation) => {
+                    return Ok(SaveOutcome::Rejected {
+                        statement: write.statements.len(),
+                        reason: error.to_string(),
+                    });
+                }
+                Err(error) => return Err(commit_failed(error)),
+            }
+            writer.after_commit();
+            Ok(outcome)
+        })
     }
 
     fn purge<'a>(&'a self, kind: &'a str, limit: usize) -> StoreFuture<'a, usize> {
