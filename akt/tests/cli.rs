@@ -279,6 +279,26 @@ fn projections_are_listed_and_controlled() {
         pub(crate) fn switch(&mut self) {}
     }
 
+    #[grain(key = u64, name = "Button", durable(events = u8))]
+    #[derive(Default)]
+    struct Button;
+
+    #[handlers]
+    impl Button {
+        #[handler]
+        pub(crate) fn click(&self, ctx: &mut Ctx<Self>) {
+            ctx.emit(1);
+        }
+
+        #[handler]
+        pub(crate) fn discard(&self, ctx: &mut Ctx<Self>) {
+            ctx.delete_state();
+        }
+
+        #[on(event)]
+        fn apply(&mut self, _clicks: u8) {}
+    }
+
     let failing = Projection::new("lamps", Feed::states::<Lamp>(), |_, _| async {
         Err("no \x1b[2J light".into())
     });
@@ -287,6 +307,7 @@ fn projections_are_listed_and_controlled() {
         .handle_signals(false)
         .store("memory:")
         .grain::<Lamp>()
+        .grain::<Button>()
         .projection(failing.on_error(OnError::Halt { retries: 0 }))
         .admin(Admin::builder().listen("127.0.0.1:0").token(TOKEN));
     let runtime = Runtime::new().unwrap();
@@ -309,4 +330,15 @@ fn projections_are_listed_and_controlled() {
     akt.eventually("get projections --json", 0, r#""lag":0"#);
     akt.expect("projection rebuild lamps", 0, "lamps is");
     akt.eventually("get projections", 0, "halted");
+
+    let clicks = Projection::new("clicks", Feed::events::<Button>(), |_, _| async { Ok(()) });
+    runtime.block_on(async {
+        node.grain::<Button>(1).click().await.unwrap();
+        node.grain::<Button>(1).discard().await.unwrap();
+        clicks.start(node.cluster()).await.unwrap();
+    });
+    akt.eventually("get projections --json", 0, r#""output":"incomplete""#);
+    akt.expect("projection rebuild clicks", 1, "were deleted");
+    akt.expect("projection pause clicks --force", 1, "only `rebuild`");
+    akt.expect("projection rebuild clicks --force", 0, "clicks is");
 }

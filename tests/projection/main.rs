@@ -7,6 +7,8 @@ mod control;
 mod deferred;
 mod failures;
 mod fixtures;
+mod history;
 mod queries;
+mod rebuilds;
 mod retention;
 mod sql;

@@ -67,7 +67,7 @@ async fn deleted_events_stay_until_the_slowest_projection_is_removed() {
 
     node.projection("stopped").remove().await.unwrap();
     assert_eq!(count().await, 0);
-    projection.rebuild().await.unwrap();
+    projection.force_rebuild().await.unwrap();
     caught_up(&projection).await;
     assert_eq!(seen.of("a"), [1, 2], "a rebuild gets past the gap");
 }

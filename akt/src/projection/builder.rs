@@ -56,7 +56,9 @@ fn work(future: impl Future<Output = Result<(), BoxError>> + Send + 'static) -> 
 impl<K: GrainKey, T: 'static> Projection<K, T> {
     /// Creates a projection that calls `handler` at least once for each event.
     ///
-    /// The events of one slice are handled one at a time, and different slices concurrently.
+    /// The events of one slice are handled one at a time, and different slices concurrently. Give a
+    /// call to a durable grain the [`Event::idempotency_key`], so that it takes effect once in each
+    /// build of the output.
     pub fn new<F>(
         name: &'static str,
         feed: Feed<K, T>,
@@ -94,6 +96,7 @@ impl<K: GrainKey, T: 'static> Projection<K, T> {
             options: Options {
                 name,
                 kind: feed.kind,
+                reads_states: feed.reads_states,
                 on_error: OnError::Retry,
                 backoff: Backoff::exponential(PROJECTION_BACKOFF_MIN, PROJECTION_BACKOFF_MAX),
                 timeout: PROJECTION_TIMEOUT,

@@ -32,6 +32,18 @@ pub enum ProjectionError {
     /// No event is failing, so there is nothing to skip.
     #[error("the projection {0:?} has no failing event")]
     NothingToSkip(String),
+    /// A rebuild was refused, because `keep_events` or `ctx.delete_state()` has deleted events that
+    /// it needs. See [`force_rebuild`](super::ProjectionHandle::force_rebuild).
+    #[error(
+        "events of `{kind}` were deleted, so a rebuild of {name:?} would be incomplete; force the \
+         rebuild to accept that"
+    )]
+    HistoryDeleted {
+        /// The projection.
+        name: String,
+        /// The kind that it reads.
+        kind: String,
+    },
     /// The projection has halted, with this error.
     #[error("the projection has halted: {0}")]
     Halted(String),

@@ -5,6 +5,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use bytes::Bytes;
 
+use super::build::Generation;
 use crate::actor::{Actor, StoreError, WireProtocol};
 use crate::grain::Grain;
 use crate::persistence::format::{self, rejected};
@@ -18,6 +19,7 @@ use crate::wire::{GrainKey, KeyBytes, Wire, stable_id};
 /// Pass it to a [`Projection`](super::Projection), or read it as a stream.
 pub struct Feed<K, T> {
     pub(super) kind: &'static str,
+    pub(super) reads_states: bool,
     kind_id: u64,
     encode_key: fn(&K) -> Result<Bytes, StoreError>,
     decode_key: fn(&[u8]) -> Result<K, String>,
@@ -25,7 +27,7 @@ pub struct Feed<K, T> {
 }
 
 /// A stored event or state change.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Eq)]
 pub struct Event<K, T> {
     /// The key of the grain, or the path of the actor.
     pub key: K,
@@ -40,11 +42,43 @@ pub struct Event<K, T> {
     /// Its position within the slice.
     pub position: u64,
     kind_id: u64,
+    generation: Generation,
+}
+
+/// An event is the same whichever build or query has read it.
+impl<K: PartialEq, T: PartialEq> PartialEq for Event<K, T> {
+    fn eq(&self, other: &Self) -> bool {
+        self.key == other.key
+            && self.value == other.value
+            && self.number == other.number
+            && self.time == other.time
+            && self.slice == other.slice
+            && self.position == other.position
+            && self.kind_id == other.kind_id
+    }
 }
 
 impl<K, T> Event<K, T> {
-    /// Returns an ID that is the same on every delivery, for deduplication. It has at most 64 ASCII
+    /// Returns the key for a call that applies this event to a projection's output, as in
+    /// `totals.add(amount).idempotency_key(event.idempotency_key())`.
+    ///
+    /// It is the same across retries, restarts and handoffs, but changes with each
+    /// [rebuild](super::ProjectionHandle::rebuild), so a grain that the setup has cleared applies the
+    /// event again. It also changes if the projection is removed and started again. Until then, and
+    /// in queries, it equals [`id`](Self::id). It has at most 82 ASCII characters.
+    #[must_use]
+    pub fn idempotency_key(&self) -> String {
+        match self.generation {
+            Generation::FIRST => self.id(),
+            Generation(generation) => format!("{}-r{generation:x}", self.id()),
+        }
+    }
+
+    /// Returns an ID that is the same on every delivery, even in a rebuild. It has at most 64 ASCII
     /// characters.
+    ///
+    /// Use it to deduplicate an effect that a rebuild must not repeat, such as an email. For output
+    /// that the setup clears, use [`idempotency_key`](Self::idempotency_key).
     #[must_use]
     pub fn id(&self) -> String {
         // The time distinguishes events of a store that was recreated or restored.
@@ -73,7 +107,10 @@ impl<K: GrainKey> Feed<K, ()> {
     /// Each value is the grain with its stored fields, or `None` after `ctx.delete_state()`.
     #[must_use]
     pub fn states<G: Grain<Key = K> + Durable + Default>() -> Feed<K, Option<G>> {
-        Feed::of_grain::<G>(decode_state)
+        Feed {
+            reads_states: true,
+            ..Feed::of_grain::<G>(decode_state)
+        }
     }
 }
 
@@ -89,7 +126,10 @@ impl Feed<String, ()> {
     /// Like [`states`](Self::states), for named actors. The key is the actor's path.
     #[must_use]
     pub fn actor_states<A: Actor + Durable + Default>() -> Feed<String, Option<A>> {
-        Feed::of_actor::<A>(decode_state)
+        Feed {
+            reads_states: true,
+            ..Feed::of_actor::<A>(decode_state)
+        }
     }
 }
 
@@ -112,6 +152,7 @@ impl<T> Feed<String, T> {
         let kind = <A::Protocol as WireProtocol>::name().text;
         Self {
             kind,
+            reads_states: false,
             kind_id: stable_id(kind),
             encode_key: |path| Ok(path.clone().into()),
             decode_key: |path| Ok(String::from_utf8_lossy(path).into_owned()),
@@ -125,6 +166,7 @@ impl<K: GrainKey, T> Feed<K, T> {
         let kind = <G::Protocol as WireProtocol>::name().text;
         Self {
             kind,
+            reads_states: false,
             kind_id: stable_id(kind),
             encode_key: |key| match KeyBytes::of(key) {
                 Ok(key) => Ok(Bytes::copy_from_slice(key.as_slice())),
@@ -144,6 +186,7 @@ impl<K: GrainKey, T> Feed<K, T> {
         &self,
         system: &ActorSystem,
         stored: &store::Event,
+        generation: Generation,
     ) -> Result<Option<Event<K, T>>, String> {
         if stored.data.is_empty() {
             return Ok(None);
@@ -157,6 +200,7 @@ impl<K: GrainKey, T> Feed<K, T> {
             slice: stored.entity.slice(),
             position: stored.position,
             kind_id: self.kind_id,
+            generation,
         }))
     }
 

@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use super::build::{Build, Generation};
 use super::feed::system_time;
-use super::page;
 use super::record::{Control, Mode, Record};
 use super::service::{Service, is_valid_name, purge};
-use super::{LastError, Parameters, ProjectionError, State, Status, Value};
+use super::{LastError, Parameters, ProjectionError, State, Status, Value, history, page};
 use crate::actor::StoreError;
 use crate::base::backoff::Backoff;
 use crate::base::limits::{EVENT_POLL_MIN_INTERVAL, PROJECTION_BACKOFF_MIN};
@@ -15,7 +15,7 @@ use crate::base::time;
 use crate::cluster::Cluster;
 use crate::persistence::Store;
 use crate::persistence::journal::{Journal, bounded};
-use crate::persistence::store::{Event, ProjectionChange, SaveOutcome, Statement};
+use crate::persistence::store::{Event, History, ProjectionChange, SaveOutcome, Statement};
 
 /// The projections in a node's store, whether or not this node runs them.
 #[derive(Debug, Clone)]
@@ -41,6 +41,9 @@ pub(crate) enum Command {
     Resume,
     Skip,
     Rebuild,
+    /// The admin API has a flag for this, which nodes of version 0.1.1 ignore.
+    #[serde(skip)]
+    ForceRebuild,
     Remove,
 }
 
@@ -158,6 +161,7 @@ impl Projections {
             lag: unread.iter().map(|range| range.to - range.after).sum(),
             delay: next.ok().map(oldest),
             failing_slices,
+            is_incomplete: record.control.is_incomplete(),
             last_error: record.control.last_error.map(|error| LastError {
                 time: system_time(error.time),
                 message: error.message,
@@ -242,9 +246,19 @@ impl ProjectionHandle {
     /// halt. Use [`caught_up`](Self::caught_up) to wait for the result.
     ///
     /// # Errors
-    /// See [`ProjectionHandle`].
+    /// Also fails with [`ProjectionError::HistoryDeleted`], and changes nothing, if `keep_events` or
+    /// `ctx.delete_state()` has deleted events of the kind. A feed of state changes needs no history.
     pub async fn rebuild(&self) -> Result<(), ProjectionError> {
         self.send(Command::Rebuild).await
+    }
+
+    /// Like [`rebuild`](Self::rebuild), even if events were deleted. The output then lacks them, which
+    /// [`Status::is_incomplete`] reports.
+    ///
+    /// # Errors
+    /// See [`ProjectionHandle`].
+    pub async fn force_rebuild(&self) -> Result<(), ProjectionError> {
+        self.send(Command::ForceRebuild).await
     }
 
     /// Deletes the offsets, and the events that retention kept only for this projection. Its tables
@@ -259,6 +273,9 @@ impl ProjectionHandle {
     /// Stores a command's effect, without waiting for the runners.
     pub(crate) async fn send(&self, command: Command) -> Result<(), ProjectionError> {
         let store = self.all.store().await?;
+        if command == Command::Rebuild {
+            self.check_history(&*store).await?;
+        }
         // A conflict means that the record has changed, so the command is applied to it anew.
         loop {
             let record = self.load(&*store).await?;
@@ -272,6 +289,22 @@ impl ProjectionHandle {
                 return Ok(());
             }
         }
+    }
+
+    /// Refuses expired events too, because they may be purged before the offsets are rewound. If the
+    /// first deletion falls between this check and the rewind, the setup reports it.
+    async fn check_history(&self, store: &dyn Store) -> Result<(), ProjectionError> {
+        let Record {
+            name,
+            kind,
+            control,
+            ..
+        } = self.load(store).await?;
+        let reads_states = control.build.is_some_and(|build| build.reads_states);
+        if reads_states || history::of_kind(store, &kind).await? == History::Complete {
+            return Ok(());
+        }
+        Err(ProjectionError::HistoryDeleted { name, kind })
     }
 
     fn change(
@@ -294,8 +327,14 @@ impl ProjectionHandle {
                 }
             }
             // The owners stay, so that the setup waits until they have finished their batches.
-            Command::Rebuild => {
+            Command::Rebuild | Command::ForceRebuild => {
+                let build = Build {
+                    generation: Generation::replacing(record.version),
+                    reads_states: control.build.is_some_and(|build| build.reads_states),
+                    is_incomplete: false,
+                };
                 control = Control {
+                    build: Some(build),
                     runners: control.runners,
                     owners: control.owners,
                     ..Control::default()
@@ -308,7 +347,7 @@ impl ProjectionHandle {
         }
         Ok(ProjectionChange::Update {
             data: control.encode()?,
-            rewinds: command == Command::Rebuild,
+            rewinds: matches!(command, Command::Rebuild | Command::ForceRebuild),
         })
     }
 

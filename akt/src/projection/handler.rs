@@ -8,6 +8,7 @@ use std::time::Duration;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 
+use super::build::Generation;
 use super::{Event, Feed, OnError};
 use crate::base::backoff::Backoff;
 use crate::base::{panic, time};
@@ -87,16 +88,34 @@ pub(super) struct Closures<K, T> {
 }
 
 pub(super) trait Handler: Send + Sync {
-    fn handle(&self, system: &ActorSystem, event: &store::Event, sql: &mut Transaction) -> Started;
+    fn handle(
+        &self,
+        system: &ActorSystem,
+        event: &store::Event,
+        generation: Generation,
+        sql: &mut Transaction,
+    ) -> Started;
 
-    fn skip(&self, system: &ActorSystem, event: &store::Event, error: &str) -> Option<Work>;
+    fn skip(
+        &self,
+        system: &ActorSystem,
+        event: &store::Event,
+        generation: Generation,
+        error: &str,
+    ) -> Option<Work>;
 
     fn describe(&self, event: &store::Event) -> String;
 }
 
 impl<K: GrainKey, T> Handler for Closures<K, T> {
-    fn handle(&self, system: &ActorSystem, event: &store::Event, sql: &mut Transaction) -> Started {
-        match self.feed.decode(system, event) {
+    fn handle(
+        &self,
+        system: &ActorSystem,
+        event: &store::Event,
+        generation: Generation,
+        sql: &mut Transaction,
+    ) -> Started {
+        match self.feed.decode(system, event, generation) {
             Ok(Some(event)) if self.filter.as_ref().is_none_or(|accepts| accepts(&event)) => {
                 (self.handle)(event, system, sql)
             }
@@ -109,10 +128,16 @@ impl<K: GrainKey, T> Handler for Closures<K, T> {
         }
     }
 
-    fn skip(&self, system: &ActorSystem, event: &store::Event, error: &str) -> Option<Work> {
+    fn skip(
+        &self,
+        system: &ActorSystem,
+        event: &store::Event,
+        generation: Generation,
+        error: &str,
+    ) -> Option<Work> {
         let hook = self.dead_letter.as_ref()?;
         Some(hook(SkippedEvent {
-            event: self.feed.decode(system, event).ok().flatten(),
+            event: self.feed.decode(system, event, generation).ok().flatten(),
             stored: event.clone(),
             error: error.to_owned(),
         }))
@@ -126,6 +151,7 @@ impl<K: GrainKey, T> Handler for Closures<K, T> {
 pub(super) struct Options {
     pub(super) name: &'static str,
     pub(super) kind: &'static str,
+    pub(super) reads_states: bool,
     pub(super) on_error: OnError,
     pub(super) backoff: Backoff,
     pub(super) timeout: Duration,

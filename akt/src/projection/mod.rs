@@ -12,12 +12,14 @@
 //! | send events to a broker | [`Projection::publish`], [`Publisher`] |
 //! | monitor, pause, resume or rebuild | [`ProjectionHandle`] |
 
+mod build;
 mod builder;
 mod error;
 mod feed;
 mod handle;
 mod handler;
 mod heads;
+mod history;
 mod page;
 mod publish;
 mod query;

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use futures_util::stream::{self, BoxStream};
 use futures_util::{StreamExt, TryStreamExt, future};
 
+use super::build::Generation;
 use super::heads::Heads;
 use super::page::{self, position, set_position};
 use super::{Event, Feed};
@@ -77,10 +78,13 @@ impl<K: GrainKey, T: Send + 'static> Feed<K, T> {
         };
         let system = system.clone();
         let decode = move |event| {
-            future::ready(self.decode(&system, &event).map_err(|reason| {
-                let detail = format!("{}: {reason}", self.describe(&event));
-                StoreError::new(StoreErrorKind::Corrupt, detail)
-            }))
+            future::ready(
+                self.decode(&system, &event, Generation::FIRST)
+                    .map_err(|reason| {
+                        let detail = format!("{}: {reason}", self.describe(&event));
+                        StoreError::new(StoreErrorKind::Corrupt, detail)
+                    }),
+            )
         };
         stored.try_filter_map(decode).boxed()
     }

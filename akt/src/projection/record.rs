@@ -14,6 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 
+use super::build::{Build, Generation};
 use super::page::{SlicePosition, position};
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::persistence::journal::bounded;
@@ -35,6 +36,8 @@ pub(super) enum Mode {
 pub(super) struct Control {
     pub(super) mode: Mode,
     pub(super) is_set_up: bool,
+    /// `None` until a node of version 0.1.2 or later has run or rebuilt the projection.
+    pub(super) build: Option<Build>,
     /// The IDs of the nodes that run the projection.
     pub(super) runners: BTreeSet<String>,
     /// The runner that may handle each slice.
@@ -55,7 +58,10 @@ pub(super) struct StoredError {
 
 impl Control {
     pub(super) fn encode(&self) -> Result<Bytes, StoreError> {
-        let copy = self.clone();
+        let mut copy = self.clone();
+        if let Some(build) = copy.build {
+            build.insert_into(&mut copy.failures);
+        }
         format::encode(&(
             copy.mode as u8,
             copy.is_set_up,
@@ -68,7 +74,7 @@ impl Control {
     }
 
     fn decode(stored: &[u8]) -> Result<Self, String> {
-        let (mode, is_set_up, runners, owners, failures, skips, last_error): (
+        let (mode, is_set_up, runners, owners, mut failures, skips, last_error): (
             u8,
             _,
             _,
@@ -82,12 +88,23 @@ impl Control {
         Ok(Self {
             mode: known.ok_or_else(|| format!("unknown mode {mode}"))?,
             is_set_up,
+            build: Build::take_from(&mut failures),
             runners,
             owners,
             failures,
             skips,
             last_error: last_error.map(|(time, message)| StoredError { time, message }),
         })
+    }
+
+    /// A runner's record always has a build, because `load_or_create` adds one.
+    pub(super) fn generation(&self) -> Generation {
+        self.build
+            .map_or(Generation::FIRST, |build| build.generation)
+    }
+
+    pub(super) fn is_incomplete(&self) -> bool {
+        self.build.is_some_and(|build| build.is_incomplete)
     }
 
     pub(super) fn owns(&self, node: &str, slice: u16) -> bool {

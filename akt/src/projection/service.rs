@@ -10,6 +10,7 @@ use futures_util::future::{BoxFuture, join_all};
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
+use super::build::{self, Build, Generation};
 use super::handler::{Definition, Options};
 use super::heads::Heads;
 use super::page::{SlicePosition, position};
@@ -60,6 +61,7 @@ pub(crate) struct Stats {
     pub(crate) lag: u64,
     pub(crate) failing_slices: u64,
     pub(crate) is_halted: bool,
+    pub(crate) is_incomplete: bool,
 }
 
 /// Computes the lag from the current heads, so that it also grows while a runner is stuck.
@@ -123,8 +125,10 @@ impl Definition {
             if self.options.uses_sql {
                 bounded(store.projections().query(Statement::new("SELECT 1", ()))).await?;
             }
+            let record = load_or_create(&*store, &self.options).await?;
+            build::mark_started(&*store, name).await?;
             Ok(Registered {
-                record: load_or_create(&*store, &self.options).await?,
+                record,
                 definition: self,
                 cluster,
                 store,
@@ -138,35 +142,66 @@ pub(super) fn is_valid_name(name: &str) -> bool {
     (1..=PROJECTION_NAME_BYTES).contains(&name.len()) && name.bytes().all(is_allowed)
 }
 
+/// Returns the projection's record, which has a build.
 pub(super) async fn load_or_create(
     store: &dyn Store,
     options: &Options,
 ) -> Result<Record, ProjectionError> {
+    // Whether a write commits or loses to another node's, the next load shows the result.
     loop {
         match Record::load(store, Some(options.name)).await?.pop() {
-            Some(record) if record.kind == options.kind => return Ok(record),
-            Some(Record { name, kind, .. }) => {
+            None => create(store, options).await?,
+            Some(Record { name, kind, .. }) if kind != options.kind => {
                 return Err(ProjectionError::KindMismatch { name, kind });
             }
-            None => {}
+            Some(record) if record.control.build.is_none() => {
+                add_build(store, options, record).await?;
+            }
+            Some(record) => return Ok(record),
         }
-        let mut record = Record {
-            name: options.name.to_owned(),
-            kind: options.kind.to_owned(),
-            // A commit for a removed projection must not match a new one of the same name.
-            version: Rng::fresh().next_u64() >> 16,
-            offsets: [0; _],
-            control: Control::default(),
-        };
-        if options.starts_at_end {
-            record.offsets = bounded(store.projections().heads(options.kind)).await?;
-        }
-        let change = ProjectionChange::Create {
-            data: record.control.encode()?,
-            offsets: Box::new(record.offsets),
-        };
-        record.save(store, change, Vec::new()).await?;
     }
+}
+
+async fn create(store: &dyn Store, options: &Options) -> Result<(), StoreError> {
+    let mut record = Record {
+        name: options.name.to_owned(),
+        kind: options.kind.to_owned(),
+        // A commit for a removed projection must not match a new one of the same name.
+        version: Rng::fresh().next_u64() >> 16,
+        offsets: [0; _],
+        control: Control::default(),
+    };
+    if options.starts_at_end {
+        record.offsets = bounded(store.projections().heads(options.kind)).await?;
+    }
+    let change = ProjectionChange::Create {
+        data: record.control.encode()?,
+        offsets: Box::new(record.offsets),
+    };
+    record.save(store, change, Vec::new()).await.map(drop)
+}
+
+/// The marker is read after the record. If another node adds the first build and the marker in
+/// between, the version has changed, and this write conflicts.
+async fn add_build(
+    store: &dyn Store,
+    options: &Options,
+    mut record: Record,
+) -> Result<(), StoreError> {
+    let generation = match build::was_started(store, options.name).await? {
+        true => Generation::replacing(record.version),
+        false => Generation::FIRST,
+    };
+    record.control.build = Some(Build {
+        generation,
+        reads_states: options.reads_states,
+        is_incomplete: false,
+    });
+    let change = ProjectionChange::Update {
+        data: record.control.encode()?,
+        rewinds: false,
+    };
+    record.save(store, change, Vec::new()).await.map(drop)
 }
 
 impl Registered {

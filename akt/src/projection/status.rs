@@ -20,6 +20,9 @@ pub struct Status {
     pub delay: Option<Duration>,
     /// The number of slices that are stuck at a failing event.
     pub failing_slices: usize,
+    /// Whether the output lacks events that were deleted before the last setup. This follows a first
+    /// start on such a kind, or a [forced rebuild](super::ProjectionHandle::force_rebuild).
+    pub is_incomplete: bool,
     /// The most recent error. It remains after the projection has recovered.
     pub last_error: Option<LastError>,
     /// The name of each member that owns slices, and their number.

@@ -253,6 +253,8 @@ const PROJECTIONS: &[Definition] = metrics! {
         => |s| projections(s, |stats| stats.failing_slices);
     Gauge akt_projection_halted(projection) "1 if the projection has halted, and otherwise 0."
         => |s| projections(s, |stats| stats.is_halted.into());
+    Gauge akt_projection_incomplete(projection) "1 if events were deleted before the last setup, and otherwise 0."
+        => |s| projections(s, |stats| stats.is_incomplete.into());
 };
 
 #[cfg(feature = "pubsub")]

@@ -13,13 +13,24 @@ use crate::projection::{Command, ProjectionError, Projections};
 pub(super) struct Request {
     name: String,
     action: Command,
+    #[serde(default)]
+    force: bool,
 }
 
 pub(super) async fn control(
     state: Shared,
     request: Result<Json<Request>, JsonRejection>,
 ) -> ApiResult<Json<Value>> {
-    let Request { name, action } = request?.0;
+    let Request {
+        name,
+        action,
+        force,
+    } = request?.0;
+    let action = match action {
+        Command::Rebuild if force => Command::ForceRebuild,
+        _ if force => return Err(ApiError::invalid("only `rebuild` can be forced")),
+        action => action,
+    };
     let projections = Projections::of(state.current_cluster()?);
     if !projections.has_store() {
         return Err(ApiError::not_found("this node has no store"));

@@ -20,6 +20,7 @@ pub(super) const PROJECTIONS: Table = Table {
         Column::new("delay", "Delay", Format::Seconds),
         Column::new("nodes", "Nodes", Format::Count),
         Column::new("failing", "Failing", Format::Count),
+        Column::new("output", "Output", Format::Text),
         Column::new("failed_at", "Failed at", Format::Time),
         Column::new("error", "Last error", Format::Text),
     ],
@@ -49,6 +50,7 @@ fn row(status: &Status) -> Value {
         "delay": status.delay.map(|delay| delay.as_secs_f64()),
         "nodes": status.nodes.len(),
         "failing": status.failing_slices,
+        "output": status.is_incomplete.then_some("incomplete"),
         "failed_at": error.map(|error| unix_millis(error.time)),
         "error": error.map(|error| &error.message),
     })

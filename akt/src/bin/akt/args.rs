@@ -108,6 +108,9 @@ pub(crate) enum ClusterCommand {
         action: ProjectionAction,
         /// The projection's name.
         name: String,
+        /// Rebuild even if events were deleted. The output will lack them.
+        #[arg(long)]
+        force: bool,
     },
     /// Show the leader and the voters of the control log.
     Quorum {

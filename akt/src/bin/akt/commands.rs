@@ -53,8 +53,12 @@ pub(crate) async fn run(client: &Client, command: ClusterCommand, output: Output
         ClusterCommand::Explain { kind, key } => explain(client, &kind, &key, output).await,
         ClusterCommand::Drain { node, timeout } => drain(client, &node, timeout, output).await,
         ClusterCommand::Sagas { command } => crate::sagas::run(client, command, output).await,
-        ClusterCommand::Projection { action, name } => {
-            let body = json!({ "name": name, "action": action });
+        ClusterCommand::Projection {
+            action,
+            name,
+            force,
+        } => {
+            let body = json!({ "name": name, "action": action, "force": force });
             let result = client.post("projections", &body).await?;
             output.print(&result, || {
                 vec![format!("{name} is {}", field(&result, "state"))]

@@ -33,7 +33,7 @@ use crate::persistence::{StoreError, StoreErrorKind};
 use crate::wire::stable_id;
 
 /// The record that holds the generation of an entity's data, unless it is 0.
-const GENERATION: &[u8] = b"\0generation";
+const GENERATION: &[u8] = crate::persistence::store::ERASURE_RECORD;
 
 /// The bits of an epoch below the generation. The whole number fits an `i64`.
 const EPOCH_BITS: u32 = ERASURES_MAX.leading_zeros() + 31;

@@ -23,10 +23,10 @@ use std::sync::Arc;
 use bytes::Bytes;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-pub(crate) use self::projections::positions;
+pub(crate) use self::projections::{ERASURE_RECORD, positions};
 pub use self::projections::{
-    Positions, ProjectionChange, ProjectionStore, ProjectionWrite, SaveOutcome, SliceRange,
-    StoredProjection,
+    EntityHistory, History, Positions, ProjectionChange, ProjectionStore, ProjectionWrite,
+    SaveOutcome, SliceRange, StoredProjection,
 };
 pub use self::sql::{Parameters, Statement, Value};
 use super::StoreError;

@@ -7,6 +7,27 @@ use super::{SLICES, Statement, StoreFuture, Value};
 /// A position for each slice of one kind.
 pub type Positions = [u64; SLICES as usize];
 
+/// The name of the record that an entity has once it was erased. It is part of the stored format.
+pub(crate) const ERASURE_RECORD: &[u8] = b"\0generation";
+
+/// Selects a key and a [`History::from_code`] for each entity. The parameters are
+/// [`ERASURE_RECORD`], the kind, the first key and the limit.
+///
+/// Retention takes an entity's oldest events, so nothing is missing while its first event is intact.
+#[cfg(any(feature = "sqlite", feature = "postgres"))]
+pub(super) const SELECT_HISTORIES: &str = "
+    SELECT key, CAST(CASE
+        WHEN last_event = 0 OR (
+            SELECT NOT is_expired FROM akt_events v
+            WHERE v.kind = e.kind AND v.key = e.key AND number = 1
+        ) THEN 0
+        WHEN state IS NULL AND (
+            SELECT TRUE FROM akt_records r WHERE r.kind = e.kind AND r.key = e.key AND name = $1
+        ) THEN 0
+        WHEN last_event = (SELECT count(*) FROM akt_events v WHERE v.kind = e.kind AND v.key = e.key)
+        THEN 1 ELSE 2
+    END AS BIGINT) FROM akt_entities e WHERE kind = $2 AND key >= $3 ORDER BY key LIMIT $4";
+
 /// The offsets of projections, and the tables that they write.
 ///
 /// No event or state passes through this trait, so a [`Store`](super::Store) that wraps another can
@@ -26,6 +47,21 @@ pub trait ProjectionStore: Send + Sync {
     /// its projections have read, and returns their number.
     fn purge<'a>(&'a self, kind: &'a str, limit: usize) -> StoreFuture<'a, usize>;
 
+    /// Returns the history of the first `limit` entities of `kind` whose keys are at least `from`, in
+    /// the order of their keys.
+    ///
+    /// The default returns `None`. A rebuild then reads all events to look for deleted ones, and
+    /// cannot tell them from erased ones.
+    fn histories<'a>(
+        &'a self,
+        kind: &'a str,
+        from: &'a [u8],
+        limit: usize,
+    ) -> StoreFuture<'a, Option<Vec<EntityHistory>>> {
+        let _ = (kind, from, limit);
+        Box::pin(async { Ok(None) })
+    }
+
     /// Runs a read-only SQL statement and returns its rows.
     ///
     /// Fails with [`Rejected`](crate::persistence::StoreErrorKind::Rejected) if the statement is
@@ -43,6 +79,38 @@ pub struct SliceRange {
     pub after: u64,
     /// The last position in the range.
     pub to: u64,
+}
+
+/// What retention has left of an entity's events, from the most to the least complete.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum History {
+    /// All events are stored. This includes an entity that was [erased](super::Store::erase) and has
+    /// no snapshot since, because projections must omit its earlier events anyway.
+    Complete,
+    /// All events are stored, but some have [expired](super::Write::delete_events_to).
+    Expired,
+    /// Some events are no longer stored.
+    Deleted,
+}
+
+impl History {
+    #[cfg(any(feature = "sqlite", feature = "postgres"))]
+    pub(super) fn from_code(code: u64) -> Self {
+        match code {
+            0 => Self::Complete,
+            1 => Self::Expired,
+            _ => Self::Deleted,
+        }
+    }
+}
+
+/// An entry in the result of [`ProjectionStore::histories`].
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct EntityHistory {
+    /// The entity's key.
+    pub key: Bytes,
+    /// What is left of its events.
+    pub history: History,
 }
 
 /// A projection, as a store keeps it.

@@ -113,6 +113,7 @@ impl Runner {
     async fn handle(&self, page: Page, deadline: Instant) -> Handled {
         let Definition { options, handler } = &*self.definition;
         let system = self.cluster.system();
+        let generation = self.record.control.generation();
         let skip = self.retries.get(&page.range.slice);
         let skip = skip.filter(|retry| retry.verdict == Verdict::Skip);
         let mut handled = Handled {
@@ -127,8 +128,8 @@ impl Runner {
             }
             let mut sql = Transaction::default();
             let start = || match skip.filter(|skip| skip.position == stored.position) {
-                Some(skip) => Ok(handler.skip(system, &stored, &skip.error)),
-                None => handler.handle(system, &stored, &mut sql),
+                Some(skip) => Ok(handler.skip(system, &stored, generation, &skip.error)),
+                None => handler.handle(system, &stored, generation, &mut sql),
             };
             if let Err(failure) = options.guard(start).await {
                 handled.range.to = stored.position - 1;

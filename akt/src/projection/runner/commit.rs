@@ -100,12 +100,16 @@ impl Runner {
     /// Reloads the record after a conflict, and clears the pages that it no longer permits.
     ///
     /// The version also changes for reasons that do not concern this batch, such as an error on
-    /// another node. A page stays valid while this node owns its slice at the same offset.
+    /// another node. A page stays valid while this node owns its slice at the same offset, in the
+    /// same build: a rebuild can return to that offset after clearing what the handlers did.
     async fn discard_outdated(&mut self, batch: &mut [Handled]) -> Result<(), BoxError> {
+        let generation = self.record.control.generation();
         self.reload().await?;
+        let is_rebuilt = self.record.control.generation() != generation;
         for handled in batch {
             let offset = position(&self.record.offsets, handled.range.slice);
-            if !self.may_handle(handled.range.slice) || offset != handled.range.after {
+            if is_rebuilt || !self.may_handle(handled.range.slice) || offset != handled.range.after
+            {
                 handled.clear();
             }
         }

@@ -21,12 +21,13 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 
 use self::retry::Retry;
-use super::BoxError;
+use super::build::Build;
 use super::handler::Definition;
 use super::heads::Heads;
 use super::page::{self, Page, SlicePosition, position};
 use super::record::{Mode, Record, StoredError};
 use super::service::{Progress, Registered};
+use super::{BoxError, history};
 use crate::base::backoff::Backoff;
 use crate::base::limits::{
     PROJECTION_BACKOFF_MIN, PROJECTION_BATCH, PROJECTION_ERROR_BYTES, PROJECTION_STORE_BACKOFF_MAX,
@@ -35,7 +36,7 @@ use crate::base::time::{self, Instant};
 use crate::cluster::Cluster;
 use crate::persistence::Store;
 use crate::persistence::journal::unix_millis;
-use crate::persistence::store::{Positions, SLICES, SaveOutcome, SliceRange};
+use crate::persistence::store::{History, Positions, SLICES, SaveOutcome, SliceRange};
 
 pub(super) struct Runner {
     definition: Arc<Definition>,
@@ -178,12 +179,27 @@ impl Runner {
     async fn set_up(&mut self) -> Result<(), BoxError> {
         let definition = Arc::clone(&self.definition);
         let options = &definition.options;
+        let is_incomplete = self.misses_events().await?;
         let system = self.cluster.system().clone();
         let hook = options.guard(|| Ok(options.setup.as_ref().map(|hook| hook(system))));
         let failed = |reason: String| BoxError::from(format!("setup failed: {reason}"));
         hook.await.map_err(|failure| failed(failure.message))?;
         let mut control = self.record.control.clone();
         control.is_set_up = true;
+        control.build = Some(Build {
+            generation: control.generation(),
+            reads_states: options.reads_states,
+            is_incomplete,
+        });
+        if is_incomplete {
+            let message = format!(
+                "the output is incomplete: events of `{}` were deleted before the setup",
+                options.kind
+            );
+            tracing::warn!(projection = options.name, "{message}");
+            let time = unix_millis(self.cluster.system().wall_time());
+            control.last_error = Some(StoredError { time, message });
+        }
         control.reassign(&self.node);
         // The statements and `is_set_up` are committed together, so the statements run once in each
         // build, and before those of any event.
@@ -191,6 +207,19 @@ impl Runner {
             SaveOutcome::Rejected { reason, .. } => Err(failed(reason)),
             _ => Ok(()),
         }
+    }
+
+    /// Returns whether the build that is about to start needs events that were deleted.
+    ///
+    /// The offsets hold back retention by now. So the result stays true for the whole build, and an
+    /// event that has only expired will still be read.
+    async fn misses_events(&self) -> Result<bool, BoxError> {
+        let options = &self.definition.options;
+        let starts_at_end = self.record.offsets.iter().any(|offset| *offset > 0);
+        if options.reads_states || starts_at_end {
+            return Ok(false);
+        }
+        Ok(history::of_kind(&*self.store, options.kind).await? == History::Deleted)
     }
 
     fn note_error(&mut self, mut message: String) {
@@ -214,5 +243,6 @@ impl Runner {
         let failures = record.pending(&record.control.failures);
         progress.stats.failing_slices = failures.filter(is_assigned).count() as u64;
         progress.stats.is_halted = record.control.mode == Mode::Halted;
+        progress.stats.is_incomplete = record.control.is_incomplete();
     }
 }

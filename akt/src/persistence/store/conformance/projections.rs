@@ -1,4 +1,4 @@
-//! Checks slice reads, offsets, and the retention of unread events.
+//! Checks slice reads, offsets, the retention of unread events, and histories.
 
 use bytes::Bytes;
 use futures_util::future::try_join;
@@ -8,13 +8,15 @@ use crate::base::limits::{DURABLE_RECORD_BYTES, STORE_BATCH_BYTES};
 use crate::persistence::store::ProjectionChange::{Advance, Create, Delete, Update};
 use crate::persistence::store::SaveOutcome::{Committed, Conflict};
 use crate::persistence::store::{
-    EntityId, ProjectionChange, ProjectionWrite, SaveOutcome, SliceRange, Store, Write, positions,
+    EntityId, History, ProjectionChange, ProjectionWrite, SaveOutcome, SliceRange, Store, Write,
+    positions,
 };
 
 pub(super) async fn check(store: &dyn Store, other: &dyn Store) -> Checked {
     slices(store).await?;
     offsets(store, other).await?;
-    retention(store).await
+    retention(store).await?;
+    histories(store).await
 }
 
 fn in_slice(kind: &str, slice: u16) -> EntityId {
@@ -146,5 +148,39 @@ async fn retention(store: &dyn Store) -> Checked {
     save(store, name, 1, Delete).await?;
     assert_eq!(store.projections().purge(name, 99).await?, 1);
     assert_eq!(stored().await?, [6, 7]);
+    Ok(())
+}
+
+async fn histories(store: &dyn Store) -> Checked {
+    let name = "histories";
+    let write = |key: &'static str, events, delete_events_to| async move {
+        let write = Write {
+            delete_events_to,
+            ..begin(store, &EntityId::new(name, key), events).await?
+        };
+        commit(store, write).await
+    };
+    write("a", 2, 0).await?;
+    write("b", 2, 1).await?;
+    save(store, name, 1, create(0)).await?;
+    write("b", 1, 2).await?;
+    write("c", 2, 1).await?;
+    write("d", 1, 0).await?;
+    let projections = store.projections();
+    if let Some(all) = projections.histories(name, b"", 3).await? {
+        let found: Vec<_> = all.iter().map(|entity| entity.history).collect();
+        assert_eq!(
+            found,
+            [History::Complete, History::Deleted, History::Expired]
+        );
+        let rest = projections.histories(name, b"c", 99).await?;
+        let keys: Vec<_> = rest
+            .into_iter()
+            .flatten()
+            .map(|entity| entity.key)
+            .collect();
+        assert_eq!(keys, ["c", "d"]);
+    }
+    save(store, name, 1, Delete).await?;
     Ok(())
 }

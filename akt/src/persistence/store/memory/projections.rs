@@ -1,10 +1,11 @@
 //! The offsets of the in-memory store.
 
-use super::{Data, MemoryStore};
+use super::{Data, MemoryStore, Stored};
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::persistence::store::{
-    Positions, ProjectionChange, ProjectionStore, ProjectionWrite, SLICES, SaveOutcome, Statement,
-    StoreFuture, StoredProjection, Value, positions,
+    ERASURE_RECORD, EntityHistory, EntityId, History, Positions, ProjectionChange, ProjectionStore,
+    ProjectionWrite, SLICES, SaveOutcome, Statement, StoreFuture, StoredProjection, Value,
+    positions,
 };
 
 fn no_sql<'a, T>() -> StoreFuture<'a, T> {
@@ -18,6 +19,28 @@ impl Data {
         let readers = self.projections.values().filter(|other| other.kind == kind);
         let offsets = readers.filter_map(|reader| reader.offsets.get(usize::from(slice)));
         offsets.copied().min().unwrap_or(u64::MAX)
+    }
+
+    fn history(&self, id: &EntityId, stored: &Stored) -> History {
+        let missing = stored
+            .row
+            .last_event
+            .saturating_sub(stored.events.len() as u64);
+        let is_erased = stored.records.contains_key(ERASURE_RECORD);
+        if missing == 0 || (is_erased && stored.row.snapshot.state.is_none()) {
+            return History::Complete;
+        }
+        let expired = self
+            .slices
+            .get(&(id.kind.clone(), id.slice()))
+            .map_or(0, |slice| {
+                let expired = slice.expired.iter().filter_map(|at| slice.events.get(at));
+                expired.filter(|event| event.entity == *id).count()
+            });
+        match expired as u64 == missing {
+            true => History::Expired,
+            false => History::Deleted,
+        }
     }
 
     /// Returns `None` on a conflict.
@@ -99,6 +122,23 @@ impl ProjectionStore for MemoryStore {
                 }
             }
             count
+        })
+    }
+
+    fn histories<'a>(
+        &'a self,
+        kind: &'a str,
+        from: &'a [u8],
+        limit: usize,
+    ) -> StoreFuture<'a, Option<Vec<EntityHistory>>> {
+        self.run(move |data| {
+            let later = data.entities.range(EntityId::new(kind, from.to_vec())..);
+            let entities = later.take_while(|(id, _)| *id.kind == *kind).take(limit);
+            let entity = |(id, stored): (&EntityId, &Stored)| EntityHistory {
+                key: id.key.clone(),
+                history: data.history(id, stored),
+            };
+            Some(entities.map(entity).collect())
         })
     }
 

@@ -17,9 +17,10 @@ use super::pool::{classify, describe};
 use super::{PostgresStore, bytes, number, range_columns};
 use crate::actor::StoreError;
 use crate::persistence::format::rejected;
+use crate::persistence::store::projections::SELECT_HISTORIES;
 use crate::persistence::store::{
-    Positions, ProjectionChange, ProjectionStore, ProjectionWrite, SaveOutcome, Statement,
-    StoreFuture, StoredProjection, Value, int, positions,
+    ERASURE_RECORD, EntityHistory, History, Positions, ProjectionChange, ProjectionStore,
+    ProjectionWrite, SaveOutcome, Statement, StoreFuture, StoredProjection, Value, int, positions,
 };
 
 type BoxError = Box<dyn std::error::Error + Send + Sync>;
@@ -86,6 +87,25 @@ impl ProjectionStore for PostgresStore {
         Box::pin(async move {
             let rows = self.readers.query(DELETE, &[&kind, &int(limit)]).await?;
             Ok(rows.len())
+        })
+    }
+
+    fn histories<'a>(
+        &'a self,
+        kind: &'a str,
+        from: &'a [u8],
+        limit: usize,
+    ) -> StoreFuture<'a, Option<Vec<EntityHistory>>> {
+        Box::pin(async move {
+            let entity = |row: Row| EntityHistory {
+                key: bytes(&row, 0),
+                history: History::from_code(number(&row, 1)),
+            };
+            let parameters: [&(dyn ToSql + Sync); _] = [&ERASURE_RECORD, &kind, &from, &int(limit)];
+            let entities = self
+                .readers
+                .query_map(SELECT_HISTORIES, &parameters, entity);
+            entities.await.map(Some)
         })
     }
 

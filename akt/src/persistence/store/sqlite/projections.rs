@@ -6,9 +6,11 @@ use rusqlite::{Connection, ErrorCode, OptionalExtension, Result, Row};
 use super::queries::{bytes, number, read_by_all};
 use super::{SqliteStore, blocking, commit_failed, failed};
 use crate::persistence::format::rejected;
+use crate::persistence::store::projections::SELECT_HISTORIES;
 use crate::persistence::store::{
-    Positions, ProjectionChange, ProjectionStore, ProjectionWrite, SLICES, SaveOutcome, Statement,
-    StoreFuture, StoredProjection, Value, int, positions,
+    ERASURE_RECORD, EntityHistory, History, Positions, ProjectionChange, ProjectionStore,
+    ProjectionWrite, SLICES, SaveOutcome, Statement, StoreFuture, StoredProjection, Value, int,
+    positions,
 };
 
 impl ProjectionStore for SqliteStore {
@@ -65,6 +67,27 @@ impl ProjectionStore for SqliteStore {
                 rows.into_iter().map(|row| delete.execute([row])).sum()
             })
             .await
+        })
+    }
+
+    fn histories<'a>(
+        &'a self,
+        kind: &'a str,
+        from: &'a [u8],
+        limit: usize,
+    ) -> StoreFuture<'a, Option<Vec<EntityHistory>>> {
+        let kind = kind.to_owned();
+        let from = from.to_vec();
+        self.read(move |db| {
+            let entity = |row: &Row<'_>| {
+                Ok(EntityHistory {
+                    key: bytes(row, 0)?,
+                    history: History::from_code(number(row, 1)?),
+                })
+            };
+            let mut select = db.prepare_cached(SELECT_HISTORIES)?;
+            let entities = select.query_map((ERASURE_RECORD, kind, from, int(limit)), entity)?;
+            entities.collect::<Result<_>>().map(Some)
         })
     }
 

@@ -1,0 +1,115 @@
+//! Identifies a projection's builds. A build is a setup and the events that are handled after it.
+//!
+//! The stored format has no field for this, and nodes of version 0.1.1 write back only the fields
+//! that they know. So a [`Build`] is encoded in the record's map of failures, which those nodes keep
+//! in every update except a rebuild.
+//!
+//! A record without a build is therefore either new to this version, or was rebuilt by such a node,
+//! or was removed and created again. A [marker](mark_started) that outlives the record tells the
+//! first case from the others.
+
+use std::collections::BTreeMap;
+
+use crate::actor::{StoreError, StoreErrorKind};
+use crate::base::backoff::Backoff;
+use crate::base::limits::{EVENT_POLL_MIN_INTERVAL, PROJECTION_BACKOFF_MIN};
+use crate::base::time;
+use crate::persistence::journal::bounded;
+use crate::persistence::store::{EntityId, Write, WriteOutcome};
+use crate::persistence::{Store, format};
+
+/// The kind of the entities that mark projections as started. It is part of the stored format.
+const MARKER_KIND: &str = "akt.projection";
+
+/// The map's key for a byte is this, plus 256 times the byte's index, plus the byte. No slice has
+/// such a number. The map's value is the position 0, which never counts as a pending failure.
+const FIRST_KEY: u16 = 0x8000;
+
+const READS_STATES: u8 = 1;
+const IS_INCOMPLETE: u8 = 2;
+
+/// Differs between the builds of a projection.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct Generation(pub(super) u64);
+
+impl Generation {
+    /// The build before the first rebuild.
+    pub(super) const FIRST: Self = Self(0);
+
+    /// Returns the generation that is written over this version of a record. Versions never repeat,
+    /// so it is new even if the previous generation is unknown.
+    pub(super) fn replacing(version: u64) -> Self {
+        Self(version + 1)
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct Build {
+    pub(super) generation: Generation,
+    /// The feed has state changes, of which a build needs only each entity's latest. It is stored
+    /// for the nodes that control the projection without running it.
+    pub(super) reads_states: bool,
+    /// Some events had been deleted before the setup.
+    pub(super) is_incomplete: bool,
+}
+
+impl Build {
+    /// Adds the build to `failures`, as a byte of flags and the big-endian generation.
+    pub(super) fn insert_into(self, failures: &mut BTreeMap<u16, u64>) {
+        let flags = (u8::from(self.reads_states) * READS_STATES)
+            | (u8::from(self.is_incomplete) * IS_INCOMPLETE);
+        let bytes = std::iter::once(flags).chain(self.generation.0.to_be_bytes());
+        for (index, byte) in (0..).zip(bytes) {
+            failures.insert(FIRST_KEY + u16::from_be_bytes([index, byte]), 0);
+        }
+    }
+
+    /// Removes the build from `failures`.
+    pub(super) fn take_from(failures: &mut BTreeMap<u16, u64>) -> Option<Self> {
+        let keys = failures.split_off(&FIRST_KEY).into_keys();
+        let bytes: Vec<_> = keys.map(u16::to_be_bytes).map(|[_, byte]| byte).collect();
+        let (flags, rest) = bytes.split_first()?;
+        Some(Self {
+            generation: Generation(u64::from_be_bytes(*rest.first_chunk()?)),
+            reads_states: flags & READS_STATES != 0,
+            is_incomplete: flags & IS_INCOMPLETE != 0,
+        })
+    }
+}
+
+fn marker(name: &str) -> EntityId {
+    EntityId::new(MARKER_KIND, name.to_owned())
+}
+
+/// Returns whether a projection with this name has had a build.
+pub(super) async fn was_started(store: &dyn Store, name: &str) -> Result<bool, StoreError> {
+    let events = bounded(store.events(&marker(name), 0, 1)).await;
+    Ok(!events.map_err(StoreError::unwritten)?.is_empty())
+}
+
+/// Records for good that a projection with this name has had a build, as an entity with one event.
+///
+/// This must follow the write of the build, or another node could take the first build for a later
+/// one. It must precede the first event, or a later build could repeat that event's key.
+pub(super) async fn mark_started(store: &dyn Store, name: &str) -> Result<(), StoreError> {
+    // The write conflicts only with another node that is writing the marker too.
+    let backoff = Backoff::exponential(EVENT_POLL_MIN_INTERVAL, PROJECTION_BACKOFF_MIN);
+    let mut delays = backoff.jitter(1.0).delays();
+    while !was_started(store, name).await? {
+        let found = bounded(store.activate(vec![marker(name)])).await?;
+        let found = found.into_iter().next().unwrap_or_default();
+        let mut write = Write::new(marker(name), found.epoch, found.sequence);
+        write.events.push(format::encode(&true)?);
+        write.last_event = found.last_event + 1;
+        match bounded(store.commit(vec![write])).await?.pop() {
+            Some(WriteOutcome::Committed) => break,
+            Some(WriteOutcome::Conflict) => time::sleep(delays.advance()).await,
+            Some(WriteOutcome::NoKey) | None => {
+                let detail =
+                    format!("no encryption key to record the start of projection {name:?}");
+                return Err(StoreError::new(StoreErrorKind::Config, detail));
+            }
+        }
+    }
+    Ok(())
+}

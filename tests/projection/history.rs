@@ -1,0 +1,265 @@
+//! Rebuilds and new projections after events were deleted.
+
+use akt::base::limits::PROJECTION_BATCH;
+use akt::persistence::StoreSource;
+use akt::persistence::encryption::{Encryption, MasterKey, MemoryKeyStore};
+use akt::persistence::store::{
+    self, Activation, Claimed, EntityId, Positions, ProjectionStore, ProjectionWrite, Record,
+    SaveOutcome, SliceRange, Statement, StoreFuture, StoredProjection, Value, Write, WriteOutcome,
+};
+
+use crate::fixtures::*;
+use crate::sql::postgres;
+
+#[grain(key = u64, name = "Meter", durable(events = u64, snapshot_every = 10, keep_events = 1))]
+#[derive(Default)]
+struct Meter {
+    sum: u64,
+}
+
+#[handlers]
+impl Meter {
+    #[handler]
+    pub fn add(&self, amount: u64, ctx: &mut Ctx<Self>) {
+        ctx.emit(amount);
+    }
+
+    #[on(event)]
+    fn apply(&mut self, amount: u64) {
+        self.sum += amount;
+    }
+}
+
+fn summing(name: &'static str, sum: &Arc<AtomicU64>) -> Projection<u64, u64> {
+    let added = sum.clone();
+    let cleared = sum.clone();
+    let projection = Projection::new(name, Feed::events::<Meter>(), move |event, _| {
+        added.fetch_add(event.value, SeqCst);
+        async { Ok(()) }
+    });
+    projection.setup(move |_| {
+        cleared.store(0, SeqCst);
+        async { Ok(()) }
+    })
+}
+
+async fn is_incomplete(projection: &ProjectionHandle) -> bool {
+    caught_up(projection).await;
+    projection.status().await.unwrap().is_incomplete
+}
+
+async fn is_refused(projection: &ProjectionHandle) -> bool {
+    match projection.rebuild().await {
+        Ok(()) => false,
+        Err(ProjectionError::HistoryDeleted { .. }) => true,
+        Err(error) => panic!("{error}"),
+    }
+}
+
+async fn check_keep_events(node: &Node) {
+    let sum = Arc::new(AtomicU64::new(0));
+    let add = async |count| {
+        for _ in 0..count {
+            node.grain::<Meter>(1).add(10).await.unwrap();
+        }
+    };
+    let projection = summing("p", &sum).start(node.cluster()).await.unwrap();
+    add(9).await;
+    caught_up(&projection).await;
+    projection.rebuild().await.unwrap();
+    assert!(!is_incomplete(&projection).await);
+    assert_eq!(sum.load(SeqCst), 90);
+
+    // The snapshot deletes nine events, which the projection has read.
+    add(1).await;
+    let refusal = ProjectionError::HistoryDeleted {
+        name: "p".into(),
+        kind: "Meter".into(),
+    };
+    assert_eq!(projection.rebuild().await, Err(refusal));
+    assert!(!is_incomplete(&projection).await);
+    assert_eq!(sum.load(SeqCst), 100);
+
+    projection.force_rebuild().await.unwrap();
+    assert!(is_incomplete(&projection).await);
+    assert_eq!(sum.load(SeqCst), 10);
+    assert_eq!(metric(node, "incomplete"), 1);
+
+    let new = summing("new", &sum).start(node.cluster()).await.unwrap();
+    assert!(is_incomplete(&new).await);
+    assert!(last_error(&new.status().await.unwrap()).contains("incomplete"));
+    let late = summing("late", &sum).start_at_end();
+    let late = late.start(node.cluster()).await.unwrap();
+    assert!(!is_incomplete(&late).await);
+    assert!(is_refused(&late).await);
+}
+
+async fn check_state_changes(node: &Node, other: &Node) {
+    for (key, text) in [(1, Some("a")), (1, Some("b")), (2, Some("c")), (2, None)] {
+        node.grain::<Label>(key)
+            .set(text.map(str::to_owned))
+            .await
+            .unwrap();
+    }
+    let labels = Projection::new("labels", Feed::states::<Label>(), |_, _| async { Ok(()) });
+    let labels = labels.start(node.cluster()).await.unwrap();
+    for _ in 0..2 {
+        assert!(!is_refused(&other.projection("labels")).await);
+    }
+    assert!(!is_incomplete(&labels).await);
+}
+
+async fn check_erasure_and_deletion(node: &Node) {
+    let start = async |name| {
+        let projection = Projection::new(name, accounts(), |_, _| async { Ok(()) });
+        projection.start(node.cluster()).await.unwrap()
+    };
+    join_all(["a", "b"].map(|key| deposit(node, key, [1, 2]))).await;
+    node.erase::<Account>("a".into()).await.unwrap();
+    deposit(node, "a", [3]).await;
+    let projection = start("accounts").await;
+    assert!(!is_refused(&projection).await);
+    assert!(!is_incomplete(&projection).await);
+
+    // These events only expire, because the paused projection has not read them.
+    projection.pause().await.unwrap();
+    deposit(node, "c", [4]).await;
+    node.grain::<Account>("c".into()).close().await.unwrap();
+    assert!(is_refused(&projection).await);
+    assert!(!is_incomplete(&start("in-time").await).await);
+
+    node.grain::<Account>("b".into()).close().await.unwrap();
+    assert!(is_incomplete(&start("too-late").await).await);
+}
+
+async fn check_all(store: impl Into<StoreSource> + Clone) {
+    let keys = MemoryKeyStore::new();
+    let start = async || {
+        let master = MasterKey::from_hex(&"7b".repeat(32)).unwrap();
+        let builder = builder(store.clone()).encryption(Encryption::new(master, keys.clone()));
+        builder.grain::<Meter>().start().await.unwrap()
+    };
+    let node = start().await;
+    let other = start().await;
+    check_keep_events(&node).await;
+    check_state_changes(&node, &other).await;
+    check_erasure_and_deletion(&node).await;
+    node.shutdown().await;
+    other.shutdown().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn deleted_events_are_detected_in_memory() {
+    check_all(MemoryStore::new()).await;
+}
+
+#[tokio::test]
+async fn deleted_events_are_detected_on_sqlite() {
+    let (_folder, url) = sqlite();
+    check_all(url).await;
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn deleted_events_are_detected_on_postgres() {
+    check_all(postgres("history").await).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn deleted_events_are_detected_after_the_first_page_of_entities() {
+    let store = MemoryStore::new();
+    for key in 0..PROJECTION_BATCH {
+        append_raw(&store, &format!("{key:04}"), b"").await;
+    }
+    let (node, projection) = start(store, Seen::default().projection()).await;
+    deposit(&node, "last", [1]).await;
+    assert!(!is_refused(&projection).await);
+    node.grain::<Account>("last".into()).close().await.unwrap();
+    assert!(is_refused(&projection).await);
+}
+
+#[tokio::test(start_paused = true)]
+async fn deleted_events_are_detected_in_a_store_without_histories() {
+    let builder = builder(WithoutHistories(MemoryStore::new()));
+    check_keep_events(&builder.grain::<Meter>().start().await.unwrap()).await;
+}
+
+/// A store that implements only the required methods.
+struct WithoutHistories(MemoryStore);
+
+impl Store for WithoutHistories {
+    fn id(&self) -> u64 {
+        self.0.id()
+    }
+
+    fn activate(&self, entities: Vec<EntityId>) -> StoreFuture<'_, Vec<Activation>> {
+        self.0.activate(entities)
+    }
+
+    fn commit(&self, writes: Vec<Write>) -> StoreFuture<'_, Vec<WriteOutcome>> {
+        self.0.commit(writes)
+    }
+
+    fn events<'a>(
+        &'a self,
+        entity: &'a EntityId,
+        after: u64,
+        limit: usize,
+    ) -> StoreFuture<'a, Vec<store::Event>> {
+        self.0.events(entity, after, limit)
+    }
+
+    fn slice_events<'a>(
+        &'a self,
+        kind: &'a str,
+        ranges: &'a [SliceRange],
+        limit: usize,
+    ) -> StoreFuture<'a, Vec<store::Event>> {
+        self.0.slice_events(kind, ranges, limit)
+    }
+
+    fn projections(&self) -> &dyn ProjectionStore {
+        self
+    }
+
+    fn due<'a>(
+        &'a self,
+        entity: &'a EntityId,
+        now: u64,
+        limit: usize,
+    ) -> StoreFuture<'a, Vec<Record>> {
+        self.0.due(entity, now, limit)
+    }
+
+    fn claim<'a>(
+        &'a self,
+        kind: &'a str,
+        now: u64,
+        until: u64,
+        limit: usize,
+    ) -> StoreFuture<'a, Claimed> {
+        self.0.claim(kind, now, until, limit)
+    }
+}
+
+impl ProjectionStore for WithoutHistories {
+    fn heads<'a>(&'a self, kind: &'a str) -> StoreFuture<'a, Positions> {
+        self.0.heads(kind)
+    }
+
+    fn load<'a>(&'a self, name: Option<&'a str>) -> StoreFuture<'a, Vec<StoredProjection>> {
+        self.0.load(name)
+    }
+
+    fn save(&self, write: ProjectionWrite) -> StoreFuture<'_, SaveOutcome> {
+        self.0.save(write)
+    }
+
+    fn purge<'a>(&'a self, kind: &'a str, limit: usize) -> StoreFuture<'a, usize> {
+        self.0.purge(kind, limit)
+    }
+
+    fn query(&self, statement: Statement) -> StoreFuture<'_, Vec<Vec<Value>>> {
+        self.0.query(statement)
+    }
+}
