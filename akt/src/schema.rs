@@ -1,7 +1,8 @@
 //! Schema lock files, which detect unintended changes to wire types and names.
 //!
 //! A lock file records the names, IDs and fingerprints of the actors, protocols and messages that a
-//! test lists. Commit the file, so that changes that affect older nodes show up in code review.
+//! test lists, and the stored fields and events of those that are durable. Commit the file, so that
+//! changes that affect older nodes or stored data show up in code review.
 //!
 //! ```
 //! # use akt::prelude::*;
@@ -31,11 +32,17 @@ use std::fmt::Write;
 use std::path::{Path, PathBuf};
 use std::{env, fs, io};
 
-use crate::actor::{Actor, Contract, Crosses, Message, MethodInfo, WireProtocol, type_arguments};
+use crate::actor::{
+    Actor, Contract, Crosses, Message, MethodInfo, StoredSchema, WireProtocol, type_arguments,
+};
 use crate::wire::{Wire, fingerprint};
 
 /// The environment variable that switches from checking the file to writing it.
 const VARIABLE: &str = "AKT_LOCK";
+
+/// The kinds of the entries for stored data.
+const STATE: &str = "state";
+const EVENTS: &str = "events";
 
 /// A snapshot of wire schemas, which [`check`](Self::check) compares with a lock file.
 #[derive(Debug, Clone, Default)]
@@ -53,11 +60,30 @@ impl SchemaLock {
         Self::default()
     }
 
-    /// Adds the name, methods and method fingerprints of an actor or grain.
+    /// Adds the name, methods and method fingerprints of an actor or grain. If it is durable, also
+    /// adds its stored fields and its events.
     pub fn actor<A: Actor>(self) -> Self {
         let methods = <A::Protocol as WireProtocol>::methods();
         let name = <A::Protocol as WireProtocol>::name().text;
-        self.methods("actor", name.to_owned(), methods)
+        let lock = self.methods("actor", name.to_owned(), methods);
+        match A::DURABILITY {
+            Some(durability) => lock.stored(name, durability.describe),
+            None => lock,
+        }
+    }
+
+    fn stored(self, name: &str, describe: fn(&mut StoredSchema)) -> Self {
+        let mut schema = StoredSchema::default();
+        describe(&mut schema);
+        let mut text = format!("\n  version {}", schema.version);
+        for (field, types) in schema.fields {
+            let _ = write!(text, "\n  field {field} types {types:016x}");
+        }
+        let lock = self.add(STATE, name.to_owned(), text);
+        match schema.events {
+            Some(types) => lock.add(EVENTS, name.to_owned(), format!(" types {types:016x}")),
+            None => lock,
+        }
     }
 
     /// Adds the name, methods and method fingerprints of a remote protocol, as in
@@ -124,6 +150,8 @@ impl SchemaLock {
     /// Compares the snapshot with the file at `path`, or writes the file if the environment
     /// variable `AKT_LOCK` is `write`.
     ///
+    /// A file without any stored state, such as one written by akt 0.1.1, is compared without it.
+    ///
     /// # Errors
     ///
     /// Returns a [`LockError`] on a mismatch, a duplicate name or an I/O error.
@@ -155,7 +183,11 @@ impl SchemaLock {
 
 /// Returns the removed and added lines, each prefixed with the header of its entry.
 fn differences(agreed: &str, now: &str) -> String {
-    let (agreed, now) = (lines(agreed), lines(now));
+    let agreed = lines(agreed);
+    let mut now = lines(now);
+    if !agreed.iter().any(|line| is_stored(line)) {
+        now.retain(|line| !is_stored(line));
+    }
     let mut differences = String::new();
     for line in agreed.iter().filter(|line| !now.contains(line)) {
         let _ = writeln!(differences, "- {line}");
@@ -164,6 +196,10 @@ fn differences(agreed: &str, now: &str) -> String {
         let _ = writeln!(differences, "+ {line}");
     }
     differences
+}
+
+fn is_stored(line: &str) -> bool {
+    matches!(line.split(' ').next(), Some(STATE | EVENTS))
 }
 
 fn lines(text: &str) -> Vec<String> {

@@ -1,6 +1,28 @@
 //! Stored data follows the schema evolution rules of messages.
 
+use akt::grain::GrainSpec;
+use akt::persistence::StoreSource;
+use akt::telemetry::Metrics;
+
 use crate::fixtures::*;
+
+/// Starts a node that runs the release `G` of a kind, and returns its grain `a`.
+pub async fn deploy<G: GrainSpec<Key = String>>(
+    store: &(impl Into<StoreSource> + Clone),
+) -> (Node, G::Ref) {
+    let builder = builder(store.clone()).metrics().grain::<G>();
+    let node = builder.start().await.unwrap();
+    let grain = node.grain::<G>("a".into());
+    (node, grain)
+}
+
+/// Returns a node's value of `akt_state_mismatches_total`.
+pub fn mismatches(node: &Node, outcome: &str) -> u64 {
+    let text = Metrics::of(node.system()).prometheus();
+    let series = format!("akt_state_mismatches_total{{outcome=\"{outcome}\"}} ");
+    let value = text.lines().find_map(|line| line.strip_prefix(&series));
+    value.expect("the series exists").parse().unwrap()
+}
 
 #[message(part)]
 struct ListV1 {
@@ -57,7 +79,7 @@ async fn state_and_stored_calls_are_upgraded() {
     // The old code must not overwrite what it cannot read.
     assert_eq!(
         kind(list(&node_at(store, 0).await, "a").push(1).await),
-        Corrupt
+        NewerRelease
     );
 }
 

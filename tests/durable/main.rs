@@ -11,5 +11,9 @@ mod postgres;
 #[cfg(unix)]
 mod processes;
 mod records;
+mod schema_lock;
+mod snapshots;
 mod state;
 mod stores;
+mod unknown_fields;
+mod unreadable;

@@ -65,6 +65,9 @@ mod persistence {}
 #[doc = include_str!("../../docs/projections.md")]
 mod projections {}
 
+#[doc = include_str!("../../docs/upgrading-stored-data.md")]
+mod upgrading_stored_data {}
+
 #[doc = include_str!("../../docs/sagas.md")]
 mod sagas {}
 

@@ -27,11 +27,16 @@ pub(crate) fn impls(model: &Actor) -> Option<TokenStream> {
     let (stored, marker) = (head(quote!(StoredState)), head(quote!(Durable)));
     let fields = named::stored_fields(&durable.state);
     let options = options(durable);
+    let state_schema = named::stored_schema(&durable.state);
+    let event_schema = durable
+        .events
+        .as_ref()
+        .map(|_| quote!(#akt::describe_events::<Self>(__schema);));
     let (replay, sourced): (Option<_>, Option<_>) = durable.events.as_ref().map(|events| {
         let function = at(events.span(), quote!(#akt::replay_event::<Self>));
         let sourced = head(quote!(EventSourced));
         let replay = quote! {
-            fn replay(&mut self, __event: &[::core::primitive::u8]) -> ::core::result::Result<(), #akt::DecodeError> {
+            fn replay(&mut self, __event: &[::core::primitive::u8]) -> ::core::result::Result<(), #akt::NamedError> {
                 #function(self, __event)
             }
         };
@@ -47,6 +52,11 @@ pub(crate) fn impls(model: &Actor) -> Option<TokenStream> {
                     #options
                     __options
                 };
+
+                fn describe_stored(__schema: &mut #akt::StoredSchema) {
+                    #state_schema
+                    #event_schema
+                }
             }
 
             #sourced

@@ -24,6 +24,8 @@ pub(crate) struct Message {
     pub(crate) version: Option<u32>,
     /// The key and type of `from(TransferV1)`.
     pub(crate) from: Option<(Ident, Type)>,
+    /// `drop_fields("nickname")`: former fields that a stored state does not keep.
+    pub(crate) dropped: Vec<LitStr>,
     /// `part`: the type is not a standalone message.
     pub(crate) part: bool,
     /// `codec = json`
@@ -106,6 +108,11 @@ pub(crate) enum Writer {
 }
 
 impl Field {
+    /// Returns `true` if `name` is the field's current name or a former one.
+    pub(crate) fn has_name(&self, name: &str) -> bool {
+        self.name == name || self.earlier.iter().any(|earlier| earlier.value() == name)
+    }
+
     /// Returns `true` for a tuple field.
     pub(crate) fn is_nameless(&self) -> bool {
         self.name.starts_with(|first: char| first.is_ascii_digit())

@@ -16,6 +16,7 @@ const DURABLE: Spec = Spec {
     known: &[
         "events",
         "snapshot_every",
+        "snapshot_version",
         "keep_events",
         "changes",
         "idempotency_window",
@@ -23,6 +24,7 @@ const DURABLE: Spec = Spec {
         "check_arguments",
         "version",
         "from",
+        "drop_fields",
     ],
     foreign: &[],
 };
@@ -31,8 +33,9 @@ const DURABLE: Spec = Spec {
 pub(crate) const IDEMPOTENCY_TTL: &str = "idempotency_ttl = \"1h\"";
 
 /// The numeric options, with their minimum and whether they need `events`.
-const NUMBERS: [(&str, u64, bool); 3] = [
+const NUMBERS: [(&str, u64, bool); 4] = [
     ("snapshot_every", 1, true),
+    ("snapshot_version", 1, true),
     ("keep_events", 0, true),
     ("idempotency_window", 1, false),
 ];

@@ -24,7 +24,15 @@ use crate::syntax::{mentions, peeled};
 
 const MESSAGE: Spec = Spec {
     attribute: "`#[message]`",
-    known: &["name", "version", "from", "part", "codec", "crate"],
+    known: &[
+        "name",
+        "version",
+        "from",
+        "drop_fields",
+        "part",
+        "codec",
+        "crate",
+    ],
     foreign: &[],
 };
 /// The built-in codecs and their runtime types.
@@ -49,6 +57,12 @@ pub(super) fn with_options(
     let name = options.string("name", "name = \"bank.Transfer\"", diagnostics);
     let version = options.number("version", 1..=u32::MAX.into(), "version = 2", diagnostics);
     let from = from(&mut options, diagnostics);
+    let dropped = options.list(
+        "drop_fields",
+        "expects field names",
+        "drop_fields(\"nickname\")",
+        diagnostics,
+    );
     let part = options.flag("part", diagnostics);
     let codec = codec(&mut options, &akt, diagnostics);
     let head = Head::read(item, "`#[message]`", diagnostics)?;
@@ -78,6 +92,7 @@ pub(super) fn with_options(
         name,
         version: version.and_then(|version| u32::try_from(version).ok()),
         from,
+        dropped: dropped.map(|(_, names)| names).unwrap_or_default(),
         part,
         codec,
         ident: head.ident,

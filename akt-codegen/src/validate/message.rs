@@ -21,6 +21,7 @@ pub(crate) fn message(model: &Message, diagnostics: &mut Diagnostics) -> bool {
     codec_has_no_evolution(model, diagnostics);
     attributes_are_read(model, diagnostics);
     names_are_known(model, diagnostics);
+    dropped_fields_are_gone(model, diagnostics);
     integers_have_one_width(model, diagnostics);
     positions_are_fixed(model, diagnostics);
     let before = diagnostics.count();
@@ -43,6 +44,7 @@ pub(crate) fn stored_state(model: &mut Message, diagnostics: &mut Diagnostics) {
     comes_from_an_earlier_version(model, diagnostics);
     attributes_are_read(model, diagnostics);
     names_are_known(model, diagnostics);
+    dropped_fields_are_gone(model, diagnostics);
     positions_are_fixed(model, diagnostics);
     let Shape::Struct(fields) = &mut model.shape else {
         return;
@@ -96,6 +98,7 @@ fn codec_has_no_evolution(model: &Message, diagnostics: &mut Diagnostics) {
     let Some(codec) = &model.codec else { return };
     let declared = model.version.is_some()
         || model.from.is_some()
+        || !model.dropped.is_empty()
         || model
             .fields()
             .iter()
@@ -165,6 +168,24 @@ fn names_are_known(model: &Message, diagnostics: &mut Diagnostics) {
             names_are_unique(&names.collect::<Vec<_>>(), diagnostics);
         }
         Shape::Unknown => {}
+    }
+}
+
+fn dropped_fields_are_gone(model: &Message, diagnostics: &mut Diagnostics) {
+    // Another variant may still have a field of that name.
+    let Shape::Struct(fields) = &model.shape else {
+        return;
+    };
+    for dropped in &model.dropped {
+        let name = dropped.value();
+        if fields.iter().any(|field| field.has_name(&name)) {
+            diagnostics.report(
+                &Code::NAME_AGAIN,
+                dropped,
+                format!("dropped field `{name}` is still in use"),
+                "remove the field or its `#[rename_from]`, or remove the name from `drop_fields`",
+            );
+        }
     }
 }
 

@@ -20,7 +20,7 @@ pub use crate::actor::{
     NoStates, NotBoxed, NotClone, NotGated, NotMoved, NotShared, NotShown, Otherwise, Outbound,
     Overflow, Passivation, Protocol, Reach, Reentrancy, Reentrant, RejectedCall, RemoteNo,
     RemoteYes, Remoting, Reply, Requirement, ResultParts, Sends, ShareProbe, ShowProbe, Side,
-    Signal, Slot, SplitProbe, StartError, Step, StoredState, Terminated, Ticket,
+    Signal, Slot, SplitProbe, StartError, Step, StoredSchema, StoredState, Terminated, Ticket,
     TravelsBetweenNodes, TypedRef, Unsent, WireMethod, WireName, WireProtocol, WithStates,
     assert_future_fits, assert_orders_by_urgency, capacity, declared_argument, declared_reply,
     declared_view, decode_implemented, dispatch_carried, dispatch_inbound, duplicate_carried,
@@ -32,7 +32,7 @@ pub use crate::base::limits;
 pub use crate::grain::{Grain, GrainReference, GrainSpec};
 #[cfg(feature = "persistence")]
 pub use crate::persistence::{
-    Apply, Durable, DurableOptions, EventSourced, durability, replay_event,
+    Apply, Durable, DurableOptions, EventSourced, describe_events, durability, replay_event,
 };
 #[cfg(feature = "remote")]
 pub use crate::remote::{NarrowReference, Reference};

@@ -52,6 +52,7 @@ pub(crate) enum Measure {
     LeaseLoss,
     Relocation,
     Saga,
+    StateMismatch,
     StoreError,
     StoreLoad,
     StoreWrite,

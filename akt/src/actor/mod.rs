@@ -101,7 +101,7 @@ pub use self::{
     context::untyped::NamesActor,
     durable::output::{DeferProbe, NotGated},
     durable::ticket::Ticket,
-    durable::{Durability, StoredState},
+    durable::{Durability, StoredSchema, StoredState},
     macro_support::clone_probe::{CloneProbe, NotClone, SplitProbe, duplicate_carried},
     macro_support::debug_probe::{Hides, NotShown, ShowProbe, is_hidden, show, shown},
     macro_support::envelope::{dispatch_carried, unwrap_carried},

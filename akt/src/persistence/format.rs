@@ -3,6 +3,8 @@
 //! Each stored value is a version byte followed by the named encoding, which evolves as messages
 //! do.
 
+use std::collections::BTreeSet;
+
 use bytes::Bytes;
 
 use super::store::EntityId;
@@ -13,8 +15,8 @@ use crate::actor::remoting::loopback::Way;
 use crate::actor::{InboundCall, ReplySink, SendFault, StoredState, WireProtocol};
 use crate::base::limits::{DURABLE_NAME_BYTES, DURABLE_RECORD_BYTES, DURABLE_STATE_BYTES};
 use crate::wire::{
-    AlignedBuffer, Arguments, EncodeError, Encoding, MethodId, NamedReader, NamedWriter, Purpose,
-    Wire,
+    AlignedBuffer, Arguments, EncodeError, Encoding, MethodId, NamedError, NamedReader,
+    NamedWriter, Purpose, Wire,
 };
 
 const VERSION: u8 = 1;
@@ -97,18 +99,54 @@ pub(crate) fn is_unreadable(stored: &[u8]) -> bool {
     stored.first() == Some(&UNREADABLE)
 }
 
+fn write_state(
+    state: &dyn StoredState,
+    purpose: Purpose,
+    omitted: Option<&BTreeSet<String>>,
+) -> Result<Bytes, StoreError> {
+    write("state", DURABLE_STATE_BYTES, purpose, &mut |out| {
+        let mut writer = NamedWriter::new(out, None);
+        if let Some(names) = omitted {
+            writer.omit(names);
+        }
+        state.save(&mut writer);
+        writer.finish()?;
+        out.finish(0)
+    })
+}
+
+/// Encodes a state that stays in memory. To store one, use [`encode_changed_state`].
 pub(crate) fn encode_state(state: &dyn StoredState) -> Result<Bytes, StoreError> {
-    write(
-        "state",
-        DURABLE_STATE_BYTES,
-        Purpose::Transfer,
-        &mut |out| {
-            let mut writer = NamedWriter::new(out, None);
-            state.save(&mut writer);
-            writer.finish()?;
-            out.finish(0)
-        },
-    )
+    write_state(state, Purpose::Transfer, None)
+}
+
+/// Encodes a state for the store, unless it equals `before`. Fails if it would not read back.
+pub(super) fn encode_changed_state(
+    state: &dyn StoredState,
+    before: Option<&Bytes>,
+) -> Result<Option<Bytes>, StoreError> {
+    match write_state(state, Purpose::Storage, None) {
+        Ok(encoded) => Ok((Some(&encoded) != before).then_some(encoded)),
+        // An initial state need not read back, as long as it is not stored.
+        Err(_) if before.is_some() && encode_state(state).ok().as_ref() == before => Ok(None),
+        Err(error) => Err(error),
+    }
+}
+
+/// Returns bytes that are equal for two states that differ only in the `ignored` fields.
+pub(super) fn comparable_state(
+    state: &dyn StoredState,
+    ignored: &BTreeSet<String>,
+) -> Option<Bytes> {
+    write_state(state, Purpose::Comparison, Some(ignored)).ok()
+}
+
+/// Replaces the payload of a value that this node has encoded.
+pub(super) fn rewrite(encoded: &[u8], write: impl FnOnce(&[u8], &mut Vec<u8>)) -> Bytes {
+    let mut out = Vec::with_capacity(encoded.len());
+    out.push(VERSION);
+    write(encoded.get(1..).unwrap_or_default(), &mut out);
+    out.into()
 }
 
 /// Returns the event that records an encoded state, or its deletion.
@@ -138,19 +176,56 @@ fn payload(stored: &[u8]) -> Result<&[u8], String> {
     }
 }
 
+/// Why a stored value cannot be decoded.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum DecodeFailure {
+    #[error("{0}")]
+    Corrupt(String),
+    #[error("it was written by a newer release, or this one has removed a variant: {0}")]
+    NewerRelease(NamedError),
+}
+
+impl DecodeFailure {
+    /// Converts the failure to an error that names the value.
+    pub(crate) fn of(self, what: impl std::fmt::Display) -> StoreError {
+        let kind = match self {
+            Self::Corrupt(_) => StoreErrorKind::Corrupt,
+            Self::NewerRelease(_) => StoreErrorKind::NewerRelease,
+        };
+        StoreError::new(kind, format!("{what}: {self}"))
+    }
+}
+
+impl From<NamedError> for DecodeFailure {
+    fn from(error: NamedError) -> Self {
+        if error.is_newer() {
+            Self::NewerRelease(error)
+        } else {
+            Self::Corrupt(error.to_string())
+        }
+    }
+}
+
+/// Passes the payload of a stored value to `read`.
+pub(crate) fn read<T>(
+    stored: &[u8],
+    read: impl FnOnce(&[u8]) -> Result<T, NamedError>,
+) -> Result<T, DecodeFailure> {
+    Ok(read(payload(stored).map_err(DecodeFailure::Corrupt)?)?)
+}
+
 pub(crate) fn decode<T: Wire>(stored: &[u8]) -> Result<T, String> {
-    T::decode_named(payload(stored)?, None).map_err(|error| error.to_string())
+    read(stored, T::decode_stored)
+        .map_err(|failure| format!("failed to decode {}: {failure}", std::any::type_name::<T>()))
 }
 
 pub(crate) fn load_state(state: &mut dyn StoredState, stored: &[u8]) -> Result<(), String> {
-    NamedReader::read_stored(payload(stored)?, |input| state.load(input))
-        .map_err(|error| error.to_string())
+    let load = |bytes: &[u8]| NamedReader::read_stored(bytes, &mut |input| state.load(input));
+    read(stored, load).map_err(|failure| failure.to_string())
 }
 
-pub(crate) fn apply_event(state: &mut dyn StoredState, stored: &[u8]) -> Result<(), String> {
-    state
-        .replay(payload(stored)?)
-        .map_err(|error| error.to_string())
+pub(crate) fn apply_event(state: &mut dyn StoredState, stored: &[u8]) -> Result<(), DecodeFailure> {
+    read(stored, |event| state.replay(event))
 }
 
 /// A reminder or a durable send.

@@ -40,6 +40,6 @@ pub use store::postgres::PostgresStore;
 pub use store::sqlite::SqliteStore;
 pub use traits::{Apply, Durable, EventSourced};
 #[doc(hidden)]
-pub use traits::{DurableOptions, durability, replay_event};
+pub use traits::{DurableOptions, describe_events, durability, replay_event};
 
 pub use crate::actor::{StoreError, StoreErrorKind};

@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use super::entity::Entity;
 use super::format;
-use crate::actor::{Actor, ActorSpec, Ctx, Durability, StoredState};
+use crate::actor::{Actor, ActorSpec, Ctx, Durability, StoredSchema, StoredState};
 use crate::base::limits;
-use crate::wire::{DecodeError, Wire};
+use crate::wire::{NamedError, Wire, fingerprint};
 
 /// An actor or grain that is declared `durable`.
 #[diagnostic::on_unimplemented(
@@ -20,6 +20,10 @@ use crate::wire::{DecodeError, Wire};
 pub trait Durable: ActorSpec + StoredState {
     #[doc(hidden)]
     const OPTIONS: DurableOptions;
+
+    /// Describes the stored fields and the events.
+    #[doc(hidden)]
+    fn describe_stored(_schema: &mut StoredSchema) {}
 }
 
 /// An actor or grain that is declared `durable(events = …)`.
@@ -53,6 +57,7 @@ pub struct DurableOptions {
     pub has_events: bool,
     pub records_changes: bool,
     pub snapshot_every: u64,
+    pub snapshot_version: u64,
     pub keep_events: u64,
     pub idempotency_window: u64,
     /// Whether `idempotency_window` was given.
@@ -67,6 +72,7 @@ impl DurableOptions {
         has_events: false,
         records_changes: false,
         snapshot_every: limits::SNAPSHOT_EVERY,
+        snapshot_version: 1,
         keep_events: u64::MAX,
         idempotency_window: limits::IDEMPOTENCY_WINDOW,
         has_idempotency_window: false,
@@ -80,6 +86,7 @@ impl DurableOptions {
 pub const fn durability<A: Durable>() -> Option<Durability<A>> {
     Some(Durability {
         state: |actor| actor,
+        describe: A::describe_stored,
         open: |actor, methods, previous| {
             Ok(Arc::new(Entity::new(actor, A::OPTIONS, methods, previous)?))
         },
@@ -93,8 +100,13 @@ pub const fn durability<A: Durable>() -> Option<Durability<A>> {
 pub fn replay_event<A: EventSourced + Apply<<A as EventSourced>::Event>>(
     actor: &mut A,
     event: &[u8],
-) -> Result<(), DecodeError> {
-    A::Event::decode_named(event, None).map(|event| actor.apply_event(event))
+) -> Result<(), NamedError> {
+    A::Event::decode_stored(event).map(|event| actor.apply_event(event))
+}
+
+/// Adds the event type to a description.
+pub fn describe_events<A: EventSourced>(schema: &mut StoredSchema) {
+    schema.events = Some(fingerprint::<A::Event>());
 }
 
 impl<A: Actor> Ctx<A> {

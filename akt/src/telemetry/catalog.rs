@@ -225,6 +225,9 @@ const PERSISTENCE: &[Definition] = metrics! {
     Histogram akt_store_write_duration_seconds(kind)
         "Time to commit one durable actor's changes, including queueing."
         => |s| s.durations(Measure::StoreWrite);
+    Counter akt_state_mismatches_total(outcome)
+        "Stored states of another release: unknown fields dropped, and snapshots replayed or loaded with defaults."
+        => |s| s.counts(Measure::StateMismatch, ["dropped", "replayed", "defaulted"]);
     Counter akt_store_errors_total(operation)
         "Failed loads and writes. A conflict is a write by a superseded activation."
         => |s| s.counts(Measure::StoreError, ["load", "write", "conflict"]);

@@ -115,6 +115,17 @@ pub trait Wire: Sized + Send + 'static {
         bytes: &[u8],
         arguments: Option<&'static Arguments>,
     ) -> Result<Self, DecodeError>;
+
+    /// Like [`decode_named`](Self::decode_named), but the error tells whether the value is newer
+    /// than the type.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the input cannot be read as a `Self`.
+    #[doc(hidden)]
+    fn decode_stored(bytes: &[u8]) -> Result<Self, NamedError> {
+        Self::decode_named(bytes, None).map_err(NamedError::new)
+    }
 }
 
 /// Rejects input that exceeds the maximum message size.
@@ -184,6 +195,10 @@ impl<T: Schema> Wire for T {
     ) -> Result<Self, DecodeError> {
         check_size(bytes)?;
         NamedReader::read(bytes, arguments).map_err(|error| version::<T>(&error))
+    }
+
+    fn decode_stored(bytes: &[u8]) -> Result<Self, NamedError> {
+        NamedReader::read(bytes, None)
     }
 }
 

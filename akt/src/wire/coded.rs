@@ -245,5 +245,14 @@ fn unreadable(type_name: &str, codec: &str, error: &CodecError) -> CodecError {
 ///
 /// Returns the codec's error.
 pub fn take_coded<T: Coded>(input: &mut NamedReader<'_>) -> Result<T, NamedError> {
-    T::Codec::decode(&input.bytes()?).map_err(NamedError::new)
+    take_by::<T::Codec, T>(input)
+}
+
+pub(super) fn take_by<C: MessageCodec<T>, T>(input: &mut NamedReader<'_>) -> Result<T, NamedError> {
+    input.coded(C::decode, |value| {
+        if C::IS_ADDRESS {
+            return None;
+        }
+        written::<C, T>(value).ok()
+    })
 }

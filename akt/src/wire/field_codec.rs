@@ -7,7 +7,7 @@ use rkyv::ser::{Allocator, Writer};
 use rkyv::with::{ArchiveWith, DeserializeWith, SerializeWith};
 use rkyv::{Archive, Place, Serialize};
 
-use crate::wire::coded::{deserialize_by, put_by, serialize_by};
+use crate::wire::coded::{deserialize_by, put_by, serialize_by, take_by};
 use crate::wire::{
     ArchivedCoded, Carries, CodecError, Coded, CodedResolver, MessageCodec, NamedError,
     NamedReader, NamedWriter, Schema, SchemaWriter, describe_coded, put_coded, resolve_coded,
@@ -114,6 +114,6 @@ impl<C: MessageCodec<T>, T> Carries<T> for CodedField<C, T> {
     }
 
     fn take_as(input: &mut NamedReader<'_>) -> Result<T, NamedError> {
-        C::decode(&input.bytes()?).map_err(NamedError::new)
+        take_by::<C, T>(input)
     }
 }

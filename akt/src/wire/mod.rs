@@ -37,6 +37,8 @@ pub use id::{Method, MethodId, stable_id};
 pub use key::KeyFields;
 pub use key::{GrainKey, KeyBytes, KeyReader, KeyWriter};
 pub use named::{NamedError, NamedParts, NamedReader, NamedWriter, Part, PartWriter, part_of};
+#[cfg(feature = "persistence")]
+pub(crate) use named::{UnknownFields, read_metadata, read_noting_missing, write_with_metadata};
 #[cfg(any(feature = "crdt", feature = "pubsub"))]
 pub(crate) use schema::WireType;
 pub use schema::{FieldWriter, Schema, SchemaWriter, Travels, VariantWriter};

@@ -18,6 +18,7 @@ pub(crate) fn functions(model: &Message) -> TokenStream {
         Shape::Struct(fields) => {
             let (bound, put) = (bound(fields), put(model, fields));
             let taken = taken(model, fields);
+            let discard = discard(model, fields);
             (
                 quote! {
                     let Self { #bound } = self;
@@ -25,6 +26,7 @@ pub(crate) fn functions(model: &Message) -> TokenStream {
                 },
                 quote! {
                     let mut __parts = __input.structure(#version)?;
+                    #discard
                     ::core::result::Result::Ok(Self { #taken })
                 },
             )
@@ -43,9 +45,10 @@ pub(crate) fn functions(model: &Message) -> TokenStream {
                 let (conditions, ident, name) =
                     (&variant.conditions, &variant.ident, variant.names());
                 let taken = taken(model, &variant.fields);
-                quote! {
-                    #conditions
-                    #name => ::core::result::Result::Ok(Self::#ident { #taken }),
+                let value = quote!(::core::result::Result::Ok(Self::#ident { #taken }));
+                match discard(model, &variant.fields) {
+                    Some(discard) => quote!(#conditions #name => { #discard #value }),
+                    None => quote!(#conditions #name => #value,),
                 }
             });
             let known = variants.iter().map(|variant| {
@@ -77,6 +80,18 @@ pub(crate) fn functions(model: &Message) -> TokenStream {
             #take
         }
     }
+}
+
+/// Generates the statement for `drop_fields`. It does not apply to a variant that has such a field.
+fn discard<'a>(
+    model: &Message,
+    fields: impl IntoIterator<Item = &'a Field>,
+) -> Option<TokenStream> {
+    let mut dropped: Vec<_> = model.dropped.iter().collect();
+    for field in fields {
+        dropped.retain(|name| !field.has_name(&name.value()));
+    }
+    (!dropped.is_empty()).then(|| quote!(__parts.discard(&[#(#dropped),*]);))
 }
 
 /// Asserts that `from` names the preceding version. Values of a skipped version would be misread or
@@ -247,6 +262,7 @@ pub(crate) fn stored_fields(model: &Message) -> TokenStream {
         let value = take(model, field);
         quote!(self.#member = #value)
     });
+    let discard = discard(model, model.fields());
     let upcast = model.from.as_ref().map(|(_, before)| {
         let now = at(before.span(), quote!(::core::convert::From::from(__before)));
         let swap =
@@ -273,8 +289,21 @@ pub(crate) fn stored_fields(model: &Message) -> TokenStream {
         ) -> ::core::result::Result<(), #akt::NamedError> {
             #upcast
             let mut __parts = __input.structure(#version)?;
+            #discard
             #assign
             ::core::result::Result::Ok(())
         }
     }
+}
+
+/// Generates the statements that add a durable actor's state to a `StoredSchema`.
+pub(crate) fn stored_schema(model: &Message) -> TokenStream {
+    let version = Literal::u32_unsuffixed(model.version());
+    let fields = model.fields().into_iter().map(|field| {
+        let conditions = &field.conditions;
+        let name = &field.name;
+        let part = described(model, field);
+        quote!(#conditions __schema.field(#name, #part);)
+    });
+    quote!(__schema.version(#version); #(#fields)*)
 }

@@ -174,14 +174,20 @@ impl ::akt::__private::ActorSpec for Account {
     if __input.version() ? < 2 { let __before = < Old as ::akt::__private::Schema >
     ::take(__input) ?; let mut __now : Self = ::core::convert::From::from(__before); {
     ::core::mem::swap(& mut self.balance, & mut __now.balance); } return
-    ::core::result::Result::Ok(()); } let mut __parts = __input.structure(2) ?; { self
-    .balance = __parts.part("balance|sum", ::core::option::Option::None,
-    ::akt::__private::part_of:: < u64 > ()) ?; } ::core::result::Result::Ok(()) } fn
-    replay(& mut self, __event : & [::core::primitive::u8]) -> ::core::result::Result <
-    (), ::akt::__private::DecodeError > { ::akt::__private::replay_event:: < Self >
-    (self, __event) } } #[automatically_derived] impl ::akt::__private::Durable for
-    Account { const OPTIONS : ::akt::__private::DurableOptions = { let mut __options =
+    ::core::result::Result::Ok(()); } let mut __parts = __input.structure(2) ?; __parts
+    .discard(& ["note"]); { self.balance = __parts.part("balance|sum",
+    ::core::option::Option::None, ::akt::__private::part_of:: < u64 > ()) ?; }
+    ::core::result::Result::Ok(()) } fn replay(& mut self, __event : &
+    [::core::primitive::u8]) -> ::core::result::Result < (), ::akt::__private::NamedError
+    > { ::akt::__private::replay_event:: < Self > (self, __event) } }
+    #[automatically_derived] impl ::akt::__private::Durable for Account { const OPTIONS :
+    ::akt::__private::DurableOptions = { let mut __options =
     ::akt::__private::DurableOptions::DEFAULT; __options.has_events = true; __options
-    .keep_events = 10; __options }; } #[automatically_derived] impl
-    ::akt::__private::EventSourced for Account { type Event = Event; }
+    .check_arguments = true; __options.snapshot_version = 2; __options.keep_events = 10;
+    __options.idempotency_ttl =
+    ::core::option::Option::Some(::core::time::Duration::from_millis(300000)); __options
+    }; fn describe_stored(__schema : & mut ::akt::__private::StoredSchema) { __schema
+    .version(2); __schema.field("balance", ::akt::__private::part_of:: < u64 > ());
+    ::akt::__private::describe_events:: < Self > (__schema); } } #[automatically_derived]
+    impl ::akt::__private::EventSourced for Account { type Event = Event; }
 }

@@ -8,3 +8,5 @@ pub struct Options;
 pub struct Assigned;
 #[actor(durable(events = u8, changes))]
 pub struct Both;
+#[actor(durable(snapshot_version = 2, idempotency_ttl = "soon", drop_fields("sum")))]
+pub struct Dropped { #[rename_from = "sum"] balance: u64 }

@@ -27,6 +27,10 @@ pub enum StoreErrorKind {
     Rejected,
     /// The store or the actor is configured incorrectly.
     Config,
+    /// A stored record has a `version` or an enum variant that this release of the program does not
+    /// know. It is left unchanged. Nodes that run akt 0.1.1 report this as
+    /// [`Corrupt`](Self::Corrupt).
+    NewerRelease,
 }
 
 impl StoreError {
@@ -79,6 +83,7 @@ impl fmt::Display for StoreError {
             StoreErrorKind::Corrupt => "a stored record cannot be decoded",
             StoreErrorKind::Rejected => "the value cannot be stored",
             StoreErrorKind::Config => "invalid persistence configuration",
+            StoreErrorKind::NewerRelease => "this node must be upgraded to read a stored record",
         };
         write!(f, "{summary}: {}", self.detail)
     }

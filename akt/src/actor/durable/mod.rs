@@ -12,6 +12,7 @@ pub(crate) mod output;
 pub(crate) mod ticket;
 
 use std::any::Any;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
@@ -22,7 +23,7 @@ use self::output::Output;
 use crate::actor::error::AskFault;
 use crate::actor::refs::any::AnyRef;
 use crate::actor::remoting::transport::InboundCall;
-use crate::wire::{DecodeError, MethodId, NamedError, NamedReader, NamedWriter};
+use crate::wire::{MethodId, NamedError, NamedReader, NamedWriter, Part};
 
 /// The method of calls that the gate unwraps, such as those with an idempotency key.
 pub(crate) const ENVELOPE: MethodId = MethodId::of("akt.durable.envelope");
@@ -42,11 +43,11 @@ pub trait StoredState: Send {
     ///
     /// # Errors
     /// Fails if the event cannot be decoded, or if the actor is not event sourced.
-    fn replay(&mut self, _event: &[u8]) -> Result<(), DecodeError> {
-        Err(DecodeError::Version {
-            type_name: std::any::type_name::<Self>(),
-            reason: "it has stored events but does not declare `events`".into(),
-        })
+    fn replay(&mut self, _event: &[u8]) -> Result<(), NamedError> {
+        Err(NamedError::new(format_args!(
+            "`{}` has stored events but does not declare `events`",
+            std::any::type_name::<Self>()
+        )))
     }
 }
 
@@ -59,6 +60,29 @@ pub(crate) type Open =
 pub struct Durability<A> {
     pub(crate) state: fn(&mut A) -> &mut dyn StoredState,
     pub(crate) open: Open,
+    pub(crate) describe: fn(&mut StoredSchema),
+}
+
+/// The types that a durable actor stores, for its schema lock.
+#[derive(Debug, Default)]
+pub struct StoredSchema {
+    pub(crate) version: u32,
+    /// The fingerprint of each stored field, by name.
+    pub(crate) fields: BTreeMap<&'static str, u64>,
+    /// The fingerprint of the event type.
+    pub(crate) events: Option<u64>,
+}
+
+impl StoredSchema {
+    /// Sets the version of the state.
+    pub fn version(&mut self, version: u32) {
+        self.version = version;
+    }
+
+    /// Adds a stored field.
+    pub fn field<T>(&mut self, name: &'static str, part: Part<T>) {
+        self.fields.insert(name, part.fingerprint());
+    }
 }
 
 /// How a step may use the state.

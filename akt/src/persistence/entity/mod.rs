@@ -13,6 +13,7 @@ mod inbox;
 mod keys;
 mod recovery;
 mod respond;
+mod snapshot;
 
 use std::any::Any;
 use std::collections::VecDeque;
@@ -26,6 +27,7 @@ use tokio::sync::Notify;
 use self::changes::Changes;
 use self::inbox::Inbox;
 use self::keys::Window;
+use self::snapshot::Carried;
 use super::format::{self, Envelope, named_call, rejected};
 use super::journal::{Journal, unix_millis};
 use super::store::{EntityId, Record, Snapshot};
@@ -50,6 +52,7 @@ pub(crate) struct Entity {
     methods: MethodTable,
     /// The stored fields as the actor was created, for an entity that has no stored state.
     initial: OnceLock<Bytes>,
+    carried: Mutex<Carried>,
     /// No user code runs under this lock.
     state: Mutex<State>,
     driver_done: Notify,
@@ -140,6 +143,7 @@ impl Entity {
                 .as_ref()
                 .map(|entity| entity.initial.clone())
                 .unwrap_or_default(),
+            carried: Mutex::default(),
             state: Mutex::new(State {
                 previous,
                 ..State::default()
@@ -256,8 +260,11 @@ impl Entity {
             self.reset(fields)?;
             return Ok(Some(Snapshot { state: None, event }));
         }
-        let state = saves.then(|| format::encode_state(fields)).transpose()?;
-        Ok((saves && state != before).then_some(Snapshot { state, event }))
+        if !saves {
+            return Ok(None);
+        }
+        let state = format::encode_changed_state(fields, before.as_ref())?;
+        Ok(state.is_some().then_some(Snapshot { state, event }))
     }
 
     /// With `durable(changes)`, also appends each saved state as an event.
@@ -373,6 +380,7 @@ impl Gate for Entity {
     ) -> Result<(), StoreError> {
         let snapshot = self
             .fold(fields, access)
+            .and_then(|snapshot| self.complete_snapshot(snapshot))
             .and_then(|snapshot| self.record_change(snapshot))
             .map_err(|error| self.named(&error))?;
         let mut state = self.state.lock();

@@ -43,9 +43,9 @@ impl Entity {
         if self.is_exclusive() == Some(false) {
             return Err(unavailable("the node lost its lease while loading"));
         }
-        if let Some(state) = &stored.snapshot.state {
-            format::load_state(fields, state).map_err(|reason| corrupt("state", &reason))?;
-        }
+        let snapshot_event = self
+            .load_snapshot(&*connection.store, &stored.snapshot, fields)
+            .await?;
         self.replay(&*connection.store, &stored, fields).await?;
         let window =
             Window::load(stored.records).map_err(|reason| corrupt("idempotency key", &reason))?;
@@ -53,7 +53,8 @@ impl Entity {
         let mut state = self.state.lock();
         (state.epoch, state.sequence, state.window) = (stored.epoch, stored.sequence, window);
         state.write_epoch = stored.epoch;
-        (state.last_event, state.snapshot_event) = (stored.last_event, stored.snapshot.event);
+        state.last_event = stored.last_event;
+        state.snapshot_event = snapshot_event;
         Ok(())
     }
 
@@ -83,7 +84,7 @@ impl Entity {
                 return Err(StoreError::new(StoreErrorKind::Superseded, erased));
             }
             format::apply_event(fields, &event.data)
-                .map_err(|reason| corrupt(format!("event {number}"), &reason))?;
+                .map_err(|failure| failure.of(format_args!("event {number}")))?;
         }
         Ok(())
     }

@@ -29,6 +29,9 @@ const REJECTED: u32 = 20;
 const DEADLOCK: u32 = 21;
 /// The header's `method` is an index into [`STORE_KINDS`].
 const STORE: u32 = 22;
+/// The header's `fingerprint` for [`StoreErrorKind::NewerRelease`]. It is sent with the index of
+/// `Corrupt`, because older nodes would report a new index as an unknown outcome.
+const STORE_NEWER_RELEASE: u32 = 1;
 const REPLY_NOT_SENT: u32 = 23;
 const UNAUTHORIZED: u32 = 24;
 const NO_QUORUM: u32 = 25;
@@ -81,6 +84,11 @@ pub(crate) fn fault_frame(header: Header, fault: &AskFault) -> Vec<u8> {
             with_text(&mut text, method, INCOMPATIBLE)
         }
         AskFault::ReplyNotSent(why) => with_text(&mut text, why, REPLY_NOT_SENT),
+        AskFault::Store(error) if error.kind() == StoreErrorKind::NewerRelease => {
+            header.method = store_index(StoreErrorKind::Corrupt);
+            header.fingerprint = STORE_NEWER_RELEASE;
+            with_text(&mut text, error.detail(), STORE)
+        }
         AskFault::Store(error) => {
             header.method = store_index(error.kind());
             with_text(&mut text, error.detail(), STORE)
@@ -171,6 +179,9 @@ pub(crate) fn fault_of(frame: &Frame) -> AskFault {
         REJECTED => AskFault::Rejected(text()),
         DEADLOCK => AskFault::Deadlock(text()),
         REPLY_NOT_SENT => AskFault::ReplyNotSent(text()),
+        STORE if fingerprint == STORE_NEWER_RELEASE => {
+            AskFault::Store(StoreError::new(StoreErrorKind::NewerRelease, text()))
+        }
         STORE => {
             let kind = STORE_KINDS.get(method as usize).unwrap_or(&STORE_KINDS[0]);
             AskFault::Store(StoreError::new(*kind, text()))
@@ -192,6 +203,22 @@ pub(crate) fn fault_of(frame: &Frame) -> AskFault {
 mod tests {
     use super::*;
     use crate::remote::proto::frame::HEADER_BYTES;
+
+    #[test]
+    fn newer_release_is_corrupt_for_older_nodes() {
+        let fault = |kind| AskFault::Store(StoreError::new(kind, "event 1"));
+        let newer = fault(StoreErrorKind::NewerRelease);
+        let bytes = fault_frame(Header::new(Kind::Fault), &newer);
+        let header = Header::decode(bytes.first_chunk::<HEADER_BYTES>().unwrap()).unwrap();
+        let mut frame = Frame {
+            header,
+            bytes: bytes.into(),
+        };
+        assert_eq!(fault_of(&frame), newer);
+        // Older nodes do not read this field.
+        frame.header.fingerprint = 0;
+        assert_eq!(fault_of(&frame), fault(StoreErrorKind::Corrupt));
+    }
 
     #[test]
     fn faults_come_back_and_change_sides() {

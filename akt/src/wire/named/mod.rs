@@ -25,12 +25,17 @@
 //!
 //! Every release must read the output of earlier ones. `tests/dsl/releases` has samples from each.
 
+mod audit;
 mod default;
 mod names;
 mod part;
 mod reader;
 #[cfg(test)]
 mod tests;
+#[cfg(feature = "persistence")]
+mod unknown;
+#[cfg(feature = "persistence")]
+mod value;
 mod writer;
 
 use core::any::Any;
@@ -40,6 +45,10 @@ pub use default::{BorrowedDefault, FromText, text};
 pub use part::{Part, part_by, part_of};
 pub(crate) use reader::room;
 pub use reader::{NamedError, NamedParts, NamedReader};
+#[cfg(feature = "persistence")]
+pub(crate) use unknown::{UnknownFields, read_noting_missing};
+#[cfg(feature = "persistence")]
+pub(crate) use value::{read_metadata, write_with_metadata};
 pub use writer::{NamedWriter, PartWriter};
 
 use crate::base::limits::WIRE_DEPTH;
@@ -47,6 +56,16 @@ use crate::base::limits::WIRE_DEPTH;
 /// The nesting limit. A recursive type uses up to three levels for each one that rkyv counts: the
 /// struct, its list and the element.
 const DEPTH: usize = 3 * WIRE_DEPTH;
+
+/// The prefix of the fields that akt adds to a stored struct. No Rust field has such a name, so
+/// readers skip them.
+const METADATA_PREFIX: &str = "akt.";
+
+/// Splits a value into its leading `Some` tags and the rest.
+fn split_options(bytes: &[u8]) -> (&[u8], &[u8]) {
+    let is_some = |byte: &&u8| **byte == Tag::Some as u8;
+    bytes.split_at(bytes.iter().take_while(is_some).count())
+}
 
 /// The type tag of a value. The discriminants must never change.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

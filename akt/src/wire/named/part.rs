@@ -2,6 +2,8 @@
 
 use core::fmt;
 
+use xxhash_rust::const_xxh3::xxh3_64;
+
 use crate::wire::{Carries, NamedError, NamedReader, NamedWriter, Schema, SchemaWriter};
 
 /// The functions that describe, write and read a field.
@@ -18,6 +20,15 @@ pub struct Part<T> {
 impl<T> fmt::Debug for Part<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "Part<{}>", core::any::type_name::<T>())
+    }
+}
+
+impl<T> Part<T> {
+    /// Returns the fingerprint of the field's type.
+    pub(crate) fn fingerprint(&self) -> u64 {
+        let mut schema = SchemaWriter::default();
+        (self.visit)(&mut schema);
+        xxh3_64(&schema.into_description())
     }
 }
 

@@ -7,15 +7,19 @@ use core::fmt;
 use core::time::Duration;
 
 use crate::base::limits::WIRE_MESSAGE_BYTES;
-use crate::wire::Schema;
+use crate::wire::named::audit::{Audit, Digest, Mark, Position};
 use crate::wire::named::names::{agree, meet, present};
-use crate::wire::named::{Arguments, DEPTH, Part, Tag};
+use crate::wire::named::{Arguments, DEPTH, Part, Tag, split_options};
 use crate::wire::schema_std::{RESULT, RESULTS};
+use crate::wire::{CodecError, Schema};
 
 /// An error from reading a value in the named encoding.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{0}")]
-pub struct NamedError(Box<str>);
+#[error("{text}")]
+pub struct NamedError {
+    text: Box<str>,
+    is_newer: bool,
+}
 
 /// The length at which an error stops adding context, since the sender controls the nesting depth.
 const TEXT_BYTES: usize = 256;
@@ -33,7 +37,29 @@ pub(super) fn budget(length: usize) -> usize {
 
 impl NamedError {
     pub(crate) fn new(why: impl fmt::Display) -> Self {
-        Self(why.to_string().into())
+        Self {
+            text: why.to_string().into(),
+            is_newer: false,
+        }
+    }
+
+    /// Returns `true` if the value is well formed, but has a later version or an unknown variant.
+    #[cfg(feature = "persistence")]
+    pub(crate) fn is_newer(&self) -> bool {
+        self.is_newer
+    }
+
+    fn newer_if(self, is_newer: bool) -> Self {
+        Self { is_newer, ..self }
+    }
+
+    /// Wraps a codec's error.
+    #[cold]
+    pub(crate) fn of_codec(error: impl fmt::Display) -> Self {
+        let error = Self::new(error);
+        // serde reports this only as text.
+        let is_newer = error.text.contains("unknown variant `");
+        error.newer_if(is_newer)
     }
 
     /// The input is truncated or malformed.
@@ -73,6 +99,7 @@ impl NamedError {
         Self::new(format_args!(
             "expected version {ours}, found version {theirs}: {remedy}"
         ))
+        .newer_if(theirs > ours)
     }
 
     /// Creates an error for an unknown enum variant.
@@ -80,15 +107,15 @@ impl NamedError {
     #[must_use]
     pub fn unknown_variant(name: &str) -> Self {
         let name: String = present(name).chars().take(64).collect();
-        Self::new(format_args!("unknown variant `{name}`"))
+        Self::new(format_args!("unknown variant `{name}`")).newer_if(true)
     }
 
     #[cold]
     fn within(self, name: &str) -> Self {
-        if self.0.len() > TEXT_BYTES {
+        if self.text.len() > TEXT_BYTES {
             return self;
         }
-        Self::new(format_args!("`{}`: {}", present(name), self.0))
+        Self::new(format_args!("`{}`: {}", present(name), self.text)).newer_if(self.is_newer)
     }
 }
 
@@ -101,6 +128,8 @@ pub struct NamedReader<'a> {
     depth: usize,
     /// The remaining memory budget; see [`room`].
     room: &'a Cell<usize>,
+    /// Set while a stored state is read.
+    audit: Option<&'a Audit>,
 }
 
 impl<'a> NamedReader<'a> {
@@ -114,6 +143,7 @@ impl<'a> NamedReader<'a> {
             arguments,
             depth: 0,
             room,
+            audit: None,
         }
     }
 
@@ -122,10 +152,20 @@ impl<'a> NamedReader<'a> {
     #[cfg(feature = "persistence")]
     pub(crate) fn read_stored(
         bytes: &[u8],
-        read: impl FnOnce(&mut NamedReader<'_>) -> Result<(), NamedError>,
+        read: super::unknown::Read<'_>,
+    ) -> Result<(), NamedError> {
+        Self::read_audited(bytes, None, read)
+    }
+
+    #[cfg(feature = "persistence")]
+    pub(super) fn read_audited(
+        bytes: &[u8],
+        audit: Option<&Audit>,
+        read: super::unknown::Read<'_>,
     ) -> Result<(), NamedError> {
         let room = Cell::new(usize::MAX);
         let mut reader = NamedReader::new(bytes, None, &room);
+        reader.audit = audit;
         read(&mut reader)?;
         reader
             .rest
@@ -151,6 +191,35 @@ impl<'a> NamedReader<'a> {
 
     pub(crate) fn take_arguments(&mut self) -> Option<&'static Arguments> {
         self.arguments.take()
+    }
+
+    /// Returns the audit, if there is one, and its state before the next value.
+    fn mark(&self) -> Option<(&'a Audit, Mark)> {
+        let audit = self.audit?;
+        let mark = Mark {
+            position: Position::of(split_options(self.rest).1),
+            unread: audit.unread(),
+        };
+        Some((audit, mark))
+    }
+
+    /// Reads the output of a codec. `encode` is used only for a stored state: if the value now has
+    /// a shorter encoding, the codec has ignored a part of it.
+    pub(crate) fn coded<T>(
+        &mut self,
+        decode: fn(&[u8]) -> Result<T, CodecError>,
+        encode: fn(&T) -> Option<Vec<u8>>,
+    ) -> Result<T, NamedError> {
+        let start = self.mark();
+        let bytes = self.bytes()?;
+        let value = decode(&bytes).map_err(NamedError::of_codec)?;
+        if let Some((audit, start)) = start
+            && let Some(reencoded) = encode(&value)
+            && reencoded.len() < bytes.len()
+        {
+            audit.codec_ignored(start, &reencoded);
+        }
+        Ok(value)
     }
 
     fn raw(&mut self, length: usize) -> Result<&'a [u8], NamedError> {
@@ -313,12 +382,16 @@ impl<'a> NamedReader<'a> {
     }
 
     pub(crate) fn list<T: Schema>(&mut self) -> Result<Vec<T>, NamedError> {
+        let start = self.mark();
         let count = self.open_list()?;
         // Do not preallocate: the count is untrusted.
-        let mut items = Vec::new();
+        let mut items: Vec<T> = Vec::new();
         for _ in 0..count {
             self.claim::<T>()?;
             items.push(self.value()?);
+        }
+        if let Some((audit, start)) = start {
+            audit.collection_read(start, &|| items.iter().map(Digest::of_value).collect());
         }
         Ok(items)
     }
@@ -338,11 +411,21 @@ impl<'a> NamedReader<'a> {
     }
 
     pub(crate) fn map<K: Schema, V: Schema>(&mut self) -> Result<Vec<(K, V)>, NamedError> {
+        let start = self.mark();
         self.expect(Tag::Map)?;
-        let mut entries = Vec::new();
+        let mut entries: Vec<(K, V)> = Vec::new();
         for _ in 0..self.count()? {
             self.claim::<(K, V)>()?;
             entries.push((self.value()?, self.value()?));
+        }
+        if let Some((audit, start)) = start {
+            let digests = || {
+                entries
+                    .iter()
+                    .map(|(key, _)| Digest::of_value(key))
+                    .collect()
+            };
+            audit.collection_read(start, &digests);
         }
         Ok(entries)
     }
@@ -369,6 +452,7 @@ impl<'a> NamedReader<'a> {
     fn ahead(&self) -> Self {
         Self {
             arguments: None,
+            audit: None,
             ..*self
         }
     }
@@ -438,9 +522,12 @@ impl<'a> NamedReader<'a> {
         let count = self.count()?;
         let all = self.rest;
         for _ in 0..count {
-            self.name()?;
+            let names = self.name()?;
             let length = self.count()?;
-            self.raw(length)?;
+            let value = self.raw(length)?;
+            if let Some(audit) = self.audit {
+                audit.field_seen(names, value);
+            }
         }
         let length = all.len() - self.rest.len();
         let all = all.get(..length).unwrap_or_default();
@@ -449,6 +536,7 @@ impl<'a> NamedReader<'a> {
             next: all,
             depth: self.depth,
             room: self.room,
+            audit: self.audit,
         })
     }
 }
@@ -461,6 +549,7 @@ pub struct NamedParts<'a> {
     next: &'a [u8],
     depth: usize,
     room: &'a Cell<usize>,
+    audit: Option<&'a Audit>,
 }
 
 impl<'a> NamedParts<'a> {
@@ -482,10 +571,24 @@ impl<'a> NamedParts<'a> {
                 .read(bytes, part.take)
                 .map_err(|error| error.within(names));
         }
+        if let Some(audit) = self.audit {
+            audit.field_missing(names);
+        }
         default
             .map(|default| default())
             .or_else(part.missing)
             .ok_or_else(|| NamedError::missing(names))
+    }
+
+    /// Marks fields as dropped on purpose, so that a stored state does not keep them.
+    #[doc(hidden)]
+    pub fn discard(&mut self, names: &[&str]) {
+        let Some(audit) = self.audit else { return };
+        for name in names {
+            if let Some(value) = self.find(name) {
+                audit.field_discarded(value);
+            }
+        }
     }
 
     /// Reads a handler argument.
@@ -509,11 +612,15 @@ impl<'a> NamedParts<'a> {
         part: &'a [u8],
         take: impl FnOnce(&mut NamedReader<'_>) -> Result<T, NamedError>,
     ) -> Result<T, NamedError> {
+        if let Some(audit) = self.audit {
+            audit.field_decoded(part);
+        }
         let mut reader = NamedReader {
             rest: part,
             arguments: None,
             depth: self.depth,
             room: self.room,
+            audit: self.audit,
         };
         let value = reader.inside(take)?;
         if reader.rest.is_empty() {

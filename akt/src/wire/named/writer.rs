@@ -2,10 +2,12 @@
 
 use core::fmt;
 use core::time::Duration;
+use std::collections::BTreeSet;
 
 use rkyv::ser::{Positional, Writer};
 
 use crate::base::limits::WIRE_DEPTH;
+use crate::wire::named::names::present;
 use crate::wire::named::reader::budget;
 use crate::wire::named::{Arguments, DEPTH, Part, Tag};
 use crate::wire::{AlignedBuffer, EncodeError, Purpose, Schema, WireFailure};
@@ -18,6 +20,8 @@ pub struct NamedWriter<'a> {
     depth: usize,
     /// The memory that a reader will charge to its budget.
     claimed: usize,
+    /// The names of the fields to leave out, at any depth.
+    omitted: Option<&'a BTreeSet<String>>,
     fault: Option<EncodeError>,
 }
 
@@ -36,8 +40,15 @@ impl<'a> NamedWriter<'a> {
             arguments,
             depth: 0,
             claimed: 0,
+            omitted: None,
             fault: None,
         }
+    }
+
+    /// Leaves out all fields with these names.
+    #[cfg(feature = "persistence")]
+    pub(crate) fn omit(&mut self, names: &'a BTreeSet<String>) {
+        self.omitted = Some(names);
     }
 
     /// Returns the recorded error, if any. The buffer reports size errors separately.
@@ -309,6 +320,13 @@ impl PartWriter<'_, '_> {
     }
 
     fn write(&mut self, name: &str, write: impl FnOnce(&mut NamedWriter<'_>)) {
+        if self
+            .out
+            .omitted
+            .is_some_and(|names| names.contains(present(name)))
+        {
+            return;
+        }
         self.count += 1;
         self.out.name(name);
         let length = self.out.leave();

@@ -1,0 +1,292 @@
+//! Loads and saves states that another release of the program also reads and writes.
+//!
+//! A plain durable state is the only copy of its data, so its unknown fields are carried over to
+//! each save. A snapshot of an event-sourced state is only a cache. Its unknown fields would go
+//! stale as events are applied, so they are dropped, and the release that knows them replays the
+//! events instead. Two metadata fields in the snapshot tell it whether it can and must do so.
+
+use std::collections::BTreeSet;
+
+use bytes::Bytes;
+
+use super::Entity;
+use crate::actor::meter::Measure;
+use crate::actor::{StoreError, StoreErrorKind, StoredState};
+use crate::base::limits::{DURABLE_STATE_BYTES, STORE_PAGE};
+use crate::base::panic::{catch, discard};
+use crate::persistence::format::{self, rejected};
+use crate::persistence::journal::bounded;
+use crate::persistence::store::{Snapshot, Store};
+use crate::wire::{UnknownFields, read_metadata, read_noting_missing, write_with_metadata};
+
+/// The metadata field with the snapshot's [`Origin`]: an event number, or 0 for a stored state.
+const FIRST_EVENT: &str = "akt.first_event";
+
+/// The metadata field with the `snapshot_version` option. It is omitted for version 1.
+const SNAPSHOT_VERSION: &str = "akt.snapshot_version";
+
+/// What an activation carries from the state that it loaded to those that it saves.
+#[derive(Default)]
+pub(super) struct Carried {
+    unknown: Option<Box<UnknownFields>>,
+    origin: Origin,
+}
+
+/// What an event-sourced state was built from.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+enum Origin {
+    /// The initial state and the events from this number on. Earlier ones belong to a deleted state.
+    Event(u64),
+    /// A state that was stored before the kind had events.
+    StoredState,
+    /// The snapshot does not say, because it is damaged or was written by akt 0.1.1.
+    #[default]
+    Unknown,
+}
+
+impl Origin {
+    fn of(snapshot: &Snapshot) -> Self {
+        match &snapshot.state {
+            None => Self::Event(snapshot.event + 1),
+            Some(_) if snapshot.event == 0 => Self::StoredState,
+            Some(state) => match metadata(state, FIRST_EVENT) {
+                Some(0) => Self::StoredState,
+                Some(first) => Self::Event(first),
+                None => Self::Unknown,
+            },
+        }
+    }
+
+    fn stored(self) -> Option<u64> {
+        match self {
+            Self::Event(first) => Some(first),
+            Self::StoredState => Some(0),
+            Self::Unknown => None,
+        }
+    }
+}
+
+fn metadata(state: &[u8], name: &str) -> Option<u64> {
+    format::read(state, |bytes| Ok(read_metadata(bytes, name))).ok()?
+}
+
+/// Why a snapshot was not rebuilt from the events.
+enum RebuildError {
+    /// The store failed, so another attempt may succeed.
+    Store(StoreError),
+    Impossible(String),
+}
+
+impl RebuildError {
+    fn impossible(reason: &str) -> Self {
+        Self::Impossible(reason.to_owned())
+    }
+}
+
+const EVENTS_DELETED: &str = "some of its events were deleted";
+
+impl Entity {
+    /// Sets the fields to the state as of `snapshot.event`.
+    ///
+    /// Returns the event from which the distance to the next snapshot counts. It is 0 after a
+    /// rebuild, so that the next event replaces the snapshot.
+    pub(super) async fn load_snapshot(
+        &self,
+        store: &dyn Store,
+        snapshot: &Snapshot,
+        fields: &mut dyn StoredState,
+    ) -> Result<u64, StoreError> {
+        let Some(state) = &snapshot.state else {
+            self.carried.lock().origin = Origin::of(snapshot);
+            return Ok(snapshot.event);
+        };
+        if !self.options.has_events {
+            let load = |bytes: &[u8]| UnknownFields::read(bytes, &mut |input| fields.load(input));
+            let unknown = format::read(state, load).map_err(|failure| failure.of("state"))?;
+            self.carried.lock().unknown = unknown;
+            return Ok(snapshot.event);
+        }
+
+        self.carried.lock().origin = Origin::of(snapshot);
+        let load = |bytes: &[u8]| read_noting_missing(bytes, &mut |input| fields.load(input));
+        let missing = format::read(state, load).map_err(|failure| failure.of("state"));
+        let version = metadata(state, SNAPSHOT_VERSION).unwrap_or(1);
+        let is_discarded = version < self.options.snapshot_version;
+        if !is_discarded && missing.as_ref().is_ok_and(BTreeSet::is_empty) {
+            return Ok(snapshot.event);
+        }
+
+        let rebuild = self.rebuild(store, snapshot, fields, missing.as_ref().ok(), is_discarded);
+        let reason = match Box::pin(rebuild).await {
+            Ok(()) => {
+                if let Err(error) = missing {
+                    tracing::warn!(entity = %self.path(), %error, "replayed the events of an undecodable snapshot");
+                }
+                self.system.count(Measure::StateMismatch, "replayed", 1);
+                return Ok(0);
+            }
+            Err(RebuildError::Store(error)) => return Err(error),
+            Err(RebuildError::Impossible(reason)) => reason,
+        };
+        let missing = missing?;
+        if is_discarded {
+            let detail = format!(
+                "`snapshot_version` discards the snapshot, but {reason}; set it back to {version}"
+            );
+            return Err(StoreError::new(StoreErrorKind::Config, detail));
+        }
+        tracing::warn!(
+            entity = %self.path(),
+            fields = ?missing,
+            "new fields start from their defaults at the last snapshot, because {reason}"
+        );
+        self.system.count(Measure::StateMismatch, "defaulted", 1);
+        format::load_state(fields, state).map_err(rejected)?;
+        Ok(snapshot.event)
+    }
+
+    /// Replaces the fields with the result of replaying the events up to `snapshot.event`.
+    ///
+    /// If the snapshot could be loaded, the fields hold it, and `missing` names those that it lacks.
+    async fn rebuild(
+        &self,
+        store: &dyn Store,
+        snapshot: &Snapshot,
+        fields: &mut dyn StoredState,
+        missing: Option<&BTreeSet<String>>,
+        is_discarded: bool,
+    ) -> Result<(), RebuildError> {
+        let mut check = None;
+        let first = match Origin::of(snapshot) {
+            Origin::Event(first) => first,
+            Origin::StoredState => {
+                return Err(RebuildError::impossible(
+                    "the state is older than its events",
+                ));
+            }
+            Origin::Unknown => {
+                let oldest = bounded(store.events(&self.id, 0, 1)).await;
+                let oldest = oldest.map_err(RebuildError::Store)?;
+                let first = oldest.first().map_or(u64::MAX, |event| event.number);
+                // Either `delete_state` or `keep_events` deleted the events before the first, and
+                // the state may be older than all of them. So the replay must reproduce the
+                // snapshot, unless no event is gone and the snapshot is known to be of no use.
+                if first > 1 && (missing.is_none() || self.options.keep_events != u64::MAX) {
+                    return Err(RebuildError::impossible(EVENTS_DELETED));
+                }
+                check = missing.filter(|_| first > 1 || !is_discarded);
+                first
+            }
+        };
+        if first > snapshot.event + 1 {
+            return Err(RebuildError::impossible(EVENTS_DELETED));
+        }
+        let expected = check.and_then(|ignored| format::comparable_state(fields, ignored));
+
+        self.reset(fields).map_err(RebuildError::Store)?;
+        self.apply_history(store, first, snapshot.event, fields)
+            .await?;
+        if let Some(ignored) = check
+            && (expected.is_none() || expected != format::comparable_state(fields, ignored))
+        {
+            return Err(RebuildError::impossible(
+                "its events do not reproduce its other fields",
+            ));
+        }
+        self.carried.lock().origin = Origin::Event(first);
+        Ok(())
+    }
+
+    async fn apply_history(
+        &self,
+        store: &dyn Store,
+        first: u64,
+        last: u64,
+        fields: &mut dyn StoredState,
+    ) -> Result<(), RebuildError> {
+        let mut page = Vec::new().into_iter();
+        for number in first..=last {
+            if page.len() == 0 {
+                let events = bounded(store.events(&self.id, number - 1, STORE_PAGE)).await;
+                page = events.map_err(RebuildError::Store)?.into_iter();
+            }
+            let Some(event) = page.next().filter(|event| event.number == number) else {
+                return Err(RebuildError::impossible(EVENTS_DELETED));
+            };
+            // A program may no longer support events that its snapshots have covered for long.
+            let reason = match catch(|| format::apply_event(fields, &event.data)) {
+                Ok(Ok(())) => continue,
+                Ok(Err(failure)) => format!("event {number} cannot be decoded ({failure})"),
+                Err(payload) => {
+                    discard(payload);
+                    format!("applying event {number} panicked")
+                }
+            };
+            return Err(RebuildError::Impossible(reason));
+        }
+        Ok(())
+    }
+
+    /// Adds what the activation carries to a snapshot that is about to be written.
+    pub(super) fn complete_snapshot(
+        &self,
+        snapshot: Option<Snapshot>,
+    ) -> Result<Option<Snapshot>, StoreError> {
+        let Some(mut snapshot) = snapshot else {
+            return Ok(None);
+        };
+        match &mut snapshot.state {
+            None => {
+                *self.carried.lock() = Carried {
+                    unknown: None,
+                    origin: Origin::Event(snapshot.event + 1),
+                };
+            }
+            Some(state) if self.options.has_events => self.add_metadata(state),
+            Some(state) => self.add_unknown_fields(state)?,
+        }
+        Ok(Some(snapshot))
+    }
+
+    fn add_metadata(&self, state: &mut Bytes) {
+        let first_event = self.carried.lock().origin.stored();
+        let mut metadata = Vec::from_iter(first_event.map(|first| (FIRST_EVENT, first)));
+        if self.options.snapshot_version > 1 {
+            metadata.push((SNAPSHOT_VERSION, self.options.snapshot_version));
+        }
+        *state = format::rewrite(state, |value, out| {
+            write_with_metadata(value, &metadata, out)
+        });
+    }
+
+    fn add_unknown_fields(&self, state: &mut Bytes) -> Result<(), StoreError> {
+        let mut carried = self.carried.lock();
+        let Some(unknown) = &mut carried.unknown else {
+            return Ok(());
+        };
+        // If this step is rolled back, the activation ends, so the fields can be updated already.
+        let mut dropped = None;
+        *state = format::rewrite(state, |value, out| {
+            dropped = Some(unknown.write(value, out))
+        });
+        drop(carried);
+        if state.len() > DURABLE_STATE_BYTES {
+            return Err(rejected(format!(
+                "state too large with the fields of another release ({} bytes, limit {DURABLE_STATE_BYTES}); \
+                 list obsolete fields in `drop_fields`",
+                state.len()
+            )));
+        }
+        if let Some(dropped) = dropped.filter(|dropped| dropped.count > 0) {
+            tracing::warn!(
+                entity = %self.path(),
+                fields = ?dropped.names,
+                count = dropped.count,
+                "dropping stored fields that this release does not know, because the values that held them changed"
+            );
+            self.system
+                .count(Measure::StateMismatch, "dropped", dropped.count);
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,143 @@
+//! Records how a stored value differs from the type that reads it.
+
+#![cfg_attr(not(feature = "persistence"), allow(dead_code))]
+
+use core::cell::{Cell, RefCell};
+use std::collections::{BTreeSet, HashMap, HashSet};
+
+use xxhash_rust::xxh3::xxh3_128;
+
+use super::names::present;
+use super::{METADATA_PREFIX, NamedWriter};
+use crate::wire::{AlignedBuffer, Schema};
+
+/// Identifies a value in the input by the address of its first byte.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub(super) struct Position(usize);
+
+impl Position {
+    pub(super) fn of(value: &[u8]) -> Self {
+        Self(value.as_ptr().addr())
+    }
+}
+
+/// A hash of a value as the current code encodes it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub(super) struct Digest(u128);
+
+impl Digest {
+    pub(super) fn of(encoded: &[u8]) -> Self {
+        Self(xxh3_128(encoded))
+    }
+
+    pub(super) fn of_value<T: Schema>(value: &T) -> Self {
+        let mut out = AlignedBuffer::new();
+        // A value that fails to encode cannot be saved either, so its digest is never used.
+        value.put(&mut NamedWriter::new(&mut out, None));
+        Self::of(out.as_slice())
+    }
+}
+
+/// What a reader found. Unless it is [`detailed`](Self::detailed), it only counts unknown fields.
+#[derive(Debug, Default)]
+pub(super) struct Audit {
+    /// The number of fields that were seen but not read.
+    unread: Cell<usize>,
+    /// The names of the fields that took a default.
+    missing: RefCell<BTreeSet<String>>,
+    details: Option<RefCell<Details>>,
+}
+
+/// Where the unknown fields are, and how to recognize the values that contain them.
+#[derive(Debug, Default)]
+pub(super) struct Details {
+    /// The values of the fields that were not read.
+    pub(super) unread: HashSet<Position>,
+    /// The values of the fields that were decoded, as opposed to dropped on purpose.
+    pub(super) decoded: HashSet<Position>,
+    /// The elements of each list, and the keys of each map, that contains unknown fields.
+    pub(super) collections: HashMap<Position, Vec<Digest>>,
+    /// The values of which a codec ignored a part.
+    pub(super) coded: HashMap<Position, Digest>,
+}
+
+impl Audit {
+    pub(super) fn detailed() -> Self {
+        Self {
+            details: Some(RefCell::default()),
+            ..Self::default()
+        }
+    }
+
+    pub(super) fn unread(&self) -> usize {
+        self.unread.get()
+    }
+
+    pub(super) fn into_missing(self) -> BTreeSet<String> {
+        self.missing.into_inner()
+    }
+
+    pub(super) fn into_details(self) -> Details {
+        self.details.unwrap_or_default().into_inner()
+    }
+
+    pub(super) fn field_seen(&self, names: &str, value: &[u8]) {
+        if names.starts_with(METADATA_PREFIX) {
+            return;
+        }
+        self.unread.update(|unread| unread.wrapping_add(1));
+        if let Some(details) = &self.details {
+            details.borrow_mut().unread.insert(Position::of(value));
+        }
+    }
+
+    pub(super) fn field_decoded(&self, value: &[u8]) {
+        self.field_discarded(value);
+        if let Some(details) = &self.details {
+            details.borrow_mut().decoded.insert(Position::of(value));
+        }
+    }
+
+    pub(super) fn field_discarded(&self, value: &[u8]) {
+        self.unread.update(|unread| unread.wrapping_sub(1));
+        if let Some(details) = &self.details {
+            details.borrow_mut().unread.remove(&Position::of(value));
+        }
+    }
+
+    pub(super) fn field_missing(&self, names: &str) {
+        let mut missing = self.missing.borrow_mut();
+        if !missing.contains(present(names)) {
+            missing.insert(present(names).to_owned());
+        }
+    }
+
+    /// Records a list or map, if it contains unknown fields. `start` was taken before reading it.
+    pub(super) fn collection_read(&self, start: Mark, digests: &dyn Fn() -> Vec<Digest>) {
+        if let Some(details) = &self.details
+            && self.unread() != start.unread
+        {
+            let digests = digests();
+            details
+                .borrow_mut()
+                .collections
+                .insert(start.position, digests);
+        }
+    }
+
+    /// Records a value that its codec now encodes as the shorter `reencoded`.
+    pub(super) fn codec_ignored(&self, start: Mark, reencoded: &[u8]) {
+        self.unread.update(|unread| unread.wrapping_add(1));
+        if let Some(details) = &self.details {
+            let digest = Digest::of(reencoded);
+            details.borrow_mut().coded.insert(start.position, digest);
+        }
+    }
+}
+
+/// The state of an audit before a value is read.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Mark {
+    pub(super) position: Position,
+    pub(super) unread: usize,
+}

@@ -1,0 +1,383 @@
+//! A release keeps the stored fields that only another release knows.
+
+use std::collections::{HashMap, HashSet};
+
+use akt::projection::Feed;
+use futures_util::TryStreamExt;
+
+use crate::evolution::{deploy, mismatches};
+use crate::fixtures::*;
+
+/// Declares a release of the kind `Cart`, and a function that runs one handler on a new node.
+macro_rules! cart {
+    (durable($($option:tt)*), { $($field:tt)* }) => {
+        #[grain(key = String, name = "Cart", durable($($option)*))]
+        #[derive(Default)]
+        pub struct Cart { $($field)* }
+
+        type Edit = Box<dyn FnOnce(&mut Cart, &mut Ctx<Cart>) + Send>;
+
+        #[handlers]
+        impl Cart {
+            #[handler(local)]
+            pub fn edit(&mut self, edit: Edit, ctx: &mut Ctx<Self>) {
+                edit(self, ctx);
+            }
+        }
+
+        /// Returns the number of fields that the save dropped with a warning.
+        pub async fn edit(
+            store: &(impl Into<akt::persistence::StoreSource> + Clone),
+            edit: impl FnOnce(&mut Cart) + Send + 'static,
+        ) -> u64 {
+            let (node, cart) = deploy::<Cart>(store).await;
+            cart.edit(Box::new(|cart, _| edit(cart))).await.unwrap();
+            let dropped = mismatches(&node, "dropped");
+            node.shutdown().await;
+            dropped
+        }
+    };
+}
+
+mod old {
+    use super::*;
+
+    #[message]
+    #[derive(Debug, Default, Clone, PartialEq, Eq, Hash)]
+    pub struct Item(pub u32);
+
+    #[message]
+    pub enum Payment {
+        Card { item: Item },
+        Cash,
+    }
+
+    #[derive(Default, serde::Serialize, serde::Deserialize)]
+    pub struct Settings {
+        pub size: u32,
+    }
+
+    cart!(durable(changes), {
+        pub visits: u64,
+        pub item: Item,
+        pub boxed: Option<Box<Item>>,
+        pub pair: (u32, Item),
+        pub payment: Option<Payment>,
+        pub list: Vec<Item>,
+        pub map: HashMap<u32, Item>,
+        pub keys: HashMap<Item, u32>,
+        pub set: HashSet<Item>,
+        #[message(codec = json)]
+        pub settings: Settings,
+    });
+}
+
+mod new {
+    use super::*;
+
+    #[message]
+    #[derive(Debug, Default, Clone, PartialEq, Eq, Hash)]
+    pub struct Item(pub u32, #[default] pub u32);
+
+    #[message]
+    #[derive(Debug, PartialEq)]
+    pub enum Payment {
+        Card {
+            item: Item,
+            #[default]
+            fee: u32,
+        },
+        Cash,
+    }
+
+    #[derive(Default, serde::Serialize, serde::Deserialize)]
+    pub struct Settings {
+        pub size: u32,
+        #[serde(default)]
+        pub color: u32,
+    }
+
+    cart!(durable(changes), {
+        #[rename_from = "visits"]
+        pub views: u64,
+        #[default]
+        pub points: u64,
+        #[rename_from = "item"]
+        pub first: Item,
+        pub boxed: Option<Box<Item>>,
+        pub pair: (u32, Item),
+        pub payment: Option<Payment>,
+        pub list: Vec<Item>,
+        // The keys have another encoding than in the old release.
+        pub map: HashMap<i64, Item>,
+        pub keys: HashMap<Item, u32>,
+        pub set: HashSet<Item>,
+        #[message(codec = json)]
+        pub settings: Settings,
+    });
+}
+
+/// Drops the fields of [`new`] on purpose.
+mod dropping {
+    use super::*;
+
+    #[message(drop_fields("1"))]
+    #[derive(Default)]
+    pub struct Item(pub u32);
+
+    cart!(durable(changes, drop_fields("points")), {
+        pub item: Item,
+    });
+}
+
+/// Renames `visits` without saying so.
+mod careless {
+    use super::*;
+
+    cart!(durable(changes), {
+        #[default]
+        pub views: u64,
+    });
+}
+
+mod migrated {
+    use super::*;
+
+    #[message(part)]
+    pub struct CartV1 {
+        visits: u64,
+    }
+
+    impl From<CartV1> for Cart {
+        fn from(old: CartV1) -> Self {
+            Self { total: old.visits }
+        }
+    }
+
+    cart!(durable(changes, version = 2, from(CartV1)), {
+        pub total: u64,
+    });
+}
+
+fn card(item: new::Item, fee: u32) -> Option<new::Payment> {
+    Some(new::Payment::Card { item, fee })
+}
+
+fn items(values: &[(u32, u32)]) -> Vec<new::Item> {
+    values
+        .iter()
+        .map(|&(id, extra)| new::Item(id, extra))
+        .collect()
+}
+
+fn fill(cart: &mut new::Cart) {
+    cart.points = 40;
+    cart.first = new::Item(1, 11);
+    cart.boxed = Some(Box::new(new::Item(2, 12)));
+    cart.pair = (0, new::Item(3, 13));
+    cart.payment = card(new::Item(4, 14), 15);
+    cart.list = items(&[(5, 16), (6, 17)]);
+    cart.map = (0..20_u32)
+        .map(|key| (key.into(), new::Item(0, key + 1)))
+        .collect();
+    cart.keys = [(new::Item(7, 18), 0)].into();
+    cart.set = (0..20_u32).map(|id| new::Item(id, id + 1)).collect();
+    cart.settings.color = 19;
+}
+
+async fn filled_store() -> MemoryStore {
+    let store = MemoryStore::new();
+    new::edit(&store, fill).await;
+    store
+}
+
+pub async fn check_rollback(store: &(impl Into<akt::persistence::StoreSource> + Clone)) {
+    new::edit(store, fill).await;
+    let (node, cart) = deploy::<old::Cart>(store).await;
+    for round in 0..2 {
+        let change = move |cart: &mut old::Cart, _: &mut Ctx<old::Cart>| {
+            cart.visits += 1;
+            cart.item.0 += 100;
+            cart.boxed.as_mut().unwrap().0 += 100;
+            cart.pair.1.0 += 100;
+            if let Some(old::Payment::Card { item }) = &mut cart.payment {
+                item.0 += 100;
+            }
+            cart.list.insert(0, old::Item(round));
+            cart.map.values_mut().for_each(|item| item.0 += 100);
+            cart.keys.values_mut().for_each(|value| *value += 100);
+            cart.set.insert(old::Item(100 + round));
+        };
+        cart.edit(Box::new(change)).await.unwrap();
+    }
+    assert_eq!(mismatches(&node, "dropped"), 0);
+    node.shutdown().await;
+    new::edit(store, |cart| {
+        assert_eq!((cart.views, cart.points), (2, 40));
+        assert_eq!(cart.first, new::Item(201, 11));
+        assert_eq!(cart.boxed, Some(Box::new(new::Item(202, 12))));
+        assert_eq!(cart.pair.1, new::Item(203, 13));
+        assert_eq!(cart.payment, card(new::Item(204, 14), 15));
+        assert_eq!(cart.list, items(&[(1, 0), (0, 0), (5, 16), (6, 17)]));
+        assert!((0..20_u32).all(|key| cart.map[&i64::from(key)] == new::Item(200, key + 1)));
+        assert_eq!(cart.keys, HashMap::from([(new::Item(7, 18), 200)]));
+        assert!((0..20_u32).all(|id| cart.set.contains(&new::Item(id, id + 1))));
+        assert_eq!(cart.settings.color, 19);
+    })
+    .await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn nested_fields_survive_a_rollback() {
+    check_rollback(&MemoryStore::new()).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn nested_fields_survive_a_rollback_on_sqlite() {
+    let folder = tempfile::tempdir().unwrap();
+    let url = format!("sqlite:{}", folder.path().join("carts.db").display());
+    check_rollback(&url.as_str()).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn removed_values_take_their_fields_with_them() {
+    let store = filled_store().await;
+    let (node, cart) = deploy::<old::Cart>(&store).await;
+    let remove = |cart: &mut old::Cart, _: &mut Ctx<old::Cart>| {
+        cart.boxed = None;
+        cart.payment = Some(old::Payment::Cash);
+        cart.list.remove(0);
+        cart.map.remove(&3);
+    };
+    let add_again = |cart: &mut old::Cart, _: &mut Ctx<old::Cart>| {
+        cart.boxed = Some(Box::new(old::Item(2)));
+        cart.payment = Some(old::Payment::Card { item: old::Item(4) });
+        cart.list.push(old::Item(5));
+        cart.map.insert(3, old::Item(0));
+    };
+    cart.edit(Box::new(remove)).await.unwrap();
+    cart.edit(Box::new(add_again)).await.unwrap();
+    assert_eq!(mismatches(&node, "dropped"), 0);
+    new::edit(&store, |cart| {
+        assert_eq!(cart.boxed, Some(Box::new(new::Item(2, 0))));
+        assert_eq!(cart.payment, card(new::Item(4, 0), 0));
+        assert_eq!(cart.list, items(&[(6, 17), (5, 0)]));
+        assert_eq!(cart.map[&3], new::Item(0, 0));
+    })
+    .await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn list_elements_keep_their_fields_unless_ambiguous() {
+    struct Case {
+        change: fn(&mut Vec<old::Item>),
+        expected: &'static [(u32, u32)],
+        dropped: u64,
+    }
+    let cases = [
+        Case {
+            change: |list| list.reverse(),
+            expected: &[(2, 30), (1, 10), (1, 20)],
+            dropped: 0,
+        },
+        Case {
+            change: |list| list.push(old::Item(1)),
+            expected: &[(1, 10), (1, 20), (2, 30), (1, 0)],
+            dropped: 0,
+        },
+        Case {
+            change: |list| list[2].0 = 3,
+            expected: &[(1, 10), (1, 20), (3, 0)],
+            dropped: 1,
+        },
+        // Either of the equal elements may be the one that is left.
+        Case {
+            change: |list| list.dedup(),
+            expected: &[(1, 0), (2, 30)],
+            dropped: 2,
+        },
+    ];
+    for case in cases {
+        let store = MemoryStore::new();
+        new::edit(&store, |cart| {
+            cart.list = items(&[(1, 10), (1, 20), (2, 30)])
+        })
+        .await;
+        let dropped = old::edit(&store, move |cart| (case.change)(&mut cart.list)).await;
+        assert_eq!(dropped, case.dropped, "{:?}", case.expected);
+        new::edit(&store, move |cart| {
+            assert_eq!(cart.list, items(case.expected))
+        })
+        .await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn changed_codec_value_is_counted() {
+    let store = filled_store().await;
+    assert_eq!(old::edit(&store, |cart| cart.settings.size = 1).await, 1);
+    new::edit(&store, |cart| assert_eq!(cart.settings.size, 1)).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn keys_that_become_equal_are_counted() {
+    let store = MemoryStore::new();
+    let keys = [(new::Item(1, 1), 0), (new::Item(1, 2), 0)];
+    new::edit(&store, |cart| cart.keys = keys.into()).await;
+    assert_eq!(old::edit(&store, |_| ()).await, 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn listed_fields_are_dropped_silently() {
+    let store = filled_store().await;
+    assert_eq!(dropping::edit(&store, |_| ()).await, 0);
+    new::edit(&store, |cart| {
+        assert_eq!(cart.points, 0);
+        assert_eq!(cart.first, new::Item(1, 0));
+        assert_eq!(cart.list, items(&[(5, 16), (6, 17)]));
+    })
+    .await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn former_name_does_not_bring_back_a_stale_value() {
+    let store = MemoryStore::new();
+    old::edit(&store, |cart| cart.visits = 1).await;
+    careless::edit(&store, |cart| cart.views = 2).await;
+    // The state now has both names, and the next release says that they are one field.
+    new::edit(&store, |cart| cart.views += 1).await;
+    old::edit(&store, |cart| assert_eq!(cart.visits, 3)).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn migration_counts_the_fields_that_it_does_not_read() {
+    let store = MemoryStore::new();
+    new::edit(&store, |cart| cart.views = 7).await;
+    let check = |cart: &mut migrated::Cart| assert_eq!(cart.total, 7);
+    assert_eq!(migrated::edit(&store, check).await, 10);
+    assert_eq!(migrated::edit(&store, check).await, 0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn deletion_removes_unknown_fields() {
+    let store = filled_store().await;
+    let (_node, cart) = deploy::<old::Cart>(&store).await;
+    cart.edit(Box::new(|_, ctx| ctx.delete_state()))
+        .await
+        .unwrap();
+    cart.edit(Box::new(|cart, _| cart.visits = 1))
+        .await
+        .unwrap();
+    new::edit(&store, |cart| assert_eq!((cart.views, cart.points), (1, 0))).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn recorded_changes_include_unknown_fields() {
+    let store = filled_store().await;
+    old::edit(&store, |cart| cart.visits = 1).await;
+    let (node, _) = deploy::<new::Cart>(&store).await;
+    let history = Feed::states::<new::Cart>().entity_history(node.system(), &"a".into(), 0);
+    let mut changes: Vec<_> = history.try_collect().await.unwrap();
+    let cart = changes.pop().unwrap().value.unwrap();
+    assert_eq!((cart.views, cart.points), (1, 40));
+}
