@@ -1,4 +1,4 @@
-//! Reads a redb delivery store written by commit 515f845 (`.ci/compat write-queue`).
+//! Reads a redb delivery store written by commit 515f845 (`.ci/compat 515f845 samples`).
 
 use std::fmt::Debug;
 use std::path::{Path, PathBuf};

@@ -8,7 +8,6 @@
 use std::fs;
 use std::time::{Duration, UNIX_EPOCH};
 
-use akt_tests::support::soon;
 use tokio_postgres::NoTls;
 
 use crate::workload::{self, Workload};
@@ -56,9 +55,9 @@ async fn check_completes(store: &str, mode: Mode) {
     for round in 1..=ROUNDS {
         workload.round(round).await;
     }
-    soon(workload.check(ROUNDS)).await.unwrap();
-    soon(workload.finish_transfer(10)).await;
-    soon(workload.finish_transfer(11)).await;
+    workload.check(ROUNDS).await.unwrap();
+    workload.finish_transfer(10).await;
+    workload.finish_transfer(11).await;
     node.shutdown().await;
 }
 

@@ -19,7 +19,7 @@ use akt::prelude::*;
 use akt::projection::{Feed, Projection};
 use akt::saga::{Saga, SagaCtx, SagaError};
 use futures_util::future::join_all;
-use tokio::time::{Instant, Interval, MissedTickBehavior, interval};
+use tokio::time::{Instant, Interval, MissedTickBehavior, interval, timeout};
 
 /// How long to retry a call, and to wait for background work.
 const DEADLINE: Duration = Duration::from_secs(90);
@@ -311,7 +311,9 @@ impl Workload<'_> {
             wait_for(&format!("inbox {key}"), &sends, || inbox.received()).await;
         }
 
-        self.node.projection("totals").caught_up().await?;
+        let projection = self.node.projection("totals");
+        let caught_up = timeout(DEADLINE, projection.caught_up()).await;
+        caught_up.map_err(|_| "the projection did not catch up")??;
         let projections = self.node.projections();
         let query = "SELECT amount, events FROM totals WHERE id < $1 ORDER BY id";
         let rows = projections.query(query, (self.keys,)).await?;
@@ -350,7 +352,8 @@ impl Workload<'_> {
             0 => Ok(i64::from(amount)),
             _ => Err(SagaError::Failed("odd amount".to_owned())),
         };
-        assert_eq!(saga.result().await, expected, "transfer {amount}");
+        let result = timeout(DEADLINE, saga.result()).await;
+        assert_eq!(result.as_ref(), Ok(&expected), "transfer {amount}");
 
         let paid = expected.unwrap_or(0);
         let payer = self.node.grain::<Account>(transfer.payer());
