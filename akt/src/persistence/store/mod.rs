@@ -4,15 +4,19 @@
 //! and named records, which hold idempotency keys, reminders and durable sends. All values are
 //! opaque bytes. Times are milliseconds since the Unix epoch, and all numbers fit an `i64`.
 //!
-//! The offsets of projections are in a [`ProjectionStore`].
+//! The offsets of projections are in a [`ProjectionStore`]. A store should also be an
+//! [`IndexedStore`].
 //!
 //! Check an implementation with [`conformance::check`].
 
 pub mod conformance;
+mod indexed;
 pub(super) mod memory;
 #[cfg(feature = "postgres")]
 pub(super) mod postgres;
 mod projections;
+#[cfg(any(feature = "sqlite", feature = "postgres"))]
+mod schema;
 mod sql;
 #[cfg(feature = "sqlite")]
 pub(super) mod sqlite;
@@ -23,6 +27,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
+pub use self::indexed::{IndexedStore, Loaded, RecordId};
 pub(crate) use self::projections::{ERASURE_RECORD, positions};
 pub use self::projections::{
     EntityHistory, History, Positions, ProjectionChange, ProjectionStore, ProjectionWrite,
@@ -88,6 +93,12 @@ pub trait Store: Send + Sync + 'static {
 
     /// Returns the offsets of this store's projections.
     fn projections(&self) -> &dyn ProjectionStore;
+
+    /// Returns the operations on single records, if this store has them. A store that wraps
+    /// another should pass this call on.
+    fn indexed(&self) -> Option<&dyn IndexedStore> {
+        None
+    }
 
     /// Returns the first `limit` records of `entity` that are due by `now`, in the order of their
     /// names. Their wake times do not matter.
@@ -192,6 +203,9 @@ pub struct Write {
     pub delete: Vec<Bytes>,
     /// The writer's clock.
     pub time: u64,
+    /// Replaces the value that [`IndexedStore::load`] returns: a few counters, which spare an
+    /// activation from reading its records. Other stores ignore it.
+    pub summary: Option<Bytes>,
 }
 
 impl Write {
@@ -209,6 +223,7 @@ impl Write {
             put: Vec::new(),
             delete: Vec::new(),
             time: 0,
+            summary: None,
         }
     }
 
@@ -279,18 +294,6 @@ pub struct Claimed {
     pub keys: Vec<Bytes>,
     /// The earliest wake time of the kind after the claim.
     pub next: Option<u64>,
-}
-
-/// Returns the scripts that a schema of `version` still needs.
-#[cfg(any(feature = "sqlite", feature = "postgres"))]
-fn migrations_after(
-    all: &'static [&'static str],
-    version: i64,
-) -> Result<&'static [&'static str], StoreError> {
-    usize::try_from(version).ok().and_then(|version| all.get(version..)).ok_or_else(|| {
-        let detail = format!("the store has schema version {version}, but this build supports up to {}; upgrade akt", all.len());
-        StoreError::new(super::StoreErrorKind::Config, detail)
-    })
 }
 
 /// Converts a number to an SQL integer, saturating.

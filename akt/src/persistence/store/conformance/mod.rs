@@ -1,5 +1,6 @@
 //! Tests that a [`Store`] meets the contract of the trait.
 
+mod indexed;
 mod projections;
 
 use bytes::Bytes;
@@ -35,6 +36,9 @@ pub async fn check(store: &dyn Store, other: &dyn Store) -> Result<(), StoreErro
     snapshots_and_events(store).await?;
     records(store).await?;
     Box::pin(projections::check(store, other)).await?;
+    if let Some(other) = other.indexed() {
+        Box::pin(indexed::check(store, other)).await?;
+    }
     arbitrary_bytes(store).await
 }
 

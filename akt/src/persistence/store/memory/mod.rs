@@ -1,5 +1,6 @@
 //! An in-memory store with fault injection.
 
+mod indexed;
 mod projections;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,8 +14,8 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 
 use super::{
-    Activation, Claimed, EntityId, Event, ProjectionStore, Record, SliceRange, Store, StoreFuture,
-    StoredProjection, Write, WriteOutcome,
+    Activation, Claimed, EntityId, Event, IndexedStore, ProjectionStore, Record, SliceRange, Store,
+    StoreFuture, StoredProjection, Write, WriteOutcome,
 };
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::limits::STORE_BATCH_BYTES;
@@ -54,6 +55,8 @@ struct Data {
     /// Kind, wake time, entity key and record name.
     wakes: BTreeSet<(Arc<str>, u64, Bytes, Bytes)>,
     commits: u64,
+    /// The number of records that were put so far.
+    puts: u64,
     keeps_all_events: bool,
 }
 
@@ -68,8 +71,15 @@ struct Slice {
 struct Stored {
     row: Activation,
     events: BTreeMap<u64, Event>,
-    /// Each record with its wake time.
-    records: BTreeMap<Bytes, (Record, Option<u64>)>,
+    records: BTreeMap<Bytes, StoredRecord>,
+    summary: Option<Bytes>,
+}
+
+struct StoredRecord {
+    record: Record,
+    wake: Option<u64>,
+    /// Orders the records by insertion.
+    ordinal: u64,
 }
 
 impl MemoryStore {
@@ -157,21 +167,26 @@ impl Data {
         self.slices.entry((kind.into(), slice)).or_default()
     }
 
-    fn remove(&mut self, id: &EntityId, name: &Bytes) -> Option<Record> {
-        let (record, wake) = self.entity(id).records.remove(name)?;
-        if let Some(wake) = wake {
+    fn records(&self, id: &EntityId) -> impl Iterator<Item = &StoredRecord> {
+        let entity = self.entities.get(id).into_iter();
+        entity.flat_map(|entity| entity.records.values())
+    }
+
+    fn remove(&mut self, id: &EntityId, name: &Bytes) -> Option<StoredRecord> {
+        let stored = self.entities.get_mut(id)?.records.remove(name)?;
+        if let Some(wake) = stored.wake {
             self.wakes
                 .remove(&(Arc::clone(&id.kind), wake, id.key.clone(), name.clone()));
         }
-        Some(record)
+        Some(stored)
     }
 
-    fn put(&mut self, record: Record, wake: Option<u64>) {
-        let (id, name) = (record.entity.clone(), record.name.clone());
+    fn put(&mut self, stored: StoredRecord) {
+        let id = stored.record.entity.clone();
+        let name = stored.record.name.clone();
+        let wake = stored.wake;
         self.remove(&id, &name);
-        self.entity(&id)
-            .records
-            .insert(name.clone(), (record, wake));
+        self.entity(&id).records.insert(name.clone(), stored);
         self.wakes
             .extend(wake.map(|wake| (id.kind, wake, id.key, name)));
     }
@@ -180,12 +195,20 @@ impl Data {
         let (kind, slice) = (Arc::clone(&write.entity.kind), write.entity.slice());
         let read = self.read_by_all(&kind, slice);
         let stored = self.entities.get_mut(&write.entity);
-        let Some(Stored { row, events, .. }) = stored.filter(|stored| {
+        let Some(Stored {
+            row,
+            events,
+            summary,
+            ..
+        }) = stored.filter(|stored| {
             (stored.row.epoch, stored.row.sequence) == (write.epoch, write.sequence)
-        }) else {
+        })
+        else {
             return WriteOutcome::Conflict;
         };
-        (row.sequence, row.last_event) = (row.sequence + 1, write.last_event);
+        row.sequence += 1;
+        row.last_event = write.last_event;
+        *summary = write.summary.clone().or(summary.take());
         if let Some(snapshot) = &write.snapshot {
             row.snapshot = snapshot.clone();
         }
@@ -215,7 +238,12 @@ impl Data {
             self.remove(&write.entity, name);
         }
         for record in &write.put {
-            self.put(record.clone(), write.wake_time(record));
+            self.puts += 1;
+            self.put(StoredRecord {
+                record: record.clone(),
+                wake: write.wake_time(record),
+                ordinal: self.puts,
+            });
         }
         WriteOutcome::Committed
     }
@@ -236,7 +264,7 @@ impl Store for MemoryStore {
             let activate = |id| {
                 let stored = data.entity(id);
                 stored.row.epoch += 1;
-                let records = stored.records.values().map(|(record, _)| record);
+                let records = stored.records.values().map(|stored| &stored.record);
                 let records = records
                     .filter(|record| record.due.is_none())
                     .cloned()
@@ -263,7 +291,12 @@ impl Store for MemoryStore {
         after: u64,
         limit: usize,
     ) -> StoreFuture<'a, Vec<Event>> {
-        self.run(move |data| page(&data.entity(entity).events, after, limit).collect())
+        self.run(move |data| {
+            let entity = data.entities.get(entity).into_iter();
+            entity
+                .flat_map(|entity| page(&entity.events, after, limit))
+                .collect()
+        })
     }
 
     fn slice_events<'a>(
@@ -291,6 +324,10 @@ impl Store for MemoryStore {
         self
     }
 
+    fn indexed(&self) -> Option<&dyn IndexedStore> {
+        Some(self)
+    }
+
     fn due<'a>(
         &'a self,
         entity: &'a EntityId,
@@ -298,12 +335,8 @@ impl Store for MemoryStore {
         limit: usize,
     ) -> StoreFuture<'a, Vec<Record>> {
         self.run(move |data| {
-            let records = data
-                .entity(entity)
-                .records
-                .values()
-                .map(|(record, _)| record);
-            records
+            data.records(entity)
+                .map(|stored| &stored.record)
                 .filter(|record| record.due.is_some_and(|due| due <= now))
                 .take(limit)
                 .cloned()
@@ -329,8 +362,9 @@ impl Store for MemoryStore {
             let mut keys = Vec::new();
             for (kind, _, key, name) in due {
                 keys.push(key.clone());
-                if let Some(record) = data.remove(&EntityId { kind, key }, &name) {
-                    data.put(record, Some(until));
+                if let Some(mut stored) = data.remove(&EntityId { kind, key }, &name) {
+                    stored.wake = Some(until);
+                    data.put(stored);
                 }
             }
             let next = data

@@ -102,11 +102,19 @@ impl<'a> Statement<'a> {
             sequence: bigint = int(write.sequence),
             last_event: bigint = int(write.last_event),
             state_event: bigint = write.snapshot.as_ref().map(|snapshot| int(snapshot.event)),
-            state: bytea = write.snapshot.as_ref().and_then(|snapshot| snapshot.state.as_deref())
+            state: bytea = write.snapshot.as_ref().and_then(|snapshot| snapshot.state.as_deref()),
+            summary: bytea = write.summary.as_deref()
         );
+        // A database without the schema's revisions has no such column, and gets no summaries.
+        let has_summary = writes.iter().any(|write| write.summary.is_some());
+        let summary = if has_summary {
+            "summary = coalesce(w.summary, e.summary),"
+        } else {
+            ""
+        };
         self.text += &format!(
             "WITH accepted AS (
-                UPDATE akt_entities e SET sequence = e.sequence + 1, last_event = w.last_event,
+                UPDATE akt_entities e SET sequence = e.sequence + 1, last_event = w.last_event, {summary}
                     state_event = coalesce(w.state_event, e.state_event),
                     state = CASE WHEN w.state_event IS NULL THEN e.state ELSE w.state END
                 FROM {rows}
@@ -204,7 +212,7 @@ impl<'a> Statement<'a> {
                 DELETE FROM akt_records r USING {deleted}
                 WHERE {IS_ACCEPTED} AND (r.kind, r.key, r.name) = (w.kind, w.key, w.name)
             ), put AS (
-                INSERT INTO akt_records
+                INSERT INTO akt_records (kind, key, name, due, wake, data)
                 SELECT kind, key, name, due, wake, data FROM {put} WHERE {IS_ACCEPTED}
                 ON CONFLICT (kind, key, name)
                 DO UPDATE SET due = excluded.due, wake = excluded.wake, data = excluded.data

@@ -4,15 +4,21 @@ use std::fmt;
 
 use tokio_postgres::Row;
 
+use super::migrate::migrate;
 use super::pool::{FIXED_PLANS, Pool};
 use super::{bytes, entity, number, tls};
 use crate::actor::StoreError;
 use crate::persistence::encryption::{KeyStore, StoredKey};
-use crate::persistence::journal::unavailable;
-use crate::persistence::store::{EntityId, StoreFuture, int, migrations_after};
+use crate::persistence::store::schema::Schema;
+use crate::persistence::store::{EntityId, StoreFuture, int};
 
-/// Script `n` upgrades the schema from version `n`, and updates `akt_keys_meta.version`.
-const MIGRATIONS: &[&str] = &[r#"
+const SCHEMA: Schema = Schema {
+    meta: "akt_keys_meta",
+    versions: &[VERSION_1],
+    revisions: &[],
+};
+
+const VERSION_1: &str = r#"
     CREATE TABLE akt_keys_meta (version BIGINT NOT NULL);
     INSERT INTO akt_keys_meta VALUES (1);
     CREATE TABLE akt_keys (
@@ -21,7 +27,7 @@ const MIGRATIONS: &[&str] = &[r#"
         revision BIGINT NOT NULL,
         wrapped BYTEA NOT NULL,
         PRIMARY KEY (kind, key)
-    )"#];
+    )"#;
 
 const CONNECTIONS: usize = 4;
 
@@ -41,33 +47,10 @@ impl PostgresKeyStore {
     pub async fn connect(url: &str) -> Result<Self, StoreError> {
         let (config, tls) = tls::parse(url)?;
         let store = Self(Pool::new(config, tls, CONNECTIONS, FIXED_PLANS)?);
-        store.migrate().await.map_err(StoreError::unwritten)?;
+        migrate(&store.0, &SCHEMA)
+            .await
+            .map_err(StoreError::unwritten)?;
         Ok(store)
-    }
-
-    async fn migrate(&self) -> Result<(), StoreError> {
-        let mut current = self.version().await?;
-        while let Some(script) = migrations_after(MIGRATIONS, current)?.first() {
-            // If another node ran the script first, it fails and changes nothing.
-            let script = format!("SELECT pg_advisory_xact_lock(hashtext('akt_keys')); {script}");
-            let result = self.0.script(&script).await;
-            if std::mem::replace(&mut current, self.version().await?) == current {
-                return result.and(Err(unavailable(
-                    "the migration did not change the schema version",
-                )));
-            }
-        }
-        Ok(())
-    }
-
-    async fn version(&self) -> Result<i64, StoreError> {
-        const EXISTS: &str = "SELECT WHERE to_regclass('akt_keys_meta') IS NOT NULL";
-        const VERSION: &str = "SELECT version FROM akt_keys_meta";
-        let mut rows = self.0.query(EXISTS, &[]).await?;
-        if !rows.is_empty() {
-            rows = self.0.query(VERSION, &[]).await?;
-        }
-        Ok(rows.first().map_or(0, |row| row.get(0)))
     }
 }
 

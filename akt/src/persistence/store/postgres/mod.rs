@@ -4,8 +4,10 @@
 //! holds no locks.
 
 mod commit;
+mod indexed;
 #[cfg(feature = "encryption")]
 pub(in crate::persistence) mod keys;
+mod migrate;
 mod pool;
 mod projections;
 mod tls;
@@ -17,17 +19,22 @@ use std::sync::Arc;
 use bytes::Bytes;
 use tokio_postgres::Row;
 
+use self::migrate::{Revisions, ensure_index, migrate};
 use self::pool::{FIXED_PLANS, Pool};
+use super::schema::Schema;
 use super::{
-    Activation, Claimed, EntityId, Event, ProjectionStore, Record, SliceRange, Snapshot, Store,
-    StoreFuture, Write, WriteOutcome, int, migrations_after,
+    Activation, Claimed, EntityId, Event, IndexedStore, ProjectionStore, Record, SliceRange,
+    Snapshot, Store, StoreFuture, Write, WriteOutcome, int,
 };
 use crate::actor::StoreError;
 use crate::base::limits::STORE_BATCH_BYTES;
 use crate::persistence::journal::unavailable;
 
-/// Script `n` upgrades the schema from version `n`, and updates `akt_meta.version`.
-const MIGRATIONS: &[&str] = &[include_str!("v1.sql"), include_str!("v2.sql")];
+const SCHEMA: Schema = Schema {
+    meta: "akt_meta",
+    versions: &[include_str!("v1.sql"), include_str!("v2.sql")],
+    revisions: &[include_str!("r1.sql"), include_str!("r2.sql")],
+};
 
 /// Commits have their own connections, so that mass recovery does not delay them.
 const WRITERS: usize = 4;
@@ -42,6 +49,7 @@ const TABLES: usize = 4;
 #[derive(Clone)]
 pub struct PostgresStore {
     id: u64,
+    revisions: Revisions,
     writers: Pool,
     readers: Pool,
     tables: Pool,
@@ -59,47 +67,27 @@ impl PostgresStore {
     pub async fn connect(url: &str) -> Result<Self, StoreError> {
         let (config, tls) = tls::parse(url)?;
         let writers = Pool::new(config.clone(), tls.clone(), WRITERS, FIXED_PLANS)?;
-        let id = migrate(&writers).await.map_err(StoreError::unwritten)?;
-        Ok(Self {
-            id,
+        let mut store = Self {
+            id: 0,
+            revisions: Revisions::Missing,
             writers,
             readers: Pool::new(config.clone(), tls.clone(), READERS, FIXED_PLANS)?,
             tables: Pool::new(config, tls, TABLES, "")?,
-        })
+        };
+        store.prepare().await.map_err(StoreError::unwritten)?;
+        Ok(store)
     }
-}
 
-/// Brings the schema up to date and returns the store's ID.
-async fn migrate(pool: &Pool) -> Result<u64, StoreError> {
-    let mut current = meta(pool).await?;
-    while let Some(script) = migrations_after(MIGRATIONS, current.0)?.first() {
-        // The script is one transaction. If another node ran it first, it fails and changes nothing.
-        let result = pool
-            .script(&format!(
-                "SET LOCAL statement_timeout = 0; SET LOCAL enable_seqscan = on;
-                 SELECT pg_advisory_xact_lock(hashtext('akt_meta')); {script}"
-            ))
-            .await;
-        if std::mem::replace(&mut current, meta(pool).await?) == current {
-            return result.and(Err(unavailable(
-                "the migration did not change the schema version",
-            )));
+    /// Brings the schema up to date, and reads the store's ID.
+    async fn prepare(&mut self) -> Result<(), StoreError> {
+        self.revisions = migrate(&self.writers, &SCHEMA).await?;
+        if self.revisions == Revisions::Complete {
+            ensure_index(&self.tables, indexed::ORDER).await?;
         }
+        let rows = self.writers.query("SELECT id FROM akt_meta", &[]).await?;
+        self.id = rows.first().map_or(0, |row| number(row, 0));
+        Ok(())
     }
-    Ok(current.1)
-}
-
-/// Returns the schema version and the store's ID, or zeros for a new database.
-async fn meta(pool: &Pool) -> Result<(i64, u64), StoreError> {
-    let mut rows = pool
-        .query("SELECT WHERE to_regclass('akt_meta') IS NOT NULL", &[])
-        .await?;
-    if !rows.is_empty() {
-        rows = pool.query("SELECT version, id FROM akt_meta", &[]).await?;
-    }
-    Ok(rows
-        .first()
-        .map_or((0, 0), |row| (row.get(0), number(row, 1))))
 }
 
 fn number(row: &Row, column: usize) -> u64 {
@@ -262,6 +250,10 @@ impl Store for PostgresStore {
 
     fn projections(&self) -> &dyn ProjectionStore {
         self
+    }
+
+    fn indexed(&self) -> Option<&dyn IndexedStore> {
+        (self.revisions == Revisions::Complete).then_some(self)
     }
 
     fn due<'a>(

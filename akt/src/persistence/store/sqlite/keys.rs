@@ -6,15 +6,22 @@ use std::sync::Arc;
 use rusqlite::{Connection, Row, TransactionBehavior};
 use tokio::sync::Mutex;
 
+use super::migrate::migrate;
 use super::{blocking, connect, failed};
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::dispatch::task;
 use crate::persistence::encryption::{KeyStore, StoredKey};
 use crate::persistence::journal::unavailable;
-use crate::persistence::store::{EntityId, StoreFuture, int, migrations_after};
+use crate::persistence::store::schema::Schema;
+use crate::persistence::store::{EntityId, StoreFuture, int};
 
-/// Script `n` upgrades the schema from version `n`, and updates `akt_keys_meta.version`.
-const MIGRATIONS: &[&str] = &["
+const SCHEMA: Schema = Schema {
+    meta: "akt_keys_meta",
+    versions: &[VERSION_1],
+    revisions: &[],
+};
+
+const VERSION_1: &str = "
     CREATE TABLE akt_keys_meta (version INTEGER NOT NULL) STRICT;
     INSERT INTO akt_keys_meta VALUES (1);
     CREATE TABLE akt_keys (
@@ -23,7 +30,7 @@ const MIGRATIONS: &[&str] = &["
         revision INTEGER NOT NULL,
         wrapped BLOB NOT NULL,
         PRIMARY KEY (kind, key)
-    ) STRICT"];
+    ) STRICT";
 
 /// A [`KeyStore`] in an SQLite file, which the processes of one host can share.
 ///
@@ -59,26 +66,12 @@ impl SqliteKeyStore {
         writer
             .execute_batch("PRAGMA secure_delete = ON; PRAGMA wal_autocheckpoint = 1000")
             .map_err(failed)?;
-        let transaction = writer
-            .transaction_with_behavior(TransactionBehavior::Immediate)
-            .map_err(failed)?;
-        for script in migrations_after(MIGRATIONS, version(&transaction).map_err(failed)?)? {
-            transaction.execute_batch(script).map_err(failed)?;
-        }
-        transaction.commit().map_err(failed)?;
+        migrate(&mut writer, &SCHEMA)?;
         Ok(Self {
             writer: Arc::new(Mutex::new(writer)),
             reader: Arc::new(Mutex::new(connect(&path).map_err(failed)?)),
         })
     }
-}
-
-fn version(db: &Connection) -> rusqlite::Result<i64> {
-    let mut table = db.prepare("SELECT 1 FROM sqlite_schema WHERE name = 'akt_keys_meta'")?;
-    if !table.exists([])? {
-        return Ok(0);
-    }
-    db.query_row("SELECT version FROM akt_keys_meta", [], |row| row.get(0))
 }
 
 fn stored_key(row: &Row<'_>) -> rusqlite::Result<StoredKey> {

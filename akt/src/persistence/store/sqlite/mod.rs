@@ -1,7 +1,9 @@
-//! The embedded store: connections, transactions and migration.
+//! The embedded store: connections and transactions.
 
+mod indexed;
 #[cfg(feature = "encryption")]
 pub(in crate::persistence) mod keys;
+mod migrate;
 mod projections;
 mod queries;
 
@@ -12,16 +14,20 @@ use std::time::Duration;
 use rusqlite::{Connection, ErrorCode, Transaction, TransactionBehavior};
 use tokio::sync::Mutex;
 
+use super::schema::Schema;
 use super::{
-    Activation, Claimed, EntityId, Event, ProjectionStore, Record, SliceRange, Store, StoreFuture,
-    Write, WriteOutcome, migrations_after,
+    Activation, Claimed, EntityId, Event, IndexedStore, ProjectionStore, Record, SliceRange, Store,
+    StoreFuture, Write, WriteOutcome,
 };
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::dispatch::task;
 use crate::persistence::journal::unavailable;
 
-/// Script `n` upgrades the schema from version `n`, and updates `akt_meta.version`.
-const MIGRATIONS: &[&str] = &[include_str!("v1.sql"), include_str!("v2.sql")];
+const SCHEMA: Schema = Schema {
+    meta: "akt_meta",
+    versions: &[include_str!("v1.sql"), include_str!("v2.sql")],
+    revisions: &[include_str!("r1.sql")],
+};
 
 /// The growth of the write-ahead log, in pages, after which it is checkpointed.
 const CHECKPOINT_PAGES: i64 = 8192;
@@ -69,15 +75,10 @@ impl SqliteStore {
             .map_or(Ok(()), std::fs::create_dir_all)
             .map_err(invalid)?;
         let mut writer = connect(&path).map_err(failed)?;
-        let transaction = writer
-            .transaction_with_behavior(TransactionBehavior::Immediate)
+        migrate::migrate(&mut writer, &SCHEMA)?;
+        let id: i64 = writer
+            .query_row("SELECT id FROM akt_meta", [], |row| row.get(0))
             .map_err(failed)?;
-        let (version, _) = queries::meta(&transaction).map_err(failed)?;
-        for script in migrations_after(MIGRATIONS, version)? {
-            transaction.execute_batch(script).map_err(failed)?;
-        }
-        let (_, id) = queries::meta(&transaction).map_err(failed)?;
-        transaction.commit().map_err(failed)?;
         let reader = || {
             let connection = connect(&path)?;
             connection.execute_batch("PRAGMA query_only = ON")?;
@@ -245,6 +246,10 @@ impl Store for SqliteStore {
 
     fn projections(&self) -> &dyn ProjectionStore {
         self
+    }
+
+    fn indexed(&self) -> Option<&dyn IndexedStore> {
+        Some(self)
     }
 
     fn due<'a>(

@@ -19,7 +19,7 @@ pub(super) fn bytes(row: &Row<'_>, column: usize) -> Result<Bytes> {
     row.get::<_, Vec<u8>>(column).map(Bytes::from)
 }
 
-fn record(entity: &EntityId, row: &Row<'_>) -> Result<Record> {
+pub(super) fn record(entity: &EntityId, row: &Row<'_>) -> Result<Record> {
     Ok(Record {
         entity: entity.clone(),
         name: bytes(row, 0)?,
@@ -38,15 +38,19 @@ fn event(kind: &Arc<str>, row: &Row<'_>) -> Result<Event> {
     })
 }
 
-/// Returns the schema version and the store's ID, or zeros for a new database.
-pub(super) fn meta(db: &Connection) -> Result<(i64, i64)> {
-    if !db
-        .prepare("SELECT 1 FROM sqlite_schema WHERE name = 'akt_meta'")?
-        .exists([])?
-    {
-        return Ok((0, 0));
-    }
-    db.query_row("SELECT version, id FROM akt_meta", [], |row| row.try_into())
+/// Reads the columns `epoch`, `sequence`, `last_event`, `state_event` and `state`.
+pub(super) fn activation(row: &Row<'_>) -> Result<Activation> {
+    let state = row.get::<_, Option<Vec<u8>>>(4)?.map(Bytes::from);
+    Ok(Activation {
+        epoch: number(row, 0)?,
+        sequence: number(row, 1)?,
+        last_event: number(row, 2)?,
+        snapshot: Snapshot {
+            state,
+            event: number(row, 3)?,
+        },
+        records: Vec::new(),
+    })
 }
 
 pub(super) fn activate(db: &Connection, entity: &EntityId) -> Result<Activation> {
@@ -56,19 +60,7 @@ pub(super) fn activate(db: &Connection, entity: &EntityId) -> Result<Activation>
          ON CONFLICT DO UPDATE SET epoch = epoch + 1
          RETURNING epoch, sequence, last_event, state_event, state",
     )?;
-    let mut activation = raise.query_row(id, |row| {
-        let state = row.get::<_, Option<Vec<u8>>>(4)?.map(Bytes::from);
-        Ok(Activation {
-            epoch: number(row, 0)?,
-            sequence: number(row, 1)?,
-            last_event: number(row, 2)?,
-            snapshot: Snapshot {
-                state,
-                event: number(row, 3)?,
-            },
-            records: Vec::new(),
-        })
-    })?;
+    let mut activation = raise.query_row(id, activation)?;
     let mut records = db.prepare_cached(
         "SELECT name, data, due FROM akt_records WHERE kind = ? AND key = ? AND due IS NULL",
     )?;
@@ -81,7 +73,8 @@ pub(super) fn activate(db: &Connection, entity: &EntityId) -> Result<Activation>
 pub(super) fn commit(db: &Connection, writes: &[Write]) -> Result<Vec<WriteOutcome>> {
     let mut update = db.prepare_cached(
         "UPDATE akt_entities SET sequence = sequence + 1, last_event = ?5,
-             state_event = coalesce(?6, state_event), state = iif(?6 IS NULL, state, ?7)
+             state_event = coalesce(?6, state_event), state = iif(?6 IS NULL, state, ?7),
+             summary = coalesce(?8, summary)
          WHERE kind = ?1 AND key = ?2 AND epoch = ?3 AND sequence = ?4",
     )?;
     let (mut outcomes, mut slices) = (Vec::new(), BTreeMap::<_, Vec<_>>::new());
@@ -95,6 +88,7 @@ pub(super) fn commit(db: &Connection, writes: &[Write]) -> Result<Vec<WriteOutco
             int(write.last_event),
             snapshot.map(|snapshot| int(snapshot.event)),
             snapshot.and_then(|snapshot| snapshot.state.as_deref()),
+            write.summary.as_deref(),
         ))?;
         if updated == 0 {
             outcomes.push(WriteOutcome::Conflict);

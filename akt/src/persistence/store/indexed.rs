@@ -1,0 +1,75 @@
+//! The [`IndexedStore`] trait: operations on single records, which a store may offer.
+
+use bytes::Bytes;
+
+use super::{Activation, EntityId, Record, StoreFuture};
+
+/// The operations that keep an entity's cost independent of its number of records.
+///
+/// Without them, an activation creates a row and loads all idempotency keys, durable sends are
+/// ordered by sender, and failed calls are not kept. See [`Store::indexed`](super::Store::indexed).
+pub trait IndexedStore: Send + Sync {
+    /// Like [`Store::activate`](super::Store::activate), but returns `None` for an entity that was
+    /// never activated, and does not create it.
+    ///
+    /// The only records that it returns are those whose name starts with a zero byte.
+    fn load(&self, entities: Vec<EntityId>) -> StoreFuture<'_, Vec<Option<Loaded>>>;
+
+    /// Returns those of the records that exist, in any order.
+    fn find(&self, records: Vec<RecordId>) -> StoreFuture<'_, Vec<Record>>;
+
+    /// Returns the first `limit` records of `entity` whose names are strictly between `after` and
+    /// `before`, in the order of their names.
+    fn scan<'a>(
+        &'a self,
+        entity: &'a EntityId,
+        after: &'a [u8],
+        before: &'a [u8],
+        limit: usize,
+    ) -> StoreFuture<'a, Vec<Record>>;
+
+    /// Returns the first `limit` records of `entity` whose due time is 0, followed by the first
+    /// `limit` others that are due by `now`.
+    ///
+    /// Each group is ordered by due time, and then by when the record was inserted. The records of
+    /// one write are inserted in the order of [`Write::put`](super::Write::put).
+    fn due_in_order<'a>(
+        &'a self,
+        entity: &'a EntityId,
+        now: u64,
+        limit: usize,
+    ) -> StoreFuture<'a, Vec<Record>>;
+
+    /// Deletes each record that still has the given data. It may skip one that is being written.
+    /// This is not a write of the entity: it neither checks nor changes its epoch and sequence.
+    fn remove(&self, records: Vec<Record>) -> StoreFuture<'_, ()>;
+}
+
+/// The result of [`IndexedStore::load`] for an entity that exists.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Loaded {
+    /// The entity, as read after its epoch was raised.
+    pub activation: Activation,
+    /// The last [`Write::summary`](super::Write::summary).
+    pub summary: Option<Bytes>,
+}
+
+/// The identity of a [`Record`].
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct RecordId {
+    /// The owner.
+    pub entity: EntityId,
+    /// The record's name.
+    pub name: Bytes,
+}
+
+impl Record {
+    /// Returns the record's identity.
+    #[must_use]
+    pub fn id(&self) -> RecordId {
+        RecordId {
+            entity: self.entity.clone(),
+            name: self.name.clone(),
+        }
+    }
+}

@@ -1,0 +1,94 @@
+//! The memory store's operations on single records.
+
+use std::ops::Bound::{Excluded, Unbounded};
+
+use super::{MemoryStore, StoredRecord};
+use crate::persistence::store::{
+    Activation, EntityId, IndexedStore, Loaded, Record, RecordId, StoreFuture,
+};
+
+impl IndexedStore for MemoryStore {
+    fn load(&self, entities: Vec<EntityId>) -> StoreFuture<'_, Vec<Option<Loaded>>> {
+        self.run(move |data| {
+            let load = |id| {
+                let stored = data.entities.get_mut(id)?;
+                // Other entities may have put records here.
+                if stored.row.epoch == 0 {
+                    return None;
+                }
+                stored.row.epoch += 1;
+                let records = stored.records.values().map(|stored| &stored.record);
+                let records = records
+                    .take_while(|record| record.name.first() <= Some(&0))
+                    .filter(|record| record.due.is_none());
+                Some(Loaded {
+                    activation: Activation {
+                        records: records.cloned().collect(),
+                        ..stored.row.clone()
+                    },
+                    summary: stored.summary.clone(),
+                })
+            };
+            entities.iter().map(load).collect()
+        })
+    }
+
+    fn find(&self, records: Vec<RecordId>) -> StoreFuture<'_, Vec<Record>> {
+        self.run(move |data| {
+            let find = |id: &RecordId| data.entities.get(&id.entity)?.records.get(&id.name);
+            let found = records.iter().filter_map(find);
+            found.map(|stored| stored.record.clone()).collect()
+        })
+    }
+
+    fn scan<'a>(
+        &'a self,
+        entity: &'a EntityId,
+        after: &'a [u8],
+        before: &'a [u8],
+        limit: usize,
+    ) -> StoreFuture<'a, Vec<Record>> {
+        self.run(move |data| {
+            let entity = data.entities.get(entity).into_iter();
+            entity
+                .flat_map(|entity| {
+                    entity
+                        .records
+                        .range::<[u8], _>((Excluded(after), Unbounded))
+                })
+                .take_while(|(name, _)| **name < *before)
+                .take(limit)
+                .map(|(_, stored)| stored.record.clone())
+                .collect()
+        })
+    }
+
+    fn due_in_order<'a>(
+        &'a self,
+        entity: &'a EntityId,
+        now: u64,
+        limit: usize,
+    ) -> StoreFuture<'a, Vec<Record>> {
+        self.run(move |data| {
+            let is_due = |stored: &&StoredRecord| stored.record.due.is_some_and(|due| due <= now);
+            let mut due: Vec<_> = data.records(entity).filter(is_due).collect();
+            due.sort_unstable_by_key(|stored| (stored.record.due, stored.ordinal));
+            let (untimed, timed) =
+                due.split_at(due.partition_point(|stored| stored.record.due == Some(0)));
+            let page = untimed.iter().take(limit).chain(timed.iter().take(limit));
+            page.map(|stored| stored.record.clone()).collect()
+        })
+    }
+
+    fn remove(&self, records: Vec<Record>) -> StoreFuture<'_, ()> {
+        self.write(move |data| {
+            for record in &records {
+                let entity = data.entities.get(&record.entity);
+                let stored = entity.and_then(|entity| entity.records.get(&record.name));
+                if stored.is_some_and(|stored| stored.record.data == record.data) {
+                    data.remove(&record.entity, &record.name);
+                }
+            }
+        })
+    }
+}

@@ -1,0 +1,148 @@
+//! The PostgreSQL store's operations on single records.
+
+use std::collections::BTreeMap;
+
+use bytes::Bytes;
+
+use super::migrate::Index;
+use super::{PostgresStore, activation, entity, record};
+use crate::persistence::store::{
+    EntityId, IndexedStore, Loaded, Record, RecordId, StoreFuture, int,
+};
+
+/// Serves [`IndexedStore::due_in_order`]. The name orders the rows that have no ordinal.
+pub(super) const ORDER: Index = Index {
+    name: "akt_records_order",
+    definition: "akt_records (kind, key, due, ordinal NULLS FIRST, name) WHERE due IS NOT NULL",
+};
+
+impl IndexedStore for PostgresStore {
+    fn load(&self, entities: Vec<EntityId>) -> StoreFuture<'_, Vec<Option<Loaded>>> {
+        // As in `activate`, the statement that takes locks returns little.
+        const RAISE: &str = "
+            WITH raised AS (
+                UPDATE akt_entities e SET epoch = e.epoch + 1
+                FROM unnest($1::text[], $2::bytea[]) WITH ORDINALITY w (kind, key, i)
+                WHERE (e.kind, e.key) = (w.kind, w.key) RETURNING w.i, e.epoch
+            ) SELECT array_agg(i), array_agg(epoch) FROM raised";
+        const READ: &str = "
+            SELECT kind, key, w.epoch, sequence, last_event, state_event, state, summary
+            FROM unnest($1::text[], $2::bytea[], $3::bigint[]) w (kind, key, epoch)
+            JOIN akt_entities USING (kind, key) WHERE w.epoch IS NOT NULL";
+        const RECORDS: &str = "
+            SELECT kind, key, name, data, due FROM unnest($1::text[], $2::bytea[]) w (kind, key)
+            JOIN akt_records USING (kind, key)
+            WHERE name >= decode('00', 'hex') AND name < decode('01', 'hex') AND due IS NULL";
+        Box::pin(async move {
+            // Every statement locks entities in this order.
+            let mut sorted: Vec<_> = entities.iter().map(|id| (&*id.kind, &*id.key)).collect();
+            sorted.sort_unstable();
+            let (kinds, keys): (Vec<_>, Vec<_>) = sorted.into_iter().unzip();
+            let raised = self.readers.query(RAISE, &[&kinds, &keys]).await?;
+            let column = |index| -> Vec<i64> {
+                let values = raised.first().and_then(|row| row.get(index));
+                values.unwrap_or_default()
+            };
+            let raised: BTreeMap<i64, i64> = column(0).into_iter().zip(column(1)).collect();
+            if raised.is_empty() {
+                return Ok(vec![None; entities.len()]);
+            }
+            let epochs: Vec<_> = (1..=int(keys.len())).map(|i| raised.get(&i)).collect();
+            let mut found = BTreeMap::new();
+            for row in self.readers.query(READ, &[&kinds, &keys, &epochs]).await? {
+                let loaded = Loaded {
+                    activation: activation(&row),
+                    summary: row.get::<_, Option<Vec<u8>>>(7).map(Bytes::from),
+                };
+                found.insert(entity(&row), loaded);
+            }
+            for row in self.readers.query(RECORDS, &[&kinds, &keys]).await? {
+                if let Some(loaded) = found.get_mut(&entity(&row)) {
+                    loaded.activation.records.push(record(&row));
+                }
+            }
+            Ok(entities.iter().map(|id| found.remove(id)).collect())
+        })
+    }
+
+    fn find(&self, records: Vec<RecordId>) -> StoreFuture<'_, Vec<Record>> {
+        const SELECT: &str = "
+            SELECT kind, key, name, data, due
+            FROM unnest($1::text[], $2::bytea[], $3::bytea[]) w (kind, key, name)
+            JOIN akt_records USING (kind, key, name)";
+        Box::pin(async move {
+            let kinds: Vec<_> = records.iter().map(|id| &*id.entity.kind).collect();
+            let keys: Vec<_> = records.iter().map(|id| &*id.entity.key).collect();
+            let names: Vec<_> = records.iter().map(|id| &*id.name).collect();
+            self.readers
+                .query_map(SELECT, &[&kinds, &keys, &names], |row| record(&row))
+                .await
+        })
+    }
+
+    fn scan<'a>(
+        &'a self,
+        entity: &'a EntityId,
+        after: &'a [u8],
+        before: &'a [u8],
+        limit: usize,
+    ) -> StoreFuture<'a, Vec<Record>> {
+        const SELECT: &str = "
+            SELECT kind, key, name, data, due FROM akt_records
+            WHERE kind = $1 AND key = $2 AND name > $3 AND name < $4 ORDER BY name LIMIT $5";
+        Box::pin(async move {
+            let kind = &*entity.kind;
+            let key = &*entity.key;
+            let limit = int(limit);
+            self.readers
+                .query_map(SELECT, &[&kind, &key, &after, &before, &limit], |row| {
+                    record(&row)
+                })
+                .await
+        })
+    }
+
+    fn due_in_order<'a>(
+        &'a self,
+        entity: &'a EntityId,
+        now: u64,
+        limit: usize,
+    ) -> StoreFuture<'a, Vec<Record>> {
+        // A sender's next write begins after its last has committed, so its ordinals increase.
+        const SELECT: &str = "
+            SELECT r.* FROM (VALUES (0, 0), (1, $3::bigint)) w (first, last), LATERAL (
+                SELECT kind, key, name, data, due FROM akt_records
+                WHERE kind = $1 AND key = $2 AND due BETWEEN w.first AND w.last
+                ORDER BY due, ordinal NULLS FIRST, name LIMIT $4
+            ) r";
+        Box::pin(async move {
+            let kind = &*entity.kind;
+            let key = &*entity.key;
+            self.readers
+                .query_map(SELECT, &[&kind, &key, &int(now), &int(limit)], |row| {
+                    record(&row)
+                })
+                .await
+        })
+    }
+
+    fn remove(&self, records: Vec<Record>) -> StoreFuture<'_, ()> {
+        // Skipping locked rows rules out a deadlock with an entity's write.
+        const DELETE: &str = "
+            DELETE FROM akt_records WHERE ctid = ANY (ARRAY (
+                SELECT r.ctid
+                FROM unnest($1::text[], $2::bytea[], $3::bytea[], $4::bytea[]) w (kind, key, name, data)
+                JOIN akt_records r USING (kind, key, name, data) FOR UPDATE OF r SKIP LOCKED
+            ))";
+        Box::pin(async move {
+            let kinds: Vec<_> = records.iter().map(|record| &*record.entity.kind).collect();
+            let keys: Vec<_> = records.iter().map(|record| &*record.entity.key).collect();
+            let names: Vec<_> = records.iter().map(|record| &*record.name).collect();
+            let data: Vec<_> = records.iter().map(|record| &*record.data).collect();
+            self.readers
+                .query(DELETE, &[&kinds, &keys, &names, &data])
+                .await?;
+            Ok(())
+        })
+    }
+}

@@ -1,0 +1,142 @@
+//! The embedded store's operations on single records.
+
+use bytes::Bytes;
+use rusqlite::{Connection, OptionalExtension, Result};
+
+use super::SqliteStore;
+use super::queries::{activation, record};
+use crate::persistence::store::{
+    EntityId, IndexedStore, Loaded, Record, RecordId, StoreFuture, int,
+};
+
+impl IndexedStore for SqliteStore {
+    fn load(&self, entities: Vec<EntityId>) -> StoreFuture<'_, Vec<Option<Loaded>>> {
+        Box::pin(async move {
+            // Unknown entities must not wait for the write lock.
+            let candidates = entities.clone();
+            if !self.read(move |db| any_exists(db, &candidates)).await? {
+                return Ok(vec![None; entities.len()]);
+            }
+            self.write(move |db| entities.iter().map(|entity| load(db, entity)).collect())
+                .await
+        })
+    }
+
+    fn find(&self, records: Vec<RecordId>) -> StoreFuture<'_, Vec<Record>> {
+        self.read(move |db| {
+            // Without a transaction, each lookup would lock and unlock the file.
+            let db = db.unchecked_transaction()?;
+            let mut select = db.prepare_cached(
+                "SELECT name, data, due FROM akt_records WHERE kind = ? AND key = ? AND name = ?",
+            )?;
+            let mut found = Vec::new();
+            for RecordId { entity, name } in &records {
+                let parameters = (&*entity.kind, &*entity.key, &**name);
+                let row = select.query_row(parameters, |row| record(entity, row));
+                found.extend(row.optional()?);
+            }
+            Ok(found)
+        })
+    }
+
+    fn scan<'a>(
+        &'a self,
+        entity: &'a EntityId,
+        after: &'a [u8],
+        before: &'a [u8],
+        limit: usize,
+    ) -> StoreFuture<'a, Vec<Record>> {
+        let entity = entity.clone();
+        let after = after.to_vec();
+        let before = before.to_vec();
+        self.read(move |db| {
+            let mut select = db.prepare_cached(
+                "SELECT name, data, due FROM akt_records
+                 WHERE kind = ? AND key = ? AND name > ? AND name < ? ORDER BY name LIMIT ?",
+            )?;
+            let parameters = (&*entity.kind, &*entity.key, after, before, int(limit));
+            select
+                .query_map(parameters, |row| record(&entity, row))?
+                .collect()
+        })
+    }
+
+    fn due_in_order<'a>(
+        &'a self,
+        entity: &'a EntityId,
+        now: u64,
+        limit: usize,
+    ) -> StoreFuture<'a, Vec<Record>> {
+        let entity = entity.clone();
+        self.read(move |db| {
+            let db = db.unchecked_transaction()?;
+            let mut select = db.prepare_cached(
+                "SELECT name, data, due FROM akt_records INDEXED BY akt_records_order
+                 WHERE kind = ? AND key = ? AND due BETWEEN ? AND ? ORDER BY due, rowid LIMIT ?",
+            )?;
+            let mut found = Vec::new();
+            for due in [0..=0, 1..=int(now)] {
+                let parameters = (
+                    &*entity.kind,
+                    &*entity.key,
+                    due.start(),
+                    due.end(),
+                    int(limit),
+                );
+                for row in select.query_map(parameters, |row| record(&entity, row))? {
+                    found.push(row?);
+                }
+            }
+            Ok(found)
+        })
+    }
+
+    fn remove(&self, records: Vec<Record>) -> StoreFuture<'_, ()> {
+        self.write(move |db| {
+            let mut delete = db.prepare_cached(
+                "DELETE FROM akt_records WHERE kind = ? AND key = ? AND name = ? AND data = ?",
+            )?;
+            for record in &records {
+                let EntityId { kind, key } = &record.entity;
+                delete.execute((&**kind, &**key, &*record.name, &*record.data))?;
+            }
+            Ok(())
+        })
+    }
+}
+
+fn any_exists(db: &Connection, entities: &[EntityId]) -> Result<bool> {
+    let db = db.unchecked_transaction()?;
+    let mut select = db.prepare_cached("SELECT 1 FROM akt_entities WHERE kind = ? AND key = ?")?;
+    for entity in entities {
+        if select.exists((&*entity.kind, &*entity.key))? {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+fn load(db: &Connection, entity: &EntityId) -> Result<Option<Loaded>> {
+    let id = (&*entity.kind, &*entity.key);
+    let mut raise = db.prepare_cached(
+        "UPDATE akt_entities SET epoch = epoch + 1 WHERE kind = ? AND key = ?
+         RETURNING epoch, sequence, last_event, state_event, state, summary",
+    )?;
+    let raised = raise.query_row(id, |row| {
+        Ok(Loaded {
+            activation: activation(row)?,
+            summary: row.get::<_, Option<Vec<u8>>>(5)?.map(Bytes::from),
+        })
+    });
+    let Some(mut loaded) = raised.optional()? else {
+        return Ok(None);
+    };
+    let mut records = db.prepare_cached(
+        "SELECT name, data, due FROM akt_records
+         WHERE kind = ? AND key = ? AND name >= x'00' AND name < x'01' AND due IS NULL",
+    )?;
+    loaded.activation.records = records
+        .query_map(id, |row| record(entity, row))?
+        .collect::<Result<_>>()?;
+    Ok(Some(loaded))
+}
