@@ -36,6 +36,8 @@ async fn keys_sends_and_errors_cross_nodes() {
     let second = join(&store, Some(&first)).await.unwrap();
     for list in lists(&first) {
         assert_eq!(list.push(1).idempotency_key("k").await, Ok(1));
+        let reused = list.push(2).idempotency_key("k").check_arguments();
+        assert_eq!(kind(reused.await), KeyReused);
         store.inject(Fault::Full);
         assert_eq!(kind(list.push(2).await), Unavailable);
         store.heal();

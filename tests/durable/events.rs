@@ -93,3 +93,80 @@ async fn callback_cannot_change_the_state_without_an_event() {
     assert!(error.to_string().contains("without an event"), "{error}");
     assert_eq!(account.read().await, Ok((0, 0)));
 }
+
+#[message]
+enum Edit {
+    Append(Vec<u8>),
+    Shorten(u64),
+}
+
+#[grain(key = String, name = "Document", durable(events = Edit, keep_events = 0))]
+#[derive(Default)]
+struct Document {
+    bytes: Vec<u8>,
+}
+
+#[handlers]
+impl Document {
+    #[handler]
+    pub fn edit(&self, edit: Edit, ctx: &mut Ctx<Self>) {
+        ctx.emit(edit);
+    }
+
+    #[handler]
+    pub fn replace(&self, bytes: Vec<u8>, ctx: &mut Ctx<Self>) {
+        ctx.emit(Edit::Append(vec![0]));
+        ctx.delete_state();
+        ctx.emit(Edit::Append(bytes));
+    }
+
+    #[handler]
+    pub fn length(&self) -> u64 {
+        self.bytes.len() as u64
+    }
+
+    #[on(event)]
+    fn apply(&mut self, edit: Edit) {
+        match edit {
+            Edit::Append(bytes) => self.bytes.extend(bytes),
+            Edit::Shorten(length) => self.bytes.truncate(length as usize),
+        }
+    }
+}
+
+async fn document(store: &MemoryStore) -> DocumentRef {
+    let node = builder(store.clone()).grain::<Document>().start().await;
+    node.unwrap().grain::<Document>("a".into())
+}
+
+#[tokio::test(start_paused = true)]
+async fn event_after_a_deletion_is_kept() {
+    let store = MemoryStore::new();
+    let a = document(&store).await;
+    a.edit(Edit::Append(vec![0; 10])).await.unwrap();
+    a.replace(vec![0; 3]).await.unwrap();
+    assert_eq!(a.length().await, Ok(3));
+    assert_eq!(document(&store).await.length().await, Ok(3));
+    let events = store.events(&entity("Document", "a"), 0, 9).await.unwrap();
+    assert_eq!(Vec::from_iter(events.iter().map(|event| event.number)), [3]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn oversized_snapshot_is_skipped() {
+    let logs = akt_tests::support::Warnings::capture();
+    let store = MemoryStore::new();
+    let a = document(&store).await;
+    for _ in 0..99 {
+        a.edit(Edit::Append(vec![0; 50_000])).await.unwrap();
+    }
+    a.edit(Edit::Shorten(4_900_000)).await.unwrap();
+    assert!(logs.take().contains("skipping a snapshot"));
+    let a = document(&store).await;
+    assert_eq!(a.length().await, Ok(4_900_000));
+    a.edit(Edit::Shorten(1)).await.unwrap();
+    assert_eq!(
+        store.events(&entity("Document", "a"), 0, 9).await,
+        Ok(Vec::new())
+    );
+    assert_eq!(document(&store).await.length().await, Ok(1));
+}

@@ -88,3 +88,23 @@ async fn concurrent_recoveries_are_capped() {
     assert!(replies.iter().all(Result::is_ok));
     assert!(began.elapsed() >= secs(4));
 }
+
+#[tokio::test(start_paused = true)]
+async fn first_write_of_a_killed_activation_is_seen_or_refused() {
+    for delay in [0, 500, 1500] {
+        let (store, _node, a) = start().await;
+        store.inject(Fault::Slow(secs(1)));
+        let write = a.push(1).into_future();
+        let _ = tokio::time::timeout(
+            std::time::Duration::from_millis(delay + 1),
+            std::future::pending::<()>(),
+        )
+        .await;
+        a.kill();
+        store.heal();
+        let read = a.items().await.unwrap();
+        let is_acknowledged = write.await.is_ok();
+        assert_eq!(a.items().await.unwrap(), read);
+        assert_eq!(read.len(), usize::from(is_acknowledged));
+    }
+}

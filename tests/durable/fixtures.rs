@@ -244,6 +244,15 @@ pub fn kind<T: Debug, E: Debug>(result: Result<T, AskError<E>>) -> StoreErrorKin
     }
 }
 
+/// Returns the sum of a counter's series.
+pub fn metric(node: &Node, name: &str) -> u64 {
+    let text = akt::telemetry::Metrics::of(node.system()).prometheus();
+    let series = text.lines().filter(|line| line.starts_with(name));
+    series
+        .map(|line| line.rsplit(' ').next().unwrap().parse::<u64>().unwrap())
+        .sum()
+}
+
 pub fn secs(seconds: u64) -> Duration {
     Duration::from_secs(seconds)
 }

@@ -35,6 +35,7 @@ async fn window_keeps_the_latest_keys_across_activations() {
     for (key, length) in [("c", 2), ("d", 5), ("a", 4), ("b", 3), ("c", 6)] {
         assert_eq!(a.push(1).idempotency_key(key).await, Ok(length), "{key}");
     }
+    pass(320).await;
     assert_eq!(
         store.activate(vec![entity("List", "a")]).await.unwrap()[0]
             .records

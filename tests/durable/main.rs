@@ -1,16 +1,20 @@
 //! Durable actors and grains. The ignored tests need PostgreSQL, and `.ci/services` runs them.
 
 mod cluster;
+mod due_work;
 mod events;
 mod evolution;
+mod fakes;
 mod faults;
 mod fixtures;
 mod gate;
 mod keys;
+mod model;
 mod postgres;
 #[cfg(unix)]
 mod processes;
 mod records;
+mod retries;
 mod schema_lock;
 mod snapshots;
 mod state;

@@ -6,7 +6,10 @@ use akt::persistence::PostgresStore;
 use tokio_postgres::{Client, NoTls};
 
 use crate::fixtures::*;
-use crate::stores::{check_conformance, check_sample, open_error, write_sample};
+use crate::stores::{
+    BY_TIME, SEND_LAST, check_conformance, check_first_write_is_fenced, check_sample, open_error,
+    read_unknown_keys, write_sample,
+};
 
 async fn connect(url: &str) -> Client {
     let (client, connection) = tokio_postgres::connect(url, NoTls).await.unwrap();
@@ -48,7 +51,7 @@ async fn reads_what_it_wrote() {
             .status();
         assert!(dump.unwrap().success());
     }
-    check_sample(&url).await;
+    check_sample(&url, BY_TIME).await;
 }
 
 #[tokio::test]
@@ -60,7 +63,7 @@ async fn reads_format_1_and_rejects_a_newer_one() {
         std::fs::read_to_string("compat/store-1.sql").unwrap(),
     );
     client.batch_execute(&dump).await.unwrap();
-    check_sample(&url).await;
+    check_sample(&url, SEND_LAST).await;
     client
         .batch_execute("UPDATE public.akt_meta SET version = 99")
         .await
@@ -70,6 +73,64 @@ async fn reads_format_1_and_rejects_a_newer_one() {
             .await
             .to_string()
             .contains("schema version 99")
+    );
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn has_rows_only_for_written_entities() {
+    let url = database("rows").await;
+    read_unknown_keys(&url).await;
+    check_first_write_is_fenced(&url).await;
+    let rows = connect(&url)
+        .await
+        .query("SELECT FROM akt_entities", &[])
+        .await;
+    assert_eq!(rows.unwrap().len(), 1);
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn keeps_sends_in_commit_order() {
+    crate::due_work::check_commit_order(database("order").await).await;
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn revision_gives_way_to_a_long_transaction() {
+    let url = database("revision").await;
+    let backup = connect(&url).await;
+    let dump = std::fs::read_to_string("compat/store-2.sql").unwrap();
+    backup.batch_execute(&dump).await.unwrap();
+    backup
+        .batch_execute("BEGIN; SELECT FROM public.akt_records")
+        .await
+        .unwrap();
+    assert!(
+        PostgresStore::connect(&url)
+            .await
+            .unwrap()
+            .indexed()
+            .is_none()
+    );
+    let node = node_at(&*url, 0).await;
+    assert_eq!(list(&node, "a").push(1).idempotency_key("k").await, Ok(1));
+    node.shutdown().await;
+
+    backup.batch_execute("COMMIT").await.unwrap();
+    let store = PostgresStore::connect(&url).await.unwrap();
+    assert!(store.indexed().is_some());
+    let a = list(&node_at(store, 0).await, "a");
+    assert_eq!(a.push(1).idempotency_key("k").await, Ok(1));
+    let index = "SELECT FROM pg_index WHERE indexrelid = to_regclass('public.akt_records_order') AND indisvalid";
+    soon(async { while backup.query(index, &[]).await.unwrap().is_empty() {} }).await;
+    let version = backup
+        .query_one("SELECT version FROM public.akt_meta", &[])
+        .await;
+    assert_eq!(
+        version.unwrap().get::<_, i64>(0),
+        2,
+        "version 0.1.1 refuses any other"
     );
 }
 

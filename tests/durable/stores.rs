@@ -38,10 +38,15 @@ pub async fn write_sample(url: &str) {
     node.shutdown().await;
 }
 
-pub async fn check_sample(url: &str) {
+/// The order of the sample's calls. The durable send, 5, is older than the reminders' due times.
+pub const BY_TIME: [u64; 5] = [1, 5, 2, 3, 4];
+/// The same, if the send was stored without a time.
+pub const SEND_LAST: [u64; 5] = [1, 2, 3, 4, 5];
+
+pub async fn check_sample(url: &str, order: [u64; 5]) {
     let node = node_at(url, 4000).await;
     assert_eq!(node.grain::<Account>(KEY.into()).read().await, Ok((24, 2)));
-    assert_eq!(filled(&list(&node, KEY), 5).await, [1, 2, 3, 4, 5]);
+    assert_eq!(filled(&list(&node, KEY), 5).await, order);
     assert_eq!(list(&node, KEY).push(1).idempotency_key(KEY).await, Ok(1));
     node.shutdown().await;
     let store = StoreSource::from(url).open().await.unwrap();
@@ -81,6 +86,29 @@ pub async fn check_conformance(url: &str) {
         .unwrap();
 }
 
+/// Reads 1,000 unknown keys.
+pub async fn read_unknown_keys(url: &str) {
+    let node = node_at(url, 0).await;
+    let reads = (0..1000).map(|key| list(&node, &key.to_string()).items().into_future());
+    assert!(
+        join_all(reads)
+            .await
+            .iter()
+            .all(|items| items == &Ok(Vec::new()))
+    );
+    node.shutdown().await;
+}
+
+/// Two activations find no row, and only one of them can write.
+pub async fn check_first_write_is_fenced(url: &str) {
+    let first = list(&node_at(url, 0).await, "a");
+    let second = list(&node_at(url, 0).await, "a");
+    assert_eq!(first.items().await, second.items().await);
+    assert_eq!(first.push(1).await, Ok(1));
+    assert_eq!(kind(second.push(2).await), Superseded);
+    assert_eq!(second.push(2).await, Ok(2));
+}
+
 pub async fn open_error(url: &str) -> StoreError {
     StoreSource::from(url)
         .open()
@@ -118,14 +146,42 @@ async fn sqlite_reads_what_it_wrote() {
             .execute("VACUUM INTO ?", [golden])
             .unwrap();
     }
-    check_sample(&url).await;
+    check_sample(&url, BY_TIME).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn sqlite_has_rows_only_for_written_entities() {
+    let (_folder, path, url) = file();
+    read_unknown_keys(&url).await;
+    check_first_write_is_fenced(&url).await;
+    let db = Connection::open(path).unwrap();
+    let rows = db.query_row("SELECT count(*) FROM akt_entities", [], |row| row.get(0));
+    assert_eq!(rows, Ok(1_i64));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn sqlite_keeps_sends_in_commit_order() {
+    let (_folder, _, url) = file();
+    crate::due_work::check_commit_order(url).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn sqlite_accepts_a_later_revision_of_its_version() {
+    let (_folder, path, url) = file();
+    write_sample(&url).await;
+    let db = Connection::open(path).unwrap();
+    let version = db.query_row("SELECT version FROM akt_meta", [], |row| row.get(0));
+    assert_eq!(version, Ok(2_i64), "version 0.1.1 refuses any other");
+    db.execute_batch("ALTER TABLE akt_entities ADD later TEXT; UPDATE akt_meta SET revision = 99")
+        .unwrap();
+    check_sample(&url, BY_TIME).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn sqlite_reads_format_1() {
     let (_folder, path, url) = file();
     fs::copy("compat/store-1.sqlite", path).unwrap();
-    check_sample(&url).await;
+    check_sample(&url, SEND_LAST).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

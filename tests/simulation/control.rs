@@ -1,7 +1,5 @@
 //! The control log: voters, failover, rolling restarts and recovery.
 
-use std::sync::{Arc, Mutex};
-
 use akt::actor::SendFault;
 use akt::cluster::RecoveryError;
 use akt::persistence::{Fault, MemoryStore};
@@ -186,44 +184,9 @@ fn voters_that_lose_their_disks_are_replaced() {
     );
 }
 
-/// Collects the warnings and errors of this thread.
-#[derive(Clone, Default)]
-struct Warnings(Arc<Mutex<String>>);
-
-impl Warnings {
-    fn capture() -> (Self, impl Sized) {
-        let warnings = Self::default();
-        // While only one subscriber exists, a thread without it can disable a call site for all.
-        let [second, subscriber] = [(); 2].map(|()| {
-            let writer = warnings.clone();
-            tracing_subscriber::fmt()
-                .with_max_level(tracing::Level::WARN)
-                .with_writer(move || writer.clone())
-                .into()
-        });
-        let guard = tracing::dispatcher::set_default(&subscriber);
-        (warnings, (guard, second))
-    }
-
-    fn take(&self) -> String {
-        std::mem::take(&mut self.0.lock().unwrap())
-    }
-}
-
-impl std::io::Write for Warnings {
-    fn write(&mut self, bytes: &[u8]) -> std::io::Result<usize> {
-        *self.0.lock().unwrap() += &String::from_utf8_lossy(bytes);
-        Ok(bytes.len())
-    }
-
-    fn flush(&mut self) -> std::io::Result<()> {
-        Ok(())
-    }
-}
-
 #[test]
 fn unresponsive_voter_is_logged() {
-    let (warnings, _guard) = Warnings::capture();
+    let warnings = akt_tests::support::Warnings::capture();
     let mut sim = cluster(3, false);
     let follower = voters(&mut sim, 0, 3)[1];
     sim.crash(follower);
@@ -235,7 +198,7 @@ fn unresponsive_voter_is_logged() {
 
 #[test]
 fn rolling_restart_of_all_voters_fails_no_call_and_logs_no_warning() {
-    let (warnings, _guard) = Warnings::capture();
+    let warnings = akt_tests::support::Warnings::capture();
     for (nodes, has_disk) in [(2, false), (3, true), (5, false)] {
         let (mut sim, mut counts) = (cluster(nodes, has_disk), 0);
         for victim in 0..nodes {

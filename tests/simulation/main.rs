@@ -7,6 +7,7 @@ use akt::testkit::sim::Simulation;
 mod bootstrap;
 mod consistency;
 mod control;
+mod durable;
 mod handoff;
 mod names;
 mod placement;

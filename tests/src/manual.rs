@@ -62,6 +62,9 @@ mod admin {}
 #[doc = include_str!("../../docs/persistence.md")]
 mod persistence {}
 
+#[doc = include_str!("../../docs/reminders-and-sends.md")]
+mod reminders_and_sends {}
+
 #[doc = include_str!("../../docs/projections.md")]
 mod projections {}
 

@@ -281,3 +281,49 @@ impl Seeded {
         (self.0 >> 33) % bound
     }
 }
+
+/// Collects the warnings and errors that this thread logs while it exists.
+pub struct Warnings {
+    text: SharedText,
+    _guard: tracing::dispatcher::DefaultGuard,
+    /// While only one subscriber exists, a thread without it can disable a call site for all.
+    _second: tracing::Dispatch,
+}
+
+impl Warnings {
+    pub fn capture() -> Self {
+        let text = SharedText::default();
+        let [second, subscriber] = [(); 2].map(|()| {
+            let writer = text.clone();
+            tracing_subscriber::fmt()
+                .with_ansi(false)
+                .with_max_level(tracing::Level::WARN)
+                .with_writer(move || writer.clone())
+                .into()
+        });
+        Self {
+            text,
+            _guard: tracing::dispatcher::set_default(&subscriber),
+            _second: second,
+        }
+    }
+
+    /// Returns what was logged since the last call.
+    pub fn take(&self) -> String {
+        std::mem::take(&mut self.text.0.lock().expect("no panic inside"))
+    }
+}
+
+#[derive(Clone, Default)]
+struct SharedText(Arc<Mutex<String>>);
+
+impl std::io::Write for SharedText {
+    fn write(&mut self, bytes: &[u8]) -> std::io::Result<usize> {
+        *self.0.lock().expect("no panic inside") += &String::from_utf8_lossy(bytes);
+        Ok(bytes.len())
+    }
+
+    fn flush(&mut self) -> std::io::Result<()> {
+        Ok(())
+    }
+}

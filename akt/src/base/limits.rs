@@ -803,6 +803,28 @@ pub const SNAPSHOT_EVERY: u64 = 100;
 /// Default number of idempotency keys that an entity remembers.
 pub const IDEMPOTENCY_WINDOW: u64 = 1024;
 
+/// Default time for which an entity remembers an idempotency key outside its window.
+pub const IDEMPOTENCY_TTL: Duration = Duration::from_hours(1);
+
+/// How long keys stay in the store after they have left a window that has no time limit.
+pub const IDEMPOTENCY_SWEEP_DELAY: Duration = Duration::from_mins(5);
+
+/// The number of idempotency keys that a new entity can handle without asking the store for them.
+pub const IDEMPOTENCY_HASHES: usize = 1024;
+
+/// Maximum number of idempotency keys per entity in a store that cannot look them up, unless the
+/// entity's window is larger.
+pub const IDEMPOTENCY_UNINDEXED_KEYS: u64 = 65_536;
+
+/// How long a reminder or durable send that returned an error is kept.
+pub const FAILED_CALL_RETENTION: Duration = Duration::from_hours(7 * 24);
+
+/// How often a node checks the store for expired idempotency keys and failed calls.
+pub const EXPIRY_POLL_INTERVAL: Duration = Duration::from_secs(10);
+
+/// How long other nodes leave expired records to the node that found them.
+pub const EXPIRY_CLAIM: Duration = Duration::from_mins(5);
+
 /// Maximum size of a reply that is stored with its idempotency key.
 pub const IDEMPOTENCY_REPLY_BYTES: usize = 16 << 10;
 
@@ -892,8 +914,11 @@ pub const REMINDER_POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// How long until a reminder or durable send that was not handled is delivered again.
 pub const REMINDER_RETRY: Duration = Duration::from_secs(5);
 
-/// How long a reminder or durable send is postponed after its handler failed.
+/// How long a reminder or durable send is postponed after its handler first failed.
 pub const REMINDER_FAILURE_DELAY: Duration = Duration::from_secs(30);
+
+/// The delay doubles with each further failure, up to this.
+pub const REMINDER_FAILURE_DELAY_MAX: Duration = Duration::from_mins(15);
 
 /// Maximum number of data keys that an encrypted store keeps in memory.
 pub const KEY_CACHE: usize = 262_144;

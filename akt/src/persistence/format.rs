@@ -7,13 +7,12 @@ use std::collections::BTreeSet;
 
 use bytes::Bytes;
 
-use super::store::EntityId;
 use super::{StoreError, StoreErrorKind};
 use crate::actor::WhenFull;
 use crate::actor::durable::ENVELOPE;
-use crate::actor::remoting::loopback::Way;
-use crate::actor::{InboundCall, ReplySink, SendFault, StoredState, WireProtocol};
+use crate::actor::{InboundCall, ReplySink, StoredState};
 use crate::base::limits::{DURABLE_NAME_BYTES, DURABLE_RECORD_BYTES, DURABLE_STATE_BYTES};
+use crate::wire::inspect::Composite;
 use crate::wire::{
     AlignedBuffer, Arguments, EncodeError, Encoding, MethodId, NamedError, NamedReader,
     NamedWriter, Purpose, Wire,
@@ -31,13 +30,11 @@ pub(super) const ENCRYPTION_KIND: &str = "akt.encryption";
 /// never stored.
 const UNREADABLE: u8 = 0xE0;
 
-/// The method of a stored call that wraps another, together with the address for its response.
-const REQUEST: MethodId = MethodId::of("akt.durable.request");
-
 /// The state change that records a deletion.
 pub(crate) const DELETED: &[u8] = &[VERSION];
 
-/// The first byte of a record's name. Due records are handled in the order of their names.
+/// The first byte of a record's name.
+pub(super) const FAILURE_PREFIX: u8 = b'f';
 pub(super) const KEY_PREFIX: u8 = b'k';
 pub(crate) const REMINDER_PREFIX: u8 = b'r';
 pub(super) const SEND_PREFIX: u8 = b's';
@@ -228,79 +225,39 @@ pub(crate) fn apply_event(state: &mut dyn StoredState, stored: &[u8]) -> Result<
     read(stored, |event| state.replay(event))
 }
 
-/// A reminder or a durable send.
-pub(crate) struct StoredCall {
-    pub(crate) method: MethodId,
-    pub(crate) body: Bytes,
-    pub(crate) interval_millis: Option<u64>,
-    /// An expression and a time zone.
-    pub(crate) cron: Option<(String, String)>,
-    /// The grain that is sent the [`Response`], and a number by which it recognizes it.
-    pub(crate) respond_to: Option<(EntityId, u64)>,
+/// Encodes one of akt's own records, whose parts were already checked against their limits. With
+/// `fields`, a tuple is written as a struct, to which later releases can add fields.
+pub(super) fn encode_record(
+    value: &impl Wire,
+    fields: Option<&'static Arguments>,
+) -> Result<Bytes, StoreError> {
+    write(
+        "record",
+        3 * DURABLE_RECORD_BYTES,
+        Purpose::Transfer,
+        &mut |out| value.encode_named(fields, out),
+    )
 }
 
-/// The encoded reply to a stored call. Otherwise, whether the handler's changes were committed, and
-/// why there is no reply.
-pub(crate) type Response = Result<Bytes, (bool, String)>;
+/// Decodes the result of [`encode_record`] with the same `fields`.
+pub(super) fn decode_fields<T: Wire>(
+    stored: &[u8],
+    fields: &'static Arguments,
+) -> Result<T, String> {
+    T::decode_named(payload(stored)?, Some(fields)).map_err(|error| error.to_string())
+}
 
-impl StoredCall {
-    pub(crate) fn new(method: MethodId, body: Bytes) -> Self {
-        Self {
-            method,
-            body,
-            interval_millis: None,
-            cron: None,
-            respond_to: None,
-        }
-    }
+/// Encodes the value of a [note](crate::wire::inspect).
+pub(super) fn note(value: &impl Wire) -> Bytes {
+    let mut buffer = AlignedBuffer::new();
+    let Ok(()) = value.encode_named(None, &mut buffer) else {
+        unreachable!("invariant: a note is a number or the bytes of a record");
+    };
+    buffer.into_bytes()
+}
 
-    pub(crate) fn of(message: impl WireProtocol) -> Result<Self, StoreError> {
-        let method = message.method();
-        let mut way = Way::named(Purpose::Storage);
-        message
-            .encode(&mut way)
-            .map_err(|unsent| match unsent.fault {
-                SendFault::LocalOnly => rejected(format!(
-                    "the handler `{method}` must be `pub` and not `local`"
-                )),
-                fault => rejected(fault),
-            })?;
-        let call = way.into_call();
-        Ok(Self::new(call.method, call.body.clone()))
-    }
-
-    /// Returns a call of the handler `respond(token: u64, response: Response)`.
-    pub(super) fn respond(token: u64, response: Response) -> Result<Self, StoreError> {
-        static ARGUMENTS: Arguments = Arguments::new(&["token", "response"]);
-        let mut body = AlignedBuffer::new();
-        let encoded = (token, response).encode_named(Some(&ARGUMENTS), &mut body);
-        encoded.map_err(rejected)?;
-        Ok(Self::new(MethodId::of("respond"), body.into_bytes()))
-    }
-
-    pub(crate) fn encode(mut self) -> Result<Bytes, StoreError> {
-        if let Some((EntityId { kind, key }, token)) = self.respond_to {
-            self.body = encode(&(self.method.0, self.body, kind.to_string(), key, token))?;
-            self.method = REQUEST;
-        }
-        encode(&(self.method.0, self.body, self.interval_millis, self.cron))
-    }
-
-    pub(super) fn decode(stored: &[u8]) -> Result<Self, String> {
-        let (method, body, interval_millis, cron): (_, Bytes, _, _) = decode(stored)?;
-        if MethodId(method) == REQUEST {
-            let (method, body, kind, key, token): (_, _, String, Bytes, _) = decode(&body)?;
-            return Ok(Self {
-                respond_to: Some((EntityId::new(kind, key), token)),
-                ..Self::new(MethodId(method), body)
-            });
-        }
-        Ok(Self {
-            interval_millis,
-            cron,
-            ..Self::new(MethodId(method), body)
-        })
-    }
+pub(super) fn read_note<T: Wire>(value: &Composite<'_>, name: &str) -> Option<T> {
+    T::decode_named(value.field(name)?, None).ok()
 }
 
 /// The body of a call to [`ENVELOPE`]: a tag byte, then big-endian fields.
@@ -310,11 +267,13 @@ pub(crate) enum Envelope {
         method: MethodId,
         key: Bytes,
         body: Bytes,
+        /// Reusing the key with other arguments is an error. Version 0.1.1 refuses such a call.
+        checks_arguments: bool,
     },
     /// Tells the entity to read the records that are due at `now`.
     Wake { now: u64 },
     /// Keeps a due record's place in the mailbox of the activation that read it.
-    Due { epoch: u64, token: u64 },
+    Due { activation: u64, token: u64 },
     /// Makes the activation write, which ends it if it was superseded.
     Probe,
 }
@@ -322,10 +281,16 @@ pub(crate) enum Envelope {
 impl Envelope {
     pub(crate) fn into_call(self, sink: Option<Box<dyn ReplySink>>) -> InboundCall {
         let body = match self {
-            Self::Keyed { method, key, body } => {
+            Self::Keyed {
+                method,
+                key,
+                body,
+                checks_arguments,
+            } => {
+                let tag = if checks_arguments { 4 } else { 0 };
                 let length = u16::try_from(key.len()).unwrap_or(u16::MAX);
                 [
-                    &[0][..],
+                    &[tag][..],
                     &method.0.to_be_bytes(),
                     &length.to_be_bytes(),
                     &key,
@@ -334,8 +299,8 @@ impl Envelope {
                 .concat()
             }
             Self::Wake { now } => [&[1][..], &now.to_be_bytes()].concat(),
-            Self::Due { epoch, token } => {
-                [&[2][..], &epoch.to_be_bytes(), &token.to_be_bytes()].concat()
+            Self::Due { activation, token } => {
+                [&[2][..], &activation.to_be_bytes(), &token.to_be_bytes()].concat()
             }
             Self::Probe => vec![3],
         };
@@ -346,18 +311,23 @@ impl Envelope {
         use bytes::Buf;
         let mut body = call.body.clone();
         Some(match body.try_get_u8().ok()? {
-            0 => {
+            tag @ (0 | 4) => {
                 let method = MethodId(body.try_get_u32().ok()?);
                 let length = usize::from(body.try_get_u16().ok()?);
                 let key = (length <= body.len().min(DURABLE_NAME_BYTES))
                     .then(|| body.split_to(length))?;
-                Self::Keyed { method, key, body }
+                Self::Keyed {
+                    method,
+                    key,
+                    body,
+                    checks_arguments: tag == 4,
+                }
             }
             1 => Self::Wake {
                 now: body.try_get_u64().ok()?,
             },
             2 => Self::Due {
-                epoch: body.try_get_u64().ok()?,
+                activation: body.try_get_u64().ok()?,
                 token: body.try_get_u64().ok()?,
             },
             3 => Self::Probe,

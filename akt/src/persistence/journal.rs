@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::panic::AssertUnwindSafe;
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, Once, OnceLock};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use futures_util::FutureExt;
@@ -11,9 +11,11 @@ use parking_lot::RwLock;
 use tokio::sync::{Notify, OnceCell, Semaphore};
 
 use super::batch::Batcher;
-use super::store::{Activation, EntityId, Write, WriteOutcome};
+use super::store::{
+    Activation, EntityId, IndexedStore, Loaded, Record, RecordId, StoreFuture, Write, WriteOutcome,
+};
 use super::{Store, StoreError, StoreErrorKind, StoreSource};
-use crate::base::limits::{STORE_RECOVERIES, STORE_TIMEOUT};
+use crate::base::limits::{IDEMPOTENCY_REPLY_BYTES, STORE_RECOVERIES, STORE_TIMEOUT};
 use crate::base::time;
 use crate::system::ActorSystem;
 
@@ -24,6 +26,8 @@ pub(crate) struct Journal {
     connection: OnceCell<Connection>,
     pub(super) recoveries: Semaphore,
     pub(crate) grains: OnceLock<Arc<dyn DurableGrains>>,
+    /// Starts the task that deletes expired records.
+    pub(super) expiry: Once,
     /// By kind.
     write_watchers: RwLock<BTreeMap<&'static str, Arc<Notify>>>,
 }
@@ -32,6 +36,50 @@ pub(crate) struct Connection {
     pub(crate) store: Arc<dyn Store>,
     pub(super) activations: Arc<Batcher<EntityId, Activation>>,
     pub(super) writes: Arc<Batcher<Write, WriteOutcome>>,
+    /// These two need an indexed store.
+    pub(super) loads: Arc<Batcher<EntityId, Option<Loaded>>>,
+    lookups: Arc<Batcher<Vec<RecordId>, Vec<Record>>>,
+}
+
+impl Connection {
+    /// Reads records of one entity, in a query that other entities share.
+    pub(super) async fn find(
+        &self,
+        entity: EntityId,
+        records: Vec<RecordId>,
+    ) -> Result<Vec<Record>, StoreError> {
+        // Counting the size of the results bounds a query.
+        let bytes = records.len() * IDEMPOTENCY_REPLY_BYTES;
+        self.lookups.submit(entity, records, bytes).await
+    }
+}
+
+/// Reads a group of records for each of several distinct entities.
+fn find_groups(store: &dyn Store, groups: Vec<Vec<RecordId>>) -> StoreFuture<'_, Vec<Vec<Record>>> {
+    Box::pin(async move {
+        let owner = |group: &Vec<RecordId>| group.first().map(|id| id.entity.clone());
+        let owners: Vec<_> = groups.iter().map(owner).collect();
+        let mut found = BTreeMap::<_, Vec<_>>::new();
+        for record in indexed(store)?
+            .find(groups.into_iter().flatten().collect())
+            .await?
+        {
+            found.entry(record.entity.clone()).or_default().push(record);
+        }
+        let take = |owner: Option<EntityId>| found.remove(&owner?);
+        Ok(owners
+            .into_iter()
+            .map(take)
+            .map(Option::unwrap_or_default)
+            .collect())
+    })
+}
+
+pub(super) fn indexed(store: &dyn Store) -> Result<&dyn IndexedStore, StoreError> {
+    let detail = "this operation needs a store that implements `IndexedStore`";
+    store
+        .indexed()
+        .ok_or_else(|| StoreError::new(StoreErrorKind::Config, detail))
 }
 
 /// The grain service, as this layer sees it.
@@ -41,6 +89,9 @@ pub(crate) trait DurableGrains: Send + Sync {
 
     /// Called after a record that is due at `due` was committed for `entity`.
     fn scheduled(self: Arc<Self>, entity: &EntityId, due: u64);
+
+    /// Makes the next activation of `entity` read its due records, after this one has failed.
+    fn wake_successor(self: Arc<Self>, entity: &EntityId);
 }
 
 impl Journal {
@@ -59,6 +110,7 @@ impl Journal {
                 connection: OnceCell::new(),
                 recoveries: Semaphore::new(STORE_RECOVERIES),
                 grains: OnceLock::new(),
+                expiry: Once::new(),
                 write_watchers: RwLock::default(),
             })
         })
@@ -89,6 +141,12 @@ impl Journal {
         }
     }
 
+    /// Returns `true` if the store is open and is an [`IndexedStore`].
+    pub(super) fn is_indexed(&self) -> bool {
+        let connection = self.connection.get();
+        connection.is_some_and(|connection| connection.store.indexed().is_some())
+    }
+
     #[cfg(feature = "admin")]
     pub(crate) fn is_open(&self) -> bool {
         self.connection.initialized()
@@ -111,6 +169,10 @@ impl Journal {
                 writes: Batcher::new(Arc::clone(&store), writers, |store, writes| {
                     store.commit(writes)
                 }),
+                loads: Batcher::new(Arc::clone(&store), 1, |store, entities| {
+                    Box::pin(async { indexed(store)?.load(entities).await })
+                }),
+                lookups: Batcher::new(Arc::clone(&store), 1, find_groups),
                 store,
             })
         };

@@ -21,13 +21,18 @@ impl<P: WireProtocol + Send, T, E> Call<'_, P, T, E> {
     /// Makes the call safe to retry: a durable actor runs the handler once per key, and a repeated
     /// call gets the stored reply.
     ///
-    /// Keys have 1 to 256 bytes and are scoped to the entity and the handler. Arguments are not
-    /// compared. An entity remembers its last 1,024 keys unless it sets `idempotency_window`. The
-    /// call is serialized, so the target must be a grain or a `remote` actor.
+    /// Keys have 1 to 256 bytes and are scoped to the entity and the handler. By default, an entity
+    /// remembers its last 1,024 keys and all that are younger than an hour. The call is serialized,
+    /// so the target must be a grain or a `remote` actor.
+    ///
+    /// Reusing a key with other arguments is logged. See [`KeyedCall::check_arguments`].
     pub fn idempotency_key(self, key: impl AsRef<[u8]>) -> KeyedCall<P, T, E> {
         let (actor, message, reply) = self.into_all();
-        let (actor, key) = (actor.clone(), Bytes::copy_from_slice(key.as_ref()));
-        let target = ActorRef::from_target(Arc::new(Keyed { actor, key }));
+        let target = Keyed {
+            actor: actor.clone(),
+            key: Bytes::copy_from_slice(key.as_ref()),
+            checks_arguments: false,
+        };
         KeyedCall {
             target,
             message,
@@ -39,23 +44,32 @@ impl<P: WireProtocol + Send, T, E> Call<'_, P, T, E> {
 /// A call with an idempotency key. Await it for the reply.
 #[must_use = "a call does nothing until it is awaited or sent with `tell`"]
 pub struct KeyedCall<P, T, E = std::convert::Infallible> {
-    target: ActorRef<P>,
+    target: Keyed<P>,
     message: P,
     reply: fn(&mut P) -> Option<&mut Reply<T, E>>,
 }
 
 impl<P: WireProtocol + Send, T: Send + 'static, E: Send + 'static> KeyedCall<P, T, E> {
+    /// Fails the call with [`StoreErrorKind::KeyReused`](super::StoreErrorKind::KeyReused) if the
+    /// key was first used with other arguments, instead of returning that call's reply.
+    ///
+    /// `durable(check_arguments)` does this for all calls to a kind.
+    pub fn check_arguments(mut self) -> Self {
+        self.target.checks_arguments = true;
+        self
+    }
+
     /// Sends the message without waiting for a reply.
     ///
     /// # Errors
     /// See [`Call::tell`].
     pub fn tell(self) -> Result<(), TellError<P>> {
-        self.target.deliver_or_note(self.message)
+        self.target.into_ref().deliver_or_note(self.message)
     }
 
     /// Sends the call and waits at most `limit` for the reply.
     pub fn timeout(self, limit: Duration) -> TimedAsk<T, E> {
-        Call::new(&self.target, self.message, self.reply)
+        Call::new(&self.target.into_ref(), self.message, self.reply)
             .timeout(limit)
             .into_future()
     }
@@ -68,14 +82,14 @@ impl<P: WireProtocol + Send, T: Send + 'static, E: Send + 'static> IntoFuture
     type IntoFuture = Ask<T, E>;
 
     fn into_future(self) -> Ask<T, E> {
-        Call::new(&self.target, self.message, self.reply).into_future()
+        Call::new(&self.target.into_ref(), self.message, self.reply).into_future()
     }
 }
 
 impl<P: WireProtocol, T, E> fmt::Debug for KeyedCall<P, T, E> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("KeyedCall")
-            .field("target", &self.target)
+            .field("target", &self.target.actor)
             .field("method", &self.message.method())
             .finish()
     }
@@ -85,6 +99,13 @@ impl<P: WireProtocol, T, E> fmt::Debug for KeyedCall<P, T, E> {
 struct Keyed<P> {
     actor: ActorRef<P>,
     key: Bytes,
+    checks_arguments: bool,
+}
+
+impl<P: WireProtocol + Send> Keyed<P> {
+    fn into_ref(self) -> ActorRef<P> {
+        ActorRef::from_target(Arc::new(self))
+    }
 }
 
 impl<P: WireProtocol> Keyed<P> {
@@ -112,6 +133,7 @@ impl<P: WireProtocol> Keyed<P> {
             method: call.method,
             key: self.key.clone(),
             body: call.body.clone(),
+            checks_arguments: self.checks_arguments,
         };
         Ok(P::from_inbound(Box::new(
             envelope.into_call(call.sink.take()),

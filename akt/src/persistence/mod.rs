@@ -22,13 +22,18 @@ mod batch;
 #[cfg(feature = "encryption")]
 pub mod encryption;
 pub(crate) mod entity;
+pub(crate) mod expiry;
+mod failed_call;
 pub(crate) mod format;
 pub(crate) mod journal;
+mod key_record;
 mod keyed;
 mod source;
 pub mod store;
+pub(crate) mod stored_call;
 mod traits;
 
+pub use failed_call::FailedCall;
 pub use keyed::KeyedCall;
 pub use source::StoreSource;
 #[doc(inline)]

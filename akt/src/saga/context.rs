@@ -159,7 +159,7 @@ impl SagaCtx {
     async fn replay(&mut self, step: Result<Step, String>) -> Bytes {
         match (step, self.entries.get(self.position)) {
             _ if self.next.is_some() => {}
-            (Ok(step), Some(entry)) if step.id == entry.id => {
+            (Ok(step), Some(entry)) if step.matches(entry.id) => {
                 (self.position, self.now) = (self.position + 1, entry.time);
                 return entry.result.clone();
             }

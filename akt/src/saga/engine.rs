@@ -17,9 +17,10 @@ use crate::base::backoff::Backoff;
 use crate::base::limits::{REMINDER_RETRY, SAGA_JOURNAL_BYTES, SAGA_STEPS};
 use crate::base::panic::catch;
 use crate::base::rng::Rng;
-use crate::persistence::format::{self, Response};
+use crate::persistence::format;
 use crate::persistence::journal::millis;
 use crate::persistence::store::EntityId;
+use crate::persistence::stored_call::{ReplyTo, Requester, Response, StoredCall};
 use crate::supervision::Failure;
 use crate::system::ActorSystem;
 
@@ -72,7 +73,7 @@ pub(super) struct Engine<'a> {
 
 #[derive(Default)]
 pub(super) struct Effects {
-    pub(super) send: Option<(EntityId, Bytes)>,
+    pub(super) send: Option<(EntityId, StoredCall)>,
     /// A task and its token.
     pub(super) task: Option<(u64, BoxFuture<'static, Response>)>,
     /// When to advance the saga, if nothing else happens first.
@@ -160,11 +161,13 @@ impl Engine<'_> {
     /// Makes one change, and returns the final state or the reason for a suspension, if any.
     fn transition(&mut self, journal: &mut Journal) -> Result<Option<State>, String> {
         let replayed = self.replay(journal)?;
-        let (id, label) = match &replayed {
-            Replayed::Step(step, _) => (Some(step.id), step.label.as_str()),
-            _ => (None, "the end"),
+        let step = match &replayed {
+            Replayed::Step(step, _) => Some(step),
+            _ => None,
         };
-        match journal.pending.as_ref().filter(|old| Some(old.id) != id) {
+        let label = step.map_or("the end", |step| &step.label);
+        let is_replaced = |old: &&Pending| step.is_none_or(|step| !step.matches(old.id));
+        match journal.pending.as_ref().filter(is_replaced) {
             None => {}
             // New code may replace a step that only failed.
             Some(Pending {
@@ -208,7 +211,7 @@ impl Engine<'_> {
         };
         for (number, id) in (1..).zip(&journal.compensated) {
             let step = ctx.compensations.pop();
-            if step.as_ref().is_none_or(|step| step.id != *id) {
+            if step.as_ref().is_none_or(|step| !step.matches(*id)) {
                 let actual = step.as_ref().map_or("the end", |step| &step.label);
                 let place = format!("compensation {number}");
                 return Err(mismatch(&place, "another", actual));
@@ -281,9 +284,11 @@ impl Engine<'_> {
         journal.attempts += 1;
         let wait = match step.action {
             Action::Send(to, mut call) => {
-                call.respond_to = Some((self.entity.clone(), journal.token()));
-                let invalid = |error| format!("{}: {error}", step.label);
-                self.effects.send = Some((to, call.encode().map_err(invalid)?));
+                call.reply_to = ReplyTo::Requester(Requester {
+                    sender: self.entity.clone(),
+                    token: journal.token(),
+                });
+                self.effects.send = Some((to, call));
                 let until = self.now + millis(self.kind.step_timeout);
                 self.effects.wake = Some(until);
                 Wait::Response(until)

@@ -18,7 +18,8 @@ use crate::actor::meter::Measure;
 use crate::actor::{Ctx, PipeError, Reply};
 use crate::base::limits::SAGA_WAITERS;
 use crate::persistence::entity::Entity;
-use crate::persistence::format::{self, Response};
+use crate::persistence::format;
+use crate::persistence::stored_call::Response;
 use crate::system::{ActorSystem, SystemExt};
 
 const REMINDER: &str = "wake";

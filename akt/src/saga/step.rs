@@ -11,14 +11,17 @@ use super::StepError;
 use crate::actor::refs::address::Address;
 use crate::actor::{Call, SendFault, WireProtocol};
 use crate::grain::Grains;
-use crate::persistence::format::{self, Response, StoredCall, named_call};
+use crate::persistence::format::{self, named_call};
 use crate::persistence::store::EntityId;
+use crate::persistence::stored_call::{Response, StoredCall};
 use crate::system::ActorSystem;
-use crate::wire::{Wire, stable_id};
+use crate::wire::{MethodId, Wire, stable_id};
 
 pub(super) struct Step {
     /// Compared with the journal. It leaves out the arguments, whose encoding may evolve.
     pub(super) id: u64,
+    /// The IDs that the step has under the aliases of its handler.
+    aliases: Vec<u64>,
     pub(super) label: String,
     pub(super) action: Action,
     /// Returns the error in a result, which makes a compensation fail.
@@ -52,8 +55,13 @@ impl Step {
                 "{label}: the target must be a grain with a valid key; call other actors in `ctx.step`"
             ));
         };
+        let id = |method: &MethodId| xxh3_64_with_seed(&key, kind ^ u64::from(method.0));
+        let methods = P::methods();
+        let method = methods.iter().find(|method| method.id == call.method);
+        let aliases = method.map_or(&[][..], |method| method.aliases);
         Ok(Self {
-            id: xxh3_64_with_seed(&key, kind ^ u64::from(call.method.0)),
+            id: id(&call.method),
+            aliases: aliases.iter().map(id).collect(),
             label,
             action: match target.durable_kind() {
                 Some(name) => Action::Send(EntityId::new(name, key), call),
@@ -85,6 +93,11 @@ impl Step {
         Self::plain(format!("`{name}`"), Action::Task(task))
     }
 
+    /// Returns `true` if this is the step that a journal recorded as `id`.
+    pub(super) fn matches(&self, id: u64) -> bool {
+        self.id == id || self.aliases.contains(&id)
+    }
+
     pub(super) fn sleep(duration: Duration) -> Self {
         Self::plain("sleep".to_owned(), Action::Sleep(duration))
     }
@@ -92,6 +105,7 @@ impl Step {
     fn plain(label: String, action: Action) -> Self {
         Self {
             id: stable_id(&label),
+            aliases: Vec::new(),
             label,
             action,
             check: |_| Ok(()),

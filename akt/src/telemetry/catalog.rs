@@ -228,9 +228,18 @@ const PERSISTENCE: &[Definition] = metrics! {
     Counter akt_state_mismatches_total(outcome)
         "Stored states of another release: unknown fields dropped, and snapshots replayed or loaded with defaults."
         => |s| s.counts(Measure::StateMismatch, ["dropped", "replayed", "defaulted"]);
+    Counter akt_idempotency_keys_reused_total(kind)
+        "Calls that reused an idempotency key with other arguments."
+        => |s| s.count_by_kind(Measure::KeyReuse);
+    Counter akt_durable_call_errors_total(kind)
+        "Reminders and durable sends whose handler returned an error."
+        => |s| s.count_by_kind(Measure::CallError);
+    Counter akt_durable_calls_postponed_total(kind)
+        "Reminders and durable sends that were postponed, because their handler panicked or could not be called."
+        => |s| s.count_by_kind(Measure::CallPostponed);
     Counter akt_store_errors_total(operation)
-        "Failed loads and writes. A conflict is a write by a superseded activation."
-        => |s| s.counts(Measure::StoreError, ["load", "write", "conflict"]);
+        "Failed loads and writes, and skipped snapshots. A conflict is a write by a superseded activation."
+        => |s| s.counts(Measure::StoreError, ["load", "write", "conflict", "snapshot"]);
 };
 
 #[cfg(feature = "saga")]

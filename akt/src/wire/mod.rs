@@ -36,6 +36,8 @@ pub use id::{Method, MethodId, stable_id};
 #[doc(hidden)]
 pub use key::KeyFields;
 pub use key::{GrainKey, KeyBytes, KeyReader, KeyWriter};
+#[cfg(feature = "persistence")]
+pub(crate) use named::inspect;
 pub use named::{NamedError, NamedParts, NamedReader, NamedWriter, Part, PartWriter, part_of};
 #[cfg(feature = "persistence")]
 pub(crate) use named::{UnknownFields, read_metadata, read_noting_missing, write_with_metadata};

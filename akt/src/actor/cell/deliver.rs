@@ -84,6 +84,9 @@ impl Turn {
             // Its caller already has the error.
             return message.discard();
         }
+        if self.vtable().is_durable() && self.defer_for_gate(message, origin) {
+            return;
+        }
         if let Some(context) = take_context(message) {
             if context.has_expired() {
                 return self.expired(message, &origin);
@@ -212,7 +215,7 @@ impl Turn {
     fn without_state(&self, message: &mut dyn AnyMessage) {
         let base = self.base();
         log::error(
-            &base.path(),
+            &base.log_path(),
             None,
             "message dropped: the actor has no state while it restarts",
         );

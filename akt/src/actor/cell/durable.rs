@@ -6,6 +6,7 @@ use std::time::Duration;
 use super::future::Outcome;
 use super::message::AnyMessage;
 use super::observation::{CommitTrace, Running};
+use super::pending::deferred::Origin;
 use super::turn::{Attend, Turn};
 use super::vtable::DurableVTable;
 use super::{Activity, HookSlot, Parts, Phase, Start, Step, log};
@@ -22,7 +23,7 @@ use crate::actor::remoting::codec::decode_into;
 use crate::actor::remoting::transport::InboundCall;
 use crate::actor::reply::refused;
 use crate::actor::{DeadLetter, DeadLetterReason};
-use crate::base::limits::STORE_RETRY;
+use crate::base::limits::{STORE_PAGE, STORE_RETRY};
 use crate::base::time;
 use crate::supervision::Failure;
 
@@ -66,6 +67,17 @@ pub(super) fn recover<'a>(
         trace: None,
     }));
     slot.run_on_any_thread(async move { Ok(recovery.await?) })
+}
+
+/// Calls `inspect` if `message` is an envelope.
+fn with_envelope<T>(
+    message: &mut dyn AnyMessage,
+    inspect: impl FnOnce(&InboundCall) -> T,
+) -> Option<T> {
+    let call = message.take_inbound()?;
+    let result = (call.method == ENVELOPE).then(|| inspect(&call));
+    message.set_inbound(call);
+    result
 }
 
 impl Turn {
@@ -116,6 +128,28 @@ impl Turn {
         {
             session.trace = running.trace_commit(Arc::clone(&session.gate), step);
         }
+    }
+
+    /// Defers an envelope that the gate cannot open before it has read the store, and returns `true`
+    /// if it did. The messages behind it are dequeued too, so that one read serves all of them.
+    pub(super) fn defer_for_gate(&mut self, message: &mut dyn AnyMessage, origin: Origin) -> bool {
+        let Some(session) = self.session().filter(|session| session.outage.is_none()) else {
+            return false;
+        };
+        if with_envelope(message, |call| session.gate.is_ready_for(call)) != Some(false) {
+            return false;
+        }
+        let gate = Arc::clone(&session.gate);
+        let kept = self.keep(message.boxed(), origin);
+        self.keep_first(kept);
+        self.dequeue_ahead(STORE_PAGE);
+        if let Some(work) = self.work_if_any() {
+            for message in work.front.messages_mut().take(STORE_PAGE) {
+                with_envelope(&mut **message, |call| gate.expect(call));
+            }
+        }
+        gate.prepare();
+        true
     }
 
     /// Begins the step for a message, and decodes it. Returns `false` if no handler must run.
@@ -198,7 +232,11 @@ impl Turn {
             .stored()
             .map_or(Ok(()), |state| gate.commit(state, access));
         if let Err(error) = &committed {
-            log::error(&self.base().path(), Some(error), "durable change rejected");
+            log::error(
+                &self.base().log_path(),
+                Some(error),
+                "durable change rejected",
+            );
             self.roll_back(Some(AskFault::Store(error.clone())));
         } else if let Some(session) = self.session() {
             session.open = None;
@@ -250,7 +288,11 @@ impl Turn {
     fn stop_for(&mut self, error: StoreError) {
         // The journal logs outages, which affect every entity alike.
         if error.kind() != StoreErrorKind::Unavailable {
-            log::error(&self.base().path(), Some(&error), "durable actor stopped");
+            log::error(
+                &self.base().log_path(),
+                Some(&error),
+                "durable actor stopped",
+            );
         }
         self.attach();
         if let Some(handoff) = &mut self.extras().handoff {
@@ -277,7 +319,7 @@ impl Turn {
         }
         match session.gate.status() {
             Status::Ready => return Attend::Message,
-            Status::Full => return self.wait().map_or(Attend::Phase, Attend::Exit),
+            Status::Busy => return self.wait().map_or(Attend::Phase, Attend::Exit),
             Status::RolledBack => self.restart_after(Duration::ZERO),
             Status::Failed(error) => match self.base().owner() {
                 // The directory passes the mailbox to the next activation, on whichever node.

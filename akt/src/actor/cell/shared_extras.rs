@@ -157,6 +157,12 @@ impl Base {
         self.owner().is_some_and(|owner| owner.is_stale())
     }
 
+    /// Returns the path that logs show. That of a grain's activation would not identify the grain.
+    pub(crate) fn log_path(&self) -> ActorPath {
+        self.owner()
+            .map_or_else(|| self.path(), |owner| owner.path())
+    }
+
     pub(crate) fn set_owner(&self, owner: Arc<dyn Owner>) {
         self.colder().owner.get_or_init(|| owner);
     }

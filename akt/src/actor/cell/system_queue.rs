@@ -38,7 +38,7 @@ impl Turn {
             | Phase::Stopping
             | Phase::Ended => {
                 log::error(
-                    &self.base().path(),
+                    &self.base().log_path(),
                     None,
                     "panic while handling a system message during actor teardown",
                 );

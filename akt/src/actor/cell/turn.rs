@@ -31,7 +31,7 @@ use super::waker::waker;
 use super::{Activity, Base, Body, Cause, Cell, CellVTable, Parts, Phase, body_of};
 use crate::actor::cell::current::Entered;
 use crate::actor::cell::log;
-use crate::actor::cell::pending::deferred::Deferred;
+use crate::actor::cell::pending::deferred::{Deferred, Origin};
 use crate::actor::error::AskFault;
 use crate::actor::mailbox::locked::LockedMailbox;
 use crate::actor::remoting::codec::Remoting;
@@ -471,6 +471,26 @@ impl Turn {
         self.wants_thread = true;
     }
 
+    /// Moves messages from the mailbox to the deferred ones that precede it, until there are `limit`
+    /// of those. They keep their order and their permits.
+    pub(super) fn dequeue_ahead(&mut self, limit: usize) {
+        // A drain ends at a position in the queue, and a locked mailbox decides its order late.
+        if self.engine().stop.is_some() || self.engine().side {
+            return;
+        }
+        for _ in self.work_if_any().map_or(0, |work| work.front.len())..limit {
+            // SAFETY: this turn owns the actor, and no popped message is still in the queue's memory.
+            let Some(message) = (unsafe { self.queue().pop() }) else {
+                return;
+            };
+            let permit = self
+                .dequeued_permit()
+                .filter(|_| message.signal().is_none());
+            let kept = self.keep(message, Origin::mailbox(permit));
+            self.keep_first(kept);
+        }
+    }
+
     /// Whether this turn may block.
     pub(super) fn may_block(&self) -> bool {
         self.pace == Pace::Blocking
@@ -637,7 +657,7 @@ impl Turn {
         }
         // Failure handling itself panicked, so there is no supervision decision.
         log::error(
-            &self.base().path(),
+            &self.base().log_path(),
             None,
             "actor stopped: its failure could not be handled",
         );

@@ -31,6 +31,9 @@ pub enum StoreErrorKind {
     /// know. It is left unchanged. Nodes that run akt 0.1.1 report this as
     /// [`Corrupt`](Self::Corrupt).
     NewerRelease,
+    /// An idempotency key was reused with other arguments, and the call or its kind asks for this
+    /// error. Nodes that run akt 0.1.1 report this as [`Rejected`](Self::Rejected).
+    KeyReused,
 }
 
 impl StoreError {
@@ -82,6 +85,7 @@ impl fmt::Display for StoreError {
             StoreErrorKind::Superseded => "a newer activation took over, and nothing was written",
             StoreErrorKind::Corrupt => "a stored record cannot be decoded",
             StoreErrorKind::Rejected => "the value cannot be stored",
+            StoreErrorKind::KeyReused => "the idempotency key was first used with other arguments",
             StoreErrorKind::Config => "invalid persistence configuration",
             StoreErrorKind::NewerRelease => "this node must be upgraded to read a stored record",
         };

@@ -2,6 +2,7 @@
 
 use bytes::Bytes;
 
+use crate::actor::macro_support::debug_probe::shown;
 use crate::actor::protocol::facet::remote_protocols;
 use crate::actor::remoting::codec::{MethodInfo, WireProtocol};
 use crate::actor::remoting::loopback::Way;
@@ -15,6 +16,7 @@ pub(crate) struct MethodTable {
     methods: fn() -> Vec<MethodInfo>,
     /// Decodes a call with the current types and encodes it again. Returns `false` on failure.
     reencode: fn(InboundCall, &mut Way) -> bool,
+    show: fn(InboundCall) -> Option<String>,
 }
 
 /// The name and the IDs of one handler.
@@ -25,6 +27,8 @@ pub(crate) struct Handler {
     pub(crate) id: MethodId,
     /// The other IDs that reach the handler: its aliases, and its IDs in the actor's protocols.
     pub(crate) aliases: Vec<MethodId>,
+    /// A hash of its argument and reply types.
+    pub(crate) fingerprint: u32,
 }
 
 impl MethodTable {
@@ -32,6 +36,7 @@ impl MethodTable {
         Self {
             methods: all_methods::<P>,
             reencode: |call, way| P::decode(call).is_ok_and(|message| message.encode(way).is_ok()),
+            show: |call| Some(shown(&P::decode(call).ok()?).to_string()),
         }
     }
 
@@ -52,37 +57,41 @@ impl MethodTable {
             name: found.name,
             id: found.id,
             aliases,
+            fingerprint: found.fingerprint,
         })
     }
 
-    /// Returns `true` if two argument lists in the named encoding have different values.
-    ///
-    /// Both are decoded with the handler's current types, so schema evolution and the order of maps
-    /// and sets are no difference. Arguments that cannot be decoded are not known to differ.
-    ///
-    /// This runs the user's codecs and conversions, and resolves references in the current system.
-    pub(crate) fn arguments_differ(&self, method: MethodId, first: &Bytes, second: &Bytes) -> bool {
-        if first == second {
-            return false;
-        }
-        match (
-            self.canonical(method, first),
-            self.canonical(method, second),
-        ) {
-            (Some(first), Some(second)) => first != second,
-            _ => false,
-        }
+    /// Formats arguments in the named encoding as a span does, without the redacted ones.
+    pub(crate) fn show(&self, method: MethodId, body: &Bytes) -> Option<String> {
+        (self.show)(named_call(method, body))
     }
 
-    /// Encodes arguments so that equal values have equal bytes. The bytes differ between releases
-    /// of a program, so they must not be stored.
-    fn canonical(&self, method: MethodId, body: &Bytes) -> Option<Bytes> {
-        let mut call = Way::new(Encoding::Named).into_call();
-        call.method = method;
-        call.body = body.clone();
+    /// Decodes arguments with the handler's current types, and encodes them so that equal values
+    /// have equal bytes. This runs the user's codecs and conversions.
+    pub(crate) fn canonical(&self, method: MethodId, body: &Bytes) -> Option<Bytes> {
+        let call = named_call(method, body);
         let mut way = Way::named(Purpose::Comparison);
         (self.reencode)(call, &mut way).then(|| way.into_call().body.clone())
     }
+}
+
+impl Handler {
+    /// Stands for a handler that the actor no longer has.
+    pub(crate) fn removed(id: MethodId) -> Self {
+        Self {
+            name: "",
+            id,
+            aliases: Vec::new(),
+            fingerprint: 0,
+        }
+    }
+}
+
+fn named_call(method: MethodId, body: &Bytes) -> InboundCall {
+    let mut call = Way::new(Encoding::Named).into_call();
+    call.method = method;
+    call.body = body.clone();
+    call
 }
 
 fn all_methods<P: WireProtocol>() -> Vec<MethodInfo> {

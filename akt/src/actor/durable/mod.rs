@@ -100,8 +100,9 @@ pub(crate) enum Access {
 #[derive(Debug)]
 pub(crate) enum Status {
     Ready,
-    /// Too much is waiting for the store. The actor is woken when that changes.
-    Full,
+    /// Too much is waiting for the store, or the next message is. The actor is woken when that
+    /// changes.
+    Busy,
     /// The state contains changes of a step that was rolled back.
     RolledBack,
     Failed(StoreError),
@@ -128,6 +129,16 @@ pub(crate) trait Gate: Any + Send + Sync {
 
     /// Returns `true` if the running step may send another message.
     fn has_capacity(&self) -> bool;
+
+    /// Returns `false` if the gate must read the store before it can open `envelope`. The caller
+    /// must then call [`prepare`](Self::prepare), and offer the envelope again afterwards.
+    fn is_ready_for(&self, envelope: &InboundCall) -> bool;
+
+    /// Announces an envelope that follows, so that one read serves both.
+    fn expect(&self, envelope: &InboundCall);
+
+    /// Starts the read. The gate is [busy](Status::Busy) until it ends.
+    fn prepare(self: Arc<Self>);
 
     /// Returns a copy of the call inside an envelope, without its caller.
     fn peek(&self, envelope: &InboundCall) -> Option<InboundCall>;

@@ -434,6 +434,7 @@ impl<T, E> ReplyPort<T, E> for Sink<T, E> {
     fn complete(self: Box<Self>, outcome: Result<T, AskError<E>>) {
         let Self { sink, form, encode } = *self;
         let result = match outcome {
+            Ok(_) if sink.wants_only_errors() => return,
             Ok(value) => Ok(value),
             Err(error) => match error.into_handler() {
                 Ok(error) => Err(error),

@@ -81,6 +81,12 @@ pub trait ReplySink: Send + Sync {
         false
     }
 
+    /// Returns `true` if a reply that is `Ok` should be dropped, along with this sink.
+    #[doc(hidden)]
+    fn wants_only_errors(&self) -> bool {
+        false
+    }
+
     /// Reports that the call was skipped because its deadline had passed.
     fn late(self: Box<Self>) {
         self.fault(AskFault::Timeout);

@@ -8,17 +8,37 @@ use bytes::Bytes;
 use crate::actor::refs::address::Address;
 use crate::actor::{Actor, Call, Ctx, StoreError, WireProtocol};
 use crate::grain::Grain;
-use crate::persistence::Durable;
-use crate::persistence::format::{REMINDER_PREFIX, StoredCall, check_name, rejected};
+use crate::persistence::entity::NewReminder;
+use crate::persistence::format::{REMINDER_PREFIX, check_name, rejected};
 use crate::persistence::journal::{millis, unix_millis};
 use crate::persistence::store::EntityId;
+use crate::persistence::stored_call::{Callback, Repeat, ReplyTo, StoredCall};
+use crate::persistence::{Durable, FailedCall};
+
+/// Returns the recipient of a durable send, and the call to store.
+fn addressed<P: WireProtocol, T, E>(
+    call: Call<'_, P, T, E>,
+) -> Result<(EntityId, StoredCall), StoreError> {
+    let (target, message) = call.into_parts();
+    match (target.durable_kind(), target.address()) {
+        (Some(kind), Some(Address::Grain { key, .. })) => {
+            Ok((EntityId::new(kind, key), StoredCall::of(message)?))
+        }
+        _ => Err(rejected(format!(
+            "`send_durable` requires a durable grain with a valid key, not {}",
+            target.path()
+        ))),
+    }
+}
 
 impl<A: Actor> Ctx<A> {
     /// Sends a call to a durable grain, exactly once if this handler's changes are committed and
     /// never otherwise.
     ///
     /// The call is stored in the same transaction as the state, and is delivered even if this node
-    /// crashes. Calls to one grain are handled in order, and their replies are discarded.
+    /// crashes. Calls to one grain are handled in order. If the recipient returns `Err`, that is
+    /// logged and [kept](crate::grain::Grains::failed_calls); to be told of it, use
+    /// [`send_durable_or`](Self::send_durable_or).
     ///
     /// If the target is not a durable grain or the call cannot be serialized, nothing is committed
     /// and this handler's caller gets an error.
@@ -26,21 +46,48 @@ impl<A: Actor> Ctx<A> {
     where
         A: Durable,
     {
-        let (target, message) = call.into_parts();
-        let stored = match (target.durable_kind(), target.address()) {
-            (Some(kind), Some(Address::Grain { key, .. })) => StoredCall::of(message)
-                .and_then(StoredCall::encode)
-                .map(|data| (EntityId::new(kind, key), data)),
-            _ => Err(rejected(format!(
-                "`send_durable` requires a durable grain with a valid key, not {}",
-                target.path()
-            ))),
-        };
-        self.entity().send(stored);
+        self.entity().send(addressed(call));
+    }
+
+    /// Like [`send_durable`](Self::send_durable), but if the recipient returns `Err`, this grain gets
+    /// the call `on_error`, exactly once. Its handler can read the error with
+    /// [`failed_call`](Self::failed_call).
+    ///
+    /// A recipient that panics has not handled the call, which is retried instead.
+    pub fn send_durable_or<P: WireProtocol, T, E, U, F>(
+        &mut self,
+        call: Call<'_, P, T, E>,
+        on_error: impl FnOnce(&A::Ref) -> Call<'_, A::Protocol, U, F>,
+    ) where
+        A: Durable + Grain,
+    {
+        let entity = self.entity();
+        let (_, on_error) = on_error(&self.this()).into_parts();
+        entity.send(addressed(call).and_then(|(to, mut call)| {
+            let on_error = StoredCall::of(on_error)?;
+            call.reply_to = ReplyTo::Callback(Callback {
+                sender: entity.id.clone(),
+                method: on_error.method,
+                body: on_error.body,
+            });
+            Ok((to, call))
+        }));
+    }
+
+    /// In the handler that [`send_durable_or`](Self::send_durable_or) calls after an error, returns
+    /// the call that failed. Returns `None` in any other.
+    pub fn failed_call(&mut self) -> Option<FailedCall>
+    where
+        A: Durable + Grain,
+    {
+        self.entity().failed_call()
     }
 
     /// Sets a durable timer that calls one of this grain's `pub` handlers, activating the grain if
     /// necessary. It replaces any reminder with the same name.
+    ///
+    /// The new reminder keeps the old one's next tick if both repeat in the same way, or if the start
+    /// hook sets it while that tick is due. To start over, [cancel](Self::cancel_reminder) it first.
     ///
     /// The reminder is committed with this handler's changes. If it cannot be stored, nothing is
     /// committed and this handler's caller gets an error.
@@ -96,7 +143,9 @@ impl<G: Actor> ReminderSetup<'_, G> {
         call: impl FnOnce(&G::Ref) -> Call<'_, G::Protocol, T, E>,
     ) {
         self.set(call, |stored, now| {
-            Ok(now + *stored.interval_millis.insert(millis(interval).max(1)))
+            let millis = millis(interval).max(1);
+            stored.repeat = Repeat::Every { millis };
+            Ok(now + millis)
         });
     }
 
@@ -108,7 +157,10 @@ impl<G: Actor> ReminderSetup<'_, G> {
         call: impl FnOnce(&G::Ref) -> Call<'_, G::Protocol, T, E>,
     ) {
         self.set(call, |stored, now| {
-            stored.cron = Some((cron.stored(), cron.zone().to_owned()));
+            stored.repeat = Repeat::Cron {
+                expression: cron.stored(),
+                zone: cron.zone().to_owned(),
+            };
             let next = cron.next(SystemTime::UNIX_EPOCH + Duration::from_millis(now));
             next.map(unix_millis)
                 .ok_or_else(|| rejected("the cron expression never matches"))
@@ -122,9 +174,10 @@ impl<G: Actor> ReminderSetup<'_, G> {
     ) {
         let entity = self.ctx.entity();
         let (_, message) = call(&self.ctx.this()).into_parts();
-        let stored = StoredCall::of(message).and_then(|mut stored| {
+        let stored = StoredCall::of(message).and_then(|mut call| {
             check_name("a reminder's name", self.name.as_bytes())?;
-            Ok((schedule(&mut stored, entity.now())?, stored.encode()?))
+            let due = schedule(&mut call, entity.now())?;
+            Ok(NewReminder { due, call })
         });
         entity.set_reminder(record_name(self.name), stored);
     }

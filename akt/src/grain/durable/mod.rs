@@ -7,6 +7,7 @@ mod calls;
 mod encoded;
 #[cfg(feature = "encryption")]
 mod erase;
+mod failed;
 mod scanner;
 
 use std::collections::BTreeSet;
@@ -20,12 +21,12 @@ use tokio::sync::{Notify, watch};
 pub(super) use self::agreement::{check_before_start, describe_store};
 pub use self::calls::ReminderSetup;
 use super::service::Service;
-use crate::actor::{ReplySink, StoreError};
+use crate::actor::{AskFault, ReplySink, StoreError};
 use crate::dispatch::task::{self, JoinHandle};
 use crate::persistence::format::Envelope;
 use crate::persistence::journal::{DurableGrains, Journal, unavailable, unix_millis};
 use crate::persistence::store::EntityId;
-use crate::wire::stable_id;
+use crate::wire::{AlignedBuffer, EncodeError, stable_id};
 
 struct DurableService {
     service: Weak<Service>,
@@ -61,6 +62,7 @@ pub(super) fn start(service: &Arc<Service>) -> Vec<JoinHandle<()>> {
         return Vec::new();
     }
     system.insert_extension(Arc::clone(&durable));
+    Journal::of(system).start_expiry(system);
     vec![
         task::spawn_on(
             system.runtime(),
@@ -102,6 +104,31 @@ impl DurableGrains for DurableService {
         } else if self.next_scan.fetch_min(due, Ordering::AcqRel) > due {
             self.rescheduled.notify_one();
         }
+    }
+
+    fn wake_successor(self: Arc<Self>, entity: &EntityId) {
+        let Some(service) = self.service.upgrade() else {
+            return;
+        };
+        let again = WakeAgain {
+            durable: self,
+            entity: entity.clone(),
+        };
+        wake(&service, &entity.kind, &entity.key, Some(Box::new(again)));
+    }
+}
+
+/// Repeats a wakeup once if it is lost. A grain that exceeds its restart limit drops its mailbox.
+struct WakeAgain {
+    durable: Arc<DurableService>,
+    entity: EntityId,
+}
+
+impl ReplySink for WakeAgain {
+    fn reply(self: Box<Self>, _: &mut dyn FnMut(&mut AlignedBuffer) -> Result<(), EncodeError>) {}
+
+    fn fault(self: Box<Self>, _: AskFault) {
+        self.durable.scheduled(&self.entity, 0);
     }
 }
 

@@ -26,8 +26,8 @@ use crate::base::time;
 use crate::persistence::format::{self, ENCRYPTION_KIND};
 use crate::persistence::journal::unavailable;
 use crate::persistence::store::{
-    Activation, Claimed, EntityId, Event, ProjectionStore, Record, SliceRange, Snapshot, Store,
-    StoreFuture, Write, WriteOutcome,
+    Activation, Claimed, EntityId, Event, IndexedStore, ProjectionStore, Record, SliceRange,
+    Snapshot, Store, StoreFuture, Write, WriteOutcome,
 };
 use crate::persistence::{StoreError, StoreErrorKind};
 use crate::wire::stable_id;
@@ -53,8 +53,8 @@ async fn back_off(attempt: u32) {
 }
 
 pub(super) struct Encrypted {
-    inner: Arc<dyn Store>,
-    encryption: Encryption,
+    pub(super) inner: Arc<dyn Store>,
+    pub(super) encryption: Encryption,
     cache: Mutex<HashMap<EntityId, DataKey>>,
 }
 
@@ -106,16 +106,14 @@ impl Encrypted {
 
     /// Decrypts an activation. Returns `false` if erased data could not be deleted, because a later
     /// activation has superseded this one.
-    async fn open(
+    pub(super) async fn open(
         &self,
         entity: &EntityId,
         key: Result<DataKey, String>,
         found: &mut Activation,
     ) -> Result<bool, StoreError> {
-        let mut markers = found.records.extract_if(.., |r| r.name == GENERATION);
-        let stored = markers.next().map(|mut marker| marker.data.try_get_u32());
-        drop(markers);
-        let stored = stored.map_or(0, |stored| stored.unwrap_or(u32::MAX));
+        let stored = generation_of(found);
+        found.records.retain(|record| record.name != GENERATION);
         let key = match key {
             Ok(key) if key.generation >= stored => key,
             key => {
@@ -263,14 +261,14 @@ impl Encrypted {
 }
 
 /// Decrypts the values of an entity, which has no key if it was last written without encryption.
-struct Reader(Result<Cipher, String>);
+pub(super) struct Reader(Result<Cipher, String>);
 
 impl Reader {
-    fn new(keys: &Keys, entity: &EntityId) -> Self {
+    pub(super) fn new(keys: &Keys, entity: &EntityId) -> Self {
         Self(key_of(keys, entity).map(|key| key.cipher()))
     }
 
-    fn decrypt(&self, place: Place<'_>, value: &Bytes) -> Result<Bytes, String> {
+    pub(super) fn decrypt(&self, place: Place<'_>, value: &Bytes) -> Result<Bytes, String> {
         match &self.0 {
             Ok(cipher) => cipher.decrypt(place, value),
             Err(reason) if is_encrypted(value) => Err(reason.clone()),
@@ -279,7 +277,18 @@ impl Reader {
     }
 }
 
-fn key_of(keys: &Keys, entity: &EntityId) -> Result<DataKey, String> {
+/// Returns the generation of the key that an entity's stored data belongs to.
+pub(super) fn generation_of(found: &Activation) -> u32 {
+    let marker = found
+        .records
+        .iter()
+        .find(|record| record.name == GENERATION);
+    marker.map_or(0, |marker| {
+        marker.data.clone().try_get_u32().unwrap_or(u32::MAX)
+    })
+}
+
+pub(super) fn key_of(keys: &Keys, entity: &EntityId) -> Result<DataKey, String> {
     let missing = || Err("the key store has no key for this entity".to_owned());
     keys.get(entity).cloned().unwrap_or_else(missing)
 }
@@ -288,7 +297,7 @@ fn is_key_of(key: &DataKey, write: &Write) -> bool {
     u64::from(key.generation) == write.epoch >> EPOCH_BITS
 }
 
-fn or_reason(value: Result<Bytes, String>) -> Bytes {
+pub(super) fn or_reason(value: Result<Bytes, String>) -> Bytes {
     value.unwrap_or_else(|reason| format::unreadable(&reason))
 }
 
@@ -342,6 +351,10 @@ impl Store for Encrypted {
         self.inner.projections()
     }
 
+    fn indexed(&self) -> Option<&dyn IndexedStore> {
+        self.inner.indexed().map(|_| self as _)
+    }
+
     fn slice_events<'a>(
         &'a self,
         kind: &'a str,
@@ -361,17 +374,8 @@ impl Store for Encrypted {
         limit: usize,
     ) -> StoreFuture<'a, Vec<Record>> {
         Box::pin(async move {
-            let mut records = self.inner.due(entity, now, limit).await?;
-            let owner = records.first().map(|_| entity.clone());
-            let keys = self.encryption.load(&owner.into_iter().collect()).await?;
-            let reader = Reader::new(&keys, entity);
-            for record in &mut records {
-                // An unreadable record stays encrypted, because its entity writes it back.
-                if let Ok(data) = reader.decrypt(Place::Record(&record.name), &record.data) {
-                    record.data = data;
-                }
-            }
-            Ok(records)
+            let records = self.inner.due(entity, now, limit).await?;
+            self.decrypt_records(records).await
         })
     }
 

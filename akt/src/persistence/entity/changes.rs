@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 
+use super::reminders::KeepsTick;
 use crate::persistence::store::{Record, Snapshot};
 
 /// Counted per event or record, so that the size limit also bounds their number.
@@ -16,6 +17,8 @@ pub(super) struct Changes {
     pub(super) delete_events_to: u64,
     /// By name, which is unique among the records that one entity writes. `None` deletes.
     pub(super) records: BTreeMap<Bytes, Option<Record>>,
+    /// The reminders in `records` that must still be compared with the stored ones.
+    pub(super) unsettled: BTreeMap<Bytes, KeepsTick>,
     /// The size of the events and records. Snapshots replace each other, so they are not counted.
     pub(super) bytes: usize,
 }
@@ -32,11 +35,19 @@ impl Changes {
 
     pub(super) fn put(&mut self, record: Record) {
         self.bytes += record.name.len() + record.data.len() + OVERHEAD;
+        self.unsettled.remove(&record.name);
         self.records.insert(record.name.clone(), Some(record));
+    }
+
+    pub(super) fn put_unsettled(&mut self, reminder: Record, keeps_tick: KeepsTick) {
+        let name = reminder.name.clone();
+        self.put(reminder);
+        self.unsettled.insert(name, keeps_tick);
     }
 
     pub(super) fn delete(&mut self, name: Bytes) {
         self.bytes += name.len() + OVERHEAD;
+        self.unsettled.remove(&name);
         self.records.insert(name, None);
     }
 
@@ -44,6 +55,9 @@ impl Changes {
         self.snapshot = later.snapshot.or(self.snapshot.take());
         self.events.extend(later.events);
         self.delete_events_to = self.delete_events_to.max(later.delete_events_to);
+        self.unsettled
+            .retain(|name, _| !later.records.contains_key(name));
+        self.unsettled.extend(later.unsettled);
         self.records.extend(later.records);
         self.bytes += later.bytes;
     }

@@ -2,14 +2,17 @@
 //!
 //! The driver exists only while there is work, so an idle entity has no task.
 
+use std::collections::BTreeMap;
 use std::future::poll_fn;
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 
+use bytes::Bytes;
 use futures_util::FutureExt;
 use parking_lot::MutexGuard;
 
-use super::{Entity, State};
+use super::reminders::KeepsTick;
+use super::{Entity, NO_ROW, State};
 use crate::actor::call::message_context::Scope;
 use crate::actor::durable::output::{Output, Verdict};
 use crate::actor::durable::ticket::Gated;
@@ -26,12 +29,15 @@ const RECLAIMS: usize = 3;
 
 enum Job {
     Release(Output, Verdict),
-    Write {
-        write: Box<Write>,
-        bytes: usize,
-        last_step: u64,
-    },
+    Write(Box<PendingWrite>),
     ReadDue(u64),
+}
+
+struct PendingWrite {
+    write: Write,
+    bytes: usize,
+    unsettled: BTreeMap<Bytes, KeepsTick>,
+    last_step: u64,
 }
 
 impl Entity {
@@ -71,13 +77,10 @@ impl Entity {
         while let Some(job) = self.next_job(has_written) {
             match job {
                 Job::Release(output, verdict) => self.release(output, verdict).await,
-                Job::Write {
-                    write,
-                    bytes,
-                    last_step,
-                } => {
+                Job::Write(pending) => {
                     let start = time::now();
-                    let result = self.write_as_owner(*write, bytes).await;
+                    let last_step = pending.last_step;
+                    let result = self.complete_and_write(*pending).await;
                     self.time(Measure::StoreWrite, start);
                     self.written(result, last_step);
                     has_written = true;
@@ -110,6 +113,7 @@ impl Entity {
         let job = if state.failure.is_some() {
             None
         } else if (is_clean || has_written)
+            && state.rolled_back.is_none()
             && let Some(now) = state.inbox.take_wake()
         {
             Some(Job::ReadDue(now))
@@ -131,25 +135,63 @@ impl Entity {
             .as_ref()
             .and_then(|snapshot| snapshot.state.as_ref());
         let bytes = changes.bytes + snapshot.map_or(0, |state| state.len());
-        let mut write = Box::new(Write {
+        let counter = state.keys.counter;
+        let mut write = Write {
             snapshot: changes.snapshot,
             events: changes.events,
             last_event: state.last_event,
             delete_events_to: changes.delete_events_to,
             time: self.now(),
+            summary: counter
+                .and_then(|counter| counter.summary(state.sequence + 1))
+                .filter(|_| self.journal.is_indexed()),
             ..Write::new(self.id.clone(), state.write_epoch, state.sequence)
-        });
+        };
         for (name, record) in changes.records {
             match record {
                 Some(record) => write.put.push(record),
                 None => write.delete.push(name),
             }
         }
-        Job::Write {
+        Job::Write(Box::new(PendingWrite {
             write,
             bytes,
+            unsettled: changes.unsettled,
             last_step: state.ended,
+        }))
+    }
+
+    /// Reads what a write still needs from the store, and then writes it.
+    async fn complete_and_write(&self, mut pending: PendingWrite) -> Result<(), StoreError> {
+        if !pending.unsettled.is_empty() {
+            let kept = Box::pin(self.keep_ticks(&mut pending.write, pending.unsettled));
+            kept.await.map_err(StoreError::unwritten)?;
         }
+        if pending.write.epoch == NO_ROW {
+            let created = Box::pin(self.create_row()).await;
+            pending.write.epoch = created.map_err(StoreError::unwritten)?;
+        }
+        self.write_as_owner(pending.write, pending.bytes).await
+    }
+
+    /// Creates the row of an entity that had none when it was loaded, and returns its epoch.
+    ///
+    /// A load cannot fence an activation that has no row, so this one checks for itself. If it is
+    /// still the owner once the row exists, every later load finds the row and raises its epoch.
+    async fn create_row(&self) -> Result<u64, StoreError> {
+        let activations = &self.journal.connect().await?.activations;
+        let stored = activations
+            .submit(self.id.clone(), self.id.clone(), 0)
+            .await?;
+        let detail = if stored.sequence > 0 {
+            "another activation wrote first"
+        } else if self.actor.is_stopped() || self.actor.base().is_superseded() {
+            "the activation ended before its first write"
+        } else {
+            self.state.lock().write_epoch = stored.epoch;
+            return Ok(stored.epoch);
+        };
+        Err(StoreError::new(StoreErrorKind::Superseded, detail))
     }
 
     /// Writes, and takes the epoch back if a previous owner's delayed load has raised it.
@@ -215,10 +257,22 @@ impl Entity {
             self.state.lock().failure = Some((error, last_step));
             return self.actor.wake();
         }
-        let mut state = self.state.lock();
+        let mut guard = self.state.lock();
+        let state = &mut *guard;
         state.sequence += 1;
         state.committed = last_step;
         state.inbox.written();
+        let unwritten = [&state.pending.records, &state.open.changes.records];
+        state
+            .keys
+            .written(|name| unwritten.iter().any(|records| records.contains_key(name)));
+        // The failed record must be postponed in the store first, or it would be read again.
+        let wakes_successor =
+            state.pending.is_empty() && std::mem::take(&mut state.wakes_successor);
+        drop(guard);
+        if let Some(grains) = self.journal.grains.get().filter(|_| wakes_successor) {
+            Arc::clone(grains).wake_successor(&self.id);
+        }
     }
 
     async fn release(&self, output: Output, verdict: Verdict) {

@@ -5,29 +5,38 @@
 //! fenced, so the call takes effect exactly once however often the recipient is woken.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt::Display;
 use std::sync::Arc;
 
 use bytes::Bytes;
 
 use super::changes::Changes;
+use super::reminders::next_due;
 use super::{Entity, State};
 use crate::actor::{InboundCall, StoreError};
-use crate::base::limits::{REMINDER_FAILURE_DELAY, STORE_PAGE};
-use crate::persistence::format::{Envelope, OnDone, SEND_PREFIX, StoredCall, named_call};
-use crate::persistence::journal::{bounded, millis};
+use crate::base::limits::STORE_PAGE;
+use crate::persistence::format::{Envelope, OnDone, SEND_PREFIX, named_call};
+use crate::persistence::journal::bounded;
 use crate::persistence::store::{EntityId, Record};
+use crate::persistence::stored_call::{ReplyTo, StoredCall};
 use crate::wire::stable_id;
 
 #[derive(Default)]
 pub(super) struct Inbox {
+    /// Tells this activation's envelopes from those of earlier ones.
+    pub(super) activation: u64,
     /// The records that have an envelope in the mailbox, by token.
-    queued: BTreeMap<u64, Record>,
-    /// Numbers tokens and durable sends.
+    queued: BTreeMap<u64, Queued>,
+    /// Numbers tokens, durable sends and failed calls.
     counter: u64,
     wake: Option<u64>,
     /// The last read left due records behind.
     has_more: bool,
+}
+
+struct Queued {
+    record: Record,
+    /// The envelope was dequeued, but its handler cannot run in the actor's current state.
+    is_deferred: bool,
 }
 
 impl Inbox {
@@ -45,95 +54,155 @@ impl Inbox {
         }
     }
 
-    fn next(&mut self) -> u64 {
+    pub(super) fn next(&mut self) -> u64 {
         self.counter += 1;
         self.counter
+    }
+
+    pub(super) fn queued_record(&self, name: &Bytes) -> Option<&Record> {
+        let mut records = self.queued.values().map(|queued| &queued.record);
+        records.find(|record| record.name == name)
+    }
+
+    /// Replaces the queued record with the same name, if there is one.
+    pub(super) fn update(&mut self, record: &Record) {
+        let mut queued = self.queued.values_mut();
+        if let Some(queued) = queued.find(|queued| queued.record.name == record.name) {
+            queued.record = record.clone();
+        }
+    }
+
+    /// Makes the envelope of a record do nothing.
+    pub(super) fn forget(&mut self, name: &Bytes) {
+        self.queued.retain(|_, queued| queued.record.name != name);
+    }
+}
+
+/// One read of an entity's due records, in the order in which they must be handled.
+struct Page {
+    records: Vec<Record>,
+    /// The number of records that are known to precede all unread ones.
+    in_order: usize,
+    has_more: bool,
+}
+
+impl Page {
+    /// Merges the durable sends, which keep their order, with the records that have a due time.
+    fn merge(records: Vec<Record>) -> Self {
+        let (sends, mut timed): (Vec<_>, Vec<_>) = records
+            .into_iter()
+            .partition(|record| record.due == Some(0));
+        timed.sort_by_key(|record| record.due);
+        let has_more_sends = sends.len() >= STORE_PAGE;
+        let has_more_timed = timed.len() >= STORE_PAGE;
+        let has_more = sends.len() + timed.len() >= STORE_PAGE;
+
+        let mut records = Vec::with_capacity(sends.len() + timed.len());
+        let mut in_order = usize::MAX;
+        let mut timed = timed.into_iter().peekable();
+        for send in sends {
+            if timed.peek().is_some() {
+                let call = StoredCall::decode(&send.data).ok();
+                let sent = call.and_then(|call| call.sent).unwrap_or(u64::MAX);
+                while let Some(earlier) = timed.next_if(|record| record.due <= Some(sent)) {
+                    records.push(earlier);
+                }
+            }
+            if has_more_timed && timed.peek().is_none() {
+                in_order = in_order.min(records.len());
+            }
+            records.push(send);
+        }
+        if has_more_sends {
+            in_order = in_order.min(records.len());
+        }
+        records.extend(timed);
+        Self {
+            records,
+            in_order,
+            has_more,
+        }
     }
 }
 
 impl State {
-    /// Queues the records that are neither queued nor changed by an unwritten step.
-    fn queue_due(&mut self, mut records: Vec<Record>) -> Vec<u64> {
-        self.inbox.has_more = records.len() >= STORE_PAGE;
-        let queued: BTreeSet<_> = self
-            .inbox
-            .queued
-            .values()
-            .map(|record| &record.name)
-            .collect();
-        records.retain(|Record { name, .. }| {
-            !(queued.contains(name)
-                || self.pending.records.contains_key(name)
-                || self.open.changes.records.contains_key(name))
-        });
-        // Reminders sort first. They are always queued, since stashed sends may be waiting for one.
-        let reminders = records.partition_point(|record| record.name.first() != Some(&SEND_PREFIX));
-        let capacity = STORE_PAGE.saturating_sub(queued.len()).max(reminders);
-        let queue = |record| {
-            let token = self.inbox.next();
-            self.inbox.queued.insert(token, record);
-            token
-        };
-        records.into_iter().take(capacity).map(queue).collect()
+    /// Queues the records that are neither queued nor changed by an unwritten step, and returns
+    /// their tokens.
+    fn queue_due(&mut self, mut page: Page) -> Vec<u64> {
+        self.inbox.has_more = page.has_more;
+        let queued = self.inbox.queued.values();
+        // A full page of deferred calls may be waiting for one that is not in order yet.
+        let is_stalled = queued.clone().filter(|queued| queued.is_deferred).count() >= STORE_PAGE;
+        let names: BTreeSet<_> = queued.map(|queued| queued.record.name.clone()).collect();
+        if !is_stalled {
+            page.records.truncate(page.in_order);
+        }
+        let mut tokens = Vec::new();
+        for record in page.records {
+            if !names.contains(&record.name)
+                && let Some(record) = self.still_due(record)
+            {
+                let token = self.inbox.next();
+                let is_deferred = false;
+                self.inbox.queued.insert(
+                    token,
+                    Queued {
+                        record,
+                        is_deferred,
+                    },
+                );
+                tokens.push(token);
+            }
+        }
+        tokens
     }
 }
 
 impl Entity {
     /// Adds a durable send to the running step.
-    pub(crate) fn send(&self, call: Result<(EntityId, Bytes), StoreError>) {
-        let record = call.map(|(to, data)| self.send_record(&mut self.state.lock(), to, data));
+    pub(crate) fn send(&self, call: Result<(EntityId, StoredCall), StoreError>) {
+        let record = call.and_then(|(to, call)| self.send_record(&mut self.state.lock(), to, call));
         self.stage(record, Changes::put);
     }
 
-    pub(super) fn send_record(&self, state: &mut State, to: EntityId, data: Bytes) -> Record {
-        // The names of one sender sort in the order of its sends.
+    pub(super) fn send_record(
+        &self,
+        state: &mut State,
+        to: EntityId,
+        mut call: StoredCall,
+    ) -> Result<Record, StoreError> {
+        call.sent = Some(self.now());
+        // The names of one sender sort in the order of its sends, and a write inserts its records
+        // in the order of their names.
         let numbers =
             [stable_id(&self.id.kind), state.epoch, state.inbox.next()].map(u64::to_be_bytes);
         let name = [&[SEND_PREFIX], numbers.as_flattened(), &self.id.key];
-        Record {
+        Ok(Record {
             entity: to,
             name: name.concat().into(),
-            data,
+            data: call.encode()?,
             due: Some(0),
-        }
-    }
-
-    /// Sets or replaces a reminder in the running step.
-    pub(crate) fn set_reminder(&self, name: Bytes, call: Result<(u64, Bytes), StoreError>) {
-        self.cancel_reminder(name.clone());
-        let entity = self.id.clone();
-        self.stage(
-            call.map(|(due, data)| Record {
-                entity,
-                name,
-                data,
-                due: Some(due),
-            }),
-            Changes::put,
-        );
-    }
-
-    pub(crate) fn cancel_reminder(&self, name: Bytes) {
-        self.stage(Ok(name.clone()), Changes::delete);
-        self.state
-            .lock()
-            .inbox
-            .queued
-            .retain(|_, record| record.name != name);
+        })
     }
 
     /// Puts the due records in the mailbox. No write is in flight, so the store is up to date
     /// except for the pending and open changes. After an error, the next wakeup retries.
     pub(super) async fn read_due(self: &Arc<Self>, now: u64) {
+        let now = now.max(self.now());
         let read = async {
             let store = &self.journal.connect().await?.store;
-            store.due(&self.id, now.max(self.now()), STORE_PAGE).await
+            match store.indexed() {
+                Some(store) => store.due_in_order(&self.id, now, STORE_PAGE).await,
+                None => store.due(&self.id, now, STORE_PAGE).await,
+            }
         };
         let Ok(records) = bounded(read).await else {
             return;
         };
+        let page = Page::merge(records);
         let mut state = self.state.lock();
-        let (epoch, tokens) = (state.epoch, state.queue_due(records));
+        let activation = state.inbox.activation;
+        let tokens = state.queue_due(page);
         drop(state);
         let mut is_full = false;
         for token in tokens {
@@ -144,35 +213,35 @@ impl Entity {
                     inbox.has_more |= inbox.queued.remove(&token).is_some();
                 }
             });
-            let envelope = Envelope::Due { epoch, token }.into_call(Some(Box::new(forget)));
+            let envelope = Envelope::Due { activation, token }.into_call(Some(Box::new(forget)));
+            // Once one envelope does not fit, the later ones must not overtake it.
             is_full = is_full || self.actor.deliver_inbound(envelope).is_err();
         }
     }
 
-    pub(super) fn peek_due(&self, epoch: u64, token: u64) -> Option<InboundCall> {
-        let state = self.state.lock();
-        let record = state
-            .inbox
-            .queued
-            .get(&token)
-            .filter(|_| state.epoch == epoch)?;
-        let call = StoredCall::decode(&record.data).ok()?;
+    pub(super) fn peek_due(&self, activation: u64, token: u64) -> Option<InboundCall> {
+        let inbox = &mut self.state.lock().inbox;
+        let is_own = inbox.activation == activation;
+        let queued = inbox.queued.get_mut(&token).filter(|_| is_own)?;
+        // Unless the call is deferred, it is admitted next.
+        queued.is_deferred = true;
+        let call = StoredCall::decode(&queued.record.data).ok()?;
         Some(named_call(call.method, call.body, None))
     }
 
     pub(super) fn admit_due(
         self: &Arc<Self>,
-        epoch: u64,
+        activation: u64,
         token: u64,
         decode: &mut dyn FnMut(InboundCall) -> bool,
     ) {
         let mut state = self.state.lock();
-        if state.epoch != epoch {
+        if state.inbox.activation != activation {
             // An earlier activation read the record. The next wakeup delivers it again; reading it
             // now would retry a failing store without a pause.
             return;
         }
-        let Some(record) = state.inbox.queued.remove(&token) else {
+        let Some(Queued { record, .. }) = state.inbox.queued.remove(&token) else {
             return;
         };
         state.open.changes.delete(record.name.clone());
@@ -182,48 +251,43 @@ impl Entity {
         }
         state.open.record = Some(record.clone());
         drop(state);
-        let next = StoredCall::decode(&record.data).and_then(|call| {
-            let next = next_due(&call, record.due.unwrap_or_default(), self.now())?;
-            let sink = call.respond_to.map(|to| self.responder(to));
-            // A sender that gets a response decides itself whether to retry.
-            let responds = sink.is_some();
-            (decode(named_call(call.method, call.body, sink)) || responds)
-                .then_some(next)
-                .ok_or_else(|| "no handler accepts the call".to_owned())
-        });
-        let record = match next {
+        let record = match self.open_due(&record, decode) {
             Ok(None) => return,
-            Ok(due) => Record { due, ..record },
+            Ok(Some(next)) => next,
             Err(reason) => self.postponed(record, &reason),
         };
         self.state.lock().open.changes.put(record);
     }
 
-    /// Delays a record that cannot be handled, so that it does not block the others.
-    pub(super) fn postponed(&self, record: Record, reason: &dyn Display) -> Record {
-        tracing::error!(entity = %self.path(), record = ?record.name, %reason, "postponing a reminder or durable send");
-        Record {
-            due: Some(self.now() + millis(REMINDER_FAILURE_DELAY)),
-            ..record
+    /// Passes a stored call to `decode`, and returns the record of its next tick.
+    fn open_due(
+        self: &Arc<Self>,
+        record: &Record,
+        decode: &mut dyn FnMut(InboundCall) -> bool,
+    ) -> Result<Option<Record>, String> {
+        let mut call = StoredCall::decode(&record.data)?;
+        let due = next_due(&call.repeat, record.due.unwrap_or_default(), self.now())?;
+        let sink = match call.reply_to.clone() {
+            ReplyTo::Requester(to) => self.responder(to),
+            ReplyTo::Callback(callback) => self.error_sink(record, &call, Some(callback)),
+            ReplyTo::Nobody => self.error_sink(record, &call, None),
+        };
+        let is_accepted = decode(named_call(call.method, call.body.clone(), Some(sink)));
+        // A sender that gets a response decides itself whether to retry.
+        if !is_accepted && !matches!(call.reply_to, ReplyTo::Requester(_)) {
+            let refusal = self.state.lock().open.refusal.take();
+            return Err(refusal.unwrap_or_else(|| "no handler accepts the call".to_owned()));
         }
-    }
-}
-
-/// Returns a repeating reminder's first tick after `now`. Missed ticks are merged into this one.
-fn next_due(call: &StoredCall, due: u64, now: u64) -> Result<Option<u64>, String> {
-    let now = now.max(due);
-    match &call.cron {
-        None => Ok(call
-            .interval_millis
-            .map(|interval| now + interval - (now - due) % interval.max(1))),
-        #[cfg(feature = "cron")]
-        Some((expression, zone)) => {
-            let cron = crate::cron::Cron::from_stored(expression, zone)
-                .map_err(|error| error.to_string())?;
-            let now = std::time::UNIX_EPOCH + std::time::Duration::from_millis(now);
-            Ok(cron.next(now).map(crate::persistence::journal::unix_millis))
+        if due.is_none() {
+            return Ok(None);
         }
-        #[cfg(not(feature = "cron"))]
-        Some(_) => Err("cron reminders require akt's `cron` feature".to_owned()),
+        let mut next = Record {
+            due,
+            ..record.clone()
+        };
+        if std::mem::take(&mut call.failures) > 0 {
+            next.data = call.encode().map_err(|error| error.to_string())?;
+        }
+        Ok(Some(next))
     }
 }

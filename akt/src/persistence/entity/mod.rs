@@ -9,9 +9,11 @@
 
 mod changes;
 mod driver;
+mod failures;
 mod inbox;
 mod keys;
 mod recovery;
+mod reminders;
 mod respond;
 mod snapshot;
 
@@ -26,7 +28,8 @@ use tokio::sync::Notify;
 
 use self::changes::Changes;
 use self::inbox::Inbox;
-use self::keys::Window;
+use self::keys::{Counter, Keys};
+pub(crate) use self::reminders::NewReminder;
 use self::snapshot::Carried;
 use super::format::{self, Envelope, named_call, rejected};
 use super::journal::{Journal, unix_millis};
@@ -36,12 +39,15 @@ use crate::actor::durable::methods::MethodTable;
 use crate::actor::durable::output::{Output, Verdict};
 use crate::actor::durable::{Access, Gate, Status};
 use crate::actor::meter::Measure;
-use crate::actor::{ActorPath, AnyRef, AskFault, InboundCall, ReplySink, StoredState};
+use crate::actor::{ActorPath, AnyRef, AskFault, InboundCall, ReplySink, StoredState, Ticket};
 use crate::base::limits::{
     DURABLE_OUTPUTS_MAX, DURABLE_PENDING_BYTES, DURABLE_PENDING_OUTPUTS, GRAIN_KEY_BYTES,
 };
 use crate::base::time;
 use crate::system::ActorSystem;
+
+/// Lower than any epoch in a store.
+const NO_ROW: u64 = 0;
 
 pub(crate) struct Entity {
     pub(crate) id: EntityId,
@@ -62,7 +68,8 @@ pub(crate) struct Entity {
 struct State {
     /// The activation before a restart, until its writes have finished.
     previous: Option<Arc<Entity>>,
-    /// The epoch at which the state was loaded, and the one that writes must match.
+    /// The epoch at which the state was loaded, and the one that writes must match. Both are
+    /// [`NO_ROW`] for an entity that the store does not have, the second until the first write.
     epoch: u64,
     write_epoch: u64,
     sequence: u64,
@@ -83,7 +90,9 @@ struct State {
     is_driving: bool,
     is_releasing: bool,
     is_awaited: bool,
-    window: Window,
+    /// A due record was rolled back, so the next activation must read the others.
+    wakes_successor: bool,
+    keys: Keys,
     inbox: Inbox,
 }
 
@@ -91,14 +100,43 @@ struct State {
 #[derive(Default)]
 struct Open {
     changes: Changes,
-    deletes_state: bool,
+    /// If the step deletes the state, the number of events that it had emitted by then.
+    deleted_after: Option<usize>,
+    is_hook: bool,
     error: Option<StoreError>,
     before: Option<Bytes>,
     /// The due record that the step handles.
     record: Option<Record>,
+    /// Why no handler took that record.
+    refusal: Option<String>,
+    /// The entity's counter, if the step adds an idempotency key.
+    counter: Option<Counter>,
+}
+
+impl Open {
+    /// Returns the value of a change, unless it or an earlier one fails the step.
+    fn accept<T>(&mut self, change: Result<T, StoreError>) -> Option<T> {
+        match change {
+            _ if self.error.is_some() => {}
+            Ok(_) if self.changes.bytes > DURABLE_PENDING_BYTES => {
+                let detail = format!(
+                    "one handler's events and messages exceed {DURABLE_PENDING_BYTES} bytes"
+                );
+                self.error = Some(rejected(detail));
+            }
+            Ok(value) => return Some(value),
+            Err(error) => self.error = Some(error),
+        }
+        None
+    }
 }
 
 impl State {
+    /// Returns `true` during the start hook.
+    fn is_starting(&self) -> bool {
+        self.ended == 0 && self.open.is_hook
+    }
+
     fn verdict(&self, step: u64) -> Option<Verdict> {
         match (&self.rolled_back, &self.failure) {
             _ if step <= self.committed => Some(Ok(())),
@@ -153,10 +191,7 @@ impl Entity {
     }
 
     fn path(&self) -> ActorPath {
-        self.actor
-            .base()
-            .owner()
-            .map_or_else(|| self.actor.path(), |owner| owner.path())
+        self.actor.base().log_path()
     }
 
     fn time(&self, measure: Measure, start: time::Instant) {
@@ -168,6 +203,19 @@ impl Entity {
         #[cfg(feature = "cluster")]
         if let Some(grant) = self.actor.base().grant() {
             return Some(grant.lease.is_valid() && !self.actor.is_stopped());
+        }
+        None
+    }
+
+    fn lost_lease(&self) -> Option<AskFault> {
+        #[cfg(feature = "cluster")]
+        if self
+            .actor
+            .base()
+            .grant()
+            .is_some_and(|grant| !grant.lease.is_valid())
+        {
+            return Some(crate::actor::grant::lease_lost());
         }
         None
     }
@@ -189,7 +237,8 @@ impl Entity {
     }
 
     pub(super) fn delete_state(&self) {
-        self.state.lock().open.deletes_state = true;
+        let open = &mut self.state.lock().open;
+        open.deleted_after = Some(open.changes.events.len());
     }
 
     /// Inserts or replaces a record in the running step. An error fails the step.
@@ -213,16 +262,37 @@ impl Entity {
     /// Adds a change to the running step. An error fails the step when it ends.
     fn stage<T>(&self, value: Result<T, StoreError>, add: fn(&mut Changes, T)) {
         let open = &mut self.state.lock().open;
-        match value {
-            _ if open.error.is_some() => {}
-            Ok(_) if open.changes.bytes > DURABLE_PENDING_BYTES => {
-                let detail = format!(
-                    "one handler's events and messages exceed {DURABLE_PENDING_BYTES} bytes"
-                );
-                open.error = Some(rejected(detail));
-            }
-            Ok(value) => add(&mut open.changes, value),
-            Err(error) => open.error = Some(error),
+        if let Some(value) = open.accept(value) {
+            add(&mut open.changes, value);
+        }
+    }
+
+    fn ticket(self: &Arc<Self>, step: u64) -> Ticket {
+        Ticket {
+            gate: Arc::clone(self) as _,
+            step,
+        }
+    }
+
+    /// Writes the records that the reply to the call of `step` causes. They commit with the step
+    /// that sends the reply, or else on their own.
+    fn write_with_reply(
+        self: &Arc<Self>,
+        step: u64,
+        records: impl FnOnce(&mut State) -> Vec<Record>,
+    ) {
+        let is_in_step = self.ticket(step).running().is_some();
+        let mut state = self.state.lock();
+        let records = records(&mut state);
+        if is_in_step || step > state.ended {
+            records
+                .into_iter()
+                .for_each(|record| state.open.changes.put(record));
+        } else if !records.is_empty() {
+            records
+                .into_iter()
+                .for_each(|record| state.pending.put(record));
+            self.drive(state);
         }
     }
 
@@ -236,14 +306,15 @@ impl Entity {
         if let Some(error) = state.open.error.take() {
             return Err(error);
         }
-        let (events, mut before) = (state.open.changes.events.clone(), state.open.before.take());
+        let events = state.open.changes.events.clone();
+        let mut before = state.open.before.take();
+        let deleted_after = state.open.deleted_after;
         let event = state.last_event + events.len() as u64;
         let saves = if self.options.has_events {
             !events.is_empty() && event - state.snapshot_event >= self.options.snapshot_every
         } else {
             access != Access::Read
         };
-        let deletes = state.open.deletes_state;
         drop(state);
         if let Some(before) = before.take_if(|_| self.options.has_events)
             && before != format::encode_state(fields)?
@@ -253,18 +324,39 @@ impl Entity {
             ));
         }
         // Applying the serialized form shows that recovery can replay it.
-        for event in events {
-            format::apply_event(fields, &event).map_err(rejected)?;
+        let (deleted, kept) = events.split_at(deleted_after.unwrap_or(0));
+        for event in deleted {
+            format::apply_event(fields, event).map_err(rejected)?;
         }
-        if deletes {
+        if deleted_after.is_some() {
             self.reset(fields)?;
+        }
+        for event in kept {
+            format::apply_event(fields, event).map_err(rejected)?;
+        }
+        if deleted_after.is_some() {
+            let event = event - kept.len() as u64;
             return Ok(Some(Snapshot { state: None, event }));
         }
         if !saves {
             return Ok(None);
         }
-        let state = format::encode_changed_state(fields, before.as_ref())?;
-        Ok(state.is_some().then_some(Snapshot { state, event }))
+        match format::encode_changed_state(fields, before.as_ref()) {
+            Ok(state) => Ok(state.is_some().then_some(Snapshot { state, event })),
+            Err(error) if self.options.has_events => {
+                self.skip_snapshot(event, &error);
+                Ok(None)
+            }
+            Err(error) => Err(error),
+        }
+    }
+
+    /// A snapshot only shortens recovery, so the events commit without it. The next attempt is one
+    /// interval later, and no event is deleted until one succeeds.
+    fn skip_snapshot(&self, event: u64, error: &StoreError) {
+        tracing::warn!(entity = %self.path(), event, %error, "skipping a snapshot");
+        self.system.count(Measure::StoreError, "snapshot", 1);
+        self.state.lock().snapshot_event = event;
     }
 
     /// With `durable(changes)`, also appends each saved state as an event.
@@ -311,11 +403,13 @@ impl Gate for Entity {
             Status::Failed(error.clone().unwritten())
         } else if state.rolled_back.is_some() {
             Status::RolledBack
+        } else if state.keys.is_looking_up {
+            Status::Busy
         } else if state.outputs.len() >= DURABLE_PENDING_OUTPUTS
             || state.pending.bytes >= DURABLE_PENDING_BYTES
         {
             state.is_awaited = true;
-            Status::Full
+            Status::Busy
         } else {
             Status::Ready
         }
@@ -336,18 +430,35 @@ impl Gate for Entity {
     }
 
     fn before_change(&self, fields: &dyn StoredState, access: Access) {
+        if access == Access::Hook {
+            self.state.lock().open.is_hook = true;
+        }
         if self.options.has_events || access == Access::Hook {
             let before = format::encode_state(fields).ok();
             self.state.lock().open.before = before;
         }
     }
 
+    fn is_ready_for(&self, envelope: &InboundCall) -> bool {
+        self.is_key_known(envelope)
+    }
+
+    fn expect(&self, envelope: &InboundCall) {
+        self.want_key(envelope);
+    }
+
+    fn prepare(self: Arc<Self>) {
+        self.start_lookup();
+    }
+
     fn peek(&self, envelope: &InboundCall) -> Option<InboundCall> {
         match Envelope::decode(envelope)? {
-            Envelope::Keyed { method, key, body } => {
-                (!self.has_key(method, &key)).then(|| named_call(method, body, None))
-            }
-            Envelope::Due { epoch, token } => self.peek_due(epoch, token),
+            Envelope::Keyed {
+                method, key, body, ..
+            } => self
+                .is_new_key(method, key)
+                .then(|| named_call(method, body, None)),
+            Envelope::Due { activation, token } => self.peek_due(activation, token),
             Envelope::Wake { .. } | Envelope::Probe => None,
         }
     }
@@ -361,10 +472,16 @@ impl Gate for Entity {
             _ if envelope.is_late() => return envelope.drop_late(),
             _ if envelope.sink.as_ref().is_some_and(|sink| sink.is_refused()) => return,
             None => return envelope.refuse(AskFault::Decode("malformed durable envelope".into())),
-            Some(Envelope::Keyed { method, key, body }) => {
-                self.admit_keyed(&key, named_call(method, body, envelope.sink.take()), decode);
+            Some(Envelope::Keyed {
+                method,
+                key,
+                body,
+                checks_arguments,
+            }) => {
+                let call = named_call(method, body, envelope.sink.take());
+                self.admit_keyed(key, checks_arguments, call, decode);
             }
-            Some(Envelope::Due { epoch, token }) => self.admit_due(epoch, token, decode),
+            Some(Envelope::Due { activation, token }) => self.admit_due(activation, token, decode),
             Some(Envelope::Wake { now }) => self.state.lock().inbox.wake(now),
             Some(Envelope::Probe) => return self.probe(envelope.sink.take()),
         }
@@ -384,10 +501,22 @@ impl Gate for Entity {
             .and_then(|snapshot| self.record_change(snapshot))
             .map_err(|error| self.named(&error))?;
         let mut state = self.state.lock();
-        let mut changes = std::mem::take(&mut state.open).changes;
+        let Open {
+            mut changes,
+            counter,
+            ..
+        } = std::mem::take(&mut state.open);
         if state.rolled_back.is_some() || state.failure.is_some() {
             return Ok(());
         }
+        // The step's reply and messages were refused if the lease expired while it ran, so its
+        // changes must go too. An expired lease is never valid again, so this check covers them.
+        if let Some(fault) = self.lost_lease() {
+            state.rolled_back = Some(fault);
+            self.drive(state);
+            return Ok(());
+        }
+        state.keys.counter = counter.or(state.keys.counter);
         if let Some(snapshot) = &snapshot {
             let kept = snapshot
                 .state

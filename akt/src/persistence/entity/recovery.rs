@@ -1,12 +1,13 @@
 //! Loads an entity: raises its epoch, then reads its snapshot and replays the later events.
 
 use super::Entity;
-use super::keys::Window;
+use super::keys::Keys;
 use crate::actor::{StoreError, StoreErrorKind, StoredState};
 use crate::base::limits::{STORE_PAGE, STORE_RECOVERY_WAIT};
+use crate::base::rng::Rng;
 use crate::base::time;
 use crate::persistence::format;
-use crate::persistence::journal::{bounded, unavailable};
+use crate::persistence::journal::{Connection, bounded, unavailable};
 use crate::persistence::store::{Activation, Store, Write};
 
 fn corrupt(what: impl std::fmt::Display, reason: &str) -> StoreError {
@@ -14,6 +15,30 @@ fn corrupt(what: impl std::fmt::Display, reason: &str) -> StoreError {
 }
 
 impl Entity {
+    /// Raises the entity's epoch and reads it. An indexed store creates nothing for an entity that
+    /// it does not have, so that reads of unknown keys leave no rows.
+    async fn fence_and_read(
+        &self,
+        connection: &Connection,
+    ) -> Result<(Activation, Keys), StoreError> {
+        let id = self.id.clone();
+        if connection.store.indexed().is_none() {
+            let stored = connection.activations.submit(id.clone(), id, 0).await?;
+            let keys = Keys::loaded(&stored.records, &self.methods);
+            return Ok((
+                stored,
+                keys.map_err(|reason| corrupt("idempotency key", &reason))?,
+            ));
+        }
+        let loaded = connection.loads.submit(id.clone(), id, 0).await?;
+        let loaded = loaded.unwrap_or_default();
+        if loaded.summary.is_some() {
+            self.journal.start_expiry(&self.system);
+        }
+        let keys = Keys::summarized(loaded.summary, loaded.activation.sequence);
+        Ok((loaded.activation, keys))
+    }
+
     pub(super) async fn load(&self, fields: &mut dyn StoredState) -> Result<(), StoreError> {
         let previous = self.state.lock().previous.take();
         if let Some(previous) = previous {
@@ -35,10 +60,7 @@ impl Entity {
         let admitted = time::within(STORE_RECOVERY_WAIT, admitted).await;
         let _permit = admitted.ok_or_else(|| unavailable("timed out waiting to be loaded"))??;
 
-        let stored = connection
-            .activations
-            .submit(self.id.clone(), self.id.clone(), 0)
-            .await?;
+        let (stored, keys) = self.fence_and_read(connection).await?;
         // Otherwise, this epoch may be higher than that of the next owner.
         if self.is_exclusive() == Some(false) {
             return Err(unavailable("the node lost its lease while loading"));
@@ -47,11 +69,12 @@ impl Entity {
             .load_snapshot(&*connection.store, &stored.snapshot, fields)
             .await?;
         self.replay(&*connection.store, &stored, fields).await?;
-        let window =
-            Window::load(stored.records).map_err(|reason| corrupt("idempotency key", &reason))?;
 
         let mut state = self.state.lock();
-        (state.epoch, state.sequence, state.window) = (stored.epoch, stored.sequence, window);
+        state.epoch = stored.epoch;
+        state.sequence = stored.sequence;
+        state.keys = keys;
+        state.inbox.activation = Rng::fresh().next_u64();
         state.write_epoch = stored.epoch;
         state.last_event = stored.last_event;
         state.snapshot_event = snapshot_event;

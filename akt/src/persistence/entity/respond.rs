@@ -7,14 +7,15 @@ use std::sync::Arc;
 
 use super::{Entity, State};
 use crate::actor::durable::Gate;
-use crate::actor::{AskFault, ReplySink, StoreError, Ticket};
-use crate::persistence::format::{self, Response, StoredCall};
-use crate::persistence::store::{EntityId, Record};
+use crate::actor::{AskFault, ReplySink, StoreError};
+use crate::persistence::format;
+use crate::persistence::store::Record;
+use crate::persistence::stored_call::{Requester, Response, StoredCall};
 use crate::wire::{AlignedBuffer, EncodeError};
 
 impl Entity {
     /// Returns the destination of the reply to the call that the running step handles.
-    pub(super) fn responder(self: &Arc<Self>, to: (EntityId, u64)) -> Box<dyn ReplySink> {
+    pub(super) fn responder(self: &Arc<Self>, to: Requester) -> Box<dyn ReplySink> {
         Box::new(Responder {
             entity: Arc::clone(self),
             step: self.step(),
@@ -22,56 +23,38 @@ impl Entity {
         })
     }
 
-    /// Deals with a due record whose step was rolled back.
-    pub(super) fn not_handled(&self, state: &mut State, record: Record, fault: &AskFault) {
-        let call = StoredCall::decode(&record.data).ok();
-        let Some(to) = call.and_then(|call| call.respond_to) else {
-            return state.pending.put(self.postponed(record, fault));
-        };
-        let reason = match fault {
-            AskFault::NoReply => "the handler panicked or failed".to_owned(),
-            fault => fault.to_string(),
-        };
-        let response = self.response_record(state, to, Err((false, reason)));
-        state.pending.delete(record.name);
-        state.pending.put(response);
-    }
-
-    fn response_record(
+    pub(super) fn response_record(
         &self,
         state: &mut State,
-        (to, token): (EntityId, u64),
+        to: Requester,
         response: Response,
     ) -> Record {
-        let encode = |response| StoredCall::respond(token, response)?.encode();
         let is_handled = !matches!(response, Err((false, _)));
-        let explain = |error: StoreError| encode(Err((is_handled, error.to_string())));
-        let Ok(data) = encode(response).or_else(explain) else {
+        let mut send = |response| {
+            let call = StoredCall::respond(to.token, response)?;
+            self.send_record(state, to.sender.clone(), call)
+        };
+        let sent = send(response);
+        let explain = |error: StoreError| send(Err((is_handled, error.to_string())));
+        let Ok(record) = sent.or_else(explain) else {
             unreachable!("invariant: an encoding error is smaller than a record");
         };
-        self.send_record(state, to, data)
+        record
     }
 }
 
 struct Responder {
     entity: Arc<Entity>,
     step: u64,
-    to: (EntityId, u64),
+    to: Requester,
 }
 
 impl Responder {
     fn send(self, response: Response) {
         let Self { entity, step, to } = self;
-        let gate = Arc::clone(&entity) as _;
-        let is_in_step = Ticket { gate, step }.running().is_some();
-        let mut state = entity.state.lock();
-        let record = entity.response_record(&mut state, to, response);
-        if is_in_step || step > state.ended {
-            state.open.changes.put(record);
-        } else {
-            state.pending.put(record);
-            entity.drive(state);
-        }
+        entity.write_with_reply(step, |state| {
+            vec![entity.response_record(state, to, response)]
+        });
     }
 }
 

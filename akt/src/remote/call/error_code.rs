@@ -29,9 +29,6 @@ const REJECTED: u32 = 20;
 const DEADLOCK: u32 = 21;
 /// The header's `method` is an index into [`STORE_KINDS`].
 const STORE: u32 = 22;
-/// The header's `fingerprint` for [`StoreErrorKind::NewerRelease`]. It is sent with the index of
-/// `Corrupt`, because older nodes would report a new index as an unknown outcome.
-const STORE_NEWER_RELEASE: u32 = 1;
 const REPLY_NOT_SENT: u32 = 23;
 const UNAUTHORIZED: u32 = 24;
 const NO_QUORUM: u32 = 25;
@@ -49,6 +46,27 @@ const STORE_KINDS: [StoreErrorKind; 6] = [
     StoreErrorKind::Corrupt,
     StoreErrorKind::Rejected,
     StoreErrorKind::Config,
+];
+
+/// A kind that version 0.1.1 would report as an unknown outcome. It is sent as a kind that it
+/// knows, with a code in the header's `fingerprint`.
+struct Refinement {
+    kind: StoreErrorKind,
+    sent_as: StoreErrorKind,
+    code: u32,
+}
+
+const REFINEMENTS: [Refinement; 2] = [
+    Refinement {
+        kind: StoreErrorKind::NewerRelease,
+        sent_as: StoreErrorKind::Corrupt,
+        code: 1,
+    },
+    Refinement {
+        kind: StoreErrorKind::KeyReused,
+        sent_as: StoreErrorKind::Rejected,
+        code: 2,
+    },
 ];
 
 /// Encodes an error as a frame addressed by `header`.
@@ -84,13 +102,12 @@ pub(crate) fn fault_frame(header: Header, fault: &AskFault) -> Vec<u8> {
             with_text(&mut text, method, INCOMPATIBLE)
         }
         AskFault::ReplyNotSent(why) => with_text(&mut text, why, REPLY_NOT_SENT),
-        AskFault::Store(error) if error.kind() == StoreErrorKind::NewerRelease => {
-            header.method = store_index(StoreErrorKind::Corrupt);
-            header.fingerprint = STORE_NEWER_RELEASE;
-            with_text(&mut text, error.detail(), STORE)
-        }
         AskFault::Store(error) => {
-            header.method = store_index(error.kind());
+            let refined = REFINEMENTS
+                .iter()
+                .find(|refined| refined.kind == error.kind());
+            header.method = store_index(refined.map_or(error.kind(), |refined| refined.sent_as));
+            header.fingerprint = refined.map_or(0, |refined| refined.code);
             with_text(&mut text, error.detail(), STORE)
         }
         AskFault::NotSent(SendFault::NoSuchActor) => NO_SUCH_ACTOR,
@@ -179,12 +196,15 @@ pub(crate) fn fault_of(frame: &Frame) -> AskFault {
         REJECTED => AskFault::Rejected(text()),
         DEADLOCK => AskFault::Deadlock(text()),
         REPLY_NOT_SENT => AskFault::ReplyNotSent(text()),
-        STORE if fingerprint == STORE_NEWER_RELEASE => {
-            AskFault::Store(StoreError::new(StoreErrorKind::NewerRelease, text()))
-        }
         STORE => {
             let kind = STORE_KINDS.get(method as usize).unwrap_or(&STORE_KINDS[0]);
-            AskFault::Store(StoreError::new(*kind, text()))
+            let refined = REFINEMENTS
+                .iter()
+                .find(|refined| refined.code == fingerprint);
+            AskFault::Store(StoreError::new(
+                refined.map_or(*kind, |refined| refined.kind),
+                text(),
+            ))
         }
         TOO_LARGE => AskFault::NotSent(SendFault::TooLarge {
             bytes: method as usize,

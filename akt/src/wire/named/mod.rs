@@ -27,6 +27,8 @@
 
 mod audit;
 mod default;
+#[cfg(feature = "persistence")]
+pub(crate) mod inspect;
 mod names;
 mod part;
 mod reader;

@@ -63,7 +63,7 @@ impl Turn {
             Phase::New | Phase::Started | Phase::Running | Phase::Restarting => {}
             Phase::Stopping | Phase::Ended => {
                 log::error(
-                    &self.base().path(),
+                    &self.base().log_path(),
                     Some(&failure),
                     "actor failed while stopping",
                 );
@@ -116,7 +116,7 @@ impl Turn {
             self.extras().start_retries = tried + 1;
             let pause = backoff.delay(tried, self.base().services().random());
             log::warn(
-                &self.base().path(),
+                &self.base().log_path(),
                 Some(&failure),
                 "actor failed to start; retrying",
             );
@@ -150,7 +150,7 @@ impl Turn {
         let directive = directive.unwrap_or_else(|payload| {
             discard(payload);
             log::error(
-                &self.base().path(),
+                &self.base().log_path(),
                 None,
                 "supervision decider panicked; stopping the actor",
             );
@@ -166,7 +166,7 @@ impl Turn {
     }
 
     fn obey(&mut self, verdict: Verdict, failure: ErasedFailure) {
-        let path = self.base().path();
+        let path = self.base().log_path();
         match verdict {
             Verdict::Resume => {
                 log::warn(&path, Some(&failure), "actor failed; resuming");
@@ -322,7 +322,7 @@ impl Turn {
         let has_factory = self.has_factory();
         if !has_factory {
             log::warn(
-                &self.base().path(),
+                &self.base().log_path(),
                 None,
                 "restart ignored: the actor has no factory; spawn it with `spawn_with`",
             );

@@ -59,7 +59,7 @@ impl Turn {
 
     fn log_moment(&self, hook: &str, outcome: &Outcome) {
         if let Err(error) = outcome {
-            log::hook_failed(&self.base().path(), hook, &error);
+            log::hook_failed(&self.base().log_path(), hook, &error);
         }
     }
 

@@ -532,7 +532,7 @@ impl Turn {
     /// Handles the outcome of the stop hook.
     pub(super) fn stopped(&mut self, outcome: &Outcome) {
         if let Err(error) = outcome {
-            log::hook_failed(&self.base().path(), "stop", &error);
+            log::hook_failed(&self.base().log_path(), "stop", &error);
         }
         self.engine().phase = Phase::Ended;
     }

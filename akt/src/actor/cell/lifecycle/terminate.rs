@@ -71,7 +71,7 @@ impl Turn {
         }
         if !self.drop_state() {
             log::error(
-                &self.base().path(),
+                &self.base().log_path(),
                 None,
                 "panic while dropping actor state",
             );

@@ -108,6 +108,11 @@ impl<M> DeferredQueue<M> {
         self.0.iter().map(|entry| entry.origin.place)
     }
 
+    /// Returns the messages in order.
+    pub(in crate::actor::cell) fn messages_mut(&mut self) -> impl Iterator<Item = &mut M> {
+        self.0.iter_mut().map(|entry| &mut entry.message)
+    }
+
     /// Removes all messages.
     pub(in crate::actor::cell) fn take_all(self) -> impl Iterator<Item = Deferred<M>> {
         self.0.into_iter()

@@ -1,0 +1,116 @@
+//! The encrypted store's operations on single records.
+
+use std::collections::{BTreeSet, HashMap};
+
+use bytes::Bytes;
+
+use super::cipher::Place;
+use super::store::{Encrypted, Reader, generation_of, key_of, or_reason};
+use crate::persistence::StoreError;
+use crate::persistence::journal::indexed;
+use crate::persistence::store::{
+    EntityId, IndexedStore, Loaded, Record, RecordId, Store, StoreFuture,
+};
+
+impl Encrypted {
+    /// Decrypts records. The data of an erased one is empty.
+    pub(super) async fn decrypt_records(
+        &self,
+        mut records: Vec<Record>,
+    ) -> Result<Vec<Record>, StoreError> {
+        let owners = records.iter().map(|record| record.entity.clone()).collect();
+        let keys = self.encryption.load(&owners).await?;
+        for run in records.chunk_by_mut(|a, b| a.entity == b.entity) {
+            let reader = run.first().map(|record| Reader::new(&keys, &record.entity));
+            for (record, reader) in run.iter_mut().zip(reader.iter().cycle()) {
+                let decrypted = reader.decrypt(Place::Record(&record.name), &record.data);
+                // An unreadable due record stays encrypted, because its entity writes it back.
+                if decrypted.is_ok() || record.due.is_none() {
+                    record.data = or_reason(decrypted);
+                }
+            }
+        }
+        Ok(records)
+    }
+}
+
+impl IndexedStore for Encrypted {
+    fn load(&self, entities: Vec<EntityId>) -> StoreFuture<'_, Vec<Option<Loaded>>> {
+        Box::pin(async move {
+            // The keys are read second, so they are at least as new as the data. An unknown entity
+            // gets no key either.
+            let mut found = indexed(&*self.inner)?.load(entities.clone()).await?;
+            let pairs = entities.iter().zip(&found);
+            let existing: BTreeSet<_> = pairs
+                .filter(|(_, loaded)| loaded.is_some())
+                .map(|(entity, _)| entity.clone())
+                .collect();
+            let keys = self.encryption.load_or_create(existing).await?;
+            for (entity, loaded) in entities.iter().zip(&mut found) {
+                let Some(loaded) = loaded else { continue };
+                let key = key_of(&keys, entity);
+                let stored = generation_of(&loaded.activation);
+                if key.as_ref().is_ok_and(|key| key.generation > stored) {
+                    // An erasure was interrupted. Only a full activation sees all its records.
+                    let mut activated = self.activate(vec![entity.clone()]).await?;
+                    loaded.activation = activated.pop().unwrap_or_default();
+                    loaded.summary = None;
+                } else {
+                    self.open(entity, key, &mut loaded.activation).await?;
+                }
+            }
+            Ok(found)
+        })
+    }
+
+    fn find(&self, records: Vec<RecordId>) -> StoreFuture<'_, Vec<Record>> {
+        Box::pin(async move {
+            let found = indexed(&*self.inner)?.find(records).await?;
+            self.decrypt_records(found).await
+        })
+    }
+
+    fn scan<'a>(
+        &'a self,
+        entity: &'a EntityId,
+        after: &'a [u8],
+        before: &'a [u8],
+        limit: usize,
+    ) -> StoreFuture<'a, Vec<Record>> {
+        Box::pin(async move {
+            let inner = indexed(&*self.inner)?;
+            let found = inner.scan(entity, after, before, limit).await?;
+            self.decrypt_records(found).await
+        })
+    }
+
+    fn due_in_order<'a>(
+        &'a self,
+        entity: &'a EntityId,
+        now: u64,
+        limit: usize,
+    ) -> StoreFuture<'a, Vec<Record>> {
+        Box::pin(async move {
+            let inner = indexed(&*self.inner)?;
+            let found = inner.due_in_order(entity, now, limit).await?;
+            self.decrypt_records(found).await
+        })
+    }
+
+    fn remove(&self, records: Vec<Record>) -> StoreFuture<'_, ()> {
+        Box::pin(async move {
+            // The inner store compares ciphertexts, and encrypting again would give other ones.
+            let inner = indexed(&*self.inner)?;
+            let mut expected: HashMap<RecordId, Bytes> = records
+                .into_iter()
+                .map(|record| (record.id(), record.data))
+                .collect();
+            let sealed = inner.find(expected.keys().cloned().collect()).await?;
+            let plain = self.decrypt_records(sealed.clone()).await?;
+            let unchanged = sealed.into_iter().zip(plain).filter_map(|(sealed, plain)| {
+                (expected.remove(&plain.id()) == Some(plain.data)).then_some(sealed)
+            });
+            inner.remove(unchanged.collect()).await
+        })
+    }
+}

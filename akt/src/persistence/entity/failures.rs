@@ -1,0 +1,213 @@
+//! Reminders and durable sends that fail, and have no caller to tell.
+//!
+//! | The handler | Its step | The call |
+//! |---|---|---|
+//! | returns `Err` | is committed | is logged, counted and kept as a [`FailedCall`] |
+//! | panics, or cannot be called | is rolled back | is postponed, longer each time |
+
+use std::fmt::Display;
+use std::sync::Arc;
+
+use bytes::Bytes;
+
+use super::{Entity, State};
+use crate::actor::durable::Gate;
+use crate::actor::durable::output::{Output, Verdict};
+use crate::actor::meter::Measure;
+use crate::actor::{AskFault, ReplySink, StoreError};
+use crate::base::backoff::Backoff;
+use crate::base::limits::{
+    IDEMPOTENCY_REPLY_BYTES, REMINDER_FAILURE_DELAY, REMINDER_FAILURE_DELAY_MAX,
+};
+use crate::persistence::format::REMINDER_PREFIX;
+use crate::persistence::journal::millis;
+use crate::persistence::store::Record;
+use crate::persistence::stored_call::{Callback, ReplyTo, StoredCall};
+use crate::persistence::{FailedCall, expiry};
+use crate::wire::inspect::{Composite, TEXT_BYTES, describe};
+use crate::wire::{AlignedBuffer, EncodeError, MethodId};
+
+const BACKOFF: Backoff = Backoff::exponential(REMINDER_FAILURE_DELAY, REMINDER_FAILURE_DELAY_MAX);
+
+fn reminder_name(record: &Record) -> Option<String> {
+    let name = record.name.strip_prefix(&[REMINDER_PREFIX])?;
+    Some(String::from_utf8_lossy(name).into_owned())
+}
+
+impl Entity {
+    fn method_name(&self, method: MethodId) -> String {
+        let handler = self.methods.find(method);
+        handler.map_or_else(|| format!("{method:?}"), |handler| handler.name.to_owned())
+    }
+
+    /// Deals with a due record whose step was rolled back.
+    pub(super) fn not_handled(&self, state: &mut State, record: Record, fault: &AskFault) {
+        let reason = match fault {
+            AskFault::NoReply | AskFault::Panicked => "the handler panicked or failed".to_owned(),
+            fault => fault.to_string(),
+        };
+        // The rollback also discards the envelopes of the other due records.
+        state.wakes_successor = true;
+        match StoredCall::decode(&record.data).map(|call| call.reply_to) {
+            Ok(ReplyTo::Requester(to)) => {
+                let response = self.response_record(state, to, Err((false, reason)));
+                state.pending.delete(record.name);
+                state.pending.put(response);
+            }
+            _ => state.pending.put(self.postponed(record, &reason)),
+        }
+    }
+
+    /// Delays a record that cannot be handled, so that it does not block the others.
+    pub(super) fn postponed(&self, mut record: Record, reason: &dyn Display) -> Record {
+        let mut method = None;
+        let mut failures = 1;
+        if let Ok(mut call) = StoredCall::decode(&record.data) {
+            call.failures = call.failures.saturating_add(1);
+            method = Some(self.method_name(call.method));
+            failures = call.failures;
+            record.data = call.encode().unwrap_or(record.data);
+        }
+        let delay = BACKOFF.delay(failures - 1, 0);
+        tracing::error!(
+            entity = %self.path(),
+            method,
+            reminder = reminder_name(&record),
+            failures,
+            retry_in = ?delay,
+            %reason,
+            "postponing a reminder or durable send"
+        );
+        self.system
+            .count(Measure::CallPostponed, self.actor.type_name(), 1);
+        record.due = Some(self.now() + millis(delay));
+        record
+    }
+
+    /// Returns the destination of the reply to the call that the running step handles.
+    pub(super) fn error_sink(
+        self: &Arc<Self>,
+        record: &Record,
+        call: &StoredCall,
+        callback: Option<Callback>,
+    ) -> Box<dyn ReplySink> {
+        Box::new(ErrorSink {
+            entity: Arc::clone(self),
+            step: self.step(),
+            method: call.method,
+            body: call.body.clone(),
+            reminder: reminder_name(record),
+            callback,
+        })
+    }
+
+    /// Returns the failure that the running step's call reports, if it is a sender's callback.
+    pub(crate) fn failed_call(&self) -> Option<FailedCall> {
+        let data = self.state.lock().open.record.as_ref()?.data.clone();
+        FailedCall::decode(&StoredCall::decode(&data).ok()?.cause?).ok()
+    }
+
+    /// Returns the records that keep a failure and tell its sender.
+    fn failure_records(
+        &self,
+        state: &mut State,
+        failure: FailedCall,
+        callback: Option<Callback>,
+    ) -> Result<Vec<Record>, StoreError> {
+        let time = failure.time;
+        let data = failure.encode()?;
+        let mut records = Vec::new();
+        if let Some(callback) = callback {
+            let mut call = StoredCall::new(callback.method, callback.body);
+            call.cause = Some(data.clone());
+            records.push(self.send_record(state, callback.sender, call)?);
+        }
+        // Only an indexed store can delete the record again.
+        if self.journal.is_indexed() {
+            let unique = [state.epoch, state.inbox.next()];
+            records.extend(expiry::failure_records(&self.id, unique, time, data));
+        }
+        Ok(records)
+    }
+}
+
+/// Receives the error of a reminder or durable send.
+struct ErrorSink {
+    entity: Arc<Entity>,
+    step: u64,
+    method: MethodId,
+    body: Bytes,
+    reminder: Option<String>,
+    callback: Option<Callback>,
+}
+
+impl ReplySink for ErrorSink {
+    fn wants_only_errors(&self) -> bool {
+        true
+    }
+
+    fn reply(
+        self: Box<Self>,
+        encode: &mut dyn FnMut(&mut AlignedBuffer) -> Result<(), EncodeError>,
+    ) {
+        let Self {
+            entity,
+            step,
+            method,
+            body,
+            reminder,
+            callback,
+        } = *self;
+        let mut buffer = AlignedBuffer::new();
+        let encoded = entity.system.enter(|| encode(&mut buffer));
+        let result = Composite::read(buffer.as_slice());
+        let error = result.and_then(|result| result.field("0"));
+        let mut arguments = entity.methods.show(method, &body).unwrap_or_default();
+        arguments.truncate(arguments.floor_char_boundary(TEXT_BYTES));
+        let failure = FailedCall {
+            grain: entity.path().to_string(),
+            method: entity.method_name(method),
+            arguments,
+            reminder,
+            time: entity.now(),
+            text: match encoded {
+                Ok(()) => describe(error.unwrap_or_default()),
+                Err(reason) => format!("an error that cannot be serialized: {reason}"),
+            },
+            error: error
+                .filter(|error| error.len() <= IDEMPOTENCY_REPLY_BYTES)
+                .map(Bytes::copy_from_slice),
+        };
+        // These are committed with the handler's changes, so the sender is told exactly once.
+        entity.write_with_reply(step, |state| {
+            let Ok(records) = entity.failure_records(state, failure.clone(), callback) else {
+                unreachable!("invariant: a record has room for a call and an error");
+            };
+            records
+        });
+        let system = entity.system.clone();
+        let kind = entity.actor.type_name();
+        // After a rollback, the call is delivered again.
+        let report = move |verdict: Verdict| {
+            if verdict.is_ok() {
+                tracing::error!(
+                    entity = failure.grain,
+                    method = failure.method,
+                    reminder = failure.reminder,
+                    error = %failure.text,
+                    "a reminder or durable send returned an error"
+                );
+                system.count(Measure::CallError, kind, 1);
+            }
+        };
+        entity.hold(step, Output::Run(Box::new(report)));
+    }
+
+    fn fault(self: Box<Self>, fault: AskFault) {
+        let mut state = self.entity.state.lock();
+        // Any other fault belongs to a handler that ran, and its step decides about the call.
+        if state.ended < self.step && !matches!(fault, AskFault::NoReply | AskFault::Panicked) {
+            state.open.refusal = Some(fault.to_string());
+        }
+    }
+}

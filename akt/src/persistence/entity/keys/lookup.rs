@@ -1,0 +1,106 @@
+//! Reads idempotency keys from the store, for many calls at once.
+//!
+//! The actor handles no message during a lookup. An earlier write may still be in flight, but its
+//! keys are in memory and so are not looked up.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use bytes::Bytes;
+
+use super::Key;
+use super::memory::{Handled, Known};
+use crate::actor::{InboundCall, StoreError, StoreErrorKind};
+use crate::dispatch::task;
+use crate::persistence::entity::{Entity, State};
+use crate::persistence::format::Envelope;
+use crate::persistence::journal::indexed;
+use crate::persistence::key_record::{KeyRecord, key_count};
+use crate::persistence::store::RecordId;
+
+impl Entity {
+    /// Returns the key of a call that may still be handled.
+    fn key_in(&self, state: &mut State, envelope: &InboundCall) -> Option<Key> {
+        match Envelope::decode(envelope)? {
+            _ if envelope.is_late() || state.failure.is_some() => None,
+            Envelope::Keyed { method, key, .. } => self.key(state, method, key),
+            _ => None,
+        }
+    }
+
+    pub(in crate::persistence::entity) fn is_key_known(&self, envelope: &InboundCall) -> bool {
+        let state = &mut *self.state.lock();
+        let key = self.key_in(state, envelope);
+        key.is_none_or(|key| state.keys.pin(key))
+    }
+
+    pub(in crate::persistence::entity) fn want_key(&self, envelope: &InboundCall) {
+        let state = &mut *self.state.lock();
+        if let Some(key) = self.key_in(state, envelope) {
+            state.keys.want(key);
+        }
+    }
+
+    pub(in crate::persistence::entity) fn start_lookup(self: Arc<Self>) {
+        let mut state = self.state.lock();
+        let keys = state.keys.take_wanted();
+        state.keys.is_looking_up = true;
+        drop(state);
+        let runtime = self.system.runtime().clone();
+        task::spawn_on(&runtime, async move {
+            let found = self.read_keys(&keys).await;
+            let mut state = self.state.lock();
+            for key in keys {
+                let known = match &found {
+                    Ok(found) => latest(&key, found),
+                    Err(error) => Known::Failed(error.clone()),
+                };
+                state.keys.found(key, known);
+            }
+            state.keys.is_looking_up = false;
+            drop(state);
+            self.actor.wake();
+        });
+    }
+
+    /// Returns the data of the records that exist, by name.
+    async fn read_keys(&self, keys: &[Key]) -> Result<HashMap<Bytes, Bytes>, StoreError> {
+        let connection = self.journal.connect().await?;
+        // No key is added before the count is known, so the scan misses none.
+        if self.state.lock().keys.counter.is_none() {
+            let count = key_count(indexed(&*connection.store)?, &self.id).await?;
+            self.state.lock().keys.counted(count);
+            if count == 0 {
+                return Ok(HashMap::new());
+            }
+        }
+        let id = |name| RecordId {
+            entity: self.id.clone(),
+            name,
+        };
+        let ids: Vec<_> = keys.iter().flat_map(Key::names).map(id).collect();
+        let found = connection.find(self.id.clone(), ids).await?;
+        Ok(found
+            .into_iter()
+            .map(|record| (record.name, record.data))
+            .collect())
+    }
+}
+
+/// Returns the latest of a key's records, which releases with different aliases may have written.
+fn latest(key: &Key, found: &HashMap<Bytes, Bytes>) -> Known {
+    // The record of an erased entity is empty.
+    let records = key.names().filter_map(|name| found.get(&name));
+    let records: Result<Vec<_>, _> = records
+        .filter(|data| !data.is_empty())
+        .map(|data| KeyRecord::decode(data))
+        .collect();
+    match records.map(|records| records.into_iter().max_by_key(|record| record.number)) {
+        Ok(Some(record)) => Known::Handled(Handled::stored(record)),
+        Ok(None) => Known::Absent,
+        Err(reason) => {
+            let detail = format!("idempotency key: {reason}");
+            Known::Failed(StoreError::new(StoreErrorKind::Corrupt, detail))
+        }
+    }
+}

@@ -1,0 +1,285 @@
+//! What an activation knows about its idempotency keys.
+
+use std::collections::{HashMap, VecDeque};
+use std::sync::Arc;
+
+use bytes::{Buf, Bytes};
+use xxhash_rust::xxh3::xxh3_64;
+
+use super::Key;
+use crate::actor::StoreError;
+use crate::actor::durable::methods::{Handler, MethodTable};
+use crate::base::limits::{IDEMPOTENCY_HASHES, IDEMPOTENCY_UNINDEXED_KEYS};
+use crate::persistence::key_record::{KeyRecord, Retention};
+use crate::persistence::store::Record;
+use crate::wire::MethodId;
+
+/// The first byte of an entity's summary.
+const SUMMARY_VERSION: u8 = 1;
+
+#[derive(Default)]
+pub(in crate::persistence::entity) struct Keys {
+    /// As of the last step that ended. `None` until the keys in the store have been counted.
+    pub(in crate::persistence::entity) counter: Option<Counter>,
+    /// By record name. A key stays here while the store may not have its latest record, so the
+    /// store's answer for any other key is current.
+    known: HashMap<Bytes, Known>,
+    rest: Rest,
+    /// The key of the call that is about to be handled. It must stay known until then.
+    pinned: Option<Bytes>,
+    /// The keys for the next lookup.
+    wanted: Vec<Key>,
+    pub(in crate::persistence::entity) is_looking_up: bool,
+    handlers: Vec<Arc<Handler>>,
+}
+
+/// What is known about the keys that are not in memory.
+#[derive(Default)]
+enum Rest {
+    #[default]
+    Nothing,
+    /// This activation wrote all of them, and these are their hashes. That spares a new entity the
+    /// lookups.
+    Hashes(Vec<u64>),
+    /// There are none, because the store cannot look keys up. These are all keys, oldest first.
+    Loaded(VecDeque<Key>),
+}
+
+pub(super) enum Known {
+    Wanted,
+    Absent,
+    Handled(Handled),
+    Failed(StoreError),
+}
+
+#[derive(Clone)]
+pub(super) struct Handled {
+    pub(super) record: KeyRecord,
+    /// The step of a call whose reply is still to come.
+    pub(super) running: Option<u64>,
+    /// The record was read from the store, and not written by this activation.
+    pub(super) is_stored: bool,
+}
+
+impl Handled {
+    pub(super) fn stored(record: KeyRecord) -> Self {
+        Self {
+            record,
+            running: None,
+            is_stored: true,
+        }
+    }
+}
+
+/// The numbers that an entity keeps in its summary.
+#[derive(Clone, Copy, Default)]
+pub(in crate::persistence::entity) struct Counter {
+    /// The keyed calls that the entity has handled.
+    pub(super) count: u64,
+    /// When the last task to delete its expired keys is due.
+    pub(super) sweep_due: u64,
+}
+
+impl Counter {
+    /// Returns the summary of the write that raises the entity's sequence to `sequence`.
+    pub(in crate::persistence::entity) fn summary(self, sequence: u64) -> Option<Bytes> {
+        let numbers = [sequence, self.count, self.sweep_due].map(u64::to_be_bytes);
+        (self.count > 0).then(|| [&[SUMMARY_VERSION], numbers.as_flattened()].concat().into())
+    }
+
+    /// Returns `None` unless the summary is from the entity's last write. An earlier release adds
+    /// keys without updating it.
+    fn from_summary(mut summary: Bytes, sequence: u64) -> Option<Self> {
+        let is_current = summary.try_get_u8().ok()? == SUMMARY_VERSION
+            && summary.try_get_u64().ok()? == sequence;
+        is_current.then_some(Self {
+            count: summary.try_get_u64().ok()?,
+            sweep_due: summary.try_get_u64().ok()?,
+        })
+    }
+}
+
+impl Keys {
+    /// Returns the keys of an entity with `sequence` writes in an indexed store.
+    pub(in crate::persistence::entity) fn summarized(
+        summary: Option<Bytes>,
+        sequence: u64,
+    ) -> Self {
+        let mut keys = Self::default();
+        if sequence == 0 {
+            keys.counted(0);
+        } else {
+            keys.counter = summary.and_then(|summary| Counter::from_summary(summary, sequence));
+        }
+        keys
+    }
+
+    /// Returns the keys among all of an entity's records.
+    pub(in crate::persistence::entity) fn loaded(
+        records: &[Record],
+        methods: &MethodTable,
+    ) -> Result<Self, String> {
+        let mut keys = Self::default();
+        let mut found = Vec::new();
+        for record in records {
+            let Some((id, text)) = KeyRecord::parse_name(&record.name) else {
+                continue;
+            };
+            // The key of a removed handler still takes its place in the window.
+            let handler = keys.handler(methods, id);
+            let handler = handler.unwrap_or_else(|| Arc::new(Handler::removed(id)));
+            let key = Key::new(handler, record.name.slice_ref(text));
+            found.push((key, KeyRecord::decode(&record.data)?));
+        }
+        found.sort_unstable_by_key(|(_, record)| record.number);
+        keys.counted(found.last().map_or(0, |(_, record)| record.number + 1));
+        keys.rest = Rest::Loaded(VecDeque::new());
+        for (key, record) in found {
+            keys.insert(key, Handled::stored(record));
+        }
+        Ok(keys)
+    }
+
+    /// Returns `true` if all keys are in memory.
+    pub(super) fn is_complete(&self) -> bool {
+        matches!(self.rest, Rest::Loaded(_))
+    }
+
+    pub(super) fn counted(&mut self, count: u64) {
+        self.counter = Some(Counter {
+            count,
+            sweep_due: 0,
+        });
+        if count == 0 {
+            self.rest = Rest::Hashes(Vec::new());
+        }
+    }
+
+    pub(super) fn handler(&mut self, methods: &MethodTable, id: MethodId) -> Option<Arc<Handler>> {
+        let answers = |handler: &&Arc<Handler>| handler.id == id || handler.aliases.contains(&id);
+        if let Some(handler) = self.handlers.iter().find(answers) {
+            return Some(Arc::clone(handler));
+        }
+        let handler = Arc::new(methods.find(id)?);
+        self.handlers.push(Arc::clone(&handler));
+        Some(handler)
+    }
+
+    /// Returns `None` if only the store knows.
+    pub(super) fn get(&self, key: &Key) -> Option<&Known> {
+        self.known.get(&key.name).or_else(|| {
+            let is_absent = match &self.rest {
+                Rest::Nothing => false,
+                Rest::Hashes(hashes) => !hashes.contains(&xxh3_64(&key.name)),
+                Rest::Loaded(_) => true,
+            };
+            is_absent.then_some(&Known::Absent)
+        })
+    }
+
+    pub(super) fn handled_mut(&mut self, key: &Key) -> Option<&mut Handled> {
+        match self.known.get_mut(&key.name)? {
+            Known::Handled(call) => Some(call),
+            _ => None,
+        }
+    }
+
+    /// Returns `true` if `key` is known, and keeps it so until the next call. Otherwise, begins a
+    /// lookup with it.
+    pub(super) fn pin(&mut self, key: Key) -> bool {
+        self.pinned = Some(key.name.clone());
+        if self.get(&key).is_some() {
+            return true;
+        }
+        // The results of the last lookup are dropped, which bounds the memory for calls that were
+        // never handled. Those that are still in the mailbox are looked up again.
+        self.known
+            .retain(|_, known| matches!(known, Known::Handled(call) if !call.is_stored));
+        self.want(key);
+        false
+    }
+
+    /// Adds `key` to the next lookup, unless it is known.
+    pub(super) fn want(&mut self, key: Key) {
+        if self.get(&key).is_none() {
+            self.known.insert(key.name.clone(), Known::Wanted);
+            self.wanted.push(key);
+        }
+    }
+
+    pub(super) fn take_wanted(&mut self) -> Vec<Key> {
+        std::mem::take(&mut self.wanted)
+    }
+
+    /// Records the result of a lookup.
+    pub(super) fn found(&mut self, key: Key, known: Known) {
+        self.known.insert(key.name, known);
+    }
+
+    /// Drops the result of a lookup after its call was admitted, so that a retry asks again.
+    pub(super) fn consume(&mut self, key: &Key) {
+        self.pinned = None;
+        let is_own =
+            matches!(self.known.get(&key.name), Some(Known::Handled(call)) if !call.is_stored);
+        if !is_own && !self.is_complete() {
+            self.known.remove(&key.name);
+        }
+    }
+
+    pub(super) fn insert(&mut self, key: Key, call: Handled) {
+        let replaced = self.known.insert(key.name.clone(), Known::Handled(call));
+        match &mut self.rest {
+            Rest::Nothing => {}
+            Rest::Hashes(hashes) if hashes.len() < IDEMPOTENCY_HASHES => {
+                hashes.push(xxh3_64(&key.name));
+            }
+            Rest::Hashes(_) => self.rest = Rest::Nothing,
+            Rest::Loaded(order) => {
+                if replaced.is_some() {
+                    order.retain(|other| other.name != key.name);
+                }
+                order.push_back(key);
+            }
+        }
+    }
+
+    /// Removes and returns the expired keys, if all keys are in memory.
+    pub(super) fn evict(&mut self, retention: Retention, count: u64, now: u64) -> Vec<Key> {
+        let Rest::Loaded(order) = &mut self.rest else {
+            return Vec::new();
+        };
+        let limit = retention.window.max(IDEMPOTENCY_UNINDEXED_KEYS);
+        let mut expired = Vec::new();
+        while let Some(oldest) = order.front() {
+            if let Some(Known::Handled(call)) = self.known.get(&oldest.name)
+                && retention.keeps(&call.record, count, now)
+                && order.len() as u64 <= limit
+            {
+                break;
+            }
+            self.known.remove(&oldest.name);
+            expired.extend(order.pop_front());
+        }
+        expired
+    }
+
+    /// Drops this activation's keys that the store now has. No write may be in flight, so that
+    /// `is_unwritten` covers all others.
+    pub(in crate::persistence::entity) fn written(
+        &mut self,
+        is_unwritten: impl Fn(&Bytes) -> bool,
+    ) {
+        if self.is_complete() {
+            return;
+        }
+        self.known.retain(|name, known| match known {
+            Known::Handled(call) if !call.is_stored => {
+                call.running.is_some() || is_unwritten(name) || self.pinned.as_ref() == Some(name)
+            }
+            _ => true,
+        });
+        if self.known.is_empty() {
+            self.known.shrink_to_fit();
+        }
+    }
+}

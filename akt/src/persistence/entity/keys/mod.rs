@@ -1,0 +1,209 @@
+//! Idempotency keys. A key is committed with the step that handled its call.
+//!
+//! An activation does not load its keys. It [looks up](lookup) those of the calls in its mailbox,
+//! and otherwise holds only the ones that the store does not have yet.
+
+mod lookup;
+mod memory;
+mod reply;
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+
+pub(super) use self::memory::{Counter, Keys};
+use self::memory::{Handled, Known};
+use self::reply::KeyedSink;
+use super::{Entity, State};
+use crate::actor::durable::Gate;
+use crate::actor::durable::methods::Handler;
+use crate::actor::meter::Measure;
+use crate::actor::{AskFault, InboundCall, StoreError, StoreErrorKind};
+use crate::base::limits::IDEMPOTENCY_SWEEP_DELAY;
+use crate::persistence::expiry;
+use crate::persistence::journal::{millis, unavailable};
+use crate::persistence::key_record::{Digest, KeyRecord, Retention};
+use crate::persistence::store::Record;
+use crate::wire::MethodId;
+
+/// An idempotency key of one handler.
+#[derive(Clone)]
+pub(super) struct Key {
+    handler: Arc<Handler>,
+    text: Bytes,
+    /// The name of its record under the handler's current ID.
+    name: Bytes,
+}
+
+impl Key {
+    fn new(handler: Arc<Handler>, text: Bytes) -> Self {
+        let name = KeyRecord::name(handler.id, &text);
+        Self {
+            handler,
+            text,
+            name,
+        }
+    }
+
+    /// Returns the record's name under each ID of the handler. It is read and written under all of
+    /// them, so that a retry is recognized after a rename and also after its rollback.
+    fn names(&self) -> impl Iterator<Item = Bytes> {
+        let aliases = self.handler.aliases.iter();
+        let aliases = aliases.map(|alias| KeyRecord::name(*alias, &self.text));
+        std::iter::once(self.name.clone()).chain(aliases)
+    }
+}
+
+impl Entity {
+    fn retention(&self) -> Retention {
+        Retention::of(&self.options)
+    }
+
+    /// Returns `None` if no handler has this ID.
+    pub(super) fn key(&self, state: &mut State, method: MethodId, text: Bytes) -> Option<Key> {
+        let handler = state.keys.handler(&self.methods, method)?;
+        Some(Key::new(handler, text))
+    }
+
+    /// Returns the earlier call with this key, unless the key is new or has expired.
+    fn earlier_call(&self, state: &State, key: &Key) -> Result<Option<Handled>, StoreError> {
+        let count = state.keys.counter.map(|counter| counter.count);
+        match (state.keys.get(key), count) {
+            (Some(Known::Failed(error)), _) => Err(self.named(error).unwritten()),
+            (Some(Known::Absent), Some(_)) => Ok(None),
+            (Some(Known::Handled(call)), Some(count)) => {
+                let is_kept = self.retention().keeps(&call.record, count, self.now());
+                Ok(is_kept.then(|| call.clone()))
+            }
+            _ => Err(unavailable("the idempotency key was not looked up")),
+        }
+    }
+
+    /// Returns `true` if a call with this key would run its handler.
+    pub(super) fn is_new_key(&self, method: MethodId, text: Bytes) -> bool {
+        let state = &mut *self.state.lock();
+        let key = self.key(state, method, text);
+        key.is_none_or(|key| matches!(self.earlier_call(state, &key), Ok(None)))
+    }
+
+    pub(super) fn admit_keyed(
+        self: &Arc<Self>,
+        text: Bytes,
+        checks_arguments: bool,
+        mut call: InboundCall,
+        decode: &mut dyn FnMut(InboundCall) -> bool,
+    ) {
+        let mut state = self.state.lock();
+        let Some(key) = self.key(&mut state, call.method, text) else {
+            drop(state);
+            // This refuses the call, and names the missing handler.
+            decode(call);
+            return;
+        };
+        let earlier = self.earlier_call(&state, &key);
+        state.keys.consume(&key);
+        drop(state);
+        let earlier = match earlier {
+            Ok(earlier) => earlier,
+            Err(error) => return self.refuse_keyed(call, error),
+        };
+        let canonical = self.methods.canonical(call.method, &call.body);
+        let arguments = canonical.map(|bytes| Digest::new(key.handler.fingerprint, &bytes));
+        if let (Some(earlier), Some(arguments)) = (&earlier, &arguments)
+            && let Some(first) = &earlier.record.arguments
+            && first.differs(arguments)
+            && let Err(error) = self.key_reused(&key, checks_arguments)
+        {
+            return self.refuse_keyed(call, error);
+        }
+        let sink = KeyedSink::new(Arc::clone(self), self.step(), key.clone(), call.sink.take());
+        if let Some(earlier) = earlier {
+            return sink.repeat(earlier);
+        }
+        call.sink = Some(Box::new(sink));
+        if decode(call) {
+            self.add_key(key, arguments);
+        }
+    }
+
+    fn refuse_keyed(&self, call: InboundCall, error: StoreError) {
+        if call.sink.is_none() {
+            tracing::error!(entity = %self.path(), %error, "dropping a tell with an idempotency key");
+        }
+        call.refuse(AskFault::Store(error));
+    }
+
+    /// Reports that a key came with other arguments. Fails if the kind or the call asks for that.
+    fn key_reused(&self, key: &Key, checks_arguments: bool) -> Result<(), StoreError> {
+        let method = key.handler.name;
+        self.system
+            .count(Measure::KeyReuse, self.actor.type_name(), 1);
+        if checks_arguments || self.options.check_arguments {
+            let detail = format!("`{method}` has already handled this key");
+            return Err(self.named(&StoreError::new(StoreErrorKind::KeyReused, detail)));
+        }
+        tracing::warn!(
+            entity = %self.path(),
+            method,
+            key = %key.text.escape_ascii(),
+            "idempotency key reused with other arguments; returning the first call's reply"
+        );
+        Ok(())
+    }
+
+    /// Adds a key to the running step.
+    fn add_key(&self, key: Key, arguments: Option<Digest>) {
+        let now = self.now();
+        let retention = self.retention();
+        let state = &mut *self.state.lock();
+        let mut counter = state.keys.counter.unwrap_or_default();
+        let record = KeyRecord {
+            number: counter.count,
+            time: Some(now),
+            arguments,
+            reply: None,
+        };
+        counter.count += 1;
+        for record in self.key_records(&key, &record) {
+            state.open.changes.put(record);
+        }
+        let call = Handled {
+            record,
+            running: Some(state.ended + 1),
+            is_stored: false,
+        };
+        state.keys.insert(key, call);
+        for expired in state.keys.evict(retention, counter.count, now) {
+            expired
+                .names()
+                .for_each(|name| state.open.changes.delete(name));
+        }
+        // The key that leaves the window now is no younger than this one, so it has expired by
+        // `now + ttl`. One task covers all keys that expire before it is due.
+        if !state.keys.is_complete()
+            && counter.count > retention.window
+            && counter.sweep_due < now + retention.ttl.max(1)
+        {
+            let delay = match retention.ttl {
+                0 => millis(IDEMPOTENCY_SWEEP_DELAY),
+                ttl => ttl + ttl.div_ceil(2),
+            };
+            counter.sweep_due = now + delay;
+            let task = expiry::key_task(&self.id, retention, counter.sweep_due);
+            state.open.changes.put(task);
+            self.journal.start_expiry(&self.system);
+        }
+        // A step that is rolled back must not use up a number, which would shorten the window.
+        state.open.counter = Some(counter);
+    }
+
+    fn key_records(&self, key: &Key, record: &KeyRecord) -> impl Iterator<Item = Record> {
+        let data = record.encode();
+        key.names().map(move |name| Record {
+            entity: self.id.clone(),
+            name,
+            data: data.clone(),
+            due: None,
+        })
+    }
+}

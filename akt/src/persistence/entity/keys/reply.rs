@@ -1,0 +1,104 @@
+//! Stores the reply to a call with an idempotency key, and holds it until the step commits.
+
+use std::convert::identity;
+use std::sync::Arc;
+
+use bytes::Bytes;
+
+use super::Key;
+use super::memory::Handled;
+use crate::actor::durable::output::Verdict;
+use crate::actor::durable::ticket::uncertain;
+use crate::actor::{AskFault, ReplySink};
+use crate::base::limits::IDEMPOTENCY_REPLY_BYTES;
+use crate::persistence::entity::Entity;
+use crate::wire::{AlignedBuffer, EncodeError};
+
+pub(super) struct KeyedSink {
+    entity: Arc<Entity>,
+    step: u64,
+    key: Key,
+    caller: Option<Box<dyn ReplySink>>,
+}
+
+impl KeyedSink {
+    pub(super) fn new(
+        entity: Arc<Entity>,
+        step: u64,
+        key: Key,
+        caller: Option<Box<dyn ReplySink>>,
+    ) -> Self {
+        Self {
+            entity,
+            step,
+            key,
+            caller,
+        }
+    }
+
+    /// Answers a repeated call.
+    pub(super) fn repeat(self, earlier: Handled) {
+        let outcome = earlier.record.reply.ok_or_else(|| match earlier.running {
+            Some(_) => AskFault::NoReply,
+            None => AskFault::ReplyNotSent(
+                "this idempotency key was handled, but no reply was stored".into(),
+            ),
+        });
+        // The original call may be committed even if this step is not.
+        self.send(outcome, uncertain);
+    }
+
+    fn store(&self, reply: Option<&Bytes>) {
+        self.entity.write_with_reply(self.step, |state| {
+            let call = state.keys.handled_mut(&self.key);
+            let Some(call) = call.filter(|call| call.running == Some(self.step)) else {
+                return Vec::new();
+            };
+            call.running = None;
+            call.record.reply = reply
+                .filter(|reply| reply.len() <= IDEMPOTENCY_REPLY_BYTES)
+                .cloned();
+            if call.record.reply.is_none() {
+                return Vec::new();
+            }
+            self.entity.key_records(&self.key, &call.record).collect()
+        });
+    }
+
+    fn send(mut self, outcome: Result<Bytes, AskFault>, on_failure: fn(AskFault) -> AskFault) {
+        let Some(caller) = self.caller.take() else {
+            return;
+        };
+        let is_result = outcome.is_ok();
+        let send = move |verdict: Verdict| match verdict.map_err(on_failure).and(outcome) {
+            Ok(reply) => caller.reply(&mut |buffer| {
+                buffer.align();
+                buffer.extend_from_slice(&reply);
+                Ok(())
+            }),
+            Err(fault) => caller.fault(fault),
+        };
+        let ticket = self.entity.ticket(self.step);
+        ticket.hold_reply(is_result, Box::new(send));
+    }
+}
+
+impl ReplySink for KeyedSink {
+    fn reply(
+        self: Box<Self>,
+        encode: &mut dyn FnMut(&mut AlignedBuffer) -> Result<(), EncodeError>,
+    ) {
+        let mut buffer = AlignedBuffer::new();
+        if let Err(error) = self.entity.system.enter(|| encode(&mut buffer)) {
+            return self.fault(AskFault::ReplyNotSent(error.to_string().into()));
+        }
+        let reply = Bytes::copy_from_slice(buffer.as_slice());
+        self.store(Some(&reply));
+        self.send(Ok(reply), identity);
+    }
+
+    fn fault(self: Box<Self>, fault: AskFault) {
+        self.store(None);
+        self.send(Err(uncertain(fault)), identity);
+    }
+}

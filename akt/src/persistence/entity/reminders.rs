@@ -1,0 +1,179 @@
+//! Sets and cancels reminders.
+//!
+//! A grain often sets a reminder that it already has, typically in its start hook. Replacing it
+//! would put it off on every activation, including the one that it causes, so it keeps its due time.
+//! An activation does not load its reminders, so it compares them when it next reads or writes.
+
+use std::collections::BTreeMap;
+
+use bytes::Bytes;
+
+use super::changes::Changes;
+use super::{Entity, State};
+use crate::actor::StoreError;
+use crate::base::limits::STORE_PAGE;
+use crate::persistence::journal::bounded;
+use crate::persistence::store::{Record, RecordId, Write};
+use crate::persistence::stored_call::{Repeat, StoredCall};
+
+/// A reminder that a handler sets.
+pub(crate) struct NewReminder {
+    pub(crate) due: u64,
+    pub(crate) call: StoredCall,
+}
+
+/// The condition under which a new reminder takes over the due time of the one that it replaces.
+#[derive(Clone, Copy)]
+pub(super) enum KeepsTick {
+    /// Both repeat in the same way.
+    SameTiming,
+    /// The old one was due by this time, when the start hook replaced it.
+    DueBy(u64),
+}
+
+impl KeepsTick {
+    /// Returns the record to store, or `None` if `new` simply replaces `old`.
+    pub(super) fn merge(self, old: &Record, new: &Record) -> Option<Record> {
+        let old_call = StoredCall::decode(&old.data).ok()?;
+        let new_call = StoredCall::decode(&new.data).ok()?;
+        let has_same_timing = old_call.repeat == new_call.repeat;
+        let applies = match self {
+            Self::SameTiming => has_same_timing,
+            Self::DueBy(time) => old.due.is_some_and(|due| due <= time),
+        };
+        // The old record also counts the call's failures, on which its backoff depends.
+        let is_unchanged = has_same_timing && old_call.is_same_call(&new_call);
+        applies.then(|| Record {
+            due: old.due,
+            ..if is_unchanged { old } else { new }.clone()
+        })
+    }
+}
+
+impl Entity {
+    /// Sets or replaces a reminder in the running step.
+    pub(crate) fn set_reminder(&self, name: Bytes, reminder: Result<NewReminder, StoreError>) {
+        let is_starting = self.state.lock().is_starting();
+        let keeps_tick = match &reminder {
+            Ok(reminder) if reminder.call.repeat != Repeat::Never => Some(KeepsTick::SameTiming),
+            _ => is_starting.then(|| KeepsTick::DueBy(self.now())),
+        };
+        let record = reminder.and_then(|reminder| {
+            Ok(Record {
+                entity: self.id.clone(),
+                name,
+                data: reminder.call.encode()?,
+                due: Some(reminder.due),
+            })
+        });
+        let state = &mut *self.state.lock();
+        if let Some(record) = state.open.accept(record) {
+            state.set_reminder(record, keeps_tick);
+        }
+    }
+
+    pub(crate) fn cancel_reminder(&self, name: Bytes) {
+        self.state.lock().inbox.forget(&name);
+        self.stage(Ok(name), Changes::delete);
+    }
+
+    /// Gives the reminders in `write` the due times of the stored ones that they continue. No other
+    /// write is in flight, so the store is current.
+    pub(super) async fn keep_ticks(
+        &self,
+        write: &mut Write,
+        unsettled: BTreeMap<Bytes, KeepsTick>,
+    ) -> Result<(), StoreError> {
+        let Some(last) = unsettled.keys().next_back() else {
+            return Ok(());
+        };
+        let connection = self.journal.connect().await?;
+        let stored = if connection.store.indexed().is_some() {
+            let id = |name: &Bytes| RecordId {
+                entity: self.id.clone(),
+                name: name.clone(),
+            };
+            let ids = unsettled.keys().map(id).collect();
+            connection.find(self.id.clone(), ids).await?
+        } else {
+            let mut limit = STORE_PAGE;
+            loop {
+                let always = i64::MAX.cast_unsigned();
+                let found = bounded(connection.store.due(&self.id, always, limit)).await?;
+                if found.get(limit - 1).is_none_or(|end| end.name >= *last) {
+                    break found;
+                }
+                limit *= 2;
+            }
+        };
+        let stored: BTreeMap<_, _> = stored.iter().map(|old| (&old.name, old)).collect();
+        for new in &mut write.put {
+            if let Some(keeps_tick) = unsettled.get(&new.name)
+                && let Some(old) = stored.get(&new.name)
+                && let Some(merged) = keeps_tick.merge(old, new)
+            {
+                *new = merged;
+            }
+        }
+        Ok(())
+    }
+}
+
+impl State {
+    fn set_reminder(&mut self, new: Record, keeps_tick: Option<KeepsTick>) {
+        let name = new.name.clone();
+        let latest = [&self.open.changes, &self.pending]
+            .into_iter()
+            .find(|changes| changes.records.contains_key(&name));
+        let old = match latest {
+            Some(changes) if changes.unsettled.contains_key(&name) => None,
+            Some(changes) => changes.records.get(&name).map(Option::as_ref),
+            None => self.inbox.queued_record(&name).map(Some),
+        };
+        match (keeps_tick, old) {
+            (Some(keeps_tick), None) => self.open.changes.put_unsettled(new, keeps_tick),
+            (Some(keeps_tick), Some(Some(old)))
+                if let Some(merged) = keeps_tick.merge(old, &new) =>
+            {
+                // A tick that is already in the mailbox keeps its place.
+                self.inbox.update(&merged);
+                self.open.changes.put(merged);
+            }
+            _ => {
+                self.inbox.forget(&name);
+                self.open.changes.put(new);
+            }
+        }
+    }
+
+    /// Applies the unwritten steps to a due record that was read from the store. Returns `None` if
+    /// they have handled, canceled or replaced it.
+    pub(super) fn still_due(&mut self, mut record: Record) -> Option<Record> {
+        for changes in [&mut self.pending, &mut self.open.changes] {
+            if let Some(staged) = changes.records.get_mut(&record.name) {
+                let keeps_tick = changes.unsettled.remove(&record.name)?;
+                record = keeps_tick.merge(&record, staged.as_ref()?)?;
+                *staged = Some(record.clone());
+            }
+        }
+        Some(record)
+    }
+}
+
+/// Returns a repeating reminder's first tick after `now`. Missed ticks are merged into this one.
+pub(super) fn next_due(repeat: &Repeat, due: u64, now: u64) -> Result<Option<u64>, String> {
+    let now = now.max(due);
+    match repeat {
+        Repeat::Never => Ok(None),
+        Repeat::Every { millis } => Ok(Some(now + millis - (now - due) % millis.max(&1))),
+        #[cfg(feature = "cron")]
+        Repeat::Cron { expression, zone } => {
+            let cron = crate::cron::Cron::from_stored(expression, zone)
+                .map_err(|error| error.to_string())?;
+            let now = std::time::UNIX_EPOCH + std::time::Duration::from_millis(now);
+            Ok(cron.next(now).map(crate::persistence::journal::unix_millis))
+        }
+        #[cfg(not(feature = "cron"))]
+        Repeat::Cron { .. } => Err("cron reminders require akt's `cron` feature".to_owned()),
+    }
+}

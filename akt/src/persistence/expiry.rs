@@ -1,0 +1,209 @@
+//! Deletes old idempotency keys and failed calls, without activating their entities.
+//!
+//! An entity that writes such a record also writes a *task*: a due record of an entity of the kind
+//! [`KIND`], which is never activated. Any node may run a task, and running it twice does no harm.
+
+use std::pin::pin;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use futures_util::future::select;
+
+use super::format::{self, FAILURE_PREFIX, KEY_PREFIX};
+use super::journal::{Journal, bounded, indexed, millis, unix_millis};
+use super::key_record::{KeyPages, KeyRecord, Retention, key_count};
+use super::store::{EntityId, IndexedStore, Record, RecordId};
+use super::{FailedCall, StoreError, StoreErrorKind};
+use crate::base::limits::{EXPIRY_CLAIM, EXPIRY_POLL_INTERVAL, FAILED_CALL_RETENTION, STORE_PAGE};
+use crate::base::time;
+use crate::dispatch::task;
+use crate::system::ActorSystem;
+
+/// The key of such an entity is the kind whose records it cleans up.
+const KIND: &str = "akt.expiry";
+
+/// The length of a failed call's record name: a prefix, its time, and two numbers that make it
+/// unique within its entity.
+const FAILURE_NAME_BYTES: usize = 25;
+
+fn task_owner(kind: &str) -> EntityId {
+    EntityId::new(KIND, kind.as_bytes().to_vec())
+}
+
+/// Returns the task that deletes the expired keys of `entity` at `due`.
+pub(super) fn key_task(entity: &EntityId, retention: Retention, due: u64) -> Record {
+    let Ok(data) = format::encode(&(retention.window, retention.ttl)) else {
+        unreachable!("invariant: two numbers are smaller than a record");
+    };
+    Record {
+        entity: task_owner(&entity.kind),
+        name: [&[KEY_PREFIX][..], &due.to_be_bytes(), &entity.key]
+            .concat()
+            .into(),
+        data,
+        due: Some(due),
+    }
+}
+
+/// Returns the record of a failed call, and the task that lists it and later deletes it.
+///
+/// The error is in the entity's own record, so that erasing the entity erases it too.
+pub(super) fn failure_records(
+    entity: &EntityId,
+    unique: [u64; 2],
+    time: u64,
+    data: Bytes,
+) -> [Record; 2] {
+    let unique = unique.map(u64::to_be_bytes);
+    let name = [
+        &[FAILURE_PREFIX][..],
+        &time.to_be_bytes(),
+        unique.as_flattened(),
+    ]
+    .concat();
+    let task = Record {
+        entity: task_owner(&entity.kind),
+        name: [&name[..], &entity.key].concat().into(),
+        data: Bytes::new(),
+        due: Some(time + millis(FAILED_CALL_RETENTION)),
+    };
+    let failure = Record {
+        entity: entity.clone(),
+        name: name.into(),
+        data,
+        due: None,
+    };
+    [failure, task]
+}
+
+/// Returns the entity that a task is about. Its key follows the first `skip` bytes of the name.
+fn subject(task: &Record, skip: usize) -> Option<EntityId> {
+    let kind = str::from_utf8(&task.entity.key).ok()?;
+    Some(EntityId::new(kind, task.name.get(skip..)?.to_vec()))
+}
+
+fn failure_of(task: &Record) -> Option<RecordId> {
+    (task.name.first() == Some(&FAILURE_PREFIX)).then_some(())?;
+    Some(RecordId {
+        entity: subject(task, FAILURE_NAME_BYTES)?,
+        name: task.name.slice(..FAILURE_NAME_BYTES),
+    })
+}
+
+/// Returns the first `limit` failed calls of `kind` from the time `since` on, oldest first.
+pub(crate) async fn failed_calls(
+    journal: &Journal,
+    kind: &str,
+    since: u64,
+    limit: usize,
+) -> Result<Vec<FailedCall>, StoreError> {
+    let store = indexed(&*journal.connect().await?.store)?;
+    let owner = task_owner(kind);
+    let mut after: Bytes = [&[FAILURE_PREFIX][..], &since.to_be_bytes()]
+        .concat()
+        .into();
+    let mut calls = Vec::new();
+    while calls.len() < limit {
+        let wanted = STORE_PAGE.min(limit - calls.len());
+        let tasks = bounded(store.scan(&owner, &after, &[FAILURE_PREFIX + 1], wanted)).await?;
+        let Some(last) = tasks.last() else { break };
+        after = last.name.clone();
+        let mut found = bounded(store.find(tasks.iter().filter_map(failure_of).collect())).await?;
+        found.sort_unstable_by(|a, b| a.name.cmp(&b.name));
+        // The record of an erased entity is missing or empty.
+        for record in found.iter().filter(|record| !record.data.is_empty()) {
+            let corrupt = |reason| StoreError::new(StoreErrorKind::Corrupt, reason);
+            calls.push(FailedCall::decode(&record.data).map_err(corrupt)?);
+        }
+    }
+    Ok(calls)
+}
+
+impl Journal {
+    /// Runs due tasks in the background until `system` terminates. Later calls do nothing.
+    pub(crate) fn start_expiry(self: &Arc<Self>, system: &ActorSystem) {
+        self.expiry.call_once(|| {
+            let journal = Arc::clone(self);
+            let runtime = system.runtime();
+            let system = system.clone();
+            task::spawn_on(runtime, async move {
+                select(pin!(system.terminated()), Box::pin(run(&journal, &system))).await;
+            });
+        });
+    }
+}
+
+async fn run(journal: &Journal, system: &ActorSystem) {
+    loop {
+        time::sleep(EXPIRY_POLL_INTERVAL).await;
+        // A failed task stays in the store, and is claimed again.
+        if let Err(error) = run_due(journal, unix_millis(system.wall_time())).await {
+            tracing::debug!(%error, "failed to delete expired records");
+        }
+    }
+}
+
+async fn run_due(journal: &Journal, now: u64) -> Result<(), StoreError> {
+    let store = &journal.connect().await?.store;
+    let Some(indexed) = store.indexed() else {
+        return Ok(());
+    };
+    let until = now + millis(EXPIRY_CLAIM);
+    let mut kinds = bounded(store.claim(KIND, now, until, STORE_PAGE))
+        .await?
+        .keys;
+    kinds.sort_unstable();
+    kinds.dedup();
+    for kind in kinds {
+        let owner = EntityId::new(KIND, kind);
+        let mut previous = Vec::new();
+        loop {
+            let tasks = bounded(indexed.due_in_order(&owner, now, STORE_PAGE)).await?;
+            // The same page again means that its tasks cannot be deleted now.
+            if tasks.is_empty() || tasks == previous {
+                break;
+            }
+            run_tasks(indexed, &tasks, now).await?;
+            previous = tasks;
+        }
+    }
+    Ok(())
+}
+
+async fn run_tasks(store: &dyn IndexedStore, tasks: &[Record], now: u64) -> Result<(), StoreError> {
+    for task in tasks {
+        if task.name.first() == Some(&KEY_PREFIX)
+            && let Some(entity) = subject(task, 1 + size_of::<u64>())
+            && let Ok((window, ttl)) = format::decode(&task.data)
+        {
+            delete_keys(store, &entity, Retention { window, ttl }, now).await?;
+        }
+    }
+    let failures = tasks.iter().filter_map(failure_of).collect();
+    let failures = bounded(store.find(failures)).await?;
+    bounded(store.remove(failures)).await?;
+    // The tasks go last, so that a crash cannot leave records without one.
+    bounded(store.remove(tasks.to_vec())).await
+}
+
+/// Deletes the keys that the entity already treats as unknown, so it needs no fence. The count only
+/// grows, which makes an outdated one safe. If the entity reuses a key meanwhile, its data changes
+/// and `remove` spares it.
+async fn delete_keys(
+    store: &dyn IndexedStore,
+    entity: &EntityId,
+    retention: Retention,
+    now: u64,
+) -> Result<(), StoreError> {
+    let count = key_count(store, entity).await?;
+    let mut pages = KeyPages::new(store, entity);
+    while let Some(mut page) = pages.next().await? {
+        page.retain(|record| {
+            KeyRecord::decode(&record.data).is_ok_and(|key| !retention.keeps(&key, count, now))
+        });
+        if !page.is_empty() {
+            bounded(store.remove(page)).await?;
+        }
+    }
+    Ok(())
+}

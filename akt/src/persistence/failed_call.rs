@@ -1,0 +1,120 @@
+//! The record of a reminder or durable send whose handler returned an error.
+
+use std::fmt;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
+use bytes::Bytes;
+
+use super::{StoreError, format};
+use crate::wire::{Arguments, Wire};
+
+static FIELDS: Arguments = Arguments::new(&[
+    "grain",
+    "method",
+    "arguments",
+    "reminder",
+    "time",
+    "text",
+    "error",
+]);
+
+/// A reminder or durable send whose handler returned `Err`. The handler's changes were committed.
+///
+/// `Grains::failed_calls` lists them, and `Ctx::failed_call` returns the one that a sender is being
+/// told about.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct FailedCall {
+    pub(super) grain: String,
+    pub(super) method: String,
+    pub(super) arguments: String,
+    pub(super) reminder: Option<String>,
+    pub(super) time: u64,
+    pub(super) text: String,
+    /// In the named encoding.
+    pub(super) error: Option<Bytes>,
+}
+
+impl FailedCall {
+    /// Returns the path of the grain that handled the call.
+    #[must_use]
+    pub fn grain(&self) -> &str {
+        &self.grain
+    }
+
+    /// Returns the name of the handler.
+    #[must_use]
+    pub fn method(&self) -> &str {
+        &self.method
+    }
+
+    /// Returns the arguments as text, cut off after 1 KiB. Those that are marked `#[redact]` or lack
+    /// `Debug` appear as `…`.
+    #[must_use]
+    pub fn arguments(&self) -> &str {
+        &self.arguments
+    }
+
+    /// Returns the name of the reminder, or `None` for a durable send.
+    #[must_use]
+    pub fn reminder(&self) -> Option<&str> {
+        self.reminder.as_deref()
+    }
+
+    /// Returns when the handler failed, by its node's clock.
+    #[must_use]
+    pub fn time(&self) -> SystemTime {
+        UNIX_EPOCH + Duration::from_millis(self.time)
+    }
+
+    /// Returns the error as text, cut off after 1 KiB.
+    #[must_use]
+    pub fn error_text(&self) -> &str {
+        &self.text
+    }
+
+    /// Returns the error, or `None` if it is not an `E` or was larger than 16 KiB.
+    #[must_use]
+    pub fn error<E: Wire>(&self) -> Option<E> {
+        E::decode_named(self.error.as_ref()?, None).ok()
+    }
+
+    pub(super) fn encode(self) -> Result<Bytes, StoreError> {
+        let fields = (
+            self.grain,
+            self.method,
+            self.arguments,
+            self.reminder,
+            self.time,
+            self.text,
+            self.error,
+        );
+        format::encode_record(&fields, Some(&FIELDS))
+    }
+
+    pub(super) fn decode(stored: &[u8]) -> Result<Self, String> {
+        let (grain, method, arguments, reminder, time, text, error) =
+            format::decode_fields(stored, &FIELDS)?;
+        Ok(Self {
+            grain,
+            method,
+            arguments,
+            reminder,
+            time,
+            text,
+            error,
+        })
+    }
+}
+
+impl fmt::Display for FailedCall {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self {
+            grain,
+            method,
+            arguments,
+            text,
+            ..
+        } = self;
+        write!(f, "{grain}.{method}({arguments}) failed: {text}")
+    }
+}

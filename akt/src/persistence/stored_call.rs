@@ -1,0 +1,219 @@
+//! Reminders and durable sends, as they are stored.
+//!
+//! The record is the tuple that version 0.1.1 reads. What it may ignore is in notes on the
+//! arguments. What it must not ignore is behind a reserved method, for which it has no handler, so
+//! it postpones the call.
+
+use bytes::Bytes;
+
+use super::StoreError;
+use super::format::{self, rejected};
+use super::store::EntityId;
+use crate::actor::remoting::loopback::Way;
+use crate::actor::{SendFault, WireProtocol};
+use crate::base::limits::DURABLE_RECORD_BYTES;
+use crate::wire::inspect::{Composite, Field};
+use crate::wire::{AlignedBuffer, Arguments, MethodId, Purpose, Wire};
+
+/// The method of a stored call that wraps another, together with the address for its response.
+const REQUEST: MethodId = MethodId::of("akt.durable.request");
+
+/// The method of a stored call that wraps another, together with its [`Callback`].
+const WITH_CALLBACK: MethodId = MethodId::of("akt.durable.with_callback");
+
+const SENT: &str = "akt.sent";
+const FAILURES: &str = "akt.failures";
+const CAUSE: &str = "akt.cause";
+
+/// A reminder or a durable send.
+#[derive(Clone)]
+pub(crate) struct StoredCall {
+    pub(crate) method: MethodId,
+    pub(crate) body: Bytes,
+    pub(crate) repeat: Repeat,
+    pub(crate) reply_to: ReplyTo,
+    /// The sender's clock when it made a durable send. Version 0.1.1 does not record it.
+    pub(crate) sent: Option<u64>,
+    /// How often the call was postponed since it was last handled.
+    pub(super) failures: u32,
+    /// For a [`Callback`], the encoded [`FailedCall`](super::FailedCall) that it reports.
+    pub(super) cause: Option<Bytes>,
+}
+
+/// When a reminder fires again.
+#[derive(Clone, PartialEq, Eq)]
+pub(crate) enum Repeat {
+    Never,
+    Every { millis: u64 },
+    Cron { expression: String, zone: String },
+}
+
+/// What becomes of the reply to a stored call.
+#[derive(Clone)]
+pub(crate) enum ReplyTo {
+    /// An `Err` is logged and kept.
+    Nobody,
+    /// The same, and the sender is told of it.
+    Callback(Callback),
+    /// The sender is sent every [`Response`].
+    Requester(Requester),
+}
+
+/// The call that a sender gets if its durable send returns an error.
+#[derive(Clone)]
+pub(crate) struct Callback {
+    pub(crate) sender: EntityId,
+    pub(crate) method: MethodId,
+    pub(crate) body: Bytes,
+}
+
+#[derive(Clone)]
+pub(crate) struct Requester {
+    pub(crate) sender: EntityId,
+    /// The number by which the sender recognizes the response.
+    pub(crate) token: u64,
+}
+
+/// The encoded reply to a stored call. Otherwise, whether the handler's changes were committed, and
+/// why there is no reply.
+pub(crate) type Response = Result<Bytes, (bool, String)>;
+
+impl StoredCall {
+    pub(crate) fn new(method: MethodId, body: Bytes) -> Self {
+        Self {
+            method,
+            body,
+            repeat: Repeat::Never,
+            reply_to: ReplyTo::Nobody,
+            sent: None,
+            failures: 0,
+            cause: None,
+        }
+    }
+
+    pub(crate) fn of(message: impl WireProtocol) -> Result<Self, StoreError> {
+        let method = message.method();
+        let mut way = Way::named(Purpose::Storage);
+        message
+            .encode(&mut way)
+            .map_err(|unsent| match unsent.fault {
+                SendFault::LocalOnly => rejected(format!(
+                    "the handler `{method}` must be `pub` and not `local`"
+                )),
+                fault => rejected(fault),
+            })?;
+        let call = way.into_call();
+        if call.body.len() > DURABLE_RECORD_BYTES {
+            return Err(rejected(format!(
+                "the call of `{method}` is too large ({} bytes, limit {DURABLE_RECORD_BYTES})",
+                call.body.len()
+            )));
+        }
+        Ok(Self::new(call.method, call.body.clone()))
+    }
+
+    /// Returns a call of the handler `respond(token: u64, response: Response)`.
+    pub(super) fn respond(token: u64, response: Response) -> Result<Self, StoreError> {
+        static ARGUMENTS: Arguments = Arguments::new(&["token", "response"]);
+        let mut body = AlignedBuffer::new();
+        let encoded = (token, response).encode_named(Some(&ARGUMENTS), &mut body);
+        encoded.map_err(rejected)?;
+        Ok(Self::new(MethodId::of("respond"), body.into_bytes()))
+    }
+
+    /// Returns `true` if both call the same handler with the same bytes.
+    pub(super) fn is_same_call(&self, other: &Self) -> bool {
+        let arguments = |call: &Self| Composite::read(&call.body)?.with_notes(&[]);
+        self.method == other.method && arguments(self) == arguments(other)
+    }
+
+    pub(crate) fn encode(self) -> Result<Bytes, StoreError> {
+        let mut method = self.method;
+        let mut body = self.body_with_notes()?;
+        match self.reply_to {
+            ReplyTo::Nobody => {}
+            ReplyTo::Requester(Requester { sender, token }) => {
+                let kind = sender.kind.to_string();
+                body = format::encode_record(&(method.0, body, kind, sender.key, token), None)?;
+                method = REQUEST;
+            }
+            ReplyTo::Callback(callback) => {
+                let sender = (callback.sender.kind.to_string(), callback.sender.key);
+                let wrapped = (method.0, body, sender, callback.method.0, callback.body);
+                body = format::encode_record(&wrapped, None)?;
+                method = WITH_CALLBACK;
+            }
+        }
+        let record = match self.repeat {
+            Repeat::Never => (method.0, body, None, None),
+            Repeat::Every { millis } => (method.0, body, Some(millis), None),
+            Repeat::Cron { expression, zone } => (method.0, body, None, Some((expression, zone))),
+        };
+        format::encode_record(&record, None)
+    }
+
+    fn body_with_notes(&self) -> Result<Bytes, StoreError> {
+        let failures = (self.failures > 0).then_some(self.failures);
+        let notes = [
+            (SENT, self.sent.as_ref().map(format::note)),
+            (FAILURES, failures.as_ref().map(format::note)),
+            (CAUSE, self.cause.as_ref().map(format::note)),
+        ];
+        let notes: Vec<_> = notes
+            .iter()
+            .filter_map(|(name, value)| {
+                Some(Field {
+                    name,
+                    value: value.as_ref()?,
+                })
+            })
+            .collect();
+        let body = Composite::read(&self.body).and_then(|body| body.with_notes(&notes));
+        let body = body.ok_or_else(|| rejected("the call's arguments are malformed"))?;
+        Ok(body.into())
+    }
+
+    pub(super) fn decode(stored: &[u8]) -> Result<Self, String> {
+        let (method, body, millis, cron): (_, Bytes, _, _) = format::decode(stored)?;
+        let mut call = Self::unwrap(MethodId(method), body)?;
+        call.repeat = match (cron, millis) {
+            (Some((expression, zone)), _) => Repeat::Cron { expression, zone },
+            (None, Some(millis)) => Repeat::Every { millis },
+            (None, None) => Repeat::Never,
+        };
+        if let Some(body) = Composite::read(&call.body) {
+            call.sent = format::read_note(&body, SENT);
+            call.failures = format::read_note(&body, FAILURES).unwrap_or(0);
+            call.cause = format::read_note(&body, CAUSE);
+        }
+        Ok(call)
+    }
+
+    fn unwrap(method: MethodId, body: Bytes) -> Result<Self, String> {
+        Ok(match method {
+            REQUEST => {
+                let (method, body, kind, key, token): (_, _, String, Bytes, _) =
+                    format::decode(&body)?;
+                let sender = EntityId::new(kind, key);
+                Self {
+                    reply_to: ReplyTo::Requester(Requester { sender, token }),
+                    ..Self::new(MethodId(method), body)
+                }
+            }
+            WITH_CALLBACK => {
+                let (method, body, sender, callback, arguments): (_, _, (String, Bytes), _, _) =
+                    format::decode(&body)?;
+                let callback = Callback {
+                    sender: EntityId::new(sender.0, sender.1),
+                    method: MethodId(callback),
+                    body: arguments,
+                };
+                Self {
+                    reply_to: ReplyTo::Callback(callback),
+                    ..Self::new(MethodId(method), body)
+                }
+            }
+            method => Self::new(method, body),
+        })
+    }
+}
