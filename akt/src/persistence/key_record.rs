@@ -12,14 +12,15 @@ use super::store::{EntityId, IndexedStore, Record};
 use super::{DurableOptions, StoreError};
 use crate::base::limits::{IDEMPOTENCY_TTL, STORE_PAGE};
 use crate::wire::MethodId;
-use crate::wire::inspect::{Composite, Field, scalar};
+use crate::wire::inspect::{Composite, Field, composite, scalar};
 
 const TIME: &str = "akt.time";
 const ARGUMENTS: &str = "akt.arguments";
 
 /// Carries the notes of a key without a reply: an empty variant that no reply type has. A node of
 /// version 0.1.1 passes it on, and the caller gets a decoding error instead of `ReplyNotSent`.
-const NO_REPLY: &str = "akt.no_reply";
+const NO_REPLY: &[u8] = b"\x0d\0\0\0\0\x0c\0akt.no_reply\0\0\0\0";
+const NO_REPLY_VARIANT: &str = "akt.no_reply";
 
 /// The number of scalars that a [`Digest`] keeps.
 const SCALARS: usize = 8;
@@ -53,19 +54,16 @@ impl KeyRecord {
         let arguments = format::note(&self.arguments.as_ref().map(Digest::to_bytes));
         let notes = [
             Field {
-                name: TIME,
+                names: TIME,
                 value: &time,
             },
             Field {
-                name: ARGUMENTS,
+                names: ARGUMENTS,
                 value: &arguments,
             },
         ];
-        let reply = match &self.reply {
-            Some(reply) => Composite::result(reply),
-            None => Composite::result_variant(NO_REPLY, Vec::new()),
-        };
-        let reply = reply.with_notes(&notes).map(Bytes::from);
+        let reply = Composite::result(self.reply.as_deref().unwrap_or(NO_REPLY));
+        let reply = Some(Bytes::from(reply.with_notes(&notes)));
         let Ok(data) = format::encode(&(self.number, reply)) else {
             unreachable!("invariant: a stored reply is smaller than a record");
         };
@@ -74,14 +72,14 @@ impl KeyRecord {
 
     pub(super) fn decode(stored: &[u8]) -> Result<Self, String> {
         let (number, reply): (u64, Option<Bytes>) = format::decode(stored)?;
-        let noted = reply.as_deref().and_then(Composite::read);
+        let noted = reply.as_deref().and_then(Composite::parse);
         let time = noted
             .as_ref()
             .and_then(|noted| format::read_note(noted, TIME));
         let arguments: Option<Bytes> = noted
             .as_ref()
             .and_then(|noted| format::read_note(noted, ARGUMENTS));
-        let has_reply = noted.is_none_or(|noted| noted.variant != Some(NO_REPLY));
+        let has_reply = noted.is_none_or(|noted| noted.variant != Some(NO_REPLY_VARIANT));
         Ok(Self {
             number,
             time,
@@ -160,14 +158,14 @@ impl Digest {
                 value: short(xxh3_64_with_seed(text.as_bytes(), path)),
             });
         }
-        let Some(composite) = Composite::read(value) else {
+        let Some(composite) = composite(value) else {
             return;
         };
         // A field may mean something else in another version or variant of its type.
         let variant = composite.variant.unwrap_or_default().as_bytes();
         let seed = xxh3_64_with_seed(variant, path ^ u64::from(composite.version));
         for field in &composite.fields {
-            self.add_scalars(xxh3_64_with_seed(field.name.as_bytes(), seed), field.value);
+            self.add_scalars(xxh3_64_with_seed(field.names.as_bytes(), seed), field.value);
         }
     }
 

@@ -123,7 +123,7 @@ impl StoredCall {
 
     /// Returns `true` if both call the same handler with the same bytes.
     pub(super) fn is_same_call(&self, other: &Self) -> bool {
-        let arguments = |call: &Self| Composite::read(&call.body)?.with_notes(&[]);
+        let arguments = |call: &Self| Composite::parse(&call.body).map(|body| body.with_notes(&[]));
         self.method == other.method && arguments(self) == arguments(other)
     }
 
@@ -161,14 +161,14 @@ impl StoredCall {
         ];
         let notes: Vec<_> = notes
             .iter()
-            .filter_map(|(name, value)| {
+            .filter_map(|(names, value)| {
                 Some(Field {
-                    name,
+                    names,
                     value: value.as_ref()?,
                 })
             })
             .collect();
-        let body = Composite::read(&self.body).and_then(|body| body.with_notes(&notes));
+        let body = Composite::parse(&self.body).map(|body| body.with_notes(&notes));
         let body = body.ok_or_else(|| rejected("the call's arguments are malformed"))?;
         Ok(body.into())
     }
@@ -181,7 +181,7 @@ impl StoredCall {
             (None, Some(millis)) => Repeat::Every { millis },
             (None, None) => Repeat::Never,
         };
-        if let Some(body) = Composite::read(&call.body) {
+        if let Some(body) = Composite::parse(&call.body) {
             call.sent = format::read_note(&body, SENT);
             call.failures = format::read_note(&body, FAILURES).unwrap_or(0);
             call.cause = format::read_note(&body, CAUSE);

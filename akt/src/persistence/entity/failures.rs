@@ -160,7 +160,7 @@ impl ReplySink for ErrorSink {
         } = *self;
         let mut buffer = AlignedBuffer::new();
         let encoded = entity.system.enter(|| encode(&mut buffer));
-        let result = Composite::read(buffer.as_slice());
+        let result = Composite::parse(buffer.as_slice());
         let error = result.and_then(|result| result.field("0"));
         let mut arguments = entity.methods.show(method, &body).unwrap_or_default();
         arguments.truncate(arguments.floor_char_boundary(TEXT_BYTES));

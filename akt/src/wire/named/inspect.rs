@@ -7,90 +7,57 @@ use core::fmt::Write;
 use core::time::Duration;
 
 use super::names::present;
-use super::{DEPTH, Tag};
+use super::value::{Cursor, write_count};
+pub(crate) use super::value::{Field, Record as Composite};
+use super::{DEPTH, METADATA_PREFIX, Tag};
 use crate::wire::schema_std::RESULT;
-
-/// The start of every note's name.
-const NOTE: &str = "akt.";
 
 /// The length after which [`describe`] cuts its text off.
 pub(crate) const TEXT_BYTES: usize = 1024;
 
-/// A field of a struct or variant.
-#[derive(Debug, Clone, Copy)]
-pub(crate) struct Field<'a> {
-    pub(crate) name: &'a str,
-    /// In the named encoding.
-    pub(crate) value: &'a [u8],
-}
-
-/// A struct or variant whose fields are still encoded.
-#[derive(Debug)]
-pub(crate) struct Composite<'a> {
-    pub(crate) version: u32,
-    pub(crate) variant: Option<&'a str>,
-    pub(crate) fields: Vec<Field<'a>>,
-}
+/// The encoding of `Ok` up to its number of fields: the tag, the version and the name.
+const OK_HEAD: &[u8] = b"\x0d\0\0\0\0\x02\0Ok";
 
 impl<'a> Composite<'a> {
-    /// Returns `None` if `value` is malformed, or is neither a struct nor a variant.
-    pub(crate) fn read(value: &'a [u8]) -> Option<Self> {
-        Cursor(value).composite()
-    }
-
     /// Reads a handler's reply. That of an infallible handler is a bare value, and becomes `Ok`,
     /// which its callers also accept.
     pub(crate) fn result(reply: &'a [u8]) -> Self {
-        let is_result =
-            |read: &Self| reply.first() == Some(&(Tag::Variant as u8)) && read.version == RESULT;
-        Self::read(reply).filter(is_result).unwrap_or_else(|| {
-            let value = Field {
-                name: "0",
-                value: reply,
-            };
-            Self::result_variant("Ok", vec![value])
-        })
-    }
-
-    pub(crate) fn result_variant(name: &'a str, fields: Vec<Field<'a>>) -> Self {
-        Self {
-            version: RESULT,
-            variant: Some(name),
-            fields,
-        }
+        let is_result = |read: &Self| read.variant.is_some() && read.version == RESULT;
+        Self::parse(reply)
+            .filter(is_result)
+            .unwrap_or_else(|| Self {
+                head: OK_HEAD,
+                version: RESULT,
+                variant: Some("Ok"),
+                fields: vec![Field {
+                    names: "0",
+                    value: reply,
+                }],
+            })
     }
 
     pub(crate) fn field(&self, name: &str) -> Option<&'a [u8]> {
-        let field = self.fields.iter().find(|field| field.name == name)?;
+        let field = self.fields.iter().find(|field| field.names == name)?;
         Some(field.value)
     }
 
     /// Encodes the value with these notes instead of the ones that it has.
-    pub(crate) fn with_notes(&self, notes: &[Field<'_>]) -> Option<Vec<u8>> {
+    pub(crate) fn with_notes(&self, notes: &[Field<'_>]) -> Vec<u8> {
         let own = self.fields.iter();
         let fields = own
-            .filter(|field| !field.name.starts_with(NOTE))
+            .filter(|field| !field.names.starts_with(METADATA_PREFIX))
             .chain(notes);
-        let tag = self.variant.map_or(Tag::Structure, |_| Tag::Variant);
-        let mut out = vec![tag as u8];
-        out.extend(self.version.to_le_bytes());
-        if let Some(name) = self.variant {
-            push_name(&mut out, name)?;
-        }
-        out.extend(u32::try_from(fields.clone().count()).ok()?.to_le_bytes());
-        for Field { name, value } in fields {
-            push_name(&mut out, name)?;
-            out.extend(u32::try_from(value.len()).ok()?.to_le_bytes());
-            out.extend_from_slice(value);
-        }
-        Some(out)
+        let mut out = self.head.to_vec();
+        write_count(fields.clone().count(), &mut out);
+        fields.for_each(|field| field.write(&mut out));
+        out
     }
 }
 
-fn push_name(out: &mut Vec<u8>, name: &str) -> Option<()> {
-    out.extend(u16::try_from(name.len()).ok()?.to_le_bytes());
-    out.extend_from_slice(name.as_bytes());
-    Some(())
+/// Reads a struct or variant, also inside an option.
+pub(crate) fn composite(value: &[u8]) -> Option<Composite<'_>> {
+    let start = value.iter().position(|tag| *tag != Tag::Some as u8)?;
+    Composite::parse(value.get(start..)?)
 }
 
 /// Returns the text of an integer, boolean, character or string, also inside an option. It stays
@@ -117,41 +84,13 @@ pub(crate) fn describe(value: &[u8]) -> String {
     text
 }
 
-struct Cursor<'a>(&'a [u8]);
-
 impl<'a> Cursor<'a> {
-    fn take(&mut self, length: usize) -> Option<&'a [u8]> {
-        self.0.split_off(..length)
-    }
-
-    fn array<const N: usize>(&mut self) -> Option<[u8; N]> {
-        self.take(N)?.try_into().ok()
-    }
-
-    fn tag(&mut self) -> Option<Tag> {
-        Tag::from_byte(*self.0.split_off_first()?)
-    }
-
     fn tag_in_option(&mut self) -> Option<Tag> {
         core::iter::from_fn(|| self.tag()).find(|tag| *tag != Tag::Some)
     }
 
-    fn count(&mut self) -> Option<usize> {
-        usize::try_from(u32::from_le_bytes(self.array()?)).ok()
-    }
-
-    fn bytes(&mut self) -> Option<&'a [u8]> {
-        let length = self.count()?;
-        self.take(length)
-    }
-
     fn text(&mut self) -> Option<&'a str> {
-        str::from_utf8(self.bytes()?).ok()
-    }
-
-    fn name(&mut self) -> Option<&'a str> {
-        let length = u16::from_le_bytes(self.array()?);
-        str::from_utf8(self.take(length.into())?).ok()
+        str::from_utf8(self.sized()?).ok()
     }
 
     fn digits(&mut self, is_signed: bool) -> Option<[u8; 16]> {
@@ -176,27 +115,6 @@ impl<'a> Cursor<'a> {
         Some(Duration::from_nanos_u128(nanos))
     }
 
-    fn composite(&mut self) -> Option<Composite<'a>> {
-        let tag = self.tag_in_option()?;
-        let version = u32::from_le_bytes(self.array()?);
-        let variant = match tag {
-            Tag::Structure => None,
-            Tag::Variant => Some(self.name()?),
-            _ => return None,
-        };
-        let mut fields = Vec::new();
-        for _ in 0..self.count()? {
-            let name = self.name()?;
-            let value = self.bytes()?;
-            fields.push(Field { name, value });
-        }
-        Some(Composite {
-            version,
-            variant,
-            fields,
-        })
-    }
-
     /// Appends the next value to `out`. Returns `None` if it is malformed or the text is too long.
     fn describe(&mut self, out: &mut String, depth: usize) -> Option<()> {
         if depth > DEPTH || out.len() > TEXT_BYTES {
@@ -212,7 +130,7 @@ impl<'a> Cursor<'a> {
             Tag::Signed => write!(out, "{}", self.signed()?),
             Tag::Float => write!(out, "{:?}", f64::from_le_bytes(self.array()?)),
             Tag::Text => write!(out, "{:?}", self.text()?),
-            Tag::Bytes => write!(out, "b\"{}\"", self.bytes()?.escape_ascii()),
+            Tag::Bytes => write!(out, "b\"{}\"", self.sized()?.escape_ascii()),
             Tag::Duration => write!(out, "{:?}", self.duration()?),
             Tag::Moment => write!(out, "UNIX_EPOCH + {:?}", self.duration()?),
             Tag::Character => {
@@ -222,7 +140,7 @@ impl<'a> Cursor<'a> {
             tag @ (Tag::List | Tag::Map) => return self.describe_items(tag, out, depth + 1),
             Tag::Structure | Tag::Variant => {
                 self.0 = start;
-                return describe_fields(&self.composite()?, out, depth + 1);
+                return describe_fields(&composite(self.value()?)?, out, depth + 1);
             }
         };
         written.ok()
@@ -251,7 +169,7 @@ fn describe_fields(composite: &Composite<'_>, out: &mut String, depth: usize) ->
     out.push('(');
     for (index, field) in composite.fields.iter().enumerate() {
         out.push_str(if index == 0 { "" } else { ", " });
-        let name = present(field.name);
+        let name = present(field.names);
         // The fields of a tuple struct are named by their position.
         if name != index.to_string() {
             write!(out, "{name}: ").ok()?;
@@ -280,13 +198,12 @@ mod tests {
         let mut value = named(&Ok::<u8, String>(7));
         for number in [1_u64, 2] {
             let note = Field {
-                name: "akt.note",
+                names: "akt.note",
                 value: &named(&number),
             };
-            let noted = Composite::read(&value).unwrap().with_notes(&[note]);
-            value = noted.unwrap();
+            value = Composite::parse(&value).unwrap().with_notes(&[note]);
         }
-        let read = Composite::read(&value).unwrap();
+        let read = Composite::parse(&value).unwrap();
         assert_eq!(read.fields.len(), 2);
         assert_eq!(read.field("akt.note"), Some(&*named(&2_u64)));
         assert_eq!(Result::<u8, String>::decode_named(&value, None), Ok(Ok(7)));

@@ -13,18 +13,18 @@ pub(super) enum Value<'a> {
 }
 
 /// A struct or an enum variant.
-pub(super) struct Record<'a> {
+pub(crate) struct Record<'a> {
     /// The bytes before the field count.
     pub(super) head: &'a [u8],
-    pub(super) version: u32,
-    pub(super) variant: Option<&'a str>,
-    pub(super) fields: Vec<Field<'a>>,
+    pub(crate) version: u32,
+    pub(crate) variant: Option<&'a str>,
+    pub(crate) fields: Vec<Field<'a>>,
 }
 
 #[derive(Clone, Copy)]
-pub(super) struct Field<'a> {
-    pub(super) names: &'a str,
-    pub(super) value: &'a [u8],
+pub(crate) struct Field<'a> {
+    pub(crate) names: &'a str,
+    pub(crate) value: &'a [u8],
 }
 
 impl<'a> Value<'a> {
@@ -52,7 +52,7 @@ impl<'a> Value<'a> {
 }
 
 impl<'a> Record<'a> {
-    fn parse(bytes: &'a [u8]) -> Option<Self> {
+    pub(crate) fn parse(bytes: &'a [u8]) -> Option<Self> {
         let mut input = Cursor(bytes);
         let tag = input.tag()?;
         let version = u32::from_le_bytes(input.array()?);
@@ -114,26 +114,26 @@ pub(crate) fn read_metadata(structure: &[u8], name: &str) -> Option<u64> {
 }
 
 /// The input that has not been parsed yet.
-struct Cursor<'a>(&'a [u8]);
+pub(super) struct Cursor<'a>(pub(super) &'a [u8]);
 
 impl<'a> Cursor<'a> {
-    fn take(&mut self, length: usize) -> Option<&'a [u8]> {
+    pub(super) fn take(&mut self, length: usize) -> Option<&'a [u8]> {
         self.0.split_off(..length)
     }
 
-    fn array<const N: usize>(&mut self) -> Option<[u8; N]> {
+    pub(super) fn array<const N: usize>(&mut self) -> Option<[u8; N]> {
         self.take(N)?.try_into().ok()
     }
 
-    fn tag(&mut self) -> Option<Tag> {
+    pub(super) fn tag(&mut self) -> Option<Tag> {
         Tag::from_byte(u8::from_le_bytes(self.array()?))
     }
 
-    fn count(&mut self) -> Option<usize> {
+    pub(super) fn count(&mut self) -> Option<usize> {
         usize::try_from(u32::from_le_bytes(self.array()?)).ok()
     }
 
-    fn sized(&mut self) -> Option<&'a [u8]> {
+    pub(super) fn sized(&mut self) -> Option<&'a [u8]> {
         let length = self.count()?;
         self.take(length)
     }
@@ -160,7 +160,7 @@ impl<'a> Cursor<'a> {
     }
 
     /// Takes one whole value. It does not recurse, so any nesting is safe.
-    fn value(&mut self) -> Option<&'a [u8]> {
+    pub(super) fn value(&mut self) -> Option<&'a [u8]> {
         let start = self.0;
         let mut pending = 1_usize;
         while pending > 0 {
