@@ -18,12 +18,23 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: A node stopped its grains after a pause or a partition
+      - alert: AktNodeNotReady
+        expr: akt_node_not_ready{reason!="draining"} > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: A node cannot reach other members or the store
       - alert: AktStoreErrors
         expr: rate(akt_store_errors_total{operation!="conflict"}[2m]) > 0
         for: 5m
         labels: { severity: critical }
         annotations:
           summary: Durable actors cannot load or commit their state
+      - alert: AktDurableCallsFailing
+        expr: increase(akt_durable_call_errors_total[20m]) > 0 or increase(akt_durable_calls_postponed_total[20m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: Reminders or durable sends are failing
       - alert: AktProjectionStuck
         expr: akt_projection_failing_slices > 0
         for: 5m

@@ -91,3 +91,23 @@ tests:
         exp_alerts:
           - exp_labels: { instance: faulty, severity: warning }
             exp_annotations: { summary: A handler blocked a worker }
+  - interval: 1m
+    input_series:
+      - { series: 'akt_node_not_ready{reason="withdrawn",instance="faulty"}', values: 1x20 }
+      - { series: 'akt_node_not_ready{reason="draining",instance="healthy"}', values: 1x20 }
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: AktNodeNotReady
+        exp_alerts:
+          - exp_labels: { reason: withdrawn, instance: faulty, severity: critical }
+            exp_annotations: { summary: A node cannot reach other members or the store }
+  - interval: 1m
+    input_series:
+      - { series: 'akt_durable_calls_postponed_total{kind="Cart",instance="faulty"}', values: 0x10 1x10 }
+      - { series: 'akt_durable_call_errors_total{kind="Cart",instance="healthy"}', values: 3x20 }
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: AktDurableCallsFailing
+        exp_alerts:
+          - exp_labels: { kind: Cart, instance: faulty, severity: warning }
+            exp_annotations: { summary: Reminders or durable sends are failing }

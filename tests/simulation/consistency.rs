@@ -16,7 +16,7 @@ use crate::{SECOND, register, seed};
 const NODES: usize = 5;
 
 #[derive(Default)]
-struct FakeDatabase {
+pub struct FakeDatabase {
     ignores_tokens: bool,
     rows: Mutex<BTreeMap<u64, Row>>,
 }

@@ -9,6 +9,7 @@ mod consistency;
 mod control;
 mod durable;
 mod handoff;
+mod liveness;
 mod names;
 mod placement;
 mod processes;

@@ -16,7 +16,10 @@ use crate::admin::state::State;
 use crate::dispatch::task;
 
 pub(super) fn is_staying(state: &State) -> bool {
-    state.drains.load(Ordering::SeqCst) == 0 && state.unready() != Some("draining")
+    state.drains.load(Ordering::SeqCst) == 0
+        && state
+            .unready()
+            .is_none_or(|reason| reason.status != "draining")
 }
 
 pub(super) async fn begin(state: &Arc<State>) -> ApiResult<()> {

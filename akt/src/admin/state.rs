@@ -13,7 +13,7 @@ use crate::admin::tables::members::MemberLog;
 use crate::admin::tables::rankings::Rankings;
 use crate::cluster::Cluster;
 use crate::dispatch::task;
-use crate::grain::Grains;
+use crate::grain::{Grains, NotReady};
 use crate::system::ActorSystem;
 use crate::telemetry::Metrics;
 
@@ -31,6 +31,12 @@ pub(super) struct State {
     pub(super) rankings: Rankings,
     /// The requests to drain this node that are being checked or were accepted.
     pub(super) drains: AtomicUsize,
+}
+
+pub(super) struct Unready {
+    /// As the members table shows it.
+    pub(super) status: &'static str,
+    pub(super) explanation: String,
 }
 
 impl State {
@@ -71,14 +77,25 @@ impl State {
     }
 
     /// Returns why the node should get no traffic, or `None` if it is ready.
-    pub(super) fn unready(&self) -> Option<&'static str> {
-        if self.system.is_shutting_down() || self.cluster.get().is_some_and(Cluster::is_leaving) {
-            return Some("draining");
-        }
-        match self.grains.get() {
-            None => Some("starting"),
-            Some(grains) => (!grains.is_routing()).then_some("rejoining"),
-        }
+    pub(super) fn unready(&self) -> Option<Unready> {
+        let reason = match self.grains.get() {
+            Some(grains) => grains.readiness().err()?,
+            None if self.system.is_shutting_down()
+                || self.cluster.get().is_some_and(Cluster::is_leaving) =>
+            {
+                NotReady::Draining
+            }
+            None => {
+                return Some(Unready {
+                    status: "starting",
+                    explanation: "starting".to_owned(),
+                });
+            }
+        };
+        Some(Unready {
+            status: reason.label(),
+            explanation: reason.to_string(),
+        })
     }
 
     /// Runs `work` on the blocking pool, so that it does not occupy a thread that runs actors.

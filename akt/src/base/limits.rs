@@ -834,6 +834,22 @@ pub const STORE_TIMEOUT: Duration = Duration::from_secs(10);
 /// The interval at which a named durable actor tries to reload its state during an outage.
 pub const STORE_RETRY: Duration = Duration::from_millis(250);
 
+/// How often a member probes its store while nothing else uses it.
+pub const STORE_PROBE_INTERVAL: Duration = Duration::from_millis(500);
+
+/// Timeout of such a probe.
+pub const STORE_PROBE_TIMEOUT: Duration = Duration::from_millis(2500);
+
+/// How long the store must have been silent before a member reports that it cannot reach it.
+pub const STORE_SILENCE: Duration = Duration::from_secs(4);
+
+/// How many idle durable grains per second check the store after another node may have served them.
+pub const CONTEST_CHECK_RATE: usize = 2000;
+
+/// How long after a member went down the durable grains first check that it did not serve them. The
+/// interval doubles until it returns or restarts.
+pub const CONTEST_INTERVAL: Duration = Duration::from_secs(15);
+
 /// Maximum number of entities in one transaction.
 pub const STORE_BATCH: usize = 1024;
 

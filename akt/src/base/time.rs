@@ -186,6 +186,25 @@ pub(crate) async fn within<F: Future>(limit: Duration, future: F) -> Option<F::O
     tokio::time::timeout(limit, future).await.ok()
 }
 
+/// When something last showed a sign of life.
+#[cfg(any(feature = "cluster", feature = "persistence"))]
+#[derive(Debug, Default)]
+pub(crate) struct Pulse(Mutex<Option<Instant>>);
+
+#[cfg(any(feature = "cluster", feature = "persistence"))]
+#[allow(dead_code, reason = "persistence writes it, and the cluster reads it")]
+impl Pulse {
+    pub(crate) fn beat(&self) {
+        *self.0.lock() = Some(now());
+    }
+
+    /// Returns the time since the last beat.
+    pub(crate) fn silence(&self) -> Duration {
+        let last = *self.0.lock();
+        last.map_or(Duration::MAX, |last| now().saturating_duration_since(last))
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use std::time::{Duration, SystemTime, UNIX_EPOCH};

@@ -17,7 +17,7 @@ use crate::cluster::contacts::Contacts;
 use crate::cluster::error::JoinError;
 use crate::cluster::gossip::{Agent, Notice, Wire};
 use crate::cluster::membership::Membership;
-use crate::cluster::proto::{Join, Phase, Verdict, View};
+use crate::cluster::proto::{Join, Monitor, Phase, Verdict, View};
 
 /// A command from a handle. The driver stops when all handles are dropped.
 #[derive(Debug)]
@@ -31,6 +31,7 @@ pub(super) struct Driver {
     pub(super) agent: Agent,
     pub(super) wire: Wire,
     pub(super) view: View,
+    pub(super) monitor: Monitor,
     pub(super) membership: Arc<Membership>,
     pub(super) commands: mpsc::Receiver<Command>,
     pub(super) notices: mpsc::Receiver<Notice>,
@@ -75,10 +76,12 @@ impl Driver {
                 let now = self.now();
                 self.contacts
                     .update(&mut join, now, &self.view, &*self.wire.carrier);
-                match join.verdict(self.now(), &self.view) {
+                match self.join_verdict(&join) {
                     Verdict::Wait if joined.is_closed() => break,
                     Verdict::Wait => joining = Some((join, joined)),
                     Verdict::Ready => {
+                        // First, so that no member ever sees a withdrawn joiner as a host.
+                        self.announce_health().await;
                         self.agent.set_phase(Phase::Up).await;
                         self.view.announce_up();
                         self.publish();
@@ -119,12 +122,72 @@ impl Driver {
         time::now().saturating_duration_since(self.began)
     }
 
+    fn join_verdict(&mut self, join: &Join) -> Verdict {
+        let now = self.now();
+        let verdict = join.verdict(now, &self.view);
+        let neighbors = self.view.neighbors(now);
+        if verdict == Verdict::Ready && !self.monitor.prove_links(&neighbors, now >= join.deadline)
+        {
+            return Verdict::Wait;
+        }
+        verdict
+    }
+
+    /// Updates this node's health, and tests the links that have been quiet.
+    async fn check_health(&mut self, now: Duration) {
+        let neighbors = self.view.neighbors(now);
+        let heard = self.wire.take_heard();
+        self.monitor
+            .handle_tick(now, &neighbors, &heard, &self.membership.workload());
+        self.monitor
+            .quiet_links(now)
+            .for_each(|addr| self.wire.ping(addr));
+
+        let me = self.membership.local_node().addr;
+        let own = &self.monitor.health().unreachable;
+        let broken = neighbors.iter().filter(|neighbor| {
+            own.contains(&neighbor.node.addr)
+                || neighbor
+                    .health
+                    .is_some_and(|health| health.unreachable.contains(&me))
+        });
+        let broken: Vec<_> = broken.map(|neighbor| neighbor.node.addr).collect();
+        if std::mem::replace(&mut *self.membership.unreachable.lock(), broken.clone()) != broken {
+            if broken.is_empty() {
+                info!("this node reaches all members again");
+            } else {
+                warn!(members = ?broken, "no direct link to members that are alive");
+            }
+        }
+        self.announce_health().await;
+    }
+
+    /// The local snapshot changes first, so that this node stops serving before others take over.
+    async fn announce_health(&mut self) {
+        let health = self.monitor.health().clone();
+        let before = self.membership.snapshot().exclusion.clone();
+        self.view.set_exclusion(&health.exclusion);
+        self.publish();
+        let after = self.membership.snapshot().exclusion.clone();
+        if after.is_withdrawn && !before.is_withdrawn {
+            warn!("this node withdraws from hosting until its links work again");
+        } else if after.without_store.is_some() && before.without_store.is_none() {
+            warn!(
+                "this node cannot reach the store; other nodes take its durable grains and projections"
+            );
+        } else if after.is_none() && !before.is_none() {
+            info!("this node hosts again");
+        }
+        self.agent.set_health(&health).await;
+    }
+
     /// Applies the current gossip state to the view.
     async fn look(&mut self) {
         let observations = self.agent.observe().await;
         let now = self.now();
         self.view.handle_observations(now, &observations);
         self.view.handle_tick(now);
+        self.check_health(now).await;
         let known = self.membership.size.load(Ordering::Relaxed);
         if let Some(size) = self.contacts.shrink(now, &self.view, known) {
             info!(size, "no longer counting absent members");
@@ -216,8 +279,11 @@ impl Driver {
     /// others know of it.
     fn say_up(&self) {
         for node in self.view.peers() {
-            self.wire
-                .say_up(node.addr, self.membership.local_node().incarnation);
+            // The notice could overtake the news that this node is withdrawn.
+            if !self.monitor.health().exclusion.is_withdrawn {
+                self.wire
+                    .say_up(node.addr, self.membership.local_node().incarnation);
+            }
             self.agent.gossip_with(node.addr);
         }
     }

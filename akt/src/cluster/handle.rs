@@ -19,7 +19,7 @@ use crate::cluster::driver::Command;
 use crate::cluster::error::TooFewMembers;
 use crate::cluster::event::{MemberEvent, MemberEvents};
 use crate::cluster::launch::Running;
-use crate::cluster::member::{Member, MemberStatus, Metadata};
+use crate::cluster::member::{Exclusion, Member, MemberStatus, Metadata};
 use crate::cluster::membership::{Membership, Snapshot};
 use crate::cluster::placement::placement_key;
 use crate::dispatch::task;
@@ -100,6 +100,7 @@ impl Cluster {
             node: me,
             name: "solo".into(),
             status: MemberStatus::Up,
+            exclusion: Exclusion::default(),
             metadata,
         };
         membership.publish(vec![member.clone()], [MemberEvent::Up(member)]);
@@ -293,6 +294,33 @@ impl Cluster {
     /// Returns `true` from the start of [`leave`](Self::leave) on.
     pub(crate) fn is_leaving(&self) -> bool {
         self.shared.is_leaving.load(Ordering::Relaxed)
+    }
+
+    /// Tells the other members what this node hosts, which decides who gives way in a fault.
+    pub(crate) fn set_workload(&self, kinds: usize, durable_kinds: Arc<[u64]>) {
+        let mut workload = self.shared.membership.workload.lock();
+        workload.kinds = kinds;
+        workload.durable_kinds = durable_kinds;
+    }
+
+    /// Makes this node report whether its store responds.
+    #[cfg(feature = "persistence")]
+    pub(crate) fn watch_store(&self, pulse: Arc<crate::base::time::Pulse>) {
+        self.shared.membership.store.get_or_init(|| pulse);
+    }
+
+    pub(crate) fn is_store_silent(&self) -> bool {
+        self.shared.membership.workload().store_silence >= Some(crate::base::limits::STORE_SILENCE)
+    }
+
+    /// Returns the live members with which this node has no direct link.
+    pub(crate) fn unreachable(&self) -> Vec<std::net::SocketAddr> {
+        self.shared.membership.unreachable.lock().clone()
+    }
+
+    /// Returns `true` if this node sees at most half of the members that it knows of.
+    pub(crate) fn is_minority(&self) -> bool {
+        self.members().len() * 2 <= self.shared.membership.size.load(Ordering::Relaxed)
     }
 
     pub(crate) fn control(&self) -> &Arc<Control> {

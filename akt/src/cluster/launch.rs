@@ -16,7 +16,7 @@ use crate::cluster::error::JoinError;
 use crate::cluster::gossip::{Agent, AgentConfig, Carrier, Wire};
 use crate::cluster::member::Metadata;
 use crate::cluster::membership::Membership;
-use crate::cluster::proto::{Detection, Join, View};
+use crate::cluster::proto::{Detection, Join, Monitor, View};
 use crate::dispatch::task;
 use crate::remote::NodeId;
 
@@ -179,6 +179,7 @@ pub(super) async fn launch(settings: Settings, link: Link) -> Result<Running, Jo
         agent: Agent::start(agent, wire.clone()).await,
         wire,
         view,
+        monitor: Monitor::new(me, &detection),
         membership: Arc::clone(&membership),
         commands: commanded,
         notices: noticed,

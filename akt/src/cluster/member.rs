@@ -16,6 +16,22 @@ pub struct Member {
     /// The member's status in this node's view.
     pub status: MemberStatus,
     pub(super) metadata: Metadata,
+    pub(crate) exclusion: Exclusion,
+}
+
+/// What a live member has stopped hosting because of a partial fault.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct Exclusion {
+    /// It hosts nothing, because it has no direct link to another member.
+    pub(crate) is_withdrawn: bool,
+    /// If it cannot reach the store, the grain kinds that need one.
+    pub(crate) without_store: Option<Arc<[u64]>>,
+}
+
+impl Exclusion {
+    pub(crate) fn is_none(&self) -> bool {
+        *self == Self::default()
+    }
 }
 
 pub(super) type Metadata = Arc<BTreeMap<String, String>>;

@@ -5,19 +5,22 @@
 //! exactly once.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::sync::Arc;
+use std::net::SocketAddr;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use parking_lot::Mutex;
 use tokio::sync::{broadcast, watch};
 
+use crate::base::time::Pulse;
 use crate::base::{limits, time};
 use crate::cluster::error::TooFewMembers;
 use crate::cluster::event::{MemberEvent, MemberEvents};
-use crate::cluster::member::Member;
+use crate::cluster::member::{Exclusion, Member};
 use crate::cluster::placement::Placement;
+use crate::cluster::proto::Workload;
 use crate::remote::NodeId;
 
 /// The members at one version.
@@ -26,6 +29,8 @@ pub(crate) struct Snapshot {
     pub(crate) version: u64,
     pub(crate) members: Arc<[Member]>,
     pub(crate) placement: Placement,
+    /// This node's own.
+    pub(crate) exclusion: Exclusion,
 }
 
 /// The published view of one node.
@@ -40,6 +45,11 @@ pub(crate) struct Membership {
     events: Mutex<Option<broadcast::Sender<MemberEvent>>>,
     changes: watch::Sender<u64>,
     pub(super) event_counts: Mutex<BTreeMap<&'static str, u64>>,
+    pub(super) workload: Mutex<Workload>,
+    /// Set once this node uses a store.
+    pub(super) store: OnceLock<Arc<Pulse>>,
+    /// The live members with which this node has no direct link, by either's report.
+    pub(super) unreachable: Mutex<Vec<SocketAddr>>,
 }
 
 impl Membership {
@@ -49,6 +59,7 @@ impl Membership {
             version: 0,
             members: Arc::new([]),
             placement: Placement::new([], me),
+            exclusion: Exclusion::default(),
         };
         Self {
             me,
@@ -59,6 +70,9 @@ impl Membership {
             events: Mutex::new(Some(broadcast::channel(limits::EVENT_BUFFER).0)),
             changes: watch::Sender::new(0),
             event_counts: Mutex::new(MemberEvent::LABELS.map(|label| (label, 0)).into()),
+            workload: Mutex::default(),
+            store: OnceLock::new(),
+            unreachable: Mutex::default(),
         }
     }
 
@@ -83,6 +97,20 @@ impl Membership {
     /// Returns a receiver that is notified of new versions.
     pub(crate) fn changes(&self) -> watch::Receiver<u64> {
         self.changes.subscribe()
+    }
+
+    pub(super) fn workload(&self) -> Workload {
+        Workload {
+            store_silence: self.store.get().map(|pulse| pulse.silence()),
+            ..self.workload.lock().clone()
+        }
+    }
+
+    /// Waits until this node is withdrawn, or until it is not.
+    pub(crate) async fn until_withdrawn(&self, is_withdrawn: bool) {
+        let is_reached = |_: &u64| self.snapshot().exclusion.is_withdrawn == is_withdrawn;
+        // `self` owns the sender, so this cannot fail.
+        let _ = self.changes().wait_for(is_reached).await;
     }
 
     pub(super) fn set_size(&self, size: usize) {
@@ -114,8 +142,10 @@ impl Membership {
         );
         let version = self.current.load().version + 1;
         let placement = Placement::new(members.iter().map(|member| member.node), self.me);
+        let me = members.iter().find(|member| member.node == self.me);
         self.current.store(Arc::new(Snapshot {
             version,
+            exclusion: me.map(|me| me.exclusion.clone()).unwrap_or_default(),
             members: members.into(),
             placement,
         }));

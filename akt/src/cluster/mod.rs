@@ -50,5 +50,6 @@ pub use control::{NoQuorum, Quorum, RecoveryError};
 pub use error::{JoinError, TooFewMembers};
 pub use event::{MemberEvent, MemberEvents};
 pub use handle::Cluster;
+pub(crate) use member::Exclusion;
 pub use member::{Member, MemberStatus};
 pub(crate) use placement::{Placement, placement_key, shard_of, strict_kind};

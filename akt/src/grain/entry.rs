@@ -103,6 +103,16 @@ impl<G: Grain> Owner for Entry<G> {
     }
 
     #[cfg(feature = "persistence")]
+    fn contests(&self) -> u32 {
+        // No other node can serve a strict grain while its lease is valid.
+        if self.is_strict {
+            0
+        } else {
+            self.fence.contests()
+        }
+    }
+
+    #[cfg(feature = "persistence")]
     fn stored_key(&self) -> Vec<u8> {
         self.key_bytes()
     }
@@ -174,6 +184,11 @@ impl<G: Grain> AnyEntry for Entry<G> {
         if let Some(actor) = self.activation() {
             actor.wake();
         }
+    }
+
+    fn discard(&self) {
+        self.mark_stale();
+        self.check_fence();
     }
 
     fn is_removed(&self) -> bool {

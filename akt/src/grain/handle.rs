@@ -79,8 +79,13 @@ impl Grains {
     ///
     /// Calls made earlier are held until then.
     pub async fn ready(&self) {
-        if self.cluster().remote().is_some() {
-            self.service.coordinator().barrier().await;
+        let coordinator = self.service.coordinator();
+        while self.cluster().remote().is_some() {
+            let view = coordinator.barrier().await;
+            if !view.is_withdrawn {
+                break;
+            }
+            coordinator.changed(view.epoch).await;
         }
     }
 
@@ -300,6 +305,10 @@ impl GrainsBuilder {
         self.hosting.kinds.dedup();
         let system = self.cluster.system();
         let announce: Vec<_> = self.kinds.iter().map(|kind| kind.announce).collect();
+        let durable = self.kinds.iter().filter(|kind| kind.is_durable);
+        let durable = durable
+            .flat_map(|kind| [kind.id, strict_kind(kind.id)])
+            .collect();
         let mut hosts = BTreeMap::new();
         for kind in self.kinds {
             (kind.declare)(system)?;
@@ -314,6 +323,7 @@ impl GrainsBuilder {
             announce.iter().for_each(|announce| announce(remote));
             self.hosting.links = Links::start(remote, self.homes);
         }
+        self.cluster.set_workload(hosts.len(), durable);
         Ok(Grains {
             service: Service::start(&self.cluster, hosts, self.hosting, self.actors),
         })

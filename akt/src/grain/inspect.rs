@@ -30,9 +30,4 @@ impl Grains {
         let entry = host.entry(bytes.as_slice());
         Located::Found(found, entry.and_then(|entry| entry.activation()))
     }
-
-    /// Returns `false` while this node holds all calls because it does not know the other hosts.
-    pub(crate) fn is_routing(&self) -> bool {
-        self.service.coordinator().view().is_joined
-    }
 }

@@ -10,7 +10,7 @@ use super::journal::{bounded, unavailable};
 use super::store::{EntityId, Store, StoreFuture};
 use super::{StoreError, StoreErrorKind};
 use crate::base::limits::{STORE_BATCH, STORE_BATCH_BYTES, STORE_TIMEOUT};
-use crate::base::time::{self, Instant};
+use crate::base::time::{self, Instant, Pulse};
 use crate::dispatch::task;
 
 /// The queue length, per running transaction, that justifies the cost of another.
@@ -22,6 +22,7 @@ type Caller<O> = oneshot::Sender<Result<O, StoreError>>;
 /// Each activation has at most one request here, which bounds the queue.
 pub(super) struct Batcher<I, O> {
     store: Arc<dyn Store>,
+    pulse: Arc<Pulse>,
     run: Run<I, O>,
     max_workers: usize,
     state: Mutex<State<I, O>>,
@@ -44,7 +45,12 @@ struct Request<I, O> {
 }
 
 impl<I: Send + 'static, O: Send + 'static> Batcher<I, O> {
-    pub(super) fn new(store: Arc<dyn Store>, max_workers: usize, run: Run<I, O>) -> Arc<Self> {
+    pub(super) fn new(
+        store: &Arc<dyn Store>,
+        pulse: &Arc<Pulse>,
+        max_workers: usize,
+        run: Run<I, O>,
+    ) -> Arc<Self> {
         let state = Mutex::new(State {
             queue: VecDeque::new(),
             workers: 0,
@@ -52,7 +58,8 @@ impl<I: Send + 'static, O: Send + 'static> Batcher<I, O> {
             is_failing: false,
         });
         Arc::new(Self {
-            store,
+            store: Arc::clone(store),
+            pulse: Arc::clone(pulse),
             run,
             max_workers,
             state,
@@ -96,6 +103,7 @@ impl<I: Send + 'static, O: Send + 'static> Batcher<I, O> {
             let was_failing = std::mem::replace(&mut self.state.lock().is_failing, result.is_err());
             match result {
                 Ok(outputs) => {
+                    self.pulse.beat();
                     if was_failing {
                         tracing::info!("store recovered");
                     }

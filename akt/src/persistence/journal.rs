@@ -16,7 +16,7 @@ use super::store::{
 };
 use super::{Store, StoreError, StoreErrorKind, StoreSource};
 use crate::base::limits::{IDEMPOTENCY_REPLY_BYTES, STORE_RECOVERIES, STORE_TIMEOUT};
-use crate::base::time;
+use crate::base::time::{self, Pulse};
 use crate::system::ActorSystem;
 
 pub(crate) struct Journal {
@@ -26,6 +26,8 @@ pub(crate) struct Journal {
     connection: OnceCell<Connection>,
     pub(super) recoveries: Semaphore,
     pub(crate) grains: OnceLock<Arc<dyn DurableGrains>>,
+    /// Beats whenever the store has responded.
+    pub(crate) pulse: Arc<Pulse>,
     /// Starts the task that deletes expired records.
     pub(super) expiry: Once,
     /// By kind.
@@ -110,6 +112,7 @@ impl Journal {
                 connection: OnceCell::new(),
                 recoveries: Semaphore::new(STORE_RECOVERIES),
                 grains: OnceLock::new(),
+                pulse: Arc::default(),
                 expiry: Once::new(),
                 write_watchers: RwLock::default(),
             })
@@ -147,7 +150,15 @@ impl Journal {
         connection.is_some_and(|connection| connection.store.indexed().is_some())
     }
 
-    #[cfg(feature = "admin")]
+    /// Makes the cheapest request that the store must answer.
+    pub(crate) async fn probe(&self) {
+        let entity = EntityId::new("akt.probe", Vec::new());
+        let read = async { self.connect().await?.store.due(&entity, 0, 1).await };
+        if bounded(read).await.is_ok() {
+            self.pulse.beat();
+        }
+    }
+
     pub(crate) fn is_open(&self) -> bool {
         self.connection.initialized()
     }
@@ -163,16 +174,16 @@ impl Journal {
             let writers = store.concurrent_commits().max(1);
             Ok(Connection {
                 // With one worker, a canceled activation cannot overtake its successor.
-                activations: Batcher::new(Arc::clone(&store), 1, |store, entities| {
+                activations: Batcher::new(&store, &self.pulse, 1, |store, entities| {
                     store.activate(entities)
                 }),
-                writes: Batcher::new(Arc::clone(&store), writers, |store, writes| {
+                writes: Batcher::new(&store, &self.pulse, writers, |store, writes| {
                     store.commit(writes)
                 }),
-                loads: Batcher::new(Arc::clone(&store), 1, |store, entities| {
+                loads: Batcher::new(&store, &self.pulse, 1, |store, entities| {
                     Box::pin(async { indexed(store)?.load(entities).await })
                 }),
-                lookups: Batcher::new(Arc::clone(&store), 1, find_groups),
+                lookups: Batcher::new(&store, &self.pulse, 1, find_groups),
                 store,
             })
         };

@@ -192,6 +192,11 @@ const CLUSTER: &[Definition] = metrics! {
     Counter akt_cluster_member_events_total(event)
         "Membership changes seen: up, suspected, recovered, left or down."
         => member_events;
+    Gauge akt_cluster_unreachable_members() "Live members with which this node has no direct link."
+        => |s| labeled(Grains::of(s.system).map(|grains| ("", grains.cluster().unreachable().len() as f64)));
+    Gauge akt_node_not_ready(reason)
+        "1 for the reason why this node is not ready: draining, rejoining, withdrawn, no store or no quorum."
+        => not_ready;
     Gauge akt_cluster_leader() "1 if this node leads the control log, otherwise 0."
         => |s| s.exposed(|stats: ClusterStats| stats.is_leader.into());
     Counter akt_cluster_leases_lost_total()
@@ -213,7 +218,7 @@ const CLUSTER: &[Definition] = metrics! {
         "Calls from other nodes that were passed on to the current owner."
         => |s| s.count(Measure::GrainForward);
     Counter akt_grain_fences_total()
-        "Times that this node discarded all of its grains because it was paused or declared down."
+        "Times that this node discarded all of its grains because it was paused, declared down or withdrawn."
         => |s| labeled(Grains::of(s.system).map(|grains| ("", grains.fences().into())));
 };
 
@@ -391,6 +396,16 @@ fn member_events(scrape: &Scrape<'_>) -> Rows {
     let stats = scrape.system.exposed::<ClusterStats>();
     let events = stats.into_iter().flat_map(|stats| stats.events);
     labeled(events.map(|(event, count)| (event, count as f64)))
+}
+
+#[cfg(feature = "cluster")]
+fn not_ready(scrape: &Scrape<'_>) -> Rows {
+    let Some(grains) = Grains::of(scrape.system) else {
+        return Rows::new();
+    };
+    let reason = grains.readiness().err().map(|reason| reason.label());
+    let value = |label| f64::from(u8::from(reason == Some(label)));
+    labeled(crate::grain::NotReady::LABELS.map(|label| (label, value(label))))
 }
 
 #[cfg(feature = "cluster")]

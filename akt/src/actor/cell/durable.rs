@@ -303,8 +303,8 @@ impl Turn {
 
     /// Checks that the state is valid and the store is keeping up, before the next message.
     pub(super) fn check_gate(&mut self) -> Attend {
-        // Supervision decides first.
-        if self.engine().held || self.has_failure() {
+        // Supervision decides first, and a kill does not wait for the store.
+        if self.engine().held || self.has_failure() || self.engine().stop == Some(StopKind::Kill) {
             return Attend::Message;
         }
         let Some(session) = self.session() else {
@@ -320,6 +320,7 @@ impl Turn {
         match session.gate.status() {
             Status::Ready => return Attend::Message,
             Status::Busy => return self.wait().map_or(Attend::Phase, Attend::Exit),
+            Status::Contested => Arc::clone(&session.gate).verify(),
             Status::RolledBack => self.restart_after(Duration::ZERO),
             Status::Failed(error) => match self.base().owner() {
                 // The directory passes the mailbox to the next activation, on whichever node.

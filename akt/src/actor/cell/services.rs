@@ -61,6 +61,10 @@ pub(crate) trait Owner: Activations {
     #[cfg(feature = "persistence")]
     fn stored_key(&self) -> Vec<u8>;
 
+    /// Returns a number that changes when another node may have served the grain.
+    #[cfg(feature = "persistence")]
+    fn contests(&self) -> u32;
+
     /// Returns an `ActorRef` that survives passivation.
     fn reference(self: Arc<Self>, activation: AnyRef) -> Option<Box<dyn Any>>;
 

@@ -103,6 +103,8 @@ pub(crate) enum Status {
     /// Too much is waiting for the store, or the next message is. The actor is woken when that
     /// changes.
     Busy,
+    /// Another node may have served the grain, so the state must be [verified](Gate::verify).
+    Contested,
     /// The state contains changes of a step that was rolled back.
     RolledBack,
     Failed(StoreError),
@@ -117,6 +119,10 @@ pub(crate) trait Gate: Any + Send + Sync {
     ) -> BoxFuture<'_, Result<(), StoreError>>;
 
     fn status(&self) -> Status;
+
+    /// Starts to check the state against the store. The gate is busy until then, and fails if the
+    /// state is stale.
+    fn verify(self: Arc<Self>);
 
     /// Returns `true` if no write or output is pending. Otherwise the actor is woken later.
     fn is_flushed(&self) -> bool;

@@ -52,7 +52,7 @@ async fn startup(state: Shared) -> (StatusCode, &'static str) {
 async fn ready(state: Shared) -> (StatusCode, String) {
     match state.unready() {
         None => (StatusCode::OK, "ready\n".into()),
-        Some(reason) => (StatusCode::SERVICE_UNAVAILABLE, format!("{reason}\n")),
+        Some(reason) => (StatusCode::SERVICE_UNAVAILABLE, reason.explanation + "\n"),
     }
 }
 

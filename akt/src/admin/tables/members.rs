@@ -84,7 +84,7 @@ pub(in crate::admin) async fn record(state: Weak<State>, mut events: MemberEvent
 pub(in crate::admin) fn status(state: &State) -> Value {
     let (stats, latest) = (state.system.stats(), state.samples.lock().latest());
     json!({
-        "status": state.unready().unwrap_or("up"),
+        "status": state.unready().map_or("up", |reason| reason.status),
         "version": env!("CARGO_PKG_VERSION"),
         "uptime": stats.uptime.as_secs(),
         "actors": stats.alive,

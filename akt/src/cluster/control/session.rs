@@ -5,7 +5,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use arc_swap::ArcSwapOption;
-use futures_util::future::select;
+use futures_util::future::{Either, select};
 use tokio::sync::{Notify, mpsc, oneshot, watch};
 
 use super::leader::{Answer, Query};
@@ -88,17 +88,19 @@ impl Sessions {
     pub(crate) async fn run(&self, lost: impl Fn()) {
         self.needed.notified().await;
         for generation in time::unix_micros().. {
+            self.control.membership.until_withdrawn(false).await;
             let (queue, queued) = mpsc::unbounded_channel();
             let Some(session) = self.open(generation, queue).await.map(Arc::new) else {
                 continue;
             };
             self.current.store(Some(Arc::clone(&session)));
             self.changed.send_replace(());
-            select(
+            let serving = select(
                 Box::pin(session.keep_alive()),
                 Box::pin(session.commit(queued)),
-            )
-            .await;
+            );
+            let withdrawn = Box::pin(self.control.membership.until_withdrawn(true));
+            let has_withdrawn = matches!(select(serving, withdrawn).await, Either::Right(_));
             session.lease.revoke();
             session.shards.retain(|_| false);
             if self.is_closed.load(Ordering::Relaxed) {
@@ -109,6 +111,10 @@ impl Sessions {
             );
             self.control.system.count(Measure::LeaseLoss, "", 1);
             lost();
+            // The lease is revoked, so the other nodes need not wait for it to expire.
+            if has_withdrawn {
+                session.close().await;
+            }
         }
     }
 
@@ -154,14 +160,7 @@ impl Sessions {
         };
         session.lease.revoke();
         session.flush().await;
-        time::within(
-            REOPEN_WAIT,
-            session.write(Command::Close {
-                session: session.id,
-                term: None,
-            }),
-        )
-        .await;
+        session.close().await;
     }
 }
 
@@ -254,6 +253,15 @@ impl Session {
                 .zip(outcomes)
                 .for_each(|(done, outcome)| done(outcome));
         }
+    }
+
+    /// Ends the session in the log, if the leader responds in time. The lease must be revoked.
+    async fn close(&self) {
+        let command = Command::Close {
+            session: self.id,
+            term: None,
+        };
+        time::within(REOPEN_WAIT, self.write(command)).await;
     }
 
     /// Lets the last messages of an epoch arrive before those of the next, which would fence them.

@@ -165,7 +165,8 @@ impl Leader {
         let (members, eligible) = (control.members(), self.voters.eligible.lock());
         let mut ranked: Vec<_> = members
             .iter()
-            .filter(|member| !retiring.contains(&member.node))
+            // A withdrawn node must not lead, since some member cannot reach it.
+            .filter(|member| !retiring.contains(&member.node) && !member.exclusion.is_withdrawn)
             .filter_map(|member| {
                 let id = member.voter_id()?;
                 let (is_voter, answer) =

@@ -16,7 +16,7 @@ use super::Wire;
 use crate::base::is_simulated;
 use crate::base::{limits, time};
 use crate::cluster::member::Metadata;
-use crate::cluster::proto::{Founding, Observation, Phase};
+use crate::cluster::proto::{Founding, Health, Observation, Phase};
 use crate::remote::NodeId;
 
 /// The prefix of metadata keys.
@@ -28,6 +28,8 @@ const KEY_PHASE: &str = "phase";
 const KEY_INCARNATION: &str = "incarnation";
 /// Key of the node's [`Founding`]: `true` or `false`, and absent while it is unknown.
 const KEY_MAY_FOUND: &str = "may_found";
+/// Key of the node's [`Health`].
+const KEY_HEALTH: &str = "health";
 
 /// chitchat's suspicion threshold, in mean heartbeat intervals. It affects only the choice of
 /// gossip partners.
@@ -57,6 +59,7 @@ pub(in crate::cluster) struct Agent {
     config: AgentConfig,
     wire: Wire,
     phase: Phase,
+    health: Health,
     generation: u64,
     metadata: Known,
     handle: Option<ChitchatHandle>,
@@ -69,6 +72,7 @@ impl Agent {
             config,
             wire,
             phase: Phase::Joining,
+            health: Health::default(),
             generation: 0,
             metadata: Known::new(),
             handle: None,
@@ -95,6 +99,20 @@ impl Agent {
             let value = may_found.to_string();
             handle
                 .with_chitchat(|chitchat| put(chitchat.self_node_state(), KEY_MAY_FOUND, &value))
+                .await;
+        }
+    }
+
+    /// Publishes this node's health, if it has changed.
+    pub(in crate::cluster) async fn set_health(&mut self, health: &Health) {
+        if self.health == *health {
+            return;
+        }
+        self.health = health.clone();
+        if let Some(handle) = &self.handle {
+            let value = health.to_string();
+            handle
+                .with_chitchat(|chitchat| put(chitchat.self_node_state(), KEY_HEALTH, &value))
                 .await;
         }
     }
@@ -163,6 +181,7 @@ impl Agent {
             extra_liveness_predicate: None,
         };
         let said = vec![
+            (KEY_HEALTH.to_owned(), self.health.to_string()),
             (KEY_PHASE.to_owned(), self.phase.as_str().to_owned()),
             (
                 KEY_INCARNATION.to_owned(),
@@ -263,6 +282,7 @@ fn observation(id: &ChitchatId, state: &NodeState, known: &mut Known) -> Option<
             Some("false") => Founding::Ineligible,
             _ => Founding::Unknown,
         },
+        health: state.get(KEY_HEALTH).map(Health::parse),
         heartbeat: (id.generation_id, state.heartbeat().into()),
     })
 }

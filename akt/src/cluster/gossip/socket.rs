@@ -4,6 +4,7 @@
 //! sent or decoded are dropped, and the next round compensates. Sending never waits, even for a
 //! connection, because chitchat calls `send` from its only loop.
 
+use std::collections::BTreeSet;
 use std::future::{Future, poll_fn};
 use std::net::SocketAddr;
 use std::pin::{Pin, pin};
@@ -32,6 +33,9 @@ const TAG_LEAVING: u8 = 2;
 const TAG_LEAVING_SEEN: u8 = 3;
 /// First byte of a [`Notice::Up`].
 const TAG_UP: u8 = 4;
+/// Asks for a direct message, which shows that the link works.
+const TAG_PING: u8 = 5;
+const TAG_PONG: u8 = 6;
 
 /// An unreliable, non-blocking transport for small messages.
 pub(in crate::cluster) trait Carrier: Send + Sync + 'static {
@@ -59,6 +63,8 @@ pub(in crate::cluster) struct Wire {
     /// The filter for incoming gossip.
     pub(super) guard: Arc<Guard>,
     pub(super) rounds: Arc<Mutex<Rounds>>,
+    /// The senders of the messages since the driver last looked.
+    heard: Arc<Mutex<BTreeSet<SocketAddr>>>,
 }
 
 /// A notice sent directly, because gossip rounds would be too slow.
@@ -85,6 +91,7 @@ impl Wire {
             notices,
             guard: Arc::default(),
             rounds: Arc::default(),
+            heard: Arc::default(),
         }
     }
 
@@ -103,9 +110,19 @@ impl Wire {
         self.carrier.send(to, notice(TAG_LEAVING_SEEN, incarnation));
     }
 
+    /// Asks `to` for a message. Earlier releases ignore this.
+    pub(in crate::cluster) fn ping(&self, to: SocketAddr) {
+        self.carrier.send(to, notice(TAG_PING, 0));
+    }
+
+    pub(in crate::cluster) fn take_heard(&self) -> BTreeSet<SocketAddr> {
+        std::mem::take(&mut self.heard.lock())
+    }
+
     /// Decodes a chitchat message. Passes notices to the driver and drops invalid input.
     pub(super) fn read(&self, from: SocketAddr, bytes: &[u8]) -> Option<ChitchatMessage> {
         let (tag, body) = bytes.split_first()?;
+        self.heard.lock().insert(from);
         if *tag == TAG_GOSSIP {
             return self
                 .read_gossip(body)
@@ -120,6 +137,7 @@ impl Wire {
             incarnation,
         };
         match *tag {
+            TAG_PING => self.carrier.send(from, notice(TAG_PONG, 0)),
             TAG_UP => self.pass_on(Notice::Up(node)),
             TAG_LEAVING => self.pass_on(Notice::Leaving(node)),
             TAG_LEAVING_SEEN => self.pass_on(Notice::LeavingSeen {

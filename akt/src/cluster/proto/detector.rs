@@ -88,6 +88,11 @@ impl Silence {
         now.saturating_sub(self.last) < detection.suspect_after / 4
     }
 
+    /// Returns the time since the last heartbeat.
+    pub(super) fn age(&self, now: Duration) -> Duration {
+        now.saturating_sub(self.last)
+    }
+
     /// A heartbeat was seen at `now`.
     pub(super) fn heard(&mut self, now: Duration) {
         let gap = now.saturating_sub(self.last).as_secs_f64();

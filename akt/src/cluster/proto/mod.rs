@@ -5,12 +5,15 @@
 //!
 //! [`Duration`]: std::time::Duration
 
+mod debounce;
 mod detector;
+mod health;
 mod join;
 #[cfg(test)]
 mod tests;
 mod view;
 
 pub(crate) use detector::Detection;
+pub(crate) use health::{Health, Monitor, Workload};
 pub(crate) use join::{Join, Verdict};
 pub(crate) use view::{Founding, Observation, Phase, View};

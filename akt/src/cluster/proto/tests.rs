@@ -86,6 +86,7 @@ impl World {
             .peers
             .iter()
             .map(|&(node, phase, beating)| Observation {
+                health: None,
                 metadata: Arc::default(),
                 founding: super::Founding::Unknown,
                 node,

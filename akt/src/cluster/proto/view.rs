@@ -19,8 +19,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::cluster::event::MemberEvent;
-use crate::cluster::member::{Member, MemberStatus, Metadata};
+use crate::cluster::member::{Exclusion, Member, MemberStatus, Metadata};
 use crate::cluster::proto::detector::{Detection, Judgement, Silence};
+use crate::cluster::proto::health::{Health, Neighbor};
 use crate::remote::NodeId;
 
 /// The phase that a node publishes.
@@ -68,6 +69,8 @@ pub(crate) struct Observation {
     /// Increases while the node is running.
     pub(crate) heartbeat: Heartbeat,
     pub(crate) founding: Founding,
+    /// Versions before 0.1.2 have none.
+    pub(crate) health: Option<Health>,
 }
 
 /// Whether a node's configuration lets it found a cluster, once enough nodes are waiting.
@@ -102,6 +105,7 @@ struct Peer {
     metadata: Metadata,
     phase: Phase,
     founding: Founding,
+    health: Option<Health>,
     standing: Standing,
     heartbeat: Heartbeat,
     /// Whether the heartbeat has advanced since the node was discovered or marked down.
@@ -117,6 +121,7 @@ pub(crate) struct View {
     name: Arc<str>,
     phase: Phase,
     pub(crate) metadata: Metadata,
+    exclusion: Exclusion,
     detection: Detection,
     peers: BTreeMap<NodeId, Peer>,
     last_tick: Duration,
@@ -134,6 +139,7 @@ impl View {
             detection,
             peers: BTreeMap::new(),
             metadata: Arc::default(),
+            exclusion: Exclusion::default(),
             last_tick: Duration::ZERO,
             events: VecDeque::new(),
             changed: false,
@@ -204,7 +210,28 @@ impl View {
             let at = members.partition_point(|member| member.node < self.me);
             members.insert(at, self.myself());
         }
+        // An earlier release places grains on all members, so every node must.
+        if self
+            .peers
+            .values()
+            .any(|peer| peer.is_live() && peer.health.is_none())
+        {
+            for member in &mut members {
+                member.exclusion = Exclusion::default();
+            }
+        }
         members
+    }
+
+    /// Returns the other live members, with their health.
+    pub(crate) fn neighbors(&self, now: Duration) -> Vec<Neighbor<'_>> {
+        let live = self.peers.iter().filter(|(_, peer)| peer.is_live());
+        live.map(|(node, peer)| Neighbor {
+            node: *node,
+            health: peer.health.as_ref(),
+            heartbeat_age: peer.silence.age(now),
+        })
+        .collect()
     }
 
     // Inputs.
@@ -283,6 +310,13 @@ impl View {
 
     // Commands.
 
+    pub(crate) fn set_exclusion(&mut self, exclusion: &Exclusion) {
+        if self.exclusion != *exclusion {
+            self.exclusion = exclusion.clone();
+            self.changed = true;
+        }
+    }
+
     /// This node is now a member.
     pub(crate) fn announce_up(&mut self) {
         if self.phase == Phase::Joining {
@@ -323,6 +357,7 @@ impl View {
             metadata: Arc::clone(&observation.metadata),
             phase: observation.phase,
             founding: observation.founding,
+            health: None,
             standing: Standing::Seen,
             heartbeat: observation.heartbeat,
             moved: false,
@@ -334,6 +369,11 @@ impl View {
         }
         peer.phase = observation.phase;
         peer.founding = observation.founding;
+        if peer.health != observation.health {
+            let before = peer.exclusion();
+            peer.health.clone_from(&observation.health);
+            self.changed |= peer.is_live() && peer.exclusion() != before;
+        }
         if observation.heartbeat > peer.heartbeat {
             peer.heartbeat = observation.heartbeat;
             if peer.is_live() {
@@ -405,6 +445,7 @@ impl View {
             name: Arc::clone(&self.name),
             metadata: Arc::clone(&self.metadata),
             status: MemberStatus::Up,
+            exclusion: self.exclusion.clone(),
         }
     }
 
@@ -417,6 +458,13 @@ impl View {
 impl Peer {
     fn is_live(&self) -> bool {
         matches!(self.standing, Standing::Up | Standing::Suspected)
+    }
+
+    fn exclusion(&self) -> Exclusion {
+        let health = self.health.as_ref();
+        health
+            .map(|health| health.exclusion.clone())
+            .unwrap_or_default()
     }
 
     fn bury(&mut self) {
@@ -436,6 +484,7 @@ impl Peer {
             name: Arc::clone(&self.name),
             metadata: Arc::clone(&self.metadata),
             status,
+            exclusion: self.exclusion(),
         }
     }
 }

@@ -94,6 +94,7 @@ fn peers(cluster: &Cluster) -> BTreeSet<NodeId> {
     cluster
         .members()
         .iter()
+        .filter(|member| !member.exclusion.is_withdrawn)
         .map(|member| member.node)
         .filter(|node| *node != cluster.local_node())
         .collect()

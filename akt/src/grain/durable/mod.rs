@@ -8,6 +8,7 @@ mod encoded;
 #[cfg(feature = "encryption")]
 mod erase;
 mod failed;
+mod health;
 mod scanner;
 
 use std::collections::BTreeSet;
@@ -58,18 +59,28 @@ pub(super) fn start(service: &Arc<Service>) -> Vec<JoinHandle<()>> {
     Journal::of(system)
         .grains
         .get_or_init(|| Arc::clone(&durable) as _);
+    let probe = health::probe_store(Arc::clone(service), !durable.kinds.is_empty());
+    let mut tasks = Vec::new();
+    if service.coordinator().cluster.remote().is_some() {
+        tasks.push(task::spawn_on(system.runtime(), probe));
+    }
     if durable.kinds.is_empty() {
-        return Vec::new();
+        return tasks;
     }
     system.insert_extension(Arc::clone(&durable));
     Journal::of(system).start_expiry(system);
-    vec![
+    tasks.extend([
+        task::spawn_on(
+            system.runtime(),
+            health::check_contested(Arc::clone(service)),
+        ),
         task::spawn_on(
             system.runtime(),
             agreement::monitor(Arc::clone(service), Arc::clone(&durable)),
         ),
         task::spawn_on(system.runtime(), scanner::run(Arc::clone(service), durable)),
-    ]
+    ]);
+    tasks
 }
 
 impl DurableGrains for DurableService {

@@ -10,8 +10,8 @@ use slab::Slab;
 use tokio::sync::{Notify, watch};
 
 use crate::base::time;
-use crate::cluster::Cluster;
 use crate::cluster::control::Sessions;
+use crate::cluster::{Cluster, Member};
 use crate::grain::handoff::Fence;
 use crate::grain::handoff::resolve::Resolving;
 use crate::grain::proto::{Layout, Request, Response, Roster, Status};
@@ -36,6 +36,8 @@ pub(in crate::grain) struct View {
     pub(in crate::grain) is_provisional: bool,
     /// Handoffs are not coordinated, because a legacy node is a member or this node has left.
     pub(super) is_unordered: bool,
+    /// This node hosts nothing and runs no rounds, because it has no direct link to some member.
+    pub(in crate::grain) is_withdrawn: bool,
     /// The participants other than this node.
     pub(super) peers: Arc<[NodeId]>,
     pub(super) contacts: Arc<[NodeId]>,
@@ -158,56 +160,27 @@ impl Coordinator {
     }
 
     /// Brings the roster up to date, applies `change`, and publishes the resulting view.
+    ///
+    /// The lock makes these steps atomic, so views are published in the order of their epochs.
     pub(super) fn update<R>(&self, change: impl FnOnce(&mut Roster, Duration) -> R) -> R {
         let mut state = self.state.lock();
-        let (old, now) = (self.snapshot(), self.fence.elapsed());
+        let old = self.snapshot();
+        let now = self.fence.elapsed();
         let is_closed = state.is_closed;
         let roster = &mut state.roster;
         let membership = self.cluster.snapshot();
-        roster.handle_members(
-            now,
-            membership
-                .members
-                .iter()
-                .map(|member| member.node)
-                .collect(),
-        );
-        roster.is_discarded |= self.fence.generation() != old.generation;
+        self.apply_members(roster, &membership.members, &old, now);
         let mut returning = roster.contacts();
         returning.retain(|node| roster.was_down(*node));
+
         let result = change(roster, now);
 
-        let layout = self.layout(roster);
-        let hosts = roster.hosts();
-        let is_shared = layout.is_legacy() || (hosts.len() > 1 && hosts.contains(&self.me));
-        let peers = roster.participants().into_keys();
-        let mut view = View {
-            generation: self.fence.renew(is_shared && !is_closed),
-            is_provisional: roster.is_provisional(now),
-            is_unordered: is_closed || layout.is_legacy() || roster.status == Status::Gone,
-            peers: peers.filter(|node| *node != self.me).collect(),
-            contacts: roster.contacts().into(),
-            ..old.clone()
-        };
-        if layout.digest != old.layout.digest {
-            view.layout = Arc::new(layout);
-            view.history.take_if(|all| all.len() == HISTORY_MAX);
-            if let Some(history) = &mut view.history {
-                history.push(Arc::clone(&old.layout));
-            }
-            self.cluster
-                .set_hosted_kinds(hosted_kinds(roster, &view.layout));
+        if let Some(contest) = roster.poll_contest(now) {
+            self.fence.contest(contest);
         }
-        if view.generation != old.generation {
-            (roster.is_discarded, view.is_joined, view.history) = (true, false, None);
-        }
-        if old.is_unordered || returning.iter().any(|node| !roster.was_down(*node)) {
-            view.history = None;
-        }
-        if view.contacts.is_empty() || view.is_unordered {
-            roster.commit();
-            (view.is_joined, view.history) = (true, Some(Vec::new()));
-        }
+        let mut view = self.next_view(roster, &old, is_closed, now);
+        let has_readmitted = returning.iter().any(|node| !roster.was_down(*node));
+        view.revise_history(roster, &old, has_readmitted);
         if view.identity() != old.identity() {
             view.epoch += 1;
         }
@@ -218,6 +191,48 @@ impl Coordinator {
         self.members_version
             .store(membership.version, Ordering::Release);
         result
+    }
+
+    fn apply_members(&self, roster: &mut Roster, members: &[Member], old: &View, now: Duration) {
+        roster.handle_members(now, members.iter().map(|member| member.node).collect());
+        let excluded = members.iter().filter(|member| !member.exclusion.is_none());
+        roster.exclusions = excluded
+            .map(|member| (member.node, member.exclusion.clone()))
+            .collect();
+        // The others take this node's grains without claiming them, as they would after a crash.
+        if roster.is_withdrawn(self.me) && !old.is_withdrawn {
+            self.fence
+                .discard("this node has no direct link to another member");
+        }
+        roster.is_discarded |= self.fence.generation() != old.generation;
+    }
+
+    /// Derives the view from the roster. Its history still has to be revised.
+    fn next_view(&self, roster: &Roster, old: &View, is_closed: bool, now: Duration) -> View {
+        let layout = self.layout(roster);
+        let hosts = roster.hosts();
+        let is_shared = layout.is_legacy() || (hosts.len() > 1 && hosts.contains(&self.me));
+        let peers = roster.participants().into_keys();
+        let mut view = View {
+            generation: self.fence.renew(is_shared && !is_closed),
+            is_provisional: roster.is_provisional(now),
+            is_unordered: is_closed || layout.is_legacy() || roster.status == Status::Gone,
+            is_withdrawn: roster.is_withdrawn(self.me),
+            peers: peers.filter(|node| *node != self.me).collect(),
+            contacts: roster.contacts().into(),
+            ..old.clone()
+        };
+        if layout.digest != old.layout.digest {
+            view.layout = Arc::new(layout);
+            // Until this view is settled, a grain may still be active on its owner in the old one.
+            view.history.take_if(|all| all.len() == HISTORY_MAX);
+            if let Some(history) = &mut view.history {
+                history.push(Arc::clone(&old.layout));
+            }
+            self.cluster
+                .set_hosted_kinds(hosted_kinds(roster, &view.layout));
+        }
+        view
     }
 
     fn layout(&self, roster: &Roster) -> Layout {
@@ -271,7 +286,8 @@ impl Coordinator {
         }
     }
 
-    /// Waits for agreement in a round that starts after this call, and returns the agreed view.
+    /// Waits for agreement in a round that starts after this call, and returns the agreed view. A
+    /// withdrawn node returns its own at once.
     pub(in crate::grain) async fn barrier(&self) -> View {
         self.sync();
         let started = self.rounds.load(Ordering::Acquire);
@@ -283,7 +299,11 @@ impl Coordinator {
             let progress = *changes.borrow_and_update();
             let view = self.snapshot();
             let is_agreed = progress.agreed_round > started && progress.agreed_epoch == view.epoch;
-            if is_agreed || view.is_unordered || self.cluster.remote().is_none() {
+            if is_agreed
+                || view.is_unordered
+                || view.is_withdrawn
+                || self.cluster.remote().is_none()
+            {
                 return view;
             }
             // `self` owns the sender, so this cannot fail.
@@ -334,11 +354,34 @@ impl View {
         self.history.as_ref().is_some_and(Vec::is_empty)
     }
 
-    fn identity(&self) -> (u64, u32, bool, &[NodeId]) {
+    /// Decides which grains may be activated without a claim. That is safe only for a grain that
+    /// this node has owned in every layout since all nodes last confirmed that they had handed off.
+    fn revise_history(&mut self, roster: &mut Roster, old: &Self, has_readmitted: bool) {
+        // This node was paused, declared down or withdrawn, so others may have activated its grains,
+        // and it may not know all hosts.
+        if self.generation != old.generation || self.is_withdrawn {
+            roster.is_discarded = true;
+            self.is_joined = false;
+            self.history = None;
+        }
+        // These nodes have activated grains under layouts that this one never saw.
+        if old.is_unordered || has_readmitted {
+            self.history = None;
+        }
+        // There is no node to claim a grain from, or no protocol to do so with.
+        if (self.contacts.is_empty() && !self.is_withdrawn) || self.is_unordered {
+            roster.commit();
+            self.is_joined = true;
+            self.history = Some(Vec::new());
+        }
+    }
+
+    /// Rounds and claims are valid only while this is unchanged.
+    fn identity(&self) -> (u64, u32, [bool; 2], &[NodeId]) {
         (
             self.layout.digest,
             self.generation,
-            self.is_unordered,
+            [self.is_unordered, self.is_withdrawn],
             &self.contacts,
         )
     }
@@ -346,12 +389,23 @@ impl View {
 
 /// Lists the kinds that each participant accepts, for [`Cluster::owner`].
 fn hosted_kinds(roster: &Roster, layout: &Layout) -> Vec<(NodeId, Vec<u64>)> {
+    if layout.is_legacy() {
+        return Vec::new();
+    }
+    let hosts = layout.hosts();
     let participants = roster.participants().into_iter();
-    participants
-        .filter(|_| !layout.is_legacy())
-        .map(|(node, status)| match status {
-            Status::Ready(kinds) => (node, kinds.clone()),
-            _ => (node, Vec::new()),
-        })
+    let accepted = participants.map(|(node, status)| match status {
+        Status::Ready(kinds) => {
+            let is_host = |kind: &&u64| hosts.get(kind).is_some_and(|hosts| hosts.contains(&node));
+            (node, kinds.iter().filter(is_host).copied().collect())
+        }
+        _ => (node, Vec::new()),
+    });
+    let withdrawn = roster
+        .exclusions
+        .keys()
+        .filter(|node| roster.is_withdrawn(**node));
+    accepted
+        .chain(withdrawn.map(|node| (*node, Vec::new())))
         .collect()
 }

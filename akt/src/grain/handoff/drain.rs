@@ -40,7 +40,7 @@ async fn drain_grains(service: &Service) {
             }
         };
         time::within(limits::GRAIN_DRAIN, diverted).await;
-    } else if !coordinator.view().is_unordered {
+    } else if !coordinator.view().is_unordered && !coordinator.view().is_withdrawn {
         // Overlapping handoffs can reorder messages, so let the previous one finish.
         let settled = async {
             while !coordinator.view().is_settled() {

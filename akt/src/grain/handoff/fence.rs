@@ -4,8 +4,10 @@ use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use tokio::sync::Notify;
 
 use crate::base::time::{self, Instant};
+use crate::grain::proto::Contest;
 
 const DISARMED: u64 = u64::MAX;
 
@@ -19,6 +21,9 @@ pub(in crate::grain) struct Fence {
     expiring: Mutex<()>,
     origin: Instant,
     max_pause: Duration,
+    /// Counts the [`Contest`]s. A durable activation checks the store when this has changed.
+    contests: AtomicU32,
+    contest_ended: Notify,
 }
 
 impl Fence {
@@ -29,6 +34,8 @@ impl Fence {
             expiring: Mutex::new(()),
             origin: time::now(),
             max_pause,
+            contests: AtomicU32::new(0),
+            contest_ended: Notify::new(),
         }
     }
 
@@ -60,6 +67,24 @@ impl Fence {
             reason,
             "discarding stale grain activations without running stop hooks"
         );
+    }
+
+    pub(super) fn contest(&self, contest: Contest) {
+        self.contests.fetch_add(1, Ordering::AcqRel);
+        if contest == Contest::Ended {
+            self.contest_ended.notify_one();
+        }
+    }
+
+    #[cfg(feature = "persistence")]
+    pub(in crate::grain) fn contests(&self) -> u32 {
+        self.contests.load(Ordering::Acquire)
+    }
+
+    /// Waits for the next [`Contest::Ended`]. Only one task may call this.
+    #[cfg(feature = "persistence")]
+    pub(in crate::grain) async fn contest_ended(&self) {
+        self.contest_ended.notified().await;
     }
 
     pub(super) fn elapsed(&self) -> Duration {

@@ -43,6 +43,9 @@ pub(in crate::grain) trait AnyEntry: Send + Sync + 'static {
     /// Gives the activation a turn, in which it terminates if it is stale.
     fn check_fence(&self);
 
+    /// Kills the activation without running its stop hook. Its mailbox goes to the next one.
+    fn discard(&self);
+
     fn is_removed(&self) -> bool;
 
     fn removed(&self) -> BoxFuture<'_, ()>;
@@ -135,7 +138,11 @@ pub(in crate::grain) async fn flush_forwarded(coordinator: &Coordinator) {
 async fn attempt(coordinator: &Coordinator, view: &View, entry: &Arc<dyn AnyEntry>) -> bool {
     let (digest, kind, key) = (view.layout.digest, entry.kind(), entry.key_bytes());
     let Some(owner) = view.layout.owner(kind, entry.hash()) else {
-        entry.reject(&SendFault::NoSuchGrainKind);
+        entry.reject(&if view.is_withdrawn {
+            SendFault::Unreachable("this node has withdrawn, and knows no host of the grain".into())
+        } else {
+            SendFault::NoSuchGrainKind
+        });
         return true;
     };
     if owner == coordinator.me {
@@ -165,7 +172,10 @@ async fn attempt(coordinator: &Coordinator, view: &View, entry: &Arc<dyn AnyEntr
             .all(|reply| *reply == Ok(Response::Done));
         return granted && Arc::clone(entry).activate(Some(view.epoch));
     }
-    if let Some(state) = entry.state().filter(|_| !view.is_unordered) {
+    if let Some(state) = entry
+        .state()
+        .filter(|_| !view.is_unordered && !view.is_withdrawn)
+    {
         let (bytes, state) = (state.len(), state.into());
         let transfer = Request::Transfer {
             digest,

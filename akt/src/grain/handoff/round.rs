@@ -66,11 +66,17 @@ impl Drop for Rebalance<'_> {
 
 async fn run_epoch(service: &Service, view: &View) {
     let coordinator = service.coordinator();
-    let (mut moving, mut rebalance) = (None, None);
+    kill_excluded(service, view).await;
+    if view.is_withdrawn {
+        return std::future::pending().await;
+    }
+    let mut moving = None;
+    let mut rebalance = None;
     if view.is_unordered {
         moving = Some(move_out(service, view, StopKind::Drain).await);
     }
-    let (mut delay, mut throttle) = (RETRY, Throttle::default());
+    let mut delay = RETRY;
+    let mut throttle = Throttle::default();
     let mut drain_deadline = Some(time::now() + limits::GRAIN_DRAIN);
     loop {
         let round = coordinator.rounds.fetch_add(1, Ordering::AcqRel) + 1;
@@ -113,6 +119,22 @@ async fn run_epoch(service: &Service, view: &View) {
             delay = (delay * 3 / 2).min(MAX_DELAY);
         }
     }
+}
+
+/// Kills the activations that cannot finish their work here. A drain would wait for the store's
+/// timeouts, and the next owner's load fences a write that is still in flight.
+async fn kill_excluded(service: &Service, view: &View) {
+    let exclusion = service.coordinator().cluster.snapshot().exclusion.clone();
+    if exclusion.is_none() {
+        return;
+    }
+    let durable = exclusion.without_store.unwrap_or_default();
+    move_selected(service, view, |entry| {
+        if view.is_withdrawn || durable.contains(&entry.kind()) {
+            entry.discard();
+        }
+    })
+    .await;
 }
 
 /// Limits the rate at which grains move to new members. One that its new owner claims moves at once.

@@ -62,6 +62,7 @@ async fn probe(
     partition: Option<Vec<(SocketAddr, u64)>>,
 ) -> Response {
     let (status, discard) = coordinator.update(|roster, now| {
+        roster.handle_contest(now, from, partition.is_some());
         let keeps = partition.map(|side| {
             let side = side
                 .into_iter()

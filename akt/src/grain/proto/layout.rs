@@ -5,8 +5,7 @@ use std::sync::Arc;
 
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::cluster::Placement;
-use crate::cluster::{placement_key, strict_kind};
+use crate::cluster::{Exclusion, Placement, placement_key, strict_kind};
 use crate::grain::proto::Status;
 use crate::remote::NodeId;
 
@@ -24,7 +23,10 @@ pub(in crate::grain) struct Layout {
 
 impl Layout {
     /// Places each kind on the nodes that are ready for it.
-    pub(super) fn new(participants: &BTreeMap<NodeId, &Status>) -> Self {
+    pub(super) fn new(
+        participants: &BTreeMap<NodeId, &Status>,
+        exclusions: &BTreeMap<NodeId, Exclusion>,
+    ) -> Self {
         let is_ready = |status: &Status| matches!(status, Status::Ready(_));
         let any_ready = participants.values().any(|status| is_ready(status));
         let mut hosts: BTreeMap<u64, Vec<NodeId>> = BTreeMap::new();
@@ -36,6 +38,15 @@ impl Layout {
                 }
             }
         }
+        let without_store = |node: &NodeId| exclusions.get(node)?.without_store.as_deref();
+        for (kind, nodes) in &mut hosts {
+            let can_serve =
+                |node: &NodeId| without_store(node).is_none_or(|kinds| !kinds.contains(kind));
+            // A kind's last hosts keep it, so that callers get the store's error.
+            if nodes.iter().any(can_serve) {
+                nodes.retain(can_serve);
+            }
+        }
         let mut shared = BTreeMap::new();
         let by_kind = hosts.into_iter().filter_map(|(kind, nodes)| {
             let first = *nodes.first()?;
@@ -44,9 +55,14 @@ impl Layout {
                 .or_insert_with_key(|nodes| Arc::new(Placement::new(nodes.clone(), first)));
             Some((kind, Arc::clone(placement)))
         });
-        let states = participants.iter();
+        // An incarnation's durable kinds never change either. Without exclusions, this is the digest
+        // of version 0.1.1.
+        let states = participants.iter().map(|(node, status)| {
+            let excluded = if without_store(node).is_some() { 4 } else { 0 };
+            (*node, u8::from(is_ready(status)) | excluded)
+        });
         Self {
-            digest: digest(states.map(|(node, status)| (*node, u8::from(is_ready(status))))),
+            digest: digest(states),
             by_kind: by_kind.collect(),
             legacy: None,
             local: BTreeMap::new(),

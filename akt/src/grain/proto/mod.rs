@@ -8,4 +8,4 @@ mod tests;
 
 pub(super) use layout::Layout;
 pub(super) use message::{Request, Response, Status};
-pub(super) use roster::Roster;
+pub(super) use roster::{Contest, Roster};

@@ -8,6 +8,8 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use crate::base::limits::CONTEST_INTERVAL;
+use crate::cluster::Exclusion;
 use crate::grain::proto::{Layout, Status};
 use crate::remote::NodeId;
 
@@ -29,6 +31,10 @@ struct Peer {
     /// Other nodes may have served its grains while it was down, so one side must discard its
     /// activations.
     was_replaced: bool,
+    /// When it was last declared down.
+    down_since: Duration,
+    /// Its last probe said that it had declared this node down.
+    is_contesting: bool,
 }
 
 impl Peer {
@@ -36,8 +42,10 @@ impl Peer {
         (self.is_member || self.contact.is_some()) && self.status != Some(Status::Gone)
     }
 
-    fn depart(&mut self) {
-        (self.is_member, self.contact) = (false, None);
+    fn depart(&mut self, now: Duration) {
+        self.is_member = false;
+        self.contact = None;
+        self.down_since = now;
         self.was_down = self.status.as_ref().and_then(Status::kinds).is_some();
     }
 }
@@ -51,6 +59,20 @@ pub(in crate::grain) struct Roster {
     down_after: Duration,
     members: Vec<NodeId>,
     peers: BTreeMap<NodeId, Peer>,
+    /// The members that have stopped hosting something, possibly including this node.
+    pub(in crate::grain) exclusions: BTreeMap<NodeId, Exclusion>,
+    has_contest_ended: bool,
+    /// When to report [`Contest::Ongoing`] next.
+    next_contest: Duration,
+}
+
+/// Another node may have served this node's grains, because the two had declared each other down.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(in crate::grain) enum Contest {
+    /// The node is still down, and may be running on the other side of a partition.
+    Ongoing,
+    /// It has discarded its activations, or has restarted.
+    Ended,
 }
 
 impl Roster {
@@ -62,6 +84,9 @@ impl Roster {
             down_after,
             members: Vec::new(),
             peers: BTreeMap::new(),
+            exclusions: BTreeMap::new(),
+            has_contest_ended: false,
+            next_contest: Duration::ZERO,
         }
     }
 
@@ -75,7 +100,10 @@ impl Roster {
         for (node, peer) in &mut self.peers {
             let was_alive = peer.is_member || peer.contact.is_some_and(|until| until <= now);
             if was_alive && members.binary_search(node).is_err() {
-                peer.depart();
+                peer.depart(now);
+                if peer.was_down {
+                    self.next_contest = now + CONTEST_INTERVAL;
+                }
             }
         }
         if self.peers.len() > members.len() + DEPARTED_MAX {
@@ -96,6 +124,9 @@ impl Roster {
             ..node
         };
         for (_, replaced) in self.peers.range_mut(first..node) {
+            // A node that restarts before its heartbeats time out has served nothing on its own.
+            let was_away = replaced.was_down && now > replaced.down_since + Duration::from_secs(1);
+            self.has_contest_ended |= was_away && replaced.status != Some(Status::Gone);
             replaced.status = Some(Status::Gone);
         }
     }
@@ -105,10 +136,53 @@ impl Roster {
         self.peer(now, node).contact = Some(now.saturating_add(self.down_after));
     }
 
+    /// Records whether a node's probe reported a partition. It stops doing so once one of the two
+    /// sides has discarded its activations, even if this node never declared it down.
+    pub(in crate::grain) fn handle_contest(
+        &mut self,
+        now: Duration,
+        node: NodeId,
+        is_contesting: bool,
+    ) {
+        let was_contesting =
+            std::mem::replace(&mut self.peer(now, node).is_contesting, is_contesting);
+        self.has_contest_ended |= was_contesting && !is_contesting;
+    }
+
+    /// Returns a reason for durable activations to check the store.
+    ///
+    /// A node that stays down may stop at any time without this one learning of it. So the checks
+    /// repeat at doubling intervals, which bounds stale reads by the length of the partition.
+    pub(in crate::grain) fn poll_contest(&mut self, now: Duration) -> Option<Contest> {
+        if std::mem::take(&mut self.has_contest_ended) {
+            return Some(Contest::Ended);
+        }
+        if now < self.next_contest {
+            return None;
+        }
+        let is_away = |peer: &&Peer| peer.was_down && peer.status != Some(Status::Gone);
+        let since = self
+            .peers
+            .values()
+            .filter(is_away)
+            .map(|peer| peer.down_since)
+            .max()?;
+        self.next_contest = now + (now - since);
+        Some(Contest::Ongoing)
+    }
+
+    pub(in crate::grain) fn is_withdrawn(&self, node: NodeId) -> bool {
+        self.exclusions
+            .get(&node)
+            .is_some_and(|exclusion| exclusion.is_withdrawn)
+    }
+
     /// Readmits a node that was down, once one of the two sides has discarded its activations.
     pub(in crate::grain) fn readmit(&mut self, node: NodeId) {
         if let Some(peer) = self.peers.get_mut(&node) {
-            (peer.was_down, peer.was_replaced) = (false, false);
+            self.has_contest_ended |= peer.was_down;
+            peer.was_down = false;
+            peer.was_replaced = false;
         }
     }
 
@@ -146,7 +220,7 @@ impl Roster {
             .filter(|(_, peer)| !peer.was_down)
             .filter_map(|(node, peer)| Some((node, peer.status.as_ref()?)))
             .chain([(self.me, &self.status)])
-            .filter(|(_, status)| status.kinds().is_some())
+            .filter(|(node, status)| status.kinds().is_some() && !self.is_withdrawn(*node))
             .collect()
     }
 
@@ -157,9 +231,10 @@ impl Roster {
         participants.into_keys().collect()
     }
 
-    /// Returns the nodes that a round probes.
+    /// Returns the nodes that a round probes. A withdrawn node takes no part in rounds.
     pub(in crate::grain) fn contacts(&self) -> Vec<NodeId> {
         self.present()
+            .filter(|_| !self.is_withdrawn(self.me))
             .filter(|(_, peer)| peer.status != Some(Status::Legacy))
             .map(|(node, _)| node)
             .collect()
@@ -179,13 +254,13 @@ impl Roster {
         if self.present().any(is_legacy) {
             Layout::legacy(&self.members, self.me)
         } else {
-            Layout::new(&self.participants())
+            Layout::new(&self.participants(), &self.exclusions)
         }
     }
 
     fn present(&self) -> impl Iterator<Item = (NodeId, &Peer)> {
         let peers = self.peers.iter().map(|(node, peer)| (*node, peer));
-        peers.filter(|(_, peer)| peer.is_present())
+        peers.filter(|(node, peer)| peer.is_present() && !self.is_withdrawn(*node))
     }
 
     fn peer(&mut self, now: Duration, node: NodeId) -> &mut Peer {

@@ -12,7 +12,7 @@ use futures_util::FutureExt;
 use parking_lot::MutexGuard;
 
 use super::reminders::KeepsTick;
-use super::{Entity, NO_ROW, State};
+use super::{Entity, NO_ROW, State, Verification};
 use crate::actor::call::message_context::Scope;
 use crate::actor::durable::output::{Output, Verdict};
 use crate::actor::durable::ticket::Gated;
@@ -31,6 +31,8 @@ enum Job {
     Release(Output, Verdict),
     Write(Box<PendingWrite>),
     ReadDue(u64),
+    /// Verifies an entity that has no row, without creating one.
+    CheckAbsent,
 }
 
 struct PendingWrite {
@@ -85,6 +87,11 @@ impl Entity {
                     self.written(result, last_step);
                     has_written = true;
                 }
+                Job::CheckAbsent => {
+                    if let Err(error) = Box::pin(self.check_absent()).await {
+                        self.written(Err(error.unwritten()), 0);
+                    }
+                }
                 Job::ReadDue(now) => {
                     Box::pin(self.read_due(now)).await;
                     has_written = false;
@@ -96,6 +103,10 @@ impl Entity {
 
     fn next_job(&self, has_written: bool) -> Option<Job> {
         let mut state = self.state.lock();
+        // The job that just ended was the verification. If it failed, `failure` is set.
+        if state.verification == Verification::Running {
+            state.verification = Verification::Done;
+        }
         let is_clean = state.pending.is_empty();
         if is_clean && state.failure.is_none() {
             state.committed = state.ended;
@@ -112,6 +123,8 @@ impl Entity {
         }
         let job = if state.failure.is_some() {
             None
+        } else if state.verification == Verification::Wanted {
+            Some(self.take_verification(&mut state))
         } else if (is_clean || has_written)
             && state.rolled_back.is_none()
             && let Some(now) = state.inbox.take_wake()
@@ -126,6 +139,26 @@ impl Entity {
             self.actor.wake();
         }
         job
+    }
+
+    /// Any write verifies the activation, because a load by another one has raised the epoch.
+    fn take_verification(&self, state: &mut State) -> Job {
+        state.verification = Verification::Running;
+        if state.write_epoch == NO_ROW && state.pending.is_empty() {
+            return Job::CheckAbsent;
+        }
+        self.take_write(state)
+    }
+
+    async fn check_absent(&self) -> Result<(), StoreError> {
+        let loads = &self.journal.connect().await?.loads;
+        match loads.submit(self.id.clone(), self.id.clone(), 0).await? {
+            None => Ok(()),
+            Some(_) => Err(StoreError::new(
+                StoreErrorKind::Superseded,
+                "another activation wrote first",
+            )),
+        }
     }
 
     fn take_write(&self, state: &mut State) -> Job {

@@ -92,8 +92,20 @@ struct State {
     is_awaited: bool,
     /// A due record was rolled back, so the next activation must read the others.
     wakes_successor: bool,
+    /// The owner's count of contests when the state was last known to be current.
+    contests: u32,
+    verification: Verification,
     keys: Keys,
     inbox: Inbox,
+}
+
+/// A check that no other activation has used the entity since this one loaded it.
+#[derive(Default, Clone, Copy, PartialEq, Eq)]
+enum Verification {
+    #[default]
+    Done,
+    Wanted,
+    Running,
 }
 
 /// The effects of the running step.
@@ -205,6 +217,13 @@ impl Entity {
             return Some(grant.lease.is_valid() && !self.actor.is_stopped());
         }
         None
+    }
+
+    fn contests(&self) -> u32 {
+        self.actor
+            .base()
+            .owner()
+            .map_or(0, |owner| owner.contests())
     }
 
     fn lost_lease(&self) -> Option<AskFault> {
@@ -405,7 +424,10 @@ impl Gate for Entity {
             Status::RolledBack
         } else if state.keys.is_looking_up {
             Status::Busy
-        } else if state.outputs.len() >= DURABLE_PENDING_OUTPUTS
+        } else if state.contests != self.contests() {
+            Status::Contested
+        } else if state.verification != Verification::Done
+            || state.outputs.len() >= DURABLE_PENDING_OUTPUTS
             || state.pending.bytes >= DURABLE_PENDING_BYTES
         {
             state.is_awaited = true;
@@ -413,6 +435,13 @@ impl Gate for Entity {
         } else {
             Status::Ready
         }
+    }
+
+    fn verify(self: Arc<Self>) {
+        let mut state = self.state.lock();
+        state.contests = self.contests();
+        state.verification = Verification::Wanted;
+        self.drive(state);
     }
 
     fn is_flushed(&self) -> bool {

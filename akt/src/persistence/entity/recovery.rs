@@ -60,6 +60,8 @@ impl Entity {
         let admitted = time::within(STORE_RECOVERY_WAIT, admitted).await;
         let _permit = admitted.ok_or_else(|| unavailable("timed out waiting to be loaded"))??;
 
+        // Read first, so that a contest during the load is not missed.
+        self.state.lock().contests = self.contests();
         let (stored, keys) = self.fence_and_read(connection).await?;
         // Otherwise, this epoch may be higher than that of the next owner.
         if self.is_exclusive() == Some(false) {

@@ -66,14 +66,16 @@ impl Runner {
     fn update_runners(&mut self, runners: &mut BTreeSet<String>, is_stopping: bool) {
         let now = time::now();
         let members = self.cluster.members();
-        let members: BTreeSet<_> = members.iter().map(|m| m.node.to_string()).collect();
+        let hosts = members.iter().filter(|member| member.exclusion.is_none());
+        let members: BTreeSet<_> = hosts.map(|member| member.node.to_string()).collect();
         self.absent
             .retain(|node, _| runners.contains(node) && !members.contains(node));
         runners.retain(|node| {
             members.contains(node)
                 || now < *self.absent.entry(node.clone()).or_insert(now) + PROJECTION_TAKEOVER_DELAY
         });
-        if is_stopping {
+        // The others would remove an excluded node again and again.
+        if is_stopping || !self.cluster.snapshot().exclusion.is_none() {
             runners.remove(&self.node);
         } else {
             runners.insert(self.node.clone());

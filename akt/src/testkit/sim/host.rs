@@ -67,6 +67,8 @@ pub(super) struct Host {
     pub(super) process: Option<Process>,
     pub(super) is_paused: bool,
     pub(super) clock_rate: f64,
+    /// How long the process waits after each step.
+    pub(super) stall: Duration,
 }
 
 impl Host {
@@ -83,6 +85,7 @@ impl Host {
             process: None,
             is_paused: false,
             clock_rate: 1.0,
+            stall: Duration::ZERO,
         }
     }
 
@@ -124,6 +127,9 @@ impl Host {
         let Some(process) = self.process.as_mut().filter(|_| !self.is_paused) else {
             return;
         };
+        if before < process.reached + self.stall {
+            return;
+        }
         let _entered = sim::enter(Arc::clone(&self.hardware) as _);
         // tokio's timers count whole milliseconds.
         let mut until = |time: Duration| {

@@ -58,7 +58,7 @@ pub struct Simulation {
     configure: Box<dyn Fn(usize, NodeBuilder) -> NodeBuilder>,
     identity: Identity,
     #[cfg(feature = "persistence")]
-    store: crate::persistence::StoreSource,
+    stores: Vec<crate::persistence::MemoryStore>,
 }
 
 /// The true time of a simulation, which does not drift or pause with any node.
@@ -109,7 +109,10 @@ impl Simulation {
             configure: Box::new(configure),
             identity: Identity::development("simulation").expect("the phrase is valid"),
             #[cfg(feature = "persistence")]
-            store: crate::persistence::MemoryStore::new().into(),
+            stores: {
+                let store = crate::persistence::MemoryStore::new();
+                (0..nodes).map(|_| store.connection()).collect()
+            },
         }
     }
 
@@ -124,7 +127,7 @@ impl Simulation {
             .seeds(seeds)
             .identity(self.identity.clone());
         #[cfg(feature = "persistence")]
-        let builder = builder.store(self.store.clone());
+        let builder = builder.store(self.stores[node].clone());
         self.hosts[node].start((self.configure)(node, builder));
     }
 
@@ -192,8 +195,23 @@ impl Simulation {
             .insert((self.addr(from).ip(), self.addr(to).ip()));
     }
 
-    /// Repairs all partitions and cut links.
+    /// Drops the packets between a node and the simulation's store.
+    #[cfg(feature = "persistence")]
+    pub fn cut_store(&mut self, node: usize) {
+        self.stores[node].inject(crate::persistence::Fault::Unreachable);
+    }
+
+    /// Makes a node slow: it stalls for this long after each step. Zero ends that.
+    pub fn set_stall(&mut self, node: usize, stall: Duration) {
+        self.hosts[node].stall = stall;
+    }
+
+    /// Repairs all partitions and cut links, also those to the store.
     pub fn heal(&mut self) {
+        #[cfg(feature = "persistence")]
+        self.stores
+            .iter()
+            .for_each(crate::persistence::MemoryStore::heal);
         self.network.lock().cut.clear();
     }
 

@@ -43,6 +43,8 @@ pub enum Fault {
     LostAck,
     /// Commits wait until the fault is changed.
     Stalled,
+    /// Every operation waits until the fault is changed, as if the network dropped its packets.
+    Unreachable,
     /// Every operation takes this long.
     Slow(Duration),
 }
@@ -101,6 +103,15 @@ impl MemoryStore {
         store
     }
 
+    /// Returns a store with the same data, but faults of its own.
+    #[cfg(all(feature = "testkit", feature = "cluster"))]
+    pub(crate) fn connection(&self) -> Self {
+        Self {
+            fault: watch::Sender::default(),
+            ..self.clone()
+        }
+    }
+
     /// Simulates `fault` until the next call to this method or to [`heal`](Self::heal).
     pub fn inject(&self, fault: Fault) {
         self.fault.send_replace(Some(fault));
@@ -122,7 +133,9 @@ impl MemoryStore {
         operation: impl FnOnce(&mut Data) -> T + Send + 'a,
     ) -> StoreFuture<'a, T> {
         Box::pin(async move {
-            let fault = *self.fault.borrow();
+            let mut faults = self.fault.subscribe();
+            let reached = faults.wait_for(|fault| *fault != Some(Fault::Unreachable));
+            let fault = *reached.await.map_err(unavailable)?;
             match fault {
                 Some(Fault::Down) => return Err(unavailable("injected outage")),
                 Some(Fault::Slow(delay)) => time::sleep(delay).await,

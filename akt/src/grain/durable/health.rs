@@ -1,0 +1,46 @@
+//! Reports to the cluster whether the store responds, and has contested activations check it.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::base::limits::{CONTEST_CHECK_RATE, STORE_PROBE_INTERVAL, STORE_PROBE_TIMEOUT};
+use crate::base::time;
+use crate::grain::service::Service;
+use crate::persistence::journal::Journal;
+
+/// Probes the store whenever nothing else has used it for a while.
+pub(super) async fn probe_store(service: Arc<Service>, has_durable_kinds: bool) {
+    let cluster = &service.coordinator().cluster;
+    let journal = Journal::of(cluster.system());
+    // Projections and named actors open the store on first use.
+    while !has_durable_kinds && !journal.is_open() {
+        time::sleep(STORE_PROBE_INTERVAL).await;
+    }
+    // The store gets as long to respond for the first time as for any other.
+    journal.pulse.beat();
+    cluster.watch_store(Arc::clone(&journal.pulse));
+    loop {
+        if journal.pulse.silence() >= STORE_PROBE_INTERVAL {
+            // Opening the store may take long, for example to migrate it.
+            if journal.connect().await.is_ok() {
+                time::within(STORE_PROBE_TIMEOUT, journal.probe()).await;
+            }
+        }
+        time::sleep(STORE_PROBE_INTERVAL).await;
+    }
+}
+
+/// Gives every durable activation a turn after another node may have served it, so that one that
+/// gets no message also finds out. A caller may be waiting for its deferred reply.
+pub(super) async fn check_contested(service: Arc<Service>) {
+    const PAUSE: Duration = Duration::from_millis(100);
+    loop {
+        service.coordinator().fence.contest_ended().await;
+        let hosts = service.hosts.values().filter(|host| host.is_durable());
+        let entries: Vec<_> = hosts.flat_map(|host| host.entries()).collect();
+        for entries in entries.chunks(CONTEST_CHECK_RATE / 10) {
+            entries.iter().for_each(|entry| entry.check_fence());
+            time::sleep(PAUSE).await;
+        }
+    }
+}

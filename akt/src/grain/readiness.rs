@@ -1,0 +1,85 @@
+//! Whether a node should get traffic.
+
+use std::net::SocketAddr;
+
+use thiserror::Error;
+
+use crate::grain::Grains;
+
+/// Why a node cannot serve all grains. See [`Grains::readiness`].
+#[derive(Debug, Clone, PartialEq, Eq, Error)]
+#[non_exhaustive]
+pub enum NotReady {
+    /// The node is leaving its cluster.
+    #[error("draining")]
+    Draining,
+    /// The node does not know the other hosts, for example after a long pause.
+    #[error("rejoining")]
+    Rejoining,
+    /// The node hosts nothing, because it has no direct link to these live members.
+    #[error("withdrawn: no direct link to {0:?}")]
+    Withdrawn(Vec<SocketAddr>),
+    /// The node cannot reach the store, although other nodes can or may.
+    #[error("no store: the store does not respond to this node")]
+    NoStore,
+    /// The node hosts strict grains, but is cut off from the majority and has lost its lease.
+    #[error("no quorum: this node sees only a minority of the cluster")]
+    NoQuorum,
+}
+
+impl NotReady {
+    #[cfg(feature = "metrics")]
+    pub(crate) const LABELS: [&str; 5] = [
+        "draining",
+        "rejoining",
+        "withdrawn",
+        "no store",
+        "no quorum",
+    ];
+
+    /// Returns the name that metrics and the members table use.
+    #[cfg(feature = "metrics")]
+    pub(crate) fn label(&self) -> &'static str {
+        match self {
+            Self::Draining => "draining",
+            Self::Rejoining => "rejoining",
+            Self::Withdrawn(_) => "withdrawn",
+            Self::NoStore => "no store",
+            Self::NoQuorum => "no quorum",
+        }
+    }
+}
+
+impl Grains {
+    /// Checks whether this node should get traffic, as the admin server's `/ready` does.
+    ///
+    /// An outage of the store for all nodes leaves them ready, since no other would do better.
+    ///
+    /// # Errors
+    /// Returns the reason why calls through this node may fail while others succeed.
+    pub fn readiness(&self) -> Result<(), NotReady> {
+        let coordinator = self.service.coordinator();
+        let cluster = &coordinator.cluster;
+        coordinator.sync();
+        let exclusion = cluster.snapshot().exclusion.clone();
+        let has_no_lease =
+            coordinator.hosting.has_strict && coordinator.sessions.current().is_none();
+        Err(
+            if cluster.system().is_shutting_down() || cluster.is_leaving() {
+                NotReady::Draining
+            } else if exclusion.is_withdrawn {
+                NotReady::Withdrawn(cluster.unreachable())
+            } else if !coordinator.view().is_joined {
+                NotReady::Rejoining
+            } else if exclusion.without_store.is_some()
+                || (cluster.is_minority() && cluster.is_store_silent())
+            {
+                NotReady::NoStore
+            } else if has_no_lease && cluster.is_minority() {
+                NotReady::NoQuorum
+            } else {
+                return Ok(());
+            },
+        )
+    }
+}
