@@ -1,7 +1,9 @@
 //! Snapshots and events that another release wrote.
 
 use akt::persistence::store::{Snapshot, Write};
+use akt::projection::Feed;
 use bytes::Bytes;
+use futures_util::StreamExt;
 
 use crate::evolution::{deploy, mismatches};
 use crate::fixtures::*;
@@ -254,7 +256,11 @@ async fn unknown_event_variant_names_a_newer_release() {
     let store = old_store().await;
     let (_node, tally) = deploy::<Resettable>(&store).await;
     tally.reset().await.unwrap();
-    let (_node, tally) = deploy::<Old>(&store).await;
+    let (node, tally) = deploy::<Old>(&store).await;
+    let mut events = Feed::events::<Old>().entity_history(node.system(), &"a".into(), 150);
+    let error = events.next().await.unwrap().err().unwrap();
+    assert_eq!(error.kind(), NewerRelease);
+
     let result = tally.read().await;
     let text = result.as_ref().unwrap_err().to_string();
     for part in ["event 151", "newer release", "`Reset`"] {

@@ -1,5 +1,7 @@
 //! A value that would not read back is rejected before it is acknowledged.
 
+use akt::integration::redb::FileQueue;
+use akt::pattern::delivery::DurableQueue;
 use akt::saga::{Saga, SagaCtx, SagaError};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -201,4 +203,13 @@ async fn saga_input_is_rejected_and_its_result_suspends_it() {
         matches!(&result, Err(SagaError::Suspended(reason)) if reason.contains("NaN")),
         "{result:?}"
     );
+}
+
+#[test]
+fn delivery_queue_refuses_the_message() {
+    assert_eq!(FileQueue::<Reading>::storable(&reading(1.5)), Ok(()));
+    for reading in unreadable_readings() {
+        let error = FileQueue::<Reading>::storable(&reading).unwrap_err();
+        assert!(error.to_string().contains("cannot read"), "{error}");
+    }
 }

@@ -216,9 +216,9 @@ pub(crate) fn decode<T: Wire>(stored: &[u8]) -> Result<T, String> {
         .map_err(|failure| format!("failed to decode {}: {failure}", std::any::type_name::<T>()))
 }
 
-pub(crate) fn load_state(state: &mut dyn StoredState, stored: &[u8]) -> Result<(), String> {
+pub(crate) fn load_state(state: &mut dyn StoredState, stored: &[u8]) -> Result<(), DecodeFailure> {
     let load = |bytes: &[u8]| NamedReader::read_stored(bytes, &mut |input| state.load(input));
-    read(stored, load).map_err(|failure| failure.to_string())
+    read(stored, load)
 }
 
 pub(crate) fn apply_event(state: &mut dyn StoredState, stored: &[u8]) -> Result<(), DecodeFailure> {

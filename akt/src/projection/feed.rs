@@ -8,7 +8,7 @@ use bytes::Bytes;
 use super::build::Generation;
 use crate::actor::{Actor, StoreError, WireProtocol};
 use crate::grain::Grain;
-use crate::persistence::format::{self, rejected};
+use crate::persistence::format::{self, DecodeFailure, rejected};
 use crate::persistence::store::{self, EntityId};
 use crate::persistence::{Durable, EventSourced};
 use crate::system::ActorSystem;
@@ -23,7 +23,7 @@ pub struct Feed<K, T> {
     kind_id: u64,
     encode_key: fn(&K) -> Result<Bytes, StoreError>,
     decode_key: fn(&[u8]) -> Result<K, String>,
-    decode: fn(&[u8]) -> Result<T, String>,
+    decode: fn(&[u8]) -> Result<T, DecodeFailure>,
 }
 
 /// A stored event or state change.
@@ -97,7 +97,7 @@ impl<K: GrainKey, T: Wire> Feed<K, T> {
     /// Selects the events of an event-sourced grain.
     #[must_use]
     pub fn events<G: Grain<Key = K> + EventSourced<Event = T>>() -> Self {
-        Self::of_grain::<G>(format::decode)
+        Self::of_grain::<G>(decode_event)
     }
 }
 
@@ -118,7 +118,7 @@ impl<T: Wire> Feed<String, T> {
     /// Like [`events`](Self::events), for named actors. The key is the actor's path.
     #[must_use]
     pub fn actor_events<A: Actor + EventSourced<Event = T>>() -> Self {
-        Self::of_actor::<A>(format::decode)
+        Self::of_actor::<A>(decode_event)
     }
 }
 
@@ -133,7 +133,11 @@ impl Feed<String, ()> {
     }
 }
 
-fn decode_state<A: Durable + Default>(stored: &[u8]) -> Result<Option<A>, String> {
+fn decode_event<T: Wire>(stored: &[u8]) -> Result<T, DecodeFailure> {
+    format::read(stored, T::decode_stored)
+}
+
+fn decode_state<A: Durable + Default>(stored: &[u8]) -> Result<Option<A>, DecodeFailure> {
     const {
         assert!(
             A::OPTIONS.records_changes,
@@ -148,7 +152,7 @@ fn decode_state<A: Durable + Default>(stored: &[u8]) -> Result<Option<A>, String
 }
 
 impl<T> Feed<String, T> {
-    fn of_actor<A: Actor>(decode: fn(&[u8]) -> Result<T, String>) -> Self {
+    fn of_actor<A: Actor>(decode: fn(&[u8]) -> Result<T, DecodeFailure>) -> Self {
         let kind = <A::Protocol as WireProtocol>::name().text;
         Self {
             kind,
@@ -162,7 +166,7 @@ impl<T> Feed<String, T> {
 }
 
 impl<K: GrainKey, T> Feed<K, T> {
-    fn of_grain<G: Actor>(decode: fn(&[u8]) -> Result<T, String>) -> Self {
+    fn of_grain<G: Actor>(decode: fn(&[u8]) -> Result<T, DecodeFailure>) -> Self {
         let kind = <G::Protocol as WireProtocol>::name().text;
         Self {
             kind,
@@ -187,12 +191,12 @@ impl<K: GrainKey, T> Feed<K, T> {
         system: &ActorSystem,
         stored: &store::Event,
         generation: Generation,
-    ) -> Result<Option<Event<K, T>>, String> {
+    ) -> Result<Option<Event<K, T>>, DecodeFailure> {
         if stored.data.is_empty() {
             return Ok(None);
         }
         Ok(Some(Event {
-            key: (self.decode_key)(&stored.entity.key)?,
+            key: (self.decode_key)(&stored.entity.key).map_err(DecodeFailure::Corrupt)?,
             // The value may contain references, which are resolved in the current system.
             value: system.enter(|| (self.decode)(&stored.data))?,
             number: stored.number,

@@ -9,7 +9,7 @@ use super::build::Generation;
 use super::heads::Heads;
 use super::page::{self, position, set_position};
 use super::{Event, Feed};
-use crate::actor::{StoreError, StoreErrorKind};
+use crate::actor::StoreError;
 use crate::base::limits::{PROJECTION_BATCH, STORE_PAGE, STORE_RETRY};
 use crate::base::time;
 use crate::persistence::journal::{Journal, bounded};
@@ -19,8 +19,11 @@ use crate::wire::GrainKey;
 
 /// The result of a query. It reads from the store only when it is polled.
 ///
-/// An event that cannot be decoded yields [`StoreErrorKind::Corrupt`], and the stream continues.
-/// Any other error ends it. A live query retries transient errors instead.
+/// An event that cannot be decoded yields [`Corrupt`] or [`NewerRelease`], and the stream
+/// continues. Any other error ends it. A live query retries transient errors instead.
+///
+/// [`Corrupt`]: crate::persistence::StoreErrorKind::Corrupt
+/// [`NewerRelease`]: crate::persistence::StoreErrorKind::NewerRelease
 pub type EventStream<K, T> = BoxStream<'static, Result<Event<K, T>, StoreError>>;
 
 /// How far a query has read each slice of a kind. Store its numbers to resume the query later.
@@ -80,10 +83,7 @@ impl<K: GrainKey, T: Send + 'static> Feed<K, T> {
         let decode = move |event| {
             future::ready(
                 self.decode(&system, &event, Generation::FIRST)
-                    .map_err(|reason| {
-                        let detail = format!("{}: {reason}", self.describe(&event));
-                        StoreError::new(StoreErrorKind::Corrupt, detail)
-                    }),
+                    .map_err(|failure| failure.of(self.describe(&event))),
             )
         };
         stored.try_filter_map(decode).boxed()

@@ -202,6 +202,20 @@ impl<T: Schema> Wire for T {
     }
 }
 
+/// Fails if a custom codec cannot read back its part of `value`. Types without one cost nothing.
+#[cfg(feature = "persistence")]
+pub(crate) fn check_codecs<T: Wire>(value: &T) -> Result<(), EncodeError> {
+    if !super::fingerprint::has_codec::<T>() {
+        return Ok(());
+    }
+    // Only the checks are needed, so the buffer keeps no bytes and its size error is ignored.
+    let mut discarded = AlignedBuffer::with_limit(0).with_purpose(Purpose::Storage);
+    match value.encode_named(None, &mut discarded) {
+        Err(error @ EncodeError::Failed(_)) => Err(error),
+        _ => Ok(()),
+    }
+}
+
 #[cold]
 fn version<T>(error: &NamedError) -> DecodeError {
     DecodeError::Version {

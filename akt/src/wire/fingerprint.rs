@@ -26,11 +26,18 @@ pub(crate) fn is_deep<T: Wire>() -> bool {
     known::<T>().deep
 }
 
+/// Returns `true` if a part of the type has a custom codec.
+#[cfg_attr(not(feature = "persistence"), allow(dead_code))]
+pub(crate) fn has_codec<T: Wire>() -> bool {
+    known::<T>().has_codec
+}
+
 /// The cached properties of a schema.
 #[derive(Clone, Copy)]
 struct Known {
     fingerprint: u64,
     deep: bool,
+    has_codec: bool,
 }
 
 fn known<T: Wire>() -> Known {
@@ -59,6 +66,7 @@ fn compute<T: Wire>() -> Known {
     schema.visit::<T>();
     Known {
         deep: schema.is_deep(),
+        has_codec: schema.has_codec(),
         fingerprint: xxh3_64(&schema.into_description()),
     }
 }

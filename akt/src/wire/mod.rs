@@ -26,6 +26,8 @@ mod view;
 
 pub use borrowed::{Lends, Lent};
 pub(crate) use codec::Purpose;
+#[cfg(feature = "persistence")]
+pub(crate) use codec::check_codecs;
 pub use codec::{
     AlignedBuffer, Encoding, WIRE_ALIGN, Wire, WireDecoder, WireEncoder, WireValidator,
 };

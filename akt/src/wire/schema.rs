@@ -111,6 +111,8 @@ pub struct SchemaWriter {
     /// Whether values can exceed the depth limit, because a type is recursive or nested that
     /// deeply.
     deep: bool,
+    /// Whether a part of the type has a custom codec.
+    has_codec: bool,
     /// While it is set, the parts of a type are listed here instead of being described.
     outline: Option<Outline>,
 }
@@ -182,6 +184,7 @@ impl SchemaWriter {
 
     /// Describes a type that a codec writes.
     pub(crate) fn coded(&mut self, name: &str, codec: &str) {
+        self.has_codec = true;
         self.named(Tag::Coded, name);
         self.text(codec);
     }
@@ -245,6 +248,10 @@ impl SchemaWriter {
     /// Returns `true` if values of the described type can exceed the depth limit.
     pub(crate) fn is_deep(&self) -> bool {
         self.deep
+    }
+
+    pub(crate) fn has_codec(&self) -> bool {
+        self.has_codec
     }
 
     pub(crate) fn into_description(self) -> Vec<u8> {

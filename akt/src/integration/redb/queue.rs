@@ -46,7 +46,8 @@ impl<M: Wire + Sync> DurableQueue<M> for FileQueue<M> {
     /// Serializes the message an extra time, so that an unreadable message is rejected before it
     /// gets a sequence number.
     fn storable(message: &M) -> Result<(), EncodeError> {
-        message.encode(&mut AlignedBuffer::new())
+        message.encode(&mut AlignedBuffer::new())?;
+        crate::wire::check_codecs(message)
     }
 
     async fn write(&mut self, epoch: u64, batch: &Batch<M>) -> Result<(), QueueError> {

@@ -73,7 +73,12 @@ impl<'a> NamedWriter<'a> {
 
     /// Fails if the value that began at `start` is to be stored and exceeds a reader's budget.
     pub(crate) fn check_budget(&mut self, start: usize) {
-        if self.purpose() == Purpose::Storage && self.claimed > budget(self.out.pos() - start) {
+        // A value that exceeds the buffer's limit is reported as too large instead.
+        let fits = self.out.pos() == self.out.len();
+        if fits
+            && self.purpose() == Purpose::Storage
+            && self.claimed > budget(self.out.pos() - start)
+        {
             let reason = "its elements take too much memory for their encoded size to be read back";
             self.fail(EncodeError::Failed(reason.into()));
         }
