@@ -1,5 +1,6 @@
 //! Names, events, schedules and shutdown.
 
+mod blocked_exit;
 mod dead_letters;
 mod events;
 mod extensions;

@@ -13,7 +13,7 @@ use crate::system::bounds::Bounds;
 use crate::system::core::Core;
 use crate::system::dead_letters::DeadLetterLog;
 use crate::system::eviction::{Eviction, Sweeper};
-use crate::system::shutdown::{Phase, PhaseError, PhaseSpec, Phases};
+use crate::system::shutdown::{Monitor, Phase, PhaseError, PhaseSpec, Phases};
 use crate::system::{ActorSystem, DispatcherConfig};
 
 /// An error returned when an actor system fails to start.
@@ -408,6 +408,7 @@ impl ActorSystemBuilder {
         let core = Core::start(self.name, runtime, workers, settings);
         core.start_dispatchers(watchdog, dispatchers)
             .map_err(|error| SystemError::Threads(error.to_string()))?;
+        Monitor::attach(&core);
         if let Some(eviction) = self.eviction {
             Sweeper::start(eviction, &core);
         }

@@ -203,7 +203,7 @@ impl Core {
     }
 
     /// Finds the live actor whose cell is at `address`, by linear search.
-    fn at(&self, address: usize) -> Option<AnyRef> {
+    pub(super) fn at(&self, address: usize) -> Option<AnyRef> {
         /// Bounds the search, since the result is only used for diagnostics.
         const LOOKS: usize = 1_000_000;
         let mut waiting = self.roots.all();

@@ -2,8 +2,14 @@
 
 use std::future::Future;
 
+use crate::system::shutdown::Monitored;
+
 /// Runs `main` on a new multi-threaded tokio runtime with one worker thread per core and I/O and
 /// timers enabled.
+///
+/// Like dropping a runtime, it then waits for blocking tasks, but not for an actor or a shutdown hook
+/// that keeps its thread beyond the shutdown timeout. If such an actor keeps `main` from returning
+/// after a termination signal, the process exits with status 1.
 ///
 /// # Panics
 /// Panics if the runtime's threads or I/O driver cannot be created.
@@ -12,11 +18,15 @@ use std::future::Future;
     reason = "`main` cannot run or return an error without a runtime"
 )]
 pub fn block_on<F: Future>(main: F) -> F::Output {
-    match tokio::runtime::Builder::new_multi_thread()
-        .enable_all()
-        .build()
-    {
-        Ok(runtime) => runtime.block_on(main),
+    let start = || {
+        let runtime = tokio::runtime::Builder::new_multi_thread()
+            .enable_all()
+            .build()?;
+        let handle = runtime.handle().clone();
+        Monitored::new(runtime).map(|monitored| (handle, monitored))
+    };
+    match start() {
+        Ok((runtime, _monitored)) => runtime.block_on(main),
         Err(error) => panic!("failed to start the tokio runtime: {error}"),
     }
 }

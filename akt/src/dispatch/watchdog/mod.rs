@@ -212,6 +212,17 @@ impl Dispatcher {
         let _ = self.handle().0.watchdog.set(thread.thread().clone());
         Ok(())
     }
+
+    /// Returns the addresses of the actors that are in a turn on a worker or on a caller's stack.
+    pub(crate) fn running_actors(&self) -> Vec<usize> {
+        let shared = &self.handle().0;
+        let workers = shared.worker_slots.iter().map(|worker_slot| &**worker_slot);
+        workers
+            .chain(shared.inline_slots.worker_slots())
+            .map(WorkerSlot::now)
+            .filter_map(|(turn, actor)| (turn != 0).then_some(actor))
+            .collect()
+    }
 }
 
 /// Wakes an idle runtime thread to drive timers and sockets. Only one thread drives them at a time,

@@ -5,6 +5,7 @@
 
 mod handle;
 mod hook;
+mod monitor;
 mod phase;
 mod plan;
 mod report;
@@ -12,6 +13,7 @@ mod run;
 mod signals;
 
 pub use hook::{OnFailure, ShutdownHook};
+pub(super) use monitor::{Monitor, Monitored};
 pub use phase::{Phase, PhaseError, PhaseSpec};
 pub(super) use plan::Phases;
 pub use report::{HookOutcome, HookReport, PhaseReport, ShutdownReport};

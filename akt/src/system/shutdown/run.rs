@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 use std::future::{Future, poll_fn};
 use std::pin::pin;
-use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::task::Poll;
 use std::time::Duration;
 
@@ -18,6 +19,7 @@ use crate::base::time::{self, Instant};
 use crate::dispatch::task;
 use crate::system::core::Core;
 use crate::system::shutdown::hook::{OnFailure, ShutdownHook};
+use crate::system::shutdown::monitor::Monitor;
 use crate::system::shutdown::phase::{Phase, PhaseError, PhaseSpec};
 use crate::system::shutdown::plan::{Phases, Plan};
 use crate::system::shutdown::report::{HookOutcome, HookReport, PhaseReport, ShutdownReport};
@@ -29,6 +31,9 @@ pub(in crate::system) struct Shutdown {
     /// Whether shutdown has been forced.
     hurry: watch::Sender<bool>,
     report: watch::Sender<Option<Arc<ShutdownReport>>>,
+    is_signaled: AtomicBool,
+    /// Set if the system runs under `#[akt::main]`.
+    pub(super) monitor: OnceLock<Arc<Monitor>>,
 }
 
 impl Shutdown {
@@ -38,6 +43,8 @@ impl Shutdown {
             begun: Mutex::new(false),
             hurry: watch::Sender::new(false),
             report: watch::Sender::new(None),
+            is_signaled: AtomicBool::new(false),
+            monitor: OnceLock::new(),
         }
     }
 
@@ -71,7 +78,19 @@ impl Shutdown {
         report.map(Arc::unwrap_or_clone).unwrap_or_default()
     }
 
-    #[cfg(feature = "cluster")]
+    pub(super) fn publish(&self, report: ShutdownReport) {
+        self.report.send_replace(Some(Arc::new(report)));
+    }
+
+    pub(super) fn set_signaled(&self) {
+        self.is_signaled.store(true, Ordering::Relaxed);
+    }
+
+    /// Returns `true` if the process has received a termination signal.
+    pub(super) fn is_signaled(&self) -> bool {
+        self.is_signaled.load(Ordering::Relaxed)
+    }
+
     pub(super) fn has_begun(&self) -> bool {
         *self.begun.lock()
     }
@@ -92,7 +111,7 @@ impl Shutdown {
         .await
     }
 
-    fn is_hurried(&self) -> bool {
+    pub(super) fn is_hurried(&self) -> bool {
         *self.hurry.borrow()
     }
 }
@@ -107,6 +126,9 @@ pub(in crate::system) fn begin(core: &Arc<Core>) {
             let report = phases(&finish.0).await;
             finish.with(report);
         });
+        if let Some(monitor) = core.shutdown.monitor.get() {
+            monitor.follow(core);
+        }
     }
 }
 
@@ -119,7 +141,10 @@ impl Finish {
         let core = &self.0;
         core.dead_letter_sink.finish();
         core.events.close();
-        core.shutdown.report.send_replace(Some(Arc::new(report)));
+        if let Some(monitor) = core.shutdown.monitor.get() {
+            monitor.review(core, &report);
+        }
+        core.shutdown.publish(report);
     }
 }
 
@@ -278,6 +303,13 @@ async fn actors(core: &Core, spec: &PhaseSpec, report: &mut ShutdownReport) {
         empty_within(core, SHUTDOWN_KILL_GRACE).await;
     }
     report.stuck = core.roots.count();
+    if report.stuck > 0 {
+        let actors: Vec<_> = left(core).iter().map(ToString::to_string).collect();
+        tracing::error!(
+            ?actors,
+            "actors did not stop when killed; they block their threads"
+        );
+    }
     let unsettled = core.names.forget_residents();
     if report.stuck == 0 {
         // Report messages sent to passivated actors as dead letters before shutdown completes.
@@ -294,7 +326,7 @@ async fn actors(core: &Core, spec: &PhaseSpec, report: &mut ShutdownReport) {
 
 /// Lists the actors still running. Includes named children, because a parent waits for its children
 /// to stop.
-fn left(core: &Core) -> Vec<ActorPath> {
+pub(super) fn left(core: &Core) -> Vec<ActorPath> {
     let roots = core.roots.all();
     let named = core.names.actors();
     let alive = roots

@@ -35,9 +35,12 @@ impl fmt::Debug for SignalShutdown {
 /// Installs signal handlers that shut the system down.
 pub(super) fn wire(core: Arc<Core>) -> io::Result<SignalShutdown> {
     let runtime = core.runtime.clone();
+    // Actors can block every thread of their own runtime, but not the monitor's.
+    let monitor = core.shutdown.monitor.get().map(|monitor| &monitor.runtime);
     // tokio panics if the runtime's I/O driver is disabled.
     let listening = catch(|| {
         let _inside = runtime.enter();
+        let _monitor = monitor.map(tokio::runtime::Handle::enter);
         Signals::listen()
     });
     let mut signals = listening.unwrap_or_else(|payload| {
@@ -48,13 +51,14 @@ pub(super) fn wire(core: Arc<Core>) -> io::Result<SignalShutdown> {
     })?;
     // The signal task must not keep the system alive after its last handle is dropped.
     let weak = Arc::downgrade(&core);
-    task::spawn_on(&runtime, async move {
+    let receive = async move {
         let mut hurry = false;
         loop {
             let signal = signals.next().await;
             let Some(core) = Weak::upgrade(&weak) else {
                 return;
             };
+            core.shutdown.set_signaled();
             if hurry {
                 tracing::warn!(
                     signal,
@@ -67,7 +71,11 @@ pub(super) fn wire(core: Arc<Core>) -> io::Result<SignalShutdown> {
             }
             hurry = true;
         }
-    });
+    };
+    match monitor {
+        Some(monitor) => drop(monitor.spawn(receive)),
+        None => drop(task::spawn_on(&runtime, receive)),
+    }
     Ok(SignalShutdown(Box::pin(async move {
         core.shutdown.over().await
     })))
