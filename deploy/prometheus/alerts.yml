@@ -13,6 +13,18 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: A cluster member was declared down
+      - alert: AktVoterMissing
+        expr: akt_cluster_missing_voters > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: The control log is missing a voter
+      - alert: AktDataDirFailed
+        expr: akt_cluster_data_dir_failed > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: A node cannot write to its data directory
       - alert: AktNodeLostOwnership
         expr: increase(akt_cluster_leases_lost_total[10m]) > 0 or increase(akt_grain_fences_total[10m]) > 0
         labels: { severity: critical }

@@ -23,6 +23,26 @@ tests:
             exp_annotations: { summary: A cluster member was declared down }
   - interval: 1m
     input_series:
+      - { series: 'akt_cluster_missing_voters{instance="faulty"}', values: 1x20 }
+      - { series: 'akt_cluster_missing_voters{instance="healthy"}', values: 0x20 }
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: AktVoterMissing
+        exp_alerts:
+          - exp_labels: { instance: faulty, severity: warning }
+            exp_annotations: { summary: The control log is missing a voter }
+  - interval: 1m
+    input_series:
+      - { series: 'akt_cluster_data_dir_failed{instance="faulty"}', values: 1x20 }
+      - { series: 'akt_cluster_data_dir_failed{instance="healthy"}', values: 0x20 }
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: AktDataDirFailed
+        exp_alerts:
+          - exp_labels: { instance: faulty, severity: critical }
+            exp_annotations: { summary: A node cannot write to its data directory }
+  - interval: 1m
+    input_series:
       - { series: 'akt_cluster_leases_lost_total{instance="faulty"}', values: 0x10 1x10 }
       - { series: 'akt_cluster_leases_lost_total{instance="healthy"}', values: 1x20 }
     alert_rule_test:

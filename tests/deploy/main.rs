@@ -151,6 +151,8 @@ fn bad_environment_variable_is_named() {
         ("AKT_ADVERTISE", "0.0.0.0:1"),
         ("AKT_SEEDS", "127.0.0.1:99999"),
         ("AKT_DOWN_AFTER", "6"),
+        ("AKT_GOSSIP_INTERVAL", "fast"),
+        ("AKT_LEASE", "6s"),
         ("AKT_JOIN_TIMEOUT", "0s"),
         ("AKT_TLS_CA", "missing.pem"),
     ] {

@@ -58,7 +58,7 @@ pub fn read(sim: &mut Simulation, node: usize, key: u64) -> (u64, u64) {
     })
 }
 
-fn key_on(sim: &Simulation, node: usize) -> u64 {
+pub fn key_on(sim: &Simulation, node: usize) -> u64 {
     (0..)
         .find(|key| {
             sim.node(node)

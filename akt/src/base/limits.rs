@@ -555,10 +555,15 @@ pub const GRAIN_REBALANCE_RATE: u32 = 20_000;
 /// The number of shards of each strict grain kind.
 pub const SHARDS: u64 = 1 << 14;
 
-/// How long a node's lease lasts after it has sent a renewal.
+/// How long a node's lease lasts after it has sent a renewal. Shortened by `ClusterBuilder::lease`.
+///
+/// It is also the maximum, because a leader of version 0.1.1 expires every lease after this time.
 pub const LEASE_TTL: Duration = Duration::from_secs(5);
 
-/// The interval between renewals of a lease.
+/// The shortest lease. It leaves time to renew with a leader that has the default heartbeat interval.
+pub const LEASE_TTL_MIN: Duration = Duration::from_secs(1);
+
+/// The interval between renewals of the default lease. A shorter lease is renewed more often.
 pub const LEASE_RENEWAL: Duration = Duration::from_secs(1);
 
 /// How long an operation waits for the control log's leader.

@@ -10,6 +10,7 @@ use bytes::Bytes;
 use futures_core::future::BoxFuture;
 
 use crate::base::limits;
+use crate::cluster::control::LeaseLength;
 use crate::cluster::discovery::{Discovery, Provider, Static};
 use crate::cluster::disk::Disk;
 use crate::cluster::error::JoinError;
@@ -26,6 +27,7 @@ use crate::system::ActorSystem;
 pub struct ClusterBuilder {
     settings: Settings,
     data_dir: Option<PathBuf>,
+    lease: LeaseLength,
     invalid: Option<String>,
 }
 
@@ -34,6 +36,7 @@ impl ClusterBuilder {
         Self {
             settings: Settings::default(),
             data_dir: None,
+            lease: LeaseLength::default(),
             invalid: None,
         }
     }
@@ -162,7 +165,7 @@ impl ClusterBuilder {
             self.invalid = Some("`discovery` requires `listen`".to_owned());
         }
         let disk = self.prepare(system.name()).await?;
-        let cluster = Cluster::alone(system, disk, self.settings.metadata);
+        let cluster = Cluster::alone(system, disk, self.lease, self.settings.metadata);
         cluster.control().restore().await?;
         Ok(cluster)
     }
@@ -204,6 +207,23 @@ impl ClusterBuilder {
         self
     }
 
+    /// Sets how long this node's strict grains and cluster-wide actors may run after it has lost
+    /// contact with the control log, and so how long other nodes wait before they take over.
+    ///
+    /// It must be at least [`LEASE_TTL_MIN`](limits::LEASE_TTL_MIN), and at most the default,
+    /// [`LEASE_TTL`](limits::LEASE_TTL). The control log's heartbeats and elections speed up in
+    /// proportion. Nodes can safely have different values.
+    ///
+    /// With a shorter lease, a shorter pause or network fault stops those actors. Failover also waits
+    /// for [`down_after`](Self::down_after).
+    pub fn lease(mut self, length: Duration) -> Self {
+        match LeaseLength::new(length) {
+            Ok(lease) => self.lease = lease,
+            Err(reason) => self.invalid = Some(format!("`lease` {reason}")),
+        }
+        self
+    }
+
     /// Sets how long [`start`](Self::start) waits for a seed. Defaults to
     /// [`JOIN_DEADLINE`](crate::base::limits::JOIN_DEADLINE).
     pub fn join_deadline(mut self, deadline: Duration) -> Self {
@@ -239,7 +259,7 @@ impl ClusterBuilder {
             let running = launch(self.settings, link)
                 .await
                 .map_err(|error| explain(error, remote))?;
-            let cluster = Cluster::joined(remote, running, disk);
+            let cluster = Cluster::joined(remote, running, disk, self.lease);
             cluster.control().restore().await?;
             Ok(cluster)
         })

@@ -1,4 +1,8 @@
 //! A node's data directory: one redb file of CBOR values, in the format `akt.cluster.1`.
+//!
+//! After an I/O error, redb rejects every operation until the file is opened again, and the write
+//! that failed may or may not be stored. So a failed write marks the disk as failed, and it accepts
+//! no other until [`Disk::reopen`] succeeds.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -8,9 +12,10 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use arc_swap::ArcSwapOption;
-use redb::{Database, ReadableDatabase, ReadableTable, TableDefinition};
+use redb::{Database, DatabaseError, ReadableDatabase, ReadableTable, TableDefinition};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use tokio::sync::watch;
 
 use crate::base::rng::Rng;
 use crate::base::{is_simulated, time};
@@ -25,6 +30,12 @@ const FORMAT: &str = "akt.cluster.1";
 const VALUES: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("values");
 const LOG: TableDefinition<'_, u64, &[u8]> = TableDefinition::new("log");
 const CACHE_BYTES: usize = 1024 * 1024;
+/// The space that a failed disk must have to be used again, so that it does not fail again at once.
+const RESERVE_BYTES: usize = 256 * 1024;
+
+const OWNER: &str = "owner";
+/// A value that is written only to test the disk, and never read.
+const PROBE: &str = "probe";
 
 pub(super) const MEMBERS: &str = "members";
 
@@ -73,11 +84,31 @@ impl From<DiskError> for io::Error {
 
 type Failure = Box<dyn std::error::Error>;
 
+struct File {
+    path: PathBuf,
+    /// `None` once closed, and while it cannot be reopened.
+    database: ArcSwapOption<Database>,
+    /// Why the disk has failed, if it has.
+    failure: watch::Sender<Option<String>>,
+}
+
+impl File {
+    fn error(&self, reason: impl std::fmt::Display) -> DiskError {
+        DiskError(format!("{:?}: {reason}", self.path))
+    }
+
+    fn open(&self) -> Result<(), DiskError> {
+        let database = create(&self.path).map_err(|error| self.error(error))?;
+        self.database.store(Some(Arc::new(database)));
+        Ok(())
+    }
+}
+
 #[derive(Clone)]
 pub(super) struct Disk {
     /// Identifies the stored data. A node that has lost it is a new voter, and so never votes twice.
     pub(super) id: u64,
-    file: Option<Arc<(PathBuf, ArcSwapOption<Database>)>>,
+    file: Option<Arc<File>>,
 }
 
 impl Disk {
@@ -90,28 +121,29 @@ impl Disk {
     }
 
     pub(super) async fn open(folder: PathBuf, cluster: String) -> Result<Self, DiskError> {
-        let (path, id) = (folder.join("cluster.redb"), Self::none().id);
+        let file = Arc::new(File {
+            path: folder.join("cluster.redb"),
+            database: ArcSwapOption::empty(),
+            failure: watch::Sender::new(None),
+        });
+        let mut disk = Self {
+            file: Some(Arc::clone(&file)),
+            ..Self::none()
+        };
         blocking(move || {
-            let invalid = |reason: String| DiskError(format!("{path:?}: {reason}"));
-            let database = create(&path).map_err(|error| invalid(error.to_string()))?;
-            let mut disk = Self {
-                id,
-                file: Some(Arc::new((path.clone(), ArcSwapOption::new(Some(database))))),
-            };
+            file.open()?;
             if disk.with(|database| Ok(database.begin_read()?.list_tables()?.next().is_none()))? {
                 disk.commit(vec![
                     Change::put("format", &FORMAT),
-                    Change::put("owner", &(&cluster, id)),
+                    Change::put(OWNER, &(&cluster, disk.id)),
                 ])?;
             }
             if disk.get::<String>("format")?.as_deref() != Some(FORMAT) {
-                return Err(invalid(
-                    "unknown format; it may be from a newer version".to_owned(),
-                ));
+                return Err(file.error("unknown format; it may be from a newer version"));
             }
-            let (owner, id): (String, u64) = disk.get("owner")?.unwrap_or_default();
+            let (owner, id): (String, u64) = disk.get(OWNER)?.unwrap_or_default();
             if owner != cluster {
-                return Err(invalid(format!("it belongs to the cluster {owner:?}")));
+                return Err(file.error(format!("it belongs to the cluster {owner:?}")));
             }
             disk.id = id;
             Ok(disk)
@@ -134,7 +166,7 @@ impl Disk {
 
     /// Releases the file's lock, even if handles to the node remain.
     pub(super) async fn close(&self) {
-        let Some(database) = self.file.as_ref().and_then(|file| file.1.swap(None)) else {
+        let Some(database) = self.file.as_ref().and_then(|file| file.database.swap(None)) else {
             return;
         };
         while Arc::strong_count(&database) > 1 && !is_simulated() {
@@ -146,14 +178,14 @@ impl Disk {
         &self,
         work: impl FnOnce(&Database) -> Result<T, Failure>,
     ) -> Result<T, DiskError> {
-        let Some((path, database)) = self.file.as_deref() else {
+        let Some(file) = &self.file else {
             return Ok(T::default());
         };
-        database
+        file.database
             .load_full()
             .ok_or_else(|| "closed".into())
             .and_then(|database| work(&database))
-            .map_err(|error| DiskError(format!("{path:?}: {error}")))
+            .map_err(|error| file.error(error))
     }
 
     pub(super) fn get<T: DeserializeOwned>(&self, key: &str) -> Result<Option<T>, DiskError> {
@@ -186,17 +218,72 @@ impl Disk {
         if !self.is_durable() {
             return Ok(());
         }
+        if let Some(failure) = self.failure() {
+            return Err(failure);
+        }
         let disk = self.clone();
-        blocking(move || disk.commit(changes)).await
+        blocking(move || disk.commit(changes))
+            .await
+            .inspect_err(|error| self.fail(error))
+    }
+
+    /// Makes a small write, which marks the disk as failed if it is.
+    pub(super) async fn probe(&self) {
+        let _ = self.write(vec![Change::Put(PROBE, Vec::new())]).await;
+    }
+
+    pub(super) fn failure(&self) -> Option<DiskError> {
+        self.file.as_ref()?.failure.borrow().clone().map(DiskError)
+    }
+
+    /// Marks the disk as failed. The first reason is kept.
+    pub(super) fn fail(&self, error: &DiskError) {
+        if let Some(file) = &self.file {
+            file.failure
+                .send_modify(|failure| _ = failure.get_or_insert_with(|| error.0.clone()));
+        }
+    }
+
+    /// Waits until the disk has failed, or until it has not.
+    pub(super) async fn until_failed_is(&self, is_failed: bool) {
+        if let Some(file) = &self.file {
+            let mut failure = file.failure.subscribe();
+            let _ = failure
+                .wait_for(|failure| failure.is_some() == is_failed)
+                .await;
+        }
+    }
+
+    /// Opens the file again, and clears the failure if it can be written.
+    ///
+    /// Whatever was read from the disk before must be read again.
+    pub(super) async fn reopen(&self) -> Result<(), DiskError> {
+        let Some(file) = self.file.clone() else {
+            return Ok(());
+        };
+        let disk = self.clone();
+        blocking(move || {
+            file.database.store(None);
+            file.open()?;
+            // The file may have been deleted to make space. Without its votes, this node must not
+            // continue as the same voter.
+            let owner = disk.get::<(String, u64)>(OWNER)?;
+            if owner.is_none_or(|(_, id)| id != disk.id) {
+                return Err(file.error("it was replaced; restart the node"));
+            }
+            disk.commit(vec![Change::Put(PROBE, vec![0; RESERVE_BYTES])])?;
+            disk.commit(vec![Change::Delete(PROBE)])?;
+            file.failure.send_replace(None);
+            Ok(())
+        })
+        .await
     }
 
     fn commit(&self, changes: Vec<Change>) -> Result<(), DiskError> {
         self.with(|database| {
             let transaction = database.begin_write()?;
-            let (mut values, mut log) = (
-                transaction.open_table(VALUES)?,
-                transaction.open_table(LOG)?,
-            );
+            let mut values = transaction.open_table(VALUES)?;
+            let mut log = transaction.open_table(LOG)?;
             for change in changes {
                 match change {
                     Change::Put(key, value) => drop(values.insert(key, &*value)?),
@@ -212,7 +299,8 @@ impl Disk {
 
     /// Records the member list whenever it changes.
     pub(super) async fn remember(self, membership: Arc<Membership>) {
-        let (mut changes, mut stored) = (membership.changes(), Remembered::default());
+        let mut changes = membership.changes();
+        let mut stored = Remembered::default();
         loop {
             let size = membership.size.load(Ordering::Relaxed);
             let mut addresses: Vec<_> = membership
@@ -226,10 +314,14 @@ impl Disk {
                     addresses.push(*absent);
                 }
             }
-            if std::mem::replace(&mut stored, Remembered { addresses, size }) != stored
-                && let Err(error) = self.write(vec![Change::put(MEMBERS, &stored)]).await
-            {
-                tracing::warn!(%error, "failed to store the member list");
+            if std::mem::replace(&mut stored, Remembered { addresses, size }) != stored {
+                while self
+                    .write(vec![Change::put(MEMBERS, &stored)])
+                    .await
+                    .is_err()
+                {
+                    self.until_failed_is(false).await;
+                }
             }
             if changes.changed().await.is_err() {
                 return;
@@ -238,17 +330,19 @@ impl Disk {
     }
 }
 
-fn create(path: &Path) -> Result<Arc<Database>, Failure> {
+fn create(path: &Path) -> Result<Database, Failure> {
     #[cfg(feature = "testkit")]
     if let Some(machine) = crate::base::sim::machine() {
         return Ok(machine.open(path)?);
     }
     path.parent().map_or(Ok(()), std::fs::create_dir_all)?;
-    Ok(Arc::new(
-        Database::builder()
-            .set_cache_size(CACHE_BYTES)
-            .create(path)?,
-    ))
+    let is_new = !path.try_exists()?;
+    let created = Database::builder().set_cache_size(CACHE_BYTES).create(path);
+    // A full disk leaves a new file without its header, and redb would never open that.
+    if is_new && matches!(created, Err(DatabaseError::Storage(_))) {
+        let _ = std::fs::remove_file(path);
+    }
+    Ok(created?)
 }
 
 async fn blocking<T: Send + 'static>(

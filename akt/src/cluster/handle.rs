@@ -13,7 +13,7 @@ use tokio::sync::{OnceCell, mpsc, oneshot, watch};
 
 use crate::cluster::builder::ClusterBuilder;
 use crate::cluster::control::RecoveryError;
-use crate::cluster::control::{Control, NoQuorum, Quorum};
+use crate::cluster::control::{Control, LeaseLength, NoQuorum, Quorum};
 use crate::cluster::disk::Disk;
 use crate::cluster::driver::Command;
 use crate::cluster::error::TooFewMembers;
@@ -87,10 +87,15 @@ impl Cluster {
     pub fn single_node(system: &ActorSystem) -> Self {
         let (disk, mut metadata) = (Disk::none(), Metadata::default());
         disk.describe(&mut metadata);
-        Self::alone(system, disk, metadata)
+        Self::alone(system, disk, LeaseLength::default(), metadata)
     }
 
-    pub(super) fn alone(system: &ActorSystem, disk: Disk, metadata: Metadata) -> Self {
+    pub(super) fn alone(
+        system: &ActorSystem,
+        disk: Disk,
+        lease: LeaseLength,
+        metadata: Metadata,
+    ) -> Self {
         let me = NodeId {
             addr: ([127, 0, 0, 1], 0).into(),
             incarnation: 0,
@@ -108,7 +113,7 @@ impl Cluster {
             shared: Arc::new(Shared {
                 system: system.clone(),
                 remote: None,
-                control: Control::new(system, None, &membership, disk),
+                control: Control::new(system, None, &membership, disk, lease),
                 discovery: Mutex::new(None),
                 membership,
                 commands: None,
@@ -126,11 +131,22 @@ impl Cluster {
         Self::single_node(system)
     }
 
-    pub(super) fn joined(remote: &Remote, running: Running, disk: Disk) -> Self {
+    pub(super) fn joined(
+        remote: &Remote,
+        running: Running,
+        disk: Disk,
+        lease: LeaseLength,
+    ) -> Self {
         let shared = Shared {
             system: remote.system().clone(),
             remote: Some(remote.clone()),
-            control: Control::new(remote.system(), Some(remote), &running.membership, disk),
+            control: Control::new(
+                remote.system(),
+                Some(remote),
+                &running.membership,
+                disk,
+                lease,
+            ),
             discovery: Mutex::new(running.discovery),
             membership: running.membership,
             commands: Some(running.commands),

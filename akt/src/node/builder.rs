@@ -38,6 +38,8 @@ type Register = Box<dyn FnOnce(GrainsBuilder) -> GrainsBuilder + Send>;
 /// | `AKT_DEV_SECRET` | [`Identity::development`] |
 /// | `AKT_JOIN_TIMEOUT` | [`join_timeout`](Self::join_timeout), such as `30s` |
 /// | `AKT_DOWN_AFTER` | [`ClusterBuilder::down_after`]; members are suspected after half of it |
+/// | `AKT_GOSSIP_INTERVAL` | [`ClusterBuilder::gossip_interval`] |
+/// | `AKT_LEASE` | [`lease`](Self::lease) |
 /// | `AKT_SHUTDOWN_TIMEOUT` | [`ActorSystemBuilder::shutdown_timeout`] |
 /// | `AKT_ADMIN_LISTEN`, `AKT_ADMIN_TOKEN`, `AKT_ADMIN_TOKEN_FILE` | `admin`, with the feature `admin` |
 #[must_use = "the node does not run until `start` is awaited"]
@@ -166,6 +168,11 @@ impl NodeBuilder {
     /// Sets this node's own directory. See [`ClusterBuilder::data_dir`].
     pub fn data_dir(self, path: impl Into<std::path::PathBuf>) -> Self {
         self.cluster(|cluster| cluster.data_dir(path))
+    }
+
+    /// Shortens this node's lease, for faster failover. See [`ClusterBuilder::lease`].
+    pub fn lease(self, length: Duration) -> Self {
+        self.cluster(|cluster| cluster.lease(length))
     }
 
     /// Sets the node's roles. See [`ClusterBuilder::roles`].
@@ -321,23 +328,7 @@ async fn join(
     mut remote: RemoteBuilder,
     mut cluster: ClusterBuilder,
 ) -> Result<Cluster, NodeError> {
-    if let Some(roles) = &settings.roles {
-        cluster = cluster.roles(
-            roles
-                .split(',')
-                .map(str::trim)
-                .filter(|role| !role.is_empty()),
-        );
-    }
-    if let Some(version) = &settings.app_version {
-        cluster = cluster.app_version(version);
-    }
-    if let Some(path) = &settings.data_dir {
-        cluster = cluster.data_dir(path);
-    }
-    if let Some(size) = settings.expected_size {
-        cluster = cluster.expected_size(size);
-    }
+    cluster = configure_cluster(cluster, settings);
     let Some(listen) = &settings.listen else {
         return match settings.seeds.first().or(settings.advertise.as_ref()) {
             Some(address) => Err(invalid(address.setting, "requires `listen` or AKT_LISTEN")),
@@ -380,6 +371,28 @@ async fn join(
                 .collect::<Result<Vec<_>, _>>()?,
         );
     }
+    Ok(cluster.start(&remote).await?)
+}
+
+/// Applies the settings that need neither a socket nor name resolution.
+fn configure_cluster(mut cluster: ClusterBuilder, settings: &Settings) -> ClusterBuilder {
+    if let Some(roles) = &settings.roles {
+        cluster = cluster.roles(
+            roles
+                .split(',')
+                .map(str::trim)
+                .filter(|role| !role.is_empty()),
+        );
+    }
+    if let Some(version) = &settings.app_version {
+        cluster = cluster.app_version(version);
+    }
+    if let Some(path) = &settings.data_dir {
+        cluster = cluster.data_dir(path);
+    }
+    if let Some(size) = settings.expected_size {
+        cluster = cluster.expected_size(size);
+    }
     if let Some(name) = &settings.node_name {
         cluster = cluster.name(name);
     }
@@ -389,7 +402,13 @@ async fn join(
     if let Some(silence) = settings.down_after {
         cluster = cluster.suspect_after(silence / 2).down_after(silence);
     }
-    Ok(cluster.start(&remote).await?)
+    if let Some(interval) = settings.gossip_interval {
+        cluster = cluster.gossip_interval(interval);
+    }
+    if let Some(length) = settings.lease {
+        cluster = cluster.lease(length);
+    }
+    cluster
 }
 
 pub(super) struct ShutdownOnDrop<'a>(pub(super) Option<&'a ActorSystem>);

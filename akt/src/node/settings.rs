@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use crate::base::limits;
 use crate::cluster::check_app_version;
+use crate::cluster::control::LeaseLength;
 use crate::node::error::{NodeError, invalid};
 use crate::remote::Identity;
 
@@ -47,6 +48,8 @@ pub(super) struct Settings {
     pub(super) expected_size: Option<usize>,
     pub(super) join_timeout: Option<Duration>,
     pub(super) down_after: Option<Duration>,
+    pub(super) gossip_interval: Option<Duration>,
+    pub(super) lease: Option<Duration>,
     pub(super) shutdown_timeout: Option<Duration>,
 }
 
@@ -71,6 +74,10 @@ impl Settings {
         let app_version = var("AKT_APP_VERSION")?;
         if let Some(version) = &app_version {
             check_app_version(version).map_err(|reason| invalid("AKT_APP_VERSION", reason))?;
+        }
+        let lease = duration("AKT_LEASE")?;
+        if let Some(length) = lease {
+            LeaseLength::new(length).map_err(|reason| invalid("AKT_LEASE", reason))?;
         }
         let mut identity = identity()?.or(self.identity);
         if let Some(path) = var("AKT_TLS_CRL")? {
@@ -100,6 +107,8 @@ impl Settings {
             node_name: node_name.or(self.node_name),
             join_timeout: duration("AKT_JOIN_TIMEOUT")?.or(self.join_timeout),
             down_after: duration("AKT_DOWN_AFTER")?.or(self.down_after),
+            gossip_interval: duration("AKT_GOSSIP_INTERVAL")?,
+            lease,
             shutdown_timeout: duration("AKT_SHUTDOWN_TIMEOUT")?.or(self.shutdown_timeout),
         })
     }

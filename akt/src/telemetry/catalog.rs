@@ -199,6 +199,11 @@ const CLUSTER: &[Definition] = metrics! {
         => not_ready;
     Gauge akt_cluster_leader() "1 if this node leads the control log, otherwise 0."
         => |s| s.exposed(|stats: ClusterStats| stats.is_leader.into());
+    Gauge akt_cluster_missing_voters()
+        "On the leader, the voters that are down, do not respond or have a failed disk. Elsewhere 0."
+        => |s| s.exposed(|stats: ClusterStats| stats.missing_voters as u64);
+    Gauge akt_cluster_data_dir_failed() "1 while this node cannot write to its data directory, otherwise 0."
+        => |s| s.exposed(|stats: ClusterStats| stats.has_disk_failed.into());
     Counter akt_cluster_leases_lost_total()
         "Times that this node lost its lease and stopped its strict grains and cluster-wide actors."
         => |s| s.count(Measure::LeaseLoss);

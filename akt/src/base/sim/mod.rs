@@ -14,7 +14,7 @@ pub(crate) trait Machine {
     fn random(&self) -> u64;
     fn bind(&self, addr: SocketAddr) -> std::io::Result<Arc<dyn quinn::AsyncUdpSocket>>;
     /// Opens a database that survives restarts.
-    fn open(&self, path: &std::path::Path) -> Result<Arc<redb::Database>, redb::DatabaseError>;
+    fn open(&self, path: &std::path::Path) -> Result<redb::Database, redb::DatabaseError>;
 }
 
 thread_local! {

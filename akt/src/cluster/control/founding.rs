@@ -12,11 +12,14 @@ use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
 
 use super::state::{Catalog, Command};
-use super::{Control, KNOWN, Known, LogId, Served, Term, log_failure};
+use super::{Announcement, Control, KNOWN, Known, LogId, Served, Term};
 use crate::base::time;
 use crate::cluster::disk::{Change, DiskError};
 use crate::dispatch::task;
 use crate::remote::{NodeId, Request};
+
+/// The nominee of a member that cannot store a nomination. No candidate counts it as its own.
+const ABSTENTION: u64 = 0;
 
 /// Asks what a member knows. A leader also announces itself this way.
 #[derive(Default, Serialize, Deserialize)]
@@ -42,23 +45,23 @@ impl Served for Status {
     fn serve(self, control: Arc<Control>, from: NodeId) -> BoxFuture<'static, Report> {
         Box::pin(async move {
             let mut local = control.local.lock().await;
-            if let Some(term @ (log, ..)) = self.leader {
+            if let Some(term) = self.leader {
                 if local.known.log == self.replaces {
                     local.known.log = None;
                 }
-                let _ = control
-                    .adopt(&mut local, log, None)
-                    .await
-                    .inspect_err(log_failure);
-                let leader = Some((term, from.addr));
-                if local.known.log == Some(log) && leader > *control.announced.borrow() {
+                control.adopt(&mut local, term.log).await;
+                let leader = Some(Announcement {
+                    term,
+                    addr: from.addr,
+                });
+                if local.known.log == Some(term.log) && leader > *control.announced.borrow() {
                     control.announced.send_replace(leader);
                 }
             }
             Report {
                 log: local.known.log,
                 nominee: local.known.nominee,
-                is_eligible: control.is_eligible.load(Ordering::Relaxed),
+                is_eligible: control.can_vote(),
             }
         })
     }
@@ -84,15 +87,16 @@ impl Served for Nominate {
                     nominee: Some(self.voter),
                     ..Known::default()
                 };
+                // A nomination that a restart could forget might be given twice.
                 if control
                     .disk
                     .write(vec![Change::put(KNOWN, &known)])
                     .await
-                    .inspect_err(log_failure)
-                    .is_ok()
+                    .is_err()
                 {
-                    local.known = known;
+                    return Some(ABSTENTION);
                 }
+                local.known = known;
             }
             local.known.nominee
         })
@@ -114,6 +118,10 @@ impl Served for Found {
             let mut nominations = 0;
             // All candidates ask in the same order, so the loser stops before it splits the vote.
             for node in control.oldest_first() {
+                // Nominations are final, so they must not go to a node that cannot store the log.
+                if control.disk.failure().is_some() {
+                    return;
+                }
                 match control
                     .call(
                         node.addr,
@@ -132,10 +140,9 @@ impl Served for Found {
                     _ => {}
                 }
                 if nominations >= control.majority() {
-                    let _ = control
-                        .found(0, 0, Catalog::default())
-                        .await
-                        .inspect_err(log_failure);
+                    if let Err(error) = control.found(0, 0, Catalog::default()).await {
+                        tracing::error!(%error, "failed to found the control log");
+                    }
                     return;
                 }
             }
@@ -197,10 +204,7 @@ impl Control {
     pub(super) async fn learn(self: &Arc<Self>, log: LogId) {
         let control = Arc::clone(self);
         let _ = task::spawn(async move {
-            control
-                .adopt(&mut *control.local.lock().await, log, None)
-                .await
-                .inspect_err(log_failure)
+            control.adopt(&mut *control.local.lock().await, log).await;
         })
         .await;
     }
@@ -211,30 +215,30 @@ impl Control {
         min_epoch: u64,
         catalog: Catalog,
     ) -> Result<(), DiskError> {
-        let (mut local, now) = (self.local.lock().await, time::unix_micros());
-        if !local.is_open
-            || local
-                .known
-                .log
-                .is_some_and(|log| log.recoveries >= recoveries)
-        {
+        let mut local = self.local.lock().await;
+        if !local.accepts(recoveries) {
             return Ok(());
         }
+        let now = time::unix_micros();
         let log = LogId {
             recoveries,
             founded: Reverse(now),
             founder: self.disk.id,
         };
-        tracing::info!(recoveries, "founding the control log");
-        self.adopt(
-            &mut local,
-            log,
-            Some(Command::Init {
+        let known = Known {
+            log: Some(log),
+            nominee: None,
+            init: Some(Command::Init {
                 base: now.max(min_epoch),
                 catalog,
             }),
-        )
-        .await?;
-        self.start_replica(&mut local, log).await
+        };
+        tracing::info!(recoveries, "founding the control log");
+        self.discard_log(&mut local).await;
+        self.save_new_log(&known).await?;
+        local.known = known;
+        self.start_replica(&mut local, log)
+            .await
+            .inspect_err(|error| self.disk.fail(error))
     }
 }

@@ -1,8 +1,13 @@
 //! The leader's side of leases and queries.
 //!
-//! Renewals are not logged. The leader counts a lease from when it received the renewal, or from
-//! when it first saw the session in its own term, and adds a margin for clock drift. The holder
-//! counts from when it sent the renewal, so it always stops first.
+//! Renewals are not logged. A session is closed only after its holder has stopped relying on it:
+//!
+//! 1. The holder counts its lease from when it sent a renewal, and the leader from when it received
+//!    it, which is later. The leader uses the holder's [length](super::lease), plus a margin for drift.
+//! 2. The leader acknowledges a renewal only after a majority has confirmed, since it arrived, that
+//!    it still leads. So every acknowledged renewal was sent before the next leader was elected.
+//! 3. That leader counts from when it first sees the session in its own term, which is later still.
+//! 4. An expiry takes effect only in the term that decided it, in which it is never reversed.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::pin::pin;
@@ -24,10 +29,11 @@ use super::state::{Command, Outcome};
 use super::voters::Voters;
 use super::{Control, LogId, Quorum, RETRY, Served};
 use crate::base::{limits, time};
+use crate::cluster::disk::DiskError;
 use crate::remote::{NodeId, Request};
 
-/// Covers clocks that run up to 1 % fast or slow.
-const DRIFT_MARGIN: Duration = Duration::from_millis(110);
+/// How often the leader looks for expired sessions, scaled with the shortest lease.
+const EXPIRY_INTERVAL: Duration = Duration::from_millis(200);
 
 #[derive(Clone, Serialize, Deserialize)]
 pub(super) enum Query {
@@ -80,8 +86,16 @@ pub(super) struct Leader {
     pub(super) replica: Arc<Replica>,
     pub(super) term: u64,
     pub(super) voters: Voters,
-    /// When each session was last renewed, or `None` once it has expired.
-    renewed: Mutex<BTreeMap<u64, Option<Instant>>>,
+    leases: Mutex<BTreeMap<u64, LeaseState>>,
+}
+
+/// What a leader knows about a session's lease.
+#[derive(Clone, Copy, PartialEq)]
+enum LeaseState {
+    /// When the last renewal arrived, or the session was first seen in this term.
+    Renewed(Instant),
+    /// Final, because the command that closes the session may already be in the log.
+    Expired,
 }
 
 /// Does the leader's work whenever the replica is elected.
@@ -128,7 +142,14 @@ pub(super) fn run(
                 .0;
             control.leading.send_replace(None);
             if !is_running {
-                return control.is_eligible.store(false, Ordering::Relaxed);
+                // Only a replica on a disk can be restarted: any other would forget its votes.
+                if control.disk.is_durable() {
+                    let reason = "the control log's replica has stopped".to_owned();
+                    control.disk.fail(&DiskError(reason));
+                } else {
+                    control.is_eligible.store(false, Ordering::Relaxed);
+                }
+                return;
             }
         }
     })
@@ -149,7 +170,7 @@ async fn lead(control: &Arc<Control>, replica: &Arc<Replica>, term: u64, init: O
         replica: Arc::clone(replica),
         term,
         voters: Voters::default(),
-        renewed: Mutex::default(),
+        leases: Mutex::default(),
     });
     control.leading.send_replace(Some(Arc::clone(&leader)));
     tokio::join!(
@@ -183,25 +204,7 @@ impl Leader {
             Query::Write { command, .. } => {
                 Answer::Written(raft.client_write(command).await.ok()?.data)
             }
-            Query::Renew(session) => {
-                let is_live = self
-                    .renewed
-                    .lock()
-                    .entry(session)
-                    .or_insert(Some(time::now()))
-                    .as_mut()
-                    .map(|renewed| *renewed = time::now())
-                    .is_some();
-                // Like `confirm`, but waits for the next regular heartbeat instead of sending one.
-                let next_heartbeat = LinearizerOption::new(Some(Duration::ZERO), false);
-                raft.ensure_linearizable(next_heartbeat).await.ok()?;
-                let state = &machine.applied.borrow().state;
-                if is_live && state.is_renewable(session) {
-                    Answer::Done
-                } else {
-                    Answer::NotFound
-                }
-            }
+            Query::Renew(session) => self.renew(session).await?,
             Query::Locate(name) => {
                 confirm().await?;
                 let state = &machine.applied.borrow().state;
@@ -213,22 +216,7 @@ impl Leader {
             }
             Query::Quorum => {
                 confirm().await?;
-                let all: Vec<_> = machine
-                    .applied
-                    .borrow()
-                    .meta
-                    .last_membership
-                    .voter_ids()
-                    .collect();
-                let voters: Vec<_> = all
-                    .iter()
-                    .filter_map(|voter| control.member(*voter))
-                    .collect();
-                Answer::Quorum(Quorum {
-                    leader: control.membership.local_node(),
-                    missing: all.len() - voters.len(),
-                    voters,
-                })
+                Answer::Quorum(self.quorum(control))
             }
             Query::Retire => {
                 self.voters.retire(from).await?;
@@ -237,38 +225,83 @@ impl Leader {
         })
     }
 
+    pub(super) fn quorum(&self, control: &Control) -> Quorum {
+        let applied = self.replica.machine.applied.borrow();
+        let all = &applied.meta.last_membership;
+        let voters: Vec<_> = all
+            .voter_ids()
+            .filter_map(|voter| control.member(voter))
+            .filter(|node| !self.replica.responses.is_missing(*node))
+            .collect();
+        Quorum {
+            leader: control.membership.local_node(),
+            missing: all.voter_ids().count() - voters.len(),
+            voters,
+        }
+    }
+
+    /// Returns `None` if this node cannot confirm that it still leads.
+    async fn renew(&self, session: u64) -> Option<Answer> {
+        // Recorded before the wait below, so that the session cannot expire between the two.
+        let is_live = {
+            let mut leases = self.leases.lock();
+            let is_live = leases.get(&session) != Some(&LeaseState::Expired);
+            if is_live {
+                leases.insert(session, LeaseState::Renewed(time::now()));
+            }
+            is_live
+        };
+        // Waits for a majority to acknowledge the next regular heartbeat, instead of sending one.
+        let next_heartbeat = LinearizerOption::new(Some(Duration::ZERO), false);
+        self.replica
+            .raft
+            .ensure_linearizable(next_heartbeat)
+            .await
+            .ok()?;
+        let state = &self.replica.machine.applied.borrow().state;
+        Some(if is_live && state.is_renewable(session) {
+            Answer::Done
+        } else {
+            Answer::NotFound
+        })
+    }
+
     async fn expire_sessions(&self) {
         loop {
-            let expired: Vec<_> = {
-                let (applied, mut renewed) =
-                    (self.replica.machine.applied.borrow(), self.renewed.lock());
-                renewed.retain(|session, _| applied.state.sessions.contains_key(session));
-                applied
-                    .state
-                    .sessions
-                    .keys()
-                    .copied()
-                    .filter(|session| {
-                        let renewed = renewed.entry(*session).or_insert(Some(time::now()));
-                        renewed.take_if(|renewed| {
-                            renewed.elapsed() > limits::LEASE_TTL + DRIFT_MARGIN
-                        });
-                        renewed.is_none()
-                    })
-                    .collect()
-            };
-            for session in expired {
+            for session in self.mark_expired() {
+                // The term keeps a later leader, which may have renewed the lease, from applying this.
+                let close = Command::Close {
+                    session,
+                    term: Some(self.term),
+                };
                 // A failure is retried in the next round.
-                let _ = self
-                    .replica
-                    .raft
-                    .client_write(Command::Close {
-                        session,
-                        term: Some(self.term),
-                    })
-                    .await;
+                let _ = self.replica.raft.client_write(close).await;
             }
-            time::sleep(RETRY * 2).await;
+            let shortest = self.replica.machine.applied.borrow().state.shortest_lease();
+            time::sleep(shortest.scale(EXPIRY_INTERVAL)).await;
         }
+    }
+
+    /// Returns the open sessions whose leases have expired.
+    fn mark_expired(&self) -> Vec<u64> {
+        let applied = self.replica.machine.applied.borrow();
+        let sessions = &applied.state.sessions;
+        let mut leases = self.leases.lock();
+        // Forgetting a renewal is safe: a session that appears later is counted from then.
+        leases.retain(|session, _| sessions.contains_key(session));
+        let mut expired = Vec::new();
+        for (session, record) in sessions {
+            let lease = leases
+                .entry(*session)
+                .or_insert(LeaseState::Renewed(time::now()));
+            match lease {
+                LeaseState::Renewed(at) if at.elapsed() <= record.lease.with_drift_margin() => {}
+                _ => {
+                    *lease = LeaseState::Expired;
+                    expired.push(*session);
+                }
+            }
+        }
+        expired
     }
 }

@@ -11,8 +11,11 @@
 
 mod founding;
 mod leader;
+mod lease;
 mod raft;
 mod recovery;
+mod repair;
+mod responses;
 mod runtime;
 mod session;
 mod shards;
@@ -47,6 +50,7 @@ use crate::dispatch::task::TaskHandle;
 use crate::remote::{NodeId, OperationError, Remote, Request};
 use crate::system::{ActorSystem, Phase};
 
+pub(crate) use self::lease::LeaseLength;
 pub use self::recovery::RecoveryError;
 pub(crate) use self::session::{Session, Sessions};
 pub(crate) use self::shards::ShardLock;
@@ -74,9 +78,9 @@ impl From<NoQuorum> for OperationError {
 pub struct Quorum {
     /// The leader.
     pub leader: NodeId,
-    /// The voters that are live members, including the leader.
+    /// The voters that are members and respond to the leader, including the leader.
     pub voters: Vec<NodeId>,
-    /// The number of other voters.
+    /// The number of other voters: those that are down, do not respond, or have a failed disk.
     pub missing: usize,
 }
 
@@ -101,12 +105,59 @@ struct Known {
 #[derive(Default)]
 struct Local {
     known: Known,
-    replica: Option<(Arc<Replica>, TaskHandle)>,
+    /// `known` has a log that was adopted while the disk had failed.
+    is_unsaved: bool,
+    replica: Option<Running>,
     is_open: bool,
 }
 
-/// A leader's log, term and voter ID, in the order that makes the newest the greatest.
-type Term = (LogId, u64, u64);
+impl Local {
+    /// Returns `true` if a log with this many recoveries takes the place of the known one.
+    fn accepts(&self, recoveries: u64) -> bool {
+        self.is_open && self.known.log.is_none_or(|log| log.recoveries < recoveries)
+    }
+}
+
+struct Running {
+    replica: Arc<Replica>,
+    /// Does the leader's work whenever the replica is elected.
+    leader: TaskHandle,
+}
+
+/// Identifies a period of leadership. The order of the fields makes the newest the greatest.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(from = "EncodedTerm", into = "EncodedTerm")]
+struct Term {
+    log: LogId,
+    number: u64,
+    /// The leader's voter ID.
+    leader: u64,
+}
+
+type EncodedTerm = (LogId, u64, u64);
+
+impl From<EncodedTerm> for Term {
+    fn from((log, number, leader): EncodedTerm) -> Self {
+        Self {
+            log,
+            number,
+            leader,
+        }
+    }
+}
+
+impl From<Term> for EncodedTerm {
+    fn from(term: Term) -> Self {
+        (term.log, term.number, term.leader)
+    }
+}
+
+/// A leader that has announced itself.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Announcement {
+    term: Term,
+    addr: SocketAddr,
+}
 
 /// A request that a node can also make to itself.
 trait Served: Request {
@@ -118,9 +169,10 @@ pub(crate) struct Control {
     remote: Option<Remote>,
     membership: Arc<Membership>,
     disk: Disk,
+    lease: LeaseLength,
     local: tokio::sync::Mutex<Local>,
     /// The newest leader that has announced itself.
-    announced: watch::Sender<Option<(Term, SocketAddr)>>,
+    announced: watch::Sender<Option<Announcement>>,
     leading: watch::Sender<Option<Arc<Leader>>>,
     /// This node runs a grain service, which has duties on the leader, and is not leaving.
     is_eligible: AtomicBool,
@@ -132,6 +184,7 @@ impl Control {
         remote: Option<&Remote>,
         membership: &Arc<Membership>,
         disk: Disk,
+        lease: LeaseLength,
     ) -> Arc<Self> {
         let remembering = (disk.is_durable() && remote.is_some())
             .then(|| TaskHandle::new(&task::spawn(disk.clone().remember(Arc::clone(membership)))));
@@ -144,12 +197,17 @@ impl Control {
             remote: remote.cloned(),
             membership: Arc::clone(membership),
             disk,
+            lease,
             local: local.into(),
             announced: watch::Sender::default(),
             leading: watch::Sender::default(),
             is_eligible: AtomicBool::new(false),
         });
         system.expose(&control, Self::stats);
+        let repairing = control.disk.is_durable().then(|| {
+            let repair = repair::run(Arc::downgrade(&control), control.disk.clone());
+            TaskHandle::new(&task::spawn(repair))
+        });
         let closing = Arc::downgrade(&control);
         drop(
             system.on_shutdown_of_part(Phase::CLOSE, "control log", || async move {
@@ -157,6 +215,8 @@ impl Control {
                 if let Some(control) = closing.upgrade() {
                     let mut local = control.local.lock().await;
                     local.is_open = false;
+                    // Under the lock, so that it cannot be in the middle of reopening the file.
+                    drop(repairing);
                     control.stop_replica(&mut local).await;
                     control.disk.close().await;
                 }
@@ -168,12 +228,9 @@ impl Control {
     /// Loads the stored state, and starts to serve other nodes.
     pub(super) async fn restore(self: &Arc<Self>) -> Result<(), DiskError> {
         let mut local = self.local.lock().await;
-        (local.known, local.is_open) = (self.disk.get(KNOWN)?.unwrap_or_default(), true);
-        if let Some(log) = local.known.log
-            && (local.known.init.is_some() || !LogStore::load(&self.disk)?.is_empty())
-        {
-            self.start_replica(&mut local, log).await?;
-        }
+        local.known = self.disk.get(KNOWN)?.unwrap_or_default();
+        local.is_open = true;
+        self.resume_replica(&mut local).await?;
         self.serve::<Status>();
         self.serve::<Nominate>();
         self.serve::<Found>();
@@ -210,6 +267,11 @@ impl Control {
         self.is_eligible.store(true, Ordering::Relaxed);
     }
 
+    /// Returns `true` if this node may become a voter, or remain one.
+    fn can_vote(&self) -> bool {
+        self.is_eligible.load(Ordering::Relaxed) && self.disk.failure().is_none()
+    }
+
     fn members(&self) -> Arc<[Member]> {
         Arc::clone(&self.membership.snapshot().members)
     }
@@ -225,19 +287,30 @@ impl Control {
     /// Returns this node's replica of `log`, which starts when a leader first replicates to it.
     async fn replica(self: &Arc<Self>, log: LogId) -> Option<Arc<Replica>> {
         let mut local = self.local.lock().await;
-        if !local.is_open || local.known.log != Some(log) {
+        if !local.is_open || local.known.log != Some(log) || self.disk.failure().is_some() {
             return None;
         }
         if local.replica.is_none() {
             self.start_replica(&mut local, log)
                 .await
-                .inspect_err(log_failure)
+                .inspect_err(|error| self.disk.fail(error))
                 .ok()?;
         }
         local
             .replica
             .as_ref()
-            .map(|(replica, _)| Arc::clone(replica))
+            .map(|running| Arc::clone(&running.replica))
+    }
+
+    /// Starts the replica that the disk holds, if there is one.
+    async fn resume_replica(self: &Arc<Self>, local: &mut Local) -> Result<(), DiskError> {
+        if local.replica.is_none()
+            && let Some(log) = local.known.log
+            && (local.known.init.is_some() || !LogStore::load(&self.disk)?.is_empty())
+        {
+            self.start_replica(local, log).await?;
+        }
+        Ok(())
     }
 
     async fn start_replica(
@@ -254,58 +327,58 @@ impl Control {
                 local.known.init.clone(),
             ),
         );
-        local.replica = Some((replica, TaskHandle::new(&running)));
+        local.replica = Some(Running {
+            replica,
+            leader: TaskHandle::new(&running),
+        });
         Ok(())
     }
 
     async fn stop_replica(&self, local: &mut Local) {
-        if let Some((replica, task)) = local.replica.take() {
-            drop(task);
+        if let Some(Running { replica, leader }) = local.replica.take() {
+            drop(leader);
             replica.stop().await;
             self.leading.send_replace(None);
         }
     }
 
     /// Switches to `log` if there is none yet, or if it is a recovery of the known one.
-    async fn adopt(
-        &self,
-        local: &mut Local,
-        log: LogId,
-        init: Option<state::Command>,
-    ) -> Result<(), DiskError> {
-        if !local.is_open
-            || local
-                .known
-                .log
-                .is_some_and(|known| known.recoveries >= log.recoveries)
-        {
-            return Ok(());
+    async fn adopt(&self, local: &mut Local, log: LogId) {
+        if !local.accepts(log.recoveries) {
+            return;
         }
+        self.discard_log(local).await;
+        let known = Known {
+            log: Some(log),
+            ..Known::default()
+        };
+        // A node can hold a lease without its disk. It runs no replica until `repair` has saved
+        // this, so a crash before then only returns it to a state in which it missed the news.
+        local.is_unsaved = self.save_new_log(&known).await.is_err();
+        local.known = known;
+    }
+
+    async fn discard_log(&self, local: &mut Local) {
         if local.known.log.is_some() {
             tracing::warn!("the control log was replaced; discarding the previous one");
         }
         self.stop_replica(local).await;
         self.announced.send_replace(None);
-        let (known, mut changes) = (
-            Known {
-                log: Some(log),
-                nominee: None,
-                init,
-            },
-            storage::erase(),
-        );
-        changes.push(Change::put(KNOWN, &known));
-        self.disk.write(changes).await?;
-        local.known = known;
-        Ok(())
+    }
+
+    /// Stores `known`, and in the same transaction deletes the replica of any previous log.
+    async fn save_new_log(&self, known: &Known) -> Result<(), DiskError> {
+        let mut changes = storage::erase();
+        changes.push(Change::put(KNOWN, known));
+        self.disk.write(changes).await
     }
 
     /// Returns the log that has a leader, founding it if there is none.
     async fn log(self: &Arc<Self>) -> LogId {
         let mut announced = self.announced.subscribe();
         loop {
-            if let Some(((log, ..), _)) = *announced.borrow_and_update() {
-                return log;
+            if let Some(leader) = *announced.borrow_and_update() {
+                return leader.term.log;
             }
             self.request_founding().await;
             time::within(RETRY * 2, announced.changed()).await;
@@ -317,7 +390,7 @@ impl Control {
         let mut announced = self.announced.subscribe();
         let leader = *announced.borrow_and_update();
         let attempt = async {
-            if let Some((_, addr)) = leader
+            if let Some(Announcement { addr, .. }) = leader
                 && let Some(Some(answer)) = self.call(addr, ToLeader { log, query }).await
             {
                 return Some(answer);
@@ -416,10 +489,6 @@ impl Control {
             select(pin!(leading.changed()), pin!(working)).await;
         }
     }
-}
-
-fn log_failure(error: &DiskError) {
-    tracing::error!(%error, "control log storage failed");
 }
 
 #[cfg(test)]

@@ -1,6 +1,5 @@
 //! A replica of the control log, and openraft's messages over akt's connections.
 
-use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::pin::{Pin, pin};
 use std::sync::{Arc, Weak};
@@ -18,24 +17,26 @@ use openraft::raft::{
 use openraft::{
     AnyError, Config, EmptyNode, Raft, RaftNetworkFactory, RaftNetworkV2, Snapshot, SnapshotPolicy,
 };
-use parking_lot::Mutex;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
+use super::responses::Responses;
 use super::runtime::{Runtime, quietly};
 use super::state::{Command, Outcome};
 use super::storage::{LogStore, Machine};
 use super::{Control, LogId, Served};
-use crate::base::{limits, time};
 use crate::cluster::disk::DiskError;
 use crate::remote::{NodeId, Request, cbor};
 
 openraft::declare_raft_types!(pub(super) Types: D = Command, R = Vec<Outcome>, Node = EmptyNode, AsyncRuntime = Runtime);
 
-const HEARTBEAT_MILLIS: u64 = 250;
-/// An election starts after the upper bound plus a random timeout, well within a lease.
-const ELECTION_MILLIS: (u64, u64) = (600, 900);
+// These three are scaled with the node's lease. They affect only how soon a leader is replaced,
+// because no read relies on a leader lease, so voters need not agree on them.
+const HEARTBEAT: Duration = Duration::from_millis(250);
+const ELECTION_MIN: Duration = Duration::from_millis(600);
+/// An election starts after this plus a random timeout, well within a lease.
+const ELECTION_MAX: Duration = Duration::from_millis(900);
 const SNAPSHOT_ENTRIES: u64 = 512;
 
 pub(super) struct Replica {
@@ -43,6 +44,7 @@ pub(super) struct Replica {
     pub(super) raft: Raft<Types, Machine>,
     pub(super) store: LogStore,
     pub(super) machine: Machine,
+    pub(super) responses: Arc<Responses>,
     /// Each request holds a receiver while it is handled.
     is_stopping: watch::Sender<bool>,
 }
@@ -53,10 +55,12 @@ impl Replica {
         log: LogId,
         store: LogStore,
     ) -> Result<Self, DiskError> {
+        let millis =
+            |interval| u64::try_from(control.lease.scale(interval).as_millis()).unwrap_or(u64::MAX);
         let config = Config {
-            heartbeat_interval: HEARTBEAT_MILLIS,
-            election_timeout_min: ELECTION_MILLIS.0,
-            election_timeout_max: ELECTION_MILLIS.1,
+            heartbeat_interval: millis(HEARTBEAT),
+            election_timeout_min: millis(ELECTION_MIN),
+            election_timeout_max: millis(ELECTION_MAX),
             enable_pre_vote: Some(true),
             // Each term must have one leader process, which alone tracks the leases.
             enable_leader_restore: Some(false),
@@ -66,16 +70,16 @@ impl Replica {
             max_in_snapshot_log_to_keep: 64,
             ..Config::default()
         };
-        let (machine, network) = (
-            Machine::load(&control.disk)?,
-            Network {
-                control: Arc::downgrade(control),
-                log,
-                target: 0,
-                addr: None,
-                unanswered: Arc::default(),
-            },
-        );
+        let machine = Machine::load(&control.disk)?;
+        let responses = Arc::new(Responses::default());
+        let network = Network {
+            control: Arc::downgrade(control),
+            log,
+            target: 0,
+            addr: None,
+            heartbeat: control.lease.scale(HEARTBEAT),
+            responses: Arc::clone(&responses),
+        };
         let raft = quietly(Box::pin(Raft::new(
             control.disk.id,
             Arc::new(config),
@@ -89,6 +93,7 @@ impl Replica {
             raft: raft.map_err(|error| DiskError(error.to_string()))?,
             store,
             machine,
+            responses,
             is_stopping: watch::Sender::new(false),
         })
     }
@@ -179,8 +184,8 @@ struct Network {
     target: u64,
     /// The last known address, since a voter can be reachable without being a member.
     addr: Option<SocketAddr>,
-    /// Since when each member has left requests unanswered, or `None` once that has been logged.
-    unanswered: Arc<Mutex<BTreeMap<NodeId, Option<time::Instant>>>>,
+    heartbeat: Duration,
+    responses: Arc<Responses>,
 }
 
 impl Network {
@@ -189,7 +194,7 @@ impl Network {
         let member = control.member(self.target);
         self.addr = member.map(|node| node.addr).or(self.addr);
         if let Some(node) = member {
-            self.note_request(&control, node);
+            self.responses.note_request(node, &control.members());
         }
         let request = ToReplica {
             log: self.log,
@@ -197,23 +202,13 @@ impl Network {
             rpc,
         };
         let remote = control.remote.as_ref()?;
-        let response = remote.request(self.addr?, &request).await.ok()??;
-        if let Some(node) = member {
-            self.unanswered.lock().remove(&node);
+        let response = remote.request(self.addr?, &request).await.ok()?;
+        match member {
+            Some(node) if response.is_some() => self.responses.note_answer(node),
+            Some(node) => self.responses.note_refusal(node),
+            None => {}
         }
-        Some(response)
-    }
-
-    /// Runs before a request, because openraft cancels one that times out.
-    fn note_request(&self, control: &Control, node: NodeId) {
-        let (members, mut unanswered) = (control.members(), self.unanswered.lock());
-        unanswered.retain(|node, _| members.iter().any(|member| member.node == *node));
-        let since = unanswered.entry(node).or_insert(Some(time::now()));
-        let is_overdue = |since: &mut time::Instant| since.elapsed() >= limits::SUSPECT_AFTER;
-        if since.take_if(is_overdue).is_some() {
-            drop(unanswered);
-            tracing::warn!(%node, "control log voter is not responding");
-        }
+        response
     }
 
     async fn send<T: DeserializeOwned>(&mut self, rpc: Rpc) -> Result<T, Unreachable<Types>> {
@@ -284,8 +279,6 @@ impl RaftNetworkV2<Types> for Network {
     }
 
     fn backoff(&self) -> Option<Backoff> {
-        Some(Backoff::new(std::iter::repeat(Duration::from_millis(
-            HEARTBEAT_MILLIS,
-        ))))
+        Some(Backoff::new(std::iter::repeat(self.heartbeat)))
     }
 }

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::leader::{Leader, Query};
 use super::state::{Catalog, Command, EPOCH_GAP};
-use super::{Control, LogId, REQUEST_TIMEOUT, RETRY, Served};
+use super::{Control, LogId, REQUEST_TIMEOUT, RETRY, Running, Served};
 use crate::base::{limits, time};
 use crate::remote::{NodeId, Request};
 
@@ -60,7 +60,7 @@ impl Served for Export {
                 .flatten()
                 .is_some();
             let local = control.local.lock().await;
-            let Some((replica, _)) = &local.replica else {
+            let Some(Running { replica, .. }) = &local.replica else {
                 return Exported {
                     log: local.known.log,
                     has_leader,
@@ -101,7 +101,9 @@ impl Control {
             if self.ask(Query::Quorum).await.is_ok() {
                 return Err(RecoveryError::HasQuorum);
             }
-            let (mut best, mut epoch, mut recoveries) = (Exported::default(), 0, 0);
+            let mut best = Exported::default();
+            let mut epoch = 0;
+            let mut recoveries = 0;
             for node in self.oldest_first() {
                 let copy = self
                     .call(node.addr, Export {})
@@ -131,7 +133,8 @@ impl Leader {
         node: NodeId,
         other: LogId,
     ) -> Option<LogId> {
-        let (began, has_priority) = (time::now(), other > self.replica.log);
+        let began = time::now();
+        let has_priority = other > self.replica.log;
         loop {
             let Exported {
                 log,

@@ -11,7 +11,7 @@ use tokio::sync::{Notify, mpsc, oneshot, watch};
 use super::leader::{Answer, Query};
 use super::shards::Shards;
 use super::state::{Command, Op, Outcome, Rejection};
-use super::{Control, LogId, NoQuorum};
+use super::{Control, LeaseLength, LogId, NoQuorum};
 use crate::actor::grant::{Grant, Lease};
 use crate::actor::meter::Measure;
 use crate::base::{limits, time};
@@ -119,13 +119,15 @@ impl Sessions {
     }
 
     async fn open(&self, generation: u64, queue: mpsc::UnboundedSender<Queued>) -> Option<Session> {
-        let (control, log) = (&self.control, self.control.log().await);
+        let control = &self.control;
+        let log = control.log().await;
         let command = Command::Open {
             node: control.membership.local_node(),
             generation,
+            lease: control.lease,
         };
         // The leader sees this generation's session only after this instant.
-        let until = expiry();
+        let until = expiry(control.lease);
         let Answer::Written(outcomes) = control
             .try_ask(
                 log,
@@ -158,6 +160,7 @@ impl Sessions {
         let Some(session) = self.current() else {
             return;
         };
+        // The log frees the shards at once, so this node must have stopped using them.
         session.lease.revoke();
         session.flush().await;
         session.close().await;
@@ -165,8 +168,8 @@ impl Sessions {
 }
 
 /// Returns when a lease that is requested now ends.
-fn expiry() -> u64 {
-    time::boot_micros() + limits::LEASE_TTL.as_secs() * 1_000_000
+fn expiry(length: LeaseLength) -> u64 {
+    time::boot_micros() + length.micros()
 }
 
 impl Session {
@@ -194,20 +197,23 @@ impl Session {
     }
 
     async fn keep_alive(&self) {
-        let mut pause = limits::LEASE_RENEWAL;
+        let length = self.control.lease;
+        let interval = length.scale(limits::LEASE_RENEWAL);
+        let mut pause = interval;
         while self.lease.is_valid() && self.control.log().await == self.log {
             let renewal = async {
                 time::sleep(pause).await;
-                (
-                    expiry(),
-                    self.control.try_ask(self.log, Query::Renew(self.id)).await,
-                )
+                // Read before sending, so that the lease ends here before it does on the leader.
+                let until = expiry(length);
+                let answer = self.control.try_ask(self.log, Query::Renew(self.id)).await;
+                (until, answer)
             };
             pause = match time::within(self.lease.remaining(), renewal).await {
                 Some((until, Some(Answer::Done))) => {
+                    // This has no effect on a lease that has run out, whose actors may have stopped.
                     self.lease.extend(until);
-                    let elapsed = limits::LEASE_TTL.saturating_sub(self.lease.remaining());
-                    limits::LEASE_RENEWAL.saturating_sub(elapsed)
+                    let elapsed = length.duration().saturating_sub(self.lease.remaining());
+                    interval.saturating_sub(elapsed)
                 }
                 Some((_, None)) => Duration::ZERO,
                 _ => return,
@@ -218,7 +224,9 @@ impl Session {
     /// Commits the queued operations in batches, until the log no longer has this session.
     async fn commit(&self, mut queued: mpsc::UnboundedReceiver<Queued>) {
         for number in 1.. {
-            let (mut ops, mut callbacks, mut bytes) = (Vec::new(), Vec::new(), 0);
+            let mut ops = Vec::new();
+            let mut callbacks = Vec::new();
+            let mut bytes = 0;
             let mut next = queued.recv().await;
             while let Some((op, done)) = next {
                 bytes += op.bytes();

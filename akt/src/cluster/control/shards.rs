@@ -10,6 +10,7 @@
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Weak};
+use std::time::Duration;
 
 use futures_util::FutureExt;
 use futures_util::future::Shared;
@@ -19,7 +20,11 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
 use super::state::{Op, Outcome, Rejection, Shard};
 use super::{NoQuorum, RETRY, Session, Sessions};
 use crate::actor::grant::Grant;
+use crate::base::backoff::Backoff;
 use crate::base::{limits, time};
+
+/// The delays between attempts to acquire what another session holds.
+const ACQUIRE_BACKOFF: Backoff = Backoff::exponential(Duration::from_micros(3125), RETRY);
 
 /// A lock on a shard or on one of its grains, which is released when dropped.
 pub(crate) struct ShardLock {
@@ -65,7 +70,8 @@ impl Drop for ShardLock {
         let Some(session) = self.session.upgrade() else {
             return;
         };
-        let (shard, epoch) = (self.shard, self.grant.epoch);
+        let shard = self.shard;
+        let epoch = self.grant.epoch;
         let release = match self.extent {
             Extent::Shard => Op::Release { shard, epoch },
             Extent::Grain(hash) | Extent::Kept(hash) => Op::ReleaseGrain((shard, hash)),
@@ -158,7 +164,8 @@ impl Session {
                 }
             }
         }
-        let ((done, attempt), session) = (oneshot::channel(), Arc::clone(self));
+        let (done, attempt) = oneshot::channel();
+        let session = Arc::clone(self);
         let attempt = attempt.shared();
         if self.shards.kept.lock().contains_key(&shard) {
             let _ = done.send(Err(Rejection::Split));
@@ -186,7 +193,8 @@ impl Session {
 
     async fn acquire_grain(self: Arc<Self>, shard: Shard, hash: u64) -> Option<Arc<ShardLock>> {
         let permit = self.shards.grain_permit()?;
-        let ((done, lock), session) = (oneshot::channel(), Arc::clone(&self));
+        let (done, lock) = oneshot::channel();
+        let session = Arc::clone(&self);
         // The callback creates the lock, so that it is released even if the caller is canceled.
         self.submit(Op::AcquireGrain((shard, hash)), move |outcome| {
             if let Ok(epoch) = outcome {
@@ -204,7 +212,8 @@ impl Session {
 
     /// Locks a grain of a leaving shard. This is valid at once, because `whole` is released later.
     fn keep_grain(self: &Arc<Self>, whole: &ShardLock, hash: u64) -> Option<Arc<ShardLock>> {
-        let (shard, slots) = (whole.shard, self.shards.slots.lock());
+        let shard = whole.shard;
+        let slots = self.shards.slots.lock();
         matches!(slots.get(&shard)?, Slot::Leaving(_)).then_some(())?;
         let permit = self.shards.grain_permit()?;
         *self.shards.kept.lock().entry(shard).or_default() += 1;
@@ -234,7 +243,7 @@ impl Sessions {
         shard: Shard,
         hash: u64,
     ) -> Result<Arc<ShardLock>, NoQuorum> {
-        let mut delay = RETRY / 32;
+        let mut delays = ACQUIRE_BACKOFF.delays();
         loop {
             let session = self.get().await?;
             let attempt = match session.try_acquire(shard) {
@@ -250,8 +259,7 @@ impl Sessions {
                 }
                 _ => {}
             }
-            time::sleep(delay).await;
-            delay = (delay * 2).min(RETRY);
+            time::sleep(delays.advance()).await;
         }
     }
 

@@ -9,6 +9,7 @@ use std::fmt;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
+use super::LeaseLength;
 use crate::base::limits;
 use crate::remote::NodeId;
 
@@ -28,7 +29,12 @@ pub(crate) enum Command {
     /// Adds the entries of a second log, and continues above its epochs.
     Import { epoch: u64, catalog: Catalog },
     /// Opens a session, and closes the node's earlier ones.
-    Open { node: NodeId, generation: u64 },
+    Open {
+        node: NodeId,
+        generation: u64,
+        #[serde(default, skip_serializing_if = "LeaseLength::is_default")]
+        lease: LeaseLength,
+    },
     /// If `term` is set, the session has expired in the view of that term's leader.
     Close { session: u64, term: Option<u64> },
     /// Applied once, however often it is retried.
@@ -180,12 +186,51 @@ impl Catalog {
 pub(super) struct SessionRecord {
     node: NodeId,
     generation: u64,
+    #[serde(default, skip_serializing_if = "LeaseLength::is_default")]
+    pub(super) lease: LeaseLength,
     last_batch: u64,
     outcomes: Vec<Outcome>,
 }
 
-/// A session and the epoch of its grant.
-type Holder = (u64, u64);
+/// The session that holds a shard or a name, and the epoch of its grant.
+#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
+#[serde(from = "(u64, u64)", into = "(u64, u64)")]
+struct Holder {
+    session: u64,
+    epoch: u64,
+}
+
+impl From<(u64, u64)> for Holder {
+    fn from((session, epoch): (u64, u64)) -> Self {
+        Self { session, epoch }
+    }
+}
+
+impl From<Holder> for (u64, u64) {
+    fn from(holder: Holder) -> Self {
+        (holder.session, holder.epoch)
+    }
+}
+
+/// The session that has locked a grain. It has several locks if keys have the same hash.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+#[serde(from = "(u64, u32)", into = "(u64, u32)")]
+struct GrainLocks {
+    session: u64,
+    count: u32,
+}
+
+impl From<(u64, u32)> for GrainLocks {
+    fn from((session, count): (u64, u32)) -> Self {
+        Self { session, count }
+    }
+}
+
+impl From<GrainLocks> for (u64, u32) {
+    fn from(locks: GrainLocks) -> Self {
+        (locks.session, locks.count)
+    }
+}
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct State {
@@ -193,9 +238,8 @@ pub(crate) struct State {
     pub(super) base: Option<u64>,
     pub(super) sessions: BTreeMap<u64, SessionRecord>,
     shards: BTreeMap<Shard, Holder>,
-    /// The session that has locked each grain, and its number of locks.
     #[serde(default)]
-    grains: BTreeMap<Grain, (u64, u32)>,
+    grains: BTreeMap<Grain, GrainLocks>,
     hosts: BTreeMap<String, Holder>,
     pub(crate) catalog: Catalog,
 }
@@ -206,27 +250,32 @@ impl State {
         self.sessions.contains_key(&session) && Some(session) >= self.base
     }
 
+    pub(super) fn shortest_lease(&self) -> LeaseLength {
+        let leases = self.sessions.values().map(|record| record.lease);
+        leases.min().unwrap_or_default()
+    }
+
     pub(crate) fn host(&self, name: &str) -> Option<NodeId> {
-        Some(self.sessions.get(&self.hosts.get(name)?.0)?.node)
+        Some(self.sessions.get(&self.hosts.get(name)?.session)?.node)
     }
 
     /// Returns the rejection of `op` if it acquires something that another session holds.
     pub(super) fn blocked(&self, session: u64, op: &Op) -> Option<Rejection> {
         let (shard, hashes, rejection) = match *op {
-            Op::Acquire(shard) => (shard, (0, u64::MAX), Rejection::Split),
-            Op::AcquireGrain((shard, hash)) => (shard, (hash, hash), Rejection::Conflict),
+            Op::Acquire(shard) => (shard, 0..=u64::MAX, Rejection::Split),
+            Op::AcquireGrain((shard, hash)) => (shard, hash..=hash, Rejection::Conflict),
             _ => return None,
         };
         if self
             .shards
             .get(&shard)
-            .is_some_and(|held| held.0 != session)
+            .is_some_and(|held| held.session != session)
         {
             return Some(Rejection::Conflict);
         }
         self.grains
-            .range((shard, hashes.0)..=(shard, hashes.1))
-            .any(|(_, held)| held.0 != session)
+            .range((shard, *hashes.start())..=(shard, *hashes.end()))
+            .any(|(_, held)| held.session != session)
             .then_some(rejection)
     }
 
@@ -234,12 +283,18 @@ impl State {
     pub(super) fn apply(&mut self, term: u64, index: u64, command: Command) -> Vec<Outcome> {
         let Some(epoch) = self.base.map(|base| base + index) else {
             if let Command::Init { base, catalog } = command {
-                (self.base, self.catalog) = (Some(base), catalog);
+                self.base = Some(base);
+                self.catalog = catalog;
             }
             return Vec::new();
         };
         match command {
-            Command::Open { node, generation } => vec![self.open(epoch, node, generation)],
+            Command::Open {
+                node,
+                generation,
+                lease,
+            } => vec![self.open(epoch, node, generation, lease)],
+            // A leader of another term has not seen the renewals that this term's has acknowledged.
             Command::Close {
                 session,
                 term: decided,
@@ -259,7 +314,7 @@ impl State {
                     record.last_batch = number;
                     record.outcomes = ops
                         .into_iter()
-                        .map(|op| self.run((session, epoch), op))
+                        .map(|op| self.run(Holder { session, epoch }, op))
                         .collect();
                 }
                 self.sessions
@@ -281,7 +336,7 @@ impl State {
         }
     }
 
-    fn open(&mut self, id: u64, node: NodeId, generation: u64) -> Outcome {
+    fn open(&mut self, id: u64, node: NodeId, generation: u64, lease: LeaseLength) -> Outcome {
         if let Some((&existing, record)) =
             self.sessions.iter().find(|(_, record)| record.node == node)
         {
@@ -292,6 +347,7 @@ impl State {
                     Err(Rejection::Conflict)
                 };
             }
+            // A node revokes its lease before it opens the next generation.
             self.close(existing);
         }
         self.sessions.insert(
@@ -299,6 +355,7 @@ impl State {
             SessionRecord {
                 node,
                 generation,
+                lease,
                 last_batch: 0,
                 outcomes: Vec::new(),
             },
@@ -308,40 +365,35 @@ impl State {
 
     fn close(&mut self, session: u64) {
         self.sessions.remove(&session);
-        self.shards.retain(|_, holder| holder.0 != session);
-        self.grains.retain(|_, holder| holder.0 != session);
-        self.hosts.retain(|_, holder| holder.0 != session);
+        self.shards.retain(|_, holder| holder.session != session);
+        self.grains.retain(|_, locks| locks.session != session);
+        self.hosts.retain(|_, holder| holder.session != session);
         self.catalog
             .names
             .retain(|name, spec| spec.is_relocatable || self.hosts.contains_key(name));
     }
 
-    fn run(&mut self, holder @ (session, epoch): Holder, op: Op) -> Outcome {
-        let fits = match &op {
-            Op::Register { .. } => self.catalog.fits(&op, self.catalog.names.len()),
-            Op::Schedule { name, .. } => self.catalog.fits(
-                &op,
-                self.catalog.schedules.len()
-                    - usize::from(self.catalog.schedules.contains_key(name)),
-            ),
-            _ => true,
-        };
+    fn run(&mut self, holder: Holder, op: Op) -> Outcome {
+        let session = holder.session;
         if let Some(rejection) = self.blocked(session, &op) {
             return Err(rejection);
         }
+        if !self.has_room_for(&op) {
+            return Err(Rejection::Full);
+        }
         let Catalog { names, schedules } = &mut self.catalog;
         match op {
-            _ if !fits => return Err(Rejection::Full),
             Op::Acquire(shard) => _ = self.shards.insert(shard, holder),
             Op::AcquireGrain(grain) | Op::KeepGrain(grain) => {
-                self.grains.entry(grain).or_insert((session, 0)).1 += 1
+                self.grains
+                    .entry(grain)
+                    .or_insert(GrainLocks { session, count: 0 })
+                    .count += 1
             }
-            Op::ReleaseGrain(grain) => match self.grains.get_mut(&grain) {
-                Some(&mut (owner, 1)) if owner == session => _ = self.grains.remove(&grain),
-                Some((owner, locks)) if *owner == session => *locks -= 1,
-                _ => return Err(Rejection::Conflict),
-            },
-            Op::Release { shard, epoch } if self.shards.get(&shard) == Some(&(session, epoch)) => {
+            Op::ReleaseGrain(grain) => self.release_grain(session, grain)?,
+            Op::Release { shard, epoch }
+                if self.shards.get(&shard) == Some(&Holder { session, epoch }) =>
+            {
                 _ = self.shards.remove(&shard)
             }
             Op::Register { name, spec } if !names.contains_key(&name) => {
@@ -357,7 +409,7 @@ impl State {
                 name,
                 epoch,
                 relocates,
-            } if self.hosts.get(&name) == Some(&(session, epoch)) => {
+            } if self.hosts.get(&name) == Some(&Holder { session, epoch }) => {
                 self.hosts.remove(&name);
                 if !relocates {
                     names.remove(&name);
@@ -382,6 +434,32 @@ impl State {
             }
             _ => return Err(Rejection::Conflict),
         }
-        Ok(epoch)
+        Ok(holder.epoch)
+    }
+
+    fn release_grain(&mut self, session: u64, grain: Grain) -> Result<(), Rejection> {
+        let locks = self
+            .grains
+            .get_mut(&grain)
+            .filter(|locks| locks.session == session);
+        let locks = locks.ok_or(Rejection::Conflict)?;
+        locks.count -= 1;
+        if locks.count == 0 {
+            self.grains.remove(&grain);
+        }
+        Ok(())
+    }
+
+    /// Returns `false` if `op` would take the catalog beyond its limits.
+    fn has_room_for(&self, op: &Op) -> bool {
+        let Catalog { names, schedules } = &self.catalog;
+        match op {
+            Op::Register { .. } => self.catalog.fits(op, names.len()),
+            Op::Schedule { name, .. } => {
+                let others = schedules.len() - usize::from(schedules.contains_key(name));
+                self.catalog.fits(op, others)
+            }
+            _ => true,
+        }
     }
 }

@@ -154,7 +154,8 @@ impl RaftLogStorage<Types> for LogStore {
             ])
             .await?;
         let mut log = self.log.lock();
-        (log.purged, log.entries) = (Some(last), log.entries.split_off(&(last.index + 1)));
+        log.purged = Some(last);
+        log.entries = log.entries.split_off(&(last.index + 1));
         Ok(())
     }
 }

@@ -1,14 +1,18 @@
 //! Tests of the state machine, the choice of voters and the stored format.
 
+use std::time::Duration;
+
 use openraft::StorageError;
 use openraft::testing::log::{StoreBuilder, Suite};
+use serde::{Deserialize, Serialize};
 
+use super::LeaseLength;
 use super::raft::Types;
 use super::state::{Catalog, Command, Op, Rejection, State};
 use super::storage::{LogStore, Machine};
 use super::voters::plan;
-use crate::cluster::disk::Disk;
-use crate::remote::NodeId;
+use crate::cluster::disk::{Disk, DiskError};
+use crate::remote::{NodeId, cbor};
 
 struct OnDisk;
 
@@ -33,7 +37,8 @@ async fn storage_passes_the_openraft_suite() {
 
 #[test]
 fn shard_moves_only_after_a_release_or_an_expiry_in_the_same_term() {
-    let (mut state, mut indexes) = (State::default(), 0..);
+    let mut state = State::default();
+    let mut indexes = 0..;
     let mut apply = |command| state.apply(7, indexes.next().unwrap(), command);
     let open = |port, generation| Command::Open {
         node: NodeId {
@@ -41,18 +46,21 @@ fn shard_moves_only_after_a_release_or_an_expiry_in_the_same_term() {
             incarnation: 1,
         },
         generation,
+        lease: LeaseLength::default(),
     };
     let batch = |session, number, op| Command::Batch {
         session,
         number,
         ops: vec![op],
     };
-    let (shard, conflict) = ((1, 2), [Err(Rejection::Conflict)]);
+    let shard = (1, 2);
+    let conflict = [Err(Rejection::Conflict)];
     apply(Command::Init {
         base: 100,
         catalog: Catalog::default(),
     });
-    let (a, b) = (apply(open(1, 1))[0].unwrap(), apply(open(2, 1))[0].unwrap());
+    let a = apply(open(1, 1))[0].unwrap();
+    let b = apply(open(2, 1))[0].unwrap();
     for _retry in 0..2 {
         assert_eq!(apply(batch(a, 1, Op::Acquire(shard))), [Ok(103)]);
     }
@@ -76,7 +84,8 @@ fn shard_moves_only_after_a_release_or_an_expiry_in_the_same_term() {
 
 #[test]
 fn split_shard_is_acquired_grain_by_grain() {
-    let (mut state, mut indexes) = (State::default(), 3..);
+    let mut state = State::default();
+    let mut indexes = 3..;
     let catalog = Catalog::default();
     state.apply(1, 0, Command::Init { base: 0, catalog });
     let [a, b] = [1, 2].map(|port| {
@@ -84,11 +93,16 @@ fn split_shard_is_acquired_grain_by_grain() {
             addr: ([127, 0, 0, 1], port).into(),
             incarnation: 1,
         };
-        let generation = 1;
-        state.apply(1, port.into(), Command::Open { node, generation })[0].unwrap()
+        let open = Command::Open {
+            node,
+            generation: 1,
+            lease: LeaseLength::default(),
+        };
+        state.apply(1, port.into(), open)[0].unwrap()
     });
     let mut run = |session, op| {
-        let (number, ops) = (indexes.next().unwrap(), vec![op]);
+        let number = indexes.next().unwrap();
+        let ops = vec![op];
         let batch = Command::Batch {
             session,
             number,
@@ -96,8 +110,10 @@ fn split_shard_is_acquired_grain_by_grain() {
         };
         state.apply(1, number, batch)[0]
     };
-    let (shard, conflict) = ((1, 2), Err(Rejection::Conflict));
-    let (kept, moved) = ((shard, 7), (shard, 8));
+    let shard = (1, 2);
+    let conflict = Err(Rejection::Conflict);
+    let kept = (shard, 7);
+    let moved = (shard, 8);
     let epoch = run(a, Op::Acquire(shard)).unwrap();
     // Two keys can have the same hash.
     run(a, Op::KeepGrain(kept)).unwrap();
@@ -113,6 +129,47 @@ fn split_shard_is_acquired_grain_by_grain() {
     }
     assert_eq!(run(a, Op::Acquire(shard)), Err(Rejection::Split));
     run(b, Op::Acquire(shard)).unwrap();
+}
+
+#[test]
+fn lease_that_passes_through_0_1_1_becomes_the_longest() {
+    /// The command as version 0.1.1 defines it.
+    #[derive(Serialize, Deserialize)]
+    enum Released {
+        Open { node: NodeId, generation: u64 },
+    }
+
+    let open = |lease| Command::Open {
+        node: NodeId {
+            addr: ([127, 0, 0, 1], 1).into(),
+            incarnation: 1,
+        },
+        generation: 2,
+        lease,
+    };
+    let short = open(LeaseLength::new(Duration::from_secs(1)).unwrap());
+    let longest = open(LeaseLength::new(Duration::from_secs(5)).unwrap());
+    let sent = cbor::encode(&short);
+    assert_eq!(cbor::decode::<Command>(&sent).unwrap(), short);
+    let forwarded = cbor::encode(&cbor::decode::<Released>(&sent).unwrap());
+    assert_eq!(cbor::decode::<Command>(&forwarded).unwrap(), longest);
+    assert_eq!(forwarded, cbor::encode(&longest));
+}
+
+#[tokio::test]
+async fn deleted_file_is_not_reopened_as_the_same_voter() {
+    let folder = tempfile::tempdir().unwrap();
+    let disk = Disk::open(folder.path().into(), "test".into())
+        .await
+        .unwrap();
+    let full = DiskError("full".into());
+    disk.fail(&full);
+    disk.reopen().await.unwrap();
+    assert!(disk.failure().is_none());
+    disk.fail(&full);
+    std::fs::remove_file(folder.path().join("cluster.redb")).unwrap();
+    assert!(disk.reopen().await.is_err());
+    assert!(disk.write(Vec::new()).await.is_err());
 }
 
 #[test]

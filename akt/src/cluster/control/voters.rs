@@ -12,16 +12,18 @@ use tokio::sync::{Notify, oneshot};
 
 use super::founding::Status;
 use super::leader::Leader;
-use super::{Control, RETRY};
+use super::{Control, RETRY, Term};
+use crate::base::backoff::Backoff;
 use crate::base::{limits, time};
 use crate::cluster::member::MemberStatus;
 use crate::dispatch::task;
 use crate::dispatch::task::TaskHandle;
 use crate::remote::NodeId;
 
-/// The interval between announcements to a member that could not vote or did not respond.
-const ANNOUNCE_INTERVAL: Duration = Duration::from_millis(500);
-/// The same for the others, whose disk may have failed since.
+/// The delays between announcements to a member that could not vote or did not respond.
+const ANNOUNCE_BACKOFF: Backoff =
+    Backoff::exponential(Duration::from_millis(25), Duration::from_millis(500));
+/// The interval for the others, whose disk may have failed since.
 const RECHECK_INTERVAL: Duration = Duration::from_secs(30);
 
 #[derive(Default)]
@@ -96,14 +98,23 @@ impl Leader {
     }
 
     async fn announce_to(self: Arc<Self>, control: Arc<Control>, node: NodeId) {
-        let (log, mut delay, mut replaces) = (self.replica.log, RETRY / 8, None);
+        let log = self.replica.log;
+        let term = Term {
+            log,
+            number: self.term,
+            leader: control.disk.id,
+        };
+        let mut delays = ANNOUNCE_BACKOFF.delays();
+        let mut replaces = None;
         loop {
-            delay = (delay * 2).min(ANNOUNCE_INTERVAL);
+            // A voter that refuses requests may have lost its disk, and should then be replaced.
+            let refused = self.replica.responses.refused.notified();
+            let mut delay = delays.advance();
             if let Some(report) = control
                 .call(
                     node.addr,
                     Status {
-                        leader: Some((log, self.term, control.disk.id)),
+                        leader: Some(term),
                         replaces: replaces.take(),
                     },
                 )
@@ -126,7 +137,7 @@ impl Leader {
                     delay = RECHECK_INTERVAL;
                 }
             }
-            time::sleep(delay).await;
+            time::within(delay, refused).await;
         }
     }
 
@@ -192,7 +203,8 @@ impl Leader {
 
     /// Returns `Some` once the voters match the plan and this node may continue to lead.
     async fn reconfigure(&self, control: &Control, retiring: &[NodeId]) -> Option<()> {
-        let (raft, me) = (&self.replica.raft, control.disk.id);
+        let raft = &self.replica.raft;
+        let me = control.disk.id;
         // A new leader, or one that is handing over, would reject a change and log that as an error.
         raft.ensure_linearizable(ReadPolicy::ReadIndex).await.ok()?;
         let metrics = raft.metrics().borrow_watched().clone();

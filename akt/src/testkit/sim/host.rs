@@ -1,8 +1,7 @@
 //! One simulated machine: its disk, its clock, and the tokio runtime of its process.
 
-use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
@@ -10,6 +9,7 @@ use parking_lot::Mutex;
 use tokio::runtime::{Builder, Runtime};
 use tokio::sync::watch;
 
+use super::disk::Disk;
 use super::network::{Network, Socket};
 use crate::base::rng::Rng;
 use crate::base::sim::Machine;
@@ -24,7 +24,7 @@ pub(super) struct Hardware {
     pub(super) ip: IpAddr,
     network: Arc<Mutex<Network>>,
     rng: Mutex<Rng>,
-    pub(super) files: Mutex<BTreeMap<PathBuf, Arc<redb::Database>>>,
+    pub(super) disk: Disk,
     /// The time on this machine's clock since the start.
     clock: Mutex<Duration>,
 }
@@ -42,16 +42,8 @@ impl Machine for Hardware {
         Ok(Arc::new(Socket::bind(&self.network, self.ip, addr.port())?))
     }
 
-    fn open(&self, path: &Path) -> Result<Arc<redb::Database>, redb::DatabaseError> {
-        let mut files = self.files.lock();
-        if let Some(database) = files.get(path) {
-            return Ok(Arc::clone(database));
-        }
-        let database =
-            redb::Database::builder().create_with_backend(redb::backends::InMemoryBackend::new())?;
-        Ok(Arc::clone(
-            files.entry(path.into()).or_insert(Arc::new(database)),
-        ))
+    fn open(&self, path: &Path) -> Result<redb::Database, redb::DatabaseError> {
+        redb::Database::builder().create_with_backend(self.disk.open(path))
     }
 }
 
@@ -77,7 +69,7 @@ impl Host {
             ip,
             network: Arc::clone(network),
             rng: Mutex::new(Rng::seeded(seed)),
-            files: Mutex::default(),
+            disk: Disk::default(),
             clock: Mutex::default(),
         };
         Self {
@@ -113,6 +105,7 @@ impl Host {
 
     pub(super) fn crash(&mut self) {
         let sockets = self.hardware.network.lock().unplug(self.hardware.ip);
+        self.hardware.disk.crash();
         // Destructors run on a copy of the random state, because their order is not deterministic.
         let rng = self.hardware.rng.lock().clone();
         let _entered = sim::enter(Arc::clone(&self.hardware) as _);

@@ -17,6 +17,7 @@
     reason = "this is how a test fails"
 )]
 
+mod disk;
 mod host;
 mod network;
 
@@ -164,7 +165,14 @@ impl Simulation {
     /// Kills a node's process and erases its data directory.
     pub fn wipe(&mut self, node: usize) {
         self.crash(node);
-        self.hosts[node].hardware.files.lock().clear();
+        self.hosts[node].hardware.disk.erase();
+    }
+
+    /// Makes every write to a node's data directory fail, or succeed again. This outlasts restarts.
+    ///
+    /// It has no effect on a node without a data directory, nor on the store of durable grains.
+    pub fn set_disk_full(&mut self, node: usize, is_full: bool) {
+        self.hosts[node].hardware.disk.set_full(is_full);
     }
 
     /// Freezes a node, like `SIGSTOP`. Its clock keeps running.

@@ -1,0 +1,91 @@
+//! A simulated disk, which can fill up.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+use redb::StorageBackend;
+use redb::backends::InMemoryBackend;
+
+#[derive(Debug, Clone, Default)]
+pub(super) struct Disk(Arc<Mutex<State>>);
+
+#[derive(Debug, Default)]
+struct State {
+    files: BTreeMap<PathBuf, Arc<InMemoryBackend>>,
+    is_full: bool,
+    /// The number of processes that have ended on this machine.
+    crashes: u64,
+}
+
+impl Disk {
+    pub(super) fn open(&self, path: &Path) -> File {
+        let mut state = self.0.lock();
+        File {
+            disk: self.clone(),
+            contents: Arc::clone(state.files.entry(path.into()).or_default()),
+            crashes: state.crashes,
+        }
+    }
+
+    /// Invalidates the open files, so that a handle that outlives its process cannot write.
+    pub(super) fn crash(&self) {
+        self.0.lock().crashes += 1;
+    }
+
+    pub(super) fn erase(&self) {
+        self.0.lock().files.clear();
+    }
+
+    pub(super) fn set_full(&self, is_full: bool) {
+        self.0.lock().is_full = is_full;
+    }
+}
+
+#[derive(Debug)]
+pub(super) struct File {
+    disk: Disk,
+    contents: Arc<InMemoryBackend>,
+    /// The disk's count when the file was opened.
+    crashes: u64,
+}
+
+impl File {
+    /// Even overwriting needs space, as it does on a copy-on-write file system.
+    fn check_writable(&self) -> io::Result<()> {
+        let state = self.disk.0.lock();
+        if state.crashes != self.crashes {
+            Err(io::Error::other("the process has crashed"))
+        } else if state.is_full {
+            Err(io::ErrorKind::StorageFull.into())
+        } else {
+            Ok(())
+        }
+    }
+}
+
+impl StorageBackend for File {
+    fn len(&self) -> io::Result<u64> {
+        self.contents.len()
+    }
+
+    fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
+        self.contents.read(offset, out)
+    }
+
+    fn set_len(&self, len: u64) -> io::Result<()> {
+        self.check_writable()?;
+        self.contents.set_len(len)
+    }
+
+    fn sync_data(&self) -> io::Result<()> {
+        Ok(())
+    }
+
+    fn write(&self, offset: u64, data: &[u8]) -> io::Result<()> {
+        self.check_writable()?;
+        self.contents.write(offset, data)
+    }
+}
