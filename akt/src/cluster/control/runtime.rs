@@ -40,7 +40,8 @@ impl AsyncRuntime for Runtime {
         T: Future + Send + 'static,
         T::Output: Send + 'static,
     {
-        let (future, current) = (future.boxed(), dispatcher::get_default(Dispatch::clone));
+        let future = future.boxed();
+        let current = dispatcher::get_default(Dispatch::clone);
         task::spawn(if current.is::<Quiet>() {
             future.with_subscriber(current).boxed()
         } else {

@@ -65,7 +65,8 @@ pub(super) fn plan(current: &BTreeSet<u64>, candidates: &[u64]) -> BTreeSet<u64>
 
 impl Leader {
     pub(super) async fn announce(self: &Arc<Self>, control: &Arc<Control>) {
-        let (mut changes, mut tasks) = (control.membership.changes(), BTreeMap::new());
+        let mut changes = control.membership.changes();
+        let mut tasks = BTreeMap::new();
         loop {
             let others = control.members();
             let nodes: BTreeSet<_> = others
@@ -173,15 +174,16 @@ impl Leader {
         current: &BTreeSet<u64>,
         retiring: &[NodeId],
     ) -> Vec<u64> {
-        let (members, eligible) = (control.members(), self.voters.eligible.lock());
+        let members = control.members();
+        let eligible = self.voters.eligible.lock();
         let mut ranked: Vec<_> = members
             .iter()
             // A withdrawn node must not lead, since some member cannot reach it.
             .filter(|member| !retiring.contains(&member.node) && !member.exclusion.is_withdrawn)
             .filter_map(|member| {
                 let id = member.voter_id()?;
-                let (is_voter, answer) =
-                    (current.contains(&id), eligible.get(&member.node).copied());
+                let is_voter = current.contains(&id);
+                let answer = eligible.get(&member.node).copied();
                 // A voter keeps its place while it is suspected or has not answered yet.
                 let qualifies = if is_voter {
                     answer != Some(false)
