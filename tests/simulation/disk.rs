@@ -9,6 +9,8 @@ use akt::testkit::sim::Simulation;
 use crate::control::{Counter, add, key_on, read};
 use crate::{SECOND, seed, voters};
 
+const SMALL_DISK: &str = "AKT_TEST_SMALL_DISK";
+
 fn cluster(nodes: usize) -> Simulation {
     let mut sim = Simulation::new(seed(), nodes, |_, node| {
         node.data_dir("data").grain::<Counter>()
@@ -200,10 +202,26 @@ impl Drop for Filler {
     }
 }
 
+/// Runs the test again in a mount namespace, where `SMALL_DISK` names an 8 MiB file system.
+fn rerun_on_a_small_disk(test: &str) {
+    let folder = tempfile::tempdir().unwrap();
+    let script = r#"mount -t tmpfs -o size=8m none "$0" && exec "$@""#;
+    let status = std::process::Command::new("unshare")
+        .args(["--map-root-user", "--mount", "sh", "-c", script])
+        .arg(folder.path())
+        .arg(std::env::current_exe().unwrap())
+        .args(["--ignored", "--exact", test])
+        .env(SMALL_DISK, folder.path())
+        .status();
+    assert!(status.unwrap().success());
+}
+
 #[tokio::test]
-#[ignore = "fills AKT_TEST_SMALL_DISK, an empty file system of about 8 MiB such as a tmpfs"]
+#[ignore = "needs .ci/services"]
 async fn node_recovers_on_a_real_file_system() {
-    let folder = PathBuf::from(std::env::var_os("AKT_TEST_SMALL_DISK").unwrap());
+    let Some(folder) = std::env::var_os(SMALL_DISK).map(PathBuf::from) else {
+        return rerun_on_a_small_disk("disk::node_recovers_on_a_real_file_system");
+    };
     let start = || {
         let node = akt::Node::builder("alone").handle_signals(false);
         node.store("memory:")
@@ -225,12 +243,15 @@ async fn node_recovers_on_a_real_file_system() {
         key += 1;
         assert!(key < 10_000, "the disk never failed");
     }
-    tokio::time::sleep(3 * SECOND).await;
-    assert!(add(key).await.is_err());
+    // Each call waits for its timeout, so these outlast several attempts to reopen the file.
+    for _ in 0..3 {
+        assert!(add(key).await.is_err());
+    }
     drop(filler);
     let recovery = async {
+        let mut ticks = tokio::time::interval(SECOND / 10);
         while add(key).await.is_err() {
-            tokio::time::sleep(SECOND / 10).await;
+            ticks.tick().await;
         }
     };
     tokio::time::timeout(Duration::from_secs(30), recovery)

@@ -83,11 +83,12 @@ fn take_over(holder_lease: Duration, other_lease: Duration) -> [Duration; 2] {
     let last_answer = Arc::new(Mutex::new(cut));
     let answered = Arc::clone(&last_answer);
     sim.spawn(holder, move |node| async move {
+        let mut ticks = tokio::time::interval(SECOND / 200);
         loop {
+            ticks.tick().await;
             if node.grain::<Counter>(key).read().await.is_ok() {
                 *answered.lock().unwrap() = clock.elapsed();
             }
-            tokio::time::sleep(SECOND / 200).await;
         }
     });
     read(&mut sim, others[1], key);

@@ -73,7 +73,9 @@ async fn child(case: &str) {
         }
         "blocking handler" => actor.block_in_pool().tell().unwrap(),
         "blocking task" => drop(tokio::task::spawn_blocking(|| {
-            std::thread::sleep(TIMEOUT * 6);
+            // Nothing is sent, so this outlasts every timeout of the shutdown.
+            let (_sender, never) = channel::<()>();
+            never.recv_timeout(TIMEOUT * 6).unwrap_err();
             println!("the task finished");
         })),
         _ => actor.block().tell().unwrap(),
@@ -98,14 +100,6 @@ async fn child_main() {
     child(&std::env::var(CASE).unwrap()).await;
 }
 
-#[test]
-#[ignore = "the child process of the other tests"]
-fn child_process() {
-    if std::env::var_os(CASE).is_some() {
-        child_main();
-    }
-}
-
 struct Process {
     child: Child,
     lines: Receiver<String>,
@@ -118,8 +112,7 @@ impl Process {
         let child = Command::new(std::env::current_exe().unwrap())
             .args([
                 "--exact",
-                "blocked_exit::child_process",
-                "--ignored",
+                "blocked_exit::sigterm_ends_a_process_with_a_blocked_actor",
                 "--nocapture",
             ])
             .env(CASE, case)
@@ -208,6 +201,10 @@ fn blocked(case: &str, threads: usize) -> Process {
 
 #[test]
 fn sigterm_ends_a_process_with_a_blocked_actor() {
+    // Every child process runs this test.
+    if std::env::var_os(CASE).is_some() {
+        return child_main();
+    }
     for (case, threads) in [
         ("handler", 1),
         ("blocking handler", 1),
