@@ -9,6 +9,7 @@ mod faults;
 mod fixtures;
 mod gate;
 mod keys;
+mod locks;
 mod model;
 mod postgres;
 #[cfg(unix)]

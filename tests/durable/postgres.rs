@@ -11,7 +11,7 @@ use crate::stores::{
     read_unknown_keys, write_sample,
 };
 
-async fn connect(url: &str) -> Client {
+pub async fn connect(url: &str) -> Client {
     let (client, connection) = tokio_postgres::connect(url, NoTls).await.unwrap();
     tokio::spawn(connection);
     client

@@ -125,6 +125,9 @@ impl<'a> Statement<'a> {
     }
 
     /// A slice's row stays locked until the commit, so positions are in commit order.
+    ///
+    /// All writers take turns at these rows, so the lock timeout is lifted for them. The server gets
+    /// here last: it runs the main query, and then the remaining changes in reverse order.
     fn append_events(&mut self, writes: &'a [Write]) {
         let rows = table!(self, for (index, write, event) in each(writes, Write::numbered_events) =>
             i: int = index,
@@ -143,7 +146,9 @@ impl<'a> Statement<'a> {
                 FROM {rows} WHERE {IS_ACCEPTED}
             ), slices AS (
                 INSERT INTO akt_slices AS s
-                SELECT kind, slice, count(*) FROM events GROUP BY slot, slice, kind ORDER BY slot
+                SELECT kind, slice, count(*) FROM events
+                WHERE (SELECT set_config('lock_timeout', '0', true)) IS NOT NULL
+                GROUP BY slot, slice, kind ORDER BY slot
                 ON CONFLICT (kind, slice) DO UPDATE SET position = s.position + excluded.position
                 RETURNING kind, slice, position
             ), appended AS (

@@ -5,8 +5,8 @@ use std::fmt;
 use tokio_postgres::Row;
 
 use super::migrate::migrate;
-use super::pool::{FIXED_PLANS, Pool};
-use super::{bytes, entity, number, tls};
+use super::pool::{Database, OWN_STATEMENTS, Pool};
+use super::{bytes, entity, number};
 use crate::actor::StoreError;
 use crate::persistence::encryption::{KeyStore, StoredKey};
 use crate::persistence::store::schema::Schema;
@@ -45,8 +45,7 @@ impl PostgresKeyStore {
     /// # Errors
     /// Fails if the URL is invalid, the server cannot be reached, or the schema is newer.
     pub async fn connect(url: &str) -> Result<Self, StoreError> {
-        let (config, tls) = tls::parse(url)?;
-        let store = Self(Pool::new(config, tls, CONNECTIONS, FIXED_PLANS)?);
+        let store = Self(Database::new(url)?.pool(CONNECTIONS, OWN_STATEMENTS)?);
         migrate(&store.0, &SCHEMA)
             .await
             .map_err(StoreError::unwritten)?;

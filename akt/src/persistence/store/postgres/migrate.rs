@@ -67,7 +67,7 @@ async fn run(pool: &Pool, schema: &Schema, migration: &Migration) -> Result<(), 
     };
     let meta = schema.meta;
     pool.script(&format!(
-        "SET LOCAL statement_timeout = 0; SET LOCAL enable_seqscan = on;
+        "SET LOCAL statement_timeout = 0; SET LOCAL lock_timeout = 0; SET LOCAL enable_seqscan = on;
          SELECT pg_advisory_xact_lock(hashtext('{meta}'));
          SET LOCAL lock_timeout = '{lock_timeout}'; {script}"
     ))

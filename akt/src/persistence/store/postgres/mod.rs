@@ -7,6 +7,7 @@ mod commit;
 mod indexed;
 #[cfg(feature = "encryption")]
 pub(in crate::persistence) mod keys;
+mod liveness;
 mod migrate;
 mod pool;
 mod projections;
@@ -20,7 +21,7 @@ use bytes::Bytes;
 use tokio_postgres::Row;
 
 use self::migrate::{Revisions, ensure_index, migrate};
-use self::pool::{FIXED_PLANS, Pool};
+use self::pool::{Database, OWN_STATEMENTS, Pool};
 use super::schema::Schema;
 use super::{
     Activation, Claimed, EntityId, Event, IndexedStore, ProjectionStore, Record, SliceRange,
@@ -62,17 +63,19 @@ impl PostgresStore {
     /// server's certificate unless `sslrootcert` is set. `verify-ca` and `verify-full` both check
     /// the certificate and the host name, against `sslrootcert` or else the system's roots.
     ///
+    /// Both ends give up on a silent connection after 5 s. The URL's `connect_timeout`,
+    /// `tcp_user_timeout` and `keepalives*` parameters replace the defaults on this end.
+    ///
     /// # Errors
     /// Fails if the URL is invalid, the server cannot be reached, or the schema is newer.
     pub async fn connect(url: &str) -> Result<Self, StoreError> {
-        let (config, tls) = tls::parse(url)?;
-        let writers = Pool::new(config.clone(), tls.clone(), WRITERS, FIXED_PLANS)?;
+        let database = Database::new(url)?;
         let mut store = Self {
             id: 0,
             revisions: Revisions::Missing,
-            writers,
-            readers: Pool::new(config.clone(), tls.clone(), READERS, FIXED_PLANS)?,
-            tables: Pool::new(config, tls, TABLES, "")?,
+            writers: database.pool(WRITERS, OWN_STATEMENTS)?,
+            readers: database.pool(READERS, OWN_STATEMENTS)?,
+            tables: database.pool(TABLES, "")?,
         };
         store.prepare().await.map_err(StoreError::unwritten)?;
         Ok(store)

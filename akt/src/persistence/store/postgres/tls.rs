@@ -14,7 +14,6 @@ use tokio_postgres_rustls::MakeRustlsConnect;
 
 use super::pool::describe;
 use crate::actor::{StoreError, StoreErrorKind};
-use crate::base::limits::STORE_TIMEOUT;
 
 fn invalid(detail: impl std::fmt::Display) -> StoreError {
     StoreError::new(StoreErrorKind::Config, detail)
@@ -38,9 +37,6 @@ pub(super) fn parse(url: &str) -> Result<(Config, MakeRustlsConnect), StoreError
     let mut config: Config = config.map_err(|error| invalid(describe(&error)))?;
     if verifies {
         config.ssl_mode(SslMode::Require);
-    }
-    if config.get_connect_timeout().is_none() {
-        config.connect_timeout(STORE_TIMEOUT / 2);
     }
     #[allow(
         deprecated,

@@ -1,0 +1,128 @@
+//! A row that another PostgreSQL transaction has locked delays only its own entity.
+
+use akt::persistence::PostgresStore;
+use akt::persistence::encryption::{Encryption, MasterKey, PostgresKeyStore};
+use tokio_postgres::Client;
+
+use crate::fixtures::*;
+use crate::postgres::{connect, database};
+
+const LOCK_ENTITY: &str = "SELECT FROM akt_entities WHERE key = $1 FOR UPDATE";
+
+/// Runs `sql` on the key of the list `key`, in a transaction that stays open.
+async fn lock(url: &str, sql: &str, key: &str) -> Client {
+    let client = connect(url).await;
+    client.batch_execute("BEGIN").await.unwrap();
+    let key = entity("List", key).key.to_vec();
+    assert_eq!(client.execute(sql, &[&key]).await.unwrap(), 1);
+    client
+}
+
+/// Pushes an item to each of 40 lists at once, so that they share batches.
+async fn push_others(node: &Node) {
+    let push = |key: u64| list(node, &key.to_string()).push(1).into_future();
+    for result in join_all((0..40).map(push)).await {
+        result.unwrap();
+    }
+}
+
+/// Checks that `call` waits for `holder`, and succeeds after it, while other lists are served.
+async fn check_waits_alone<T: Send + 'static, E: std::fmt::Debug + Send + 'static>(
+    node: &Node,
+    holder: Client,
+    call: impl Future<Output = Result<T, E>> + Send + 'static,
+) -> T {
+    let call = tokio::spawn(call);
+    let began = std::time::Instant::now();
+    while began.elapsed() < secs(1) {
+        push_others(node).await;
+    }
+    assert!(!call.is_finished());
+    holder.batch_execute("ROLLBACK").await.unwrap();
+    call.await.unwrap().unwrap()
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn creation_write_and_load_wait_alone() {
+    let url = database("locked_entity").await;
+    let node = node_at(&*url, 0).await;
+    let push = |node: &Node| list(node, "a").push(1).timeout(secs(30)).into_future();
+    let insert = "INSERT INTO akt_entities (kind, key) VALUES ('List', $1)";
+    let holder = lock(&url, insert, "a").await;
+    assert_eq!(check_waits_alone(&node, holder, push(&node)).await, 1);
+
+    let holder = lock(&url, LOCK_ENTITY, "a").await;
+    assert_eq!(check_waits_alone(&node, holder, push(&node)).await, 2);
+
+    node.shutdown().await;
+    let node = node_at(&*url, 0).await;
+    let holder = lock(&url, LOCK_ENTITY, "a").await;
+    assert_eq!(check_waits_alone(&node, holder, push(&node)).await, 3);
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn locked_record_waits_alone() {
+    let url = database("locked_record").await;
+    let node = node_at(&*url, 0).await;
+    let remind = |delay| {
+        run(&list(&node, "a"), move |_, ctx| {
+            ctx.reminder("r").once(secs(delay), |me| me.push(1));
+        })
+    };
+    remind(3600).await.unwrap();
+    let select = "SELECT FROM akt_records WHERE key = $1 AND due IS NOT NULL FOR UPDATE";
+    let holder = lock(&url, select, "a").await;
+    check_waits_alone(&node, holder, remind(7200)).await;
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn locked_data_key_waits_alone() {
+    let url = database("locked_key").await;
+    let keys = PostgresKeyStore::connect(&url).await.unwrap();
+    let encryption = Encryption::new(MasterKey::new([1; 32]), keys);
+    let node = builder(&*url).encryption(encryption).grain::<List>();
+    let node = node.start().await.unwrap();
+    let holder = lock(&url, "INSERT INTO akt_keys VALUES ('List', $1, 1, '')", "a").await;
+    let push = list(&node, "a").push(1).timeout(secs(30)).into_future();
+    assert_eq!(check_waits_alone(&node, holder, push).await, 1);
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn lasting_lock_is_unavailable_and_changes_nothing() {
+    let url = database("lasting_lock").await;
+    let node = node_at(&*url, 0).await;
+    let a = list(&node, "a");
+    a.push(1).await.unwrap();
+    let other_node = node_at(&*url, 0).await;
+    let elsewhere = list(&other_node, "a");
+    let store = PostgresStore::connect(&url).await.unwrap();
+    let holder = lock(&url, LOCK_ENTITY, "a").await;
+    let (write, read, direct) = tokio::join!(
+        a.push(2).timeout(secs(30)),
+        elsewhere.items().timeout(secs(30)),
+        store.activate(vec![entity("List", "a")]),
+    );
+    assert_eq!(kind(write), Unavailable);
+    assert!(read.is_err(), "{read:?}");
+    assert_eq!(direct.unwrap_err().kind(), Unavailable);
+    holder.batch_execute("ROLLBACK").await.unwrap();
+    assert_eq!(filled(&a, 1).await, [1]);
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn direct_call_waits_for_a_lock() {
+    let url = database("direct_lock").await;
+    let store = PostgresStore::connect(&url).await.unwrap();
+    let activate = || store.activate(vec![entity("List", "a")]);
+    activate().await.unwrap();
+    let holder = lock(&url, LOCK_ENTITY, "a").await;
+    let release = holder.batch_execute("SELECT pg_sleep(1); ROLLBACK");
+    let (found, released) = tokio::join!(activate(), release);
+    released.unwrap();
+    assert_eq!(found.unwrap()[0].epoch, 2);
+}
