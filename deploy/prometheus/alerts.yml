@@ -53,6 +53,12 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: A projection is stuck at a failing event
+      - alert: AktProjectionStalled
+        expr: akt_projection_stalled_slices > 0 and akt_projection_failing_slices == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: A projection has unread events but makes no progress
       - alert: AktRestartLoop
         expr: rate(akt_actor_restarts_total[5m]) > 0.1
         for: 5m

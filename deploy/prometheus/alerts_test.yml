@@ -73,6 +73,18 @@ tests:
             exp_annotations: { summary: A projection is stuck at a failing event }
   - interval: 1m
     input_series:
+      - { series: 'akt_projection_stalled_slices{projection="balances",instance="faulty"}', values: 1x20 }
+      - { series: 'akt_projection_failing_slices{projection="balances",instance="faulty"}', values: 0x20 }
+      - { series: 'akt_projection_stalled_slices{projection="balances",instance="healthy"}', values: 1 0x20 }
+      - { series: 'akt_projection_failing_slices{projection="balances",instance="healthy"}', values: 0x20 }
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: AktProjectionStalled
+        exp_alerts:
+          - exp_labels: { projection: balances, instance: faulty, severity: warning }
+            exp_annotations: { summary: A projection has unread events but makes no progress }
+  - interval: 1m
+    input_series:
       - { series: 'akt_actor_restarts_total{kind="Cart",instance="faulty"}', values: 0+60x20 }
       - { series: 'akt_actor_restarts_total{kind="Cart",instance="healthy"}', values: 0+1x20 }
     alert_rule_test:

@@ -161,3 +161,34 @@ async fn no_event_is_handled_until_the_setup_succeeds() {
     caught_up(&projection).await;
     assert_eq!(seen.of("a"), [1]);
 }
+
+#[tokio::test(start_paused = true)]
+async fn no_progress_is_reported() {
+    let latch = Latch::default();
+    let blocking = latch.clone();
+    let projection = Projection::new("p", accounts(), move |_, _| {
+        let latch = blocking.clone();
+        async move {
+            latch.wait().await;
+            Ok(())
+        }
+    });
+    let (node, projection) = start("memory:", projection.timeout(secs(600))).await;
+    let check = async |state: State, stalled_slices: u64| {
+        assert_eq!(projection.status().await.unwrap().state, state);
+        assert_eq!(metric(&node, "stalled_slices"), stalled_slices);
+    };
+    // Neither idle time nor the age of the next event counts.
+    pass(secs(100)).await;
+    deposit(&node, "a", [1, 2, 3]).await;
+    for _ in 0..2 {
+        pass(secs(50)).await;
+        check(State::Running, 0).await;
+        latch.open(1);
+    }
+    pass(secs(70)).await;
+    check(State::Stalled, 1).await;
+    latch.open(1);
+    caught_up(&projection).await;
+    check(State::Running, 0).await;
+}

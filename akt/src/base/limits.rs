@@ -836,7 +836,8 @@ pub const IDEMPOTENCY_REPLY_BYTES: usize = 16 << 10;
 /// Timeout of one store operation, and of the wait before it.
 pub const STORE_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The interval at which a named durable actor tries to reload its state during an outage.
+/// The interval at which a named durable actor tries to reload its state during an outage, and at
+/// which an entity whose row is locked tries again.
 pub const STORE_RETRY: Duration = Duration::from_millis(250);
 
 /// How often a member probes its store while nothing else uses it.
@@ -913,6 +914,9 @@ pub const PROJECTION_POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 /// How long a node must have been absent from the cluster before its slices are taken over.
 pub const PROJECTION_TAKEOVER_DELAY: Duration = Duration::from_secs(2);
+
+/// How long a slice with unread events must not have advanced before it counts as stalled.
+pub const PROJECTION_STALL_TIME: Duration = Duration::from_secs(60);
 
 /// How long shutdown waits for projections to finish their batches.
 pub const PROJECTION_STOP_TIMEOUT: Duration = Duration::from_secs(3);

@@ -145,6 +145,7 @@ impl Projections {
         let control = &record.control;
         let nodes = self.owners(&record);
         let failing_slices = record.pending(&control.failures).count();
+        let is_stalled = Service::of(self.cluster.system()).is_stalled(&record);
         let state = match control.mode {
             Mode::Halted => State::Halted,
             Mode::Paused if nodes.is_empty() => State::Paused,
@@ -152,6 +153,7 @@ impl Projections {
             Mode::Running if self.runners(&record).is_empty() => State::Stopped,
             Mode::Running if !control.is_set_up => State::Starting,
             Mode::Running if failing_slices > 0 => State::Retrying,
+            Mode::Running if is_stalled => State::Stalled,
             Mode::Running => State::Running,
         };
         Ok(Status {

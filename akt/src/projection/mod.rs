@@ -26,6 +26,7 @@ mod query;
 mod record;
 mod runner;
 mod service;
+mod stall;
 mod status;
 
 pub use builder::{OnError, Projection};

@@ -16,6 +16,7 @@ use super::heads::Heads;
 use super::page::{SlicePosition, position};
 use super::record::{Control, Record};
 use super::runner::Runner;
+use super::stall::Backlog;
 use super::{ProjectionError, ProjectionHandle, Projections};
 use crate::actor::StoreError;
 use crate::base::limits::{
@@ -27,7 +28,7 @@ use crate::cluster::Cluster;
 use crate::dispatch::task::{self, JoinHandle, TaskHandle};
 use crate::persistence::Store;
 use crate::persistence::journal::{Journal, bounded};
-use crate::persistence::store::{Positions, ProjectionChange, Statement};
+use crate::persistence::store::{Positions, ProjectionChange, SLICES, Statement};
 use crate::system::{ActorSystem, Phase};
 
 /// The projections that a system runs.
@@ -49,6 +50,7 @@ pub(super) struct Progress {
     pub(super) stats: Stats,
     /// The offsets of the slices that are assigned to this node.
     pub(super) offsets: Vec<SlicePosition>,
+    pub(super) backlog: Backlog,
 }
 
 /// The metrics of one projection on this node.
@@ -60,6 +62,7 @@ pub(crate) struct Stats {
     pub(crate) last_error_millis: u64,
     pub(crate) lag: u64,
     pub(crate) failing_slices: u64,
+    pub(crate) stalled_slices: u64,
     pub(crate) is_halted: bool,
     pub(crate) is_incomplete: bool,
 }
@@ -76,6 +79,8 @@ pub(crate) fn stats(system: &ActorSystem) -> Vec<(&'static str, Stats)> {
             |offset: &SlicePosition| position(&heads, offset.slice).saturating_sub(offset.position);
         let mut stats = progress.stats;
         stats.lag = progress.offsets.iter().map(lag).sum();
+        let offsets = progress.offsets.iter();
+        stats.stalled_slices = offsets.filter(|at| progress.backlog.is_stalled(at)).count() as u64;
         (*name, stats)
     };
     service.running.lock().iter().map(read).collect()
@@ -88,6 +93,19 @@ impl Service {
 
     pub(super) fn runs(&self, name: &str) -> bool {
         self.running.lock().contains_key(name)
+    }
+
+    /// Returns `true` if this node's runner has seen a slice stall at its offset in `record`.
+    pub(super) fn is_stalled(&self, record: &Record) -> bool {
+        let running = self.running.lock();
+        let Some(running) = running.get(record.name.as_str()) else {
+            return false;
+        };
+        let progress = running.progress.lock();
+        let offsets = (0..SLICES).zip(record.offsets);
+        offsets
+            .map(|(slice, position)| SlicePosition { slice, position })
+            .any(|at| progress.backlog.is_stalled(&at))
     }
 
     /// Lets the runners finish their batches and hand off their slices.

@@ -57,6 +57,9 @@ pub enum State {
     Halted,
     /// No member runs it. It still holds back retention.
     Stopped,
+    /// A slice has unread events and has not advanced for a minute, although no event has failed.
+    /// Only a node that runs the projection reports this.
+    Stalled,
 }
 
 impl fmt::Display for State {
@@ -69,6 +72,7 @@ impl fmt::Display for State {
             Self::Paused => "paused",
             Self::Halted => "halted",
             Self::Stopped => "stopped",
+            Self::Stalled => "stalled",
         })
     }
 }

@@ -273,6 +273,9 @@ const PROJECTIONS: &[Definition] = metrics! {
         => |s| projections(s, |stats| stats.lag);
     Gauge akt_projection_failing_slices(projection) "This node's slices that are stuck at a failing event."
         => |s| projections(s, |stats| stats.failing_slices);
+    Gauge akt_projection_stalled_slices(projection)
+        "This node's slices that have unread events and have not advanced for a minute."
+        => |s| projections(s, |stats| stats.stalled_slices);
     Gauge akt_projection_halted(projection) "1 if the projection has halted, and otherwise 0."
         => |s| projections(s, |stats| stats.is_halted.into());
     Gauge akt_projection_incomplete(projection) "1 if events were deleted before the last setup, and otherwise 0."

@@ -11,7 +11,7 @@ const COMPACT = new Intl.NumberFormat("en", { notation: "compact", maximumSignif
 /** @type {Record<string, string>} */
 const TONES = {
   up: "good", active: "good", recovered: "good", ok: "good", running: "good",
-  down: "bad", unreachable: "bad", halted: "bad",
+  down: "bad", unreachable: "bad", halted: "bad", stalled: "bad",
   left: "neutral", local: "neutral", paused: "neutral",
 };
 

@@ -27,6 +27,7 @@ use super::heads::Heads;
 use super::page::{self, Page, SlicePosition, position};
 use super::record::{Mode, Record, StoredError};
 use super::service::{Progress, Registered};
+use super::stall::Backlog;
 use super::{BoxError, history};
 use crate::base::backoff::Backoff;
 use crate::base::limits::{
@@ -114,8 +115,10 @@ impl Runner {
         if time::now() >= self.reload_at || self.signal.has_changed().unwrap_or(false) {
             self.reload().await?;
         }
-        self.update_control(is_stopping).await?;
+        let updated = self.update_control(is_stopping).await;
+        // A runner that cannot write the record must still show that it is stalled.
         self.report();
+        updated?;
         if !self.record.control.is_set_up && self.record.control.owns(&self.node, 0) {
             return self.set_up().await;
         }
@@ -242,6 +245,12 @@ impl Runner {
         progress.offsets = offsets.filter(is_assigned).collect();
         let failures = record.pending(&record.control.failures);
         progress.stats.failing_slices = failures.filter(is_assigned).count() as u64;
+        if record.control.mode == Mode::Running && record.control.is_set_up {
+            let heads = *self.heads.receiver.borrow();
+            progress.backlog.update(&record.offsets, &heads);
+        } else {
+            progress.backlog = Backlog::default();
+        }
         progress.stats.is_halted = record.control.mode == Mode::Halted;
         progress.stats.is_incomplete = record.control.is_incomplete();
     }
