@@ -125,6 +125,11 @@ impl Harness {
         self.network.isolate(nodes);
     }
 
+    /// Drops all packets between two nodes.
+    pub fn cut(&self, a: usize, b: usize) {
+        self.network.cut(a, b);
+    }
+
     /// Drops a share of the packets to `node`. 100 percent is a one-way partition.
     pub fn set_loss(&self, node: usize, percent: u64) {
         self.network.set_loss(node, percent);
@@ -144,6 +149,7 @@ impl Harness {
 
     pub fn heal(&self) {
         self.network.isolate(&[]);
+        self.network.restore_links();
     }
 
     /// Returns `true` if the node exited successfully.
@@ -171,6 +177,13 @@ impl Harness {
     pub fn wait_for_acks(&mut self, count: usize) {
         let target = self.history.acks.len() + count;
         self.until("acknowledged calls", |history| history.acks.len() >= target);
+    }
+
+    /// Records the output that has arrived so far.
+    pub fn record_pending(&mut self) {
+        for (node, line) in self.output.try_iter() {
+            self.history.record(node, line);
+        }
     }
 
     /// Records output until `condition` holds.

@@ -57,13 +57,19 @@ impl Network {
         }
     }
 
-    /// Cuts the link between two nodes for good.
+    /// Cuts the link between two nodes.
     pub fn cut(&self, a: usize, b: usize) {
         self.addresses(a.max(b));
         let mut ports = self.0.lock().unwrap();
         for (from, to) in [(a, b), (b, a)] {
             let from = ports[from].listen;
             ports[to].blocked.push(from);
+        }
+    }
+
+    pub fn restore_links(&self) {
+        for port in self.0.lock().unwrap().iter_mut() {
+            port.blocked.clear();
         }
     }
 
