@@ -60,6 +60,12 @@ impl Sensor {
     }
 
     #[handler]
+    pub fn root(&mut self, value: f64) -> Reading {
+        self.calls += 1;
+        reading(value.sqrt())
+    }
+
+    #[handler]
     pub fn count_blocks(&mut self, blocks: Vec<Option<[u64; 128]>>) {
         self.calls += blocks.len() as u64;
     }
@@ -95,6 +101,17 @@ async fn sends_and_reminders_are_rejected() {
         assert_rejected(|_, ctx| ctx.send_durable(ctx.this().set(sent))).await;
         assert_rejected(|_, ctx| ctx.reminder("r").once(secs(1), |me| me.set(reading))).await;
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn call_whose_reply_must_be_stored_is_rejected() {
+    let (_node, sensor) = deploy::<Sensor>(&MemoryStore::new()).await;
+    assert_eq!(kind(sensor.root(-1.0).idempotency_key("k").await), Rejected);
+    assert_eq!(sensor.read().await, Ok((0, Reading::default())));
+    assert_eq!(
+        sensor.root(4.0).idempotency_key("k").await,
+        Ok(reading(2.0))
+    );
 }
 
 #[tokio::test(start_paused = true)]

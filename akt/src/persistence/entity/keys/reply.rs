@@ -12,7 +12,8 @@ use crate::actor::durable::ticket::uncertain;
 use crate::actor::{AskFault, ReplySink};
 use crate::base::limits::IDEMPOTENCY_REPLY_BYTES;
 use crate::persistence::entity::Entity;
-use crate::wire::{AlignedBuffer, EncodeError};
+use crate::persistence::format::rejected;
+use crate::wire::{AlignedBuffer, EncodeError, Purpose};
 
 pub(super) struct KeyedSink {
     entity: Arc<Entity>,
@@ -88,8 +89,19 @@ impl ReplySink for KeyedSink {
         self: Box<Self>,
         encode: &mut dyn FnMut(&mut AlignedBuffer) -> Result<(), EncodeError>,
     ) {
-        let mut buffer = AlignedBuffer::new();
+        let mut buffer = AlignedBuffer::new().with_purpose(Purpose::Storage);
         if let Err(error) = self.entity.system.enter(|| encode(&mut buffer)) {
+            // No retry could get this reply, so the call is rolled back while that is possible.
+            if matches!(error, EncodeError::Failed(_))
+                && self
+                    .entity
+                    .ticket(self.step)
+                    .running()
+                    .is_some_and(|running| running.step == self.step)
+            {
+                let open = &mut self.entity.state.lock().open;
+                open.error.get_or_insert_with(|| rejected(&error));
+            }
             return self.fault(AskFault::ReplyNotSent(error.to_string().into()));
         }
         let reply = Bytes::copy_from_slice(buffer.as_slice());
