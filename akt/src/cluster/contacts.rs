@@ -319,6 +319,7 @@ mod tests {
                 phase: Phase::Joining,
                 heartbeat: (1, tick.into()),
                 founding: lower,
+                health: None,
             };
             view.handle_observations(now, &[observation]);
             contacts.update(&mut join, now, &view, &FakeCarrier);

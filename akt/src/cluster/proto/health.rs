@@ -29,6 +29,9 @@ const LINK_SETTLE: Duration = Duration::from_secs(1);
 /// The same for the store. When it fails or recovers for all nodes, they notice at different times.
 const STORE_SETTLE: Duration = Duration::from_secs(4);
 
+/// How long a broken link must work before it counts as repaired.
+const LINK_RECOVERY: Duration = Duration::from_secs(3);
+
 /// These keep a report within the size of a gossiped value.
 const UNREACHABLE_MAX: usize = 64;
 const KINDS_MAX: usize = 256;
@@ -123,6 +126,10 @@ pub(crate) struct Monitor {
     pause_limit: Duration,
     last_tick: Duration,
     links: BTreeMap<NodeId, Link>,
+    /// When a message last came from each address. A node is often heard before it counts as live.
+    heard: BTreeMap<SocketAddr, Duration>,
+    /// The members whose links a joining node must prove. Later ones prove the link themselves.
+    to_prove: Option<BTreeSet<NodeId>>,
     is_withdrawn: Debounced,
     is_without_store: Debounced,
     health: Health,
@@ -137,6 +144,8 @@ impl Monitor {
             pause_limit: detection.pause_limit,
             last_tick: Duration::ZERO,
             links: BTreeMap::new(),
+            heard: BTreeMap::new(),
+            to_prove: None,
             is_withdrawn: Debounced::default(),
             is_without_store: Debounced::default(),
             health: Health::default(),
@@ -158,15 +167,15 @@ impl Monitor {
         // A pause of this process is no evidence of anything.
         let elapsed = now.saturating_sub(self.last_tick).min(self.pause_limit);
         self.last_tick = now;
+        self.heard.extend(heard.iter().map(|addr| (*addr, now)));
+        self.heard.retain(|_, time| now - *time < self.link_timeout);
         let reporting = neighbors
             .iter()
             .filter(|neighbor| neighbor.health.is_some());
         let mut links = BTreeMap::new();
         for neighbor in reporting {
             let mut link = self.links.remove(&neighbor.node).unwrap_or_default();
-            if heard.contains(&neighbor.node.addr) {
-                link.heard = Some(now);
-            }
+            link.heard = self.heard.get(&neighbor.node.addr).copied().or(link.heard);
             self.judge(&mut link, neighbor, now, elapsed);
             links.insert(neighbor.node, link);
         }
@@ -203,9 +212,8 @@ impl Monitor {
             return;
         }
         let set_after = self.link_timeout - overdue;
-        let clear_after = self.link_timeout / 2;
         link.is_broken
-            .update(is_silent, elapsed, set_after, clear_after);
+            .update(is_silent, elapsed, set_after, LINK_RECOVERY);
     }
 
     fn conclude(&mut self, neighbors: &[Neighbor<'_>], workload: &Workload, elapsed: Duration) {
@@ -247,8 +255,12 @@ impl Monitor {
                 .health
                 .is_some_and(|health| !health.exclusion.is_withdrawn)
         };
+        let hosts = neighbors.iter().filter(is_host);
+        let to_prove = self
+            .to_prove
+            .get_or_insert_with(|| hosts.clone().map(|host| host.node).collect());
         let mut has_failed = false;
-        for neighbor in neighbors.iter().filter(is_host) {
+        for neighbor in hosts.filter(|host| to_prove.contains(&host.node)) {
             let link = self.links.entry(neighbor.node).or_default();
             if link.heard.is_none() && is_out_of_time {
                 link.is_broken.set();
