@@ -123,3 +123,23 @@ async fn deadlocked_call_is_withdrawn() {
     assert_eq!(soon(a.ask_itself()).await, Ok(true));
     assert_eq!(a.items().await.unwrap(), [0_u64; 0]);
 }
+
+#[tokio::test(start_paused = true)]
+async fn unstashed_message_precedes_those_behind_a_key_lookup() {
+    let (store, node, a) = start().await;
+    a.push(1).idempotency_key("first").await.unwrap();
+    node.shutdown().await;
+    let node = node_at(store, 0).await;
+    let a = list(&node, "a");
+    a.items().await.unwrap();
+    let keyed = a.push(2).idempotency_key("second").into_future();
+    let stash = run(&a, |_, ctx| {
+        let this = ctx.this();
+        assert!(ctx.stash(this.push(3)).is_ok());
+    });
+    let unstash = run(&a, |_, ctx| assert_eq!(ctx.unstash_all(), 1));
+    assert_eq!(a.push(4).await, Ok(4));
+    assert_eq!(keyed.await, Ok(2));
+    assert_eq!(join_all([stash, unstash]).await, [Ok(()), Ok(())]);
+    assert_eq!(a.items().await.unwrap(), [1, 2, 3, 4]);
+}

@@ -66,8 +66,14 @@ impl Turn {
     pub(super) fn deliver_deferred(&mut self, kept: Deferred) {
         let Deferred {
             mut message,
-            origin,
+            mut origin,
         } = kept;
+        if origin.place >= Origin::AHEAD {
+            origin.place = match message.signal() {
+                Some(_) => 0,
+                None => self.extras().next_id(),
+            };
+        }
         if message.signal().is_some() {
             self.tell(&mut *message, origin);
         } else if origin.timer != 0 && !self.still_rings(origin.timer) {

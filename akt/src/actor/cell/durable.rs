@@ -132,7 +132,11 @@ impl Turn {
 
     /// Defers an envelope that the gate cannot open before it has read the store, and returns `true`
     /// if it did. The messages behind it are dequeued too, so that one read serves all of them.
-    pub(super) fn defer_for_gate(&mut self, message: &mut dyn AnyMessage, origin: Origin) -> bool {
+    pub(super) fn defer_for_gate(
+        &mut self,
+        message: &mut dyn AnyMessage,
+        mut origin: Origin,
+    ) -> bool {
         let Some(session) = self.session().filter(|session| session.outage.is_none()) else {
             return false;
         };
@@ -140,6 +144,9 @@ impl Turn {
             return false;
         }
         let gate = Arc::clone(&session.gate);
+        if origin.place == 0 {
+            origin.place = Origin::AHEAD;
+        }
         let kept = self.keep(message.boxed(), origin);
         self.keep_first(kept);
         self.dequeue_ahead(STORE_PAGE);

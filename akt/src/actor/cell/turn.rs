@@ -486,8 +486,9 @@ impl Turn {
             let permit = self
                 .dequeued_permit()
                 .filter(|_| message.signal().is_none());
-            let kept = self.keep(message, Origin::mailbox(permit));
-            self.keep_first(kept);
+            let mut origin = Origin::mailbox(permit);
+            origin.place = Origin::AHEAD + 1;
+            self.keep_first(Deferred { message, origin });
         }
     }
 

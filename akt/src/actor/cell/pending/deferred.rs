@@ -19,6 +19,10 @@ pub(in crate::actor::cell) struct Origin {
 }
 
 impl Origin {
+    /// Places from this one on mark messages that left the mailbox early. They get a real place only
+    /// when they are delivered, so that they stay behind everything that is stashed until then.
+    pub(in crate::actor::cell) const AHEAD: u64 = u64::MAX - 1;
+
     /// Returns the origin of a just-dequeued message with its permit.
     pub(in crate::actor::cell) fn mailbox(permit: Option<u64>) -> Self {
         Self {
