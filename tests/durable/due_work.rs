@@ -338,3 +338,34 @@ async fn sender_is_told_of_each_error_once_under_random_faults() {
     assert_eq!(wallet("a").read().await, Ok((0, refunds.collect())));
     assert_eq!(wallet("b").read().await.unwrap().0, 100);
 }
+
+#[tokio::test(start_paused = true)]
+async fn encrypted_keys_expire_and_failed_calls_are_erased() {
+    use akt::persistence::encryption::{Encryption, MasterKey, MemoryKeyStore};
+    use akt::persistence::store::IndexedStore;
+
+    let store = MemoryStore::new();
+    let encryption = Encryption::new(MasterKey::new([1; 32]), MemoryKeyStore::default());
+    let builder = builder(store.clone())
+        .system(|system| system.wall_clock_from(UNIX_EPOCH))
+        .encryption(encryption);
+    let node = builder.grain::<Wallet>().start().await.unwrap();
+    let wallet = |key: &str| node.grain::<Wallet>(key.into());
+    wallet("a").pay(wallet("b"), 5).await.unwrap();
+    for key in 0..1100 {
+        let call = wallet("c").pay(wallet("d"), 0);
+        call.idempotency_key(key.to_string()).await.unwrap();
+    }
+    let keys = async || {
+        let id = entity("Wallet", "c");
+        store.scan(&id, b"k", b"l", usize::MAX).await.unwrap().len()
+    };
+    assert_eq!(keys().await, 1100);
+    pass(2 * 3600).await;
+    assert_eq!(keys().await, 1024);
+
+    let failed = async || node.grains().failed_calls::<Wallet>(UNIX_EPOCH, 9).await;
+    assert_eq!(failed().await.unwrap().len(), 1);
+    node.erase::<Wallet>("b".into()).await.unwrap();
+    assert_eq!(failed().await.unwrap(), []);
+}

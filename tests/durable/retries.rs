@@ -57,6 +57,25 @@ mod second {
     }
 }
 
+mod patient {
+    use super::*;
+
+    #[grain(key = String, name = "Till", durable(idempotency_ttl = "24h"))]
+    #[derive(Default)]
+    pub struct Till {
+        total: u64,
+    }
+
+    #[handlers]
+    impl Till {
+        #[handler]
+        pub fn charge(&mut self, amount: u32) -> u64 {
+            self.total += u64::from(amount);
+            self.total
+        }
+    }
+}
+
 async fn start_as<G: akt::grain::GrainSpec>(store: impl Into<StoreSource>, seconds: u64) -> Node {
     let clock = UNIX_EPOCH + secs(seconds);
     let builder = builder(store)
@@ -111,6 +130,21 @@ async fn key_lasts_an_hour_or_while_it_is_among_the_last() {
         assert_eq!(charge_all(&till(&node), 475..476).await, [1501]);
         node.shutdown().await;
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn task_of_an_earlier_deploy_keeps_keys_for_the_new_time_limit() {
+    let store = MemoryStore::new();
+    let node = start_as::<first::Till>(store.clone(), 0).await;
+    charge_all(&till(&node), 0..1500).await;
+    node.shutdown().await;
+    let node = start_as::<patient::Till>(store.clone(), 60).await;
+    let patient = node.grain::<patient::Till>("a".into());
+    assert_eq!(patient.charge(1).idempotency_key("new").await, Ok(1501));
+    pass(3 * 3600).await;
+    assert_eq!(stored_keys(&store).await, 1501);
+    pass(34 * 3600).await;
+    assert_eq!(stored_keys(&store).await, 1024);
 }
 
 #[tokio::test(start_paused = true)]

@@ -11,7 +11,7 @@ use futures_util::future::select;
 
 use super::format::{self, FAILURE_PREFIX, KEY_PREFIX};
 use super::journal::{Journal, bounded, indexed, millis, unix_millis};
-use super::key_record::{KeyPages, KeyRecord, Retention, key_count};
+use super::key_record::{KeyPages, KeyRecord, Retention, latest_key};
 use super::store::{EntityId, IndexedStore, Record, RecordId};
 use super::{FailedCall, StoreError, StoreErrorKind};
 use crate::base::limits::{EXPIRY_CLAIM, EXPIRY_POLL_INTERVAL, FAILED_CALL_RETENTION, STORE_PAGE};
@@ -195,7 +195,12 @@ async fn delete_keys(
     retention: Retention,
     now: u64,
 ) -> Result<(), StoreError> {
-    let count = key_count(store, entity).await?;
+    let Some(latest) = latest_key(store, entity).await? else {
+        return Ok(());
+    };
+    let count = latest.number + 1;
+    // A later release of the program may keep keys for longer than the one that wrote the task.
+    let retention = latest.retention.unwrap_or(retention);
     let mut pages = KeyPages::new(store, entity);
     while let Some(mut page) = pages.next().await? {
         page.retain(|record| {

@@ -16,6 +16,7 @@ use crate::wire::inspect::{Composite, Field, composite, scalar};
 
 const TIME: &str = "akt.time";
 const ARGUMENTS: &str = "akt.arguments";
+const RETENTION: &str = "akt.retention";
 
 /// Carries the notes of a key without a reply: an empty variant that no reply type has. A node of
 /// version 0.1.1 passes it on, and the caller gets a decoding error instead of `ReplyNotSent`.
@@ -33,6 +34,8 @@ pub(super) struct KeyRecord {
     /// When it was handled. Version 0.1.1 records neither this nor the arguments.
     pub(super) time: Option<u64>,
     pub(super) arguments: Option<Digest>,
+    /// The entity's settings at that time.
+    pub(super) retention: Option<Retention>,
     pub(super) reply: Option<Bytes>,
 }
 
@@ -52,6 +55,7 @@ impl KeyRecord {
     pub(super) fn encode(&self) -> Bytes {
         let time = format::note(&self.time);
         let arguments = format::note(&self.arguments.as_ref().map(Digest::to_bytes));
+        let retention = format::note(&self.retention.map(|kept| (kept.window, kept.ttl)));
         let notes = [
             Field {
                 names: TIME,
@@ -60,6 +64,10 @@ impl KeyRecord {
             Field {
                 names: ARGUMENTS,
                 value: &arguments,
+            },
+            Field {
+                names: RETENTION,
+                value: &retention,
             },
         ];
         let reply = Composite::result(self.reply.as_deref().unwrap_or(NO_REPLY));
@@ -79,11 +87,15 @@ impl KeyRecord {
         let arguments: Option<Bytes> = noted
             .as_ref()
             .and_then(|noted| format::read_note(noted, ARGUMENTS));
+        let retention: Option<(u64, u64)> = noted
+            .as_ref()
+            .and_then(|noted| format::read_note(noted, RETENTION));
         let has_reply = noted.is_none_or(|noted| noted.variant != Some(NO_REPLY_VARIANT));
         Ok(Self {
             number,
             time,
             arguments: arguments.as_deref().and_then(Digest::from_bytes),
+            retention: retention.map(|(window, ttl)| Retention { window, ttl }),
             reply: reply.filter(|_| has_reply),
         })
     }
@@ -240,13 +252,21 @@ pub(super) async fn key_count(
     store: &dyn IndexedStore,
     entity: &EntityId,
 ) -> Result<u64, StoreError> {
-    let mut count = 0;
+    let latest = latest_key(store, entity).await?;
+    Ok(latest.map_or(0, |key| key.number + 1))
+}
+
+pub(super) async fn latest_key(
+    store: &dyn IndexedStore,
+    entity: &EntityId,
+) -> Result<Option<KeyRecord>, StoreError> {
+    let mut latest = None;
     let mut pages = KeyPages::new(store, entity);
     while let Some(page) = pages.next().await? {
         let keys = page
             .iter()
             .filter_map(|record| KeyRecord::decode(&record.data).ok());
-        count = keys.map(|key| key.number + 1).fold(count, u64::max);
+        latest = keys.chain(latest).max_by_key(|key| key.number);
     }
-    Ok(count)
+    Ok(latest)
 }

@@ -161,6 +161,7 @@ impl Entity {
             number: counter.count,
             time: Some(now),
             arguments,
+            retention: Some(retention),
             reply: None,
         };
         counter.count += 1;
@@ -180,14 +181,13 @@ impl Entity {
         }
         // The key that leaves the window now is no younger than this one, so it has expired by
         // `now + ttl`. One task covers all keys that expire before it is due.
-        if !state.keys.is_complete()
-            && counter.count > retention.window
-            && counter.sweep_due < now + retention.ttl.max(1)
-        {
-            let delay = match retention.ttl {
-                0 => millis(IDEMPOTENCY_SWEEP_DELAY),
-                ttl => ttl + ttl.div_ceil(2),
-            };
+        let delay = match retention.ttl {
+            0 => millis(IDEMPOTENCY_SWEEP_DELAY),
+            ttl => ttl + ttl.div_ceil(2),
+        };
+        // A task that is due later than a new one would be was written under a longer `ttl`.
+        let is_covered = (now + retention.ttl.max(1)..=now + delay).contains(&counter.sweep_due);
+        if !state.keys.is_complete() && counter.count > retention.window && !is_covered {
             counter.sweep_due = now + delay;
             let task = expiry::key_task(&self.id, retention, counter.sweep_due);
             state.open.changes.put(task);
