@@ -22,6 +22,9 @@ pub(crate) struct NewReminder {
     pub(crate) call: StoredCall,
 }
 
+/// How far the clock of the node that found a reminder due may be ahead of this node's.
+const CLOCK_SKEW_MILLIS: u64 = 1000;
+
 /// The condition under which a new reminder takes over the due time of the one that it replaces.
 #[derive(Clone, Copy)]
 pub(super) enum KeepsTick {
@@ -56,7 +59,7 @@ impl Entity {
         let is_starting = self.state.lock().is_starting();
         let keeps_tick = match &reminder {
             Ok(reminder) if reminder.call.repeat != Repeat::Never => Some(KeepsTick::SameTiming),
-            _ => is_starting.then(|| KeepsTick::DueBy(self.now())),
+            _ => is_starting.then(|| KeepsTick::DueBy(self.now() + CLOCK_SKEW_MILLIS)),
         };
         let record = reminder.and_then(|reminder| {
             Ok(Record {
