@@ -275,10 +275,11 @@ async fn list_elements_keep_their_fields_unless_ambiguous() {
         dropped: u64,
     }
     let cases = [
+        // Editing the first and the last element gives the same list.
         Case {
             change: |list| list.reverse(),
-            expected: &[(2, 30), (1, 10), (1, 20)],
-            dropped: 0,
+            expected: &[(2, 0), (1, 0), (1, 0)],
+            dropped: 3,
         },
         Case {
             change: |list| list.push(old::Item(1)),

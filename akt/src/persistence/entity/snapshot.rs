@@ -156,7 +156,8 @@ impl Entity {
         missing: Option<&BTreeSet<String>>,
         is_discarded: bool,
     ) -> Result<(), RebuildError> {
-        let mut check = None;
+        // Adding a field must not change the others, even if `apply` has changed too.
+        let mut check = missing.filter(|_| !is_discarded);
         let first = match Origin::of(snapshot) {
             Origin::Event(first) => first,
             Origin::StoredState => {

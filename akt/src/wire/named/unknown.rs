@@ -4,7 +4,7 @@
 //! tree and the new encoding together, and puts each field back if the value that held it is still
 //! there. A node whose value is gone is removed, so its fields never reappear in a later value.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeSet, HashMap, HashSet};
 
 use super::audit::{Audit, Details, Digest, Position};
 use super::names::{agree, meet, present};
@@ -322,6 +322,15 @@ impl Merger {
             for (slot, element) in placed.iter_mut().zip(old) {
                 *slot = element.node;
             }
+            return placed;
+        }
+
+        // Among few distinct values, edits in place can give the same list as a move.
+        let known: HashSet<Digest> = old.iter().map(|element| element.digest).collect();
+        let mut pairs = old.iter().zip(new);
+        let seems_moved = pairs.any(|(old, new)| old.digest != *new && known.contains(new));
+        if seems_moved && old.len() == new.len() && known.len() < old.len() {
+            self.dropped.add(Some(Node::List(old)));
             return placed;
         }
 
