@@ -10,11 +10,8 @@ use crate::dispatch::task;
 use crate::persistence::journal::unavailable;
 use crate::persistence::store::schema::{Installed, Migration, Schema};
 
-/// A statement that waits for a table lock blocks all later ones, so a revision gives up quickly.
-const LOCK_TIMEOUT: &str = "250ms";
-
-/// How often a revision tries to get its locks, and the pauses in between.
-const LOCK_ATTEMPTS: u32 = 8;
+/// How long a revision keeps trying to get its locks, and the pauses in between.
+const LOCK_PATIENCE: Duration = Duration::from_secs(4);
 const LOCK_BACKOFF: Backoff =
     Backoff::exponential(Duration::from_millis(50), Duration::from_secs(1)).jitter(0.5);
 
@@ -34,6 +31,7 @@ pub(super) enum Revisions {
 pub(super) async fn migrate(pool: &Pool, schema: &Schema) -> Result<Revisions, StoreError> {
     let mut current = installed(pool, schema.meta).await?;
     let mut delays = LOCK_BACKOFF.delays();
+    let started = time::now();
     while let Some(next) = schema.next(current)? {
         let result = run(pool, schema, &next).await;
         // Each script is one transaction. If another node ran it first, it failed here and changed
@@ -47,7 +45,7 @@ pub(super) async fn migrate(pool: &Pool, schema: &Schema) -> Result<Revisions, S
         if matches!(next, Migration::Version(_)) {
             return Err(error);
         }
-        if error.kind() == StoreErrorKind::Config || delays.attempts() >= LOCK_ATTEMPTS {
+        if error.kind() == StoreErrorKind::Config || time::now() - started >= LOCK_PATIENCE {
             tracing::warn!(
                 %error,
                 revision = current.revision + 1,
@@ -61,15 +59,11 @@ pub(super) async fn migrate(pool: &Pool, schema: &Schema) -> Result<Revisions, S
 }
 
 async fn run(pool: &Pool, schema: &Schema, migration: &Migration) -> Result<(), StoreError> {
-    let (script, lock_timeout) = match migration {
-        Migration::Version(script) => (script, "0"),
-        Migration::Revision(script) => (script, LOCK_TIMEOUT),
-    };
+    let (Migration::Version(script) | Migration::Revision(script)) = migration;
     let meta = schema.meta;
     pool.script(&format!(
         "SET LOCAL statement_timeout = 0; SET LOCAL lock_timeout = 0; SET LOCAL enable_seqscan = on;
-         SELECT pg_advisory_xact_lock(hashtext('{meta}'));
-         SET LOCAL lock_timeout = '{lock_timeout}'; {script}"
+         SELECT pg_advisory_xact_lock(hashtext('{meta}')); {script}"
     ))
     .await
 }
