@@ -55,6 +55,7 @@ enum Fault {
     Link(usize, usize),
     OneDirection(usize, usize),
     Store(usize),
+    DiskFull(usize),
     Slow(usize),
     Partition(usize),
 }
@@ -165,6 +166,7 @@ impl Run {
             }
             Fault::OneDirection(from, to) => self.sim.cut(from, to),
             Fault::Store(node) => self.sim.cut_store(node),
+            Fault::DiskFull(node) => self.sim.set_disk_full(node, true),
             Fault::Slow(node) => self.sim.set_stall(node, SECOND / 10),
             Fault::Partition(node) => self.sim.partition(&[node]),
         }
@@ -175,6 +177,7 @@ impl Run {
         println!("{:?}: repair", self.sim.elapsed());
         self.sim.heal();
         for node in 0..=self.size {
+            self.sim.set_disk_full(node, false);
             self.sim.set_stall(node, Duration::ZERO);
         }
         // A node whose store did not respond gives up within this time.
@@ -255,6 +258,7 @@ fn every_key_answers_after_a_random_fault() {
             Fault::Link(a, b),
             Fault::OneDirection(a, b),
             Fault::Store(a),
+            Fault::DiskFull(a),
             Fault::Slow(a),
             Fault::Partition(a),
         ];
