@@ -283,7 +283,8 @@ impl Engine<'_> {
         }
         journal.attempts += 1;
         let wait = match step.action {
-            Action::Send(to, mut call) => {
+            Action::Send(to, call) => {
+                let mut call = *call;
                 call.reply_to = ReplyTo::Requester(Requester {
                     sender: self.entity.clone(),
                     token: journal.token(),

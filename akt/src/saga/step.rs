@@ -32,7 +32,7 @@ pub(super) struct Step {
 pub(super) type Task = Box<dyn FnOnce(String) -> BoxFuture<'static, Response> + Send>;
 
 pub(super) enum Action {
-    Send(EntityId, StoredCall),
+    Send(EntityId, Box<StoredCall>),
     Task(Task),
     Sleep(Duration),
 }
@@ -64,7 +64,7 @@ impl Step {
             aliases: aliases.iter().map(id).collect(),
             label,
             action: match target.durable_kind() {
-                Some(name) => Action::Send(EntityId::new(name, key), call),
+                Some(name) => Action::Send(EntityId::new(name, key), Box::new(call)),
                 None => Action::Task(ask(system, kind, key, call)),
             },
             check: |result| {

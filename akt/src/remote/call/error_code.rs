@@ -103,11 +103,7 @@ pub(crate) fn fault_frame(header: Header, fault: &AskFault) -> Vec<u8> {
         }
         AskFault::ReplyNotSent(why) => with_text(&mut text, why, REPLY_NOT_SENT),
         AskFault::Store(error) => {
-            let refined = REFINEMENTS
-                .iter()
-                .find(|refined| refined.kind == error.kind());
-            header.method = store_index(refined.map_or(error.kind(), |refined| refined.sent_as));
-            header.fingerprint = refined.map_or(0, |refined| refined.code);
+            set_store_kind(&mut header, error.kind());
             with_text(&mut text, error.detail(), STORE)
         }
         AskFault::NotSent(SendFault::NoSuchActor) => NO_SUCH_ACTOR,
@@ -145,6 +141,12 @@ pub(crate) fn fault_frame(header: Header, fault: &AskFault) -> Vec<u8> {
         text = fault.to_string().into();
     }
     frame(header, &[], text.as_bytes())
+}
+
+fn set_store_kind(header: &mut Header, kind: StoreErrorKind) {
+    let refined = REFINEMENTS.iter().find(|refined| refined.kind == kind);
+    header.method = store_index(refined.map_or(kind, |refined| refined.sent_as));
+    header.fingerprint = refined.map_or(0, |refined| refined.code);
 }
 
 fn store_index(kind: StoreErrorKind) -> u32 {
