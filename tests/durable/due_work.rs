@@ -352,8 +352,9 @@ async fn encrypted_keys_expire_and_failed_calls_are_erased() {
     let node = builder.grain::<Wallet>().start().await.unwrap();
     let wallet = |key: &str| node.grain::<Wallet>(key.into());
     wallet("a").pay(wallet("b"), 5).await.unwrap();
+    let payer = wallet("c");
     for key in 0..1100 {
-        let call = wallet("c").pay(wallet("d"), 0);
+        let call = payer.pay(wallet("d"), 0);
         call.idempotency_key(key.to_string()).await.unwrap();
     }
     let keys = async || {

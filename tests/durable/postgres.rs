@@ -56,6 +56,15 @@ async fn reads_what_it_wrote() {
 
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
+async fn reads_revision_2() {
+    let url = database("golden_r2").await;
+    let dump = std::fs::read_to_string("compat/store-2-r2.sql").unwrap();
+    connect(&url).await.batch_execute(&dump).await.unwrap();
+    check_sample(&url, BY_TIME).await;
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn reads_format_1_and_rejects_a_newer_one() {
     let url = database("golden").await;
     let (client, dump) = (

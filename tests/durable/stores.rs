@@ -178,6 +178,13 @@ async fn sqlite_accepts_a_later_revision_of_its_version() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn sqlite_reads_revision_2() {
+    let (_folder, path, url) = file();
+    fs::copy("compat/store-2-r2.sqlite", path).unwrap();
+    check_sample(&url, BY_TIME).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn sqlite_reads_format_1() {
     let (_folder, path, url) = file();
     fs::copy("compat/store-1.sqlite", path).unwrap();
