@@ -97,7 +97,8 @@ async fn transfer(
     Path((id, to, amount)): Path<(String, String, u32)>,
     headers: HeaderMap,
 ) -> Response {
-    let (account, key) = (node.grain::<Account>(id), key(&headers));
+    let account = node.grain::<Account>(id);
+    let key = key(&headers);
     respond(account.transfer(to, amount).idempotency_key(key).await)
 }
 

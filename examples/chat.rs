@@ -55,7 +55,8 @@ async fn start_pubsub(node: &Node) -> Result<PubSub, Box<dyn Error>> {
 #[akt::main]
 async fn main() -> Result<(), Box<dyn Error>> {
     let first = join(None).await?;
-    let (second, third) = (join(Some(&first)).await?, join(Some(&first)).await?);
+    let second = join(Some(&first)).await?;
+    let third = join(Some(&first)).await?;
     let writer = start_pubsub(&first).await?;
 
     let reader = second.system().spawn(Inbox(Vec::new())).await?;

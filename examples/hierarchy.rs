@@ -89,7 +89,8 @@ async fn main() -> Result<(), Box<dyn Error>> {
     if let Err(AskError::Handler(SpawnError::NameTaken(name))) = office.hire("alice".into()).await {
         println!("the name {name} is already in use");
     }
-    let (bob, carol) = (find("office/bob")?, find("office/carol")?);
+    let bob = find("office/bob")?;
+    let carol = find("office/carol")?;
     bob.stop();
     bob.stopped().await;
     println!("at work: {}", office.at_work().await?.join(", "));

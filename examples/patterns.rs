@@ -122,7 +122,8 @@ async fn probing(system: &ActorSystem) -> Outcome {
 async fn throttling(system: &ActorSystem) -> Outcome {
     let oracle = oracle(system, 0).await?;
     let strict = Throttle::new(1, Duration::from_secs(60), 2)?.enforcing();
-    let (mut passed, mut rejected) = (0, 0);
+    let mut passed = 0;
+    let mut rejected = 0;
     for _ in 0..3 {
         match strict.ask(oracle.answer()).await {
             Ok(_) => passed += 1,
@@ -165,7 +166,8 @@ async fn aggregating(system: &ActorSystem) -> Outcome {
         .map(|(place, _)| place.to_string())
         .collect();
     let missing: Vec<String> = answers.missing.iter().map(ToString::to_string).collect();
-    let (replied, missing) = (replied.join(" and "), missing.join(", "));
+    let replied = replied.join(" and ");
+    let missing = missing.join(", ");
     println!("aggregate: oracles {replied} replied, {missing} is missing");
     oracles.iter().for_each(|oracle| oracle.kill());
     Ok(())

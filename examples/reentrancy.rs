@@ -92,7 +92,8 @@ impl Shop {
     /// Reads the state, then returns a future that runs while the actor handles other messages.
     #[handler]
     pub fn report(&mut self) -> impl Future<Output = Result<String, AskError>> + Send + use<> {
-        let (customers, store) = (self.customers, self.store.clone());
+        let customers = self.customers;
+        let store = self.store.clone();
         async move {
             let pens = store.pens().await?;
             Ok(format!(

@@ -60,7 +60,8 @@ impl Cook {
 
 /// Returns a factory of cooks numbered from 0, and their shared dish counter.
 fn factory() -> (impl Fn() -> Cook + Send + Sync + 'static, Arc<AtomicU64>) {
-    let (next, dishes) = (AtomicU64::new(0), Arc::new(AtomicU64::new(0)));
+    let next = AtomicU64::new(0);
+    let dishes = Arc::new(AtomicU64::new(0));
     let done = Arc::clone(&dishes);
     let cook = move || Cook {
         number: next.fetch_add(1, Ordering::Relaxed),
@@ -142,7 +143,8 @@ async fn changing(system: &ActorSystem) -> Outcome {
     let (factory, dishes) = factory();
     let pool = Router::<Cook>::pool(system).name("kitchen").size(2);
     let kitchen = pool.spawn_with(factory).await?;
-    let (small, large) = (2, 5);
+    let small = 2;
+    let large = 5;
     for size in [large, small] {
         for _ in 0..15 {
             kitchen.cook().tell()?;

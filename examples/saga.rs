@@ -114,7 +114,8 @@ async fn start(folder: &Path, master: &MasterKey) -> Result<Node, Box<dyn Error>
 #[akt::main]
 async fn main() -> Result<(), Box<dyn Error>> {
     // In production, the key comes from a secret manager.
-    let (folder, master) = (tempfile::tempdir()?, MasterKey::new([7; 32]));
+    let folder = tempfile::tempdir()?;
+    let master = MasterKey::new([7; 32]);
     let node = start(folder.path(), &master).await?;
     for name in ["ada", "bob", "cy"] {
         node.grain::<Account>(name.into()).deposit(100).await?;
@@ -126,7 +127,8 @@ async fn main() -> Result<(), Box<dyn Error>> {
         ("4", "bob", "cy", 10),
     ];
     for (id, from, to, amount) in transfers {
-        let (from, to) = (from.into(), to.into());
+        let from = from.into();
+        let to = to.into();
         node.saga(id).start(Transfer { from, to, amount }).await?;
     }
 

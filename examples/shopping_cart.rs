@@ -42,13 +42,15 @@ async fn replicate(node: &Node) -> Result<Replicator, Box<dyn Error>> {
 #[akt::main]
 async fn main() -> Result<(), Box<dyn Error>> {
     let first = join(None).await?;
-    let (second, third) = (join(Some(&first)).await?, join(Some(&first)).await?);
+    let second = join(Some(&first)).await?;
+    let third = join(Some(&first)).await?;
     let phone = replicate(&first).await?;
     let laptop = replicate(&second).await?;
     let tablet = replicate(&third).await?;
 
     let key = Key::<Cart>::new("cart-42");
-    let (tea, milk) = ("tea".to_owned(), "milk".to_owned());
+    let tea = "tea".to_owned();
+    let milk = "milk".to_owned();
 
     // Concurrent edits merge without a lock or a leader.
     tokio::try_join!(

@@ -57,7 +57,8 @@ async fn main() -> Result<(), Box<dyn Error>> {
     let system = ActorSystem::new("inn")?;
     let kitchen = system.spawn(Kitchen::default()).await?;
     let order = |guest: &str| kitchen.order(guest.to_owned()).into_future();
-    let (ann, bob) = (order("ann"), order("bob"));
+    let ann = order("ann");
+    let bob = order("bob");
     assert_eq!(order("cid").await, Err(AskError::NoReply));
     kitchen.light_the_fire().tell()?;
     let dan = order("dan");

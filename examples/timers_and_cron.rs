@@ -88,7 +88,8 @@ async fn main() -> Result<(), Box<dyn Error>> {
     let clock = system.spawn(Clock::default()).await?;
     clock.boil_an_egg().await?;
 
-    let (scheduler, reminded) = (system.scheduler(), clock.reminded().into_future());
+    let scheduler = system.scheduler();
+    let reminded = clock.reminded().into_future();
     let milk = clock.remind("scheduled reminder: buy milk".into());
     scheduler.once(BEAT, milk).await?;
     reminded.await?;

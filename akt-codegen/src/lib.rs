@@ -164,10 +164,8 @@ pub fn implement(input: TokenStream) -> TokenStream {
     };
     let mut diagnostics = Diagnostics::new();
     validate::implement::implementation(&model, &mut diagnostics);
-    let (errors, implementation) = (
-        diagnostics.finish(),
-        expand::handlers::implement::implementation(&model),
-    );
+    let errors = diagnostics.finish();
+    let implementation = expand::handlers::implement::implementation(&model);
     quote!(#errors #implementation)
 }
 

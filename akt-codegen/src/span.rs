@@ -35,7 +35,8 @@ pub(crate) fn around(name: TokenStream, before: &TokenStream, ty: &TokenStream) 
     let mut ends = ty.clone().into_iter().map(|token| token.span());
     let first = ends.next().unwrap_or_else(Span::call_site);
     let last = ends.last().unwrap_or(first);
-    let (open, close) = (at(first, quote!(#name<)), at(last, quote!(>)));
+    let open = at(first, quote!(#name<));
+    let close = at(last, quote!(>));
     quote!(#open #before #ty #close)
 }
 

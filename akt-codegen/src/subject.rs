@@ -10,7 +10,8 @@ pub(crate) fn subject(item: TokenStream) -> Option<String> {
     if !is_one_of(&tokens.next()?, &["impl"]) {
         return tokens.next().map(|name| name.to_string());
     }
-    let (mut depth, mut name) = (0_usize, None);
+    let mut depth = 0_usize;
+    let mut name = None;
     for token in tokens {
         match &token {
             TokenTree::Group(body) if body.delimiter() == Delimiter::Brace => break,

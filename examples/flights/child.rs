@@ -115,9 +115,11 @@ impl Nodes {
             .stdout(Stdio::piped())
             .kill_on_drop(true)
             .spawn()?;
-        let (orders, reports) = (child.stdin.take(), child.stdout.take());
+        let orders = child.stdin.take();
+        let reports = child.stdout.take();
 
-        let (kill, (exit, exited)) = (Arc::new(Notify::new()), oneshot::channel());
+        let kill = Arc::new(Notify::new());
+        let (exit, exited) = oneshot::channel();
         let node = Node {
             process: child.id().unwrap_or_default(),
             orders,

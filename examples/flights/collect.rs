@@ -84,7 +84,10 @@ pub(crate) async fn collect(
             Err(error) if calls == taken && still.elapsed() > TIMEOUT => {
                 return Err(CollectError::Lost(error));
             }
-            Err(_) if calls != taken => (still, taken) = (Stopwatch::start(), calls),
+            Err(_) if calls != taken => {
+                still = Stopwatch::start();
+                taken = calls;
+            }
             Err(_) => {}
         }
         pause.tick().await;

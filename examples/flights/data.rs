@@ -213,7 +213,8 @@ impl ArchiveRows {
             return Ok(None);
         };
         let flight = Flight::parse(line);
-        let (path, line) = (&self.path, self.lines.number());
+        let path = &self.path;
+        let line = self.lines.number();
         let flight = flight.map_err(|source| DataError::Row {
             path: path.clone(),
             line,
@@ -273,7 +274,8 @@ pub(crate) mod tests {
 
     #[test]
     fn rows_come_in_order_and_the_first_bad_one_ends_them() {
-        let (later, bad) = (row_with("minute", "16"), row_with("origin", "?"));
+        let later = row_with("minute", "16");
+        let bad = row_with("origin", "?");
         let flights = flights_of(&[ROW, ROW, &later, &bad, ROW], None).unwrap();
         assert_eq!(flights.total(), 5);
         let all: Vec<_> = flights.collect();

@@ -87,7 +87,10 @@ impl Aircraft {
     ) -> Result<(), NotTold> {
         self.calls.count(from, self.here);
         self.tally.record(flight.distance);
-        let (here, origin, dest, carrier) = (self.here, flight.origin, flight.dest, flight.carrier);
+        let here = self.here;
+        let origin = flight.origin;
+        let dest = flight.dest;
+        let carrier = flight.carrier;
         self.airport(origin, ctx)
             .departure(here)
             .send()

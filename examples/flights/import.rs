@@ -53,7 +53,8 @@ impl Header {
                 Some((*end - line.len(), line))
             })
             .filter(|(_, line)| !line.trim_ascii().is_empty());
-        let (mut best, mut most) = (None, 0);
+        let mut best = None;
+        let mut most = 0;
         for (offset, line) in lines.take(HEADER_SEARCH_LINES) {
             for delimiter in *b",;\t" {
                 let names: Vec<_> = reader(line, delimiter)
@@ -66,14 +67,12 @@ impl Header {
                     .filter(|name| names.contains(&normalize(name.as_bytes())))
                     .count();
                 if found > most {
-                    (best, most) = (
-                        Some(Self {
-                            offset,
-                            delimiter,
-                            names,
-                        }),
-                        found,
-                    );
+                    best = Some(Self {
+                        offset,
+                        delimiter,
+                        names,
+                    });
+                    most = found;
                 }
             }
         }
@@ -82,7 +81,8 @@ impl Header {
 
     /// Returns the index of each column in [`REQUIRED`].
     fn indices(&self) -> Result<[usize; REQUIRED.len()], TableError> {
-        let (mut indices, mut missing) = ([0; REQUIRED.len()], Vec::new());
+        let mut indices = [0; REQUIRED.len()];
+        let mut missing = Vec::new();
         for (index, column) in indices.iter_mut().zip(REQUIRED) {
             let wanted = normalize(column.as_bytes());
             let mut matches = (0..).zip(&self.names).filter(|(_, name)| **name == wanted);
@@ -122,7 +122,8 @@ pub(crate) fn parse(path: &Path, text: &[u8]) -> Result<Vec<Flight>, DataError> 
     let offset = |position: &csv::Position| {
         usize::try_from(position.byte()).map_or(text.len(), |byte| header.offset + byte)
     };
-    let (mut flights, mut record) = (Vec::new(), ByteRecord::new());
+    let mut flights = Vec::new();
+    let mut record = ByteRecord::new();
     while reader
         .read_byte_record(&mut record)
         .map_err(|error| table_error(error.into()))?
@@ -130,7 +131,8 @@ pub(crate) fn parse(path: &Path, text: &[u8]) -> Result<Vec<Flight>, DataError> 
         if record.as_slice().trim_ascii().is_empty() {
             continue;
         }
-        let (start, found) = (record.position().map_or(0, offset), record.len());
+        let start = record.position().map_or(0, offset);
+        let found = record.len();
         let raw = text
             .get(start..offset(reader.position()))
             .unwrap_or_default();
@@ -251,7 +253,8 @@ mod tests {
 
     #[test]
     fn rows_are_sorted_stably() {
-        let (late, tied) = (row_with("minute", "16"), row_with("flight", "1"));
+        let late = row_with("minute", "16");
+        let tied = row_with("flight", "1");
         let flights = read(&[HEADER, &late, ROW, &tied].join("\n")).unwrap();
         assert_eq!(
             flights,
@@ -261,7 +264,8 @@ mod tests {
 
     #[test]
     fn invalid_value_reports_line_and_column() {
-        let (two_lines, bad) = (row_with("year", "\"a\nb\""), row_with("distance", "1.000"));
+        let two_lines = row_with("year", "\"a\nb\"");
+        let bad = row_with("distance", "1.000");
         for (text, line) in [
             (format!("{HEADER}\n{bad}"), 2),
             (

@@ -77,7 +77,8 @@ fn table<const N: usize>(
             .map(|field| str::from_utf8(field).unwrap_or_default());
         let fields = [(); 5].map(|()| fields.next().unwrap_or_default());
         let [code, ..] = fields;
-        let (code, name) = (Code::new(code.as_bytes()), name(fields));
+        let code = Code::new(code.as_bytes());
+        let name = name(fields);
         match code {
             Some(code) if !name.trim().is_empty() => _ = names.insert(code, name),
             _ => return Err(NamesError::Row { table, line }),

@@ -384,7 +384,8 @@ async fn replay(args: &NodeArgs, cluster: &Cluster, desk: &DeskRef) -> Result<Re
 
 /// Returns a function that reports progress to the launcher at a limited rate.
 pub(crate) fn progress_reporter() -> impl FnMut(u64, Scheduled) {
-    let (watch, mut due) = (Stopwatch::start(), Duration::ZERO);
+    let watch = Stopwatch::start();
+    let mut due = Duration::ZERO;
     move |taken, at| {
         let elapsed = watch.elapsed();
         if elapsed >= due {

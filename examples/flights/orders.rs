@@ -127,7 +127,8 @@ mod tests {
 
     #[test]
     fn secrets_differ_and_are_not_shown() {
-        let (one, other) = (Secret::random().unwrap(), Secret::random().unwrap());
+        let one = Secret::random().unwrap();
+        let other = Secret::random().unwrap();
         assert_eq!(one.phrase().len(), 64);
         assert_ne!(one.phrase(), other.phrase());
         assert!(!format!("{one:?}").contains(one.phrase()));

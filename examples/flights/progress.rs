@@ -76,7 +76,8 @@ impl Progress {
 
     /// Restarts the rate measurement and delays the next redraw until the rate is meaningful.
     pub(crate) fn begin(&mut self) {
-        (self.watch, self.due) = (Stopwatch::start(), PAUSE);
+        self.watch = Stopwatch::start();
+        self.due = PAUSE;
     }
 
     /// Reports that `done` flights are processed, the latest one scheduled at `at`.
@@ -128,7 +129,8 @@ fn line(done: u64, total: u64, elapsed: Duration, date: impl Display) -> String 
         .collect();
     let rate = u128::from(done) * 1000 / elapsed.as_millis().max(1);
     let rate = grouped(u64::try_from(rate).unwrap_or(u64::MAX));
-    let (shown, all) = (grouped(done), grouped(total));
+    let shown = grouped(done);
+    let all = grouped(total);
     format!(
         "{bar} {:3} %  {date}  {shown} of {all} flights  {rate}/s",
         part(100)

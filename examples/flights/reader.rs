@@ -66,7 +66,8 @@ pub(crate) async fn send_all(
             rows += settle(&mut window, 0, &mut |count, at| taken(rows + count, at)).await?;
             rest.await;
         }
-        let (tail, scheduled) = (flight.tail, flight.scheduled);
+        let tail = flight.tail;
+        let scheduled = flight.scheduled;
         let aircraft = aircraft
             .entry(tail)
             .or_insert_with(|| system.grain::<Aircraft>(tail));

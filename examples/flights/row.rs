@@ -169,7 +169,8 @@ impl Scheduled {
         const NAMES: [&str; 12] = [
             "Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec",
         ];
-        let (mut year, mut day) = (1970, self.0.saturating_sub(BEHIND_UTC) / MINUTES_PER_DAY);
+        let mut year = 1970;
+        let mut day = self.0.saturating_sub(BEHIND_UTC) / MINUTES_PER_DAY;
         while day >= days_of_year(year) {
             day -= days_of_year(year);
             year += 1;

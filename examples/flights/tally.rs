@@ -229,7 +229,8 @@ fn same(
     found: impl Into<i128>,
     expected: impl Into<i128>,
 ) -> Result<(), TotalsError> {
-    let (found, expected) = (found.into(), expected.into());
+    let found = found.into();
+    let expected = expected.into();
     if found == expected {
         Ok(())
     } else {
@@ -315,7 +316,8 @@ mod tests {
 
     #[test]
     fn merged_parts_are_the_whole() {
-        let (mut first, second) = (tally_of(&[1, 2, 2]), tally_of(&[2, -7]));
+        let mut first = tally_of(&[1, 2, 2]);
+        let second = tally_of(&[2, -7]);
         first.merge(&second);
         assert_eq!(first, tally_of(&[1, 2, 2, 2, -7]));
 
@@ -337,7 +339,8 @@ mod tests {
 
     #[test]
     fn contradictions_are_named() {
-        let (ua, jfk) = (Carrier::new(b"UA").unwrap(), Airport::new(b"JFK").unwrap());
+        let ua = Carrier::new(b"UA").unwrap();
+        let jfk = Airport::new(b"JFK").unwrap();
         let shown = |change: &dyn Fn(&mut Totals)| {
             let mut totals = totals();
             change(&mut totals);

@@ -61,7 +61,8 @@ fn read_all(reader: &mut dyn Read) -> io::Result<Vec<u8>> {
 
 fn unzip(bytes: &[u8], name: &str) -> io::Result<Vec<u8>> {
     let archive = ZipArchive::from_slice(bytes).map_err(io::Error::other)?;
-    let (mut named, mut others) = (Vec::new(), Vec::new());
+    let mut named = Vec::new();
+    let mut others = Vec::new();
     for header in archive.entries() {
         let header = header.map_err(io::Error::other)?;
         let path = String::from_utf8_lossy(header.file_path().as_ref()).to_lowercase();

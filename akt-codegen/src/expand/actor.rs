@@ -13,9 +13,12 @@ pub(crate) fn actor(model: &Actor) -> TokenStream {
     if model.generics.lifetimes().next().is_some() {
         return TokenStream::new();
     }
-    let (reference, spec) = (reference::reference(model), spec(model));
-    let (grain_spec, behavior) = (grain_spec(model), behavior::behavior(model));
-    let (reentrant, capacity_check) = (reentrant(model), capacity_check(model));
+    let reference = reference::reference(model);
+    let spec = spec(model);
+    let grain_spec = grain_spec(model);
+    let behavior = behavior::behavior(model);
+    let reentrant = reentrant(model);
+    let capacity_check = capacity_check(model);
     let durable = super::durable::impls(model);
     quote! {
            #reference #behavior #spec #capacity_check #reentrant         #grain_spec
@@ -54,7 +57,8 @@ fn spec(model: &Actor) -> TokenStream {
         let max_future = Literal::u64_unsuffixed(max_future);
         quote!(const MAX_FUTURE: ::core::primitive::usize = #max_future;)
     });
-    let (passivation, requires) = (passivation(model), requires(model));
+    let passivation = passivation(model);
+    let requires = requires(model);
     let durability = super::durable::spec_item(model);
     let unrecommended = generics::unrecommended(&model.forwarded);
     quote! {
@@ -88,10 +92,8 @@ fn mailbox(model: &Actor) -> TokenStream {
         }
         Capacity::Constant(constant) => {
             let span = constant.span();
-            let (function, mut argument) = (
-                at(span, quote!(#akt::capacity)),
-                Group::new(Delimiter::Parenthesis, constant.to_token_stream()),
-            );
+            let function = at(span, quote!(#akt::capacity));
+            let mut argument = Group::new(Delimiter::Parenthesis, constant.to_token_stream());
             argument.set_span(Span::call_site().located_at(span));
             Some(quote!(#function #argument))
         }
@@ -223,7 +225,8 @@ fn grain_spec(model: &Actor) -> TokenStream {
         .into_iter()
         .last()
         .map_or(key.span(), |last| last.span());
-    let (declares, ends) = (at(key.span(), quote!(type Key =)), at(end, quote!(;)));
+    let declares = at(key.span(), quote!(type Key =));
+    let ends = at(end, quote!(;));
     let strict = is_strict.then(|| {
         quote!(
             const STRICT: ::core::primitive::bool = true;

@@ -30,7 +30,8 @@ pub(crate) fn behavior(model: &Actor) -> TokenStream {
         akt, ident, vis, ..
     } = model;
     let state = &states.ident;
-    let (attributes, conditions) = (&model.forwarded.on_types, &model.forwarded.conditions);
+    let attributes = &model.forwarded.on_types;
+    let conditions = &model.forwarded.conditions;
     let (declared, used, clause) = generics::split(&generics::sendable(&model.generics));
     let texts: Vec<String> = names.iter().map(|name| name.unraw().to_string()).collect();
     let docs = texts.iter().map(|text| format!(" The `{text}` state."));

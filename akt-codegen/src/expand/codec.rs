@@ -40,7 +40,9 @@ pub(crate) fn archived(model: &Message, codec: &Codec) -> TokenStream {
 /// Returns the message's generics, adding a `MessageCodec` bound if it has type parameters.
 pub(crate) fn generics(model: &Message) -> Generics {
     let mut generics = model.generics.clone();
-    let (akt, ident, codec) = (&model.akt, &model.ident, &model.codec);
+    let akt = &model.akt;
+    let ident = &model.ident;
+    let codec = &model.codec;
     let is_generic = generics.type_params().next().is_some();
     if let (true, Some(Codec { ty, .. })) = (is_generic, codec) {
         let (_, used, _) = model.generics.split_for_impl();

@@ -25,7 +25,8 @@ pub(crate) fn contract(model: &Contract) -> TokenStream {
     let body = quote!($($private)*::implement! { { #signatures } { $($private)* } $($rest)* });
     let macro_ = macro_(model, &quote!($($sound)*), &body);
     let declared = declared(model);
-    let (conditions, key) = (&model.methods.forwarded.conditions, &model.methods.self_ty);
+    let conditions = &model.methods.forwarded.conditions;
+    let key = &model.methods.self_ty;
     let methods = model.methods.handlers.iter();
     let methods = methods.map(|method| method.method.ident());
     quote! {
@@ -43,12 +44,11 @@ pub(super) fn declared(model: &Contract) -> TokenStream {
         return TokenStream::new();
     };
     let block = Block::new(&model.methods, names);
-    let (messages, reference) = (messages(model, &block), reference(model, &block));
-    let (checks, contract_impls, from) = (
-        checks(&block),
-        contract_impls(model, &block),
-        from_actor(model, &block),
-    );
+    let messages = messages(model, &block);
+    let reference = reference(model, &block);
+    let checks = checks(&block);
+    let contract_impls = contract_impls(model, &block);
+    let from = from_actor(model, &block);
     quote! { #checks #messages #reference #contract_impls #from }
 }
 
@@ -68,7 +68,9 @@ fn checks(block: &Block<'_>) -> TokenStream {
 
 /// Generates the message enum, which has the same shape as an actor's.
 fn messages(model: &Contract, block: &Block<'_>) -> TokenStream {
-    let (vis, conditions, protocol) = (&model.vis, block.conditions, block.protocol);
+    let vis = &model.vis;
+    let conditions = block.conditions;
+    let protocol = block.protocol;
     let handlers = &model.methods.handlers;
     let variants = protocol::variants(block, handlers, &TokenStream::new());
     let implementation = protocol::implementation(block, handlers);
@@ -82,15 +84,19 @@ fn messages(model: &Contract, block: &Block<'_>) -> TokenStream {
 
 /// Generates the reference type with its methods and trait impls.
 fn reference(model: &Contract, block: &Block<'_>) -> TokenStream {
-    let (akt, conditions) = (block.akt, block.conditions);
+    let akt = block.akt;
+    let conditions = block.conditions;
     let Contract {
         vis,
         ident,
         reference,
         ..
     } = model;
-    let (forwarded, key, protocol) = (&model.methods.forwarded, block.self_ty, block.protocol);
-    let (attributes, docs) = (&forwarded.on_types, &forwarded.docs);
+    let forwarded = &model.methods.forwarded;
+    let key = block.self_ty;
+    let protocol = block.protocol;
+    let attributes = &forwarded.on_types;
+    let docs = &forwarded.docs;
     let summary = format!(" A reference to an actor that implements [`{ident}`].");
     let space = (!docs.is_empty()).then(|| quote!(#[doc = ""]));
     let methods = model.methods.handlers.iter();
@@ -134,19 +140,20 @@ fn reference(model: &Contract, block: &Block<'_>) -> TokenStream {
 }
 
 fn method(model: &Contract, block: &Block<'_>, method: &Handler) -> TokenStream {
-    let (vis, ident) = (own_visibility(&model.vis), method.method.ident());
-    let (parameters, converted) = (
-        calls::parameters(method),
-        calls::converted(block.akt, method),
-    );
-    let (call, message) = (calls::call(block, method), calls::message(block, method));
+    let vis = own_visibility(&model.vis);
+    let ident = method.method.ident();
+    let parameters = calls::parameters(method);
+    let converted = calls::converted(block.akt, method);
+    let call = calls::call(block, method);
+    let message = calls::message(block, method);
     let forwarded = &method.method.forwarded;
     let docs = forwarded.docs.is_empty().then(|| {
         let text = format!(" Creates a call to the actor's `{}` handler.", method.name);
         quote!(#[doc = #text])
     });
     let attributes = &forwarded.on_methods;
-    let (keyword, arrow) = (at(ident.span(), quote!(fn)), at(ident.span(), quote!(->)));
+    let keyword = at(ident.span(), quote!(fn));
+    let arrow = at(ident.span(), quote!(->));
     quote! {
         #docs
         #attributes
@@ -159,8 +166,12 @@ fn method(model: &Contract, block: &Block<'_>, method: &Handler) -> TokenStream 
 
 /// Generates the impls for `dyn Ledger` and the serialization of its messages.
 fn contract_impls(model: &Contract, block: &Block<'_>) -> TokenStream {
-    let (akt, conditions, protocol) = (block.akt, block.conditions, block.protocol);
-    let (reference, wire_name, key) = (&model.reference, &model.wire_name, block.self_ty);
+    let akt = block.akt;
+    let conditions = block.conditions;
+    let protocol = block.protocol;
+    let reference = &model.reference;
+    let wire_name = &model.wire_name;
+    let key = block.self_ty;
     let remoting = if model.remote {
         quote!(RemoteYes)
     } else {
@@ -172,9 +183,11 @@ fn contract_impls(model: &Contract, block: &Block<'_>) -> TokenStream {
         name: quote!(::core::concat!("dyn ", #wire_name)),
         concrete: None,
     };
-    let (methods, defaults) = (wire::methods(block), wire::defaults(block));
+    let methods = wire::methods(block);
+    let defaults = wire::defaults(block);
     let unique = wire::unique(block);
-    let (all, messages) = (all_methods(block), wire::implementation(block, &identity));
+    let all = all_methods(block);
+    let messages = wire::implementation(block, &identity);
     let ref_codec = of_protocol(block, &identity, &quote!(#akt::NarrowReference));
     quote! {
         #conditions
@@ -206,8 +219,10 @@ fn contract_impls(model: &Contract, block: &Block<'_>) -> TokenStream {
 
 /// Generates the conversion from an actor reference.
 fn from_actor(model: &Contract, block: &Block<'_>) -> TokenStream {
-    let (akt, conditions) = (block.akt, block.conditions);
-    let (reference, key) = (&model.reference, block.self_ty);
+    let akt = block.akt;
+    let conditions = block.conditions;
+    let reference = &model.reference;
+    let key = block.self_ty;
     quote! {
         #conditions
         impl<__R: #akt::TypedRef> ::core::convert::From<__R> for #reference

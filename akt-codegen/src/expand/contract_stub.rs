@@ -40,7 +40,8 @@ pub(crate) fn contract(
     let macro_ = macro_(&model, &quote!(::core::option::Option::None), &body);
     // The error may be a misspelled `remote`.
     model.remote = true;
-    let (declared, errors) = (declared(&model), error_type.declaration(errors));
+    let declared = declared(&model);
+    let errors = error_type.declaration(errors);
     quote! {
         #trait_
         #errors
@@ -69,7 +70,9 @@ fn methods(model: &Contract, invalid: &[Handler], error_type: &ErrorType) -> Tok
         return TokenStream::new();
     };
     let block = Block::new(&model.methods, names);
-    let (akt, protocol, vis) = (block.akt, block.protocol, &model.vis);
+    let akt = block.akt;
+    let protocol = block.protocol;
+    let vis = &model.vis;
     let mut seen: Vec<&str> = model.methods.handlers.iter().map(name).collect();
     let mut methods = TokenStream::new();
     for method in invalid {
@@ -77,7 +80,8 @@ fn methods(model: &Contract, invalid: &[Handler], error_type: &ErrorType) -> Tok
             continue;
         }
         seen.push(name(method));
-        let (attributes, ident) = (&method.method.forwarded.on_methods, method.method.ident());
+        let attributes = &method.method.forwarded.on_methods;
+        let ident = method.method.ident();
         let arguments = method.method.sent().map(|_| quote!(_: #error_type));
         methods.extend(quote! {
             #attributes

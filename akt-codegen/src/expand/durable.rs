@@ -20,11 +20,13 @@ pub(crate) fn spec_item(model: &Actor) -> Option<TokenStream> {
 }
 
 pub(crate) fn impls(model: &Actor) -> Option<TokenStream> {
-    let (Actor { akt, ident, .. }, durable) = (model, model.durable.as_ref()?);
+    let Actor { akt, ident, .. } = model;
+    let durable = model.durable.as_ref()?;
     let (declared, used, clause) = generics::split(&generics::sendable(&model.generics));
     let conditions = &model.forwarded.conditions;
     let head = |name: TokenStream| quote!(#conditions #[automatically_derived] impl #declared #akt::#name for #ident #used #clause);
-    let (stored, marker) = (head(quote!(StoredState)), head(quote!(Durable)));
+    let stored = head(quote!(StoredState));
+    let marker = head(quote!(Durable));
     let fields = named::stored_fields(&durable.state);
     let options = options(durable);
     let state_schema = named::stored_schema(&durable.state);

@@ -44,9 +44,12 @@ pub(crate) fn grain_key(model: &GrainKey) -> TokenStream {
 /// The body of `parse_key`.
 fn parser(model: &GrainKey) -> TokenStream {
     let akt = &model.akt;
-    let (mut counted, mut parsed) = (TokenStream::new(), TokenStream::new());
+    let mut counted = TokenStream::new();
+    let mut parsed = TokenStream::new();
     for field in model.fields.iter().flatten() {
-        let (conditions, member, ty) = (&field.conditions, &field.member, &field.ty);
+        let conditions = &field.conditions;
+        let member = &field.member;
+        let ty = &field.ty;
         let key = at(ty.span(), quote!(<#ty as #akt::GrainKey>));
         counted.extend(quote!(#conditions (),));
         parsed.extend(quote!(#conditions #member: __fields.parse(#key::parse_key)?,));
@@ -60,10 +63,13 @@ fn parser(model: &GrainKey) -> TokenStream {
 /// The statements of `encode_key` and `fmt_key`, and the fields of `decode_key`.
 fn bodies(model: &GrainKey) -> (TokenStream, TokenStream, TokenStream) {
     let akt = &model.akt;
-    let (mut encoded, mut decoded, mut shown) =
-        (TokenStream::new(), TokenStream::new(), TokenStream::new());
+    let mut encoded = TokenStream::new();
+    let mut decoded = TokenStream::new();
+    let mut shown = TokenStream::new();
     for (index, field) in model.fields.iter().flatten().enumerate() {
-        let (conditions, member, ty) = (&field.conditions, &field.member, &field.ty);
+        let conditions = &field.conditions;
+        let member = &field.member;
+        let ty = &field.ty;
         // Use the field type's span, so that a missing `GrainKey` impl is reported there.
         let key = at(ty.span(), quote!(<#ty as #akt::GrainKey>));
         encoded.extend(quote!(#conditions #key::encode_key(&self.#member, __out);));

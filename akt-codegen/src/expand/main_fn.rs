@@ -15,7 +15,8 @@ pub(crate) fn main_fn(model: &MainFn) -> TokenStream {
         signature,
         body,
     } = model;
-    let (ident, output) = (&signature.ident, &signature.output);
+    let ident = &signature.ident;
+    let output = &signature.output;
     quote! {
         #(#attributes)*
         #vis fn #ident() #output {

@@ -23,7 +23,8 @@ pub(crate) fn reference(model: &Actor) -> TokenStream {
         ..
     } = model;
     let forwarded = &model.forwarded;
-    let (attributes, docs) = (&forwarded.on_types, &forwarded.docs);
+    let attributes = &forwarded.on_types;
+    let docs = &forwarded.docs;
     let bounds = generics::sendable(&model.generics);
     let (_, _, clause) = generics::split(&bounds);
     let name = ident.unraw().to_string();
@@ -79,7 +80,8 @@ fn impls(model: &Actor, inner: &TokenStream) -> TokenStream {
     let (declared, used, clause) = generics::split(&generics::sendable(&model.generics));
     let handled = handled(model);
     let implemented = |(trait_, body): (TokenStream, TokenStream)| {
-        let (trait_, body) = (at(ident.span(), trait_), at(ident.span(), body));
+        let trait_ = at(ident.span(), trait_);
+        let body = at(ident.span(), body);
         quote! {
             #conditions
             #[automatically_derived]

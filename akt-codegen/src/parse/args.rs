@@ -323,7 +323,8 @@ pub(crate) fn bad_or_quoted_value<T: Parse>(
         .and_then(|value| syn::parse2::<LitStr>(value.clone()).ok());
     match text {
         Some(text) if text.parse::<T>().is_ok_and(|value| is_meant(&value)) => {
-            let (key, value) = (&entry.key, text.value());
+            let key = &entry.key;
+            let value = text.value();
             diagnostics.report(
                 &Code::BAD_VALUE,
                 entry,

@@ -83,7 +83,8 @@ pub(crate) fn contract(
     let read = match syn::parse2::<Trait>(item.clone()) {
         Ok(read) => read,
         Err(error) => {
-            let (attribute, wanted) = ("`#[protocol]`", "a trait");
+            let attribute = "`#[protocol]`";
+            let wanted = "a trait";
             wrong_item(item, &error, attribute, wanted, &["trait"], diagnostics);
             return None;
         }

@@ -162,7 +162,8 @@ fn without_dyn(argument: TokenStream, diagnostics: &mut Diagnostics) -> TokenStr
     if !is_dyn || protocol(&rest).is_none() {
         return argument;
     }
-    let (written, name) = (source(&argument), source(&rest));
+    let written = source(&argument);
+    let name = source(&rest);
     let message = format!("`#[handlers]` expects a protocol name, found the type `{written}`");
     diagnostics.report(
         &Code::BAD_VALUE,
@@ -322,7 +323,8 @@ fn event(attribute: &Attribute, diagnostics: &mut Diagnostics) -> Option<HookEve
         Meta::Path(_) | Meta::NameValue(_) => TokenStream::new(),
     };
     let mut words = tokens.clone().into_iter();
-    let (written, extra) = (words.next(), words.next());
+    let written = words.next();
+    let extra = words.next();
     let name = written
         .as_ref()
         .map(TokenTree::to_string)

@@ -93,7 +93,9 @@ fn opens_generics(input: ParseStream<'_>) -> bool {
 pub(crate) fn split(body: TokenStream) -> Vec<TokenStream> {
     let mut items = Vec::new();
     let mut item = TokenStream::new();
-    let (mut depth, mut assigned, mut arrow) = (0usize, false, false);
+    let mut depth = 0usize;
+    let mut assigned = false;
+    let mut arrow = false;
     for token in body {
         let mut ends = false;
         match &token {
@@ -113,7 +115,9 @@ pub(crate) fn split(body: TokenStream) -> Vec<TokenStream> {
         item.extend([token]);
         if ends {
             items.push(std::mem::take(&mut item));
-            (depth, assigned, arrow) = (0, false, false);
+            depth = 0;
+            assigned = false;
+            arrow = false;
         }
     }
     if !item.is_empty() {
@@ -216,16 +220,15 @@ pub(crate) fn inherent(block: TokenStream, model: &Handlers) -> TokenStream {
     let is_head = |token: &TokenTree| matches!(token, TokenTree::Ident(word) if word == "impl" || word == "unsafe");
     let body = block.clone().into_iter().last();
     let attributes = block.into_iter().take_while(|token| !is_head(token));
-    let (generics, self_ty) = (&model.generics, &model.self_ty);
+    let generics = &model.generics;
+    let self_ty = &model.self_ty;
     let clause = &generics.where_clause;
     quote!(#(#attributes)* impl #generics #self_ty #clause #body)
 }
 
 fn stripped(item: TokenStream, with: &TokenStream) -> TokenStream {
-    let (before, inner) = (
-        item.clone().into_iter().count(),
-        opens_with_inner_attribute(&item),
-    );
+    let before = item.clone().into_iter().count();
+    let inner = opens_with_inner_attribute(&item);
     let stripped = crate::parse::attributes::strip_helpers(item);
     if inner || stripped.clone().into_iter().count() == before {
         return stripped;

@@ -56,8 +56,9 @@ pub(crate) fn signatures(model: &Handlers) -> TokenStream {
     let conditions = &model.forwarded.conditions;
     let signatures = model.handlers.iter().map(|handler| {
         let method = &handler.method;
-        let (conditions, vis, signature) =
-            (&method.forwarded.conditions, &method.vis, &method.signature);
+        let conditions = &method.forwarded.conditions;
+        let vis = &method.vis;
+        let signature = &method.signature;
         let local = handler.wire.local.as_ref().map(|local| quote!((#local)));
         quote!(#conditions #[handler #local] #vis #signature;)
     });

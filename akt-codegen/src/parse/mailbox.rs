@@ -88,7 +88,9 @@ fn read(entry: &Entry, diagnostics: &mut Diagnostics) -> Option<Mailbox> {
     };
     let kind = known_word(&kind, "mailbox", KINDS, diagnostics)?;
     let given = arguments.is_some();
-    let (mut number, mut word, mut wrong) = (None, None, false);
+    let mut number = None;
+    let mut word = None;
+    let mut wrong = false;
     for (index, argument) in arguments.into_iter().flatten().enumerate() {
         match argument {
             Argument::Capacity(capacity) if index == 0 => number = Some(capacity),

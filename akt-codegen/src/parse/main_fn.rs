@@ -23,7 +23,8 @@ pub(crate) fn main_fn(
     let akt = Options::parse(args, &MAIN, diagnostics).akt(diagnostics);
     let parser = |input: ParseStream<'_>| {
         let attributes = input.call(Attribute::parse_outer)?;
-        let (vis, signature) = (input.parse()?, input.parse()?);
+        let vis = input.parse()?;
+        let signature = input.parse()?;
         let body: TokenTree = input.parse()?;
         match &body {
             TokenTree::Group(group) if group.delimiter() == Delimiter::Brace => Ok(MainFn {

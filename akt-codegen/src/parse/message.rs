@@ -122,7 +122,8 @@ fn has(tokens: &TokenStream, name: &str) -> bool {
 /// derives `PartialEq` without `Eq`. Users who name the archived type or write `#[rkyv(derive(…))]`
 /// supply the impls themselves.
 fn compared(head: &Head) -> Vec<Comparison> {
-    let (derived, rkyv) = (listed(head, "derive"), listed(head, "rkyv"));
+    let derived = listed(head, "derive");
+    let rkyv = listed(head, "rkyv");
     if has(&rkyv, "archived") || has(&derived, "PartialEq") && !has(&derived, "Eq") {
         return Vec::new();
     }
@@ -142,7 +143,8 @@ fn compared(head: &Head) -> Vec<Comparison> {
 fn hidden(head: &Head) -> Vec<TokenStream> {
     let rkyv = listed(head, "rkyv");
     let declared = |key: &str| has(&rkyv, key);
-    let (archived, resolver) = (name::archived(&head.ident), name::resolver(&head.ident));
+    let archived = name::archived(&head.ident);
+    let resolver = name::resolver(&head.ident);
     let archived = (!declared("archived")).then(|| quote!(archived = #archived));
     let resolver = (!declared("resolver")).then(|| quote!(resolver = #resolver));
     archived.into_iter().chain(resolver).collect()
@@ -366,7 +368,8 @@ fn fields(fields: &Fields, owner: &DeriveInput, self_ty: &Type, akt: &TokenStrea
         let default = default.or(is_optional.then_some(FieldDefault::OfType));
         let surrogate = match &codec {
             Some(codec) => {
-                let (ty, nothing) = (self_type::resolve(&field.ty, self_ty), TokenStream::new());
+                let ty = self_type::resolve(&field.ty, self_ty);
+                let nothing = TokenStream::new();
                 Some(around(
                     nothing.clone(),
                     &nothing,

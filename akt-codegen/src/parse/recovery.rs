@@ -118,7 +118,9 @@ fn ends_signature(token: &TokenTree) -> bool {
 /// Completes the argument list, or returns `None` if every argument has a type.
 fn arguments(written: &Group) -> Option<Group> {
     let mut completed = TokenStream::new();
-    let (mut argument, mut missing, mut depth) = (Vec::new(), false, 0_usize);
+    let mut argument = Vec::new();
+    let mut missing = false;
+    let mut depth = 0_usize;
     let end = TokenTree::Punct(Punct::new(',', Spacing::Alone));
     let tokens = written.stream().into_iter();
     let count = tokens.clone().count();

@@ -17,7 +17,8 @@ pub(crate) fn concrete_argument(model: &Handlers) -> Option<GenericArgument> {
 
 /// Replaces each concrete argument with a new parameter, for the suggested fix.
 pub(crate) fn for_all_types(self_ty: &Type, generics: &Generics) -> (Type, Generics) {
-    let (mut self_ty, mut all) = (self_ty.clone(), generics.clone());
+    let mut self_ty = self_ty.clone();
+    let mut all = generics.clone();
     for argument in arguments(&mut self_ty).into_iter().flatten() {
         if !is_concrete(argument, generics) {
             continue;

@@ -19,7 +19,8 @@ pub(crate) fn contract(model: &Contract, diagnostics: &mut Diagnostics) -> Vec<b
     let all = &model.methods.handlers;
     for (index, declared) in all.iter().enumerate() {
         let before = diagnostics.count();
-        let (earlier, method) = (all.get(..index).unwrap_or_default(), &declared.method);
+        let earlier = all.get(..index).unwrap_or_default();
+        let method = &declared.method;
         handlers::name_is_free(declared, diagnostics);
         handlers::name_is_new(declared, earlier, diagnostics);
         wire::declared(declared, earlier, diagnostics);

@@ -79,7 +79,8 @@ pub(crate) fn block(model: &Handlers, diagnostics: &mut Diagnostics) -> Vec<bool
 
 fn is_inherent(model: &Handlers, diagnostics: &mut Diagnostics) {
     if let Some(trait_) = &model.trait_ {
-        let (ty, name) = (source(&model.self_ty), source(trait_));
+        let ty = source(&model.self_ty);
+        let name = source(trait_);
         diagnostics.report(
             &Code::TRAIT_IMPL,
             trait_,

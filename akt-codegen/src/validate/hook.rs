@@ -31,7 +31,8 @@ pub(crate) fn hooks(model: &Handlers, diagnostics: &mut Diagnostics) -> Vec<bool
 }
 
 fn has_expected_arguments(hook: &Hook, model: &Handlers, diagnostics: &mut Diagnostics) {
-    let (event, name) = (hook.event.name(), hook.method.ident());
+    let event = hook.event.name();
+    let name = hook.method.ident();
     let sent: Vec<_> = hook.method.sent().collect();
     let states = states(model);
     let argument = match hook.event {
@@ -139,7 +140,8 @@ fn one_per_event(model: &Handlers, diagnostics: &mut Diagnostics) {
 
 /// Checks that `hook` can be replayed, and that no handler changes the state without an event.
 fn applies_events(hook: &Hook, model: &Handlers, diagnostics: &mut Diagnostics) {
-    let (method, name) = (&hook.method, hook.method.ident());
+    let method = &hook.method;
+    let name = hook.method.ident();
     let takes_event =
         method.parameters.len() == 1 && method.sent().any(|sent| sent.borrow.is_none());
     if method.is_async() || !method.is_mutable() || !takes_event {

@@ -27,7 +27,8 @@ fn is_there(model: &Implementation, declared: &Handler, diagnostics: &mut Diagno
         return;
     };
     let before = diagnostics.count();
-    let (name, protocol) = (&declared.name, source(&model.path));
+    let name = &declared.name;
+    let protocol = source(&model.path);
     let actor = source(&model.handlers.self_ty);
     let message = format!("`{actor}` is missing handler `{name}`, required by `{protocol}`");
     let written = written(declared);
@@ -64,14 +65,13 @@ fn takes_the_same(
     handler: &Handler,
     diagnostics: &mut Diagnostics,
 ) {
-    let (wanted, taken) = (
-        declared.method.sent().count(),
-        handler.method.sent().count(),
-    );
+    let wanted = declared.method.sent().count();
+    let taken = handler.method.sent().count();
     if wanted == taken {
         return borrows_the_same(model, declared, handler, diagnostics);
     }
-    let (name, protocol) = (&declared.name, source(&model.path));
+    let name = &declared.name;
+    let protocol = source(&model.path);
     diagnostics.report(
         &Code::HANDLER_DIFFERS,
         handler.method.ident(),
@@ -93,8 +93,10 @@ fn borrows_the_same(
 ) {
     for (wanted, taken) in declared.method.sent().zip(handler.method.sent()) {
         if !borrows_match(wanted, taken) {
-            let (declares, takes) = (source(&wanted.ty), source(&taken.ty));
-            let (name, protocol) = (&taken.ident, source(&model.path));
+            let declares = source(&wanted.ty);
+            let takes = source(&taken.ty);
+            let name = &taken.ident;
+            let protocol = source(&model.path);
             diagnostics.report(
                 &Code::HANDLER_DIFFERS,
                 &taken.ty,
@@ -141,7 +143,8 @@ fn is_not_local(model: &Implementation, handler: &Handler, diagnostics: &mut Dia
     let (true, Some(local)) = (model.contract.remote, &handler.wire.local) else {
         return;
     };
-    let (ident, protocol) = (handler.method.ident(), source(&model.path));
+    let ident = handler.method.ident();
+    let protocol = source(&model.path);
     diagnostics.report(
         &Code::HANDLER_HIDDEN,
         local,

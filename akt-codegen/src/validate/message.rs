@@ -83,7 +83,8 @@ fn comes_from_an_earlier_version(model: &Message, diagnostics: &mut Diagnostics)
     if let Some((key, ty)) = &model.from
         && model.version() < 2
     {
-        let (ident, ty) = (&model.ident, source(ty));
+        let ident = &model.ident;
+        let ty = source(ty);
         diagnostics.report(
             &Code::FIRST_VERSION,
             key,

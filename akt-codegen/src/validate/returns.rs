@@ -59,7 +59,8 @@ pub(crate) fn is_owned(
     noun: MethodKind,
     diagnostics: &mut Diagnostics,
 ) {
-    let (text, name) = (noun.text(), method.ident());
+    let text = noun.text();
+    let name = method.ident();
     for part in parts(ty) {
         match part {
             Part::Impl(ty) => diagnostics.report(
@@ -159,7 +160,8 @@ fn returns_nothing_beside_a_token(method: &Method, diagnostics: &mut Diagnostics
     let types = segment(&token.ty).and_then(token_types);
     let sends = types.is_some_and(|types| types.len() > 1);
     let answers = if sends { "send" } else { "ok" };
-    let (name, token) = (method.ident(), &token.ident);
+    let name = method.ident();
+    let token = &token.ident;
     diagnostics.report(
         &Code::TOKEN_AND_REPLY,
         ty,

@@ -39,7 +39,8 @@ fn borrows_the_actor(method: &Method, noun: MethodKind, diagnostics: &mut Diagno
         MethodKind::Handler | MethodKind::Hook => "&mut self",
         MethodKind::Method => "&self",
     };
-    let (name, noun) = (method.ident(), noun.text());
+    let name = method.ident();
+    let noun = noun.text();
     let help = format!("write `{}`", with_receiver(&method.signature, receiver));
     match &method.receiver {
         Receiver::Borrowed => {}

@@ -104,7 +104,8 @@ fn wire_names_are_unique(handler: &Handler, earlier: &[Handler], diagnostics: &m
             .into_iter()
             .find(|called| known.iter().any(|known| known.by == called.by));
         if let Some(WireKey { by, span }) = twice {
-            let (first, second) = (other.method.ident(), handler.method.ident());
+            let first = other.method.ident();
+            let second = handler.method.ident();
             let (what, help) = match by {
                 By::Name(name) => (format!("have the same wire name `{name}`"), "name"),
                 By::Id(id) => (format!("have the same wire ID {id}"), "id"),

@@ -107,7 +107,8 @@ impl Timing {
 
 impl fmt::Display for Timing {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (half, most) = (self.quantile(0.5), self.quantile(0.99));
+        let half = self.quantile(0.5);
+        let most = self.quantile(0.99);
         write!(
             f,
             "{} messages, p50 {half:?}, p99 {most:?}, longest {:?}",
@@ -157,10 +158,8 @@ impl Clocked {
     /// A message was handled.
     pub(crate) fn note(&self, start: Instant, end: Instant) {
         let took = end.saturating_duration_since(start);
-        let (nanos, last) = (
-            nanos(took),
-            nanos(end.saturating_duration_since(self.spawned_at)),
-        );
+        let last = nanos(end.saturating_duration_since(self.spawned_at));
+        let nanos = nanos(took);
         // There is a single writer, so no read-modify-write operation is needed.
         let add = |place: &AtomicU64, more: u64| {
             let now = place.load(Ordering::Relaxed).saturating_add(more);
@@ -221,7 +220,8 @@ mod tests {
 
     #[test]
     fn a_histogram_counts_and_tells_quantiles() {
-        let (clocked, start) = (Clocked::new(), time::now());
+        let clocked = Clocked::new();
+        let start = time::now();
         for _ in 0..98 {
             clocked.note(start, start + 3 * MICRO);
         }

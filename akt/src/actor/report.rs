@@ -147,7 +147,9 @@ impl Report {
 fn called(is_remote: bool, mut methods: Vec<MethodInfo>) -> Vec<MethodInfo> {
     if !is_remote {
         for method in &mut methods {
-            (method.id, method.fingerprint, method.aliases) = (MethodId(0), 0, &[]);
+            method.id = MethodId(0);
+            method.fingerprint = 0;
+            method.aliases = &[];
         }
     }
     methods
@@ -192,7 +194,8 @@ fn show(methods: &[MethodInfo], f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if method.id == MethodId(0) {
             writeln!(f, "  {}", method.name)?;
         } else {
-            let (id, types) = (method.id.0, method.fingerprint);
+            let id = method.id.0;
+            let types = method.fingerprint;
             writeln!(f, "  {:<24} id {id:08x}  types {types:08x}", method.name)?;
         }
     }

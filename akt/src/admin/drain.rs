@@ -41,7 +41,8 @@ pub(super) async fn begin(state: &Arc<State>) -> ApiResult<()> {
 
 /// Returns `true` if a member is staying. This node is marked, so it does not count.
 async fn has_successor(state: &Arc<State>) -> bool {
-    let (members, query) = (peers::members(state).unwrap_or_default(), Query::IsStaying);
+    let members = peers::members(state).unwrap_or_default();
+    let query = Query::IsStaying;
     let mut replies = FuturesUnordered::new();
     for member in &members {
         replies.push(peers::ask(state, member, &query));

@@ -42,7 +42,8 @@ pub(super) type ApiResult<T> = Result<T, ApiError>;
 
 impl ApiError {
     pub(super) fn new(status: StatusCode, message: impl ToString) -> Self {
-        let (status, message) = (status.as_u16(), message.to_string());
+        let status = status.as_u16();
+        let message = message.to_string();
         Self { status, message }
     }
 

@@ -69,7 +69,8 @@ pub(super) fn locate(state: &State, kind: &str, key: &str) -> Value {
 }
 
 pub(super) async fn explain(state: &Arc<State>, kind: String, key: String) -> ApiResult<Value> {
-    let (me, mut members) = (state.cluster()?.local_node(), peers::members(state)?);
+    let me = state.cluster()?.local_node();
+    let mut members = peers::members(state)?;
     // The first view is reported, so prefer this node's own.
     members.sort_by_key(|member| member.node != me);
     let query = Query::Locate {
@@ -77,7 +78,9 @@ pub(super) async fn explain(state: &Arc<State>, kind: String, key: String) -> Ap
         key: key.clone(),
     };
     let (results, missing) = peers::gather(state, &members, &query).await;
-    let (mut views, mut active, mut is_hosted) = (Vec::new(), Vec::new(), false);
+    let mut views = Vec::new();
+    let mut active = Vec::new();
+    let mut is_hosted = false;
     for (member, result) in results {
         match serde_json::from_value(result).map_err(ApiError::internal)? {
             View::UnknownKind => {}
@@ -107,7 +110,8 @@ pub(super) async fn explain(state: &Arc<State>, kind: String, key: String) -> Ap
         Some(member) => peers::of_member(member, json!({})),
         None => json!({ "node": node.addr, "address": node.addr }),
     };
-    let (owner, mut reason) = (json!(view.owner.map(|owner| owner.addr)), view.reason());
+    let owner = json!(view.owner.map(|owner| owner.addr));
+    let mut reason = view.reason();
     if !view.is_stateless && active.iter().any(|row| row.get("address") != Some(&owner)) {
         reason += " The grain is still active on a previous owner, which is handing it off.";
     }

@@ -153,7 +153,8 @@ pub(super) async fn gather<'a>(
     query: &Query,
 ) -> (Vec<(&'a Member, Value)>, Vec<Value>) {
     let responses = join_all(members.iter().map(|member| ask(state, member, query))).await;
-    let (mut results, mut missing) = (Vec::new(), Vec::new());
+    let mut results = Vec::new();
+    let mut missing = Vec::new();
     for (member, response) in members.iter().zip(responses) {
         match response {
             Ok(result) => results.push((member, result)),

@@ -47,13 +47,16 @@ impl Totals {
         if self.timed == 0 {
             return None;
         }
-        let (rank, mut floor, mut below) = (share * self.timed as f64, 0.0, 0.0);
+        let rank = share * self.timed as f64;
+        let mut floor = 0.0;
+        let mut below = 0.0;
         for &(bound, count) in self.buckets.iter().filter(|(bound, _)| bound.is_finite()) {
             let count = count as f64;
             if count >= rank {
                 return Some(floor + (bound - floor) * (rank - below) / (count - below));
             }
-            (floor, below) = (bound, count);
+            floor = bound;
+            below = count;
         }
         Some(floor)
     }
@@ -82,7 +85,8 @@ impl Reading {
                     }
                     ("akt_handler_duration_seconds", Value::Histogram { buckets, count, .. }) => {
                         let totals = handlers.entry(handler()).or_default();
-                        (totals.buckets, totals.timed) = (buckets.clone(), *count);
+                        totals.buckets = buckets.clone();
+                        totals.timed = *count;
                     }
                     ("akt_actors", Value::Number(count)) => {
                         kinds.entry(kind()).or_default().0 += count
@@ -228,7 +232,8 @@ pub(super) async fn run(state: Arc<State>) {
     loop {
         let shared = Arc::clone(&state);
         let sample = state.blocking(move || {
-            let (at, began) = (time::now(), time::cpu_now());
+            let at = time::now();
+            let began = time::cpu_now();
             let reading = Reading::new(at, &shared.metrics.collect());
             let grains = shared.grains.get().map_or(0, Grains::count);
             shared.samples.lock().push(reading, grains);

@@ -46,13 +46,15 @@ pub(super) struct Browse {
 
 impl Browse {
     pub(super) fn page(&self, system: &ActorSystem) -> ApiResult<Value> {
-        let (limit, began) = (page_size(self.limit)?, time::cpu_now());
+        let limit = page_size(self.limit)?;
+        let began = time::cpu_now();
         let parent = self
             .parent
             .as_deref()
             .map(|id| resolve(system, id))
             .transpose()?;
-        let (mut rows, mut next) = (Vec::new(), Some(self.cursor.unwrap_or(0)));
+        let mut rows = Vec::new();
+        let mut next = Some(self.cursor.unwrap_or(0));
         'page: while let Some(from) = next {
             let actors;
             (actors, next) = batch(system, parent.as_ref(), from);

@@ -55,7 +55,8 @@ pub(crate) fn push_base36(text: &mut String, mut number: u64) {
     for (place, written) in digits.iter_mut().enumerate().rev() {
         let digit = usize::try_from(number % 36).unwrap_or_default();
         *written = DIGITS.get(digit).copied().unwrap_or(b'0');
-        (first, number) = (place, number / 36);
+        first = place;
+        number /= 36;
         if number == 0 {
             break;
         }

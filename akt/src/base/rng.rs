@@ -80,7 +80,9 @@ mod tests {
 
     #[test]
     fn equal_seeds_give_equal_sequences() {
-        let (mut a, mut b, mut c) = (Rng::seeded(7), Rng::seeded(7), Rng::seeded(8));
+        let mut a = Rng::seeded(7);
+        let mut b = Rng::seeded(7);
+        let mut c = Rng::seeded(8);
         let first: Vec<u64> = (0..8).map(|_| a.next_u64()).collect();
         assert_eq!(first, (0..8).map(|_| b.next_u64()).collect::<Vec<_>>());
         assert_ne!(first, (0..8).map(|_| c.next_u64()).collect::<Vec<_>>());

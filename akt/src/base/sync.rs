@@ -126,7 +126,8 @@ impl<T> LazyBox<T> {
             return value;
         }
         let value = self.value.get_or_init(make);
-        let (success, failure) = (Ordering::AcqRel, Ordering::Acquire);
+        let success = Ordering::AcqRel;
+        let failure = Ordering::Acquire;
         // Another thread may have won the race.
         let _ = self.is_made.compare_exchange(false, true, success, failure);
         value

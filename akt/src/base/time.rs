@@ -139,7 +139,8 @@ impl WallClock {
 
     /// The time of day.
     pub(crate) fn now(&self) -> SystemTime {
-        let (at, machine) = (now(), cpu_now());
+        let at = now();
+        let machine = cpu_now();
         let virtual_now = at.into_std();
         let apart = virtual_now
             .saturating_duration_since(machine)

@@ -251,7 +251,8 @@ impl<T> Wheel<T> {
     fn unlink(&mut self, index: u32) {
         let place = self.place_of(self.due(index));
         let entry = self.entry(index);
-        let (next, prev) = (entry.next, entry.prev);
+        let next = entry.next;
+        let prev = entry.prev;
         if next == index {
             *self.first(place) = NIL;
             self.mark_empty(place);
@@ -440,12 +441,15 @@ mod tests {
     proptest! {
         #[test]
         fn a_wheel_does_what_a_sorted_list_does(steps in prop::collection::vec(step(), 1..200)) {
-            let (mut wheel, mut now, mut keys) = (Wheel::new(), 0u64, Vec::new());
+            let mut wheel = Wheel::new();
+            let mut now = 0u64;
+            let mut keys = Vec::new();
             let mut model = BTreeMap::new();
             for step in steps {
                 match step {
                     Step::Insert { after } => {
-                        let (number, tick) = (keys.len(), now.saturating_add(after));
+                        let number = keys.len();
+                        let tick = now.saturating_add(after);
                         keys.push((tick, wheel.insert(tick, number)));
                         model.insert((tick, number), ());
                     }

@@ -126,7 +126,8 @@ impl ClusterBuilder {
 
     /// Checks the settings and opens the data directory.
     async fn prepare(&mut self, cluster_id: &str) -> Result<Disk, JoinError> {
-        let (settings, limit) = (&mut self.settings, limits::NODE_METADATA_BYTES);
+        let settings = &mut self.settings;
+        let limit = limits::NODE_METADATA_BYTES;
         if settings
             .metadata
             .iter()

@@ -136,8 +136,8 @@ impl Contacts {
         }
         if is_simulated() && self.ticks.is_multiple_of(2) {
             // Stands in for chitchat's own rounds with random members.
-            let (mut peers, mut rng): (Vec<_>, _) =
-                (view.peers().map(|node| node.addr).collect(), Rng::from_os());
+            let mut peers: Vec<_> = view.peers().map(|node| node.addr).collect();
+            let mut rng = Rng::from_os();
             peers.sort_by_cached_key(|_| rng.next_u64());
             chosen.extend(peers.into_iter().take(if is_quiet { 1 } else { 3 }));
         }
@@ -161,7 +161,8 @@ impl Contacts {
     /// Returns a lower known size once a majority of `known` has run without the rest for a while.
     /// The rest is a minority, so it keeps the higher size. The configured size is a lower bound.
     pub(super) fn shrink(&mut self, now: Duration, view: &View, known: usize) -> Option<usize> {
-        let (settings, members) = (&self.settings, view.peers().count() + 1);
+        let settings = &self.settings;
+        let members = view.peers().count() + 1;
         if self.members.0 != members {
             self.members = (members, now);
         }
@@ -186,10 +187,8 @@ impl Contacts {
             .into_iter()
             .map(|seed| carrier.canonical(seed))
             .collect();
-        let (needed, seed_count) = (
-            self.size() / 2 + 1,
-            seeds.len().max(self.settings.seed_hosts),
-        );
+        let needed = self.size() / 2 + 1;
+        let seed_count = seeds.len().max(self.settings.seed_hosts);
         if self.settings.expected_size.is_some() || seed_count == 0 || waiting.len() < needed {
             return (waiting, needed);
         }
@@ -260,13 +259,12 @@ impl Contacts {
 
     pub(super) fn failure(&self, now: Duration, view: &View, carrier: &dyn Carrier) -> JoinError {
         let (waiting, needed) = self.count(now, view, carrier);
-        let (tried, within): (Vec<_>, _) = (
-            self.seeds()
-                .into_iter()
-                .filter(|seed| *seed != self.me)
-                .collect(),
-            self.settings.join_deadline,
-        );
+        let tried: Vec<_> = self
+            .seeds()
+            .into_iter()
+            .filter(|seed| *seed != self.me)
+            .collect();
+        let within = self.settings.join_deadline;
         match self.discovered.borrow().error.clone() {
             Some(reason) => JoinError::Discovery { reason },
             None if self.size() > 1 && waiting.len() < needed => JoinError::NoMajority {

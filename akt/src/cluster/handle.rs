@@ -85,7 +85,8 @@ impl Cluster {
     /// scale out later.
     #[must_use]
     pub fn single_node(system: &ActorSystem) -> Self {
-        let (disk, mut metadata) = (Disk::none(), Metadata::default());
+        let disk = Disk::none();
+        let mut metadata = Metadata::default();
         disk.describe(&mut metadata);
         Self::alone(system, disk, LeaseLength::default(), metadata)
     }
@@ -233,7 +234,8 @@ impl Cluster {
     /// If no member is left, the result is this node. Takes a few nanoseconds per member.
     #[must_use]
     pub fn owner(&self, kind: u64, key: &[u8]) -> NodeId {
-        let (hash, hosted) = (hash_of(kind, key), self.shared.hosted_kinds.load());
+        let hash = hash_of(kind, key);
+        let hosted = self.shared.hosted_kinds.load();
         let placement = &self.shared.membership.snapshot().placement;
         let (kind, hash) = placement_key(kind, hash, |kind| {
             hosted.values().any(|kinds| kinds.contains(&kind))

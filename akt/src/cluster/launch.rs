@@ -123,7 +123,8 @@ impl Settings {
 
     fn name(&self, me: SocketAddr) -> Result<Arc<str>, JoinError> {
         let name = self.name.clone().unwrap_or_else(|| me.to_string());
-        let (bytes, limit) = (name.len(), limits::NODE_NAME_BYTES_MAX);
+        let bytes = name.len();
+        let limit = limits::NODE_NAME_BYTES_MAX;
         if bytes > limit {
             Err(JoinError::NameTooLong { bytes, limit })
         } else {
@@ -149,7 +150,8 @@ pub(super) async fn launch(settings: Settings, link: Link) -> Result<Running, Jo
         .copied()
         .filter(|&seed| seed != me.addr)
         .collect();
-    let (join, detection) = (settings.join(&tried), settings.detection());
+    let join = settings.join(&tried);
+    let detection = settings.detection();
     let (notices, noticed) = mpsc::channel(NOTICES);
     let (commands, commanded) = mpsc::channel(COMMANDS);
     let (joined, outcome) = oneshot::channel();

@@ -227,10 +227,12 @@ mod tests {
 
     #[test]
     fn a_join_moves_only_what_the_joiner_wins() {
-        let (before, after) = (placement(0..4), placement(0..5));
+        let before = placement(0..4);
+        let after = placement(0..5);
         let mut moved = 0;
         for key in 0..KEYS {
-            let (old, new) = (owner(&before, key), owner(&after, key));
+            let old = owner(&before, key);
+            let new = owner(&after, key);
             if old != new {
                 assert_eq!(new, node(4));
                 moved += 1;
@@ -244,16 +246,19 @@ mod tests {
 
     #[test]
     fn a_leave_moves_only_what_the_leaver_held() {
-        let (before, after) = (placement(0..5), placement([0, 1, 3, 4]));
+        let before = placement(0..5);
+        let after = placement([0, 1, 3, 4]);
         for key in 0..KEYS {
-            let (old, new) = (owner(&before, key), owner(&after, key));
+            let old = owner(&before, key);
+            let new = owner(&after, key);
             assert_eq!(old != new, old == node(2));
         }
     }
 
     #[test]
     fn the_order_of_the_members_does_not_matter() {
-        let (one, other) = (placement([0, 1, 2]), placement([2, 0, 1]));
+        let one = placement([0, 1, 2]);
+        let other = placement([2, 0, 1]);
         assert!((0..1000).all(|key| owner(&one, key) == owner(&other, key)));
     }
 
@@ -263,10 +268,8 @@ mod tests {
             incarnation: node(1).incarnation + 1,
             ..node(1)
         };
-        let (before, after) = (
-            placement(0..3),
-            Placement::new([node(0), restarted, node(2)], node(0)),
-        );
+        let before = placement(0..3);
+        let after = Placement::new([node(0), restarted, node(2)], node(0));
         let same = (0..KEYS)
             .filter(|&key| owner(&before, key) == node(1))
             .filter(|&key| owner(&after, key) == restarted)

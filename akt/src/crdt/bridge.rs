@@ -169,7 +169,8 @@ impl Driver {
             .filter(|_| !self.bridges.outgoing.is_empty())
         {
             if !self.is_client {
-                let (exchanging, reaching) = (Arc::clone(self), Arc::clone(self));
+                let exchanging = Arc::clone(self);
+                let reaching = Arc::clone(self);
                 remote.handle(move |from, Exchange { chunk }| {
                     ready(exchanging.serve_exchange(from, &chunk))
                 });
@@ -310,12 +311,11 @@ impl Driver {
         is_write: bool,
         level: Consistency,
     ) -> Option<()> {
-        let (remote, gateway) = (
-            self.cluster.remote()?,
-            outgoing.with(|session| session.gateway)?,
-        );
+        let remote = self.cluster.remote()?;
+        let gateway = outgoing.with(|session| session.gateway)?;
         let transfer = async {
-            let ((waiter, done), id) = (oneshot::channel(), self.cluster.system().random());
+            let (waiter, done) = oneshot::channel();
+            let id = self.cluster.system().random();
             self.with(|core| {
                 outgoing.with(|session| {
                     if session.gateway == gateway {

@@ -159,7 +159,8 @@ impl ReplicatorBuilder {
     }
 
     fn is_client(&self) -> bool {
-        let (members, me) = (self.cluster.members(), self.cluster.local_node());
+        let members = self.cluster.members();
+        let me = self.cluster.local_node();
         !members
             .iter()
             .any(|member| member.node == me && (self.is_replica)(member))
@@ -183,7 +184,8 @@ impl ReplicatorBuilder {
     fn start_boxed(self) -> BoxFuture<'static, Result<Replicator, ReplicatorError>> {
         Box::pin(async move {
             self.validate()?;
-            let (system, is_client) = (self.cluster.system(), self.is_client());
+            let system = self.cluster.system();
+            let is_client = self.is_client();
             let mut opened = None;
             if let Some(path) = self.snapshot_file.filter(|_| !is_client) {
                 let opening =

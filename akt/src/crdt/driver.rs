@@ -270,7 +270,8 @@ impl Service for Driver {
     }
 
     fn connect(self: Arc<Self>, mut link: Link, is_client: bool) -> BoxFuture<'static, ()> {
-        let (node, ready) = (link.node, Arc::new(Notify::new()));
+        let node = link.node;
+        let ready = Arc::new(Notify::new());
         self.with(|core| {
             core.links.insert(node, Arc::clone(&ready));
             if is_client {

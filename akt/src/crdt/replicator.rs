@@ -106,7 +106,8 @@ impl Replicator {
     ) -> Result<R, CrdtError> {
         let level = self.effective(level);
         let _cached = self.prepare_write(key.name(), &key.type_name).await?;
-        let (system, now) = (self.driver.cluster.system(), self.driver.now());
+        let system = self.driver.cluster.system();
+        let now = self.driver.now();
         let result = self.driver.with(|core| {
             core.admit(level)?;
             let writer = core.replica.writer(key.name(), now);

@@ -64,7 +64,8 @@ impl SnapshotFile {
 
     fn write(&self, leaf: impl Fn(usize) -> Vec<u8>) -> io::Result<()> {
         let temporary = self.path.with_added_extension("tmp");
-        let (mut file, mut checksum) = (BufWriter::new(File::create(&temporary)?), Xxh3::new());
+        let mut file = BufWriter::new(File::create(&temporary)?);
+        let mut checksum = Xxh3::new();
         for bytes in [MAGIC.to_vec(), vec![VERSION]]
             .into_iter()
             .chain(LEAVES.map(leaf))

@@ -37,7 +37,9 @@ fn expand(item: &str, (lowest, highest, names): (usize, usize, &str)) -> Option<
     };
     let (range, step) = item.split_once('/').unwrap_or((item, "1"));
     let (from, to) = range.split_once('-')?;
-    let (from, to, step) = (value(from)?, value(to)?, step.parse().ok()?);
+    let from = value(from)?;
+    let to = value(to)?;
+    let step = step.parse().ok()?;
     (from > to && step > 0).then(|| {
         let values = (from..=highest).chain(lowest..=to).step_by(step);
         let values: Vec<_> = values.map(|value| value.to_string()).collect();

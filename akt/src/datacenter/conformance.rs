@@ -109,7 +109,8 @@ async fn check_versions(plane: &dyn ControlPlane) -> Result<(), Violation> {
 }
 
 async fn check_leases(plane: &dyn ControlPlane) -> Result<(), Violation> {
-    let (ttl, began) = (plane.ttl(), time::now());
+    let ttl = plane.ttl();
+    let began = time::now();
     require(
         plane.put("us", b"a", None).await?,
         "an absent value can be created",

@@ -50,7 +50,8 @@ impl Driver {
         config: DatacenterConfig,
         grains: &Grains,
     ) -> Result<Arc<Self>, String> {
-        let (cluster, system) = (grains.cluster(), grains.cluster().system());
+        let cluster = grains.cluster();
+        let system = grains.cluster().system();
         let (remote, links) = cluster
             .remote()
             .zip(grains.links())
@@ -74,7 +75,8 @@ impl Driver {
         #[cfg(any(feature = "crdt", feature = "pubsub"))]
         driver.add_bridges();
 
-        let (running, closing) = (Arc::clone(&driver), Arc::clone(&driver));
+        let running = Arc::clone(&driver);
+        let closing = Arc::clone(&driver);
         let task = TaskHandle::new(&task::spawn_on(system.runtime(), async move {
             join4(
                 running.reserve_addresses(),
@@ -209,7 +211,8 @@ impl Driver {
 
     /// `seen` is the version of the local record, and when this node first saw it.
     async fn refresh(&self, seen: &mut Option<(u64, Instant)>) -> Result<(), ControlPlaneError> {
-        let (plane, record) = (&self.config.control_plane, self.record());
+        let plane = &self.config.control_plane;
+        let record = self.record();
         let (mut version, stored) = self.read().await?;
         // The first version that a node sees may be about to expire.
         let is_due = seen.is_none_or(|(known, since)| {
@@ -267,7 +270,8 @@ impl Driver {
             .iter()
             .all(|member| member.node == self.remote.node())
         {
-            let (record, version) = (self.record().state(State::Inactive), self.read().await?.0);
+            let record = self.record().state(State::Inactive);
+            let version = self.read().await?.0;
             self.config
                 .control_plane
                 .put(&record.name, &record.encode(), version)

@@ -196,7 +196,8 @@ impl Datacenter {
         &self,
         name: &str,
     ) -> Result<A::Ref, OperationError> {
-        let (remote, mut lookups) = (&self.driver.remote, FuturesUnordered::new());
+        let remote = &self.driver.remote;
+        let mut lookups = FuturesUnordered::new();
         for addr in self.members().map_err(AskFault::from)? {
             if addr != remote.local_addr() {
                 lookups.push(remote.lookup::<A>(addr, name));

@@ -68,7 +68,8 @@ impl Listing {
     /// the control plane may have lost its data or be unreachable from there.
     pub(super) fn update(&mut self, entries: &[Entry], links: &Links) {
         self.records.retain(|name, (record, version)| {
-            (record.state, *version) = (State::Inactive, None);
+            record.state = State::Inactive;
+            *version = None;
             links.others.contains_key(name.as_str())
         });
         let reported = std::mem::take(&mut self.malformed);
@@ -106,7 +107,8 @@ impl Listing {
             _ => {}
         }
         self.errors += u64::from(error.is_some());
-        (self.error, self.has_finished) = (error, true);
+        self.error = error;
+        self.has_finished = true;
     }
 
     pub(super) fn table(&self, local: Record, members: usize, links: &Links) -> Table {
@@ -118,10 +120,8 @@ impl Listing {
         let version = records.get(&local.name).and_then(|(_, version)| *version);
         records.insert(local.name.clone(), (local, version));
         let rows = records.into_values().map(|(record, version)| {
-            let (is_local, link) = (
-                record.name == *links.local,
-                links.others.get(record.name.as_str()),
-            );
+            let is_local = record.name == *links.local;
+            let link = links.others.get(record.name.as_str());
             let (members, problem) = match link {
                 Some(link) => (
                     link.usable().map_or(0, |usable| usable.len()),

@@ -440,7 +440,8 @@ impl Shared {
             return;
         };
         owner.abandon();
-        let (mut step, mut since) = (0, cpu_now());
+        let mut step = 0;
+        let mut since = cpu_now();
         while !owner.is_deserted() {
             match self.take_one() {
                 Some(claim) => {

@@ -58,14 +58,10 @@ mod tests {
             }
         }
         let room = Semaphore::new(0);
-        let (bad, good) = (
-            Arc::new(Counted(true, 0.into())),
-            Arc::new(Counted::default()),
-        );
-        let (one, other) = (
-            Waker::from(Arc::clone(&bad)),
-            Waker::from(Arc::clone(&good)),
-        );
+        let bad = Arc::new(Counted(true, 0.into()));
+        let good = Arc::new(Counted::default());
+        let one = Waker::from(Arc::clone(&bad));
+        let other = Waker::from(Arc::clone(&good));
         let mut first = pin!(in_line(room.acquire()));
         let mut second = pin!(in_line(room.acquire()));
         for _ in 0..2 {

@@ -25,7 +25,8 @@ pub struct Explanation {
 
 impl fmt::Display for Explanation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (path, hosts) = (&self.path, self.hosts.len());
+        let path = &self.path;
+        let hosts = self.hosts.len();
         match (self.owner, self.shard) {
             (None, _) => write!(
                 f,

@@ -109,10 +109,8 @@ impl Grains {
         bytes: &KeyBytes,
         path: ActorPath,
     ) -> Explanation {
-        let (view, hash) = (
-            self.service.coordinator().view(),
-            hash_of(kind, bytes.as_slice()),
-        );
+        let view = self.service.coordinator().view();
+        let hash = hash_of(kind, bytes.as_slice());
         Explanation {
             path,
             owner: view.layout.owner(kind, hash),
@@ -206,7 +204,8 @@ impl GrainsBuilder {
 
     /// Hosts grains of this kind, with the given options.
     pub fn register_kind<G: Grain>(mut self, mut kind: GrainKind<G>) -> Self {
-        let (id, name) = (kind_of::<G>().id, kind_of::<G>().text);
+        let id = kind_of::<G>().id;
+        let name = kind_of::<G>().text;
         if kind.workers > 0
             && (kind.is_strict() || kind.migration.is_some() || G::DURABILITY.is_some())
         {

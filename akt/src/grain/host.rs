@@ -236,13 +236,15 @@ impl<G: Grain> Host<G> {
         let mut generation = generation.ok_or(Fault::Held)?;
         let mut grant = None;
         if self.is_strict() {
-            let (sessions, mut own) = (&self.router.coordinator.sessions, entry.shard.lock());
+            let sessions = &self.router.coordinator.sessions;
+            let mut own = entry.shard.lock();
             // The shard's lock comes first, so that the fencing token never decreases.
             let lock = sessions
                 .held((entry.kind(), shard_of(entry.hash)))
                 .or_else(|| own.clone().filter(|lock| lock.admits_grain()))
                 .ok_or(Fault::Held)?;
-            (generation, grant) = (0, Some(Arc::clone(&lock.grant)));
+            generation = 0;
+            grant = Some(Arc::clone(&lock.grant));
             *own = Some(lock);
         }
         // Counted first, because the activation can end on another worker before `spawn` returns.
@@ -415,7 +417,8 @@ impl<G: Grain> Drop for Host<G> {
 impl<G: Grain> AnyHost for Host<G> {
     fn start_singletons(self: Arc<Self>) {
         for key in &self.singletons {
-            let (coordinator, kind) = (&self.router.coordinator, kind_of::<G>().id);
+            let coordinator = &self.router.coordinator;
+            let kind = kind_of::<G>().id;
             if self.find(key).is_none()
                 && self.router.foreign_home(kind, key).is_none()
                 && coordinator.view().is_joined

@@ -59,10 +59,8 @@ fn foreign<G: Grain>(qualified: &[u8]) -> Result<G::Ref, CodecError> {
     let (datacenter, _, key) = unqualify(qualified)
         .filter(|(_, kind, _)| *kind == kind_of::<G>().id)
         .ok_or(WRONG_KIND)?;
-    let (key, system) = (
-        KeyBytes::decode::<G::Key>(key)?,
-        reference_system().ok_or(NO_ROUTE)?,
-    );
+    let key = KeyBytes::decode::<G::Key>(key)?;
+    let system = reference_system().ok_or(NO_ROUTE)?;
     if let Some(service) = Service::of(&system)
         && let Some(links) = &service.coordinator().hosting.links
     {

@@ -97,11 +97,9 @@ impl ClusterSchedule {
         timing: Timing,
         call: Call<'_, P, T, E>,
     ) -> Result<(), OperationError> {
-        let ((target, message), mut way, service) = (
-            call.into_parts(),
-            Way::new(Encoding::Named),
-            &self.grains.service,
-        );
+        let (target, message) = call.into_parts();
+        let mut way = Way::new(Encoding::Named);
+        let service = &self.grains.service;
         let Some(Address::Grain { kind, key }) = target.address() else {
             return Err(invalid(
                 "the target must be a grain or have a cluster-wide name",
@@ -111,7 +109,8 @@ impl ClusterSchedule {
             .directory
             .within(|| message.encode(&mut way))
             .map_err(|unsent| invalid(unsent.fault))?;
-        let (call, now) = (way.into_call(), now(service));
+        let call = way.into_call();
+        let now = now(service);
         let job = Job {
             kind,
             key: key.into(),
@@ -119,7 +118,8 @@ impl ClusterSchedule {
             body: call.body.clone(),
             timing,
         };
-        let (bytes, limit) = (job.bytes() + self.name.len(), limits::CONTROL_ENTRY_BYTES);
+        let bytes = job.bytes() + self.name.len();
+        let limit = limits::CONTROL_ENTRY_BYTES;
         if bytes > limit {
             return Err(invalid(format!(
                 "the call has {bytes} bytes, limit {limit}"
@@ -196,7 +196,8 @@ pub(super) async fn run(service: Arc<Service>) {
             let mut firing = BTreeMap::<String, task::JoinHandle<()>>::new();
             loop {
                 firing.retain(|_, task| !task.is_finished());
-                let (now, mut wait) = (now(service), POLL_INTERVAL);
+                let now = now(service);
+                let mut wait = POLL_INTERVAL;
                 for (name, (job, due)) in &applied.borrow_and_update().state.catalog.schedules {
                     wait = wait.min(if *due > now {
                         Duration::from_millis(due - now)

@@ -124,7 +124,8 @@ impl Service {
                 handoff::run_rounds(Arc::clone(&service)),
             ));
             super::client::serve_topology(remote, weak());
-            let (draining, leaving) = (weak(), weak());
+            let draining = weak();
+            let leaving = weak();
             cluster.before_leave(Box::pin(async move {
                 if let Some(service) = draining.upgrade() {
                     handoff::drain(&service).await;
@@ -146,7 +147,8 @@ impl Service {
 
     /// Starts the tasks that use the control log. They only wait until something needs it.
     fn start_control_tasks(self: &Arc<Self>) -> Vec<task::JoinHandle<()>> {
-        let (service, coordinator) = (|| Arc::clone(self), self.coordinator());
+        let service = || Arc::clone(self);
+        let coordinator = self.coordinator();
         coordinator.cluster.control().set_eligible();
         let mut tasks = vec![
             handoff::keep_lease(service()).boxed(),

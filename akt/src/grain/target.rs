@@ -39,7 +39,8 @@ pub(super) struct GrainTarget<G: Grain> {
 
 impl<G: Grain> GrainTarget<G> {
     pub(super) fn new(system: ActorSystem, key: G::Key) -> Self {
-        let (host, bytes) = (host_of::<G>(&system), KeyBytes::of(&key));
+        let host = host_of::<G>(&system);
+        let bytes = KeyBytes::of(&key);
         let entry = host
             .as_ref()
             .filter(|host| !host.is_stateless())
@@ -78,7 +79,8 @@ impl<G: Grain> GrainTarget<G> {
         let Some(host) = self.host.get() else {
             return self.system.extension::<Gateway>()?.0.upgrade();
         };
-        let (links, key) = (host.router.links()?, self.bytes.as_ref().ok()?);
+        let links = host.router.links()?;
+        let key = self.bytes.as_ref().ok()?;
         Some(links.members(&links.foreign_home(kind_of::<G>().id, key.as_slice())?))
     }
 
@@ -126,7 +128,8 @@ impl<G: Grain> GrainTarget<G> {
         bytes: &KeyBytes,
         mut message: G::Protocol,
     ) -> Sent<G::Protocol> {
-        let (coordinator, kind) = (&host.router.coordinator, kind_of::<G>().id);
+        let coordinator = &host.router.coordinator;
+        let kind = kind_of::<G>().id;
         loop {
             let entry = if let Some(entry) = host.find(bytes) {
                 entry
@@ -263,7 +266,8 @@ impl<G: Grain> RefTarget<G::Protocol> for GrainTarget<G> {
         if self.entry.get().is_some_and(|entry| !entry.is_removed()) {
             return None;
         }
-        let ((host, bytes), kind) = (self.host_and_key().ok()?, kind_of::<G>().id);
+        let (host, bytes) = self.host_and_key().ok()?;
+        let kind = kind_of::<G>().id;
         let remote = host.router.remote()?;
         let owner = host
             .router

@@ -133,7 +133,8 @@ impl Consul {
         let wait = self.ttl.min(Duration::from_secs(60));
         let mut index = 0_u64;
         loop {
-            let (service, seconds) = (&self.service, wait.as_secs());
+            let service = &self.service;
+            let seconds = wait.as_secs();
             let path =
                 format!("/v1/health/service/{service}?passing&index={index}&wait={seconds}s");
             let token = self.authorization().await?;

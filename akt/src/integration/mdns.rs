@@ -85,7 +85,8 @@ impl Mdns {
         daemon: &ServiceDaemon,
         local: &Registration,
     ) -> mdns_sd::Result<Receiver<ServiceEvent>> {
-        let (ip, port) = (local.address.ip(), local.address.port());
+        let ip = local.address.ip();
+        let port = local.address.port();
         let name = instance_name(&local.cluster, local.address);
         let host = format!("{name}.local.");
         let mut service = ServiceInfo::new(SERVICE_TYPE, &name, &host, ip, port, None)?;

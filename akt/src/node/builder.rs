@@ -267,7 +267,8 @@ impl NodeBuilder {
             }
             #[cfg(feature = "datacenter")]
             {
-                let (config, listens) = (self.datacenter.as_ref(), self.settings.listen.is_some());
+                let config = self.datacenter.as_ref();
+                let listens = self.settings.listen.is_some();
                 self.remote = super::datacenter::configure(config, self.remote, listens)?;
             }
             let system = self.system.start()?;

@@ -280,7 +280,9 @@ impl<I: Clone + Send + 'static, O: Send + 'static> Batcher<I, O> {
     /// Takes the next batch, sorted by entity so that transactions lock rows in the same order.
     /// Retires the worker if there is none.
     fn take(&self) -> Option<Vec<Request<I, O>>> {
-        let (mut batch, mut entities, mut bytes) = (Vec::new(), HashSet::new(), 0);
+        let mut batch = Vec::new();
+        let mut entities = HashSet::new();
+        let mut bytes = 0;
         let now = time::now();
         let mut state = self.state.lock();
         state.is_claimed = false;

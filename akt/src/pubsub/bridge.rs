@@ -50,7 +50,9 @@ pub(super) fn start(driver: &Arc<Driver>) {
     else {
         return;
     };
-    let (receiving, sending, remote) = (Arc::clone(driver), Arc::clone(driver), remote.clone());
+    let receiving = Arc::clone(driver);
+    let sending = Arc::clone(driver);
+    let remote = remote.clone();
     remote.handle(move |_, Relay { batch }| ready(distribute(&receiving, Reader(&batch))));
     task::spawn_on(driver.cluster.system().runtime(), async move {
         let mut senders = Vec::new();
@@ -69,7 +71,8 @@ pub(super) fn start(driver: &Arc<Driver>) {
 async fn send_all(driver: &Driver, remote: &Remote, bridge: &Bridge, outbox: &Outbox) {
     loop {
         let (gateway, _) = bridge.connect(remote, &Relay::default()).await;
-        let (mut in_flight, mut is_open) = (FuturesOrdered::new(), true);
+        let mut in_flight = FuturesOrdered::new();
+        let mut is_open = true;
         while is_open || !in_flight.is_empty() {
             let can_send = async {
                 outbox.wait_for_batch().await;
@@ -112,11 +115,14 @@ fn distribute(driver: &Driver, mut input: Reader<'_>) -> Option<Bytes> {
     input
         .u8()
         .filter(|tag| *tag == PUBLISH && !driver.is_closed())?;
-    let (mut acks, mut local) = (Vec::new(), Receiver::default());
-    let (mut current, mut route) = (None, Route::default());
+    let mut acks = Vec::new();
+    let mut local = Receiver::default();
+    let mut current = None;
+    let mut route = Route::default();
     while !input.0.is_empty() {
         let mut publication = Publication::decode(&mut input)?;
-        let (type_id, topic) = (publication.type_id, publication.topic);
+        let type_id = publication.type_id;
+        let topic = publication.topic;
         let wants_ack = std::mem::take(&mut publication.wants_ack);
         let is_shared = has_prefix(&driver.config.shared, topic);
         if current.replace((type_id, topic)) != Some((type_id, topic)) {

@@ -158,7 +158,8 @@ impl Directory {
     pub(super) fn connect(&mut self, node: NodeId) -> Arc<Outbox> {
         self.revision += 1;
         let peer = self.peers.entry(node).or_default();
-        (peer.must_reset, peer.revision) = (true, self.revision);
+        peer.must_reset = true;
+        peer.revision = self.revision;
         Arc::clone(&peer.outbox)
     }
 
@@ -215,7 +216,8 @@ impl Directory {
 
     /// Applies an announcement. Returns `None` if it is malformed or the sender is not a member.
     pub(super) fn receive(&mut self, from: NodeId, mut input: Reader<'_>) -> Option<()> {
-        let (is_reset, is_complete) = (input.u8()? != 0, input.u8()? != 0);
+        let is_reset = input.u8()? != 0;
+        let is_complete = input.u8()? != 0;
         self.peers.get_mut(&from)?.status = if is_complete {
             Status::Complete
         } else {

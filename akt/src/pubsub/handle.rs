@@ -62,7 +62,8 @@ impl PubSub {
             return Err(TopicError::ShutDown);
         }
         let namespace = namespaces.entry(type_id).or_insert_with(|| {
-            let (driver, fingerprint) = (Arc::downgrade(&self.driver), fingerprint::<M>());
+            let driver = Arc::downgrade(&self.driver);
+            let fingerprint = fingerprint::<M>();
             let observer = Box::new(move |filter, change| {
                 if let Some(driver) = driver.upgrade() {
                     let interest = Interest { type_id, filter };

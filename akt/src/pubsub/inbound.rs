@@ -23,7 +23,9 @@ pub(super) trait AnyNamespace: Any + Send + Sync {
 impl<M: Wire + Clone> AnyNamespace for Namespace<M> {
     fn sink(&self, topic: &str) -> Option<Sink> {
         let topic = self.topic(topic, None).ok()?;
-        let (ours, mut aligned, mut has_warned) = (fingerprint::<M>(), AlignedBuffer::new(), false);
+        let ours = fingerprint::<M>();
+        let mut aligned = AlignedBuffer::new();
+        let mut has_warned = false;
         Some(Box::new(move |driver, publication| {
             let message = match publication.fingerprint {
                 None => M::decode_named(publication.payload, None),
@@ -81,7 +83,9 @@ impl<'a> Receiver<'a> {
 
 /// Delivers a batch and returns its acknowledgments.
 pub(super) fn receive(driver: &Driver, mut input: Reader<'_>) -> Option<Vec<u8>> {
-    let (mut acks, mut receiver, mut received) = (Vec::new(), Receiver::default(), 0);
+    let mut acks = Vec::new();
+    let mut receiver = Receiver::default();
+    let mut received = 0;
     while !input.0.is_empty() {
         let publication = Publication::decode(&mut input)?;
         let accepted = receiver.deliver(driver, &publication);

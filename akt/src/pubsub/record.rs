@@ -49,8 +49,10 @@ impl Interest {
     }
 
     pub(super) fn decode(input: &mut Reader<'_>) -> Option<(Self, Subscribers)> {
-        let (type_id, is_pattern) = (input.u64()?, input.u8()? != 0);
-        let (subject, group) = (input.str()?, input.str()?);
+        let type_id = input.u64()?;
+        let is_pattern = input.u8()? != 0;
+        let subject = input.str()?;
+        let group = input.str()?;
         let subscribers = Subscribers {
             count: input.u64()?.min(u32::MAX.into()),
             fingerprint: input.u64()?,

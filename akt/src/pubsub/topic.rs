@@ -174,7 +174,8 @@ async fn collect<T>(
     acks: Vec<(T, oneshot::Receiver<bool>)>,
     deadline: time::Instant,
 ) -> (Vec<T>, Vec<T>) {
-    let (mut accepted, mut failed) = (Vec::new(), Vec::new());
+    let mut accepted = Vec::new();
+    let mut failed = Vec::new();
     for (from, ack) in acks {
         match time::within(deadline.saturating_duration_since(time::now()), ack).await {
             Some(Ok(true)) => accepted.push(from),
@@ -186,11 +187,13 @@ async fn collect<T>(
 
 impl Publisher {
     fn route(&self, name: &str) -> Guard<Arc<Route>> {
-        let (cached, version) = (self.route.load(), self.driver.version());
+        let cached = self.route.load();
+        let version = self.driver.version();
         if cached.version == version {
             return cached;
         }
-        let (members, directory) = (self.driver.cluster.members(), self.driver.directory.lock());
+        let members = self.driver.cluster.members();
+        let directory = self.driver.directory.lock();
         let route = Arc::new(Route::new(
             &directory,
             &members,
@@ -239,7 +242,9 @@ impl Publisher {
         let route = self.route(topic.name());
         let mut buffer = BUFFER.try_with(Cell::take).unwrap_or_default();
         let fingerprint = self.encode(&message, &route, &mut buffer)?;
-        let (mut taken, mut dropped, mut local) = (0, 0, None);
+        let mut taken = 0;
+        let mut dropped = 0;
+        let mut local = None;
         let mut push = |outbox: &Outbox, groups, ack: Option<oneshot::Sender<bool>>| {
             let publication = Publication {
                 wants_ack: ack.is_some(),
@@ -276,7 +281,8 @@ impl Publisher {
         if let Some((groups, ack)) = local {
             let here = self.driver.deliver(topic, message, id, &groups);
             let _ = ack.map(|ack| ack.send(here.taken > 0));
-            (taken, dropped) = (taken + here.taken, dropped + here.dropped);
+            taken += here.taken;
+            dropped += here.dropped;
         }
         Ok(Published { taken, dropped })
     }

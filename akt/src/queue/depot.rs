@@ -100,7 +100,8 @@ impl Depot {
                     (alloc(chunk), chunk.size())
                 }
             };
-            let (start, count) = (start.as_ptr().expose_provenance(), bytes / layout.size());
+            let start = start.as_ptr().expose_provenance();
+            let count = bytes / layout.size();
             stock.runs.push(start..start + count * layout.size());
             stock.in_runs += count;
             stock.bytes += bytes;
@@ -112,7 +113,8 @@ impl Depot {
     #[allow(unsafe_code)]
     pub(super) fn trim(&self) {
         let mut stock = self.0.lock();
-        let (layout, size) = (stock.layout, stock.layout.size());
+        let layout = stock.layout;
+        let size = stock.layout.size();
         let kept = POOL_RETAINED_BYTES / (size * BATCH);
         let surplus = stock.unused.min(stock.batches.len().saturating_sub(kept));
         let batches: Vec<Batch> = stock.batches.drain(..surplus).collect();

@@ -293,7 +293,10 @@ impl<T> MpscQueue<T> {
                 match self.push_block(gate, value, word) {
                     Pushed::In(push) => return Ok(push),
                     Pushed::Closed(value) => return Err(value),
-                    Pushed::Again(back, now) => (value, word) = (back, now),
+                    Pushed::Again(back, now) => {
+                        value = back;
+                        word = now;
+                    }
                 }
                 continue;
             }
@@ -448,7 +451,8 @@ impl<T> MpscQueue<T> {
     pub(crate) unsafe fn settle(&self, gate: &AtomicState) -> Settle {
         // SAFETY: the owner alone touches the head. The reference ends before the ownership does.
         let head = unsafe { &mut *self.head() };
-        let (block, position) = (*head, self.position());
+        let block = *head;
+        let position = self.position();
         let expected = if block.is_null() {
             Word::new(0, 0, 0, OPEN)
         } else {

@@ -21,10 +21,8 @@ pub(super) const REGION: usize = 2 << 20;
 #[cfg(target_os = "linux")]
 #[allow(unsafe_code)]
 pub(super) fn region() -> Option<NonNull<u8>> {
-    let (access, kind) = (
-        libc::PROT_READ | libc::PROT_WRITE,
-        libc::MAP_PRIVATE | libc::MAP_ANONYMOUS,
-    );
+    let access = libc::PROT_READ | libc::PROT_WRITE;
+    let kind = libc::MAP_PRIVATE | libc::MAP_ANONYMOUS;
     // A mapping of twice the size always contains an aligned region.
     // SAFETY: a new mapping at an address that the kernel chooses affects no other memory.
     let mapped = unsafe { libc::mmap(std::ptr::null_mut(), 2 * REGION, access, kind, -1, 0) };
@@ -64,10 +62,8 @@ pub(super) unsafe fn release(addresses: Range<usize>) {
     {
         // SAFETY: this only reads a constant.
         let page = usize::try_from(unsafe { libc::sysconf(libc::_SC_PAGESIZE) }).unwrap_or(REGION);
-        let (start, end) = (
-            addresses.start.next_multiple_of(page),
-            addresses.end / page * page,
-        );
+        let start = addresses.start.next_multiple_of(page);
+        let end = addresses.end / page * page;
         if start < end {
             // The kernel would refill a huge page that is partly in use.
             for edge in [start, end].into_iter().filter(|edge| edge % REGION != 0) {
@@ -91,7 +87,8 @@ mod tests {
     #[test]
     #[allow(unsafe_code)]
     fn a_region_is_aligned_and_zeroed() {
-        let (one, other) = (region().expect("memory"), region().expect("memory"));
+        let one = region().expect("memory");
+        let other = region().expect("memory");
         for piece in [one, other] {
             assert_eq!(piece.addr().get() % REGION, 0);
             // SAFETY: the test owns the region, which has `REGION` zeroed bytes.

@@ -396,7 +396,8 @@ mod tests {
 
     #[test]
     fn memory_is_given_back_after_a_flood() {
-        let (mut fair, mut sorted) = (Fair::new(), Priority::new(true));
+        let mut fair = Fair::new();
+        let mut sorted = Priority::new(true);
         for value in 0..10_000_u64 {
             fair.push(value, value);
             sorted.push(0, value);

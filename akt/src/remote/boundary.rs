@@ -149,7 +149,8 @@ impl Core {
         theirs: &Hello,
         certificate: &PeerCertificate,
     ) -> Result<Permissions, Refusal> {
-        let (foreign, addr) = (self.foreign(theirs), theirs.node.addr);
+        let foreign = self.foreign(theirs);
+        let addr = theirs.node.addr;
         let permissions = self.permissions_in(foreign, certificate)?;
         let is_taken = || {
             self.admitted(addr)

@@ -115,7 +115,8 @@ impl RemoteBuilder {
     /// [`REMOTE_QUEUE_BYTES`](crate::base::limits::REMOTE_QUEUE_BYTES) and
     /// [`REMOTE_QUEUE_FRAMES`](crate::base::limits::REMOTE_QUEUE_FRAMES).
     pub fn queue_limit(mut self, bytes: usize, frames: usize) -> Self {
-        (self.options.queue_bytes, self.options.queue_frames) = (bytes, frames);
+        self.options.queue_bytes = bytes;
+        self.options.queue_frames = frames;
         self
     }
 
@@ -172,7 +173,8 @@ impl RemoteBuilder {
     /// Defaults to [`REMOTE_IDLE_TIMEOUT`](crate::base::limits::REMOTE_IDLE_TIMEOUT) and
     /// [`REMOTE_KEEP_ALIVE`](crate::base::limits::REMOTE_KEEP_ALIVE).
     pub fn keep_alive(mut self, idle_timeout: Duration, keep_alive: Duration) -> Self {
-        (self.options.idle_timeout, self.options.keep_alive) = (idle_timeout, keep_alive);
+        self.options.idle_timeout = idle_timeout;
+        self.options.keep_alive = keep_alive;
         self
     }
 
@@ -208,7 +210,8 @@ impl RemoteBuilder {
     /// Limits the incoming connections of nodes and of clients, separately. Defaults to
     /// [`REMOTE_PEERS`](limits::REMOTE_PEERS) and [`REMOTE_CLIENTS`](limits::REMOTE_CLIENTS).
     pub fn max_connections(mut self, nodes: usize, clients: usize) -> Self {
-        (self.options.max_nodes, self.options.max_clients) = (nodes, clients);
+        self.options.max_nodes = nodes;
+        self.options.max_clients = clients;
         self
     }
 

@@ -61,7 +61,8 @@ mod tests {
 
     #[test]
     fn a_peer_keeps_only_an_address_of_its_own_certificate() {
-        let (web, other) = (stable_id("web"), stable_id("other"));
+        let web = stable_id("web");
+        let other = stable_id("other");
         let own = client_addr(web, 7);
         assert_eq!(restricted_addr(web, own), own);
         for claimed in [client_addr(other, 7), ([127, 0, 0, 1], 7000).into()] {

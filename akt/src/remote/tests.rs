@@ -196,7 +196,9 @@ async fn say(target: &ActorRef<Echo>, text: &str) -> Result<String, AskError> {
 
 #[tokio::test]
 async fn calls_reach_grains_and_are_passed_on() {
-    let (a, b, c) = (node().await, node().await, node().await);
+    let a = node().await;
+    let b = node().await;
+    let c = node().await;
     c.set_grain_handler(Arc::new(Host));
     b.set_grain_handler(Arc::new(Forwarder {
         remote: b.clone(),
@@ -226,7 +228,9 @@ async fn calls_reach_grains_and_are_passed_on() {
 
 #[tokio::test]
 async fn calls_that_go_in_circles_end() {
-    let (a, b, c) = (node().await, node().await, node().await);
+    let a = node().await;
+    let b = node().await;
+    let c = node().await;
     b.set_grain_handler(Arc::new(Forwarder {
         remote: b.clone(),
         to: c.local_addr(),
@@ -255,7 +259,9 @@ impl InboundGrain for Keeper {
 #[tokio::test]
 async fn a_call_that_is_late_is_not_passed_on() {
     let hurried = Remote::builder().ask_timeout(Duration::from_millis(20));
-    let (a, b, c) = (start(hurried).await, node().await, node().await);
+    let a = start(hurried).await;
+    let b = node().await;
+    let c = node().await;
     let (sender, kept) = flume::bounded(1);
     b.set_grain_handler(Arc::new(Keeper(sender)));
     // Connect first so that dialing does not consume the ask's timeout.
@@ -277,7 +283,8 @@ async fn a_call_that_is_late_is_not_passed_on() {
 #[tokio::test]
 async fn backlog_limit_applies_to_calls_on_the_control_lane() {
     let limited = Remote::builder().backlog_limit(16 << 20);
-    let (a, b) = (node().await, start(limited).await);
+    let a = node().await;
+    let b = start(limited).await;
     let (sender, calls) = flume::unbounded();
     b.set_grain_handler(Arc::new(Keeper(sender)));
     soon(a.ping(b.local_addr())).await.unwrap();
@@ -301,7 +308,8 @@ async fn backlog_limit_applies_to_calls_on_the_control_lane() {
 
 #[tokio::test]
 async fn a_call_that_cannot_be_passed_on_is_given_back() {
-    let (a, b) = (node().await, node().await);
+    let a = node().await;
+    let b = node().await;
     let _known = a.core.peer(b.local_addr());
     soon(a.shutdown()).await;
     let call = InboundCall {
@@ -324,7 +332,8 @@ async fn a_call_that_cannot_be_passed_on_is_given_back() {
 
 #[tokio::test]
 async fn an_answer_is_that_of_the_run_whose_connection_brought_it() {
-    let (a, b) = (node().await, node().await);
+    let a = node().await;
+    let b = node().await;
     let peer = a.core.peer(b.local_addr());
     let answer = peer.control_on(peer.lane(None), &frame(Header::new(Kind::Ping), &[], &[]));
     let earlier = NodeId {
@@ -349,7 +358,9 @@ async fn an_answer_is_that_of_the_run_whose_connection_brought_it() {
 
 #[tokio::test]
 async fn a_lost_relay_fails_the_ask_at_once() {
-    let (a, b, c) = (node().await, node().await, node().await);
+    let a = node().await;
+    let b = node().await;
+    let c = node().await;
     let (sender, kept) = flume::bounded(1);
     c.set_grain_handler(Arc::new(Keeper(sender)));
     b.set_grain_handler(Arc::new(Forwarder {
@@ -374,7 +385,8 @@ impl PendingReply for Heard {
 
 #[tokio::test]
 async fn an_ask_whose_answer_was_lost_is_sent_again() {
-    let (a, b) = (node().await, node().await);
+    let a = node().await;
+    let b = node().await;
     b.set_grain_handler(Arc::new(Host));
     let peer = a.core.peer(b.local_addr());
     let mut body = AlignedBuffer::new();
@@ -410,8 +422,10 @@ async fn an_ask_whose_answer_was_lost_is_sent_again() {
 
 #[tokio::test]
 async fn gossip_of_any_size_arrives_and_the_oversized_is_dropped() {
-    let (a, b) = (node().await, node().await);
-    let (from, to) = (a.gossip(), b.gossip());
+    let a = node().await;
+    let b = node().await;
+    let from = a.gossip();
+    let to = b.gossip();
     for size in [10, 1_000, 5_000, limits::REMOTE_GOSSIP_BYTES] {
         let payload = Bytes::from(vec![7; size]);
         from.send(b.local_addr(), &payload);
@@ -443,7 +457,8 @@ async fn pass(steps: u32, step: Duration) {
 
 #[tokio::test]
 async fn a_peer_that_is_gone_is_forgotten_unless_something_refers_to_it() {
-    let (a, b) = (node().await, node().await);
+    let a = node().await;
+    let b = node().await;
     soon(b.ping(a.local_addr())).await.unwrap();
     let reference = b.core.peer(a.local_addr());
     soon(a.shutdown()).await;
@@ -471,7 +486,8 @@ async fn a_peer_that_is_gone_is_forgotten_unless_something_refers_to_it() {
 
 #[tokio::test]
 async fn a_peer_that_was_forgotten_is_found_again() {
-    let (a, b) = (node().await, node().await);
+    let a = node().await;
+    let b = node().await;
     let target = grain(&b, &a, b"LH400");
     a.set_grain_handler(Arc::new(Host));
     assert!(say(&target, "hello").await.is_ok());
@@ -502,7 +518,8 @@ async fn a_peer_that_was_forgotten_is_found_again() {
 
 #[tokio::test]
 async fn strangers_are_refused_when_too_many_are_known_and_busy() {
-    let (a, b) = (node().await, node().await);
+    let a = node().await;
+    let b = node().await;
     let strangers = |count: usize| {
         let addr =
             |number: usize| SocketAddr::from(([10, 9, 8, 7], u16::try_from(number).unwrap()));
@@ -540,8 +557,10 @@ impl InboundGrain for Blocker {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn new_connection_waits_for_the_readers_of_the_old_one() {
-    let (a, b) = (node().await, node().await);
-    let ((sender, keys), (release, blocked)) = (flume::unbounded(), flume::bounded(0));
+    let a = node().await;
+    let b = node().await;
+    let (sender, keys) = flume::unbounded();
+    let (release, blocked) = flume::bounded(0);
     b.set_grain_handler(Arc::new(Blocker(sender, blocked)));
     let first = grain(&a, &b, b"first");
     let disconnect = async {

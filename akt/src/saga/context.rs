@@ -160,7 +160,8 @@ impl SagaCtx {
         match (step, self.entries.get(self.position)) {
             _ if self.next.is_some() => {}
             (Ok(step), Some(entry)) if step.matches(entry.id) => {
-                (self.position, self.now) = (self.position + 1, entry.time);
+                self.position += 1;
+                self.now = entry.time;
                 return entry.result.clone();
             }
             (Ok(step), Some(entry)) => {

@@ -254,7 +254,10 @@ impl Engine<'_> {
                     journal.compensated.push(step.id);
                 }
             },
-            _ if interruption.is_some() => (journal.cause, journal.pending) = (interruption, None),
+            _ if interruption.is_some() => {
+                journal.cause = interruption;
+                journal.pending = None;
+            }
             Some(Wait::Sleep(until) | Wait::Retry(until)) if until > self.now => {
                 self.effects.wake = Some(until.min(deadline.unwrap_or(until)));
             }
@@ -342,7 +345,8 @@ impl Engine<'_> {
 
     /// Schedules the attempt after a failed one, or returns the reason for a suspension.
     fn retry(&self, pending: &mut Pending, reason: &str) -> Result<(), String> {
-        let (step, random) = (&pending.label, Rng::fresh().next_u64());
+        let step = &pending.label;
+        let random = Rng::fresh().next_u64();
         let delay = self.kind.backoff.delay(pending.failures, random);
         pending.failures += 1;
         if pending.failures >= self.kind.attempts {

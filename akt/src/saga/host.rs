@@ -109,7 +109,9 @@ impl<S: Saga> Host<S> {
 
 impl<S: Saga> Host<S> {
     fn update(&mut self, ctx: &mut Ctx<Self>, change: impl FnOnce(&Engine<'_>, &mut State)) {
-        let (entity, system, before) = (ctx.entity(), ctx.system(), self.state.status());
+        let entity = ctx.entity();
+        let system = ctx.system();
+        let before = self.state.status();
         let mut engine = Engine {
             kind: Kind::of::<S>(),
             system: &system,
@@ -153,7 +155,8 @@ impl<S: Saga> Host<S> {
 
 /// Reports a change of status to the list of suspended sagas, the log and the metrics.
 fn announce(entity: &Arc<Entity>, system: &ActorSystem, id: &str, before: SagaStatus, now: &State) {
-    let (after, kind) = (now.status(), Arc::clone(&entity.id.kind));
+    let after = now.status();
+    let kind = Arc::clone(&entity.id.kind);
     if before.name() == after.name() {
         return;
     }
@@ -161,7 +164,8 @@ fn announce(entity: &Arc<Entity>, system: &ActorSystem, id: &str, before: SagaSt
     if is_suspended(&before) || is_suspended(&after) {
         entity.put(Ok(index::entry(&kind, id, is_suspended(&after))));
     }
-    let (system, id) = (system.clone(), id.to_owned());
+    let system = system.clone();
+    let id = id.to_owned();
     let report = move |verdict: Verdict| {
         if verdict.is_err() {
             return;

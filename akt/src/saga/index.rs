@@ -31,7 +31,8 @@ pub(crate) async fn suspended(
     kind: &str,
     limit: usize,
 ) -> Result<Vec<String>, StoreError> {
-    let (journal, owner) = (Journal::of(system), owner(kind));
+    let journal = Journal::of(system);
+    let owner = owner(kind);
     let read = bounded(async { journal.connect().await?.store.due(&owner, 0, limit).await });
     let entries = read.await.map_err(StoreError::unwritten)?;
     let names = entries.iter().map(|entry| &entry.name);

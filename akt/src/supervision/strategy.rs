@@ -286,7 +286,8 @@ mod tests {
 
     #[test]
     fn the_budget_is_spent_and_grows_back() {
-        let (start, mut budget) = (now(), Budget::default());
+        let start = now();
+        let mut budget = Budget::default();
         let restart = Restart::limit(2, Duration::from_secs(1)).backoff(Backoff::none());
         let mut decide = |at| budget.verdict(Directive::Restart, &restart, at, 0);
         assert_eq!(decide(start), AT_ONCE);
@@ -297,7 +298,8 @@ mod tests {
 
     #[test]
     fn pauses_grow_within_the_window_and_begin_anew_after_it() {
-        let (start, mut budget) = (now(), Budget::default());
+        let start = now();
+        let mut budget = Budget::default();
         let millis = Duration::from_millis;
         let restart = Restart::limit(9, Duration::from_secs(10))
             .backoff(Backoff::exponential(millis(10), millis(35)));
@@ -324,7 +326,8 @@ mod tests {
 
     #[test]
     fn a_budget_that_is_renewed_again_and_again_makes_longer_and_longer_pauses() {
-        let (start, mut budget) = (now(), Budget::default());
+        let start = now();
+        let mut budget = Budget::default();
         let restart = Restart::limit(1, Duration::from_secs(10));
         let mut pauses = Vec::new();
         for _ in 0..12 {

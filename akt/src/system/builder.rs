@@ -404,7 +404,8 @@ impl ActorSystemBuilder {
             Some(_) => 1,
             None => runtime.metrics().num_workers(),
         });
-        let (watchdog, dispatchers) = (settings.watchdog, settings.dispatchers.clone());
+        let watchdog = settings.watchdog;
+        let dispatchers = settings.dispatchers.clone();
         let core = Core::start(self.name, runtime, workers, settings);
         core.start_dispatchers(watchdog, dispatchers)
             .map_err(|error| SystemError::Threads(error.to_string()))?;

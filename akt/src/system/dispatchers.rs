@@ -179,7 +179,8 @@ pub(super) fn pinned(
     services: Arc<dyn Services>,
 ) -> io::Result<Arc<Home>> {
     let thread = Dispatcher::start_threads("akt-pinned", 1, around.fairness.slice, runtime, owner)?;
-    let (handle, fairness) = (thread.handle().clone(), around.fairness);
+    let handle = thread.handle().clone();
+    let fairness = around.fairness;
     let pinned = Some(Pinned { thread, around });
     Ok(HomeServices::home(handle, fairness, pinned, services))
 }

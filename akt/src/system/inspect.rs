@@ -366,7 +366,8 @@ impl ActorSystem {
     /// or may not appear, and a child's metrics may be newer than its parent's.
     #[must_use]
     pub fn snapshot_with(&self, limit: SnapshotLimit) -> Snapshot {
-        let (mut actors, mut processed) = (Vec::new(), 0);
+        let mut actors = Vec::new();
+        let mut processed = 0;
         let is_complete = self.core.walk(limit.0, |actor, parent, depth| {
             let stats = actor.stats();
             processed += counted(actor);

@@ -173,7 +173,8 @@ impl RootActors {
     /// the position to continue from. A position is the shard in the high half and the index.
     #[cfg(feature = "admin")]
     pub(super) fn range(&self, from: u64, slots: usize) -> (Vec<(u64, AnyRef)>, Option<u64>) {
-        let (number, index) = ((from >> 32) as usize, (from & 0xffff_ffff) as usize);
+        let number = (from >> 32) as usize;
+        let index = (from & 0xffff_ffff) as usize;
         let Some(shard) = self.shards.get(number) else {
             return (Vec::new(), None);
         };

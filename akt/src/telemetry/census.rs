@@ -77,7 +77,8 @@ impl Census {
         let mut state = self.state.lock();
         let is_due = state.next_scan.is_none_or(|at| at <= time::cpu_now());
         if is_due && !std::mem::replace(&mut state.is_scanning, true) {
-            let (census, scanned) = (Arc::clone(self), system.clone());
+            let census = Arc::clone(self);
+            let scanned = system.clone();
             task::spawn_blocking_on(system.runtime(), move || {
                 let start = time::cpu_now();
                 census.scan(&scanned);

@@ -36,7 +36,8 @@ impl Metrics {
         });
         for metric in catalog() {
             for suffix in suffixes(metric.kind) {
-                let (collector, key) = (Arc::clone(&collector), (metric.name, *suffix));
+                let collector = Arc::clone(&collector);
+                let key = (metric.name, *suffix);
                 let name = format!("{}{suffix}", metric.name);
                 macro_rules! build {
                     ($instrument:ident) => {{

@@ -108,7 +108,8 @@ impl TestKit {
         &self,
         matches: impl FnMut(&E) -> bool,
     ) -> impl Future<Output = E> {
-        let (at, limit) = (Location::caller(), self.expect_timeout());
+        let at = Location::caller();
+        let limit = self.expect_timeout();
         let inbox = self.kept::<E>();
         async move {
             match inbox.find(limit, matches).await {
@@ -154,7 +155,8 @@ impl TestKit {
         &self,
         future: F,
     ) -> impl Future<Output = F::Output> {
-        let (at, future) = (Location::caller(), future.into_future());
+        let at = Location::caller();
+        let future = future.into_future();
         async move {
             self.settle().await;
             let before = self.system().dead_letter_count();

@@ -24,7 +24,8 @@ impl TestKit {
         T: fmt::Debug + PartialEq,
         E: fmt::Debug,
     {
-        let (at, expect_timeout) = (Location::caller(), self.expect_timeout());
+        let at = Location::caller();
+        let expect_timeout = self.expect_timeout();
         let answer = call.into_future();
         async move {
             let got = match time::within(expect_timeout, answer).await {
@@ -46,7 +47,8 @@ impl TestKit {
         &self,
         target: &ActorRef<P>,
     ) -> impl Future<Output = Terminated> {
-        let (at, expect_timeout) = (Location::caller(), self.expect_timeout());
+        let at = Location::caller();
+        let expect_timeout = self.expect_timeout();
         async move {
             match time::within(expect_timeout, target.stopped()).await {
                 Some(end) => end,

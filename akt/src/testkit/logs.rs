@@ -86,7 +86,9 @@ impl TestKit {
     #[track_caller]
     #[allow(clippy::panic, reason = "this is how a test fails")]
     pub fn expect_log(&self, level: Level, part: &str) -> impl Future<Output = ()> {
-        let (at, limit, part) = (Location::caller(), self.expect_timeout(), part.to_owned());
+        let at = Location::caller();
+        let limit = self.expect_timeout();
+        let part = part.to_owned();
         async move {
             let Some(inbox) = &self.shared.logs else {
                 panic!("logs are not captured: call `capture_logs` on the test builder\n  at {at}");

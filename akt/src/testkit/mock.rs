@@ -174,7 +174,8 @@ impl<A: Facet + ?Sized> Mock<A> {
     /// Panics on timeout or if a different message arrives.
     #[track_caller]
     pub fn expect_method(&self, method: &str) -> impl Future<Output = MockCall<A::Protocol>> {
-        let (at, method) = (Location::caller(), method.to_owned());
+        let at = Location::caller();
+        let method = method.to_owned();
         async move {
             MockCall {
                 message: self.next_that(at, &method).await,
@@ -214,7 +215,8 @@ impl<A: Facet + ?Sized> Mock<A> {
         answer: impl FnMut(Arguments<'_>) -> Result<T, E> + Send + 'static,
     ) {
         let (_, message, place) = pattern(&self.reference).into_all();
-        let (method, mut answer) = (message.method(), answer);
+        let method = message.method();
+        let mut answer = answer;
         let answerer = move |message| {
             let mut message = message;
             let result = answer(Arguments::of(&message));

@@ -275,7 +275,8 @@ impl<M: fmt::Debug + Send + 'static> Probe<M> {
     #[track_caller]
     pub fn fish_for(&self, what: &str, matches: impl FnMut(&M) -> bool) -> impl Future<Output = M> {
         let at = Location::caller();
-        let (what, mut matches) = (what.to_owned(), matches);
+        let what = what.to_owned();
+        let mut matches = matches;
         async move {
             let deadline = later(self.kit.now(), self.expect_timeout);
             loop {

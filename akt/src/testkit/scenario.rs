@@ -94,7 +94,8 @@ impl<A: Actor + Durable + EventSourced> Scenario<A> {
             .expect("failed to read the events");
         system.shutdown().await;
 
-        let (mut state, mut events) = ((self.factory)(), Vec::new());
+        let mut state = (self.factory)();
+        let mut events = Vec::new();
         system.enter(|| {
             for event in stored {
                 format::apply_event(&mut state, &event.data).expect("failed to apply an event");

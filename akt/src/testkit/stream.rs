@@ -125,7 +125,8 @@ impl<T> SourceProbe<T> {
     /// Panics on timeout.
     #[track_caller]
     pub fn expect_canceled(&self) -> impl Future<Output = ()> {
-        let (at, timeout) = (Location::caller(), self.timeout);
+        let at = Location::caller();
+        let timeout = self.timeout;
         async move {
             if time::within(timeout, self.items.closed()).await.is_none() {
                 panic!("expected cancellation, got nothing within {timeout:?}\n  at {at}");

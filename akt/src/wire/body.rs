@@ -30,7 +30,8 @@ pub(super) fn within<R>(body: &Bytes, read: impl FnOnce() -> R) -> R {
 pub(super) fn share(part: &[u8]) -> Bytes {
     let shared = BODY.with_borrow(|body| {
         let body = body.as_ref()?;
-        let (whole, range) = (body.as_ptr_range(), part.as_ptr_range());
+        let whole = body.as_ptr_range();
+        let range = part.as_ptr_range();
         let is_inside = whole.start <= range.start && range.end <= whole.end;
         is_inside.then(|| body.slice_ref(part))
     });

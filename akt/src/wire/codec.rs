@@ -130,7 +130,8 @@ pub trait Wire: Sized + Send + 'static {
 
 /// Rejects input that exceeds the maximum message size.
 fn check_size(bytes: &[u8]) -> Result<(), DecodeError> {
-    let (bytes, limit) = (bytes.len(), limits::WIRE_MESSAGE_BYTES);
+    let bytes = bytes.len();
+    let limit = limits::WIRE_MESSAGE_BYTES;
     if bytes > limit {
         return Err(DecodeError::TooLarge { bytes, limit });
     }

@@ -263,7 +263,8 @@ impl SchemaWriter {
         if let Some(outline) = &mut self.outline
             && outline.name.is_empty()
         {
-            (outline.name, outline.is_message) = (name.to_owned(), is_message);
+            outline.name = name.to_owned();
+            outline.is_message = is_message;
         }
     }
 

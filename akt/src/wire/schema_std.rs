@@ -399,7 +399,8 @@ macro_rules! tuples {
 
             fn take(input: &mut NamedReader<'_>) -> Result<Self, NamedError> {
                 let Some(arguments) = input.take_arguments() else {
-                    let (found, wanted) = (input.open_list()?, [$(stringify!($part)),+].len());
+                    let found = input.open_list()?;
+                    let wanted = [$(stringify!($part)),+].len();
                     if found != wanted {
                         return Err(NamedError::beyond::<Self>(format_args!("a list of {found}")));
                     }

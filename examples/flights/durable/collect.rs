@@ -71,13 +71,16 @@ pub(super) async fn collect(
     keys: &Keys,
     watch: Stopwatch,
 ) -> Result<Replayed, NodeError> {
-    let (system, run, rows) = (reader.cluster.system(), reader.run, reader.sent.get());
+    let system = reader.cluster.system();
+    let run = reader.run;
+    let rows = reader.sent.get();
     let aircraft = |key| system.grain::<Aircraft>((run, key)).counted().into_future();
     let airport = |key| system.grain::<Airport>((run, key)).counted().into_future();
     let carrier = |key| system.grain::<Carrier>((run, key)).counted().into_future();
     let aircraft = Counted::read(&keys.aircraft, aircraft).await?;
     let mut pause = tokio::time::interval(RETRY_INTERVAL);
-    let (mut unchanged, mut before) = (Stopwatch::start(), Calls::default());
+    let mut unchanged = Stopwatch::start();
+    let mut before = Calls::default();
     loop {
         pause.tick().await;
         let airports = Counted::read(&keys.airports, airport).await?;
@@ -110,7 +113,10 @@ pub(super) async fn collect(
                     stats,
                 });
             }
-            Err(_) if calls != before => (unchanged, before) = (Stopwatch::start(), calls),
+            Err(_) if calls != before => {
+                unchanged = Stopwatch::start();
+                before = calls;
+            }
             Err(error) if unchanged.elapsed() > RETRY_TIMEOUT => {
                 return Err(CollectError::Lost(error).into());
             }

@@ -45,7 +45,8 @@ impl Aircraft {
     pub(crate) fn take(&mut self, from: u16, flight: Flight, ctx: &mut Ctx<Self>) {
         self.calls.count(from, self.here);
         self.tally.record(flight.distance);
-        let (here, (run, _)) = (self.here, *ctx.key());
+        let here = self.here;
+        let (run, _) = *ctx.key();
         ctx.send_durable(ctx.grain::<Airport>((run, flight.origin)).departure(here));
         ctx.send_durable(ctx.grain::<Airport>((run, flight.dest)).arrival(here));
         ctx.send_durable(

@@ -74,14 +74,16 @@ impl Reader<'_> {
         &self,
         flights: impl Iterator<Item = Result<Flight, DataError>>,
     ) -> Result<(), NodeError> {
-        let (mut pace, mut report) = (self.args.rate.map(Pace::begin), node::progress_reporter());
+        let mut pace = self.args.rate.map(Pace::begin);
+        let mut report = node::progress_reporter();
         let calls = stream::iter(flights).map(|flight| {
             let pause = pace.as_mut().and_then(Pace::rest);
             async move {
                 if let Some(pause) = pause {
                     pause.await;
                 }
-                let (flight, row) = (flight?, self.sent.replace(self.sent.get() + 1));
+                let flight = flight?;
+                let row = self.sent.replace(self.sent.get() + 1);
                 self.keys.borrow_mut().add(&flight);
                 let aircraft = self
                     .cluster
@@ -125,7 +127,8 @@ impl Reader<'_> {
         };
         self.reach(after_rows).await;
         let old = find().ok_or_else(|| NodeError::Missing(name.clone()))?;
-        let (mut events, watch) = (self.cluster.events(), Stopwatch::start());
+        let mut events = self.cluster.events();
+        let watch = Stopwatch::start();
         node::say(&Report::Kill { number, after_rows });
         if self.args.dashboard.is_some() {
             while find().is_some() && events.recv().await.is_some() {}
@@ -147,7 +150,8 @@ impl Reader<'_> {
 async fn retry<T, C: IntoFuture<Output = Result<T, AskError>>>(
     call: impl Fn() -> C,
 ) -> Result<T, NodeError> {
-    let (watch, mut pause) = (Stopwatch::start(), interval(RETRY_INTERVAL));
+    let watch = Stopwatch::start();
+    let mut pause = interval(RETRY_INTERVAL);
     pause.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
         match call().await {

@@ -29,7 +29,8 @@ fn flights_serves_the_printed_link_until_it_is_interrupted() {
     assert!(lines.next().unwrap().contains("Ctrl-C"));
 
     let get = |path: &str| {
-        let (mut stream, mut response) = (TcpStream::connect(address).unwrap(), String::new());
+        let mut stream = TcpStream::connect(address).unwrap();
+        let mut response = String::new();
         let request = format!("GET {path} HTTP/1.0\r\nAuthorization: Bearer {token}\r\n\r\n");
         stream.write_all(request.as_bytes()).unwrap();
         stream.read_to_string(&mut response).unwrap();

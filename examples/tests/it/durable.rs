@@ -25,7 +25,8 @@ impl Bank {
 
     /// Returns the status and the body.
     fn request(&self, request: &str, key: &str) -> String {
-        let (mut stream, mut response) = (TcpStream::connect(&self.1).unwrap(), String::new());
+        let mut stream = TcpStream::connect(&self.1).unwrap();
+        let mut response = String::new();
         write!(
             stream,
             "{request} HTTP/1.0\r\nIdempotency-Key: {key}\r\n\r\n"
@@ -53,7 +54,8 @@ fn bank_survives_a_kill() {
         assert_eq!(bank.request("POST /a/deposit/100", "1"), "200 100");
         assert_eq!(bank.request("POST /a/transfer/b%00'/30", "2"), "200 70");
     }
-    let (bank, began) = (Bank::start(folder.path()), Instant::now());
+    let bank = Bank::start(folder.path());
+    let began = Instant::now();
     assert_eq!(
         bank.request("POST /a/transfer/b/71", "3"),
         "400 insufficient funds"

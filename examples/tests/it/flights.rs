@@ -85,7 +85,8 @@ mod cli {
     #[test]
     fn a_rate_holds_the_replay_back() {
         let path = scratch("slow.json");
-        let (json, nodes) = (path.to_str().unwrap(), ["--nodes", "1", "--verify"]);
+        let json = path.to_str().unwrap();
+        let nodes = ["--nodes", "1", "--verify"];
         let rate = ["--rows", "201", "--rate", "400", "--json", json];
         let output = flights(&[&nodes[..], &rate[..]].concat());
         assert!(

@@ -68,7 +68,8 @@ mod cli {
             UA;1;N1;EWR;IAH;2;400;0;2013-03-01T10:00:00Z\r\n\
             AA;2;;JFK;MIA;;20;0;2013-02-01T10:00:00Z\r\n\
             UA;3;N1;LGA;ORD;-4;100;0;2013-01-01T10:00:00Z\r\n";
-        let (file, directory) = (scratch("export.csv"), scratch("data-set"));
+        let file = scratch("export.csv");
+        let directory = scratch("data-set");
         fs::write(&file, csv).unwrap();
         fs::create_dir_all(&directory).unwrap();
         let compressed = zstd::encode_all(csv.as_bytes(), 1).unwrap();

@@ -212,7 +212,8 @@ mod examples {
 
     #[test]
     fn grains_prints_what_it_promises_but_for_the_numbers_that_differ() {
-        let (printed, promised) = (printed(env!("CARGO_BIN_EXE_grains")), promised("grains.rs"));
+        let printed = printed(env!("CARGO_BIN_EXE_grains"));
+        let promised = promised("grains.rs");
         assert_eq!(without_numbers(&printed), without_numbers(&promised));
         for line in promised.lines().filter(|line| line.starts_with("seat")) {
             assert!(printed.contains(line), "{printed}");

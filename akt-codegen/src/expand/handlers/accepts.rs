@@ -29,11 +29,9 @@ fn accepts_one(block: &Block<'_>, handler: &Handler) -> TokenStream {
     let ([argument], [ty]) = (arguments.as_slice(), types.as_slice()) else {
         return TokenStream::new();
     };
-    let (head, variant, conditions) = (
-        block.head(),
-        &handler.variant,
-        &handler.method.forwarded.conditions,
-    );
+    let head = block.head();
+    let variant = &handler.variant;
+    let conditions = &handler.method.forwarded.conditions;
     let (ok, err) = block.reply_sides(&handler.reply);
     quote! {
         #conditions

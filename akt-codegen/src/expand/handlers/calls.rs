@@ -36,13 +36,16 @@ pub(crate) fn implementation(block: &Block<'_>, methods: TokenStream) -> TokenSt
 
 fn method(block: &Block<'_>, handler: &Handler) -> TokenStream {
     let akt = block.akt;
-    let (parameters, converted) = (parameters(handler), converted(akt, handler));
+    let parameters = parameters(handler);
+    let converted = converted(akt, handler);
     let head = head(block, handler);
-    let (vis, ident) = (own_visibility(&handler.method.vis), handler.method.ident());
+    let vis = own_visibility(&handler.method.vis);
+    let ident = handler.method.ident();
     let call = call(block, handler);
     let message = message(block, handler);
     // Use the span of the handler's name, so that diagnostics point to the handler.
-    let (keyword, arrow) = (at(ident.span(), quote!(fn)), at(ident.span(), quote!(->)));
+    let keyword = at(ident.span(), quote!(fn));
+    let arrow = at(ident.span(), quote!(->));
     quote! {
         #head
         #vis #keyword #ident(&self, #parameters) #arrow #call {
@@ -58,7 +61,8 @@ fn method(block: &Block<'_>, handler: &Handler) -> TokenStream {
 /// Generates the method's parameters. A borrowed argument accepts any type that converts to it.
 pub(crate) fn parameters(handler: &Handler) -> TokenStream {
     let parameters = handler.method.sent().map(|parameter| {
-        let (ident, ty) = (&parameter.ident, &parameter.sent_ty);
+        let ident = &parameter.ident;
+        let ty = &parameter.sent_ty;
         match &parameter.taken {
             Some(taken) => quote!(#ident: impl #taken),
             None => quote!(#ident: #ty),
@@ -81,7 +85,9 @@ pub(crate) fn converted(akt: &TokenStream, handler: &Handler) -> TokenStream {
 
 /// Generates the message and a closure that accesses its `Reply`.
 pub(crate) fn message(block: &Block<'_>, handler: &Handler) -> TokenStream {
-    let (akt, protocol, variant) = (block.akt, block.protocol, &handler.variant);
+    let akt = block.akt;
+    let protocol = block.protocol;
+    let variant = &handler.variant;
     let (arguments, _) = sent(handler);
     quote! {
         #protocol::#variant { #(#arguments,)* __reply: #akt::Reply::none() },
@@ -117,12 +123,11 @@ fn public(akt: &TokenStream, path: &TokenStream) -> TokenStream {
 
 /// `Call<'_, __AccountProtocol, T, E>`
 pub(crate) fn call(block: &Block<'_>, handler: &Handler) -> TokenStream {
-    let (call, protocol_ty) = (public(block.akt, &quote!(actor::Call)), &block.protocol_ty);
+    let call = public(block.akt, &quote!(actor::Call));
+    let protocol_ty = &block.protocol_ty;
     let reply = block.reply_arguments(&handler.reply);
     let span = handler.method.ident().span();
-    let (open, close) = (
-        at(span, quote!(#call<'_, #protocol_ty,)),
-        at(span, quote!(>)),
-    );
+    let open = at(span, quote!(#call<'_, #protocol_ty,));
+    let close = at(span, quote!(>));
     quote!(#open #reply #close)
 }

@@ -44,7 +44,8 @@ impl<'a> Block<'a> {
 
     /// Returns the attributes and `impl<…>` that start a generated impl.
     pub(crate) fn head(&self) -> TokenStream {
-        let (conditions, declared) = (self.conditions, &self.declared);
+        let conditions = self.conditions;
+        let declared = &self.declared;
         quote!(#conditions #[automatically_derived] impl #declared)
     }
 
@@ -57,7 +58,8 @@ impl<'a> Block<'a> {
 
     /// Names the actor through its reference type, which exists only if `#[actor]` is present.
     pub(crate) fn spec(&self) -> TokenStream {
-        let (akt, reference) = (self.akt, self.reference);
+        let akt = self.akt;
+        let reference = self.reference;
         quote!(<#reference as #akt::DeclaredRef>::Actor)
     }
 
@@ -102,7 +104,8 @@ pub(crate) fn enclosed(
     block: &Block<'_>,
     parts: impl IntoIterator<Item = TokenStream>,
 ) -> TokenStream {
-    let (conditions, parts) = (block.conditions, parts.into_iter());
+    let conditions = block.conditions;
+    let parts = parts.into_iter();
     quote! {
         #conditions
         const _: () = {
@@ -131,7 +134,8 @@ pub(crate) fn all_methods(block: &Block<'_>) -> TokenStream {
     let methods = handlers
         .filter(|handler| handler.is_remote())
         .map(|handler| {
-            let (conditions, method) = (&handler.method.forwarded.conditions, method_name(handler));
+            let conditions = &handler.method.forwarded.conditions;
+            let method = method_name(handler);
             quote!(#conditions #method)
         });
     quote!(&[#(#methods),*])

@@ -37,7 +37,8 @@ pub(crate) fn actor(block: &Block<'_>) -> TokenStream {
         .hooks
         .iter()
         .filter_map(|hook| lifecycle_method(block, hook));
-    let (events, futures) = (events(block), futures::sizes(block));
+    let events = events(block);
+    let futures = futures::sizes(block);
     quote! {
         #head #akt::Actor for #self_ty #clause {
             type Protocol = #protocol_ty;
@@ -70,7 +71,8 @@ pub(crate) fn actor(block: &Block<'_>) -> TokenStream {
 fn arm(block: &Block<'_>, handler: &Handler) -> TokenStream {
     let protocol = block.protocol;
     let (arguments, _) = sent(handler);
-    let (conditions, variant) = (&handler.method.forwarded.conditions, &handler.variant);
+    let conditions = &handler.method.forwarded.conditions;
+    let variant = &handler.variant;
     let call = call(block, &handler.method);
     let akt = block.akt;
     let result = |answer: TokenStream| match &handler.reply {
@@ -242,7 +244,8 @@ fn call(block: &Block<'_>, method: &Method) -> TokenStream {
             Role::OwnedContext => quote!(__ctx),
         });
     let ident = method.ident();
-    let (handler, arguments) = (quote!(Self::#ident), quote!(self, #(#arguments),*));
+    let handler = quote!(Self::#ident);
+    let arguments = quote!(self, #(#arguments),*);
     match method
         .sent()
         .find(|sent| sent.borrow == Some(BorrowKind::Archived))
@@ -277,7 +280,8 @@ fn context(akt: &TokenStream, ty: &syn::Type) -> TokenStream {
 }
 
 fn signals(block: &Block<'_>) -> TokenStream {
-    let (akt, protocol) = (block.akt, block.protocol);
+    let akt = block.akt;
+    let protocol = block.protocol;
     let hooks = block
         .model
         .hooks
@@ -421,7 +425,8 @@ pub(crate) fn apply(block: &Block<'_>, is_valid: bool) -> TokenStream {
         .iter()
         .filter(|hook| hook.event == HookEvent::Event);
     let implement = |hook: &Hook| {
-        let (head, conditions) = (block.head(), &hook.method.forwarded.conditions);
+        let head = block.head();
+        let conditions = &hook.method.forwarded.conditions;
         let (event, body) = match hook.method.sent().next().filter(|_| is_valid) {
             Some(event) => {
                 let name = hook.method.ident();

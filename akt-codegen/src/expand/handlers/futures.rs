@@ -20,7 +20,8 @@ pub(crate) fn sizes(block: &Block<'_>) -> TokenStream {
     let boxed: Vec<TokenStream> = handlers(block)
         .filter(|handler| handler.dispatch_options.boxed.is_some())
         .map(|handler| {
-            let (conditions, name) = (&handler.method.forwarded.conditions, &handler.name);
+            let conditions = &handler.method.forwarded.conditions;
+            let name = &handler.name;
             quote!(#conditions #name)
         })
         .collect();
@@ -40,11 +41,9 @@ fn handlers<'a>(block: &'a Block<'_>) -> impl Iterator<Item = &'a Handler> {
 /// Pairs a handler's name with the size of its future. The closure is never called.
 fn size(block: &Block<'_>, handler: &Handler) -> TokenStream {
     let akt = block.akt;
-    let (conditions, name, ident) = (
-        &handler.method.forwarded.conditions,
-        &handler.name,
-        handler.method.ident(),
-    );
+    let conditions = &handler.method.forwarded.conditions;
+    let name = &handler.name;
+    let ident = handler.method.ident();
     let parameters = &handler.method.parameters;
     let names = parameters.iter().map(|parameter| &parameter.ident);
     let names: Vec<_> = names.collect();
@@ -61,7 +60,8 @@ fn size(block: &Block<'_>, handler: &Handler) -> TokenStream {
 fn ty(parameter: &Parameter) -> TokenStream {
     let borrowed = match peeled(&parameter.ty) {
         Type::Reference(reference) => {
-            let (mutability, target) = (&reference.mutability, &reference.elem);
+            let mutability = &reference.mutability;
+            let target = &reference.elem;
             Some((quote!(&'static #mutability), target.to_token_stream()))
         }
         _ => None,
@@ -79,11 +79,13 @@ pub(crate) fn limits(block: &Block<'_>) -> TokenStream {
     if block.is_generic() {
         return TokenStream::new();
     }
-    let (akt, self_ty) = (block.akt, block.self_ty);
+    let akt = block.akt;
+    let self_ty = block.self_ty;
     handlers(block)
         .filter(|handler| handler.dispatch_options.boxed.is_none())
         .map(|handler| {
-            let (conditions, name) = (&handler.method.forwarded.conditions, &handler.name);
+            let conditions = &handler.method.forwarded.conditions;
+            let name = &handler.name;
             let span = handler.method.ident().span();
             let fits = at(span, quote!(#akt::assert_future_fits::<#self_ty>(#name)));
             quote!(#conditions const _: () = #fits;)

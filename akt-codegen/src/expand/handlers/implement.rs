@@ -68,7 +68,9 @@ pub(crate) fn hidden(block: &Block<'_>) -> Vec<TokenStream> {
 /// Asserts that each protocol's method IDs differ from those of the handlers and of earlier
 /// protocols.
 pub(crate) fn assert_disjoint_ids(block: &Block<'_>) -> TokenStream {
-    let (akt, conditions, own) = (block.akt, block.conditions, all_methods(block));
+    let akt = block.akt;
+    let conditions = block.conditions;
+    let own = all_methods(block);
     let protocols = query_protocols(block, |path| quote!(<dyn #path as #akt::Contract>::METHODS));
     let mut before = quote!(::core::option::Option::Some(#own));
     let mut proofs = TokenStream::new();
@@ -100,7 +102,8 @@ pub(crate) fn implementation(model: &Implementation) -> TokenStream {
         return TokenStream::new();
     };
     let block = Block::new(&model.handlers, names);
-    let (akt, path) = (block.akt, &model.path);
+    let akt = block.akt;
+    let path = &model.path;
     let methods = || model.contract.methods.handlers.iter();
     let pairs = methods().flat_map(|method| {
         let handlers = matching_handlers(model, method);
@@ -121,10 +124,8 @@ pub(crate) fn implementation(model: &Implementation) -> TokenStream {
         .map(|(index, (method, handler))| Pair::new(&block, index, method, handler))
         .collect();
     let agreements = pairs.iter().map(|pair| &pair.agreements);
-    let (handled, declared) = (
-        pairs.iter().map(|pair| &pair.handled),
-        pairs.iter().map(|pair| &pair.declared),
-    );
+    let handled = pairs.iter().map(|pair| &pair.handled);
+    let declared = pairs.iter().map(|pair| &pair.declared);
     let body = quote! {
         type __Declared = <dyn #path as #akt::Contract>::Messages;
         #(#agreements)*
@@ -167,7 +168,8 @@ fn hides(block: &Block<'_>, pairs: &[(&Handler, &Handler)]) -> Option<TokenStrea
                 .filter(|(_, sent)| sent.redacted)
                 .map(|(index, _)| Literal::usize_unsuffixed(index))
                 .collect();
-            let (conditions, variant) = (&handler.method.forwarded.conditions, &handler.variant);
+            let conditions = &handler.method.forwarded.conditions;
+            let variant = &handler.variant;
             (!redacted.is_empty()).then(|| {
                 quote! {
                     #conditions
@@ -226,9 +228,11 @@ struct Pair {
 
 impl Pair {
     fn new(block: &Block<'_>, index: usize, method: &Handler, handler: &Handler) -> Self {
-        let (akt, protocol) = (block.akt, block.protocol);
+        let akt = block.akt;
+        let protocol = block.protocol;
         let conditions = &handler.method.forwarded.conditions;
-        let (declared, taken) = (sent(method).0, sent(handler).0);
+        let declared = sent(method).0;
+        let taken = sent(handler).0;
         let local = |name: &str, number: usize| {
             format_ident!("__{name}{index}_{number}", span = Span::call_site())
         };
@@ -250,7 +254,8 @@ impl Pair {
         });
         let replied = local("replied", 0);
         let reply = agreement(&quote!(#akt::declared_reply), &reply_type(&handler.method));
-        let (from, to) = (&method.variant, &handler.variant);
+        let from = &method.variant;
+        let to = &handler.variant;
         Self {
             agreements: quote! {
                 #(#arguments)*

@@ -16,7 +16,8 @@ use crate::validate::options::otherwise_without_use;
 /// Generates `Protocol::MANNERS` and `Protocol::manner` if any handler has options. Protocol
 /// methods have none: callers use the options of the implementing handler.
 pub(crate) fn option_items(block: &Block<'_>, handlers: &[Handler]) -> TokenStream {
-    let (akt, protocol) = (block.akt, block.protocol);
+    let akt = block.akt;
+    let protocol = block.protocol;
     if matches!(block.self_ty, Type::TraitObject(_)) {
         return quote!(
             const DECLARED: ::core::primitive::bool = true;
@@ -32,11 +33,13 @@ pub(crate) fn option_items(block: &Block<'_>, handlers: &[Handler]) -> TokenStre
         return TokenStream::new();
     }
     let arms = configured.iter().map(|handler| {
-        let (conditions, variant) = (&handler.method.forwarded.conditions, &handler.variant);
+        let conditions = &handler.method.forwarded.conditions;
+        let variant = &handler.variant;
         let dispatch_options = dispatch_options(block, handler);
         quote!(#conditions #protocol::#variant { .. } => #dispatch_options,)
     });
-    let (any_enabled, timeouts) = (any_enabled(&configured), timeouts(&configured));
+    let any_enabled = any_enabled(&configured);
+    let timeouts = timeouts(&configured);
     let inbound = inbound_priority(block, &configured);
     quote! {
         const MANNERS: ::core::primitive::bool = #any_enabled;
@@ -59,7 +62,8 @@ pub(crate) fn inline(block: &Block<'_>, handlers: &[Handler]) -> Option<TokenStr
         .iter()
         .filter(|handler| handler.dispatch_options.inline.is_some())
         .map(|handler| {
-            let (conditions, variant) = (&handler.method.forwarded.conditions, &handler.variant);
+            let conditions = &handler.method.forwarded.conditions;
+            let variant = &handler.variant;
             quote!(#conditions #protocol::#variant { .. } => true,)
         })
         .collect();
@@ -79,13 +83,15 @@ pub(crate) fn inline(block: &Block<'_>, handlers: &[Handler]) -> Option<TokenStr
 
 /// Generates the match arm that gives a remote call its priority before it is deserialized.
 fn inbound_priority(block: &Block<'_>, configured: &[&Handler]) -> Option<TokenStream> {
-    let (akt, protocol) = (block.akt, block.protocol);
+    let akt = block.akt;
+    let protocol = block.protocol;
     let entries: Vec<TokenStream> = configured
         .iter()
         .filter_map(|handler| {
             let (_, priority) = handler.dispatch_options.raised_priority()?;
             let priority = Literal::u8_unsuffixed(*priority);
-            let (conditions, name) = (&handler.method.forwarded.conditions, &handler.name);
+            let conditions = &handler.method.forwarded.conditions;
+            let name = &handler.name;
             let method = if handler.is_remote() {
                 let method = method_name(handler);
                 quote!(Some(#method))
@@ -107,7 +113,8 @@ fn timeouts(configured: &[&Handler]) -> TokenStream {
         .filter_map(|handler| {
             let millis = handler.dispatch_options.timeout.as_ref()?.millis?;
             let millis = Literal::u32_unsuffixed(u32::try_from(millis).unwrap_or(u32::MAX));
-            let (conditions, name) = (&handler.method.forwarded.conditions, &handler.name);
+            let conditions = &handler.method.forwarded.conditions;
+            let name = &handler.name;
             Some(quote!(#conditions (#name, #millis)))
         })
         .collect();
@@ -136,7 +143,8 @@ fn any_enabled(configured: &[&Handler]) -> TokenStream {
 }
 
 fn dispatch_options(block: &Block<'_>, handler: &Handler) -> TokenStream {
-    let (akt, dispatch_options) = (block.akt, &handler.dispatch_options);
+    let akt = block.akt;
+    let dispatch_options = &handler.dispatch_options;
     let states = dispatch_options.states.as_ref().map(|states| {
         let bits = bits(block, states);
         let variant = dispatch_options
@@ -184,7 +192,8 @@ fn bits(block: &Block<'_>, states: &[Ident]) -> TokenStream {
 
 /// Generates a state's bit, at the span of its name so that rustc reports typos there.
 fn bit(block: &Block<'_>, name: &Ident) -> TokenStream {
-    let (akt, spec) = (block.akt, block.spec());
+    let akt = block.akt;
+    let spec = block.spec();
     let path = at(name.span(), quote!(<<#spec as #akt::ActorSpec>::State>::));
     quote!((1 << (#path #name as ::core::primitive::u32)))
 }
@@ -192,7 +201,8 @@ fn bit(block: &Block<'_>, name: &Ident) -> TokenStream {
 /// Asserts that the actor has the features that its handlers' options need: states, remoting and
 /// reentrancy.
 pub(crate) fn obligations(block: &Block<'_>) -> TokenStream {
-    let (akt, spec) = (block.akt, block.spec());
+    let akt = block.akt;
+    let spec = block.spec();
     let mut seen = BTreeSet::new();
     let mut obligations = TokenStream::new();
     for handler in &block.model.handlers {
@@ -276,7 +286,8 @@ pub(crate) fn otherwise_checks(block: &Block<'_>) -> TokenStream {
 /// Asserts that `in` does not list every state. A single state needs no check, because an actor has
 /// at least two.
 fn applies(block: &Block<'_>, handler: &Handler) -> Option<TokenStream> {
-    let (akt, spec) = (block.akt, block.spec());
+    let akt = block.akt;
+    let spec = block.spec();
     let otherwise = handler.dispatch_options.otherwise.as_ref()?;
     let states = handler.dispatch_options.states.as_ref()?;
     let states = Some(states).filter(|states| states.len() > 1)?;
@@ -293,7 +304,8 @@ fn applies(block: &Block<'_>, handler: &Handler) -> Option<TokenStream> {
 }
 
 fn orders_messages(block: &Block<'_>, span: &Ident) -> TokenStream {
-    let (akt, spec) = (block.akt, block.spec());
+    let akt = block.akt;
+    let spec = block.spec();
     at(
         span.span(),
         quote!(#akt::assert_orders_by_urgency(<#spec as #akt::ActorSpec>::MAILBOX)),

@@ -46,7 +46,8 @@ pub(crate) fn variants(
     let akt = block.akt;
     let variants = handlers.iter().map(|handler| {
         let (arguments, types) = sent(handler);
-        let (conditions, variant) = (&handler.method.forwarded.conditions, &handler.variant);
+        let conditions = &handler.method.forwarded.conditions;
+        let variant = &handler.variant;
         let reply = block.reply_arguments(&handler.reply);
         quote!(#conditions #variant { #(#arguments: #types,)* __reply: #akt::Reply<#reply> })
     });
@@ -72,16 +73,18 @@ pub(crate) fn implementation(block: &Block<'_>, handlers: &[Handler]) -> TokenSt
         clause,
         ..
     } = block;
-    let (head, envelope) = (block.head(), envelope(block));
-    let (option_items, duplicate) = (
-        options::option_items(block, handlers),
-        duplicate(block, handlers),
-    );
-    let (argument, shown) = (argument(block, handlers), shown(block, handlers));
-    let (refused, gating) = (refused(block, handlers), gating(block, handlers));
+    let head = block.head();
+    let envelope = envelope(block);
+    let option_items = options::option_items(block, handlers);
+    let duplicate = duplicate(block, handlers);
+    let argument = argument(block, handlers);
+    let shown = shown(block, handlers);
+    let refused = refused(block, handlers);
+    let gating = gating(block, handlers);
     let inline = options::inline(block, handlers);
     let names = handlers.iter().map(|handler| {
-        let (conditions, variant) = (&handler.method.forwarded.conditions, &handler.variant);
+        let conditions = &handler.method.forwarded.conditions;
+        let variant = &handler.variant;
         let name = &handler.name;
         quote!(#conditions #protocol::#variant { .. } => #name)
     });
@@ -130,16 +133,19 @@ pub(crate) fn implementation(block: &Block<'_>, handlers: &[Handler]) -> TokenSt
 
 /// Generates `Protocol::show`, which formats the unredacted arguments for logs.
 fn shown(block: &Block<'_>, handlers: &[Handler]) -> TokenStream {
-    let (akt, protocol) = (block.akt, block.protocol);
+    let akt = block.akt;
+    let protocol = block.protocol;
     let hidden = implement::hidden(block);
     let arms: Vec<TokenStream> = handlers
         .iter()
         .filter(|handler| handler.method.sent().next().is_some())
         .map(|handler| {
-            let (conditions, variant) = (&handler.method.forwarded.conditions, &handler.variant);
+            let conditions = &handler.method.forwarded.conditions;
+            let variant = &handler.variant;
             let (idents, _) = sent(handler);
             let shown = handler.method.sent().enumerate().map(|(index, sent)| {
-                let (ident, name) = (&sent.ident, sent.ident.unraw().to_string());
+                let ident = &sent.ident;
+                let name = sent.ident.unraw().to_string();
                 let value = if sent.redacted {
                     quote!({ let _ = #ident; ::core::option::Option::None })
                 } else if hidden.is_empty() {
@@ -186,7 +192,8 @@ fn shown(block: &Block<'_>, handlers: &[Handler]) -> TokenStream {
 /// Generates the methods that attach and detach a message context. A new context replaces the old
 /// one, so forwarding does not nest envelopes.
 fn envelope(block: &Block<'_>) -> TokenStream {
-    let (akt, protocol) = (block.akt, block.protocol);
+    let akt = block.akt;
+    let protocol = block.protocol;
     let context = quote!(#akt::std::boxed::Box<#akt::MessageContext>);
     quote! {
         fn is_special(&self) -> ::core::primitive::bool {
@@ -213,12 +220,14 @@ fn envelope(block: &Block<'_>) -> TokenStream {
 /// Generates `Protocol::duplicate`, which clones a message if all arguments are `Clone`. The reply
 /// is split last, after every other step that can fail.
 fn duplicate(block: &Block<'_>, handlers: &[Handler]) -> TokenStream {
-    let (akt, protocol) = (block.akt, block.protocol);
+    let akt = block.akt;
+    let protocol = block.protocol;
     if handlers.is_empty() {
         return TokenStream::new();
     }
     let arms = handlers.iter().map(|handler| {
-        let (conditions, variant) = (&handler.method.forwarded.conditions, &handler.variant);
+        let conditions = &handler.method.forwarded.conditions;
+        let variant = &handler.variant;
         let (arguments, _) = sent(handler);
         quote! {
             #conditions
@@ -244,12 +253,14 @@ fn duplicate(block: &Block<'_>, handlers: &[Handler]) -> TokenStream {
 
 /// Generates `Protocol::is_refused`, which checks whether deadlock detection has failed the ask.
 fn refused(block: &Block<'_>, handlers: &[Handler]) -> TokenStream {
-    let (akt, protocol) = (block.akt, block.protocol);
+    let akt = block.akt;
+    let protocol = block.protocol;
     if handlers.is_empty() {
         return TokenStream::new();
     }
     let arms = handlers.iter().map(|handler| {
-        let (conditions, variant) = (&handler.method.forwarded.conditions, &handler.variant);
+        let conditions = &handler.method.forwarded.conditions;
+        let variant = &handler.variant;
         quote!(#conditions #protocol::#variant { __reply, .. } => __reply.is_refused(),)
     });
     quote! {
@@ -265,11 +276,13 @@ fn refused(block: &Block<'_>, handlers: &[Handler]) -> TokenStream {
 
 /// Generates `Protocol::argument`, which lets tests read an argument by name.
 fn argument(block: &Block<'_>, handlers: &[Handler]) -> TokenStream {
-    let (akt, protocol) = (block.akt, block.protocol);
+    let akt = block.akt;
+    let protocol = block.protocol;
     let arms: Vec<TokenStream> = handlers
         .iter()
         .flat_map(|handler| {
-            let (conditions, variant) = (&handler.method.forwarded.conditions, &handler.variant);
+            let conditions = &handler.method.forwarded.conditions;
+            let variant = &handler.variant;
             let (arguments, _) = sent(handler);
             arguments.into_iter().map(move |argument| {
                 let name = argument.unraw().to_string();
@@ -304,9 +317,11 @@ fn argument(block: &Block<'_>, handlers: &[Handler]) -> TokenStream {
 /// Generates the methods with which durable actors hold messages and replies. They are `#[inline]`
 /// so that no code is emitted where they are unused.
 fn gating(block: &Block<'_>, handlers: &[Handler]) -> TokenStream {
-    let (akt, protocol) = (block.akt, block.protocol);
+    let akt = block.akt;
+    let protocol = block.protocol;
     let arm = |handler: &Handler, value: TokenStream| {
-        let (conditions, variant) = (&handler.method.forwarded.conditions, &handler.variant);
+        let conditions = &handler.method.forwarded.conditions;
+        let variant = &handler.variant;
         quote!(#conditions #protocol::#variant { __reply, .. } => #value,)
     };
     let gated = handlers

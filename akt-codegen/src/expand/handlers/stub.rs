@@ -62,20 +62,23 @@ fn method(
     error_type: &ErrorType,
 ) -> TokenStream {
     let parameters = handler.method.sent().map(|parameter| {
-        let (ident, ty) = (&parameter.ident, &parameter.sent_ty);
+        let ident = &parameter.ident;
+        let ty = &parameter.sent_ty;
         match &parameter.taken {
             Some(taken) => quote!(#ident: impl #taken),
             None if has_name(&parameter.ty) => quote!(#ident: #ty),
             None => quote!(#ident: #error_type),
         }
     });
-    let (vis, ident) = (&handler.method.vis, handler.method.ident());
+    let vis = &handler.method.vis;
+    let ident = handler.method.ident();
     let (declared, _, clause) = crate::expand::generics::split(&handler.method.signature.generics);
     let head = calls::head(block, handler);
     let call = if valid || is_named(&handler.method) {
         calls::call(block, handler)
     } else {
-        let (akt, protocol_ty) = (block.akt, &block.protocol_ty);
+        let akt = block.akt;
+        let protocol_ty = &block.protocol_ty;
         quote!(#akt::Call<'_, #protocol_ty, #error_type, #error_type>)
     };
     quote! {
@@ -94,7 +97,8 @@ fn accepts(block: &Block<'_>, handler: &Handler) -> TokenStream {
         ..
     } = block;
     let (_, types) = sent(handler);
-    let (head, conditions) = (block.head(), &handler.method.forwarded.conditions);
+    let head = block.head();
+    let conditions = &handler.method.forwarded.conditions;
     let (ok, err) = block.reply_sides(&handler.reply);
     quote! {
         #conditions
@@ -122,7 +126,9 @@ fn impls(block: &Block<'_>) -> TokenStream {
         self_ty,
         ..
     } = block;
-    let (head, spec, reference) = (block.head(), block.spec(), block.reference);
+    let head = block.head();
+    let spec = block.spec();
+    let reference = block.reference;
     let actor_head = block.actor_head();
     let protocol = protocol::implementation(block, &[]);
     quote! {

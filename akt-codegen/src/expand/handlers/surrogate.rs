@@ -63,7 +63,8 @@ pub(crate) fn converters(
         answer.map(|surrogate| quote!(.through(#surrogate::#turn)))
     };
     // The caller's reply converts from the wire type, and the handler's converts to it.
-    let (caller, handler) = (through(quote!(back)), through(quote!(leave)));
+    let caller = through(quote!(back));
+    let handler = through(quote!(leave));
     let back_reply = &handler;
     // Types without a surrogate are inferred.
     let shown = |ty: Option<TokenStream>| ty.unwrap_or_else(|| quote!(_));

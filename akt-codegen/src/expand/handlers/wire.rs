@@ -31,7 +31,8 @@ pub(crate) struct Identity {
 
 impl Identity {
     pub(crate) fn of_actor(block: &Block<'_>) -> Self {
-        let (akt, spec) = (block.akt, block.spec());
+        let akt = block.akt;
+        let spec = block.spec();
         Self {
             remoting: quote!(<#spec as #akt::ActorSpec>::Remoting),
             name: quote!(<#spec as #akt::ActorSpec>::NAME),
@@ -125,7 +126,8 @@ pub(crate) fn methods(block: &Block<'_>) -> TokenStream {
         .filter(|handler| handler.is_remote())
         .map(|handler| {
             let conditions = &handler.method.forwarded.conditions;
-            let (name, method) = (method_name(handler), method(block, handler, None));
+            let name = method_name(handler);
+            let method = method(block, handler, None);
             let akt = block.akt;
             quote! {
                 #conditions
@@ -138,7 +140,8 @@ pub(crate) fn methods(block: &Block<'_>) -> TokenStream {
 /// Generates a handler's `Method` descriptor. `defaults` names its defaults function.
 fn method(block: &Block<'_>, handler: &Handler, defaults: Option<TokenStream>) -> TokenStream {
     let akt = block.akt;
-    let (name, wire) = (&handler.name, &handler.wire);
+    let name = &handler.name;
+    let wire = &handler.wire;
     let of = |name: &dyn ToTokens| match &block.model.scope {
         Some(scope) => quote!(#akt::MethodId::of(::core::concat!(#scope, ".", #name))),
         None => quote!(#akt::MethodId::of(#name)),
@@ -198,7 +201,8 @@ pub(crate) fn defaults(block: &Block<'_>) -> TokenStream {
 }
 
 fn defaults_of(block: &Block<'_>, handler: &Handler) -> TokenStream {
-    let (akt, conditions) = (block.akt, &handler.method.forwarded.conditions);
+    let akt = block.akt;
+    let conditions = &handler.method.forwarded.conditions;
     let names = handler.method.wire_names();
     let defaults: Vec<TokenStream> = handler
         .method
@@ -216,10 +220,8 @@ fn defaults_of(block: &Block<'_>, handler: &Handler) -> TokenStream {
                 }
                 None => default_value(akt, default),
             };
-            let (value, ty) = (
-                surrogate::to_wire(akt, &value, ty),
-                surrogate::wire_type(akt, ty),
-            );
+            let value = surrogate::to_wire(akt, &value, ty);
+            let ty = surrogate::wire_type(akt, ty);
             Some(quote! {
                 #name => {
                     let __value: #ty = #value;
@@ -248,11 +250,13 @@ fn codec(block: &Block<'_>, handler: &Handler) -> TokenStream {
     };
     let (_, types) = sent(handler);
     let conditions = &handler.method.forwarded.conditions;
-    let (codec, (ok, err)) = (codec_name(handler), block.reply_sides(&handler.reply));
+    let codec = codec_name(handler);
+    let (ok, err) = block.reply_sides(&handler.reply);
     let name = method_name(handler);
     // Defaults may use the actor's generic parameters, so they need an associated constant.
     let (method, defaulted) = if has_defaults(handler) {
-        let (self_ty, defaults) = (block.self_ty, defaults_name(handler));
+        let self_ty = block.self_ty;
+        let defaults = defaults_name(handler);
         let method = method(block, handler, Some(quote!(<#self_ty>::#defaults)));
         let constant = quote!(#conditions const #name: &'static #akt::Method = #method;);
         (quote!(Self::#name), Some(constant))
@@ -266,7 +270,8 @@ fn codec(block: &Block<'_>, handler: &Handler) -> TokenStream {
         Some((send, open)) => {
             let described = types.iter().map(|ty| surrogate::wire_type(akt, ty));
             let answer = surrogate::wire_type(akt, &ok);
-            let (send, open) = (at(span, send), at(span, open));
+            let send = at(span, send);
+            let open = at(span, open);
             let info = at(span, quote!(#akt::MethodInfo::new::<#remoting,));
             quote! {
                 #akt::WireMethod {
@@ -287,7 +292,8 @@ fn codec(block: &Block<'_>, handler: &Handler) -> TokenStream {
 
 /// Generates a constant that is true if all non-generic argument and reply types are serializable.
 fn all_serializable(block: &Block<'_>) -> TokenStream {
-    let (akt, conditions) = (block.akt, block.conditions);
+    let akt = block.akt;
+    let conditions = block.conditions;
     let handlers = block.model.handlers.iter();
     let public = handlers.filter(|handler| handler.is_remote());
     let mut seen = BTreeSet::new();
@@ -336,14 +342,18 @@ fn span(block: &Block<'_>, handler: &Handler) -> Span {
 }
 
 fn info(handler: &Handler) -> TokenStream {
-    let (conditions, codec) = (&handler.method.forwarded.conditions, codec_name(handler));
+    let conditions = &handler.method.forwarded.conditions;
+    let codec = codec_name(handler);
     quote!(#conditions (Self::#codec.info)(Self::#codec.method))
 }
 
 fn encode(block: &Block<'_>, handler: &Handler) -> TokenStream {
-    let (akt, protocol) = (block.akt, block.protocol);
-    let (conditions, variant) = (&handler.method.forwarded.conditions, &handler.variant);
-    let (codec, (arguments, _)) = (codec_name(handler), sent(handler));
+    let akt = block.akt;
+    let protocol = block.protocol;
+    let conditions = &handler.method.forwarded.conditions;
+    let variant = &handler.variant;
+    let codec = codec_name(handler);
+    let (arguments, _) = sent(handler);
     quote! {
         #conditions
         #protocol::#variant { #(#arguments,)* __reply } => {
@@ -363,11 +373,9 @@ fn encode(block: &Block<'_>, handler: &Handler) -> TokenStream {
 fn decode(block: &Block<'_>, handler: &Handler) -> TokenStream {
     let protocol = block.protocol;
     let (arguments, _) = sent(handler);
-    let (conditions, method, variant) = (
-        &handler.method.forwarded.conditions,
-        method_name(handler),
-        &handler.variant,
-    );
+    let conditions = &handler.method.forwarded.conditions;
+    let method = method_name(handler);
+    let variant = &handler.variant;
     let codec = codec_name(handler);
     quote! {
         #conditions
@@ -387,7 +395,8 @@ pub(crate) fn unique(block: &Block<'_>) -> TokenStream {
     let Block {
         akt, conditions, ..
     } = block;
-    let (methods, apart) = (all_methods(block), implement::assert_disjoint_ids(block));
+    let methods = all_methods(block);
+    let apart = implement::assert_disjoint_ids(block);
     quote! {
         #conditions
         const _: () = #akt::assert_unique_methods(#methods);
@@ -406,10 +415,8 @@ pub(crate) fn checks(block: &Block<'_>) -> TokenStream {
         clause,
         ..
     } = block;
-    let (sent, serializable) = (
-        sends(block, block.model.handlers.iter()),
-        serializable_bounds(block),
-    );
+    let sent = sends(block, block.model.handlers.iter());
+    let serializable = serializable_bounds(block);
     let states = options::obligations(block);
     quote! {
         #conditions
@@ -422,7 +429,8 @@ pub(crate) fn checks(block: &Block<'_>) -> TokenStream {
 
 /// Generates parameters that assert that the types of remote calls are serializable.
 pub(crate) fn serializable_bounds(block: &Block<'_>) -> TokenStream {
-    let (akt, protocol_ty) = (block.akt, &block.protocol_ty);
+    let akt = block.akt;
+    let protocol_ty = &block.protocol_ty;
     // The codec constant already reports a sole generic argument. It cannot do so for a reply,
     // which it wraps in a `Result`.
     let handlers = block.model.handlers.iter();

@@ -49,7 +49,8 @@ pub(crate) fn item(item: &TokenStream, model: &Message, valid: bool) -> TokenStr
         quote!(#akt::rkyv::Deserialize),
     ]);
     let item = without_rkyv(input);
-    let (field_checks, conditions) = (field_checks(model, valid), &model.forwarded.conditions);
+    let field_checks = field_checks(model, valid);
+    let conditions = &model.forwarded.conditions;
     let comparisons = valid.then(|| keys::comparisons(model));
     quote! {
         #field_checks
@@ -69,7 +70,8 @@ pub(crate) fn item(item: &TokenStream, model: &Message, valid: bool) -> TokenStr
 /// error at the field comes first. For a non-generic message it is the only error, because the
 /// derives depend on the result.
 fn field_checks(model: &Message, valid: bool) -> TokenStream {
-    let (akt, conditions) = (&model.akt, &model.forwarded.conditions);
+    let akt = &model.akt;
+    let conditions = &model.forwarded.conditions;
     let fields = match &model.shape {
         Shape::Struct(fields) => with_conditions(&TokenStream::new(), fields),
         Shape::Enum(variants) => variants
@@ -134,7 +136,8 @@ fn with_conditions<'a>(outer: &TokenStream, fields: &'a [Field]) -> Vec<(TokenSt
 /// once. Proving them in each of rkyv's impls would account for a third of a message's compile
 /// time.
 fn explicit_bounds(model: &Message) -> TokenStream {
-    let (akt, codecs) = (&model.akt, parameters::codec_bounds(model));
+    let akt = &model.akt;
+    let codecs = parameters::codec_bounds(model);
     quote! {
         , serialize_bounds(
             __S: #akt::rkyv::ser::Writer + #akt::rkyv::ser::Allocator,
@@ -316,7 +319,8 @@ fn described(model: &Message) -> TokenStream {
         }
         Shape::Enum(variants) => {
             let variants = variants.iter().map(|variant| {
-                let (conditions, name) = (&variant.conditions, &variant.name);
+                let conditions = &variant.conditions;
+                let name = &variant.name;
                 let fields = described_fields(model, &variant.fields);
                 quote!(#conditions __variants.variant(#name, #fields);)
             });
@@ -331,7 +335,8 @@ fn described_fields(model: &Message, fields: &[Field]) -> TokenStream {
         return quote!(|_| {});
     }
     let fields = fields.iter().map(|field| {
-        let (conditions, name) = (&field.conditions, &field.name);
+        let conditions = &field.conditions;
+        let name = &field.name;
         let part = named::described(model, field);
         quote!(#conditions __fields.field(#name, #part);)
     });

@@ -16,7 +16,8 @@ pub(crate) fn functions(model: &Message) -> TokenStream {
     let version = Literal::u32_unsuffixed(model.version());
     let (put, take) = match &model.shape {
         Shape::Struct(fields) => {
-            let (bound, put) = (bound(fields), put(model, fields));
+            let bound = bound(fields);
+            let put = put(model, fields);
             let taken = taken(model, fields);
             let discard = discard(model, fields);
             (
@@ -33,17 +34,20 @@ pub(crate) fn functions(model: &Message) -> TokenStream {
         }
         Shape::Enum(variants) => {
             let put = variants.iter().map(|variant| {
-                let (conditions, ident, name) =
-                    (&variant.conditions, &variant.ident, variant.names());
-                let (bound, put) = (bound(&variant.fields), put(model, &variant.fields));
+                let conditions = &variant.conditions;
+                let ident = &variant.ident;
+                let name = variant.names();
+                let bound = bound(&variant.fields);
+                let put = put(model, &variant.fields);
                 quote! {
                     #conditions
                     Self::#ident { #bound } => __out.variant(#version, #name, |__parts| { #put }),
                 }
             });
             let take = variants.iter().map(|variant| {
-                let (conditions, ident, name) =
-                    (&variant.conditions, &variant.ident, variant.names());
+                let conditions = &variant.conditions;
+                let ident = &variant.ident;
+                let name = variant.names();
                 let taken = taken(model, &variant.fields);
                 let value = quote!(::core::result::Result::Ok(Self::#ident { #taken }));
                 match discard(model, &variant.fields) {
@@ -52,7 +56,8 @@ pub(crate) fn functions(model: &Message) -> TokenStream {
                 }
             });
             let known = variants.iter().map(|variant| {
-                let (conditions, name) = (&variant.conditions, variant.names());
+                let conditions = &variant.conditions;
+                let name = variant.names();
                 quote!(#conditions #name)
             });
             (
@@ -97,8 +102,10 @@ fn discard<'a>(
 /// Asserts that `from` names the preceding version. Values of a skipped version would be misread or
 /// rejected.
 fn follows(model: &Message, before: &syn::Type) -> TokenStream {
-    let (akt, earlier) = (&model.akt, model.version().saturating_sub(1));
-    let (ty, version) = (source(before), Literal::u32_unsuffixed(earlier));
+    let akt = &model.akt;
+    let earlier = model.version().saturating_sub(1);
+    let ty = source(before);
+    let version = Literal::u32_unsuffixed(earlier);
     let text = Code::VERSION_LEFT_OUT.text(
         &format!("`{ty}` is not version {earlier} of `{}`", model.ident),
         &format!("`from` must name the preceding version: set `version = {earlier}` on this type, or name the type that has it"),
@@ -116,7 +123,8 @@ fn follows(model: &Message, before: &syn::Type) -> TokenStream {
 
 /// Decodes an older value as the previous type and converts it with `From`.
 fn upcast(model: &Message) -> Option<TokenStream> {
-    let (akt, version) = (&model.akt, Literal::u32_unsuffixed(model.version()));
+    let akt = &model.akt;
+    let version = Literal::u32_unsuffixed(model.version());
     let (_, before) = model.from.as_ref()?;
     // Report a missing `From` impl at the previous type's name.
     let now = at(before.span(), quote!(::core::convert::From::from(__before)));
@@ -160,7 +168,8 @@ fn part(model: &Message, field: &Field) -> TokenStream {
 
 /// Generates the descriptor of the field's schema type.
 pub(crate) fn described(model: &Message, field: &Field) -> TokenStream {
-    let (akt, ty) = (&model.akt, &field.described_ty);
+    let akt = &model.akt;
+    let ty = &field.described_ty;
     match directly(model, field) {
         Some(writer) => quote!(#akt::part_by::<#writer, #ty>()),
         None => quote!(#akt::part_of::<#ty>()),
@@ -180,14 +189,17 @@ pub(crate) fn writer(model: &Message, field: &Field) -> Option<TokenStream> {
 
 /// Returns the wrapper that depends on whether all fields are serializable.
 fn directly(model: &Message, field: &Field) -> Option<TokenStream> {
-    let (akt, serializable) = (&model.akt, name::serializable(&model.ident));
+    let akt = &model.akt;
+    let serializable = name::serializable(&model.ident);
     matches!(field.writer, Writer::Probed).then(|| quote!(#akt::Directly<{ #serializable }>))
 }
 
 /// `to: __part0, amount: __part1`
 fn bound(fields: &[Field]) -> TokenStream {
     let bound = fields.iter().enumerate().map(|(index, field)| {
-        let (conditions, member, local) = (&field.conditions, &field.member, local(index));
+        let conditions = &field.conditions;
+        let member = &field.member;
+        let local = local(index);
         quote!(#conditions #member: #local)
     });
     quote!(#(#bound),*)
@@ -195,7 +207,9 @@ fn bound(fields: &[Field]) -> TokenStream {
 
 fn put(model: &Message, fields: &[Field]) -> TokenStream {
     let put = fields.iter().enumerate().map(|(index, field)| {
-        let (conditions, name, local) = (&field.conditions, field.names(), local(index));
+        let conditions = &field.conditions;
+        let name = field.names();
+        let local = local(index);
         let part = part(model, field);
         quote!(#conditions __parts.part(#name, #local, #part);)
     });
@@ -218,14 +232,17 @@ pub(crate) fn default_value(akt: &TokenStream, value: &Expr) -> TokenStream {
 /// `to: __parts.part("to", None)?`
 fn taken(model: &Message, fields: &[Field]) -> TokenStream {
     let taken = fields.iter().map(|field| {
-        let (conditions, member, value) = (&field.conditions, &field.member, take(model, field));
+        let conditions = &field.conditions;
+        let member = &field.member;
+        let value = take(model, field);
         quote!(#conditions #member: #value)
     });
     quote!(#(#taken),*)
 }
 
 fn take(model: &Message, field: &Field) -> TokenStream {
-    let (akt, name) = (&model.akt, field.names());
+    let akt = &model.akt;
+    let name = field.names();
     let default = match &field.default {
         None => quote!(::core::option::Option::None),
         Some(FieldDefault::OfType) => {
@@ -236,7 +253,8 @@ fn take(model: &Message, field: &Field) -> TokenStream {
         }
         Some(FieldDefault::Value(value)) => {
             // Annotate the type, so that a mismatch is reported at the value.
-            let (value, ty) = (default_value(akt, value), &field.ty);
+            let value = default_value(akt, value);
+            let ty = &field.ty;
             quote!(::core::option::Option::Some(|| -> #ty { #value }))
         }
     };
@@ -246,16 +264,19 @@ fn take(model: &Message, field: &Field) -> TokenStream {
 
 /// Generates `save` and `load` for a durable actor, of which `model` has only the stored fields.
 pub(crate) fn stored_fields(model: &Message) -> TokenStream {
-    let (akt, version) = (&model.akt, Literal::u32_unsuffixed(model.version()));
+    let akt = &model.akt;
+    let version = Literal::u32_unsuffixed(model.version());
     let each = |statement: &dyn Fn(&Field, &TokenStream) -> TokenStream| -> TokenStream {
         let block = |field: &Field| {
-            let (conditions, statement) = (&field.conditions, statement(field, &field.member));
+            let conditions = &field.conditions;
+            let statement = statement(field, &field.member);
             quote!(#conditions { #statement; })
         };
         model.fields().into_iter().map(block).collect()
     };
     let put = each(&|field, member| {
-        let (name, part) = (field.names(), part(model, field));
+        let name = field.names();
+        let part = part(model, field);
         quote!(__parts.part(#name, &self.#member, #part))
     });
     let assign = each(&|field, member| {

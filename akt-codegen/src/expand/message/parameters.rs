@@ -15,7 +15,9 @@ pub(crate) fn described(model: &Message) -> Generics {
     if model.codec.is_some() {
         return generics::sendable(&codec::generics(model));
     }
-    let (mut data, mut marks, mut keys) = (TokenStream::new(), TokenStream::new(), Vec::new());
+    let mut data = TokenStream::new();
+    let mut marks = TokenStream::new();
+    let mut keys = Vec::new();
     for field in model
         .fields()
         .into_iter()
@@ -54,7 +56,8 @@ pub(crate) fn described(model: &Message) -> Generics {
         let depends = |parameter: &TypeParam| mentions(&key.tokens, &|it| *it == parameter.ident);
         let parameters = || model.generics.type_params();
         if parameters().any(depends) && !parameters().any(is_one) {
-            let (ty, kind) = (&key.tokens, key.bound());
+            let ty = &key.tokens;
+            let kind = key.bound();
             let bound = parse_quote!(#ty: #akt::#kind);
             described.make_where_clause().predicates.push(bound);
         }
@@ -69,7 +72,8 @@ pub(crate) fn codec_bounds(model: &Message) -> Vec<WherePredicate> {
     }
     let akt = &model.akt;
     let bounds = model.fields().into_iter().filter_map(|field| {
-        let (codec, ty) = (field.codec.as_ref()?, &field.ty);
+        let codec = field.codec.as_ref()?;
+        let ty = &field.ty;
         Some(parse_quote!(#codec: #akt::MessageCodec<#ty>))
     });
     bounds.collect()
@@ -111,7 +115,8 @@ fn find_keys(ty: &Type, keys: &mut Vec<Key>) {
             if let Some(key) = types.first()
                 && (is_hashed || is_ordered)
             {
-                let (tokens, ty) = (key.to_token_stream(), key.to_token_stream().to_string());
+                let tokens = key.to_token_stream();
+                let ty = key.to_token_stream().to_string();
                 let is_known = |key: &Key| key.ty == ty && key.is_hashed == is_hashed;
                 if !keys.iter().any(is_known) {
                     keys.push(Key {
@@ -139,7 +144,9 @@ fn without_phantoms(ty: TokenStream, phantoms: &mut TokenStream) -> TokenStream 
     let mut kept = TokenStream::new();
     // `depth` counts open brackets inside a `PhantomData`. `begins` is set between its name and its
     // `<`.
-    let (mut depth, mut begins, mut arrow) = (0_usize, false, false);
+    let mut depth = 0_usize;
+    let mut begins = false;
+    let mut arrow = false;
     for token in ty {
         let punct = match &token {
             TokenTree::Punct(punct) => Some(punct.as_char()),
@@ -157,7 +164,8 @@ fn without_phantoms(ty: TokenStream, phantoms: &mut TokenStream) -> TokenStream 
             continue;
         }
         if begins && punct == Some('<') {
-            (depth, begins) = (1, false);
+            depth = 1;
+            begins = false;
             continue;
         }
         begins = matches!(&token, TokenTree::Ident(ident) if ident == "PhantomData")

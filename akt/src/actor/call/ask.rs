@@ -518,7 +518,8 @@ impl<T, E> Ask<T, E> {
     #[inline(never)]
     fn sent_to_slot(&mut self, slot: Arc<dyn Activations>, reentrant: bool) {
         let extras = self.extras();
-        (extras.slot, extras.reentrant) = (Some(slot), reentrant);
+        extras.slot = Some(slot);
+        extras.reentrant = reentrant;
     }
 
     fn take_callee(&mut self) -> Option<Callee> {

@@ -115,7 +115,8 @@ impl MessageContext {
     /// it would replace.
     #[must_use]
     pub fn with(mut self, key: impl Into<Arc<str>>, value: impl Into<Arc<str>>) -> Self {
-        let (key, value) = (key.into(), value.into());
+        let key = key.into();
+        let value = value.into();
         let inner = Arc::make_mut(&mut self.0);
         // The old value is stale even if the new one does not fit.
         inner.baggage.remove(&key);
@@ -152,7 +153,8 @@ impl MessageContext {
 
     pub(super) fn untraced(mut self) -> Self {
         let inner = Arc::make_mut(&mut self.0);
-        (inner.trace, inner.trace_state) = (None, None);
+        inner.trace = None;
+        inner.trace_state = None;
         self
     }
 

@@ -83,7 +83,10 @@ pub(super) fn with_current_span(context: Option<MessageContext>) -> Option<Messa
 pub(crate) fn is_sampled(context: &MessageContext) -> Option<bool> {
     let mut fields = context.trace()?.split('-');
     let mut field = |digits| fields.next().filter(|field| field.len() == digits);
-    let (_version, _trace, _span, flags) = (field(2)?, field(32)?, field(16)?, field(2)?);
+    let _version = field(2)?;
+    let _trace = field(32)?;
+    let _span = field(16)?;
+    let flags = field(2)?;
     Some(u8::from_str_radix(flags, 16).ok()? & 1 == 1)
 }
 

@@ -184,7 +184,8 @@ impl Turn {
 
     fn run_handler(&mut self, message: &mut dyn AnyMessage) {
         self.begin_message();
-        let (vtable, engine) = (self.vtable(), self.engine());
+        let vtable = self.vtable();
+        let engine = self.engine();
         let mut running = None;
         // A message with a context may belong to a trace.
         if engine.observed || (cfg!(feature = "opentelemetry") && engine.carries) {

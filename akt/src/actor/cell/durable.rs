@@ -169,9 +169,11 @@ impl Turn {
         let (Some(ticket), Some(durability)) = (self.ticket(), &self.vtable().durable) else {
             return false;
         };
-        let (mut is_decoded, mut is_gated) = (true, false);
+        let mut is_decoded = true;
+        let mut is_gated = false;
         if let Some(call) = message.take_inbound() {
-            (is_decoded, is_gated) = (false, call.method == ENVELOPE);
+            is_decoded = false;
+            is_gated = call.method == ENVELOPE;
             let mut decode = |call| {
                 is_decoded = decode_into(message, call, self.base());
                 is_decoded
@@ -196,7 +198,8 @@ impl Turn {
     }
 
     fn reject(&self, message: &mut dyn AnyMessage, error: StoreError) {
-        let (base, method) = (self.base(), message.method());
+        let base = self.base();
+        let method = message.method();
         let fault = AskFault::Store(error);
         let was_asked = match message.take_inbound() {
             Some(call) => {

@@ -127,7 +127,8 @@ impl Counted {
 
     /// Delivers a signal. Returns `false` if the actor has terminated.
     pub(crate) fn signal(&self, signal: Signal) -> bool {
-        let (base, mut is_queued) = (self.base(), false);
+        let base = self.base();
+        let mut is_queued = false;
         (base.vtable().new_message)(Some(signal), &mut |message| {
             let Some(side) = base.bound.as_ref().and_then(|bound| bound.side()) else {
                 is_queued = self.push(message).is_ok();
@@ -156,7 +157,8 @@ impl Counted {
                 return Err((SendFault::Backpressure, call));
             }
         }
-        let (mut call, mut result) = (Some(Box::new(call)), Ok(()));
+        let mut call = Some(Box::new(call));
+        let mut result = Ok(());
         (base.vtable().new_message)(None, &mut |message| {
             let Some(call) = call.take() else { return };
             message.set_inbound(call);
@@ -247,7 +249,8 @@ impl Base {
     /// message being sent.
     #[cold]
     fn throw_away(&self, message: &mut dyn AnyMessage, is_new: bool) {
-        let (path, reason) = (self.path(), DeadLetterReason::Dropped);
+        let path = self.path();
+        let reason = DeadLetterReason::Dropped;
         let mut letter = DeadLetter::new(path, self.uid, message.method(), reason);
         if is_new {
             letter = letter.sent_here();

@@ -181,7 +181,8 @@ impl Turn {
         }
         let owns_extras = self.extras_if_any().is_none();
         let observer = self.extras().observer.get_or_insert_default();
-        (observer.pending, observer.owns_extras) = (Some(handling), owns_extras);
+        observer.pending = Some(handling);
+        observer.owns_extras = owns_extras;
         self.engine().observes();
     }
 
@@ -218,7 +219,8 @@ impl Turn {
     /// Discards the span and timing of a handler that was canceled.
     pub(super) fn forget_observed(&mut self) {
         if let Some(observer) = self.observer() {
-            (observer.pending, observer.owns_extras) = (None, false);
+            observer.pending = None;
+            observer.owns_extras = false;
             self.observe_less();
         }
     }

@@ -49,7 +49,8 @@ impl Running {
         if !is_timed && !has_spans && !has_context {
             return None;
         }
-        let (mut span, mut is_traced) = (Span::none(), false);
+        let mut span = Span::none();
+        let mut is_traced = false;
         // Formatting arguments runs user code. If it panics, the message is handled without a span.
         contain(|| {
             let context = has_context.then(MessageContext::current).flatten();

@@ -302,10 +302,8 @@ impl<A> Ctx<A> {
 
     fn watch_remote<P: Protocol>(&mut self, target: &ActorRef<P>) -> Result<(), NotLocal> {
         if !self.extras().watching_remote.contains_key(&target.uid()) {
-            let (terminated, me) = (
-                target.watch_remote().ok_or(NotLocal)?,
-                AnyRef::borrow(self.base_ptr()),
-            );
+            let terminated = target.watch_remote().ok_or(NotLocal)?;
+            let me = AnyRef::borrow(self.base_ptr());
             let task = self.base().services().spawn_task(Box::pin(async move {
                 me.signal(Signal::Terminated(Box::new(terminated.await)));
             }));
@@ -570,7 +568,8 @@ mod tests {
 
     #[test]
     fn a_context_that_was_exchanged_leads_to_no_cell() {
-        let (mut one, mut other) = (cell(), cell());
+        let mut one = cell();
+        let mut other = cell();
         let leads = |cell: &Cell| catch(|| cell.0.base_ptr().addr().get()).ok();
         let place = |cell: &Cell| Some(ptr::from_ref(cell).addr());
         assert_eq!(leads(&one), place(&one));

@@ -142,7 +142,8 @@ impl<A: Actor> TimerSetup<'_, A> {
     where
         F: for<'r> FnMut(&'r A::Ref) -> Call<'r, A::Protocol, T, E> + Send + 'static,
     {
-        let (me, context) = (self.ctx.this(), periodic_context());
+        let me = self.ctx.this();
+        let context = periodic_context();
         let make = move || {
             let _scope = Scope::enter(context.clone());
             Box::new(Some(carry(call(&me).into_message()))) as _

@@ -47,7 +47,8 @@ pub(crate) enum WhenFull {
 impl DeferredSend {
     /// Pairs `message` with `target` without sending it.
     pub fn new<P: Protocol + Send>(target: &ActorRef<P>, message: P) -> Self {
-        let (target, named) = (target.clone(), target.clone());
+        let named = target.clone();
+        let target = target.clone();
         let sending = Box::pin(async move {
             match target.send_waiting(message, false).await {
                 Ok(()) => Ok(match target.activations() {
@@ -182,7 +183,8 @@ impl<T: Send + 'static, E: Send + 'static> SplitProbe<'_, T, E> {
     /// Makes the reply wait for the step of `ticket`.
     pub fn gate(self, ticket: &Ticket) {
         if self.0.is_some() {
-            let (reply, ticket) = (std::mem::replace(self.0, Reply::none()), ticket.clone());
+            let reply = std::mem::replace(self.0, Reply::none());
+            let ticket = ticket.clone();
             *self.0 = Reply::to_port(Box::new(GatedReply { reply, ticket }));
         }
     }

@@ -73,7 +73,8 @@ const fn holds(names: &[&str], name: &str) -> bool {
 
 #[allow(clippy::indexing_slicing, reason = "const code has no iterators")]
 const fn is_same(one: &str, other: &str) -> bool {
-    let (one, other) = (one.as_bytes(), other.as_bytes());
+    let one = one.as_bytes();
+    let other = other.as_bytes();
     if one.len() != other.len() {
         return false;
     }

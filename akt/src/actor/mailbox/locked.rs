@@ -67,7 +67,8 @@ impl LockedMailbox {
             MailboxKind::Bounded { overflow, capacity } => match overflow {
                 Overflow::Backpressure | Overflow::Reject | Overflow::DropNewest => return None,
                 Overflow::DropOldest => {
-                    let (queue, signals) = (Marked::new(), 0);
+                    let queue = Marked::new();
+                    let signals = 0;
                     (Order::DropOldest { queue, signals }, Some(capacity))
                 }
             },

@@ -347,7 +347,8 @@ pub(crate) fn decode_into(message: &mut dyn AnyMessage, call: InboundCall, actor
     let Some(call) = call.unless_obsolete() else {
         return false;
     };
-    let (method, told) = (call.method, call.sink.is_none());
+    let method = call.method;
+    let told = call.sink.is_none();
     let Err(rejected) = message.decode(call) else {
         return true;
     };
@@ -496,11 +497,9 @@ impl InboundCall {
         T: Send + 'static,
         E: Send + 'static,
     {
-        let (ours, theirs, form) = (
-            method_fingerprint::<R, A, T, E>(method),
-            self.fingerprint,
-            self.form,
-        );
+        let ours = method_fingerprint::<R, A, T, E>(method);
+        let theirs = self.fingerprint;
+        let form = self.form;
         let incompatible = |method: Arc<str>| AskFault::Incompatible {
             method,
             ours,

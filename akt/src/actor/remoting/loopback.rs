@@ -163,7 +163,8 @@ impl Outbound for Way {
         fingerprint: u32,
         encode: Encode<'_>,
     ) -> Result<(), SendFault> {
-        (self.method, self.fingerprint) = (method.id, fingerprint);
+        self.method = method.id;
+        self.fingerprint = fingerprint;
         encode(&mut self.body, self.form).map_err(fault)
     }
 

@@ -130,7 +130,8 @@ impl Held {
         loop {
             let awaited = before & AWAITED;
             let after = awaited | Holder(before & !AWAITED).after(handover).0;
-            let (success, failure) = (Ordering::AcqRel, Ordering::Relaxed);
+            let success = Ordering::AcqRel;
+            let failure = Ordering::Relaxed;
             match self.0.compare_exchange(before, after, success, failure) {
                 Ok(_) => return awaited != 0,
                 Err(now) => before = now,

@@ -158,7 +158,8 @@ impl<T: Send + 'static, E: Send + 'static> Whole for Group<T, E> {
 
     fn end(&self, why: AskFault) {
         let mut parts = self.parts.lock();
-        let (caller, kept) = (parts.caller.take(), parts.failure.take());
+        let caller = parts.caller.take();
+        let kept = parts.failure.take();
         drop(parts);
         self.cancel_signal.fire();
         if let Some(caller) = caller {
@@ -503,7 +504,8 @@ mod tests {
         let (reply, mut receiver) = Reply::<u8, Bomb>::pair();
         let mut parts = split(reply, 3).into_iter();
         parts.next().unwrap().send(Err(Bomb(true)));
-        let (second, third) = (parts.next().unwrap(), parts.next().unwrap());
+        let second = parts.next().unwrap();
+        let third = parts.next().unwrap();
         let caught = catch_unwind(AssertUnwindSafe(|| second.send(Ok(5))));
         assert!(caught.is_err(), "the failure that was kept back is dropped");
         assert!(
@@ -541,7 +543,8 @@ mod tests {
     fn a_panic_of_one_is_no_panic_of_all() {
         let (reply, mut receiver) = Reply::<u8, ()>::pair();
         let mut parts = split(reply, 2).into_iter();
-        let (first, second) = (parts.next().unwrap(), parts.next().unwrap());
+        let first = parts.next().unwrap();
+        let second = parts.next().unwrap();
         let caught = catch_unwind(AssertUnwindSafe(move || {
             let _first = first;
             panic!("planned");

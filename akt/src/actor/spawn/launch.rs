@@ -161,7 +161,8 @@ impl<'a> Settings<'a> {
         placed: Option<Arc<Home>>,
         factory: Option<AnyFactory>,
     ) -> Result<(CellInit, Registration<'a>), SpawnError> {
-        let (options, given) = (self.options, self.given);
+        let options = self.options;
+        let given = self.given;
         let (home, parent) = match self.parent {
             Parent::Top(home) => (placed.unwrap_or(home), None),
             Parent::Actor(ctx) => (

@@ -225,7 +225,8 @@ impl<'a, A: Actor, S: Source<A>> Spawn<'a, A, S> {
     #[cfg(feature = "cluster")]
     pub(crate) fn owner(mut self, owner: Arc<dyn crate::actor::cell::services::Owner>) -> Self {
         let given = self.given();
-        (given.slot, given.owner) = (Some(Arc::clone(&owner) as _), Some(owner));
+        given.slot = Some(Arc::clone(&owner) as _);
+        given.owner = Some(owner);
         self
     }
 
@@ -260,7 +261,8 @@ impl<'a, A: Actor, S: Source<A>> Spawn<'a, A, S> {
     /// Spawns the actor. With `waits`, the caller receives the start hook's result.
     #[cfg_attr(not(debug_assertions), inline(always))]
     fn begin_with(self, waits: bool) -> Result<Begun<A>, SpawnError> {
-        let (parent, mailbox) = (self.parent, self.mailbox);
+        let parent = self.parent;
+        let mailbox = self.mailbox;
         let settings = |options, given| Settings {
             parent,
             mailbox,

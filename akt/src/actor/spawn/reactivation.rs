@@ -574,7 +574,8 @@ impl<A: Actor> RefTarget<A::Protocol> for SlotTarget<A> {
     }
 
     fn dead_letter(&self, method: &'static str) {
-        let (path, uid) = (self.activation_slot.path.clone(), self.activation_slot.uid);
+        let path = self.activation_slot.path.clone();
+        let uid = self.activation_slot.uid;
         let letter = DeadLetter::new(path, uid, method, DeadLetterReason::Stopped);
         HomeServices::of(&self.home).dead_letter(letter.sent_here());
     }
@@ -725,7 +726,8 @@ impl<A: Actor> IntoFuture for Reactivated<A> {
         Box::pin(async move {
             let (newcomer, receiver) = begun?;
             started(receiver).await?;
-            let (activation_slot, home) = (Arc::clone(&newcomer.0), Arc::clone(&newcomer.1));
+            let activation_slot = Arc::clone(&newcomer.0);
+            let home = Arc::clone(&newcomer.1);
             drop(newcomer);
             Ok(A::Ref::from_actor_ref(SlotTarget::reference(
                 activation_slot,

@@ -59,7 +59,8 @@ pub(super) fn routes() -> Router<Arc<State>> {
 
 async fn node(state: Shared) -> Reply {
     let cluster = state.cluster()?;
-    let (me, members) = (cluster.local_node(), peers::members(&state)?);
+    let me = cluster.local_node();
+    let members = peers::members(&state)?;
     Ok(Json(json!({
         "cluster": state.system.name(),
         "node": cluster.name(),
@@ -105,7 +106,8 @@ async fn history(state: Shared, period: Params<Period>) -> Reply {
 }
 
 async fn actors(state: Shared, browse: Params<Browse>) -> Reply {
-    let (browse, me) = (browse?.0, state.cluster()?.local_node().addr.to_string());
+    let browse = browse?.0;
+    let me = state.cluster()?.local_node().addr.to_string();
     let member = peers::find(&state, browse.node.as_ref().unwrap_or(&me))?;
     let page = peers::ask(&state, &member, &peers::Query::Actors(browse)).await;
     let mut page = page.map_err(|why| why.into_error(&member))?;

@@ -22,7 +22,8 @@ pub(in crate::admin) struct Token {
 impl Token {
     /// Generates a token if there is none.
     pub(in crate::admin) fn new(text: Option<String>) -> Result<Self, AdminError> {
-        let (random, mut bytes) = (SystemRandom::new(), [0; 16]);
+        let random = SystemRandom::new();
+        let mut bytes = [0; 16];
         random.fill(&mut bytes).map_err(|_| AdminError::Random)?;
         let text = text.unwrap_or_else(|| format!("{:032x}", u128::from_le_bytes(bytes)));
         if !(16..=512).contains(&text.len()) || !text.bytes().all(|byte| byte.is_ascii_graphic()) {

@@ -25,7 +25,9 @@ pub(super) fn routes() -> Router<Arc<State>> {
 
 async fn list(state: Shared) -> ApiResult<Json<Value>> {
     state.current_cluster()?;
-    let (system, mut rows, mut is_complete) = (&state.system, Vec::new(), true);
+    let system = &state.system;
+    let mut rows = Vec::new();
+    let mut is_complete = true;
     for (kind, control) in Registry::kinds(system) {
         let ids = saga::suspended(system, kind, LISTED + 1).await;
         let ids = ids.map_err(ApiError::unavailable)?;

@@ -50,10 +50,8 @@ pub(in crate::admin) async fn serve(listener: TcpListener, state: Arc<State>) {
         }
         match listener.accept().await {
             Ok((stream, _)) => {
-                let (service, has_request) = (
-                    TowerToHyperService::new(router.clone()),
-                    Arc::<AtomicBool>::default(),
-                );
+                let service = TowerToHyperService::new(router.clone());
+                let has_request = Arc::<AtomicBool>::default();
                 let flag = Arc::clone(&has_request);
                 let service = service_fn(move |request: hyper::Request<hyper::body::Incoming>| {
                     flag.store(true, Ordering::Relaxed);

@@ -53,7 +53,8 @@ impl RecentDeadLetters {
 
     /// Moves the buffered dead letters into the list.
     pub(in crate::admin) fn update(&self) {
-        let (mut entries, time) = (self.entries.lock(), time::unix_millis());
+        let mut entries = self.entries.lock();
+        let time = time::unix_millis();
         for letter in std::iter::from_fn(|| self.subscription.try_recv()).take(BUFFER) {
             let same = entries.iter().position(|entry| entry.letter == letter);
             let count = same

@@ -82,7 +82,8 @@ pub(in crate::admin) async fn record(state: Weak<State>, mut events: MemberEvent
 
 /// Returns this node's own part of its row.
 pub(in crate::admin) fn status(state: &State) -> Value {
-    let (stats, latest) = (state.system.stats(), state.samples.lock().latest());
+    let stats = state.system.stats();
+    let latest = state.samples.lock().latest();
     json!({
         "status": state.unready().map_or("up", |reason| reason.status),
         "version": env!("CARGO_PKG_VERSION"),

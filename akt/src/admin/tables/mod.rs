@@ -169,8 +169,10 @@ impl Table {
     }
 
     pub(super) async fn page(&self, state: &Arc<State>, paging: Paging) -> ApiResult<Value> {
-        let (limit, skip) = (page_size(paging.limit)?, paging.cursor.unwrap_or(0));
-        let (sort, end) = (paging.sort.as_deref(), skip.saturating_add(limit));
+        let limit = page_size(paging.limit)?;
+        let skip = paging.cursor.unwrap_or(0);
+        let sort = paging.sort.as_deref();
+        let end = skip.saturating_add(limit);
         if let Some(sort) =
             sort.filter(|sort| self.columns.iter().all(|column| column.key != *sort))
         {
@@ -179,7 +181,9 @@ impl Table {
                 self.name
             )));
         }
-        let (mut rows, mut notes, mut missing) = (Vec::new(), Vec::new(), Vec::new());
+        let mut rows = Vec::new();
+        let mut notes = Vec::new();
+        let mut missing = Vec::new();
         match (&self.scope, &paging.node) {
             (Scope::Cluster, Some(_)) => {
                 return Err(ApiError::invalid(format!(
@@ -198,7 +202,8 @@ impl Table {
                     None => peers::members(state)?,
                 };
                 // One more row shows whether there is another page.
-                let (name, limit) = (self.name.into(), end.saturating_add(1));
+                let name = self.name.into();
+                let limit = end.saturating_add(1);
                 let query = Query::Table {
                     name,
                     sort: paging.sort.clone(),

@@ -117,8 +117,10 @@ impl Top {
 }
 
 fn scan(system: &ActorSystem) -> Scan {
-    let (began, mut actors) = (time::now(), 0);
-    let (mut mailboxes, mut restarts) = (Top::default(), Top::default());
+    let began = time::now();
+    let mut actors = 0;
+    let mut mailboxes = Top::default();
+    let mut restarts = Top::default();
     system.for_each_actor(&mut |actor| {
         actors += 1;
         mailboxes.offer(actor.mailbox_len(), actor);

@@ -91,7 +91,8 @@ impl Handle {
         body: impl FnOnce() -> T + Send + 'static,
     ) -> task::JoinHandle<T> {
         let handle = prepare(&self.0, async move { body() });
-        let (here, task) = (self.clone(), Arc::clone(&handle.task));
+        let here = self.clone();
+        let task = Arc::clone(&handle.task);
         thread::spawn(move || {
             HERE.replace(Some(here));
             task.run();

@@ -90,7 +90,8 @@ pub(crate) fn sleep(duration: Duration) -> Sleep {
 pub(crate) struct Elapsed;
 
 pub(crate) async fn timeout<F: Future>(limit: Duration, future: F) -> Result<F::Output, Elapsed> {
-    let (mut future, mut sleep) = (pin!(future), pin!(sleep(limit)));
+    let mut future = pin!(future);
+    let mut sleep = pin!(sleep(limit));
     poll_fn(|cx| match future.as_mut().poll(cx) {
         Poll::Ready(output) => Poll::Ready(Ok(output)),
         Poll::Pending => sleep.as_mut().poll(cx).map(|()| Err(Elapsed)),

@@ -38,7 +38,8 @@ impl<T> Future for Ordered<T> {
     type Output = T;
 
     fn poll(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<T> {
-        let (this, _collecting) = (self.get_mut(), Collecting::start());
+        let this = self.get_mut();
+        let _collecting = Collecting::start();
         // A task's waker never changes.
         let wrap = || Arc::new(Numbered(this.number, cx.waker().clone())).into();
         let mut cx = Context::from_waker(this.waker.get_or_insert_with(wrap));

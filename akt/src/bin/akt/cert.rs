@@ -37,10 +37,8 @@ pub(crate) fn run(command: &CertCommand, output: Output) -> Result {
         ),
         CertCommand::Client(leaf) => (&leaf.dir, &*leaf.name, issue(leaf, None, &key)?),
     };
-    let (key_path, certificate_path) = (
-        dir.join(format!("{name}.key")),
-        dir.join(format!("{name}.crt")),
-    );
+    let key_path = dir.join(format!("{name}.key"));
+    let certificate_path = dir.join(format!("{name}.crt"));
     create(&key_path, &key.serialize_pem(), 0o600)?;
     create(&certificate_path, &certificate.pem(), 0o644)
         .inspect_err(|_| drop(fs::remove_file(&key_path)))?;
@@ -78,7 +76,8 @@ fn valid_for(mut params: CertificateParams, days: u16) -> CertificateParams {
 
 /// Only a member's certificate has a server name and allows server authentication.
 fn issue(leaf: &Leaf, server_name: Option<&String>, key: &KeyPair) -> Result<Certificate> {
-    let (ca_path, key_path) = (leaf.dir.join("ca.crt"), leaf.dir.join("ca.key"));
+    let ca_path = leaf.dir.join("ca.crt");
+    let key_path = leaf.dir.join("ca.key");
     let ca =
         CertificateDer::from_pem_file(&ca_path).map_err(|error| unreadable(&ca_path, error))?;
     let ca_key = fs::read_to_string(&key_path).map_err(|error| unreadable(&key_path, error))?;

@@ -36,10 +36,8 @@ pub(crate) async fn run(client: &Client, command: ClusterCommand, output: Output
         } => top(client, limit, "", output).await,
         ClusterCommand::Top { limit, watch: true } => {
             let is_screen = io::stdout().is_terminal() && !output.is_json;
-            let (clear, mut ticks) = (
-                if is_screen { "\x1b[H\x1b[2J" } else { "" },
-                interval(WATCH_INTERVAL),
-            );
+            let clear = if is_screen { "\x1b[H\x1b[2J" } else { "" };
+            let mut ticks = interval(WATCH_INTERVAL);
             ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
             loop {
                 ticks.tick().await;
@@ -102,11 +100,9 @@ async fn fetch(
     node: Option<&str>,
     sort: Option<&str>,
 ) -> Result<Value> {
-    let (path, mut rows, mut cursor) = (
-        format!("tables/{}", escape(table)),
-        Vec::new(),
-        None::<String>,
-    );
+    let path = format!("tables/{}", escape(table));
+    let mut rows = Vec::new();
+    let mut cursor = None::<String>;
     loop {
         let params = [
             ("node", node),

@@ -66,7 +66,8 @@ pub(crate) fn table(page: &Value) -> Vec<String> {
     let rows = list(page, "rows");
     let mut lines = vec![String::new(); rows.len() + 1];
     for column in list(page, "columns") {
-        let (key, format) = (field(column, "key"), field(column, "format"));
+        let key = field(column, "key");
+        let format = field(column, "format");
         let header = std::iter::once(field(column, "label").to_uppercase());
         let cells: Vec<_> = header
             .chain(rows.iter().map(|row| cell(row, &key, &format)))

@@ -137,7 +137,8 @@ impl Agent {
         let Some(handle) = &self.handle else {
             return Vec::new();
         };
-        let (me, guard) = (self.config.me.addr, &self.wire.guard);
+        let me = self.config.me.addr;
+        let guard = &self.wire.guard;
         handle
             .with_chitchat(|chitchat| {
                 guard.observed(chitchat.self_chitchat_id(), chitchat.node_states());

@@ -26,7 +26,8 @@ impl Endpoint {
         to: u64,
         request: &[u8],
     ) -> Option<Vec<u8>> {
-        let (host, mut reply) = (&self.0, None);
+        let host = &self.0;
+        let mut reply = None;
         if to == host.cluster.local_node().incarnation {
             host.refresh();
             panic::contain(|| reply = host.service.receive(NodeId { addr, incarnation }, request));
@@ -61,7 +62,9 @@ impl Link {
     }
 
     pub(crate) async fn call(&mut self, request: Bytes) -> Result<Vec<u8>, LinkError> {
-        let (me, node, service) = (self.remote.node(), self.node, self.name);
+        let me = self.remote.node();
+        let node = self.node;
+        let service = self.name;
         let endpoint = match self.endpoint.take() {
             Some(endpoint) => endpoint,
             None => match self.remote.lookup::<Endpoint>(node.addr, service).await {

@@ -89,7 +89,8 @@ impl Host {
     }
 
     async fn follow(self: Arc<Self>) {
-        let (mut events, mut changes) = (self.cluster.events(), self.cluster.changes());
+        let mut events = self.cluster.events();
+        let mut changes = self.cluster.changes();
         loop {
             tokio::select! {
                 biased;

@@ -36,7 +36,8 @@ fn name_of(ty: WireType) -> String {
 
 /// Finds a type among those that `root` contains, at any depth.
 fn find(root: WireType, rust_name: &str) -> Option<WireType> {
-    let (mut seen, mut pending) = (BTreeSet::new(), vec![root]);
+    let mut seen = BTreeSet::new();
+    let mut pending = vec![root];
     while let Some(ty) = pending.pop() {
         if ty.rust_name == rust_name {
             return Some(ty);
@@ -50,7 +51,8 @@ fn find(root: WireType, rust_name: &str) -> Option<WireType> {
 
 /// Splits the generic arguments off the name of a Rust type.
 fn arguments_of(rust_name: &str) -> Vec<&str> {
-    let (mut arguments, mut depth) = (Vec::new(), 0_usize);
+    let mut arguments = Vec::new();
+    let mut depth = 0_usize;
     let inner = rust_name.strip_suffix('>').unwrap_or_default();
     let mut end = inner.len();
     for (at, symbol) in inner.rmatch_indices(['<', '>', '(', ')', '[', ']', ',']) {

@@ -78,7 +78,8 @@ impl Channel {
         self.offset += data.len();
         if self.offset == batch.len() {
             self.queued -= batch.len();
-            (self.batch, self.offset) = (self.batch.wrapping_add(1), 0);
+            self.batch = self.batch.wrapping_add(1);
+            self.offset = 0;
             self.batches.pop_front();
         }
         Some(chunk)
@@ -87,9 +88,12 @@ impl Channel {
     /// Returns the batch that `chunk` completes. Ignores chunks that are out of order.
     pub(super) fn receive(&mut self, chunk: &[u8]) -> Option<Vec<u8>> {
         let mut input = Reader(chunk);
-        let (batch, total, offset) = (input.u64()?, input.len()?, input.len()?);
+        let batch = input.u64()?;
+        let total = input.len()?;
+        let offset = input.len()?;
         if offset == 0 {
-            (self.incoming_batch, self.incoming) = (batch, Vec::new());
+            self.incoming_batch = batch;
+            self.incoming = Vec::new();
         }
         let is_next = (batch, offset) == (self.incoming_batch, self.incoming.len());
         if !is_next || offset + input.0.len() > total.min(CRDT_TRANSFER_BYTES) {

@@ -40,7 +40,8 @@ impl Foreign {
 
     /// Sends an update that was made on this node.
     pub(crate) fn update(&mut self, name: &str, delta: &State) {
-        let (purpose, delta) = (Purpose::Replicate, Cow::Borrowed(delta));
+        let purpose = Purpose::Replicate;
+        let delta = Cow::Borrowed(delta);
         self.send(&Message::Delta {
             name,
             purpose,
@@ -87,7 +88,8 @@ impl Foreign {
 
     /// Handles a chunk, and returns the requests that it completes.
     pub(crate) fn receive(&mut self, replica: &mut Replica, chunk: &[u8]) -> Vec<u64> {
-        let (batch, mut completed) = (self.0.receive(chunk).unwrap_or_default(), Vec::new());
+        let batch = self.0.receive(chunk).unwrap_or_default();
+        let mut completed = Vec::new();
         let mut input = Reader(&batch);
         while let Some(bytes) = input.bytes() {
             match Message::decode(bytes) {

@@ -174,7 +174,8 @@ impl Replica {
 
     pub(super) fn broadcast(&mut self, name: &str, delta: &State) {
         if self.merge(name, delta) {
-            let (purpose, delta) = (Purpose::Replicate, Cow::Borrowed(delta));
+            let purpose = Purpose::Replicate;
+            let delta = Cow::Borrowed(delta);
             self.roster.send(
                 &self.roster.connected(),
                 &Message::Delta {

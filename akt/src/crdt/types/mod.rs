@@ -78,7 +78,8 @@ impl<T: Crdt> Replicated<'_, T> {
     }
 
     fn value_at<V: Crdt>(&self, path: &[u8]) -> V::Value {
-        let (all, depth) = (&self.entries(path), path.len());
+        let all = &self.entries(path);
+        let depth = path.len();
         V::read(Entries { all, depth }).unwrap_or_else(|error| {
             self.transaction.fail(error.into());
             V::Value::default()

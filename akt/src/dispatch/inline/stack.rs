@@ -67,7 +67,8 @@ mod linux {
         if unsafe { libc::pthread_getattr_np(own, attributes.as_mut_ptr()) } != 0 {
             return UNKNOWN;
         }
-        let (mut lowest, mut size) = (ptr::null_mut(), 0);
+        let mut lowest = ptr::null_mut();
+        let mut size = 0;
         // SAFETY: the call above has written the attributes.
         let failed =
             unsafe { libc::pthread_attr_getstack(attributes.as_ptr(), &mut lowest, &mut size) };

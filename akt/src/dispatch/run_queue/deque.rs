@@ -56,7 +56,8 @@ mod stand_in {
 
         fn take(&self, end: End) -> Steal<T> {
             let ends = self.ends.load(Ordering::Relaxed);
-            let (first, after) = (ends / FIRST, ends % FIRST);
+            let first = ends / FIRST;
+            let after = ends % FIRST;
             if first == after {
                 return Steal::Empty;
             }
@@ -64,7 +65,8 @@ mod stand_in {
                 End::Oldest => (first, ends + FIRST),
                 End::Youngest => (after - 1, ends - 1),
             };
-            let (success, failure) = (Ordering::Acquire, Ordering::Relaxed);
+            let success = Ordering::Acquire;
+            let failure = Ordering::Relaxed;
             match self.ends.compare_exchange(ends, left, success, failure) {
                 Ok(_) => Steal::Success(self.lying.lock().unwrap().remove(&number).unwrap()),
                 Err(_) => Steal::Retry,

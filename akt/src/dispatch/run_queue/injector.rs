@@ -141,7 +141,8 @@ mod tests {
         let weak: Weak<dyn Owner> = Arc::<Witness>::downgrade(&owner);
         let shared = Shared::without_workers(weak);
         let dummies: Vec<_> = (0..3 * TRIM_EVERY).map(|_| Dummy::new(&shared)).collect();
-        let (place, queues) = (Place::new(), Queues::new());
+        let place = Place::new();
+        let queues = Queues::new();
         let local_injector = place.borrow().expect("nobody has it");
         assert!(place.borrow().is_none(), "a thread has it for itself");
         let mut taken = Vec::new();

@@ -140,7 +140,8 @@ impl<T: Fire> TimerService<T> {
     /// Cancels a timer. Returns `None` if it is firing, has fired or was already canceled.
     pub(crate) fn cancel(&self, id: TimerId) -> Option<T> {
         let shard = self.shared.shards.get(id.shard as usize)?;
-        let (stamp, index) = (id.stamp, id.index);
+        let stamp = id.stamp;
+        let index = id.index;
         shard.0.lock().wheel.cancel(Key { stamp, index })
     }
 
@@ -219,7 +220,8 @@ impl<T: Fire> Shared<T> {
     /// Moves what is due into `due`; true if some wheel has more.
     fn collect(&self, due: &mut Vec<(u64, T)>) -> bool {
         let now = self.now();
-        let (mut more, mut wheels) = (false, 0);
+        let mut more = false;
+        let mut wheels = 0;
         for shard in &self.shards {
             let before = due.len();
             due.extend(shard.0.lock().wheel.advance(now).take(BATCH));

@@ -64,7 +64,8 @@ fn an_id_is_small() {
 
 #[tokio::test(start_paused = true)]
 async fn alarms_ring_at_their_time_in_its_order() {
-    let (timers, fired) = (timers(), Rung::new());
+    let timers = timers();
+    let fired = Rung::new();
     for (number, after) in [(1, 5000), (2, 3), (3, 70), (4, 3), (5, 0)] {
         timers.set(now() + ms(after), fired.job(number));
     }
@@ -77,7 +78,8 @@ async fn alarms_ring_at_their_time_in_its_order() {
 
 #[tokio::test(start_paused = true)]
 async fn an_alarm_is_never_early_by_a_part_of_a_millisecond() {
-    let (timers, fired) = (timers(), Rung::new());
+    let timers = timers();
+    let fired = Rung::new();
     timers.set(now() + Duration::from_micros(2_001), fired.job(1));
     sleep(ms(2)).await;
     assert_eq!(fired.all(), []);
@@ -87,7 +89,8 @@ async fn an_alarm_is_never_early_by_a_part_of_a_millisecond() {
 
 #[tokio::test(start_paused = true)]
 async fn an_earlier_alarm_shortens_the_sleep_and_a_cancelled_one_does_not_ring() {
-    let (timers, fired) = (timers(), Rung::new());
+    let timers = timers();
+    let fired = Rung::new();
     let late = timers.set(now() + ms(1000), fired.job(1));
     sleep(ms(10)).await;
     timers.set(now() + ms(10), fired.job(2));
@@ -102,7 +105,8 @@ async fn an_earlier_alarm_shortens_the_sleep_and_a_cancelled_one_does_not_ring()
 
 #[tokio::test(start_paused = true)]
 async fn an_alarm_that_panics_does_not_stop_the_others() {
-    let (timers, fired) = (timers(), Rung::new());
+    let timers = timers();
+    let fired = Rung::new();
     timers.set(
         now() + ms(1),
         Box::new(|| std::panic::resume_unwind(Box::new(()))),
@@ -116,9 +120,11 @@ async fn an_alarm_that_panics_does_not_stop_the_others() {
 
 #[tokio::test(start_paused = true)]
 async fn an_alarm_may_set_and_cancel_others() {
-    let (timers, fired) = (Arc::new(timers()), Rung::new());
+    let timers = Arc::new(timers());
+    let fired = Rung::new();
     let victim = timers.set(now() + ms(2), fired.job(1));
-    let (inner, next) = (Arc::clone(&timers), fired.job(2));
+    let inner = Arc::clone(&timers);
+    let next = fired.job(2);
     let job = move || {
         assert!(inner.cancel(victim).is_some());
         inner.set(now() + ms(3), next);
@@ -130,7 +136,8 @@ async fn an_alarm_may_set_and_cancel_others() {
 
 #[tokio::test(start_paused = true)]
 async fn more_alarms_at_once_than_a_batch_all_ring_in_order() {
-    let (timers, fired) = (timers(), Rung::new());
+    let timers = timers();
+    let fired = Rung::new();
     for number in 0..10_000 {
         timers.set(now() + ms(u64::from(number / 1000)), fired.job(number));
     }
@@ -142,7 +149,8 @@ async fn more_alarms_at_once_than_a_batch_all_ring_in_order() {
 
 #[tokio::test(start_paused = true)]
 async fn a_closed_clock_drops_what_it_has_and_what_comes() {
-    let (timers, fired) = (timers(), Rung::new());
+    let timers = timers();
+    let fired = Rung::new();
     let held = Arc::new(());
     let holding = |held: &Arc<()>| {
         let held = Arc::clone(held);
@@ -168,7 +176,8 @@ fn a_runtime_that_goes_takes_the_alarms_with_it() {
     let timers = TimerService::<Job>::new(runtime.handle());
     // Create a reference cycle, as a timer for one of the system's actors does.
     let timers = Arc::new(timers);
-    let (inner, inside) = (Arc::clone(&timers), Arc::clone(&held));
+    let inner = Arc::clone(&timers);
+    let inside = Arc::clone(&held);
     let job = move || drop((inner, inside));
     timers.set(now() + ms(3_600_000), Box::new(job));
     drop(runtime);
@@ -255,11 +264,13 @@ async fn many_threads_set_and_cancel_and_each_alarm_rings_once_or_is_taken_back(
     let timers = Arc::new(timers());
     let fired = Arc::new(AtomicUsize::new(0));
     let threads = (0..THREADS).map(|number| {
-        let (timers, fired) = (Arc::clone(&timers), Arc::clone(&fired));
+        let timers = Arc::clone(&timers);
+        let fired = Arc::clone(&fired);
         let body = move || {
             let mut taken = 0;
             for count in 0..EACH {
-                let (due, fired) = (now(), Arc::clone(&fired));
+                let due = now();
+                let fired = Arc::clone(&fired);
                 let due = due + Duration::from_micros((count as u64 * 37 + number as u64) % 5_000);
                 let job = move || {
                     assert!(now() >= due, "rung early");

@@ -116,7 +116,8 @@ impl Watch {
     ) -> Vec<Long> {
         let own = workers.len();
         self.quiet = self.quiet.saturating_add(1);
-        let (mut long, mut moved) = (Vec::new(), false);
+        let mut long = Vec::new();
+        let mut moved = false;
         for (worker, worker_slot) in workers.chain(askers).enumerate() {
             if worker == self.seen.len() {
                 self.seen.push(None);
@@ -176,12 +177,11 @@ impl Dispatcher {
     ///
     /// Fails if the thread cannot be spawned.
     pub(crate) fn watch(&self, limit: Duration, runtime: &task::Handle) -> io::Result<()> {
-        let (shared, owner) = (
-            Arc::downgrade(&self.handle().0),
-            Weak::clone(&self.handle().0.owner),
-        );
+        let shared = Arc::downgrade(&self.handle().0);
+        let owner = Weak::clone(&self.handle().0.owner);
         let mut watch = Watch::new(limit, self.workers() > 1);
-        let (mut backups, mut left) = (BackupPool::default(), Left::default());
+        let mut backups = BackupPool::default();
+        let mut left = Left::default();
         let runtime = runtime.clone();
         let thread = task::spawn_thread("akt-watchdog", move || {
             loop {
@@ -392,7 +392,8 @@ mod tests {
     #[test]
     fn askers_that_run_actors_are_told_of_and_hide_no_workers_that_are_stuck() {
         let start = cpu_now();
-        let (workers, askers) = ([WorkerSlot::default()], [WorkerSlot::default()]);
+        let workers = [WorkerSlot::default()];
+        let askers = [WorkerSlot::default()];
         let mut watch = Watch::new(SECOND, true);
         workers[0].begin(1, 7);
         askers[0].begin(1, 8);

@@ -370,7 +370,8 @@ impl Worker {
                     // every turn.
                     self.adapt_since(checked);
                 }
-                let (turns, every) = (turn - before, self.clock_every.get());
+                let turns = turn - before;
+                let every = self.clock_every.get();
                 // With nothing left to do the worker parks instead, which is cheaper than a yield.
                 return if self.is_empty() {
                     Slice::Idle

@@ -363,7 +363,8 @@ impl Members {
             self.last_reported.lock().clone_from(&topology.members);
         }
         let report = reachable.entry(addr).or_default();
-        (report.members, report.hosts) = (topology.members, topology.hosts);
+        report.members = topology.members;
+        report.hosts = topology.hosts;
         if let Ok(info) = info {
             report.load = info.load;
             report.leaving.take_if(|node| *node != info.node);

@@ -134,7 +134,8 @@ pub(super) async fn monitor(service: Arc<Service>, durable: Arc<DurableService>)
         id,
         is_serving: false,
     };
-    let (mut agreed, mut changes) = (BTreeSet::new(), cluster.changes());
+    let mut agreed = BTreeSet::new();
+    let mut changes = cluster.changes();
     loop {
         let peers = peers(cluster);
         agreed.retain(|peer| peers.contains(peer));

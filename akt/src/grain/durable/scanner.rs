@@ -51,7 +51,8 @@ pub(super) async fn run(service: Arc<Service>, durable: Arc<DurableService>) {
 
 /// Wakes one page of grains, and returns when the kind must be scanned again.
 async fn scan(service: &Service, journal: &Journal, kind: &str) -> Result<u64, StoreError> {
-    let (store, now) = (&journal.connect().await?.store, now(service));
+    let store = &journal.connect().await?.store;
+    let now = now(service);
     let mut claimed =
         bounded(store.claim(kind, now, now + millis(REMINDER_RETRY), STORE_PAGE)).await?;
     let has_backlog = claimed.keys.len() >= STORE_PAGE;

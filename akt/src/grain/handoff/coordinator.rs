@@ -94,7 +94,8 @@ pub(in crate::grain) struct Coordinator {
 impl Coordinator {
     pub(in crate::grain) fn new(cluster: Cluster, hosting: Hosting) -> Self {
         let kinds = hosting.kinds.clone();
-        let (me, max_pause) = (cluster.local_node(), cluster.max_pause());
+        let me = cluster.local_node();
+        let max_pause = cluster.max_pause();
         let coordinator = Self {
             sessions: Sessions::new(cluster.control()),
             hosting,
@@ -252,14 +253,16 @@ impl Coordinator {
         if view.epoch != epoch {
             return;
         }
-        (state.roster.is_discarded, view.is_joined) = (false, true);
+        state.roster.is_discarded = false;
+        view.is_joined = true;
         state.roster.commit();
         if is_settled {
             view.history = Some(Vec::new());
         }
         self.publish(&mut state, view);
         self.progress.send_modify(|progress| {
-            (progress.agreed_epoch, progress.agreed_round) = (epoch, round);
+            progress.agreed_epoch = epoch;
+            progress.agreed_round = round;
         });
     }
 

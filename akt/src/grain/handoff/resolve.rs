@@ -136,7 +136,9 @@ pub(in crate::grain) async fn flush_forwarded(coordinator: &Coordinator) {
 }
 
 async fn attempt(coordinator: &Coordinator, view: &View, entry: &Arc<dyn AnyEntry>) -> bool {
-    let (digest, kind, key) = (view.layout.digest, entry.kind(), entry.key_bytes());
+    let digest = view.layout.digest;
+    let kind = entry.kind();
+    let key = entry.key_bytes();
     let Some(owner) = view.layout.owner(kind, entry.hash()) else {
         entry.reject(&if view.is_withdrawn {
             SendFault::Unreachable("this node has withdrawn, and knows no host of the grain".into())
@@ -151,7 +153,8 @@ async fn attempt(coordinator: &Coordinator, view: &View, entry: &Arc<dyn AnyEntr
         }
         let is_locked = (entry.shard_lock().lock().as_deref()).is_some_and(ShardLock::admits_grain);
         if entry.is_strict() && !is_locked {
-            let (shard, hash) = ((kind, shard_of(entry.hash())), entry.hash());
+            let shard = (kind, shard_of(entry.hash()));
+            let hash = entry.hash();
             let Ok(lock) = Box::pin(coordinator.sessions.acquire(shard, hash)).await else {
                 entry.reject(&SendFault::NoQuorum);
                 return true;
@@ -176,7 +179,8 @@ async fn attempt(coordinator: &Coordinator, view: &View, entry: &Arc<dyn AnyEntr
         .state()
         .filter(|_| !view.is_unordered && !view.is_withdrawn)
     {
-        let (bytes, state) = (state.len(), state.into());
+        let bytes = state.len();
+        let state = state.into();
         let transfer = Request::Transfer {
             digest,
             kind,

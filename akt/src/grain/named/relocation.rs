@@ -19,7 +19,8 @@ const FIRST_DELAY: Duration = Duration::from_millis(100);
 const MAX_DELAY: Duration = Duration::from_secs(10);
 
 pub(in crate::grain) async fn relocate(directory: Arc<Directory>) {
-    let (directory, slots) = (&directory, &Arc::new(Semaphore::new(CONCURRENCY)));
+    let directory = &directory;
+    let slots = &Arc::new(Semaphore::new(CONCURRENCY));
     directory
         .coordinator()
         .cluster
@@ -39,7 +40,8 @@ pub(in crate::grain) async fn relocate(directory: Arc<Directory>) {
                         .filter(|name| state.host(name).is_none())
                     {
                         tasks.entry(name.clone()).or_insert_with(|| {
-                            let (watcher, name) = (watcher.clone(), name.clone());
+                            let watcher = watcher.clone();
+                            let name = name.clone();
                             let orphan = move || {
                                 let state = &watcher.borrow().state;
                                 let spec = state
@@ -82,7 +84,8 @@ async fn find_host(
     while let Ok(slot) = slots.acquire().await
         && let Some(request) = orphan()
     {
-        let (name, epoch) = (request.name.clone(), directory.coordinator().view().epoch);
+        let name = request.name.clone();
+        let epoch = directory.coordinator().view().epoch;
         let nodes = directory
             .rank(&request.spec, &name, Placement::RoundRobin)
             .await;

@@ -95,7 +95,8 @@ impl Directory {
         key: &[u8],
         call: InboundCall,
     ) -> Option<InboundCall> {
-        let (path, view) = (String::from_utf8_lossy(key), self.coordinator().view());
+        let path = String::from_utf8_lossy(key);
+        let view = self.coordinator().view();
         // A call that was forwarded to the wrong node shows that cached routes are out of date.
         let location = self
             .locate(root(&path), &view)
@@ -213,7 +214,9 @@ impl Directory {
     }
 
     async fn resolve(self: Arc<Self>, name: String) {
-        let (began, mut delay, me) = (time::now(), MAX_DELAY / 64, self.coordinator().me);
+        let began = time::now();
+        let mut delay = MAX_DELAY / 64;
+        let me = self.coordinator().me;
         loop {
             // The result applies only to calls that were held before the lookup began.
             let asked_for = self.with_held(&name, |held| held.len()).unwrap_or(0);

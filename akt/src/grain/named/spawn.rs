@@ -100,7 +100,8 @@ impl<A: Spawnable> ClusterSpawn<A> {
 
     /// Checks the options. The arguments are serialized if the control log must record them.
     pub(crate) fn order(&self) -> Result<Order, OperationError> {
-        let (mut spec, placement) = (self.spec.clone(), self.placement);
+        let mut spec = self.spec.clone();
+        let placement = self.placement;
         match &self.name {
             None if spec.is_relocatable || placement == Placement::NameHash => {
                 return Err(invalid(&"`relocatable` and `NameHash` require a name"));

@@ -43,8 +43,10 @@ pub(in crate::grain) async fn raw_ask(
     body: Bytes,
     send: impl FnOnce(InboundCall),
 ) -> Result<(), AskFault> {
-    let (mut call, (sender, outcome)) = (Way::new(Encoding::Named).into_call(), oneshot::channel());
-    (call.method, call.body) = (method, body);
+    let mut call = Way::new(Encoding::Named).into_call();
+    let (sender, outcome) = oneshot::channel();
+    call.method = method;
+    call.body = body;
     call.sink = Some(Box::new(Acknowledge(sender)));
     send(call);
     outcome.await.unwrap_or(Err(AskFault::NoReply))

@@ -108,7 +108,8 @@ fn larger_side_then_lowest_id_keeps_its_activations() {
 fn wire_format_is_stable() {
     let digest = roster(1, &[1, 2]).layout().digest;
     assert_eq!(digest, roster(2, &[1, 2]).layout().digest);
-    let (kind, key) = (KIND, || vec![1, 2]);
+    let kind = KIND;
+    let key = || vec![1, 2];
     let requests = [
         Request::Probe {
             status: Status::Ready(vec![KIND]),

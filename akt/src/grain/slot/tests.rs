@@ -414,7 +414,8 @@ fn racing_first_messages_make_one_activation() {
     let activations = Arc::new(AtomicUsize::new(0));
     std::thread::scope(|scope| {
         for thread in 0..8 {
-            let (slot, activations) = (&slot, &activations);
+            let slot = &slot;
+            let activations = &activations;
             scope.spawn(move || {
                 for message in 0..100 {
                     let taken = slot.deliver(thread * 1000 + message, ROOM, || {

@@ -90,7 +90,8 @@ impl Etcd {
         mut output: Output,
     ) -> Result<Infallible> {
         // "0" is the character after "/".
-        let (key, end) = (self.key(local, "/"), self.key(local, "0"));
+        let key = self.key(local, "/");
+        let end = self.key(local, "0");
         let limit = DISCOVERY_ADDRESSES + 1;
         loop {
             let range = json!({ "key": key, "range_end": end, "keys_only": true, "limit": limit });

@@ -151,7 +151,8 @@ impl ControlPlane for NatsControlPlane {
         expected: Option<u64>,
     ) -> BoxFuture<'a, Result<bool>> {
         Box::pin(async move {
-            let (store, value) = (self.take_store().await?, Bytes::copy_from_slice(value));
+            let store = self.take_store().await?;
+            let value = Bytes::copy_from_slice(value);
             let is_written = match expected {
                 None => match store.create(name, value).await {
                     Err(error) if error.kind() == CreateErrorKind::AlreadyExists => false,

@@ -50,7 +50,8 @@ impl Publisher for JetStreamPublisher {
             }
             headers.insert(name, value);
         }
-        let (subject, payload) = (self.subject.clone(), message.payload);
+        let subject = self.subject.clone();
+        let payload = message.payload;
         let send = |context: Arc<Context>| async move {
             let sent = context
                 .publish_with_headers(subject, headers, payload)

@@ -39,7 +39,8 @@ impl<M> fmt::Debug for FileQueue<M> {
 
 impl<M: Wire + Sync> DurableQueue<M> for FileQueue<M> {
     async fn load(&mut self, at_least: u64) -> Result<Loaded<M>, QueueError> {
-        let (database, name) = (Arc::clone(&self.database), Arc::clone(&self.name));
+        let database = Arc::clone(&self.database);
+        let name = Arc::clone(&self.name);
         blocking(move || database.transact(|tx| load(tx, &name, at_least))).await
     }
 
@@ -51,7 +52,8 @@ impl<M: Wire + Sync> DurableQueue<M> for FileQueue<M> {
     }
 
     async fn write(&mut self, epoch: u64, batch: &Batch<M>) -> Result<(), QueueError> {
-        let (database, name) = (Arc::clone(&self.database), Arc::clone(&self.name));
+        let database = Arc::clone(&self.database);
+        let name = Arc::clone(&self.name);
         let batch = Batch::new(batch.stored.clone(), batch.confirmed.clone());
         blocking(move || database.transact(|tx| write(tx, &name, epoch, &batch))).await
     }
@@ -91,14 +93,17 @@ fn messages<M: Wire + Sync>(
     format: u64,
 ) -> Result<Messages<M>, QueueError> {
     let mut table = transaction.open_table(MESSAGES).map_err(failed)?;
-    let (mut found, mut unreadable, mut migrated) = (Vec::new(), Vec::new(), Vec::new());
+    let mut found = Vec::new();
+    let mut unreadable = Vec::new();
+    let mut migrated = Vec::new();
     let mut buffer = AlignedBuffer::new();
     for entry in table.range((name, 0)..=(name, u64::MAX)).map_err(failed)? {
         let (key, value) = entry.map_err(failed)?;
         let (_, seq) = key.value();
         let record = Record::parse(name, seq, format, value.value())
             .map_err(|why| QueueError::Damaged(Arc::from(format!("message {seq}: {why}"))))?;
-        let (ours, theirs) = (fingerprint::<M>(), record.fingerprint);
+        let ours = fingerprint::<M>();
+        let theirs = record.fingerprint;
         let decoded = record.decode::<M>();
         if format != FORMAT_2 {
             // A message that cannot be converted keeps its payload.

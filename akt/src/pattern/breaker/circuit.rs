@@ -436,7 +436,8 @@ impl<'a> Running<'a> {
 
     fn finish(&mut self, outcome: Outcome) {
         self.ended = true;
-        let (time, permit) = (self.inner.time(), self.permit);
+        let time = self.inner.time();
+        let permit = self.permit;
         self.inner
             .change(|machine| machine.finish(time, permit, outcome));
     }

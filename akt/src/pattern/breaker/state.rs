@@ -216,7 +216,9 @@ impl Machine {
     }
 
     pub(super) fn snapshot(&mut self, now: Duration) -> Snapshot {
-        let (mut consecutive, mut probes, mut retry_after) = (0, 0, None);
+        let mut consecutive = 0;
+        let mut probes = 0;
+        let mut retry_after = None;
         match self.phase {
             Phase::Closed {
                 consecutive: failures,
@@ -264,7 +266,8 @@ impl Machine {
         let from = self.state();
         self.phase = phase;
         self.era += 1;
-        let (to, era) = (self.state(), self.era);
+        let to = self.state();
+        let era = self.era;
         (from != to).then_some(Moved { from, to, era })
     }
 }

@@ -201,7 +201,8 @@ fn probes_are_never_more_than_set_and_an_open_circuit_lets_nothing_through() {
             config.half_open_calls = 3;
             config.half_open_successes = 2;
         });
-        let (mut now, mut running): (Duration, Vec<Permit>) = (Duration::ZERO, Vec::new());
+        let mut now: Duration = Duration::ZERO;
+        let mut running: Vec<Permit> = Vec::new();
         for _ in 0..300 {
             now += Duration::from_millis(rng.next_u64() % 8000);
             if rng.next_u64().is_multiple_of(2) {

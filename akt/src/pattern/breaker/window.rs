@@ -151,7 +151,8 @@ mod tests {
             count in 1_u32..6, events in prop::collection::vec((0_u64..40, any::<bool>()), 0..60),
         ) {
             let mut window = Window::new(Duration::from_nanos(u64::from(count) * 10), count);
-            let (mut now, mut all) = (0, Vec::new());
+            let mut now = 0;
+            let mut all = Vec::new();
             for (step, failed) in events {
                 now += step;
                 window.count(Duration::from_nanos(now), failed);

@@ -32,7 +32,8 @@ where
         let numbers = numbers.iter();
         numbers.map(|&n| (n, Arc::new(message(n)))).collect()
     };
-    let (mut first, mut second) = (open(), open());
+    let mut first = open();
+    let mut second = open();
     let empty = load(&mut first, 40).await?;
     claim(
         empty.epoch >= 40,

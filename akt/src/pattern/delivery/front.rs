@@ -271,7 +271,8 @@ impl<M: Send + Sync + 'static> Front<M> {
             reason: Arc::clone(&reason),
         };
         if let Some(hook) = &mut self.parts.hook {
-            let (producer, log) = (Arc::clone(name), self.parts.log);
+            let producer = Arc::clone(name);
+            let log = self.parts.log;
             let rejected = move || Rejected {
                 message: message.into_inner(),
                 id: DeliveryId { producer, log, seq },

@@ -91,7 +91,8 @@ impl<M: Send + Sync + 'static> WorkPoolBuilder<M> {
         };
         let name = given.unwrap_or_else(|| unnamed(loaded.log));
         loaded.log_unreadable(&name);
-        let (attempts, retry) = (self.options.attempts, self.options.retry);
+        let attempts = self.options.attempts;
+        let retry = self.options.retry;
         let mut queue = WorkQueue::new(1, attempts, retry);
         let open = loaded.unconfirmed.iter().map(|(seq, _)| *seq).collect();
         for (seq, message) in loaded.take_messages() {

@@ -219,7 +219,8 @@ impl<M: Send + Sync + 'static> PoolTask<M> {
         }
         self.hired += 1;
         let id = WorkerId(self.hired);
-        let (name, pool) = (Arc::clone(&self.name), self.to_pool.clone());
+        let name = Arc::clone(&self.name);
+        let pool = self.to_pool.clone();
         let (jobs, ended) = hire(id, pool, name, self.log);
         self.ids.insert(key, id);
         self.workers.insert(
@@ -281,7 +282,8 @@ impl<M: Send + Sync + 'static> PoolTask<M> {
     fn assign(&mut self) {
         let now = time::now();
         while let Some(assignment) = self.queue.poll_assign(now) {
-            let (worker, seq) = (assignment.worker, assignment.seq);
+            let worker = assignment.worker;
+            let seq = assignment.seq;
             let hand = self.workers.get(&worker);
             let sent = hand.map(|hand| hand.jobs.try_send(assignment));
             if !matches!(sent, Some(Ok(()))) {

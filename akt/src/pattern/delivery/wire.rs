@@ -25,7 +25,8 @@ impl<M: Schema + Sync> MessageCodec<Delivery<M>> for DeliveryCodec {
     const NAME: &'static str = "delivery";
 
     fn encode(delivery: &Delivery<M>, out: &mut Vec<u8>) -> Result<(), CodecError> {
-        let (mut buffer, id) = (AlignedBuffer::new(), delivery.id());
+        let mut buffer = AlignedBuffer::new();
+        let id = delivery.id();
         M::encode_named(delivery, None, &mut buffer)?;
         let parts: Parts = (
             id.producer.to_string(),

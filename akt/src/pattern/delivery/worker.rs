@@ -125,7 +125,8 @@ where
                         payload,
                         ..
                     } = job;
-                    let (producer, log) = (Arc::clone(&self.name), self.log);
+                    let producer = Arc::clone(&self.name);
+                    let log = self.log;
                     let id = DeliveryId { producer, log, seq };
                     let delivery = Delivery::new(payload, id, attempt);
                     self.asks.ask(seq, &self.actor, delivery);
@@ -137,7 +138,8 @@ where
                     FromWorker::Reachable(self.id, is_reachable)
                 }
                 Input::Stopped => {
-                    (self.is_stopped, self.asks.is_gone) = (true, true);
+                    self.is_stopped = true;
+                    self.asks.is_gone = true;
                     FromWorker::Stopped(self.id)
                 }
                 Input::Answer(seq, answer) => {

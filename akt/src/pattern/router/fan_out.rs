@@ -231,7 +231,8 @@ impl<P: Protocol + Send> Target<P> {
             }
         }
         sending.push(send(last, message));
-        let (mut taken, mut refused) = (false, Vec::new());
+        let mut taken = false;
+        let mut refused = Vec::new();
         for (routee, sent) in join_all(sending).await {
             match sent {
                 Ok(()) => taken = true,

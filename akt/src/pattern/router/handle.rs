@@ -184,7 +184,8 @@ impl<A: Actor> Router<A, Group> {
         if !routee.actor.is_local() && !routee.actor.is_remote_actor() {
             return;
         }
-        let (actor, core) = (routee.actor.clone(), Arc::downgrade(&self.core));
+        let actor = routee.actor.clone();
+        let core = Arc::downgrade(&self.core);
         let is_down = Arc::clone(&routee.is_down);
         let watch = async move {
             let mut reason = actor.stopped().await.reason;

@@ -222,7 +222,8 @@ impl<A: Actor> PoolTask<A> {
         let new = seated.iter().map(|(_, routee)| Arc::clone(routee));
         drop(self.core.tables.change(|routees| routees.extend(new)));
         for (place, routee) in seated {
-            let (router, path) = (self.core.path.clone(), routee.path());
+            let router = self.core.path.clone();
+            let path = routee.path();
             let uid = routee.actor.uid();
             let old = self.places.get(place).and_then(|place| place.old.take());
             self.core.events.publish(match old {
@@ -313,7 +314,8 @@ impl<A: Actor> PoolTask<A> {
         let now = time::now();
         let mut hired = Vec::with_capacity(size - count);
         for _ in count..size {
-            let (place, actor) = (self.places.open(now), self.hire());
+            let place = self.places.open(now);
+            let actor = self.hire();
             hired.push(async move { (place, actor.await) });
         }
         self.when(async move { Event::Grown(join_all(hired).await, answer) });
@@ -324,7 +326,8 @@ impl<A: Actor> PoolTask<A> {
         hired: Vec<(u64, Hired<A>)>,
         answer: oneshot::Sender<Result<(), RouterError>>,
     ) {
-        let (mut new, mut failure) = (Vec::new(), None);
+        let mut new = Vec::new();
+        let mut failure = None;
         for (place, hired) in hired {
             match hired {
                 Ok(actor) => new.push((place, actor)),

@@ -176,9 +176,11 @@ mod tests {
             let all: Vec<u64> = seeds.into_iter().collect();
             let mut rest = all.clone();
             let one = rest.remove(which.index(all.len()));
-            let (with, without) = (Ring::new(all.iter().copied()), Ring::new(rest.iter().copied()));
+            let with = Ring::new(all.iter().copied());
+            let without = Ring::new(rest.iter().copied());
             for hash in hashes {
-                let (before, after) = (owner(&with, &all, hash), owner(&without, &rest, hash));
+                let before = owner(&with, &all, hash);
+                let after = owner(&without, &rest, hash);
                 prop_assert!(before == after || before == one);
                 // A key moves to the next routee on the ring.
                 let next: Vec<u64> = with.walk(hash).map(|routee| all[routee]).filter(|&seed| seed != one).collect();

@@ -172,7 +172,8 @@ mod tests {
 
     #[test]
     fn who_ends_too_soon_is_replaced_with_growing_pauses_until_that_was_too_often() {
-        let (mut places, start) = (places(3), now());
+        let mut places = places(3);
+        let start = now();
         let place = places.open(start);
         for (uid, pause) in [(1, Duration::ZERO), (2, MS), (3, MS * 2)] {
             assert!(places.fill(place, uid, start));
@@ -186,7 +187,8 @@ mod tests {
 
     #[test]
     fn who_has_lived_is_replaced_at_once_again_and_again() {
-        let (mut places, mut now) = (places(1), now());
+        let mut places = places(1);
+        let mut now = now();
         let place = places.open(now);
         for uid in 0..20 {
             assert!(places.fill(place, uid, now));
@@ -197,7 +199,8 @@ mod tests {
 
     #[test]
     fn who_was_to_end_is_replaced_at_once_however_short_its_life() {
-        let (mut places, now) = (places(1), now());
+        let mut places = places(1);
+        let now = now();
         let place = places.open(now);
         for uid in 0..20 {
             assert!(places.fill(place, uid, now));
@@ -208,7 +211,8 @@ mod tests {
 
     #[test]
     fn numbers_are_not_used_again_and_the_newest_go_first() {
-        let (mut places, now) = (places(1), now());
+        let mut places = places(1);
+        let now = now();
         assert_eq!((places.open(now), places.open(now)), (0, 1));
         assert!(places.fill(1, 7, now));
         assert_eq!(places.close_last(), Some(Some(7)));

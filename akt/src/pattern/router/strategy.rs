@@ -156,7 +156,9 @@ impl fmt::Debug for Turns {
 
 /// The sum of all loads; those that are not known count as the mean of the others.
 pub(super) fn total(loads: impl Iterator<Item = Option<usize>>) -> usize {
-    let (mut sum, mut known, mut unknown) = (0, 0, 0);
+    let mut sum = 0;
+    let mut known = 0;
+    let mut unknown = 0;
     for load in loads {
         match load {
             Some(load) => {
@@ -201,13 +203,17 @@ mod tests {
             counts[turns.random_index(4)] += 1;
         }
         assert!(counts.iter().all(|&count| count.abs_diff(10_000) < 500));
-        let (a, b, c) = (Turns::new(1), Turns::new(1), Turns::new(2));
+        let a = Turns::new(1);
+        let b = Turns::new(1);
+        let c = Turns::new(2);
         let draw = |turns: &Turns| {
             (0..50)
                 .map(|_| turns.random_index(1000))
                 .collect::<Vec<_>>()
         };
-        let (a, b, c) = (draw(&a), draw(&b), draw(&c));
+        let a = draw(&a);
+        let b = draw(&b);
+        let c = draw(&c);
         assert_eq!(a, b);
         assert_ne!(a, c);
     }

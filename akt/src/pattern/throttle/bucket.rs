@@ -144,7 +144,8 @@ mod tests {
             pauses in prop::collection::vec(0_u64..200, 1..80),
         ) {
             let mut bucket = Bucket::new(rate, Duration::from_nanos(per), burst);
-            let (mut now, mut given) = (0, Vec::new());
+            let mut now = 0;
+            let mut given = Vec::new();
             for pause in pauses {
                 now += pause;
                 let due = bucket.due(Duration::from_nanos(now));

@@ -300,7 +300,9 @@ impl<M: Send + 'static> Registry<M> {
         let stale = self.add(subject, &subscriber)?;
         drop(stale);
         if let Some(ended) = ended {
-            let (registry, subject, key) = (Arc::downgrade(self), subject.clone(), subscriber.key);
+            let registry = Arc::downgrade(self);
+            let subject = subject.clone();
+            let key = subscriber.key;
             let task = system.when_ended(ended, move || {
                 if let Some(registry) = Weak::upgrade(&registry) {
                     registry.remove(&subject, key, |known| known.id == id);

@@ -71,7 +71,8 @@ impl MasterKey {
             &self.id.to_be_bytes(),
         ];
         let nonce = Nonces::new()?.next();
-        let (header, owner) = (header.concat(), owner(entity));
+        let header = header.concat();
+        let owner = owner(entity);
         Ok(seal(&self.cipher, nonce, &header, &owner, &key.bytes))
     }
 
@@ -234,10 +235,8 @@ fn seal(
         sealed.extend_from_slice(part);
     }
     let aad = Aad::from([header, context].concat());
-    let (nonce, body) = (
-        Nonce::assume_unique_for_key(nonce),
-        sealed.split_at_mut(start).1,
-    );
+    let nonce = Nonce::assume_unique_for_key(nonce);
+    let body = sealed.split_at_mut(start).1;
     let Ok(tag) = key.seal_in_place_separate_tag(nonce, aad, body) else {
         unreachable!("invariant: a value is smaller than 64 GiB");
     };
@@ -248,7 +247,8 @@ fn seal(
 fn open(key: &LessSafeKey, header: usize, context: &[u8], sealed: &[u8]) -> Option<Vec<u8>> {
     let (header, rest) = sealed.split_at_checked(header)?;
     let (nonce, body) = rest.split_first_chunk()?;
-    let (aad, mut plain) = (Aad::from([header, context].concat()), body.to_vec());
+    let aad = Aad::from([header, context].concat());
+    let mut plain = body.to_vec();
     let nonce = Nonce::assume_unique_for_key(*nonce);
     let length = key.open_in_place(nonce, aad, &mut plain).ok()?.len();
     plain.truncate(length);

@@ -26,7 +26,8 @@ impl Encryption {
     /// # Errors
     /// Fails if the key store does, or if a data key is wrapped by an unknown master key.
     pub async fn rotate(&self) -> Result<u64, StoreError> {
-        let (mut after, mut count) = (EntityId::new("", Vec::new()), 0);
+        let mut after = EntityId::new("", Vec::new());
+        let mut count = 0;
         loop {
             let page = bounded(self.keys.list(after.clone(), STORE_BATCH)).await?;
             let Some(last) = page.last() else {

@@ -190,7 +190,8 @@ impl Encrypted {
 
     /// Returns the cached key of each write, and the keys that had to be loaded.
     async fn keys_for(&self, writes: &[Write]) -> Result<(Vec<Option<DataKey>>, Keys), StoreError> {
-        let (mut cached, mut needed) = (Vec::new(), BTreeSet::new());
+        let mut cached = Vec::new();
+        let mut needed = BTreeSet::new();
         for write in writes {
             let key = self.cache.lock().get(&write.entity).copied();
             let key = key.filter(|key| is_key_of(key, write));
@@ -319,9 +320,10 @@ impl Store for Encrypted {
     fn commit(&self, writes: Vec<Write>) -> StoreFuture<'_, Vec<WriteOutcome>> {
         Box::pin(async move {
             let keys = self.keys_for(&writes).await;
-            let ((cached, loaded), mut nonces) =
-                (keys.map_err(StoreError::unwritten)?, Nonces::new()?);
-            let (mut encrypted, mut refusals) = (Vec::with_capacity(writes.len()), Vec::new());
+            let (cached, loaded) = keys.map_err(StoreError::unwritten)?;
+            let mut nonces = Nonces::new()?;
+            let mut encrypted = Vec::with_capacity(writes.len());
+            let mut refusals = Vec::new();
             for (write, key) in writes.into_iter().zip(cached) {
                 let result = self.encrypt(write, key, &loaded, &mut nonces);
                 refusals.push(result.map(|write| encrypted.push(write)).err());

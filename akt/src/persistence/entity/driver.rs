@@ -68,7 +68,8 @@ impl Entity {
         if std::mem::replace(&mut state.is_driving, true) {
             return None;
         }
-        let (system, mut run) = (self.system.clone(), Arc::clone(self).run().boxed());
+        let system = self.system.clone();
+        let mut run = Arc::clone(self).run().boxed();
         // Replies may contain references, which are resolved in the current system.
         Some(poll_fn(move |cx| system.enter(|| run.poll_unpin(cx))))
     }

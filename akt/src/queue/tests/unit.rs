@@ -236,7 +236,8 @@ fn threads_lose_nothing_and_keep_each_senders_order() {
     let runnable = Arc::new(AtomicUsize::new(0));
     let senders: Vec<_> = (0..SENDERS)
         .map(|sender| {
-            let (queue, runnable) = (Arc::clone(&queue), Arc::clone(&runnable));
+            let queue = Arc::clone(&queue);
+            let runnable = Arc::clone(&runnable);
             crate::dispatch::task::spawn_thread("sender", move || {
                 let mut refused = 0;
                 for number in 0..messages {

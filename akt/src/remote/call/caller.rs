@@ -150,7 +150,8 @@ impl ReplySink for PeerSink {
         self: Box<Self>,
         encode: &mut dyn FnMut(&mut AlignedBuffer) -> Result<(), EncodeError>,
     ) {
-        let (mut buffer, peer) = (take_buffer(), &self.caller.peer);
+        let mut buffer = take_buffer();
+        let peer = &self.caller.peer;
         let header = self.header(Kind::Reply);
         match peer.within(|| write_frame(&mut buffer, header, &[], peer.message_limit(), encode)) {
             Ok(()) if self.send(Kind::Reply, &mut buffer) => {}

@@ -131,7 +131,8 @@ impl Peer {
         };
         self.propagator().inject(&context, &mut body.headers);
         if body.has_context() || body.sequence.is_some() || epoch.is_some() {
-            let (body, limit) = (cbor::encode(&body), limits::REMOTE_CONTEXT_BYTES);
+            let body = cbor::encode(&body);
+            let limit = limits::REMOTE_CONTEXT_BYTES;
             if body.len() > limit {
                 return Err(SendFault::TooLarge {
                     bytes: body.len(),

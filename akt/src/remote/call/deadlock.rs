@@ -144,11 +144,9 @@ impl Remote {
 }
 
 async fn follow(remote: Remote, caller: Arc<Caller>, probe: Probe) -> Option<Vec<String>> {
-    let (core, correlation, origin) = (
-        &remote.core,
-        probe.edge.correlation,
-        *probe.visited.first()?,
-    );
+    let core = &remote.core;
+    let correlation = probe.edge.correlation;
+    let origin = *probe.visited.first()?;
     let callee = match &probe.edge.callee {
         Callee::Actor(uid) => core.export(*uid).filter(|actor| caller.may_see(actor))?,
         Callee::Grain(kind, key) => core.grain_handler()?.activation(*kind, key)?,
@@ -199,7 +197,8 @@ async fn follow(remote: Remote, caller: Arc<Caller>, probe: Probe) -> Option<Vec
         if exit.ask.strong_count() > 0 && search().iter().any(|again| again.ask.ptr_eq(&exit.ask)) {
             if probe.edge.rank == origin {
                 caller.update(correlation, |status| {
-                    (status.is_withdrawn, status.is_canceled) = (true, true)
+                    status.is_withdrawn = true;
+                    status.is_canceled = true;
                 });
             }
             return Some(path);

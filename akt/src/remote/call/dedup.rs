@@ -107,7 +107,8 @@ impl Sessions {
             return None;
         };
         let mut session = shared.lock();
-        (session.used, session.next) = (time::now(), session.next.max(sequence.base));
+        session.used = time::now();
+        session.next = session.next.max(sequence.base);
         session.slots = session.slots.split_off(&sequence.base);
         if sequence.number == session.next && session.slots.len() <= limits::DELIVERY_WINDOW_MAX {
             session.next = session.next.saturating_add(1);

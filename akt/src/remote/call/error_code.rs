@@ -98,7 +98,8 @@ pub(crate) fn fault_frame(header: Header, fault: &AskFault) -> Vec<u8> {
             theirs,
         } => {
             // Swap the fingerprints to match the receiver's perspective.
-            (header.method, header.fingerprint) = (*theirs, *ours);
+            header.method = *theirs;
+            header.fingerprint = *ours;
             with_text(&mut text, method, INCOMPATIBLE)
         }
         AskFault::ReplyNotSent(why) => with_text(&mut text, why, REPLY_NOT_SENT),

@@ -172,7 +172,8 @@ impl<'a> OutboundCall<'a> {
             ..self.target.header()
         };
         let limit = self.peer.message_limit();
-        let (buffer, peer) = (&mut self.buffer, self.peer);
+        let buffer = &mut self.buffer;
+        let peer = self.peer;
         peer.within(|| {
             write_frame(buffer, header, key, limit, &mut |buffer| {
                 encode(buffer, form)
@@ -309,7 +310,9 @@ pub(crate) fn forward(
         outbound.timeout = outbound.timeout.min(left);
     }
     let body = call.body.clone();
-    let (method, fingerprint, form) = (call.method, call.fingerprint, call.form);
+    let method = call.method;
+    let fingerprint = call.fingerprint;
+    let form = call.form;
     let written = outbound.write(method, fingerprint, form, &mut |buffer, _| {
         buffer.align();
         buffer.extend_from_slice(&body);
@@ -368,7 +371,8 @@ mod tests {
 
     #[tokio::test]
     async fn a_tell_is_a_dead_letter_when_the_node_shuts_down_while_it_is_written() {
-        let (a, b) = (node().await, node().await);
+        let a = node().await;
+        let b = node().await;
         let peer = a.core.peer(b.local_addr());
         let target = Target::Actor {
             uid: 1,

@@ -66,7 +66,8 @@ impl RetryOnce {
         else {
             return self.give_up();
         };
-        let (peer, lane_key) = (Arc::clone(&self.peer), self.lane_key);
+        let peer = Arc::clone(&self.peer);
+        let lane_key = self.lane_key;
         let mut frame = AlignedBuffer::new();
         frame.extend_from_slice(&self.frame);
         set_timeout(frame.as_mut_slice(), left_ms);

@@ -143,7 +143,8 @@ impl Remote {
             ..Header::new(Kind::Call)
         };
         let peer = self.core.canonical(to);
-        let (bytes, limit) = (body.len(), peer.message_limit());
+        let bytes = body.len();
+        let limit = peer.message_limit();
         let admitted = if bytes > limit {
             Err(SendFault::TooLarge { bytes, limit })
         } else if key == 0 {

@@ -109,7 +109,8 @@ impl Watches {
                 SendFault::Backpressure.into()
             });
         }
-        let (terminated, mut closing) = (actor.map(AnyRef::terminated), self.0.subscribe());
+        let terminated = actor.map(AnyRef::terminated);
+        let mut closing = self.0.subscribe();
         task::spawn(async move {
             let mut reason = Some(StopReason::AlreadyStopped);
             if let Some(terminated) = terminated {

@@ -85,7 +85,8 @@ impl Core {
         let methods = P::methods();
         let ours = fingerprint_of(&methods);
         self.protocols.know(name.text, ours);
-        let (mut method_map, mut missing) = (Vec::new(), Vec::new());
+        let mut method_map = Vec::new();
+        let mut missing = Vec::new();
         for method in &methods {
             match way(method, found) {
                 Some(way) if way.theirs == way.ours && way.form == Encoding::Archived => {}

@@ -54,7 +54,8 @@ impl Protocols {
             .or_insert_with(|| Known::new(name, fingerprint));
         // The served version replaces one recorded by an earlier lookup.
         let news = !entry.served && told < limits::REMOTE_PROTOCOLS;
-        (entry.fingerprint, entry.served) = (fingerprint, entry.served || news);
+        entry.fingerprint = fingerprint;
+        entry.served = entry.served || news;
         news
     }
 

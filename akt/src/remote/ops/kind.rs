@@ -66,7 +66,8 @@ impl<A: Spawnable> ActorKind<A> {
         args: A::Args,
     ) -> Spawn<'a, A, Factory<A>> {
         let args = Arc::new(args);
-        let (create, owned) = (Arc::clone(&self.create), Arc::clone(&args));
+        let create = Arc::clone(&self.create);
+        let owned = Arc::clone(&args);
         let factory = move || create(&owned);
         let spawn: Spawn<'a, A, Factory<A>> = match parent {
             Some(parent) => parent.spawn_with(factory),
@@ -159,7 +160,8 @@ impl Remote {
         let Some(parent) = parent else {
             return start(self, None, name, &args)?.await;
         };
-        let (remote, (sender, starting)) = (self.clone(), oneshot::channel());
+        let remote = self.clone();
+        let (sender, starting) = oneshot::channel();
         parent.send_system(SystemMessage::Run(Box::new(move |ctx| {
             drop(sender.send(start(&remote, Some(ctx), name, &args)))
         })));

@@ -186,7 +186,8 @@ impl<A: Spawnable> IntoFuture for RemoteSpawn<A> {
 
     fn into_future(self) -> Self::IntoFuture {
         Box::pin(async move {
-            let ((nodes, parent), mut args) = (self.target?, AlignedBuffer::new());
+            let (nodes, parent) = self.target?;
+            let mut args = AlignedBuffer::new();
             self.remote
                 .within(|| self.args.encode_named(None, &mut args))
                 .map_err(|error| OperationError::Arguments(error.to_string()))?;

@@ -73,14 +73,16 @@ impl Backlog {
     }
 
     pub(in crate::remote) fn is_full(&self) -> bool {
-        let ((own, total), limit) = (self.used(), self.node.limit);
+        let (own, total) = self.used();
+        let limit = self.node.limit;
         own >= limit / 2 || (total >= limit && own >= RESERVED_BYTES)
     }
 
     /// Returns the limit per actor. Lowering it early keeps a few stalled actors from using up the
     /// peer's limit, which blocks its lanes.
     fn actor_limit(&self) -> usize {
-        let ((own, total), limit) = (self.used(), self.node.limit);
+        let (own, total) = self.used();
+        let limit = self.node.limit;
         if own > limit / 4 || total > limit / 2 {
             SCARCE_BYTES
         } else {

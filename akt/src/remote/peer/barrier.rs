@@ -65,9 +65,11 @@ impl Remote {
         &self,
         members: &BTreeSet<SocketAddr>,
     ) -> impl Future<Output = ()> + Send + use<R> {
-        let (mut holds, mut confirmations) = (Vec::new(), Vec::new());
+        let mut holds = Vec::new();
+        let mut confirmations = Vec::new();
         for &addr in members {
-            let (peer, remote) = (self.core.peer(addr), self.clone());
+            let peer = self.core.peer(addr);
+            let remote = self.clone();
             let ping_and_hold = |lane| {
                 let pong = peer.control_on(lane, &Header::new(Kind::Ping).encode());
                 peer.association.lock().hold(lane);

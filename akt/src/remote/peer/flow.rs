@@ -122,7 +122,8 @@ impl Peer {
         }
         window.sent += 1;
         if window.sent >= window.size.max(FIRST_WINDOW) && self.admit().is_ok() {
-            (window.size, window.sent) = ((window.sent * 2).min(MAX_WINDOW), 0);
+            window.size = (window.sent * 2).min(MAX_WINDOW);
+            window.sent = 0;
             // The pong follows any pause on the control lane.
             let (sender, pong) = oneshot::channel();
             window.previous = window.latest.replace(pong.map(drop).boxed().shared());

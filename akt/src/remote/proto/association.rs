@@ -425,7 +425,8 @@ impl<R> Association<R> {
             ));
         }
         let tells: u64 = self.lanes.iter_mut().map(Lane::clear).sum();
-        (self.queued_bytes, self.queued_frames) = (0, 0);
+        self.queued_bytes = 0;
+        self.queued_frames = 0;
         if tells > 0 {
             self.events.push_back(Event::Lost(tells));
         }

@@ -248,7 +248,8 @@ impl Hello {
 
     /// Checks compatibility with `theirs`. Checks that depend on connection state are in `link`.
     pub(crate) fn judge(&self, theirs: &Self) -> Result<(), Refusal> {
-        let (ours, other) = (self.versions, theirs.versions);
+        let ours = self.versions;
+        let other = theirs.versions;
         if ours.1 < other.0 || other.1 < ours.0 {
             let text = format!(
                 "incompatible protocol versions: this node supports {}..={}, the peer {}..={}; upgrade the older one",

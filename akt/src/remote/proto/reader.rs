@@ -99,7 +99,8 @@ impl FrameReader {
             self.buffer
                 .as_mut_slice()
                 .copy_within(self.start..self.end, 0);
-            (self.start, self.end) = (0, self.end - self.start);
+            self.end -= self.start;
+            self.start = 0;
         }
         // Another large frame is likely to follow one, and what is read of it here is copied twice.
         let end = if std::mem::take(&mut self.follows_large) {
@@ -141,7 +142,8 @@ impl FrameReader {
                         header: *header,
                         bytes: core::mem::take(bytes).into_bytes(),
                     };
-                    (self.mode, self.follows_large) = (Mode::Buffered, true);
+                    self.mode = Mode::Buffered;
+                    self.follows_large = true;
                     return Ok(Some(Read::Frame(frame)));
                 }
                 Mode::Skipping(left) => {
@@ -232,7 +234,8 @@ impl FrameReader {
                 .unwrap_or_default(),
         );
         let filled = bytes.len();
-        (self.start, self.end) = (0, 0);
+        self.start = 0;
+        self.end = 0;
         self.mode = Mode::Large {
             header,
             bytes,

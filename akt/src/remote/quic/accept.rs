@@ -64,8 +64,9 @@ impl Core {
                 incoming.ignore();
                 continue;
             };
-            let (core, capacity, handshake) =
-                (Arc::clone(&self), Arc::clone(&capacity), unfinished.begin());
+            let core = Arc::clone(&self);
+            let capacity = Arc::clone(&capacity);
+            let handshake = unfinished.begin();
             task::spawn(async move {
                 let addr = incoming.remote_address();
                 let accepted = core.handshake(incoming, handshake, &capacity).await;

@@ -40,7 +40,8 @@ impl Core {
         let core = Arc::clone(self);
         // The sender may be on a thread without a runtime.
         task::spawn_on(self.system().runtime(), async move {
-            let (peer, limit) = (core.peer(addr), core.options.dial_timeout);
+            let peer = core.peer(addr);
+            let limit = core.options.dial_timeout;
             match time::within(limit, core.open(&peer)).await {
                 Some(Ok(opened)) => core.use_dialed(peer, ticket, opened).await,
                 Some(Err(why)) => peer.dial_failed(ticket, &why),
@@ -198,7 +199,8 @@ impl Core {
         key: Option<u64>,
         frame: Vec<u8>,
     ) -> BoxFuture<'static, ControlAnswer> {
-        let (core, peer) = (Arc::clone(self), self.canonical(addr));
+        let core = Arc::clone(self);
+        let peer = self.canonical(addr);
         let send = move |peer: &Peer| peer.control_on(peer.lane(key), &frame);
         let reply = send(&peer);
         Box::pin(async move {

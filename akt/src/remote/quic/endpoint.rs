@@ -108,7 +108,8 @@ impl QuicEndpoint {
         let (server, client) = configs(&identity, Arc::clone(&self.transport))?;
         self.endpoint
             .set_server_config((!self.is_client).then_some(server));
-        (self.client, self.identity) = (client, identity);
+        self.client = client;
+        self.identity = identity;
         Ok(())
     }
 

@@ -142,7 +142,8 @@ impl Lane<'_> {
             connection,
             ..
         } = &self.readers.shared;
-        let (mut transfer, mut is_open) = (None, true);
+        let mut transfer = None;
+        let mut is_open = true;
         while is_open || !self.parked.is_empty() {
             while let Some(read) = frames.buffered()? {
                 self.expand(read, Self::route)

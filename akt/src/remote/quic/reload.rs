@@ -106,7 +106,8 @@ impl Core {
     }
 
     pub(in crate::remote) async fn reload_certificates(self: Arc<Self>) {
-        let (remote, mut last_error) = (Remote { core: self }, None);
+        let remote = Remote { core: self };
+        let mut last_error = None;
         while time::within(CERTIFICATE_POLL_INTERVAL, remote.core.closing())
             .await
             .is_none()

@@ -53,10 +53,8 @@ impl Shared {
     /// Closes the connection once the peer's certificate has expired or is no longer trusted.
     pub(super) async fn watch_certificates(self) -> Option<()> {
         let mut chain = chain_of(&self.connection)?;
-        let (mut reloads, mut renewals) = (
-            self.core.reloads.subscribe(),
-            self.caller.renewal.subscribe(),
-        );
+        let mut reloads = self.core.reloads.subscribe();
+        let mut renewals = self.caller.renewal.subscribe();
         if renewals.borrow().is_some() {
             renewals.mark_changed();
         }
@@ -98,7 +96,8 @@ impl Shared {
 
     /// Returns what `signer` must sign. It differs by side, so a proof cannot be reflected.
     fn challenge(&self, signer: Side) -> Option<Vec<u8>> {
-        let (mut secret, side) = ([0; 32], [u8::from(signer.is_client())]);
+        let mut secret = [0; 32];
+        let side = [u8::from(signer.is_client())];
         self.connection
             .export_keying_material(&mut secret, EXPORTER_LABEL, &side)
             .ok()?;
@@ -126,7 +125,8 @@ impl Shared {
 
     /// Returns the new chain if a new connection with it would get the same permissions and address.
     fn verify(&self, renewal: &Renewal) -> Option<Vec<CertificateDer<'static>>> {
-        let (own, caller) = (self.core.identity()?, &self.caller);
+        let own = self.core.identity()?;
+        let caller = &self.caller;
         let chain: Vec<CertificateDer<'static>> = renewal
             .chain
             .iter()

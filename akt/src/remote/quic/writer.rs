@@ -35,7 +35,8 @@ pub(super) async fn write_lane(shared: Shared, lane: usize, mut stream: Option<S
         let _ = control.set_priority(CONTROL_PRIORITY);
     }
     let mut closed = pin!(connection.closed());
-    let (mut transfers, mut written) = (Vec::new(), 0);
+    let mut transfers = Vec::new();
+    let mut written = 0;
     loop {
         if let Some(mut transmit) = peer.transmit(*ticket, lane) {
             peer.tells.written(transmit.tells);
@@ -118,7 +119,8 @@ impl Shared {
             correlation: stream.id().into(),
             ..Header::new(Kind::Bulk)
         };
-        let (core, compression) = (Arc::clone(&self.core), self.compression(&frames));
+        let core = Arc::clone(&self.core);
+        let compression = self.compression(&frames);
         transfers.retain(|transfer| !transfer.is_finished());
         transfers.push(task::spawn(async move {
             let frames = match compression {

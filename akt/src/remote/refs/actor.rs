@@ -228,7 +228,8 @@ fn find<P: WireProtocol>(
     path: String,
     told: Told,
 ) -> Result<ActorRef<P>, CodecError> {
-    let (core, path) = (reading()?, ActorPath::new(path));
+    let core = reading()?;
+    let path = ActorPath::new(path);
     let node = NodeId {
         addr,
         incarnation: run,

@@ -186,7 +186,8 @@ pub(crate) const STOP: MethodId = MethodId::of("akt.remote.stop");
 
 pub(crate) fn stop_call(how: StopKind) -> InboundCall {
     let mut call = Way::new(Encoding::Named).into_call();
-    (call.method, call.fingerprint) = (STOP, how.code());
+    call.method = STOP;
+    call.fingerprint = how.code();
     call
 }
 

@@ -72,7 +72,8 @@ fn put(
     let start = head + HEAD_BYTES;
     out.extend_zeroed(start - before);
     let written = write(out).and_then(|()| {
-        let (bytes, limit) = (out.len(), out.limit());
+        let bytes = out.len();
+        let limit = out.limit();
         if bytes > limit {
             return Err(EncodeError::TooLarge { bytes, limit });
         }

@@ -73,7 +73,8 @@ async fn refused(answer: oneshot::Receiver<Batch<u32>>) {
 
 #[tokio::test]
 async fn a_reader_gets_no_more_credit_than_was_used() {
-    let (a, b) = (node().await, node().await);
+    let a = node().await;
+    let b = node().await;
     let (sender, id) = offered(&b);
     sender.try_send(1).expect("there is credit");
     assert_eq!(values(pull(&a, &b, id, u32::MAX)).await, [1]);
@@ -86,7 +87,9 @@ async fn a_reader_gets_no_more_credit_than_was_used() {
 
 #[tokio::test]
 async fn a_stream_has_one_reader_who_asks_once_at_a_time() {
-    let (a, b, c) = (node().await, node().await, node().await);
+    let a = node().await;
+    let b = node().await;
+    let c = node().await;
     let (sender, id) = offered(&b);
     sender.try_send(1).expect("there is credit");
     assert_eq!(values(pull(&a, &b, id, 0)).await, [1]);
@@ -100,7 +103,8 @@ async fn a_stream_has_one_reader_who_asks_once_at_a_time() {
 
 #[tokio::test]
 async fn a_sender_hears_that_its_values_cannot_be_read() {
-    let (a, b) = (node().await, node().await);
+    let a = node().await;
+    let b = node().await;
     let (sender, id) = offered(&b);
     sender.try_send(1).expect("there is credit");
     let peer = a.core.peer(b.local_addr());

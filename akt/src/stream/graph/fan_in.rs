@@ -30,7 +30,8 @@ impl<T: Send + 'static, S: Elements<T>> Source<T, S> {
 
     /// Like [`merge`](Self::merge), but reads `other` only while this source has nothing ready.
     pub fn merge_preferred(self, other: Source<T, impl Elements<T>>) -> Source<T> {
-        let (mut preferred, mut other) = (Box::pin(self.stream), Box::pin(other));
+        let mut preferred = Box::pin(self.stream);
+        let mut other = Box::pin(other);
         junction(
             self.links.join(other.links.clone()),
             move |cx| match preferred.poll_next_unpin(cx) {
@@ -61,7 +62,8 @@ impl<T: Send + 'static, S: Elements<T>> Source<T, S> {
         mut f: impl FnMut(T, U) -> V + Send + 'static,
     ) -> Source<V> {
         let links = self.links.clone().join(other.links.clone());
-        let (mut a, mut b) = (Peeked::new(self), Peeked::new(other));
+        let mut a = Peeked::new(self);
+        let mut b = Peeked::new(other);
         junction(links, move |cx| {
             if !a.fill(cx)? || !b.fill(cx)? {
                 return Poll::Ready(None);

@@ -115,7 +115,8 @@ impl<T: Send + 'static, S: Elements<T>> Source<T, S> {
         T: Clone,
     {
         fn slide<T: Clone>(size: usize, step: usize) -> impl FnMut(T) -> Option<Vec<T>> {
-            let (mut window, mut missing) = (VecDeque::new(), size);
+            let mut window = VecDeque::new();
+            let mut missing = size;
             move |element| {
                 if window.len() == size {
                     window.pop_front();

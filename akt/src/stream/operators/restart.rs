@@ -62,7 +62,8 @@ impl<T: Send + 'static, S: Elements<T>> Source<T, S> {
         flow: &Flow<T, U>,
     ) -> Source<U> {
         let (signal, links) = StopSignal::new();
-        let (links, flow) = (self.links.clone().join(links), flow.clone());
+        let links = self.links.clone().join(links);
+        let flow = flow.clone();
         let recorder = links.recorder.clone();
         let input = Arc::new(Mutex::new(SharedInput {
             source: self.boxed(),
@@ -99,7 +100,8 @@ struct SharedInput<T> {
 impl<T: Send + 'static> SharedInput<T> {
     fn reader(shared: &Arc<Mutex<Self>>) -> Source<T> {
         let input = shared.lock();
-        let (shared, generation) = (Arc::clone(shared), input.generation);
+        let shared = Arc::clone(shared);
+        let generation = input.generation;
         let elements = stream::poll_fn(move |cx| {
             let mut input = shared.lock();
             if input.generation != generation {

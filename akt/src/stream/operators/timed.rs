@@ -149,7 +149,8 @@ impl<T: Send + 'static> Operator<T> for Batch<T> {
                 }
             }
         }
-        (self.deadline, self.timer) = (None, None);
+        self.deadline = None;
+        self.timer = None;
         Poll::Ready(Some(Ok(mem::take(&mut self.elements))))
     }
 }

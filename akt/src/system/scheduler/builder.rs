@@ -87,7 +87,8 @@ impl<W> Scheduling<W> {
             return Err(ScheduleError::NameInvalid(name.to_owned()));
         }
         let (plan, kind) = (self.read)(self.when, &self.options)?;
-        let (core, options) = (self.core, self.options);
+        let core = self.core;
+        let options = self.options;
         let at = core.schedules.moment();
         let jitter = options.jitter;
         let jitter = (!jitter.is_zero()).then(|| (jitter, Rng::seeded(core.random())));

@@ -124,7 +124,8 @@ impl Scheduler {
     {
         let (target, message) = call.into_parts();
         let callee = callee(target);
-        let (target, sender) = (target.clone(), Origin::current());
+        let target = target.clone();
+        let sender = Origin::current();
         let mut parts = Some((message, MessageContext::for_timer()));
         let job = move || match parts.take() {
             Some((message, None)) => send(&target, message, &sender),
@@ -176,7 +177,8 @@ impl Scheduler {
         E: 'static,
     {
         let callee = callee(actor.as_actor_ref());
-        let (actor, sender) = (actor.clone(), Origin::current());
+        let actor = actor.clone();
+        let sender = Origin::current();
         let job = move || {
             let (target, message) = make(&actor).into_parts();
             send(target, message, &sender)

@@ -158,7 +158,8 @@ impl Entry {
     /// ID is stored.
     fn arm(self: &Arc<Self>, core: &Core, state: &mut State, at: Instant) {
         state.armed += 1;
-        let (me, armed) = (Arc::downgrade(self), state.armed);
+        let me = Arc::downgrade(self);
+        let armed = state.armed;
         let fire = move || {
             if let Some(me) = me.upgrade()
                 && !contain(|| me.fire(armed))
@@ -206,7 +207,8 @@ impl Entry {
 
     /// Sends the message `times` times, which is more than once when catching up.
     fn send(&self, core: &Core, times: u32) {
-        let (mut fired, mut missed) = (0, 0);
+        let mut fired = 0;
+        let mut missed = 0;
         {
             let mut job = self.job.lock();
             let Some(job) = job.as_mut() else {

@@ -260,7 +260,8 @@ async fn run_hook(core: Arc<Core>, hook: ShutdownHook, end: Instant) -> (HookRep
     }
     let started = time::now();
     let limit = hook.deadline.unwrap_or(core.shutdown_timeout).min(left);
-    let (name, on_failure) = (hook.name.clone(), hook.on_failure);
+    let name = hook.name.clone();
+    let on_failure = hook.on_failure;
     let mut attempts = 0;
     let running = time::within(limit, hook.run(&mut attempts));
     let outcome = match core.shutdown.unless_hurried(running).await {

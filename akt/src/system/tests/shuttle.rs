@@ -254,9 +254,11 @@ fn shuttle_an_asker_may_run_the_actor_itself() {
         const ASKS: u64 = 6;
         let clerks = [Log::default(), Log::default()].map(|log| system.spawn(Clerk::new(&log)));
         let [first, second] = clerks;
-        let (first, second) = (first.await.unwrap(), second.await.unwrap());
+        let first = first.await.unwrap();
+        let second = second.await.unwrap();
         let askers = [0, 1].map(|asker| {
-            let (first, second) = (first.clone(), second.clone());
+            let first = first.clone();
+            let second = second.clone();
             task::spawn(async move {
                 let mut last = 0;
                 for _ in 0..ASKS {
@@ -283,9 +285,11 @@ fn shuttle_what_is_asked_side_by_side_is_answered() {
     check(|system| async move {
         let clerks = [0, 1].map(|_| system.spawn(Clerk::new(&Log::default())));
         let [first, second] = clerks;
-        let (first, second) = (first.await.unwrap(), second.await.unwrap());
+        let first = first.await.unwrap();
+        let second = second.await.unwrap();
         let askers = [0, 1].map(|_| {
-            let (first, second) = (first.clone(), second.clone());
+            let first = first.clone();
+            let second = second.clone();
             task::spawn(async move {
                 for _ in 0..3 {
                     // The second ask displaces the first actor from this thread's inline slot.

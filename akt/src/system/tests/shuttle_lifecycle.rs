@@ -21,7 +21,8 @@ fn shuttle_every_watcher_hears_once_of_an_end() {
             async move { target.stopped().await }
         });
         let watchers = [0, 1].map(|_| {
-            let (system, target) = (system.clone(), target.clone());
+            let system = system.clone();
+            let target = target.clone();
             task::spawn(async move {
                 let log = Log::default();
                 let watcher = system.spawn(Clerk::new(&log)).await.unwrap();
@@ -153,9 +154,11 @@ fn shuttle_a_shutdown_ends_everybody_who_waits() {
             system.spawn(Clerk::new(&log)),
         ];
         let [first, second] = clerks;
-        let (first, second) = (first.await.unwrap(), second.await.unwrap());
+        let first = first.await.unwrap();
+        let second = second.await.unwrap();
         let asker = task::spawn({
-            let (first, second) = (first.clone(), second.clone());
+            let first = first.clone();
+            let second = second.clone();
             async move {
                 let _ = first.count_of(second.clone()).await;
                 let _ = second.compute().await;
@@ -163,7 +166,8 @@ fn shuttle_a_shutdown_ends_everybody_who_waits() {
             }
         });
         let spawner = task::spawn({
-            let (system, log) = (system.clone(), log.clone());
+            let system = system.clone();
+            let log = log.clone();
             async move {
                 if let Ok(late) = system.spawn(Clerk::new(&log)).name("late").await {
                     let _ = late.note(0, 0).await;
@@ -278,7 +282,8 @@ fn shuttle_no_alarm_is_overslept() {
         let far = scheduler.once(Duration::from_secs(60), clerk.note(9, 0));
         let far = far.start().unwrap();
         let setters = [0, 1].map(|setter| {
-            let (system, clerk) = (system.clone(), clerk.clone());
+            let system = system.clone();
+            let clerk = clerk.clone();
             task::spawn(async move {
                 let soon = Duration::from_millis(5 + 10 * setter);
                 let schedule = system.scheduler().once(soon, clerk.note(setter, 0));

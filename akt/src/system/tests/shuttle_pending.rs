@@ -53,7 +53,8 @@ fn soon() -> Passivation {
 #[test]
 fn shuttle_who_leaves_memory_has_handled_what_came_or_it_is_told_of() {
     check(|system| async move {
-        let (log, letters) = (Log::default(), system.dead_letters(64));
+        let log = Log::default();
+        let letters = system.dead_letters(64);
         let made = log.clone();
         let clerk = system.spawn_with(move || Clerk::new(&made));
         let clerk = clerk.with(log.clone()).passivate(soon()).await.unwrap();
@@ -74,7 +75,8 @@ fn shuttle_who_leaves_memory_has_handled_what_came_or_it_is_told_of() {
 #[test]
 fn shuttle_who_comes_back_handles_every_message_once_and_in_order() {
     check(|system| async move {
-        let (log, letters) = (Log::default(), system.dead_letters(64));
+        let log = Log::default();
+        let letters = system.dead_letters(64);
         let made = log.clone();
         let clerk = system.spawn_with(move || Clerk::new(&made)).name("clerk");
         let clerk = clerk.passivate(soon()).reactivate().await.unwrap();
@@ -95,7 +97,8 @@ fn shuttle_who_comes_back_handles_every_message_once_and_in_order() {
 #[test]
 fn shuttle_what_waits_for_who_may_not_come_back_is_told_of() {
     check(|system| async move {
-        let (log, letters) = (Log::default(), system.dead_letters(64));
+        let log = Log::default();
+        let letters = system.dead_letters(64);
         let made = log.clone();
         let clerk = system.spawn_with(move || Clerk::new(&made)).name("clerk");
         let clerk = clerk.passivate(soon()).reactivate().await.unwrap();
@@ -226,7 +229,8 @@ fn visitors(porters: &[PorterRef]) -> [task::JoinHandle<()>; 2] {
 #[test]
 fn shuttle_what_is_kept_back_comes_in_its_order_or_is_told_of() {
     check(|system| async move {
-        let (log, letters) = (Log::default(), system.dead_letters(64));
+        let log = Log::default();
+        let letters = system.dead_letters(64);
         let made = log.clone();
         let porter = system.spawn_with(move || Porter::new(&made, false));
         let porter = porter.await.unwrap();
@@ -345,7 +349,8 @@ fn shuttle_a_task_that_keeps_its_thread_keeps_no_actor_from_another_one() {
 #[test]
 fn shuttle_a_router_loses_nothing_while_its_routees_change() {
     check(|system| async move {
-        let (log, letters) = (Log::default(), system.dead_letters(64));
+        let log = Log::default();
+        let letters = system.dead_letters(64);
         let made = log.clone();
         let pool = Router::<Clerk>::pool(&system).size(2);
         let router = pool.spawn_with(move || Clerk::new(&made)).await.unwrap();

@@ -88,7 +88,8 @@ impl Host {
             .start_paused(true)
             .build()
             .expect("a runtime without I/O always starts");
-        let (seed, wall_time) = (self.hardware.random(), self.hardware.wall_time());
+        let seed = self.hardware.random();
+        let wall_time = self.hardware.wall_time();
         let builder =
             builder.system(|system| system.watchdog(None).seed(seed).wall_clock_from(wall_time));
         let (started, node) = watch::channel(None);
@@ -110,7 +111,8 @@ impl Host {
         let rng = self.hardware.rng.lock().clone();
         let _entered = sim::enter(Arc::clone(&self.hardware) as _);
         drop((self.process.take(), sockets));
-        (*self.hardware.rng.lock(), self.is_paused) = (rng, false);
+        *self.hardware.rng.lock() = rng;
+        self.is_paused = false;
     }
 
     pub(super) fn step(&mut self, step: Duration) {
@@ -132,7 +134,8 @@ impl Host {
             process.reached += span;
             span
         };
-        let (paused_for, span) = (until(before), until(after));
+        let paused_for = until(before);
+        let span = until(after);
         process.runtime.block_on(async {
             if !paused_for.is_zero() {
                 time::put_forward(paused_for).await;

@@ -96,7 +96,8 @@ impl Simulation {
     ) -> Self {
         let seed = given_seed().unwrap_or(seed);
         id::restart_uids();
-        let (mut rng, network) = (Rng::seeded(seed), Arc::new(Mutex::new(Network::new(seed))));
+        let mut rng = Rng::seeded(seed);
+        let network = Arc::new(Mutex::new(Network::new(seed)));
         let addresses = (Ipv4Addr::new(10, 0, 0, 1)..=Ipv4Addr::BROADCAST).take(nodes);
         let hosts = addresses
             .map(|ip| Host::new(ip.into(), &network, rng.next_u64()))

@@ -12,7 +12,8 @@ const OR: char = '|';
 /// Returns a stable, order-sensitive hash of the current names.
 #[allow(clippy::indexing_slicing, reason = "const code has no iterators")]
 pub(super) const fn fingerprint(names: &[&str]) -> u64 {
-    let (mut all, mut i) = (0_u64, 0);
+    let mut all = 0_u64;
+    let mut i = 0;
     while i < names.len() {
         let name = names[i].as_bytes();
         let mut end = 0;

@@ -314,7 +314,8 @@ impl<'a> NamedReader<'a> {
 
     fn nanoseconds(&mut self, tag: Tag) -> Result<Duration, NamedError> {
         let nanos: u128 = self.digits(tag)?;
-        let (seconds, rest) = (nanos / 1_000_000_000, nanos % 1_000_000_000);
+        let seconds = nanos / 1_000_000_000;
+        let rest = nanos % 1_000_000_000;
         match (u64::try_from(seconds), u32::try_from(rest)) {
             (Ok(seconds), Ok(rest)) => Ok(Duration::new(seconds, rest)),
             _ => Err(NamedError::beyond::<Duration>(nanos)),

@@ -253,7 +253,8 @@ proptest! {
 
     #[test]
     fn order_of_numbers_is_order_of_bytes(a in any::<i32>(), b in any::<i32>()) {
-        let (x, y) = (KeyBytes::of(&a).expect("short"), KeyBytes::of(&b).expect("short"));
+        let x = KeyBytes::of(&a).expect("short");
+        let y = KeyBytes::of(&b).expect("short");
         prop_assert_eq!(a.cmp(&b), x.cmp(&y));
     }
 }

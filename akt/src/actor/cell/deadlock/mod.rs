@@ -363,7 +363,8 @@ mod tests {
 
     /// Adds the edge of an ask from `caller` to `target`.
     fn ask(caller: &AnyRef, target: &AnyRef) -> Result<Edge, Cycle> {
-        let (message, target) = (Some(caller.processed()), Callee::Actor(target.clone()));
+        let message = Some(caller.processed());
+        let target = Callee::Actor(target.clone());
         add(
             caller.clone(),
             &Waits::new(message, target, false, Holder::MESSAGE),
@@ -377,7 +378,8 @@ mod tests {
         builder.check(|| {
             let [one, two] = [1, 2].map(Model::scheduled);
             let other = {
-                let (one, two) = (one.clone(), two.clone());
+                let one = one.clone();
+                let two = two.clone();
                 thread::spawn(move || ask(&two, &one))
             };
             let asked = [ask(&one, &two), other.join().unwrap()];

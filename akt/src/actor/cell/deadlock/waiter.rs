@@ -89,7 +89,8 @@ impl Wake for Waiter {
             return;
         }
         state.is_answered = true;
-        let (edge, waker) = (state.edge.take(), state.waker.clone());
+        let edge = state.edge.take();
+        let waker = state.waker.clone();
         drop(state);
         drop(edge);
         waker.wake();

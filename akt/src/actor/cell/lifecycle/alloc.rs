@@ -229,7 +229,8 @@ pub(crate) unsafe fn abort(cell: NonNull<Base>) {
     let body = unsafe { body_of(cell) };
     // SAFETY: the cell has never been in a run queue, so nothing else accesses its body.
     let extras = unsafe { &mut (*body).extras }.get_or_insert_default();
-    (extras.handoff, extras.is_attached) = (None, true);
+    extras.handoff = None;
+    extras.is_attached = true;
     // SAFETY: guaranteed by the caller.
     let base = unsafe { cell.as_ref() };
     // A cell that was never run is not closed, and takes the message.
@@ -257,7 +258,8 @@ pub(in crate::actor::cell) unsafe fn free(mut base: NonNull<Base>) -> Option<Non
     let body = unsafe { body_of(base) };
     // SAFETY: the cell is unreachable now.
     let shared = unsafe { base.as_mut() };
-    let (layout, parent) = (shared.vtable().layout, shared.parent.take());
+    let layout = shared.vtable().layout;
+    let parent = shared.parent.take();
     // SAFETY: as above, and the count reaches zero only once.
     contain(|| unsafe { base.drop_in_place() });
     // SAFETY: as above.

@@ -133,7 +133,8 @@ impl Turn {
 
     /// Applies the actor's supervision policy to `failure`.
     fn verdict(&mut self, failure: &ErasedFailure) -> Verdict {
-        let (now, random) = (time::now(), self.base().services().random());
+        let now = time::now();
+        let random = self.base().services().random();
         let defaults = self.base().services().supervision().clone();
         let has_factory = self.has_factory();
         let restart = self
@@ -229,7 +230,8 @@ impl Turn {
     /// Escalates to the parent, or applies the root failure policy.
     fn escalate(&mut self, failure: ErasedFailure) {
         let base = self.base();
-        let (path, uid) = (base.path(), base.uid);
+        let path = base.path();
+        let uid = base.uid;
         if let Some(parent) = base.parent.clone() {
             log::warn(
                 &path,
@@ -416,7 +418,8 @@ impl Turn {
 
     /// Runs the factory, if there is one. The actor must then have no state.
     fn build_state(&mut self) {
-        let (rebuild, base) = (self.vtable().rebuild, self.base_ptr());
+        let rebuild = self.vtable().rebuild;
+        let base = self.base_ptr();
         if let Some(factory) = self
             .extras_if_any()
             .and_then(|extras| extras.factory.as_deref())

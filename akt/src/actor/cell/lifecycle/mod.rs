@@ -226,7 +226,8 @@ impl Turn {
             && let Some((factory, handoff)) = owner.parts()
         {
             let extras = self.extras();
-            (extras.factory, extras.handoff) = (Some(factory), Some(handoff));
+            extras.factory = Some(factory);
+            extras.handoff = Some(handoff);
         }
     }
 

@@ -146,7 +146,8 @@ impl Turn {
     /// passivate or handled system messages, so the turn must reevaluate its state.
     #[cold]
     pub(in crate::actor::cell) fn check_idle(&mut self) -> bool {
-        let (processed, now) = (self.base().processed(), time::now());
+        let processed = self.base().processed();
+        let now = time::now();
         let verdict = self.idle().map(|idle| idle.look(processed, now));
         match verdict {
             None | Some(Verdict::Stay) => false,
@@ -269,7 +270,8 @@ mod tests {
 
     #[test]
     fn idle_time_begins_with_the_first_look_and_anew_with_each_message() {
-        let (start, mut idle) = (now(), idle(Passivation::Idle(MINUTE)));
+        let start = now();
+        let mut idle = idle(Passivation::Idle(MINUTE));
         assert_eq!(idle.look(0, start), Verdict::At(start + MINUTE));
         let later = start + MINUTE / 2;
         assert_eq!(idle.look(0, later), Verdict::At(start + MINUTE));
@@ -280,7 +282,8 @@ mod tests {
 
     #[test]
     fn messages_of_own_timers_do_not_count_as_use() {
-        let (start, mut idle) = (now(), idle(Passivation::Idle(MINUTE)));
+        let start = now();
+        let mut idle = idle(Passivation::Idle(MINUTE));
         assert_eq!(idle.look(0, start), Verdict::At(start + MINUTE));
         idle.tick();
         let later = start + MINUTE / 2;
@@ -295,7 +298,8 @@ mod tests {
 
     #[test]
     fn what_is_paused_stays_and_what_is_resumed_begins_anew() {
-        let (start, mut idle) = (now(), idle(Passivation::Idle(MINUTE)));
+        let start = now();
+        let mut idle = idle(Passivation::Idle(MINUTE));
         idle.paused = true;
         assert_eq!(idle.look(0, start), Verdict::Stay);
         assert_eq!(idle.look(0, start + 2 * MINUTE), Verdict::Stay);

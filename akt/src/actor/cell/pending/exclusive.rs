@@ -56,7 +56,8 @@ impl Turn {
     /// Moves messages from `deferred` into the mailbox if it is a locked one, and otherwise to
     /// `front`.
     pub(in crate::actor::cell) fn requeue_deferred(&mut self) {
-        let (bound, me) = (self.base().bound.clone(), self.base().uid);
+        let bound = self.base().bound.clone();
+        let me = self.base().uid;
         let Some(work) = self.work_if_any() else {
             return;
         };

@@ -373,7 +373,8 @@ impl Turn {
         origin: Origin,
     ) {
         let state = self.engine().state;
-        let (is_late, place) = (self.is_late(manner, origin.place), origin.place);
+        let is_late = self.is_late(manner, origin.place);
+        let place = origin.place;
         let mut kept = self.keep(message, origin);
         if is_late {
             let work = self.extras().work.get_or_insert_default();

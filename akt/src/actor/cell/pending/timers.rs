@@ -266,7 +266,8 @@ mod tests {
 
     #[test]
     fn an_interval_keeps_its_rhythm_whatever_was_missed() {
-        let (start, second) = (now(), Duration::from_secs(1));
+        let start = now();
+        let second = Duration::from_secs(1);
         let at = |millis: u64| start + Duration::from_millis(millis);
         let all = MissedTickPolicy::Each { max: 3 };
         for (late, due, skip, each) in [

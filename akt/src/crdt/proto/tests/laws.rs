@@ -21,7 +21,8 @@ impl Merge for u16 {
 
 /// Returns the delta of an update by a writer whose clock shows `writer` seconds.
 fn delta<T: Crdt>(base: &State, writer: u64, update: impl FnOnce(&mut Replicated<'_, T>)) -> State {
-    let (id, now) = (dots::writer(writer, 0), Duration::from_secs(writer));
+    let id = dots::writer(writer, 0);
+    let now = Duration::from_secs(writer);
     transact(&Key::new("key"), base, id, now, update).unwrap().1
 }
 
@@ -41,9 +42,11 @@ fn join<'a>(states: impl IntoIterator<Item = &'a State>) -> State {
 
 fn check_laws<T: Crdt>(update: fn(&mut Replicated<'_, T>, u64)) {
     for mut rng in seeds(20) {
-        let (mut replicas, mut deltas) = (<[State; 3]>::default(), Vec::new());
+        let mut replicas = <[State; 3]>::default();
+        let mut deltas = Vec::new();
         for _ in 0..30 {
-            let (index, random) = (below(&mut rng, 3), rng.next_u64() % 60);
+            let index = below(&mut rng, 3);
+            let random = rng.next_u64() % 60;
             deltas.push(delta(&replicas[index], index as u64 + 1, |value| {
                 update(value, random)
             }));

@@ -33,14 +33,15 @@ fn write(sim: &mut Sim, node: usize, name: &str) -> u64 {
 /// Runs five nodes through random faults. Nodes 0 and 1 restart from stale snapshots, and the others
 /// keep their data. Returns the number of acknowledged writes.
 fn run_faults(sim: &mut Sim) -> usize {
-    let (set, counter) = (
-        Key::<ORSet<u64>>::new("set"),
-        Key::<GCounter>::new("counter"),
-    );
+    let set = Key::<ORSet<u64>>::new("set");
+    let counter = Key::<GCounter>::new("counter");
     let mut snapshots = <[Store; 2]>::default();
-    let (mut inserts, mut removals, mut increments) = (Vec::new(), Vec::new(), Vec::new());
+    let mut inserts = Vec::new();
+    let mut removals = Vec::new();
+    let mut increments = Vec::new();
     for step in 0..120 {
-        let (node, random) = (below(&mut sim.rng, 5), sim.rng.next_u64());
+        let node = below(&mut sim.rng, 5);
+        let random = sim.rng.next_u64();
         match below(&mut sim.rng, 12) {
             0 => sim.partition(random),
             1 => sim.partition(0),
@@ -77,7 +78,8 @@ fn run_faults(sim: &mut Sim) -> usize {
     sim.restart(1, Store::default());
     sim.converge();
 
-    let (elements, count) = (sim.value(0, &set), sim.value(0, &counter));
+    let elements = sim.value(0, &set);
+    let count = sim.value(0, &counter);
     let is_acknowledged = |(request, _): &&(u64, u64)| sim.completed.contains(request);
     for (_, element) in inserts.iter().filter(is_acknowledged) {
         assert!(
@@ -245,10 +247,8 @@ fn traffic_does_not_depend_on_the_amount_of_data() {
 
 #[test]
 fn value_with_a_lost_chunk_is_repaired() {
-    let (mut sim, key) = (
-        Sim::new(2, Rng::seeded(0)),
-        Key::<LWWRegister<String>>::new("large"),
-    );
+    let mut sim = Sim::new(2, Rng::seeded(0));
+    let key = Key::<LWWRegister<String>>::new("large");
     let text = "x".repeat(3 * limits::SERVICE_BATCH_BYTES);
     sim.update(0, &key, |register| register.set(&text)).unwrap();
     sim.collect();
@@ -263,7 +263,8 @@ fn value_with_a_lost_chunk_is_repaired() {
 #[test]
 fn full_queue_drops_messages_and_repeats_the_round() {
     let mut sim = Sim::new(2, Rng::seeded(0));
-    let (peer, name) = (sim.ids[1], "x".repeat(1 << 20));
+    let peer = sim.ids[1];
+    let name = "x".repeat(1 << 20);
     let offer = Message::Offer {
         name: &name,
         purpose: Purpose::Replicate,

@@ -127,7 +127,8 @@ fn loom_a_worker_that_is_awake_takes_no_wake_up_from_one_that_sleeps() {
     loom::model(|| {
         let model = Model::new(2);
         // The lowest index is woken first.
-        let (mut awake, mut sleeper) = (Sleeper::new(0), Sleeper::new(1));
+        let mut awake = Sleeper::new(0);
+        let mut sleeper = Sleeper::new(1);
         assert!(sleeper.poll(&model).is_pending());
         model.queued.store(1, Ordering::Relaxed);
         assert!(awake.poll(&model).is_ready(), "there is work");
@@ -147,7 +148,8 @@ fn loom_two_schedulers_wake_two_workers() {
     builder.preemption_bound = Some(3);
     builder.check(|| {
         let model = Model::new(2);
-        let (mut first, mut second) = (Sleeper::new(0), Sleeper::new(1));
+        let mut first = Sleeper::new(0);
+        let mut second = Sleeper::new(1);
         assert_eq!(first.work(&model) + second.work(&model), 0, "both sleep");
         let schedulers: Vec<_> = (0..2)
             .map(|_| {
@@ -249,9 +251,11 @@ impl States {
 #[test]
 fn loom_who_waits_behind_a_long_turn_is_saved_or_runs_there_and_never_both() {
     check(|| {
-        let (worker_slot, states) = (Arc::new(WorkerSlot::default()), Arc::new(States::default()));
+        let worker_slot = Arc::new(WorkerSlot::default());
+        let states = Arc::new(States::default());
         let watchdog = {
-            let (worker_slot, states) = (Arc::clone(&worker_slot), Arc::clone(&states));
+            let worker_slot = Arc::clone(&worker_slot);
+            let states = Arc::clone(&states);
             thread::spawn(move || {
                 let (turn, _) = worker_slot.now();
                 let saved = (turn != 0).then(|| worker_slot.save(turn)).flatten();
@@ -275,11 +279,13 @@ fn loom_who_waits_behind_a_long_turn_is_saved_or_runs_there_and_never_both() {
 #[test]
 fn loom_a_claim_that_displaces_another_is_not_lost_to_the_watchdog() {
     loom::model(|| {
-        let (worker_slot, states) = (Arc::new(WorkerSlot::default()), Arc::new(States::default()));
+        let worker_slot = Arc::new(WorkerSlot::default());
+        let states = Arc::new(States::default());
         worker_slot.begin(1, 0);
         assert!(worker_slot.put(states.claim(1)).is_none());
         let watchdog = {
-            let (worker_slot, states) = (Arc::clone(&worker_slot), Arc::clone(&states));
+            let worker_slot = Arc::clone(&worker_slot);
+            let states = Arc::clone(&states);
             thread::spawn(move || worker_slot.save(1).map(|claim| states.run(claim)))
         };
         let displaced = worker_slot.put(states.claim(2));
@@ -347,9 +353,11 @@ fn loom_work_that_counts_on_a_worker_that_turns_back_is_seen() {
 #[test]
 fn loom_whom_the_watchdog_takes_out_of_a_hand_has_its_whole_state() {
     loom::model(|| {
-        let (slot_index, states) = (Arc::new(WorkerSlot::default()), Arc::new(States::default()));
+        let slot_index = Arc::new(WorkerSlot::default());
+        let states = Arc::new(States::default());
         let watchdog = {
-            let (slot_index, states) = (Arc::clone(&slot_index), Arc::clone(&states));
+            let slot_index = Arc::clone(&slot_index);
+            let states = Arc::clone(&states);
             thread::spawn(move || {
                 let seen = slot_index.next();
                 let taken = (seen != 0).then(|| slot_index.take_back(seen)).flatten();
@@ -370,9 +378,11 @@ fn loom_whom_the_watchdog_takes_out_of_a_hand_has_its_whole_state() {
 #[test]
 fn loom_who_is_lent_to_an_asker_is_run_once() {
     loom::model(|| {
-        let (slot_index, states) = (Arc::new(WorkerSlot::default()), Arc::new(States::default()));
+        let slot_index = Arc::new(WorkerSlot::default());
+        let states = Arc::new(States::default());
         let worker = {
-            let (slot_index, states) = (Arc::clone(&slot_index), Arc::clone(&states));
+            let slot_index = Arc::clone(&slot_index);
+            let states = Arc::clone(&states);
             thread::spawn(move || slot_index.take_shared().map(|claim| states.run(claim)))
         };
         let mut had = Vec::new();
@@ -390,14 +400,16 @@ fn loom_who_is_lent_to_an_asker_is_run_once() {
 #[test]
 fn loom_no_two_threads_have_the_same_hand() {
     check(|| {
-        let (inline_slots, states) = (Arc::new(InlineSlots::new(2)), Arc::new(States::default()));
+        let inline_slots = Arc::new(InlineSlots::new(2));
+        let states = Arc::new(States::default());
         let have = |inline_slots: &InlineSlots, states: &States| {
             let slot_index = inline_slots.own().expect("there are four");
             states.touch(slot_index);
             inline_slots.disown(slot_index);
         };
         let others = [0, 1].map(|_| {
-            let (inline_slots, states) = (Arc::clone(&inline_slots), Arc::clone(&states));
+            let inline_slots = Arc::clone(&inline_slots);
+            let states = Arc::clone(&states);
             thread::spawn(move || have(&inline_slots, &states))
         });
         have(&inline_slots, &states);

@@ -77,7 +77,8 @@ async fn read<M: Wire + Sync>(store: &DeliveryStore, name: &str) -> Result<Vec<M
 }
 
 fn incompatible<Ours: Wire, Theirs: Wire>() -> Result<Vec<Ours>, QueueError> {
-    let (ours, theirs) = (fingerprint::<Ours>(), fingerprint::<Theirs>());
+    let ours = fingerprint::<Ours>();
+    let theirs = fingerprint::<Theirs>();
     Err(QueueError::Incompatible { ours, theirs })
 }
 

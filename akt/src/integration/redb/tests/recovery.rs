@@ -147,7 +147,8 @@ fn migration_can_be_interrupted_at_any_step() {
 #[test]
 fn failed_reopen_is_retried_and_respects_a_new_owner() {
     let folder = Folder::new();
-    let (path, moved) = (folder.file("a"), folder.file("moved"));
+    let path = folder.file("a");
+    let moved = folder.file("moved");
     run(async {
         let ([mut queue, _], budget) = faulty(&path);
         let epoch = queue.load(0).await.unwrap().epoch;

@@ -315,7 +315,8 @@ impl<T: Clone> Consumer<T> {
         };
         self.in_flight += 1;
         self.handings += 1;
-        let (attempt, handing) = (attempts.saturating_add(1), self.handings);
+        let attempt = attempts.saturating_add(1);
+        let handing = self.handings;
         let payload = payload.clone();
         let handed = Entry::Handed {
             payload: payload.clone(),

@@ -258,7 +258,8 @@ impl<T: Clone> Producer<T> {
             }
         }
         self.hurry(&report);
-        (self.held, self.done) = (report.held, report.done);
+        self.held = report.held;
+        self.done = report.done;
         if progress {
             self.silent = 0;
             self.timer = None;
@@ -272,7 +273,8 @@ impl<T: Clone> Producer<T> {
         self.serial = 0;
         self.credit = 0;
         self.unsent = self.base;
-        (self.held, self.done) = (Ranges::default(), Ranges::default());
+        self.held = Ranges::default();
+        self.done = Ranges::default();
         self.hurried = 0;
         self.due.clear();
         for slot in &mut self.slots {
@@ -295,7 +297,8 @@ impl<T: Clone> Producer<T> {
             }
         }
         let last = self.next().saturating_sub(1);
-        let (base, confirmed) = (self.base, report.confirmed);
+        let base = self.base;
+        let confirmed = report.confirmed;
         let done = report.done.beyond(&self.done);
         for seq in (base..=confirmed).chain(done.within(base.max(confirmed), last)) {
             if self.close(seq).is_some() {
@@ -398,7 +401,8 @@ impl<T: Clone> Producer<T> {
                 return None;
             }
             let due = self.due.front_mut()?;
-            let (seq, index) = (due.seq, due.index);
+            let seq = due.seq;
+            let index = due.index;
             due.index += 1;
             if due.index >= due.end {
                 self.due.pop_front();

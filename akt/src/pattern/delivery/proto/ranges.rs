@@ -127,7 +127,8 @@ mod tests {
         for seed in 0..500 {
             println!("AKT_SEED={seed}");
             let mut rng = Rng::seeded(seed);
-            let (new, old) = (numbers(&mut rng), numbers(&mut rng));
+            let new = numbers(&mut rng);
+            let old = numbers(&mut rng);
             let ranges = |set: &BTreeSet<u64>| Ranges::ascending(set.iter().copied());
             let expected = ranges(&new.difference(&old).copied().collect());
             assert_eq!(ranges(&new).beyond(&ranges(&old)), expected);
@@ -145,7 +146,8 @@ mod tests {
         for seed in 0..100 {
             println!("AKT_SEED={seed}");
             let mut rng = Rng::seeded(seed);
-            let (mut set, mut model) = (RangeSet::default(), BTreeSet::new());
+            let mut set = RangeSet::default();
+            let mut model = BTreeSet::new();
             for _ in 0..200 {
                 let number = rng.next_u64() % 40;
                 if rng.next_u64().is_multiple_of(3) {

@@ -105,7 +105,8 @@ async fn positions_follow_commit_order(store: &dyn Store, other: &dyn Store) -> 
         }
     });
     let reader = async {
-        let (mut position, mut numbers) = (0, std::collections::BTreeMap::new());
+        let mut position = 0;
+        let mut numbers = std::collections::BTreeMap::new();
         while position < 4 * 10 * 2 * 2 {
             let ranges = [SliceRange {
                 slice: 7,
@@ -248,12 +249,11 @@ async fn snapshots_and_events(store: &dyn Store) -> Checked {
 }
 
 async fn records(store: &dyn Store) -> Checked {
-    let (id, target) = (EntityId::new("records", "a"), EntityId::new("records", "b"));
-    let (plain, early, late) = (
-        record(&id, "c", None),
-        record(&id, "b", Some(10)),
-        record(&id, "a", Some(30)),
-    );
+    let id = EntityId::new("records", "a");
+    let target = EntityId::new("records", "b");
+    let plain = record(&id, "c", None);
+    let early = record(&id, "b", Some(10));
+    let late = record(&id, "a", Some(30));
     let put = vec![
         plain.clone(),
         early.clone(),
@@ -292,10 +292,8 @@ async fn records(store: &dyn Store) -> Checked {
     assert_eq!(store.due(&id, 29, 9).await?, [early]);
     assert_eq!(store.due(&id, 30, 1).await?, [late]);
 
-    let (put, delete) = (
-        vec![record(&id, "a", Some(50))],
-        vec!["b".into(), "unknown".into()],
-    );
+    let put = vec![record(&id, "a", Some(50))];
+    let delete = vec!["b".into(), "unknown".into()];
     commit(
         store,
         Write {

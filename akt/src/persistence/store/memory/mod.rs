@@ -205,7 +205,8 @@ impl Data {
     }
 
     fn apply(&mut self, write: &Write) -> WriteOutcome {
-        let (kind, slice) = (Arc::clone(&write.entity.kind), write.entity.slice());
+        let kind = Arc::clone(&write.entity.kind);
+        let slice = write.entity.slice();
         let read = self.read_by_all(&kind, slice);
         let stored = self.entities.get_mut(&write.entity);
         let Some(Stored {
@@ -319,7 +320,8 @@ impl Store for MemoryStore {
         limit: usize,
     ) -> StoreFuture<'a, Vec<Event>> {
         self.run(move |data| {
-            let (mut events, mut bytes) = (Vec::new(), 0);
+            let mut events = Vec::new();
+            let mut bytes = 0;
             for range in ranges {
                 for event in page(&data.slice(kind, range.slice).events, range.after, limit) {
                     if event.position > range.to || bytes >= STORE_BATCH_BYTES {

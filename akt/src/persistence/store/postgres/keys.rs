@@ -101,7 +101,8 @@ impl KeyStore for PostgresKeyStore {
             SELECT kind, key, revision, wrapped FROM akt_keys
             WHERE (kind, key) > ($1, $2) ORDER BY kind, key LIMIT $3";
         Box::pin(async move {
-            let (kind, key) = (&*after.kind, &*after.key);
+            let kind = &*after.kind;
+            let key = &*after.key;
             let rows = self.0.query(SELECT, &[&kind, &key, &int(limit)]).await?;
             Ok(rows.iter().map(stored_key).collect())
         })

@@ -216,7 +216,8 @@ impl Store for PostgresStore {
             SELECT key, number, position, time, data FROM akt_events
             WHERE kind = $1 AND key = $2 AND number > $3 AND NOT is_expired ORDER BY number LIMIT $4";
         Box::pin(async move {
-            let (kind, key) = (&*entity.kind, &*entity.key);
+            let kind = &*entity.kind;
+            let key = &*entity.key;
             let rows = self
                 .readers
                 .query(SELECT, &[&kind, &key, &int(after), &int(limit)])
@@ -242,7 +243,8 @@ impl Store for PostgresStore {
             ) e WHERE bytes - octet_length(data) < $6";
         Box::pin(async move {
             let [slices, after, to] = &range_columns(ranges);
-            let (limit, bytes) = (int(limit), int(STORE_BATCH_BYTES));
+            let limit = int(limit);
+            let bytes = int(STORE_BATCH_BYTES);
             let shared_kind = Arc::from(kind);
             let convert = |row| event(&shared_kind, &row);
             self.readers
@@ -269,7 +271,8 @@ impl Store for PostgresStore {
             SELECT kind, key, name, data, due FROM akt_records
             WHERE kind = $1 AND key = $2 AND due <= $3 ORDER BY name LIMIT $4";
         Box::pin(async move {
-            let (kind, key) = (&*entity.kind, &*entity.key);
+            let kind = &*entity.kind;
+            let key = &*entity.key;
             let rows = self
                 .readers
                 .query(SELECT, &[&kind, &key, &int(now), &int(limit)])

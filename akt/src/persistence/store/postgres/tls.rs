@@ -21,7 +21,9 @@ fn invalid(detail: impl std::fmt::Display) -> StoreError {
 
 pub(super) fn parse(url: &str) -> Result<(Config, MakeRustlsConnect), StoreError> {
     let (base, query) = url.split_once('?').unwrap_or((url, ""));
-    let (mut verifies, mut root_file, mut others) = (false, None, Vec::new());
+    let mut verifies = false;
+    let mut root_file = None;
+    let mut others = Vec::new();
     for parameter in query.split('&') {
         match parameter.split_once('=') {
             Some(("sslmode", "verify-ca" | "verify-full") | ("sslrootcert", "system")) => {

@@ -240,7 +240,8 @@ impl Store for SqliteStore {
         ranges: &'a [SliceRange],
         limit: usize,
     ) -> StoreFuture<'a, Vec<Event>> {
-        let (kind, ranges) = (Arc::<str>::from(kind), ranges.to_vec());
+        let kind = Arc::<str>::from(kind);
+        let ranges = ranges.to_vec();
         self.read(move |db| queries::slice_events(db, &kind, &ranges, limit))
     }
 
@@ -269,7 +270,8 @@ impl Store for SqliteStore {
         until: u64,
         limit: usize,
     ) -> StoreFuture<'a, Claimed> {
-        let (kind, again) = (kind.to_owned(), kind.to_owned());
+        let kind = kind.to_owned();
+        let again = kind.clone();
         Box::pin(async move {
             // Polling must not take the write lock.
             let next = self.read(move |db| queries::next_wake(db, &kind)).await?;

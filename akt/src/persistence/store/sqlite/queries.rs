@@ -77,7 +77,8 @@ pub(super) fn commit(db: &Connection, writes: &[Write]) -> Result<Vec<WriteOutco
              summary = coalesce(?8, summary)
          WHERE kind = ?1 AND key = ?2 AND epoch = ?3 AND sequence = ?4",
     )?;
-    let (mut outcomes, mut slices) = (Vec::new(), BTreeMap::<_, Vec<_>>::new());
+    let mut outcomes = Vec::new();
+    let mut slices = BTreeMap::<_, Vec<_>>::new();
     for write in writes {
         let snapshot = write.snapshot.as_ref();
         let updated = update.execute((
@@ -158,7 +159,8 @@ fn delete_events(db: &Connection, write: &Write, read: i64) -> Result<()> {
              ORDER BY number DESC LIMIT 1
          ), 0)",
     )?;
-    let (kind, key) = (&*write.entity.kind, &*write.entity.key);
+    let kind = &*write.entity.kind;
+    let key = &*write.entity.key;
     let rows = select.query_map((kind, key, int(write.delete_events_to)), |row| {
         row.try_into()
     })?;
@@ -185,7 +187,8 @@ fn write_records(db: &Connection, write: &Write) -> Result<()> {
             data,
             due,
         } = record;
-        let (due, wake) = (due.map(int), write.wake_time(record).map(int));
+        let due = due.map(int);
+        let wake = write.wake_time(record).map(int);
         db.prepare_cached("REPLACE INTO akt_records VALUES (?, ?, ?, ?, ?, ?)")?
             .execute((&*entity.kind, &*entity.key, &**name, due, wake, &**data))?;
     }
@@ -220,7 +223,8 @@ pub(super) fn slice_events(
         "SELECT key, number, position, time, data FROM akt_events
          WHERE slice = ? AND kind = ? AND position > ? AND position <= ? ORDER BY position",
     )?;
-    let (mut events, mut bytes) = (Vec::new(), 0);
+    let mut events = Vec::new();
+    let mut bytes = 0;
     for range in ranges {
         let parameters = (range.slice, &**kind, int(range.after), int(range.to));
         for found in select

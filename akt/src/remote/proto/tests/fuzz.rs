@@ -27,7 +27,9 @@ type Parts = (Header, Vec<u8>, Vec<u8>);
 /// error.
 fn read_all(rng: &mut Rng, bytes: &[u8], limit: usize) -> (Vec<Parts>, usize, Option<FrameError>) {
     let mut reader = FrameReader::new(limit);
-    let (mut rest, mut frames, mut oversized) = (bytes, Vec::new(), 0);
+    let mut rest = bytes;
+    let mut frames = Vec::new();
+    let mut oversized = 0;
     loop {
         loop {
             match reader.next() {
@@ -97,7 +99,8 @@ fn headers_have_their_golden_place() {
 fn frames_come_out_as_they_went_in_whatever_the_pieces() {
     let mut rng = Rng::seeded(SEED);
     for _ in 0..200 {
-        let (mut stream, mut sent) = (Vec::new(), Vec::new());
+        let mut stream = Vec::new();
+        let mut sent = Vec::new();
         for _ in 0..1 + below(&mut rng, 60) {
             let len = match below(&mut rng, 20) {
                 0 => below(&mut rng, 300_000),
@@ -105,7 +108,8 @@ fn frames_come_out_as_they_went_in_whatever_the_pieces() {
                 _ => below(&mut rng, 200),
             };
             let key_len = below(&mut rng, 40);
-            let (key, body) = (random_bytes(&mut rng, key_len), vec![7; len]);
+            let key = random_bytes(&mut rng, key_len);
+            let body = vec![7; len];
             let header = Header {
                 target: rng.next_u64(),
                 ..Header::new(Kind::GrainCall)

@@ -101,9 +101,12 @@ fn lanes_gather_small_frames_and_keep_the_order() {
 #[test]
 fn of_two_simultaneous_dials_the_smaller_node_wins() {
     let now = origin();
-    let (small, great) = (node(1, 5), node(2, 4));
-    let (mut a, mut b) = (Link::new(small), Link::new(great));
-    let (dial_a, dial_b) = (a.demand().unwrap(), b.demand().unwrap());
+    let small = node(1, 5);
+    let great = node(2, 4);
+    let mut a = Link::new(small);
+    let mut b = Link::new(great);
+    let dial_a = a.demand().unwrap();
+    let dial_b = b.demand().unwrap();
     assert_eq!(
         a.hello(now, great).unwrap_err().reason,
         RefusalReason::Duplicate

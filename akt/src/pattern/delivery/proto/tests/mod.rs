@@ -106,7 +106,8 @@ pub(super) fn report(life: u64, serial: u64, confirmed: u64, credit: u64) -> Rep
 }
 
 pub(super) fn answer(what: Answer) -> ToProducer {
-    let (session, log) = (5, 9);
+    let session = 5;
+    let log = 9;
     ToProducer { session, log, what }
 }
 

@@ -216,7 +216,8 @@ fn parts_of_two_runs_never_make_one_message() {
     let mut consumer = consumer();
     hear(&mut consumer, part(1, 0, 2, b"bro"));
     let other = |index, bytes: &'static [u8]| {
-        let (count, bytes) = (2, Bytes::from_static(bytes));
+        let count = 2;
+        let bytes = Bytes::from_static(bytes);
         let body = Body::Part(Part {
             index,
             count,
