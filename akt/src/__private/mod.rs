@@ -19,13 +19,13 @@ pub use crate::actor::{
     MakesRequests, Manner, ManyArguments, Message, MessageContext, MethodInfo, Moment, NarrowRef,
     NoStates, NotBoxed, NotClone, NotGated, NotMoved, NotShared, NotShown, Otherwise, Outbound,
     Overflow, Passivation, Protocol, Reach, Reentrancy, Reentrant, RejectedCall, RemoteNo,
-    RemoteYes, Remoting, Reply, Requirement, ResultParts, Sends, ShareProbe, ShowProbe, Side,
-    Signal, Slot, SplitProbe, StartError, Step, StoredSchema, StoredState, Terminated, Ticket,
-    TravelsBetweenNodes, TypedRef, Unsent, WireMethod, WireName, WireProtocol, WithStates,
-    assert_future_fits, assert_orders_by_urgency, capacity, declared_argument, declared_reply,
-    declared_view, decode_implemented, dispatch_carried, dispatch_inbound, duplicate_carried,
-    future_bytes, inbound_priority, is_hidden, local_only, send_call, show, unwrap_carried,
-    unwritten,
+    RemoteYes, Remoting, Reply, Requirement, RequiresSerializable, ResultParts, Sends, ShareProbe,
+    ShowProbe, Side, Signal, Slot, SplitProbe, StartError, Step, StoredSchema, StoredState,
+    Terminated, Ticket, TravelsBetweenNodes, TypedRef, Unsent, WireMethod, WireName, WireProtocol,
+    WithStates, assert_future_fits, assert_orders_by_urgency, capacity, declared_argument,
+    declared_reply, declared_view, decode_implemented, dispatch_carried, dispatch_inbound,
+    duplicate_carried, future_bytes, inbound_priority, is_hidden, local_only, send_call, show,
+    unwrap_carried, unwritten,
 };
 pub use crate::base::limits;
 #[cfg(feature = "cluster")]

@@ -94,6 +94,10 @@ pub(crate) use stream::Values;
 pub use stream::{StreamClosed, StreamError, StreamSender, Streaming, TrySendError};
 pub use traits::{Actor, ActorSpec, Handles, HookError, HookEvent, HookResult, Protocol, TypedRef};
 
+// The name in 0.1.0 and 0.1.1.
+#[doc(hidden)]
+pub use remoting::codec::RequiresSerializable as TravelsBetweenNodes;
+
 // Support for generated code.
 #[doc(hidden)]
 pub use self::{
@@ -121,7 +125,7 @@ pub use self::{
     },
     remoting::codec::{
         Codec, IfAllTravel, MovesBetweenThreads, Reach, RejectedCall, RemoteNo, RemoteYes,
-        Remoting, Sends, TravelsBetweenNodes, UnsentCall, dispatch_inbound, local_only, send_call,
+        Remoting, RequiresSerializable, Sends, UnsentCall, dispatch_inbound, local_only, send_call,
         unwritten,
     },
     remoting::method::{ManyArguments, TakesAny, WireMethod},

@@ -183,7 +183,7 @@ pub(super) fn refuse_call(
 }
 
 /// Rejects a call to an unknown grain kind.
-pub(super) fn refuse_stranger(
+pub(super) fn reject_unknown_kind(
     system: &ActorSystem,
     kind: u64,
     key: &[u8],

@@ -19,7 +19,7 @@ use crate::grain::client::Destination;
 use crate::grain::handoff::{AnyEntry, Coordinator, Hosting};
 use crate::grain::host::{AnyHost, Host};
 use crate::grain::named::{ActorKinds, Directory};
-use crate::grain::router::{Router, refuse_stranger};
+use crate::grain::router::{Router, reject_unknown_kind};
 use crate::grain::spec::{Grain, kind_of};
 use crate::grain::{handoff, named};
 use crate::remote::{InboundGrain, NAMED, NodeId, STOP, hash_of};
@@ -234,7 +234,7 @@ impl Service {
             links.members(&datacenter).forward(kind, key, hops, call);
         } else {
             let fault = SendFault::WrongDatacenter(datacenter.into());
-            refuse_stranger(self.router.system(), kind, key, fault, call);
+            reject_unknown_kind(self.router.system(), kind, key, fault, call);
         }
         None
     }
@@ -292,7 +292,7 @@ impl Service {
             self.router.forward(owner, kind, key, call)
         };
         if let Err((fault, call)) = sent {
-            refuse_stranger(self.router.system(), kind, key, fault, call);
+            reject_unknown_kind(self.router.system(), kind, key, fault, call);
         }
         None
     }
@@ -328,7 +328,7 @@ impl InboundGrain for Inbound {
         match self.service.upgrade() {
             Some(service) => service.call(from, kind, key, call),
             None => {
-                refuse_stranger(&self.system, kind, key, SendFault::Stopped, call);
+                reject_unknown_kind(&self.system, kind, key, SendFault::Stopped, call);
                 None
             }
         }

@@ -239,7 +239,7 @@ impl<G: Grain> RefTarget<G::Protocol> for GrainTarget<G> {
         self.origin.clone()
     }
 
-    fn taker(&self) -> Option<AnyRef> {
+    fn local_recipient(&self) -> Option<AnyRef> {
         self.entry
             .get()?
             .activation()

@@ -162,15 +162,15 @@ impl<P: WireProtocol + Send> RefTarget<P> for Keyed<P> {
         self.actor.end(how);
     }
 
-    fn taker(&self) -> Option<AnyRef> {
-        self.actor.taker()
+    fn local_recipient(&self) -> Option<AnyRef> {
+        self.actor.local_recipient()
     }
 
     fn activations(&self) -> Option<Arc<dyn Activations>> {
         self.actor.activations()
     }
 
-    fn manners(&self) -> OptionsSource<'_, P> {
+    fn options_source(&self) -> OptionsSource<'_, P> {
         self.actor.options_source()
     }
 }

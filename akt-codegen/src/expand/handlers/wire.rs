@@ -455,7 +455,7 @@ pub(crate) fn serializable_bounds(block: &Block<'_>) -> TokenStream {
     let views: BTreeSet<String> = views.map(|sent| sent.sent_ty.to_string()).collect();
     let serializable = obligations(block, checked, |ty| {
         let is_view = views.contains(&ty.to_string());
-        (!is_view).then(|| around(quote!(#akt::TravelsBetweenNodes), &quote!(#remoting,), ty))
+        (!is_view).then(|| around(quote!(#akt::RequiresSerializable), &quote!(#remoting,), ty))
     });
     quote!(#serializable #too_many)
 }

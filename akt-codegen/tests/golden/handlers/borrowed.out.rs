@@ -69,27 +69,27 @@ const _: () = {
             _: ::akt::__private::Sends<bool>,
             _: ::akt::__private::Sends<String>,
             _: ::akt::__private::Sends<Item>,
-            _: ::akt::__private::TravelsBetweenNodes<
+            _: ::akt::__private::RequiresSerializable<
                 <__ReaderProtocol as ::akt::__private::WireProtocol>::Remoting,
                 ::akt::__private::Lent<str>,
             >,
-            _: ::akt::__private::TravelsBetweenNodes<
+            _: ::akt::__private::RequiresSerializable<
                 <__ReaderProtocol as ::akt::__private::WireProtocol>::Remoting,
                 u32,
             >,
-            _: ::akt::__private::TravelsBetweenNodes<
+            _: ::akt::__private::RequiresSerializable<
                 <__ReaderProtocol as ::akt::__private::WireProtocol>::Remoting,
                 ::akt::__private::Lent<[u8]>,
             >,
-            _: ::akt::__private::TravelsBetweenNodes<
+            _: ::akt::__private::RequiresSerializable<
                 <__ReaderProtocol as ::akt::__private::WireProtocol>::Remoting,
                 bool,
             >,
-            _: ::akt::__private::TravelsBetweenNodes<
+            _: ::akt::__private::RequiresSerializable<
                 <__ReaderProtocol as ::akt::__private::WireProtocol>::Remoting,
                 String,
             >,
-            _: ::akt::__private::TravelsBetweenNodes<
+            _: ::akt::__private::RequiresSerializable<
                 <__ReaderProtocol as ::akt::__private::WireProtocol>::Remoting,
                 Item,
             >,

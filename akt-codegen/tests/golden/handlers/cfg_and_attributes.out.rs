@@ -92,12 +92,12 @@ const _: () = {
             #[cfg_attr(test, cfg(windows))]
             _: ::akt::__private::Sends<Tock>,
             #[cfg(feature = "ticks")]
-            _: ::akt::__private::TravelsBetweenNodes<
+            _: ::akt::__private::RequiresSerializable<
                 <__MeterProtocol as ::akt::__private::WireProtocol>::Remoting,
                 u64,
             >,
             #[cfg_attr(test, cfg(windows))]
-            _: ::akt::__private::TravelsBetweenNodes<
+            _: ::akt::__private::RequiresSerializable<
                 <__MeterProtocol as ::akt::__private::WireProtocol>::Remoting,
                 Tock,
             >,

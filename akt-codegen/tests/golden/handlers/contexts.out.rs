@@ -46,11 +46,11 @@ const _: () = {
         fn __types(
             _: ::akt::__private::Sends<u64>,
             _: ::akt::__private::Sends<tera::Context>,
-            _: ::akt::__private::TravelsBetweenNodes<
+            _: ::akt::__private::RequiresSerializable<
                 <__WatcherProtocol as ::akt::__private::WireProtocol>::Remoting,
                 u64,
             >,
-            _: ::akt::__private::TravelsBetweenNodes<
+            _: ::akt::__private::RequiresSerializable<
                 <__WatcherProtocol as ::akt::__private::WireProtocol>::Remoting,
                 tera::Context,
             >,

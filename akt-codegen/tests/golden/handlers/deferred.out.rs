@@ -83,27 +83,27 @@ const _: () = {
             _: ::akt::__private::Sends<
                 <io::Result<Ledger> as ::akt::__private::ResultParts>::Err,
             >,
-            _: ::akt::__private::TravelsBetweenNodes<
+            _: ::akt::__private::RequiresSerializable<
                 <__LedgerProtocol as ::akt::__private::WireProtocol>::Remoting,
                 u16,
             >,
-            _: ::akt::__private::TravelsBetweenNodes<
+            _: ::akt::__private::RequiresSerializable<
                 <__LedgerProtocol as ::akt::__private::WireProtocol>::Remoting,
                 u64,
             >,
-            _: ::akt::__private::TravelsBetweenNodes<
+            _: ::akt::__private::RequiresSerializable<
                 <__LedgerProtocol as ::akt::__private::WireProtocol>::Remoting,
                 LedgerError,
             >,
-            _: ::akt::__private::TravelsBetweenNodes<
+            _: ::akt::__private::RequiresSerializable<
                 <__LedgerProtocol as ::akt::__private::WireProtocol>::Remoting,
                 Entry,
             >,
-            _: ::akt::__private::TravelsBetweenNodes<
+            _: ::akt::__private::RequiresSerializable<
                 <__LedgerProtocol as ::akt::__private::WireProtocol>::Remoting,
                 <io::Result<Ledger> as ::akt::__private::ResultParts>::Ok,
             >,
-            _: ::akt::__private::TravelsBetweenNodes<
+            _: ::akt::__private::RequiresSerializable<
                 <__LedgerProtocol as ::akt::__private::WireProtocol>::Remoting,
                 <io::Result<Ledger> as ::akt::__private::ResultParts>::Err,
             >,

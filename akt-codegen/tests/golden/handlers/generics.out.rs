@@ -45,27 +45,27 @@ const _: () = {
             _: ::akt::__private::Sends<[u8; <Cache<K, V, N>>::WIDTH]>,
             _: ::akt::__private::Sends<usize>,
             _: ::akt::__private::Sends<V>,
-            _: ::akt::__private::TravelsBetweenNodes<
+            _: ::akt::__private::RequiresSerializable<
                 <__CacheProtocol<K, V, N> as ::akt::__private::WireProtocol>::Remoting,
                 K,
             >,
-            _: ::akt::__private::TravelsBetweenNodes<
+            _: ::akt::__private::RequiresSerializable<
                 <__CacheProtocol<K, V, N> as ::akt::__private::WireProtocol>::Remoting,
                 Option<[V; N]>,
             >,
-            _: ::akt::__private::TravelsBetweenNodes<
+            _: ::akt::__private::RequiresSerializable<
                 <__CacheProtocol<K, V, N> as ::akt::__private::WireProtocol>::Remoting,
                 Box<Cache<K, V, N>>,
             >,
-            _: ::akt::__private::TravelsBetweenNodes<
+            _: ::akt::__private::RequiresSerializable<
                 <__CacheProtocol<K, V, N> as ::akt::__private::WireProtocol>::Remoting,
                 [u8; <Cache<K, V, N>>::WIDTH],
             >,
-            _: ::akt::__private::TravelsBetweenNodes<
+            _: ::akt::__private::RequiresSerializable<
                 <__CacheProtocol<K, V, N> as ::akt::__private::WireProtocol>::Remoting,
                 usize,
             >,
-            _: ::akt::__private::TravelsBetweenNodes<
+            _: ::akt::__private::RequiresSerializable<
                 <__CacheProtocol<K, V, N> as ::akt::__private::WireProtocol>::Remoting,
                 V,
             >,

@@ -29,15 +29,15 @@ const _: () = {
             _: ::akt::__private::Sends<BankError>,
             _: ::akt::__private::Sends<Tick>,
             _: ::akt::__private::Sends<u8>,
-            _: ::akt::__private::TravelsBetweenNodes<
+            _: ::akt::__private::RequiresSerializable<
                 <__AccountProtocol as ::akt::__private::WireProtocol>::Remoting,
                 Transfer,
             >,
-            _: ::akt::__private::TravelsBetweenNodes<
+            _: ::akt::__private::RequiresSerializable<
                 <__AccountProtocol as ::akt::__private::WireProtocol>::Remoting,
                 (),
             >,
-            _: ::akt::__private::TravelsBetweenNodes<
+            _: ::akt::__private::RequiresSerializable<
                 <__AccountProtocol as ::akt::__private::WireProtocol>::Remoting,
                 BankError,
             >,

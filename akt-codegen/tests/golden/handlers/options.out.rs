@@ -59,15 +59,15 @@ const _: () = {
             _: ::akt::__private::Sends<u32>,
             _: ::akt::__private::Sends<bool>,
             _: ::akt::__private::Sends<String>,
-            _: ::akt::__private::TravelsBetweenNodes<
+            _: ::akt::__private::RequiresSerializable<
                 <__DoorProtocol as ::akt::__private::WireProtocol>::Remoting,
                 u32,
             >,
-            _: ::akt::__private::TravelsBetweenNodes<
+            _: ::akt::__private::RequiresSerializable<
                 <__DoorProtocol as ::akt::__private::WireProtocol>::Remoting,
                 bool,
             >,
-            _: ::akt::__private::TravelsBetweenNodes<
+            _: ::akt::__private::RequiresSerializable<
                 <__DoorProtocol as ::akt::__private::WireProtocol>::Remoting,
                 String,
             >,

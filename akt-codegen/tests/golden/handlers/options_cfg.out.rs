@@ -33,7 +33,7 @@ const _: () = {
             #[cfg(feature = "fire")]
             _: ::akt::__private::Sends<Alarm>,
             #[cfg(feature = "fire")]
-            _: ::akt::__private::TravelsBetweenNodes<
+            _: ::akt::__private::RequiresSerializable<
                 <__DoorProtocol as ::akt::__private::WireProtocol>::Remoting,
                 Alarm,
             >,

@@ -21,7 +21,7 @@ const _: () = {
         #[allow(clippy::too_many_arguments, clippy::type_complexity)]
         fn __types(
             _: crate::facade::__private::Sends<u64>,
-            _: crate::facade::__private::TravelsBetweenNodes<
+            _: crate::facade::__private::RequiresSerializable<
                 <__AccountProtocol as crate::facade::__private::WireProtocol>::Remoting,
                 u64,
             >,

@@ -41,15 +41,15 @@ const _: () = {
             _: ::akt::__private::Sends<u64>,
             _: ::akt::__private::Sends<u8>,
             _: ::akt::__private::Sends<CountError>,
-            _: ::akt::__private::TravelsBetweenNodes<
+            _: ::akt::__private::RequiresSerializable<
                 <__CounterProtocol as ::akt::__private::WireProtocol>::Remoting,
                 u64,
             >,
-            _: ::akt::__private::TravelsBetweenNodes<
+            _: ::akt::__private::RequiresSerializable<
                 <__CounterProtocol as ::akt::__private::WireProtocol>::Remoting,
                 u8,
             >,
-            _: ::akt::__private::TravelsBetweenNodes<
+            _: ::akt::__private::RequiresSerializable<
                 <__CounterProtocol as ::akt::__private::WireProtocol>::Remoting,
                 CountError,
             >,

@@ -26,7 +26,7 @@ const _: () = {
         fn __types(
             _: facade::__private::Sends<u64>,
             _: facade::__private::Sends<Close>,
-            _: facade::__private::TravelsBetweenNodes<
+            _: facade::__private::RequiresSerializable<
                 <__AccountProtocol as facade::__private::WireProtocol>::Remoting,
                 u64,
             >,

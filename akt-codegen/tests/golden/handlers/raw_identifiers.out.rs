@@ -22,11 +22,11 @@ const _: () = {
         fn __types(
             _: ::akt::__private::Sends<u8>,
             _: ::akt::__private::Sends<Vec<u8>>,
-            _: ::akt::__private::TravelsBetweenNodes<
+            _: ::akt::__private::RequiresSerializable<
                 <__structProtocol as ::akt::__private::WireProtocol>::Remoting,
                 u8,
             >,
-            _: ::akt::__private::TravelsBetweenNodes<
+            _: ::akt::__private::RequiresSerializable<
                 <__structProtocol as ::akt::__private::WireProtocol>::Remoting,
                 Vec<u8>,
             >,

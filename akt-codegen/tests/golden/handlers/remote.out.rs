@@ -49,11 +49,11 @@ const _: () = {
             _: ::akt::__private::Sends<u64>,
             _: ::akt::__private::Sends<Arc<str>>,
             _: ::akt::__private::Sends<u8>,
-            _: ::akt::__private::TravelsBetweenNodes<
+            _: ::akt::__private::RequiresSerializable<
                 <__DeskProtocol as ::akt::__private::WireProtocol>::Remoting,
                 u64,
             >,
-            _: ::akt::__private::TravelsBetweenNodes<
+            _: ::akt::__private::RequiresSerializable<
                 <__DeskProtocol as ::akt::__private::WireProtocol>::Remoting,
                 u8,
             >,

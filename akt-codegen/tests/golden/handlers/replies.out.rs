@@ -63,31 +63,31 @@ const _: () = {
             >,
             _: ::akt::__private::Sends<Option<Speaker>>,
             _: ::akt::__private::Sends<&'static str>,
-            _: ::akt::__private::TravelsBetweenNodes<
+            _: ::akt::__private::RequiresSerializable<
                 <__SpeakerProtocol as ::akt::__private::WireProtocol>::Remoting,
                 Option<(u8, [u8; 2])>,
             >,
-            _: ::akt::__private::TravelsBetweenNodes<
+            _: ::akt::__private::RequiresSerializable<
                 <__SpeakerProtocol as ::akt::__private::WireProtocol>::Remoting,
                 (),
             >,
-            _: ::akt::__private::TravelsBetweenNodes<
+            _: ::akt::__private::RequiresSerializable<
                 <__SpeakerProtocol as ::akt::__private::WireProtocol>::Remoting,
                 Box<dyn Error + Send>,
             >,
-            _: ::akt::__private::TravelsBetweenNodes<
+            _: ::akt::__private::RequiresSerializable<
                 <__SpeakerProtocol as ::akt::__private::WireProtocol>::Remoting,
                 <io::Result<u8> as ::akt::__private::ResultParts>::Ok,
             >,
-            _: ::akt::__private::TravelsBetweenNodes<
+            _: ::akt::__private::RequiresSerializable<
                 <__SpeakerProtocol as ::akt::__private::WireProtocol>::Remoting,
                 <io::Result<u8> as ::akt::__private::ResultParts>::Err,
             >,
-            _: ::akt::__private::TravelsBetweenNodes<
+            _: ::akt::__private::RequiresSerializable<
                 <__SpeakerProtocol as ::akt::__private::WireProtocol>::Remoting,
                 Option<Speaker>,
             >,
-            _: ::akt::__private::TravelsBetweenNodes<
+            _: ::akt::__private::RequiresSerializable<
                 <__SpeakerProtocol as ::akt::__private::WireProtocol>::Remoting,
                 &'static str,
             >,

@@ -30,17 +30,17 @@ const _: () = {
                 >>::Sent,
             >,
             _: ::akt::__private::Sends<String>,
-            _: ::akt::__private::TravelsBetweenNodes<
+            _: ::akt::__private::RequiresSerializable<
                 <__DeskProtocol as ::akt::__private::WireProtocol>::Remoting,
                 ::akt::__private::Lent<str>,
             >,
-            _: ::akt::__private::TravelsBetweenNodes<
+            _: ::akt::__private::RequiresSerializable<
                 <__DeskProtocol as ::akt::__private::WireProtocol>::Remoting,
                 <SystemTime as ::akt::__private::StandIn<
                     { ::akt::__private::is_time!(SystemTime) },
                 >>::Sent,
             >,
-            _: ::akt::__private::TravelsBetweenNodes<
+            _: ::akt::__private::RequiresSerializable<
                 <__DeskProtocol as ::akt::__private::WireProtocol>::Remoting,
                 <Option<
                     time::SystemTime,
@@ -48,7 +48,7 @@ const _: () = {
                     { ::akt::__private::is_time!(time::SystemTime) },
                 >>::Sent,
             >,
-            _: ::akt::__private::TravelsBetweenNodes<
+            _: ::akt::__private::RequiresSerializable<
                 <__DeskProtocol as ::akt::__private::WireProtocol>::Remoting,
                 String,
             >,

@@ -53,31 +53,31 @@ const _: () = {
             _: ::akt::__private::Sends<Reply>,
             _: ::akt::__private::Sends<Vec<Reply<u8>>>,
             _: ::akt::__private::Sends<bool>,
-            _: ::akt::__private::TravelsBetweenNodes<
+            _: ::akt::__private::RequiresSerializable<
                 <__DeskProtocol<T> as ::akt::__private::WireProtocol>::Remoting,
                 u64,
             >,
-            _: ::akt::__private::TravelsBetweenNodes<
+            _: ::akt::__private::RequiresSerializable<
                 <__DeskProtocol<T> as ::akt::__private::WireProtocol>::Remoting,
                 String,
             >,
-            _: ::akt::__private::TravelsBetweenNodes<
+            _: ::akt::__private::RequiresSerializable<
                 <__DeskProtocol<T> as ::akt::__private::WireProtocol>::Remoting,
                 Vec<Desk<T>>,
             >,
-            _: ::akt::__private::TravelsBetweenNodes<
+            _: ::akt::__private::RequiresSerializable<
                 <__DeskProtocol<T> as ::akt::__private::WireProtocol>::Remoting,
                 FindError,
             >,
-            _: ::akt::__private::TravelsBetweenNodes<
+            _: ::akt::__private::RequiresSerializable<
                 <__DeskProtocol<T> as ::akt::__private::WireProtocol>::Remoting,
                 Reply,
             >,
-            _: ::akt::__private::TravelsBetweenNodes<
+            _: ::akt::__private::RequiresSerializable<
                 <__DeskProtocol<T> as ::akt::__private::WireProtocol>::Remoting,
                 Vec<Reply<u8>>,
             >,
-            _: ::akt::__private::TravelsBetweenNodes<
+            _: ::akt::__private::RequiresSerializable<
                 <__DeskProtocol<T> as ::akt::__private::WireProtocol>::Remoting,
                 bool,
             >,

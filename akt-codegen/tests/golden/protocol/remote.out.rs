@@ -10,19 +10,19 @@ const _: () = {
         _: ::akt::__private::Sends<u32>,
         _: ::akt::__private::Sends<::akt::__private::Lent<str>>,
         _: ::akt::__private::Sends<BankError>,
-        _: ::akt::__private::TravelsBetweenNodes<
+        _: ::akt::__private::RequiresSerializable<
             <__LedgerProtocol as ::akt::__private::WireProtocol>::Remoting,
             u64,
         >,
-        _: ::akt::__private::TravelsBetweenNodes<
+        _: ::akt::__private::RequiresSerializable<
             <__LedgerProtocol as ::akt::__private::WireProtocol>::Remoting,
             u32,
         >,
-        _: ::akt::__private::TravelsBetweenNodes<
+        _: ::akt::__private::RequiresSerializable<
             <__LedgerProtocol as ::akt::__private::WireProtocol>::Remoting,
             ::akt::__private::Lent<str>,
         >,
-        _: ::akt::__private::TravelsBetweenNodes<
+        _: ::akt::__private::RequiresSerializable<
             <__LedgerProtocol as ::akt::__private::WireProtocol>::Remoting,
             BankError,
         >,

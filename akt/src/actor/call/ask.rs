@@ -408,7 +408,7 @@ impl<T, E> Ask<T, E> {
             if let Some(slot) = target.activations() {
                 return self.sent_to_slot(slot, reentrant);
             }
-            self.target = target.taker();
+            self.target = target.local_recipient();
             if reentrant && self.target.is_some() {
                 self.extras().reentrant = true;
             }

@@ -206,7 +206,7 @@ impl<A: Actor> Ctx<A> {
                     target
                         .activations()
                         .map(Callee::Slot)
-                        .or_else(|| target.taker().map(Callee::Actor))
+                        .or_else(|| target.local_recipient().map(Callee::Actor))
                 };
                 return Sent::Done(if is_known { None } else { callee() });
             };
@@ -428,7 +428,7 @@ where
         };
         let waits = waits_for(asked.map(Callee::Actor)).and_then(|()| {
             match send(Reply::to_port(Box::new(port))) {
-                Sent::Done(taker) => waits_for(taker),
+                Sent::Done(recipient) => waits_for(recipient),
                 Sent::Waits(waiting) => {
                     ctx.start_task(id, waiting);
                     Ok(())

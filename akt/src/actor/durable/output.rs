@@ -53,7 +53,7 @@ impl DeferredSend {
             match target.send_waiting(message, false).await {
                 Ok(()) => Ok(match target.activations() {
                     Some(slot) => Some(Callee::Slot(slot)),
-                    None => target.taker().map(Callee::Actor),
+                    None => target.local_recipient().map(Callee::Actor),
                 }),
                 Err(Unsent { fault, message }) => {
                     refuse(&fault, Box::new(message));

@@ -399,8 +399,8 @@ where
         self.actor.local()
     }
 
-    fn taker(&self) -> Option<AnyRef> {
-        self.actor.taker()
+    fn local_recipient(&self) -> Option<AnyRef> {
+        self.actor.local_recipient()
     }
 
     fn durable_kind(&self) -> Option<&'static str> {
@@ -415,7 +415,7 @@ where
         self.actor.activations()
     }
 
-    fn manners(&self) -> OptionsSource<'_, C::Messages> {
+    fn options_source(&self) -> OptionsSource<'_, C::Messages> {
         if P::MANNERS {
             OptionsSource::Of(manner_of::<P, C>)
         } else {

@@ -409,7 +409,7 @@ impl<P: Protocol> ActorRef<P> {
     #[inline]
     pub(crate) fn options_source(&self) -> OptionsSource<'_, P> {
         match &self.target {
-            Target::Port(port) if P::DECLARED => port.manners(),
+            Target::Port(port) if P::DECLARED => port.options_source(),
             Target::Port(_) | Target::Local(_) => OptionsSource::Own,
         }
     }
@@ -470,11 +470,11 @@ impl<P: Protocol> ActorRef<P> {
         }
     }
 
-    /// Returns the recipient of this thread's last delivery. See [`RefTarget::taker`].
-    pub(crate) fn taker(&self) -> Option<AnyRef> {
+    /// Returns the recipient of this thread's last delivery. See [`RefTarget::local_recipient`].
+    pub(crate) fn local_recipient(&self) -> Option<AnyRef> {
         match &self.target {
             Target::Local(cell) => Some(AnyRef(cell.clone())),
-            Target::Port(port) => port.taker(),
+            Target::Port(port) => port.local_recipient(),
         }
     }
 
@@ -485,7 +485,7 @@ impl<P: Protocol> ActorRef<P> {
             Target::Local(_) => None,
             Target::Port(port) => port.activations().or_else(|| {
                 #[cfg(feature = "remote")]
-                if port.taker().is_none() {
+                if port.local_recipient().is_none() {
                     return Some(crate::actor::cell::deadlock::remote::elsewhere());
                 }
                 None
@@ -504,7 +504,9 @@ impl<P: Protocol> ActorRef<P> {
         };
         match &self.target {
             Target::Local(cell) => is_next(cell.base()),
-            Target::Port(port) => port.taker().is_some_and(|taker| is_next(taker.base())),
+            Target::Port(port) => port
+                .local_recipient()
+                .is_some_and(|recipient| is_next(recipient.base())),
         }
     }
 

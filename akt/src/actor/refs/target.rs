@@ -74,7 +74,7 @@ pub trait RefTarget<P>: Send + Sync + 'static {
     /// Returns the sole local recipient of this thread's last delivery, if known. This is the actor
     /// that an ask waits for.
     #[doc(hidden)]
-    fn taker(&self) -> Option<AnyRef> {
+    fn local_recipient(&self) -> Option<AnyRef> {
         self.local()
     }
 
@@ -86,7 +86,7 @@ pub trait RefTarget<P>: Send + Sync + 'static {
 
     /// Returns the source of handler options.
     #[doc(hidden)]
-    fn manners(&self) -> OptionsSource<'_, P> {
+    fn options_source(&self) -> OptionsSource<'_, P> {
         OptionsSource::Own
     }
 

@@ -146,7 +146,7 @@ impl<T> Codec<T> for RemoteNo {
 
 /// Selects the remoting mode based on whether `ALL` handler types are serializable.
 ///
-/// If one is not, [`TravelsBetweenNodes`] reports it at the user's type. The remaining code
+/// If one is not, [`RequiresSerializable`] reports it at the user's type. The remaining code
 /// compiles as a local actor to avoid follow-up errors.
 #[derive(Debug)]
 pub struct IfAllTravel<const ALL: bool>;
@@ -167,7 +167,7 @@ impl<R: Remoting> Reach<R> for IfAllTravel<false> {
 
 /// Asserts that a handler's type has a codec, so that the error points at that type.
 #[derive(Debug)]
-pub struct TravelsBetweenNodes<R: Codec<T>, T>(PhantomData<fn() -> (R, T)>);
+pub struct RequiresSerializable<R: Codec<T>, T>(PhantomData<fn() -> (R, T)>);
 
 /// Asserts that a handler's type is `Send`, so that the error points at that type.
 #[derive(Debug)]

@@ -114,7 +114,7 @@ pub(crate) struct ActivationSlot<A: Actor> {
     uid: u64,
     /// How many messages may wait for the next activation.
     max_waiting: usize,
-    manners: ActivationOptions,
+    activation_options: ActivationOptions,
     parts: Mutex<Option<Parts<A>>>,
     inner: Mutex<Inner<A::Protocol>>,
     /// Notified when capacity may be available.
@@ -279,19 +279,19 @@ impl<A: Actor> ActivationSlot<A> {
         mut spawn: Spawn<'static, A, S>,
         home: &Arc<Home>,
     ) -> Spawn<'static, A, S> {
-        let manners = &self.manners;
+        let options = &self.activation_options;
         let given = spawn.given();
-        given.passivation = manners.passivation;
-        given.evictable = manners.evictable;
-        given.metrics = manners.metrics;
+        given.passivation = options.passivation;
+        given.evictable = options.evictable;
+        given.metrics = options.metrics;
         given.slot = Some(Arc::clone(self) as _);
-        given.identity.clone_from(&manners.identity);
+        given.identity.clone_from(&options.identity);
         given.handoff = Some(Box::new(Successor {
             activation_slot: Arc::clone(self),
             home: Arc::clone(home),
             leaves: false,
         }));
-        spawn.mailbox(manners.mailbox)
+        spawn.mailbox(options.mailbox)
     }
 
     /// Publishes the slot under its name.
@@ -689,7 +689,7 @@ impl<A: Actor> Reactivated<A> {
             path,
             uid,
             max_waiting: self.max_waiting,
-            manners: ActivationOptions {
+            activation_options: ActivationOptions {
                 mailbox: spawn.mailbox,
                 passivation: given.passivation,
                 evictable: given.evictable,

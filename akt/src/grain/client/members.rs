@@ -19,7 +19,7 @@ use crate::actor::{InboundCall, SendFault};
 use crate::base::{limits, time};
 use crate::dispatch::task;
 use crate::dispatch::task::TaskHandle;
-use crate::grain::router::refuse_stranger;
+use crate::grain::router::reject_unknown_kind;
 use crate::remote::{NodeId, Remote, Reroute, Target, dns};
 use crate::system::Phase;
 
@@ -223,7 +223,7 @@ impl Members {
             Err(fault) => Err((fault, call)),
         });
         if let Err((fault, call)) = sent {
-            refuse_stranger(self.remote.system(), kind, key, fault, call);
+            reject_unknown_kind(self.remote.system(), kind, key, fault, call);
         }
     }
 

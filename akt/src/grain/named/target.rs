@@ -217,7 +217,7 @@ impl<P: WireProtocol + Send> RefTarget<P> for NamedTarget {
         })
     }
 
-    fn taker(&self) -> Option<AnyRef> {
+    fn local_recipient(&self) -> Option<AnyRef> {
         self.directory.local(&self.path)
     }
 

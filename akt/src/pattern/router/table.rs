@@ -87,10 +87,13 @@ impl<P: Protocol> Routee<P> {
 
     /// Returns actor `uid` if it is this routee, or a nested routee that accepted this thread's
     /// last message.
-    pub(super) fn taker(&self, uid: u64) -> Option<AnyRef> {
+    pub(super) fn local_recipient(&self, uid: u64) -> Option<AnyRef> {
         match &self.local {
             Some(local) => (local.uid() == uid).then(|| local.clone()),
-            None => self.actor.taker().filter(|actor| actor.uid() == uid),
+            None => self
+                .actor
+                .local_recipient()
+                .filter(|actor| actor.uid() == uid),
         }
     }
 
@@ -269,7 +272,7 @@ mod tests {
     use crate::pattern::router::supervisor::Work;
 
     #[test]
-    fn a_table_is_released_when_nobody_holds_an_earlier_one_either() {
+    fn table_is_released_after_all_earlier_tables() {
         let tables = Tables::<Work>::new(Routing::RoundRobin);
         let first = tables.load();
         for _ in 0..100_000 {

@@ -419,11 +419,11 @@ impl<P: Protocol + Send> RefTarget<P> for Target<P> {
         self.core.end(how);
     }
 
-    fn taker(&self) -> Option<AnyRef> {
+    fn local_recipient(&self) -> Option<AnyRef> {
         let uid = NonZeroU64::new(TAKER.get())?;
         let table = self.core.tables.load();
         let mut routees = table.routees.iter();
-        routees.find_map(|routee| routee.taker(uid.get()))
+        routees.find_map(|routee| routee.local_recipient(uid.get()))
     }
 
     fn dead_letter(&self, method: &'static str) {

@@ -302,7 +302,7 @@ impl Peer {
     }
 
     /// Fails senders waiting for capacity because the peer is unreachable.
-    fn waits_in_vain(&self, why: &Why) {
+    fn fail_capacity_waiters(&self, why: &Why) {
         let mut unreached = self.unreached.lock();
         unreached.0 += 1;
         unreached.1 = Arc::clone(&why.text);
@@ -654,7 +654,7 @@ impl Peer {
         self.connections.lock().remove(&ticket);
         let jitter = self.jitter();
         if self.with(|association| association.handle_dial_failed(now(), ticket, why, jitter)) {
-            self.waits_in_vain(why);
+            self.fail_capacity_waiters(why);
         }
     }
 
@@ -725,7 +725,7 @@ impl Peer {
         // No more retries can be added, because the peer is now marked closed.
         let again = std::mem::take(&mut *self.again.lock());
         again.into_iter().for_each(RetryOnce::give_up);
-        self.waits_in_vain(why);
+        self.fail_capacity_waiters(why);
     }
 }
 

@@ -155,7 +155,7 @@ impl<P: WireProtocol> RefTarget<P> for UntypedGrain<P> {
         })
     }
 
-    fn manners(&self) -> OptionsSource<'_, P> {
+    fn options_source(&self) -> OptionsSource<'_, P> {
         OptionsSource::Within(&self.timeouts)
     }
 

@@ -77,7 +77,7 @@ impl<P: WireProtocol> RefTarget<P> for RemoteActor<P> {
         })
     }
 
-    fn manners(&self) -> OptionsSource<'_, P> {
+    fn options_source(&self) -> OptionsSource<'_, P> {
         OptionsSource::Within(&self.timeouts)
     }
 
