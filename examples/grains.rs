@@ -164,7 +164,7 @@ mod tests {
     use super::{Seat, Taken};
 
     #[test]
-    fn what_travels_is_as_agreed() {
+    fn wire_schemas_match_lock_file() {
         let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("grains.contracts.txt");
         SchemaLock::new()
             .actor::<Seat>()

@@ -97,7 +97,7 @@ fn every_code_has_a_case() {
 /// Checks that each failing example in `errors.md` reports its own code. The corrected examples are
 /// also compiled as doctests of akt.
 #[test]
-fn the_manual_shows_what_it_explains() {
+fn error_docs_match_diagnostics() {
     let manual = include_str!("../../akt/docs/errors.md");
     // These need nested macro expansion or type information. `ui-tests/fail` covers them.
     let by_rustc = ["AKT0008", "AKT0082", "AKT0083", "AKT0084", "AKT0093"];

@@ -270,7 +270,7 @@ mod tests {
     }
 
     #[test]
-    fn mistakes_say_what_to_do() {
+    fn invalid_arguments_suggest_a_fix() {
         for (words, text) in [
             (
                 "--nodes 0",

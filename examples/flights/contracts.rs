@@ -12,7 +12,7 @@ use crate::row::{Flight, Scheduled};
 use crate::tally::{AircraftTally, AirportTally, CarrierTally};
 
 #[test]
-fn what_travels_is_as_agreed() {
+fn wire_schemas_match_lock_file() {
     let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("flights/contracts.txt");
     SchemaLock::new()
         .actor::<Desk>()

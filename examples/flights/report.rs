@@ -323,7 +323,7 @@ mod tests {
     }
 
     #[test]
-    fn a_single_flight_in_no_time_has_no_strange_numbers() {
+    fn report_handles_one_flight_and_zero_duration() {
         let flights = Flights::open(&data::path(None), Some(1)).unwrap();
         let shown = report(
             &reference::recompute(flights).unwrap(),

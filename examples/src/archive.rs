@@ -372,7 +372,7 @@ mod tests {
     }
 
     #[test]
-    fn other_files_are_told_apart() {
+    fn other_file_types_are_detected() {
         assert!(matches!(
             Archive::open(Path::new("no/such/file")),
             Err(ArchiveError::Missing)

@@ -214,7 +214,7 @@ fn a_reply_may_be_kept_handed_on_and_dropped() {
 }
 
 #[test]
-fn the_actor_goes_on_while_the_future_of_a_handler_runs() {
+fn actor_continues_while_handler_future_runs() {
     on_every_runtime(|system| async move {
         let latch = Latch::default();
         let desk = Desk {

@@ -94,7 +94,7 @@ async fn asker_with(system: &ActorSystem, mailbox: MailboxKind) -> (AskerRef, La
 }
 
 #[test]
-fn an_answer_to_the_old_state_is_not_heard_by_the_new_one() {
+fn reply_from_before_restart_is_discarded() {
     on_every_runtime(|system| async move {
         let (actor, latch, log) = asker(&system).await;
         soon(actor.request(1)).await.unwrap();
@@ -147,7 +147,7 @@ impl Clock {
 }
 
 #[test]
-fn a_timer_that_rang_before_a_restart_does_not_ring_the_one_after_it() {
+fn timer_fired_before_restart_does_not_trigger_its_successor() {
     in_virtual_time(|system| async move {
         let (latch, log) = (Latch::default(), Log::default());
         let own = log.clone();
@@ -227,7 +227,7 @@ fn messages_that_wait_inside_count_as_waiting() {
 }
 
 #[test]
-fn messages_that_wait_for_an_exclusive_request_keep_their_room_over_a_restart() {
+fn deferred_messages_keep_capacity_across_restart() {
     in_virtual_time(|system| async move {
         let (actor, _latch, log) = asker_with(&system, MailboxKind::bounded(3)).await;
         soon(actor.request_exclusively()).await.unwrap();
@@ -351,7 +351,7 @@ impl Stasher {
 }
 
 #[test]
-fn what_comes_back_from_the_stash_bit_by_bit_keeps_its_order() {
+fn partial_unstash_keeps_order() {
     on_every_runtime(|system| async move {
         for one_by_one in 0..=4 {
             let log = Log::default();
@@ -399,7 +399,7 @@ impl Stages {
 }
 
 #[test]
-fn what_was_postponed_twice_keeps_its_order() {
+fn twice_postponed_messages_keep_order() {
     on_every_runtime(|system| async move {
         let log = Log::default();
         let stages = system.spawn(Stages { log: log.clone() }).await.unwrap();

@@ -153,7 +153,7 @@ fn urgent_messages_come_first_when_a_restart_ends_the_exclusive_request() {
 }
 
 #[test]
-fn a_drain_handles_what_waits_behind_an_exclusive_request_by_its_urgency() {
+fn drain_handles_deferred_messages_by_priority() {
     in_virtual_time(|system| async move {
         let begun = begun(&system, priority(true)).await;
         let ward = &begun.ward;
@@ -170,7 +170,7 @@ fn a_drain_handles_what_waits_behind_an_exclusive_request_by_its_urgency() {
 }
 
 #[test]
-fn what_is_left_behind_an_exclusive_request_was_in_no_stash() {
+fn messages_behind_exclusive_request_are_not_reported_as_stashed() {
     in_virtual_time(|system| async move {
         let letters = system.dead_letters(16);
         let begun = begun(&system, MailboxKind::Unbounded).await;

@@ -88,7 +88,7 @@ fn pipes_beyond_the_limit_are_not_run_and_say_so() {
 }
 
 #[test]
-fn messages_that_are_answered_later_wait_at_the_limit_and_others_do_not() {
+fn only_deferred_reply_handlers_wait_at_in_flight_limit() {
     on_every_runtime(|system| async move {
         let (actor, latch, log) = busy(&system, MailboxKind::Unbounded).await;
         let answers: Vec<_> = (0..20)
@@ -107,7 +107,7 @@ fn messages_that_are_answered_later_wait_at_the_limit_and_others_do_not() {
 }
 
 #[test]
-fn messages_that_are_answered_later_keep_their_room_while_they_wait() {
+fn messages_waiting_at_in_flight_limit_keep_capacity() {
     in_virtual_time(|system| async move {
         let mailboxes = [
             MailboxKind::bounded(2),

@@ -91,7 +91,7 @@ async fn patient_with(system: &ActorSystem, mailbox: MailboxKind) -> (PatientRef
 }
 
 #[test]
-fn the_end_of_an_actor_does_not_overtake_what_it_sent_behind_an_exclusive_request() {
+fn terminated_follows_messages_behind_exclusive_request() {
     on_every_runtime(|system| async move {
         for mailbox in [
             MailboxKind::Unbounded,
@@ -122,7 +122,7 @@ fn the_end_of_an_actor_does_not_overtake_what_it_sent_behind_an_exclusive_reques
 }
 
 #[test]
-fn the_end_of_an_actor_does_not_overtake_what_it_sent_behind_too_much_in_flight() {
+fn terminated_follows_messages_behind_in_flight_limit() {
     on_every_runtime(|system| async move {
         let (patient, latch, log) = patient(&system).await;
         let sender = system.spawn(Sender).await.unwrap();
@@ -162,7 +162,7 @@ fn messages_that_wait_at_the_limit_are_not_overtaken_by_newer_ones() {
 }
 
 #[test]
-fn a_drain_that_waits_for_room_in_flight_handles_nothing_newer() {
+fn drain_at_in_flight_limit_handles_no_newer_messages() {
     in_virtual_time(|system| async move {
         let (patient, latch, log) = patient(&system).await;
         for number in 0..2 {
@@ -226,7 +226,7 @@ impl Door {
 }
 
 #[test]
-fn a_timer_whose_message_was_refused_rings_again() {
+fn timer_fires_again_after_rejected_message() {
     in_virtual_time(|system| async move {
         let log = Log::default();
         let door = system.spawn(Door { log: log.clone() }).await.unwrap();
@@ -289,7 +289,7 @@ impl Stubborn {
 }
 
 #[test]
-fn an_interval_goes_on_when_its_actor_does_after_a_panic_in_it() {
+fn interval_continues_when_actor_resumes_after_panic() {
     in_virtual_time(|system| async move {
         let (log, latch) = (Log::default(), Latch::default());
         let actor = Stubborn {

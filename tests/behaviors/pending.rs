@@ -160,7 +160,7 @@ fn notes(log: &Log) -> Notes {
 }
 
 #[test]
-fn the_stash_comes_back_in_its_order_and_ahead_of_newer_messages() {
+fn unstash_keeps_order_and_precedes_newer_messages() {
     on_every_runtime(|system| async move {
         let log = Log::default();
         let notes = system.spawn(notes(&log)).await.unwrap();
@@ -229,7 +229,7 @@ fn the_stash_survives_a_restart_and_goes_to_the_dead_letters_at_the_end() {
 }
 
 #[test]
-fn a_timer_rings_once_at_its_time() {
+fn timer_fires_once_at_deadline() {
     in_virtual_time(|system| async move {
         let log = Log::default();
         let notes = system.spawn(notes(&log)).await.unwrap();
@@ -272,7 +272,7 @@ fn a_cancelled_timer_is_not_heard_even_if_it_had_rung() {
 }
 
 #[test]
-fn an_interval_keeps_the_rhythm_of_the_clock_and_makes_up_as_it_was_told() {
+fn interval_keeps_rate_and_follows_missed_tick_policy() {
     in_virtual_time(|system| async move {
         for (catch_up, ticks) in [
             (MissedTickPolicy::Skip, 1),
@@ -359,7 +359,7 @@ fn a_timer_may_be_for_another_actor() {
 }
 
 #[test]
-fn what_is_piped_comes_back_while_the_actor_goes_on() {
+fn piped_result_arrives_while_actor_continues() {
     on_every_runtime(|system| async move {
         let log = Log::default();
         let notes = system.spawn(notes(&log)).await.unwrap();

@@ -146,7 +146,7 @@ async fn open(system: &ActorSystem) -> (OpenRef, Latch, Log) {
 }
 
 #[test]
-fn an_actor_goes_on_while_its_request_is_answered() {
+fn actor_continues_during_request() {
     on_every_runtime(|system| async move {
         let (actor, latch, log) = open(&system).await;
         assert_eq!(soon(actor.request(4)).await, Ok(true));
@@ -165,7 +165,7 @@ fn an_actor_goes_on_while_its_request_is_answered() {
 }
 
 #[test]
-fn requests_wait_for_room_and_their_number_is_bounded() {
+fn requests_wait_for_capacity_and_are_bounded() {
     on_every_runtime(|system| async move {
         let (actor, latch, log) = open(&system).await;
         for number in 1..=3 {
@@ -365,7 +365,7 @@ async fn end(friends: &[FriendRef]) {
 }
 
 #[test]
-fn a_circle_through_an_exclusive_request_is_found_and_told() {
+fn deadlock_through_exclusive_request_is_reported() {
     on_every_runtime(|system| async move {
         let (all, log) = friends(&system, &["a", "b", "c"]).await;
         let way = vec![all[1].clone(), all[2].clone(), all[0].clone()];
@@ -382,7 +382,7 @@ fn a_circle_through_an_exclusive_request_is_found_and_told() {
 }
 
 #[test]
-fn a_circle_through_an_exclusive_request_is_found_without_any_time_going_by() {
+fn deadlock_through_exclusive_request_is_detected_immediately() {
     in_virtual_time(|system| async move {
         let (all, log) = friends(&system, &["a", "b", "c"]).await;
         let before = tokio::time::Instant::now();
@@ -396,7 +396,7 @@ fn a_circle_through_an_exclusive_request_is_found_without_any_time_going_by() {
 }
 
 #[test]
-fn an_exclusive_request_that_closes_a_circle_is_told() {
+fn exclusive_request_that_would_deadlock_fails() {
     on_every_runtime(|system| async move {
         let (all, log) = friends(&system, &["a", "b"]).await;
         all[0].request(vec![all[0].clone()]).tell().unwrap();
@@ -424,7 +424,7 @@ fn router(system: &ActorSystem, friends: &[FriendRef], copies: bool) -> FriendRe
 }
 
 #[test]
-fn a_circle_through_a_router_and_an_exclusive_request_is_found_without_any_time_going_by() {
+fn deadlock_through_router_and_exclusive_request_is_detected_immediately() {
     in_virtual_time(|system| async move {
         let (all, log) = friends(&system, &["a", "b"]).await;
         let one = |friend: usize| router(&system, &all[friend..=friend], false);
@@ -450,7 +450,7 @@ fn a_circle_through_a_router_and_an_exclusive_request_is_found_without_any_time_
 }
 
 #[test]
-fn what_a_reentrant_handler_takes_closes_no_circle_of_exclusive_requests() {
+fn exclusive_request_to_reentrant_handler_is_not_a_deadlock() {
     on_every_runtime(|system| async move {
         let (all, log) = friends(&system, &["a", "b"]).await;
         for (before, other) in all.iter().enumerate() {
@@ -463,7 +463,7 @@ fn what_a_reentrant_handler_takes_closes_no_circle_of_exclusive_requests() {
 }
 
 #[test]
-fn an_answer_that_is_sent_holds_nobody_up() {
+fn sent_reply_is_not_a_deadlock() {
     on_every_runtime(|system| async move {
         let (all, log) = friends(&system, &["a", "b"]).await;
         let ways = [all[1].clone(), router(&system, &all[1..], false)];
@@ -521,7 +521,7 @@ impl Hasty {
 }
 
 #[test]
-fn whoever_answers_sees_that_a_request_is_not_waited_for_any_more() {
+fn callee_sees_abandoned_request() {
     in_virtual_time(|system| async move {
         let slow = system.spawn(Slow::default()).await.unwrap();
         let hasty = Hasty { slow: slow.clone() };

@@ -63,7 +63,7 @@ fn states_are_left_in_the_reverse_order_and_the_first_one_stays() {
 }
 
 #[test]
-fn a_change_of_state_forgets_what_was_stacked_and_the_stack_is_bounded() {
+fn state_change_clears_bounded_state_stack() {
     on_every_runtime(|system| async move {
         let editor = system.spawn(Editor::default()).await.unwrap();
         for taken in 0..BEHAVIOR_STACK + 2 {
@@ -77,7 +77,7 @@ fn a_change_of_state_forgets_what_was_stacked_and_the_stack_is_bounded() {
 }
 
 #[test]
-fn what_finds_no_room_in_the_stash_is_a_dead_letter_and_its_asker_is_told() {
+fn stash_overflow_is_a_dead_letter_and_fails_the_ask() {
     on_every_runtime(|system| async move {
         let letters = system.dead_letters(8);
         let editor = system.spawn(Editor::default()).await.unwrap();

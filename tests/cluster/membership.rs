@@ -109,7 +109,7 @@ async fn remoting(system: &ActorSystem) -> Remote {
 }
 
 #[tokio::test]
-async fn as_many_hooks_as_there_may_be_leave_room_for_those_of_a_node() {
+async fn hook_limit_excludes_node_hooks() {
     let system = ActorSystem::new("full").unwrap();
     let hook = || system.on_shutdown(Phase::DRAIN, "one of many", async || {});
     while hook().is_ok() {}

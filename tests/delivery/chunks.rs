@@ -27,7 +27,7 @@ impl Scale {
 }
 
 #[test]
-fn five_mebibytes_travel_in_chunks_between_small_messages() {
+fn large_message_is_chunked_between_small_messages() {
     on_every_runtime(|system| async move {
         let (notes, mut noted) = mpsc::unbounded_channel();
         let scale = system.spawn(Scale { notes }).await.unwrap();

@@ -46,7 +46,7 @@ fn process<F: Future<Output = ()>>(body: impl FnOnce(ActorSystem) -> F) {
 }
 
 #[test]
-fn what_was_not_confirmed_is_delivered_by_the_next_process() {
+fn unconfirmed_messages_are_delivered_after_restart() {
     let file = File::new("processes");
     let path = file.0.clone();
     process(|system| async move {
@@ -97,7 +97,7 @@ fn what_was_not_confirmed_is_delivered_by_the_next_process() {
 }
 
 #[test]
-fn while_the_consumer_lives_runs_of_a_durable_producer_deliver_once() {
+fn producer_restarts_deliver_once_to_same_consumer() {
     in_virtual_time(|system| async move {
         let latch = Latch::default();
         let plan = Plan::waiting(&latch);
@@ -218,7 +218,7 @@ fn an_old_copy_of_a_queue_is_noticed_by_its_consumer() {
 }
 
 #[test]
-fn an_old_copy_of_a_queue_is_noticed_by_messages_that_wait_to_be_handled() {
+fn stale_queue_copy_is_detected_by_pending_messages() {
     in_virtual_time(|system| async move {
         let latch = Latch::default();
         let plan = Plan::waiting(&latch);
@@ -297,7 +297,7 @@ fn a_message_after_another_costs_one_write() {
 }
 
 #[test]
-fn a_store_that_fails_for_a_moment_is_tried_again() {
+fn transient_store_failure_is_retried() {
     in_virtual_time(|system| async move {
         let plan = Plan::new();
         let depot = depot(&system, &plan).await;

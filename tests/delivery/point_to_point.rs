@@ -74,7 +74,7 @@ fn a_consumer_that_panics_and_restarts_gets_the_message_again_before_the_next() 
 }
 
 #[test]
-fn a_poisonous_message_goes_to_the_hook_after_its_attempts_and_the_next_one_is_handled() {
+fn poison_message_goes_to_hook_and_delivery_continues() {
     in_virtual_time(|system| async move {
         let plan = Plan::failing(1, usize::MAX, false);
         let depot = depot(&system, &plan).await;
@@ -236,7 +236,7 @@ fn a_later_run_of_the_same_name_fences_the_earlier_one() {
 }
 
 #[test]
-fn what_was_accepted_is_delivered_when_the_last_handle_is_dropped() {
+fn accepted_messages_are_delivered_after_last_handle_drops() {
     in_virtual_time(|system| async move {
         let latch = Latch::default();
         let plan = Plan::waiting(&latch);
@@ -407,7 +407,7 @@ fn a_bounded_mailbox_delays_and_loses_nothing() {
 }
 
 #[test]
-fn what_a_sender_hears_is_counted() {
+fn sender_feedback_is_counted() {
     on_every_runtime(|system| async move {
         let depot = depot(&system, &Plan::new()).await;
         let parcels = Delivery::to(&depot).start(&system).await.unwrap();

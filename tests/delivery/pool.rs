@@ -71,7 +71,7 @@ fn jobs_wait_for_the_first_worker() {
 }
 
 #[test]
-fn a_removed_worker_finishes_what_it_has_and_gets_no_more() {
+fn removed_worker_finishes_assigned_work_only() {
     in_virtual_time(|system| async move {
         let latch = Latch::default();
         let (slow, quick) = (Plan::waiting(&latch), Plan::new());

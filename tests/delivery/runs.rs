@@ -38,7 +38,7 @@ fn a_run_that_follows_at_once_outlives_the_goodbye_of_the_one_before() {
 }
 
 #[test]
-fn a_replaced_run_hears_of_it_also_when_the_later_one_has_ended() {
+fn superseded_producer_is_notified_after_successor_stops() {
     in_virtual_time(|system| async move {
         let depot = depot(&system, &Plan::new()).await;
         let first = run(&system, &depot).await;

@@ -81,7 +81,7 @@ fn a_tell_to_a_full_mailbox_gives_the_message_back() {
 }
 
 #[test]
-fn sends_and_asks_wait_for_room_in_their_order() {
+fn sends_and_asks_wait_for_capacity_in_order() {
     in_virtual_time(|system| async move {
         let (actor, latch, log) = narrow();
         let actor = system.spawn(actor).await.unwrap();
@@ -112,7 +112,7 @@ fn sends_and_asks_wait_for_room_in_their_order() {
 }
 
 #[test]
-fn an_ask_that_waits_for_room_can_time_out_or_be_dropped_and_sends_nothing() {
+fn canceled_ask_waiting_for_capacity_sends_nothing() {
     in_virtual_time(|system| async move {
         let (actor, latch, log) = narrow();
         let actor = system.spawn(actor).await.unwrap();
@@ -141,7 +141,7 @@ fn an_ask_that_waits_for_room_can_time_out_or_be_dropped_and_sends_nothing() {
 }
 
 #[test]
-fn waiting_senders_are_told_when_the_actor_ends() {
+fn waiting_senders_fail_on_termination() {
     on_every_runtime(|system| async move {
         for kill in [false, true] {
             let (actor, latch, log) = narrow();
@@ -176,7 +176,7 @@ fn waiting_senders_are_told_when_the_actor_ends() {
 }
 
 #[test]
-fn signals_need_no_room() {
+fn signals_need_no_capacity() {
     on_every_runtime(|system| async move {
         let (watcher, latch, log) = narrow();
         let watcher = system.spawn(watcher).await.unwrap();
@@ -278,7 +278,7 @@ fn the_bound_is_exact_while_the_handler_waits() {
 }
 
 #[test]
-fn a_restart_gives_no_room_away() {
+fn restart_frees_no_capacity() {
     #[actor(mailbox = bounded(4))]
     struct Fragile {
         latch: Latch,

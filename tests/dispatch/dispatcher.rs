@@ -108,7 +108,7 @@ impl Quick {
 }
 
 #[test]
-fn who_asks_again_and_again_from_outside_keeps_no_actor_waiting() {
+fn external_ask_loop_does_not_starve_actors() {
     on_every_runtime(|system| async move {
         let asked = system.spawn(Quick::default()).await.unwrap();
         let other = system.spawn(Quick::default()).await.unwrap();
@@ -381,7 +381,7 @@ async fn castaways() -> Castaways {
 }
 
 #[test]
-fn when_a_runtime_goes_its_actors_end_and_askers_elsewhere_are_answered() {
+fn runtime_shutdown_terminates_actors_and_fails_outside_asks() {
     akt_tests::support::quiet_planned_panics();
     for runtime in [one_thread(), threads(1), threads(2)] {
         let island = runtime.block_on(castaways());

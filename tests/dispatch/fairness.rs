@@ -86,7 +86,7 @@ impl Member {
 
 /// A worker assumes that handlers are slow until it has measured them.
 #[test]
-fn who_was_answered_goes_on_before_the_next_message_where_handlers_may_be_slow() {
+fn caller_resumes_before_next_slow_handler() {
     let mailboxes = [
         MailboxKind::Unbounded,
         MailboxKind::Fair { capacity: None },
@@ -116,7 +116,7 @@ fn who_was_answered_goes_on(mailbox: MailboxKind) {
 }
 
 #[test]
-fn who_was_told_by_a_handler_that_computes_has_its_turn_elsewhere() {
+fn recipient_of_busy_handler_runs_on_another_worker() {
     threads(2).block_on(async {
         let system = ActorSystem::new("long").unwrap();
         let busy = system.spawn(Member).await.unwrap();
@@ -142,7 +142,7 @@ fn who_was_told_by_a_handler_that_computes_has_its_turn_elsewhere() {
 
 /// The woken caller may block the thread of the worker that replied.
 #[test]
-fn what_a_handler_left_does_not_wait_for_the_one_who_was_answered() {
+fn work_scheduled_by_handler_does_not_wait_for_resumed_caller() {
     threads(2).block_on(async {
         let system = ActorSystem::new("kept").unwrap();
         let (member, other) = (
@@ -170,7 +170,7 @@ fn what_a_handler_left_does_not_wait_for_the_one_who_was_answered() {
 /// One thread at a time drives the timers. It also runs the woken task and the actor that the task
 /// tells.
 #[test]
-fn timers_fire_while_a_handler_computes_on_the_thread_that_looks_for_them() {
+fn timers_fire_while_handler_blocks_driver_thread() {
     const MOMENT: Duration = Duration::from_millis(20);
     threads(4).block_on(async {
         let system = ActorSystem::new("timers").unwrap();

@@ -191,7 +191,7 @@ fn a_caller_runs_an_inline_handler_of_an_idle_actor() {
 }
 
 #[test]
-fn what_is_asked_side_by_side_runs_side_by_side() {
+fn concurrent_asks_run_in_parallel() {
     threads(3).block_on(async {
         let system = ActorSystem::new("beside").unwrap();
         let (one, two) = (spawn(&system).await, spawn(&system).await);
@@ -215,7 +215,7 @@ fn what_is_asked_side_by_side_runs_side_by_side() {
 }
 
 #[test]
-fn an_asker_that_does_something_else_first_keeps_nobody_waiting() {
+fn unpolled_ask_does_not_delay_actor() {
     threads(2).block_on(async {
         let system = ActorSystem::new("first").unwrap();
         let actor = spawn(&system).await;
@@ -248,7 +248,7 @@ fn an_asker_that_does_something_else_first_keeps_nobody_waiting() {
 }
 
 #[test]
-fn an_asker_without_end_lets_others_have_their_turn() {
+fn endless_ask_loop_yields() {
     // With one thread, an actor that never yields would starve all others.
     threads(1).block_on(async {
         let system = ActorSystem::new("endless").unwrap();
@@ -292,7 +292,7 @@ fn an_asker_without_end_lets_others_have_their_turn() {
 
 /// The watchdog is disabled because it would mask the failure.
 #[test]
-fn a_task_that_floods_an_actor_without_giving_way_does_not_keep_it_from_running() {
+fn non_yielding_sender_does_not_starve_actor() {
     threads(2).block_on(async {
         let system = ActorSystem::builder("flood").watchdog(None);
         let system = system.start().unwrap();
@@ -328,7 +328,7 @@ fn a_task_that_tells_an_actor_and_computes_does_not_keep_it_from_running() {
 }
 
 #[test]
-fn an_asker_runs_nothing_but_what_it_has_asked_for() {
+fn caller_runs_only_its_own_ask_inline() {
     threads(2).block_on(async {
         let system = ActorSystem::new("own").unwrap();
         let actor = spawn(&system).await;
@@ -380,7 +380,7 @@ impl RefTarget<<Quick as Actor>::Protocol> for Audited {
 }
 
 #[test]
-fn an_asker_does_not_run_whom_its_message_meets_on_the_way() {
+fn caller_does_not_run_intermediate_actors_inline() {
     threads(2).block_on(async {
         let system = ActorSystem::new("audit").unwrap();
         let (actor, audit) = (spawn(&system).await, spawn(&system).await);
@@ -409,7 +409,7 @@ fn an_asker_does_not_run_whom_its_message_meets_on_the_way() {
 }
 
 #[test]
-fn who_computes_between_its_asks_gives_way_to_others() {
+fn caller_that_computes_between_asks_yields() {
     threads(1).block_on(async {
         let system = ActorSystem::new("steps").unwrap();
         let (asker, other) = (spawn(&system).await, spawn(&system).await);
@@ -431,7 +431,7 @@ fn who_computes_between_its_asks_gives_way_to_others() {
 }
 
 #[test]
-fn askers_that_run_each_other_leave_room_on_the_stack() {
+fn nested_inline_asks_leave_stack_space() {
     threads(1).block_on(async {
         let system = ActorSystem::new("deep").unwrap();
         let mut all = Vec::new();
@@ -467,7 +467,7 @@ impl Link {
 
 /// Nested inline execution would overflow the stack.
 #[test]
-fn on_threads_with_a_small_stack_askers_do_not_run_each_other() {
+fn small_stack_disables_nested_inline_asks() {
     let mut builder = tokio::runtime::Builder::new_multi_thread();
     let runtime = builder.worker_threads(2).thread_stack_size(1 << 20);
     let runtime = runtime.enable_all().build().unwrap();
@@ -489,7 +489,7 @@ fn on_threads_with_a_small_stack_askers_do_not_run_each_other() {
 
 /// The watchdog is disabled because it would mask the failure.
 #[test]
-fn a_handler_that_blocks_on_an_ask_does_not_keep_the_other_one_behind_itself() {
+fn handler_blocking_on_ask_does_not_block_callee() {
     threads(2).block_on(async {
         let system = ActorSystem::builder("blocks").watchdog(None);
         let system = system.start().unwrap();
@@ -525,7 +525,7 @@ fn handlers_have_the_runtime_of_their_system_wherever_they_are_asked() {
 }
 
 #[test]
-fn who_asks_from_another_runtime_runs_nobody() {
+fn ask_from_another_runtime_does_not_run_inline() {
     let runtime = threads(2);
     let (system, actor) = runtime.block_on(async {
         let system = ActorSystem::new("outside").unwrap();

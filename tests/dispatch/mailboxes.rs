@@ -80,7 +80,7 @@ fn bounded(capacity: usize, overflow: Overflow) -> MailboxKind {
 }
 
 #[test]
-fn a_rejecting_mailbox_lets_nobody_wait() {
+fn rejecting_mailbox_never_waits() {
     on_every_runtime(|system| async move {
         let (notes, latch, log) = waiting(&system, bounded(2, Overflow::Reject)).await;
         for text in ["a", "b"] {
@@ -169,7 +169,7 @@ fn a_fair_mailbox_gives_each_sender_its_turn() {
 }
 
 #[test]
-fn a_fair_mailbox_takes_who_set_a_schedule_for_the_sender() {
+fn fair_mailbox_attributes_scheduled_message_to_its_creator() {
     in_virtual_time(|system| async move {
         let kind = MailboxKind::Fair { capacity: None };
         let (notes, latch, log) = waiting(&system, kind).await;
@@ -191,7 +191,7 @@ fn a_fair_mailbox_takes_who_set_a_schedule_for_the_sender() {
 }
 
 #[test]
-fn the_end_of_an_actor_does_not_overtake_what_it_sent() {
+fn terminated_follows_earlier_messages() {
     on_every_runtime(|system| async move {
         for kind in [
             MailboxKind::Fair { capacity: None },
@@ -233,7 +233,7 @@ fn the_end_of_an_actor_does_not_overtake_what_it_sent() {
 }
 
 #[test]
-fn signals_take_no_room_in_mailboxes_of_any_kind() {
+fn signals_use_no_capacity_in_any_mailbox() {
     on_every_runtime(|system| async move {
         let priority = |stable| MailboxKind::Priority {
             capacity: Some(2),

@@ -101,7 +101,7 @@ fn births_without_end_keep_no_newborn_waiting() {
 }
 
 #[test]
-fn who_has_many_children_is_held_up_by_their_starts() {
+fn spawning_many_children_waits_for_their_starts() {
     threads(2).block_on(async {
         let system = ActorSystem::builder("births").workers(1).start().unwrap();
         let (parent, started, over) = parent(&system).await;

@@ -150,7 +150,7 @@ async fn handlers_borrow_from_messages_of_other_nodes() -> TestResult {
 
 /// The string has an odd length, so an aligned copy could not be adjacent to it.
 #[tokio::test]
-async fn what_handlers_borrow_was_not_copied_from_its_frame() -> TestResult {
+async fn borrowed_arguments_are_not_copied() -> TestResult {
     let (here, there) = (node().await?, node().await?);
     there.system.spawn(Reader::default()).name("reader").await?;
     let reader = soon(here.remote.lookup::<Reader>(there.addr(), "reader")).await?;
@@ -240,7 +240,7 @@ impl Gate {
 }
 
 #[test]
-fn what_a_protocol_redacts_nobody_who_implements_it_shows() {
+fn protocol_redaction_applies_to_implementors() {
     use akt::testkit;
 
     testkit::run(async |kit| {

@@ -86,7 +86,7 @@ fn a_lock_is_written_when_it_is_asked_for() -> TestResult {
 }
 
 #[test]
-fn a_lock_that_differs_says_where_and_what_to_do() -> TestResult {
+fn lock_mismatch_names_location_and_fix() -> TestResult {
     let file = Scratch::new("differs");
     let before = lock().text().replace("  order id", "  sell id");
     fs::write(&file.0, before)?;

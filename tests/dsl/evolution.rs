@@ -189,7 +189,7 @@ async fn the_next_version_serves_the_one_before() -> TestResult {
 }
 
 #[tokio::test]
-async fn what_cannot_be_read_is_told_with_its_name() -> TestResult {
+async fn decode_error_names_the_field() -> TestResult {
     let (here, there) = (node().await?, node().await?);
     there
         .system
@@ -230,7 +230,7 @@ async fn what_cannot_be_read_is_told_with_its_name() -> TestResult {
 }
 
 #[tokio::test]
-async fn answers_of_the_one_before_are_read() -> TestResult {
+async fn replies_from_previous_version_are_decoded() -> TestResult {
     let (here, there) = (node().await?, node().await?);
     let shop = there
         .system
@@ -245,7 +245,7 @@ async fn answers_of_the_one_before_are_read() -> TestResult {
 }
 
 #[test]
-fn versions_are_told_apart() {
+fn versions_are_distinguished() {
     use akt::wire::fingerprint;
 
     assert_ne!(

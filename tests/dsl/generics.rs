@@ -78,7 +78,7 @@ mod old {
 }
 
 #[tokio::test]
-async fn an_actor_is_found_as_what_it_is() -> TestResult {
+async fn lookup_checks_type_arguments() -> TestResult {
     let (here, there) = (node().await?, node().await?);
     let texts = Holder(vec!["a".to_owned()]);
     there.system.spawn(texts).name("texts").await?;

@@ -96,7 +96,7 @@ fn told(log: &Log) -> Vec<String> {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_state_that_is_given_up_is_told_before_the_fresh_one_starts() -> TestResult {
+async fn hook_runs_on_old_state_before_restart() -> TestResult {
     let system = ActorSystem::new("test")?;
     let (door, log) = door(&system).await?;
     door.visit().await?;
@@ -110,7 +110,7 @@ async fn a_state_that_is_given_up_is_told_before_the_fresh_one_starts() -> TestR
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_actor_that_leaves_memory_is_told_before_it_stops() -> TestResult {
+async fn passivation_hook_runs_before_stop_hook() -> TestResult {
     let system = ActorSystem::new("test")?;
     let (door, log) = door(&system).await?;
     door.visit().await?;
@@ -120,7 +120,7 @@ async fn an_actor_that_leaves_memory_is_told_before_it_stops() -> TestResult {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_change_of_behaviour_is_told_once_and_before_the_next_message() -> TestResult {
+async fn transition_hook_runs_once_before_next_message() -> TestResult {
     let system = ActorSystem::new("test")?;
     let (door, log) = door(&system).await?;
     door.turn(1).tell()?;
@@ -136,7 +136,7 @@ async fn a_change_of_behaviour_is_told_once_and_before_the_next_message() -> Tes
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_killed_actor_is_told_nothing() -> TestResult {
+async fn kill_runs_no_hooks() -> TestResult {
     let system = ActorSystem::new("test")?;
     let (door, log) = door(&system).await?;
     door.visit().await?;

@@ -166,7 +166,7 @@ fn travels<T: Wire + PartialEq + Debug>(value: &T) {
 }
 
 #[test]
-fn maps_by_messages_travel() {
+fn maps_with_message_keys_round_trip() {
     travels(&plan());
     travels(&Outer {
         kept: Kept {
@@ -178,7 +178,7 @@ fn maps_by_messages_travel() {
 
 /// An archived key can be looked up in an archived map.
 #[tokio::test]
-async fn archived_keys_find_what_their_values_do() -> TestResult {
+async fn archived_keys_match_their_values() -> TestResult {
     #[message(part)]
     #[derive(Debug)]
     pub struct Question {
@@ -229,7 +229,7 @@ async fn archived_keys_find_what_their_values_do() -> TestResult {
 }
 
 #[test]
-fn what_a_type_only_names_costs_no_bytes() {
+fn phantom_parameters_cost_no_bytes() {
     #[message(part)]
     #[derive(Debug, PartialEq)]
     struct Number {

@@ -194,7 +194,7 @@ async fn an_earlier_meaning_becomes_the_present_one_or_is_refused() -> TestResul
 
 /// An incompatible reply is detected only when it arrives.
 #[tokio::test]
-async fn an_answer_of_a_later_meaning_is_refused_when_the_handler_has_run() -> TestResult {
+async fn incompatible_reply_is_rejected_after_handler_runs() -> TestResult {
     let (here, there) = (node().await?, node().await?);
     let till = there
         .system
@@ -257,7 +257,7 @@ fn read<T: Wire, U: Wire>(value: &T) -> Result<U, DecodeError> {
 
 /// This works in both directions, because the newer version also sends the old name.
 #[test]
-fn what_was_renamed_is_found_by_either_version() {
+fn renamed_items_are_found_by_both_versions() {
     #[message(part)]
     #[derive(Debug, Clone, PartialEq)]
     enum Before {

@@ -199,7 +199,7 @@ pub(super) fn everything(names: HashMap<String, HashSet<u16>>) -> Everything {
 }
 
 #[tokio::test]
-async fn everything_travels() -> TestResult {
+async fn all_types_round_trip() -> TestResult {
     let (here, there) = (node().await?, node().await?);
     there.system.spawn(Echo).name("echo").await?;
     let echo = soon(here.remote.lookup::<Echo>(there.addr(), "echo")).await?;
@@ -213,7 +213,7 @@ async fn everything_travels() -> TestResult {
 }
 
 #[tokio::test]
-async fn messages_that_hold_each_other_travel() -> TestResult {
+async fn mutually_recursive_messages_round_trip() -> TestResult {
     let (here, there) = (node().await?, node().await?);
     there.system.spawn(Echo).name("echo").await?;
     let echo = soon(here.remote.lookup::<Echo>(there.addr(), "echo")).await?;
@@ -230,7 +230,7 @@ async fn messages_that_hold_each_other_travel() -> TestResult {
 }
 
 #[tokio::test]
-async fn everything_travels_between_versions() -> TestResult {
+async fn all_types_round_trip_between_versions() -> TestResult {
     let (here, there) = (node().await?, node().await?);
     there.system.spawn(other::Echo).name("echo").await?;
     let echo = soon(here.remote.lookup::<Echo>(there.addr(), "echo")).await?;
@@ -245,7 +245,7 @@ async fn everything_travels_between_versions() -> TestResult {
 
 /// `SystemTime` works as an argument and a reply, locally and remotely.
 #[tokio::test]
-async fn moments_are_arguments_and_answers() -> TestResult {
+async fn times_are_arguments_and_replies() -> TestResult {
     let (here, there) = (node().await?, node().await?);
     let local = there.system.spawn(Echo).name("echo").await?;
     let far = soon(here.remote.lookup::<Echo>(there.addr(), "echo")).await?;

@@ -72,7 +72,7 @@ mod old {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_method_has_a_limit_of_its_own_which_askers_replace() -> TestResult {
+async fn caller_overrides_method_timeout() -> TestResult {
     let system = ActorSystem::new("test")?;
     let desk = system.spawn(Desk::default()).await?;
     let start = tokio::time::Instant::now();
@@ -90,7 +90,7 @@ async fn a_method_has_a_limit_of_its_own_which_askers_replace() -> TestResult {
 }
 
 #[tokio::test]
-async fn handlers_answer_to_their_earlier_names() -> TestResult {
+async fn handlers_accept_aliases() -> TestResult {
     let (here, there) = (node().await?, node().await?);
     there.system.spawn(Desk::default()).name("desk").await?;
     let desk = soon(here.remote.lookup::<Desk>(there.addr(), "desk")).await?;
@@ -120,7 +120,7 @@ async fn local_handlers_are_for_references_of_the_process() -> TestResult {
 }
 
 #[tokio::test]
-async fn an_alias_of_a_result_is_an_answer_like_any_other() -> TestResult {
+async fn result_alias_is_a_plain_reply() -> TestResult {
     let system = ActorSystem::new("test")?;
     let desk = system.spawn(Desk::default()).await?;
     assert_eq!(soon(desk.book(7)).await??, 2);

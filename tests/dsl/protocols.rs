@@ -118,7 +118,7 @@ trait Forged {
 }
 
 #[tokio::test]
-async fn who_calls_an_actor_by_a_protocol_can_do_no_more() -> TestResult {
+async fn protocol_reference_exposes_only_its_methods() -> TestResult {
     let (here, there) = (node().await?, node().await?);
     till(&there, "till", 1).await?;
     let ledger = soon(here.remote.lookup::<dyn Ledger>(there.addr(), "till")).await?;
@@ -133,7 +133,7 @@ async fn who_calls_an_actor_by_a_protocol_can_do_no_more() -> TestResult {
 }
 
 #[tokio::test]
-async fn lookups_by_a_protocol_say_what_is_wrong() -> TestResult {
+async fn protocol_lookup_errors_name_the_problem() -> TestResult {
     let (here, there) = (node().await?, node().await?);
     till(&there, "till", 1).await?;
     there.system.spawn(Door).name("door").await?;
@@ -204,7 +204,7 @@ mod releases {
 }
 
 #[tokio::test]
-async fn another_version_of_a_protocol_is_told_by_its_types() -> TestResult {
+async fn protocol_version_mismatch_is_detected_by_types() -> TestResult {
     let (here, there) = (node().await?, node().await?);
     till(&there, "till", 1).await?;
     let newer = here
@@ -289,7 +289,7 @@ impl OldTemple {
 }
 
 #[tokio::test]
-async fn methods_of_a_protocol_answer_to_their_earlier_names() -> TestResult {
+async fn protocol_methods_accept_aliases() -> TestResult {
     let (here, there, before) = (node().await?, node().await?, node().await?);
     there.system.spawn(Temple).name("temple").await?;
     before.system.spawn(OldTemple).name("temple").await?;
@@ -310,7 +310,7 @@ async fn methods_of_a_protocol_answer_to_their_earlier_names() -> TestResult {
 }
 
 #[tokio::test]
-async fn references_by_a_protocol_travel_like_others() -> TestResult {
+async fn protocol_references_are_serializable() -> TestResult {
     let (here, there, third) = (node().await?, node().await?, node().await?);
     till(&there, "till", 0).await?;
     let clerk = soon(here.remote.lookup::<dyn Exchange>(there.addr(), "till")).await?;
@@ -517,7 +517,7 @@ fn references_by_a_protocol_survive_in_tests_that_write_every_message() {
 }
 
 #[test]
-fn the_lock_holds_what_a_protocol_looks_like() {
+fn lock_records_protocol_schema() {
     let lines = |lock: SchemaLock| -> Vec<String> {
         lock.text().lines().skip(1).map(str::to_owned).collect()
     };

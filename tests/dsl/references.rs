@@ -96,7 +96,7 @@ async fn a_reference_leads_home_from_every_node() -> TestResult {
 }
 
 #[tokio::test]
-async fn a_reference_that_comes_back_is_the_same() -> TestResult {
+async fn reference_survives_round_trip() -> TestResult {
     let (here, there) = (node().await?, node().await?);
     let (local, distant) = account(&there, &here, "echo").await?;
     let mine = here.system.spawn(Account::default()).await?;

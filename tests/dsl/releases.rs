@@ -142,7 +142,7 @@ fn is_written_as_before(file: &Path) -> String {
 }
 
 #[test]
-fn this_release_writes_what_it_always_has() {
+fn encoding_matches_golden_files() {
     let file = folder().join(concat!(env!("CARGO_PKG_VERSION"), ".txt"));
     let missing = is_written_as_before(&file);
     if env::var_os("BLESS").is_some() {
@@ -158,7 +158,7 @@ fn this_release_writes_what_it_always_has() {
 }
 
 #[test]
-fn what_every_release_has_written_is_read() {
+fn values_from_every_release_are_decoded() {
     let files: Vec<PathBuf> = fs::read_dir(folder())
         .unwrap()
         .map(|file| file.unwrap().path())

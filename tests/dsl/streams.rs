@@ -262,7 +262,7 @@ async fn a_stream_that_panics_breaks_off_and_harms_no_reader() -> TestResult {
 }
 
 #[tokio::test]
-async fn a_sender_hears_that_its_reader_on_another_node_has_gone() -> TestResult {
+async fn sender_is_notified_when_remote_reader_drops() -> TestResult {
     let (here, there) = (node().await?, node().await?);
     let (local, _, distant) = source(&there, &here).await?;
     let mut ticks = soon(distant.watch()).await?;
@@ -312,7 +312,7 @@ async fn a_stream_of_another_node_that_breaks_off_says_why() -> TestResult {
 }
 
 #[tokio::test]
-async fn a_sender_hears_that_the_node_of_its_reader_has_gone() -> TestResult {
+async fn sender_is_notified_when_reader_node_stops() -> TestResult {
     let (here, there) = (node().await?, node().await?);
     let (local, _, distant) = source(&there, &here).await?;
     let _ticks = soon(distant.watch()).await?;
@@ -328,7 +328,7 @@ async fn a_sender_hears_that_the_node_of_its_reader_has_gone() -> TestResult {
 }
 
 #[tokio::test]
-async fn a_value_that_cannot_travel_ends_its_stream() -> TestResult {
+async fn unserializable_value_ends_its_stream() -> TestResult {
     let (here, there) = (node().await?, node().await?);
     let (_, _, distant) = source(&there, &here).await?;
     for (writable, why) in [
@@ -364,7 +364,7 @@ async fn values_may_be_as_large_as_messages() -> TestResult {
 }
 
 #[tokio::test]
-async fn streams_travel_in_messages_and_are_passed_on() -> TestResult {
+async fn streams_are_sent_in_messages_and_forwarded() -> TestResult {
     let (here, there, third) = (node().await?, node().await?, node().await?);
     let (near, _, distant) = source(&there, &here).await?;
     let (_, _, other) = source(&third, &here).await?;

@@ -106,7 +106,7 @@ async fn keeps_sends_in_commit_order() {
 
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
-async fn revision_gives_way_to_a_long_transaction() {
+async fn revision_yields_to_a_long_transaction() {
     let url = database("revision").await;
     let backup = connect(&url).await;
     let dump = std::fs::read_to_string("compat/store-2.sql").unwrap();

@@ -340,7 +340,7 @@ async fn each_callers_order_is_kept() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_idle_grain_leaves_memory_and_comes_back_fresh() {
+async fn idle_grain_is_passivated_and_reactivated_with_fresh_state() {
     let (system, grains) = single_node(|grains| grains.register::<Napper>());
     let napper = system.grain::<Napper>("a".to_owned());
     assert_eq!(napper.call().await, Ok(1));
@@ -440,7 +440,7 @@ async fn leaving_memory_loses_no_message() {
 }
 
 #[tokio::test]
-async fn a_grain_that_stops_hands_what_it_has_not_handled_to_the_next_activation() {
+async fn stopping_grain_hands_backlog_to_next_activation() {
     let (system, _grains) = single_node(notebooks);
     let notebook = system.grain::<Notebook>(3);
     for round in 0..50 {
@@ -535,7 +535,7 @@ async fn a_grain_that_does_not_end_can_be_killed() {
 }
 
 #[tokio::test]
-async fn a_shut_down_system_answers_calls() {
+async fn calls_after_shutdown_fail() {
     let (system, grains) = single_node(notebooks);
     let notebook = system.grain::<Notebook>(1);
     assert_eq!(notebook.note(1).await, Ok(1));

@@ -46,7 +46,7 @@ impl Narrow {
 }
 
 #[tokio::test]
-async fn what_a_bounded_mailbox_took_is_handed_over_whole_and_in_order() {
+async fn bounded_mailbox_backlog_is_handed_off_in_order() {
     let (system, grains) = single_node(|grains| grains.register::<Narrow>());
     let narrow = system.grain::<Narrow>(1);
     narrow.pass().tell().unwrap();
@@ -81,7 +81,7 @@ async fn what_a_bounded_mailbox_took_is_handed_over_whole_and_in_order() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn senders_wait_for_room_in_a_grain_whatever_activation_it_is() {
+async fn senders_wait_for_capacity_across_activations() {
     const SENDERS: u32 = 4;
     const EACH: u32 = 500;
     let (system, grains) = single_node(|grains| grains.register::<Narrow>());
@@ -201,7 +201,7 @@ async fn a_grain_that_ends_after_each_message_handles_all_of_them_in_order() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_kept_reference_does_not_overtake_what_waits_for_a_new_activation() {
+async fn cached_reference_does_not_overtake_backlog() {
     const EACH: u32 = 900;
     let (system, grains) = single_node(|grains| grains.register::<Narrow>());
     let narrow = system.grain::<Narrow>(4);
@@ -302,7 +302,7 @@ async fn two() -> [(ActorSystem, Cluster); 2] {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn senders_wait_for_room_on_the_way_to_a_grain_of_another_node() {
+async fn senders_wait_for_capacity_of_remote_grain() {
     const EACH: u32 = 5_000;
     let [(here, _), _there] = two().await;
     let mut away = None;

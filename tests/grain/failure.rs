@@ -66,7 +66,7 @@ impl Fainter {
 }
 
 #[tokio::test]
-async fn a_grain_that_panics_goes_on_with_fresh_state() {
+async fn panicking_grain_continues_with_fresh_state() {
     quiet_planned_panics();
     let (system, _grains) = single_node(|grains| grains.register::<Brittle>());
     let brittle = system.grain::<Brittle>(1);
@@ -78,7 +78,7 @@ async fn a_grain_that_panics_goes_on_with_fresh_state() {
 }
 
 #[tokio::test]
-async fn a_panic_before_a_grain_has_started_is_told_to_its_callers() {
+async fn panic_during_activation_fails_callers() {
     quiet_planned_panics();
     let (system, grains) =
         single_node(|grains| grains.register::<Stillborn>().register::<Fainter>());

@@ -59,7 +59,7 @@ fn grains(system: &ActorSystem) -> Grains {
 }
 
 #[test]
-fn an_activation_finds_what_it_needs_in_its_system_and_stays_as_long_as_it_says() {
+fn activation_uses_system_dependencies_and_declared_passivation() {
     virtual_time().block_on(async {
         let system = ActorSystem::builder("test").extension("EUR".to_owned());
         let system = system.start().unwrap();

@@ -64,7 +64,7 @@ impl Asker {
 }
 
 #[test]
-fn an_answer_that_nobody_waits_for_any_more_may_panic_when_it_is_dropped() {
+fn abandoned_reply_may_panic_on_drop() {
     on_every_runtime(|system| async move {
         let (latch, dropped) = (Latch::default(), Arc::new(AtomicU32::new(0)));
         let battery = Battery {

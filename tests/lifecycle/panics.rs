@@ -272,7 +272,7 @@ fn a_pending_future_may_panic_when_it_is_killed() {
 }
 
 #[test]
-fn what_a_factory_holds_may_panic_when_dropped() {
+fn factory_captures_may_panic_on_drop() {
     on_every_runtime(|system| async move {
         for keep in [false, true] {
             let bomb = Arc::new(Bomb);
@@ -310,7 +310,7 @@ impl Wake for Explosive {
 }
 
 #[test]
-fn the_waker_of_who_waits_for_room_may_panic() {
+fn capacity_waiters_waker_may_panic() {
     on_every_runtime(|system| async move {
         let (actor, latch, _) = grenade(Where::Nowhere);
         let actor = system.spawn(actor).mailbox(MailboxKind::bounded(1));
@@ -333,7 +333,7 @@ fn the_waker_of_who_waits_for_room_may_panic() {
 }
 
 #[test]
-fn an_askers_waker_may_panic() {
+fn callers_waker_may_panic() {
     on_every_runtime(|system| async move {
         let (actor, latch, _) = grenade(Where::Nowhere);
         let actor = system.spawn(actor).await.unwrap();
@@ -408,7 +408,7 @@ fn wakers_may_be_used_after_the_end_and_be_the_last_to_go() {
 }
 
 #[test]
-fn a_storm_of_wakers_wakes_and_harms_nobody() {
+fn spurious_wakeups_are_harmless() {
     on_every_runtime(|system| async move {
         let (actor, latch, _) = grenade(Where::Nowhere);
         let wakers = Arc::clone(&actor.wakers);
@@ -443,7 +443,7 @@ fn a_storm_of_wakers_wakes_and_harms_nobody() {
 }
 
 #[test]
-fn a_failure_while_children_hear_of_their_end_is_contained() {
+fn failure_while_stopping_children_is_contained() {
     #[actor]
     struct Parent {
         log: Log,

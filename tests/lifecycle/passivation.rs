@@ -208,7 +208,7 @@ fn idle_time_is_counted_from_the_end_of_a_handler_that_waits() {
 }
 
 #[test]
-fn an_answer_that_is_awaited_behind_the_mailbox_holds_an_actor_in_memory() {
+fn pending_request_prevents_passivation() {
     in_virtual_time(|system| async move {
         let (actor, log, latch) = guest();
         let guest = system.spawn(actor).passivate(IDLE).await.unwrap();
@@ -224,7 +224,7 @@ fn an_answer_that_is_awaited_behind_the_mailbox_holds_an_actor_in_memory() {
 }
 
 #[test]
-fn an_answer_that_is_made_behind_the_mailbox_holds_an_actor_in_memory() {
+fn deferred_reply_prevents_passivation() {
     in_virtual_time(|system| async move {
         let (actor, _, latch) = guest();
         let guest = system.spawn(actor).passivate(IDLE).await.unwrap();
@@ -258,7 +258,7 @@ fn a_parent_stays_until_its_last_child_has_ended() {
 }
 
 #[test]
-fn what_is_stashed_holds_an_actor_in_memory() {
+fn stashed_message_prevents_passivation() {
     in_virtual_time(|system| async move {
         let (actor, log, _) = guest();
         let guest = system.spawn(actor).passivate(IDLE).await.unwrap();
@@ -345,7 +345,7 @@ impl Declared {
 }
 
 #[test]
-fn a_spawn_overrides_what_an_actor_declares() {
+fn spawn_option_overrides_declared_passivation() {
     in_virtual_time(|system| async move {
         let declared = system.spawn(Declared).await.unwrap();
         let stays = system
@@ -381,7 +381,7 @@ impl Slow {
 }
 
 #[test]
-fn what_comes_while_an_actor_leaves_is_a_dead_letter() {
+fn message_during_passivation_is_a_dead_letter() {
     in_virtual_time(|system| async move {
         let letters = system.dead_letters(8);
         let (latch, log) = (Latch::default(), Log::default());

@@ -196,7 +196,7 @@ fn a_stop_hook_that_takes_too_long_is_given_up() {
 }
 
 #[test]
-fn a_hook_that_was_in_time_leaves_no_alarm_behind() {
+fn completed_hook_leaves_no_timer() {
     testkit::run(async |kit| {
         let latch = Latch::default();
         let slow = Slow {
@@ -266,7 +266,7 @@ fn a_suspended_actor_can_be_killed() {
 }
 
 #[test]
-fn who_looks_on_sees_each_step_of_a_life_in_its_order() {
+fn lifecycle_events_arrive_in_order() {
     on_every_runtime(|system| async move {
         let events = system.events();
         let steps = events.subscribe::<Lifecycle>(Subscribe::lossless(64));

@@ -136,7 +136,7 @@ fn boss(
 }
 
 #[test]
-fn a_decider_sees_what_the_actor_failed_with_by_its_type() {
+fn decider_sees_typed_error() {
     on_every_runtime(|system| async move {
         let log = Log::default();
         let worker = system
@@ -208,7 +208,7 @@ impl Modest {
 }
 
 #[test]
-fn the_system_decides_for_those_who_do_not() {
+fn system_policy_is_the_default() {
     quiet_planned_panics();
     virtual_time().block_on(async {
         let supervision = Supervision::new()
@@ -360,7 +360,7 @@ fn a_failure_that_is_resumed_concerns_no_sibling() {
 }
 
 #[test]
-fn a_failure_that_is_escalated_is_decided_by_the_parent_and_not_by_its_strategy() {
+fn escalation_uses_parents_decider_not_its_strategy() {
     on_every_runtime(|system| async move {
         for strategy in [Strategy::OneForAll, Strategy::RestForOne] {
             let log = Log::default();
@@ -428,7 +428,7 @@ fn an_escalated_failure_is_one_of_the_parent() {
 }
 
 #[test]
-fn a_parent_that_waits_for_what_its_child_cannot_do_is_freed_by_the_escalation() {
+fn escalation_unblocks_parent_waiting_for_child() {
     on_every_runtime(|system| async move {
         let log = Log::default();
         let boss = system
@@ -449,7 +449,7 @@ fn a_parent_that_waits_for_what_its_child_cannot_do_is_freed_by_the_escalation()
 }
 
 #[test]
-fn a_parent_may_decide_that_its_child_goes_on() {
+fn parent_may_resume_child() {
     on_every_runtime(|system| async move {
         let log = Log::default();
         let boss = system

@@ -102,7 +102,7 @@ async fn later(duration: Duration) {
 }
 
 #[test]
-fn a_message_brings_an_actor_back_with_fresh_state_and_all_that_it_was_given() {
+fn message_reactivates_actor_with_fresh_state_and_same_options() {
     in_virtual_time(|system| async move {
         let world = World::default();
         let cart = cart(&system, &world).await;
@@ -137,7 +137,7 @@ impl World {
 }
 
 #[test]
-fn what_comes_while_an_actor_leaves_is_handled_by_the_next_activation_in_its_order() {
+fn messages_during_passivation_reach_next_activation_in_order() {
     in_virtual_time(|system| async move {
         let letters = system.dead_letter_count();
         let latch = Latch::default();
@@ -166,7 +166,7 @@ fn what_comes_while_an_actor_leaves_is_handled_by_the_next_activation_in_its_ord
 }
 
 #[test]
-fn no_more_than_a_bound_waits_for_an_activation_and_a_send_waits_for_room() {
+fn reactivation_backlog_is_bounded_with_backpressure() {
     for set in [None, Some(3)] {
         bound_holds(set);
     }
@@ -280,7 +280,7 @@ fn an_actor_can_be_stopped_while_it_is_not_in_memory_or_leaves() {
 }
 
 #[test]
-fn a_drain_lets_the_next_activation_handle_what_waits() {
+fn drain_lets_next_activation_handle_backlog() {
     in_virtual_time(|system| async move {
         let latch = Latch::default();
         let world = World {
@@ -335,7 +335,7 @@ impl Broken {
 }
 
 #[test]
-fn an_actor_that_comes_back_needs_a_name_and_a_first_start() {
+fn reactivation_requires_name_and_first_start() {
     on_every_runtime(|system| async move {
         let nameless = system
             .spawn_with(|| Broken)
@@ -362,7 +362,7 @@ fn an_actor_that_comes_back_needs_a_name_and_a_first_start() {
 }
 
 #[test]
-fn an_evicted_actor_comes_back() {
+fn evicted_actor_is_reactivated() {
     virtual_time().block_on(async {
         let eviction = Eviction::lru(0).fraction(1.0).every(LIMIT);
         let system = ActorSystem::builder("test")

@@ -68,7 +68,7 @@ fn reacting<E: Clone + Send + Sync + 'static>(
 }
 
 #[test]
-fn whoever_looks_at_what_a_full_mailbox_drops_may_tell_the_same_actor() {
+fn dead_letter_observer_may_tell_the_full_actor() {
     in_virtual_time(|system| async move {
         let latch = Latch::default();
         let desk = desk(&system, &latch).await;
@@ -91,7 +91,7 @@ fn whoever_looks_at_what_a_full_mailbox_drops_may_tell_the_same_actor() {
 }
 
 #[test]
-fn whoever_sees_an_actor_come_back_may_tell_it() {
+fn reactivation_observer_may_tell_the_actor() {
     in_virtual_time(|system| async move {
         let desk = desk(&system, &Latch::default()).await;
         leave().await;
@@ -121,7 +121,7 @@ impl Fleeting {
 }
 
 #[test]
-fn an_actor_that_is_not_there_is_not_found_however_fast_it_came_and_went() {
+fn short_lived_actor_is_not_found_after_termination() {
     threads(3).block_on(async {
         let system = ActorSystem::new("test").unwrap();
         let spawn = system.spawn_with(|| Fleeting).name("fleeting");
@@ -137,7 +137,7 @@ fn an_actor_that_is_not_there_is_not_found_however_fast_it_came_and_went() {
 }
 
 #[test]
-fn what_waits_for_an_actor_whose_runtime_ends_is_given_up() {
+fn runtime_shutdown_fails_reactivation_backlog() {
     let latch = Latch::default();
     let runtime = akt_tests::support::virtual_time();
     let (system, desk) = runtime.block_on(async {

@@ -240,7 +240,7 @@ fn the_budget_is_spent_and_then_the_actor_fails() {
 }
 
 #[test]
-fn never_and_the_default_are_what_they_say() {
+fn never_and_default_policies_behave_as_documented() {
     in_virtual_time(|system| async move {
         let plan = Plan::default();
         let worker = system
@@ -298,7 +298,7 @@ fn a_factory_that_panics_uses_the_budget() {
 }
 
 #[test]
-fn an_actor_that_restarts_for_ever_can_still_be_killed_and_starves_nobody() {
+fn restart_loop_is_killable_and_does_not_starve_others() {
     on_every_runtime(|system| async move {
         let plan = Plan::default();
         let worker = system
@@ -387,7 +387,7 @@ fn a_failure_and_a_stop_in_one_handler_stop() {
 }
 
 #[test]
-fn a_drain_goes_on_after_a_restart() {
+fn drain_continues_after_restart() {
     on_every_runtime(|system| async move {
         let plan = Plan::default();
         let worker = system.spawn_with(plan.factory()).await.unwrap();

@@ -144,7 +144,7 @@ fn a_sibling_that_pauses_before_its_restart_is_stopped_with_the_others() {
 }
 
 #[test]
-fn an_actor_that_failed_between_two_states_starts_anew_when_it_is_to_go_on() {
+fn resume_after_failed_transition_restarts() {
     on_every_runtime(|system| async move {
         let faults = Faults::default();
         let boss = lenient(&system, &faults).await;
@@ -160,7 +160,7 @@ fn an_actor_that_failed_between_two_states_starts_anew_when_it_is_to_go_on() {
 }
 
 #[test]
-fn an_actor_that_is_to_go_on_whenever_it_fails_starts_anew_after_growing_pauses() {
+fn repeated_resume_failures_restart_with_backoff() {
     in_virtual_time(|system| async move {
         let faults = Faults::default();
         let boss = lenient(&system, &faults).await;
@@ -178,7 +178,7 @@ fn an_actor_that_is_to_go_on_whenever_it_fails_starts_anew_after_growing_pauses(
 }
 
 #[test]
-fn an_actor_whose_greeting_failed_is_greeted_anew_when_it_is_to_go_on() {
+fn resume_after_failed_hook_restarts_and_reruns_it() {
     on_every_runtime(|system| async move {
         let faults = Faults::default();
         let boss = lenient(&system, &faults).await;
@@ -282,7 +282,7 @@ impl Hanging {
 }
 
 #[test]
-fn a_start_that_a_child_holds_up_is_told_of_all_the_same() {
+fn start_delayed_by_child_is_still_reported() {
     in_virtual_time(|system| async move {
         let limit = Duration::from_secs(1);
         for _ in 0..2 {

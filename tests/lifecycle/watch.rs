@@ -108,7 +108,7 @@ fn target() -> Target {
 }
 
 #[test]
-fn each_end_is_told_once_with_its_reason() {
+fn termination_is_reported_once_with_its_reason() {
     on_every_runtime(|system| async move {
         let (actor, log, _) = watcher();
         let watcher = system.spawn(actor).await.unwrap();
@@ -144,7 +144,7 @@ fn each_end_is_told_once_with_its_reason() {
 }
 
 #[test]
-fn a_parent_is_told_of_the_children_that_it_watches_and_of_no_others() {
+fn parent_is_notified_only_of_watched_children() {
     on_every_runtime(|system| async move {
         let (actor, log, _) = watcher();
         let parent = system.spawn(actor).await.unwrap();
@@ -192,7 +192,7 @@ fn an_actor_may_end_with_the_one_that_it_watches() {
 }
 
 #[test]
-fn the_end_is_told_after_the_last_message() {
+fn terminated_follows_last_message() {
     on_every_runtime(|system| async move {
         const WORDS: u64 = 100;
         for _ in 0..20 {
@@ -210,7 +210,7 @@ fn the_end_is_told_after_the_last_message() {
 }
 
 #[test]
-fn an_actor_that_has_ended_is_told_at_once() {
+fn watching_terminated_actor_notifies_immediately() {
     on_every_runtime(|system| async move {
         let (actor, log, _) = watcher();
         let watcher = system.spawn(actor).await.unwrap();
@@ -231,7 +231,7 @@ fn an_actor_that_has_ended_is_told_at_once() {
 }
 
 #[test]
-fn nothing_is_told_after_unwatch_even_if_it_was_on_its_way() {
+fn unwatch_discards_queued_notification() {
     on_every_runtime(|system| async move {
         let (actor, log, latch) = watcher();
         let watcher = system.spawn(actor).await.unwrap();
@@ -256,7 +256,7 @@ fn nothing_is_told_after_unwatch_even_if_it_was_on_its_way() {
 }
 
 #[test]
-fn unwatch_and_watch_again_is_told_once() {
+fn rewatch_notifies_once() {
     on_every_runtime(|system| async move {
         let (actor, log, latch) = watcher();
         let watcher = system.spawn(actor).await.unwrap();
@@ -304,7 +304,7 @@ fn watchers_stay_over_a_restart_and_watches_too() {
 }
 
 #[test]
-fn many_watchers_are_all_told() {
+fn all_watchers_are_notified() {
     on_every_runtime(|system| async move {
         let count = if cfg!(akt_sanitize) { 50 } else { 1000 };
         let log = Log::default();
@@ -331,7 +331,7 @@ fn many_watchers_are_all_told() {
 }
 
 #[test]
-fn a_suspended_watcher_is_told_when_it_goes_on() {
+fn suspended_watcher_is_notified_on_resume() {
     on_every_runtime(|system| async move {
         let (actor, log, _) = watcher();
         let watcher = system.spawn(actor).await.unwrap();
@@ -349,7 +349,7 @@ fn a_suspended_watcher_is_told_when_it_goes_on() {
 }
 
 #[test]
-fn watching_oneself_harms_nobody() {
+fn watching_self_is_harmless() {
     on_every_runtime(|system| async move {
         let (actor, log, _) = watcher();
         let watcher = system.spawn(actor).await.unwrap();
@@ -361,7 +361,7 @@ fn watching_oneself_harms_nobody() {
 }
 
 #[test]
-fn watches_race_the_end_and_are_told_once() {
+fn watches_racing_termination_are_notified_once() {
     on_every_runtime(|system| async move {
         let rounds = if cfg!(akt_sanitize) { 20 } else { 200 };
         for round in 0..rounds {

@@ -86,7 +86,7 @@ fn answers() -> (Answers, Latch, Log) {
 }
 
 #[test]
-fn a_handlers_error_is_an_answer_and_the_actor_lives_on() {
+fn handler_error_is_a_reply_and_actor_continues() {
     on_every_runtime(|system| async move {
         let actor = system.spawn(answers().0).await.unwrap();
         assert_eq!(actor.refuse(3).await, Err(AskError::Handler(Refusal(3))));
@@ -149,7 +149,7 @@ fn many_asks_in_flight_get_their_own_answers() {
 }
 
 #[test]
-fn an_ask_times_out_and_the_late_answer_harms_nobody() {
+fn late_reply_after_timeout_is_harmless() {
     in_virtual_time(|system| async move {
         let (actor, latch, _) = answers();
         let actor = system.spawn(actor).await.unwrap();
@@ -239,7 +239,7 @@ fn asks_of_a_stopped_actor_fail_at_once() {
 }
 
 #[test]
-fn asks_race_the_end_and_are_all_answered() {
+fn asks_racing_termination_all_complete() {
     on_every_runtime(|system| async move {
         let rounds = if cfg!(akt_sanitize) { 20 } else { 100 };
         for round in 0..rounds {
@@ -325,7 +325,7 @@ fn asks_come_from_other_runtimes_and_threads() {
 }
 
 #[test]
-fn a_reply_port_is_told_why_there_is_no_answer() {
+fn reply_port_receives_failure_reason() {
     struct Port(Log);
     impl akt::actor::ReplyPort<u64, std::convert::Infallible> for Port {
         fn complete(self: Box<Self>, outcome: Result<u64, AskError>) {
@@ -356,7 +356,7 @@ fn a_reply_port_is_told_why_there_is_no_answer() {
 }
 
 #[test]
-fn an_answer_that_panics_when_dropped_harms_nobody_else() {
+fn reply_panicking_on_drop_is_contained() {
     #[actor]
     struct Bombs;
     #[handlers]

@@ -120,7 +120,7 @@ fn name(context: Option<&MessageContext>) -> String {
 }
 
 #[test]
-fn a_context_travels_through_asks_and_tells_and_ends_with_its_message() {
+fn context_propagates_through_asks_and_tells_per_message() {
     on_every_runtime(|system| async move {
         let (one, two) = (Log::default(), Log::default());
         let next = system.spawn(notes(&two)).await.unwrap();
@@ -144,7 +144,7 @@ fn a_context_travels_through_asks_and_tells_and_ends_with_its_message() {
 }
 
 #[test]
-fn a_context_travels_through_timers_without_its_deadline() {
+fn context_propagates_through_timers_without_deadline() {
     in_virtual_time(|system| async move {
         let log = Log::default();
         let actor = system.spawn(notes(&log)).await.unwrap();
@@ -161,7 +161,7 @@ fn a_context_travels_through_timers_without_its_deadline() {
 }
 
 #[test]
-fn a_context_travels_through_pipes() {
+fn context_propagates_through_pipes() {
     on_every_runtime(|system| async move {
         let log = Log::default();
         let actor = system.spawn(notes(&log)).await.unwrap();
@@ -172,7 +172,7 @@ fn a_context_travels_through_pipes() {
 }
 
 #[test]
-fn a_message_that_comes_back_unsent_is_as_it_was() {
+fn unsent_message_is_returned_unchanged() {
     on_every_runtime(|system| async move {
         let actor = system.spawn(notes(&Log::default())).await.unwrap();
         actor.stop();
@@ -348,7 +348,7 @@ async fn askers(system: &ActorSystem, count: usize) -> Vec<AskerRef> {
 }
 
 #[test]
-fn an_ask_that_would_deadlock_fails_at_once_with_the_circle() {
+fn deadlocking_ask_fails_immediately_with_the_cycle() {
     on_every_runtime(|system| async move {
         let all = askers(&system, 3).await;
         let way = vec![all[1].clone(), all[2].clone(), all[0].clone()];
@@ -391,7 +391,7 @@ fn a_deadlock_is_found_without_any_time_going_by() {
 }
 
 #[test]
-fn an_actor_that_asks_itself_is_told() {
+fn self_ask_is_a_deadlock() {
     on_every_runtime(|system| async move {
         let all = askers(&system, 1).await;
         let error = soon(all[0].ask(vec![all[0].clone()])).await.unwrap_err();
@@ -405,7 +405,7 @@ fn an_actor_that_asks_itself_is_told() {
 }
 
 #[test]
-fn asks_that_wait_without_a_circle_go_on() {
+fn acyclic_asks_are_not_a_deadlock() {
     on_every_runtime(|system| async move {
         let all = askers(&system, 4).await;
         // A diamond: two paths lead to the same actor.
@@ -427,7 +427,7 @@ fn asks_that_wait_without_a_circle_go_on() {
 }
 
 #[test]
-fn who_has_answered_may_ask_the_asker_at_once() {
+fn ask_after_reply_is_not_a_deadlock() {
     on_every_runtime(|system| async move {
         let latch = Latch::default();
         let one = askers(&system, 1).await.remove(0);

@@ -119,7 +119,7 @@ fn friends_that_ask_each_other_whenever_they_are_asked_come_to_rest() {
 }
 
 #[test]
-fn a_refused_message_that_was_put_aside_is_not_handled_either() {
+fn rejected_deferred_message_is_not_handled() {
     on_every_runtime(|system| async move {
         let friends = friends(&system).await;
         let told = soon(friends[0].request_around()).await.unwrap();
@@ -169,7 +169,7 @@ fn a_request_of_an_actor_to_itself_through_a_router_is_not_handled() {
 }
 
 #[test]
-fn what_waits_beside_a_refused_message_is_handled_also_if_nobody_waits_for_it() {
+fn other_messages_are_handled_after_deadlock_rejection() {
     on_every_runtime(|system| async move {
         let latch = Latch::default();
         let first = Friend {

@@ -35,7 +35,7 @@ impl Shop {
 }
 
 #[test]
-fn an_actor_gets_what_it_requires_or_does_not_start() {
+fn missing_dependency_fails_start() {
     on_every_runtime(|system| async move {
         let error = soon(system.spawn(Shop { found: None })).await.unwrap_err();
         assert!(
@@ -72,7 +72,7 @@ impl Wake for Witness {
 }
 
 #[test]
-fn what_an_actor_was_given_goes_with_it() {
+fn dependencies_are_dropped_with_the_actor() {
     struct Guard(#[allow(dead_code, reason = "dropped with the guard")] OnDrop);
     on_every_runtime(|system| async move {
         let log = Log::default();
@@ -171,7 +171,7 @@ fn a_stream_comes_in_order_and_its_sender_waits_for_credit() {
 }
 
 #[test]
-fn a_stream_that_breaks_off_is_told_from_one_that_ends() {
+fn aborted_stream_is_distinguished_from_completed_one() {
     on_every_runtime(|system| async move {
         let actor = system.spawn(numbers(&Log::default())).await.unwrap();
         let mut finished = soon(actor.keep()).await.unwrap();

@@ -86,7 +86,7 @@ fn porter() -> (Porter, Log, Latch) {
 }
 
 #[test]
-fn an_open_message_goes_to_whoever_handles_it() {
+fn open_message_reaches_any_handler() {
     on_every_runtime(|system| async move {
         let (actor, log, _) = porter();
         let porter = system.spawn(actor).name("porter").await.unwrap();
@@ -116,7 +116,7 @@ fn an_open_message_goes_to_whoever_handles_it() {
 }
 
 #[test]
-fn an_open_message_that_is_not_taken_comes_back() {
+fn undelivered_open_message_is_returned() {
     on_every_runtime(|system| async move {
         let latch = Latch::default();
         let scale = Scale {

@@ -246,7 +246,7 @@ fn every_ask_error_converts_by_a_question_mark() {
 }
 
 #[test]
-fn the_cause_of_an_ask_error_is_that_of_what_it_shows() {
+fn ask_error_source_is_that_of_the_displayed_error() {
     let encode = EncodeError::Failed("no room".into());
     let fault = SendFault::Encode(encode.clone());
     let error = AskError::<String>::NotSent(fault.clone());
@@ -259,7 +259,7 @@ fn the_cause_of_an_ask_error_is_that_of_what_it_shows() {
 }
 
 #[test]
-fn the_handlers_error_is_told_from_the_runtimes_reasons() {
+fn handler_error_is_distinguished_from_runtime_errors() {
     assert_eq!(AskError::Handler(7).into_handler(), Ok(7));
     for fault in ask_faults() {
         assert_eq!(fault.handler(), None);

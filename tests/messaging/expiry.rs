@@ -57,7 +57,7 @@ async fn board(system: &ActorSystem) -> (BoardRef, Latch, Log) {
 }
 
 #[test]
-fn a_message_that_comes_too_late_is_a_dead_letter_and_its_asker_is_told() {
+fn expired_message_is_a_dead_letter_and_fails_the_ask() {
     in_virtual_time(|system| async move {
         let letters = system.dead_letters(8);
         let (board, latch, log) = board(&system).await;
@@ -111,7 +111,7 @@ fn a_message_expires_while_it_waits_for_another_state() {
 }
 
 #[test]
-fn what_a_message_leads_to_does_not_expire_with_it() {
+fn expiry_does_not_propagate() {
     in_virtual_time(|system| async move {
         let (board, ..) = board(&system).await;
         let (other, latch, log) = self::board(&system).await;

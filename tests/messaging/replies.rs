@@ -171,7 +171,7 @@ async fn people(system: &ActorSystem) -> (FriendRef, ClerkRef, ClerkRef, Latch, 
 }
 
 #[test]
-fn a_drain_waits_for_the_answers_that_are_still_made() {
+fn drain_waits_for_deferred_replies() {
     on_every_runtime(|system| async move {
         let (friend, clerk, other, latch, log) = people(&system).await;
         let asks = task(clerk.later().into_future());
@@ -194,7 +194,7 @@ fn a_drain_waits_for_the_answers_that_are_still_made() {
 }
 
 #[test]
-fn who_has_given_a_reply_away_may_ask_the_one_who_waits_for_it() {
+fn ask_after_giving_reply_away_is_not_a_deadlock() {
     on_every_runtime(|system| async move {
         for how in [How::Kept, How::KeptSlowly, How::PassedOn, How::Later] {
             let (friend, clerk, other, latch, _) = people(&system).await;
@@ -223,7 +223,7 @@ fn who_has_given_a_reply_away_may_ask_the_one_who_waits_for_it() {
 }
 
 #[test]
-fn a_handler_that_has_passed_its_reply_on_may_ask_the_one_who_waits_for_it() {
+fn ask_after_forwarding_reply_is_not_a_deadlock() {
     on_every_runtime(|system| async move {
         for parts in 1..=2 {
             let (friend, clerk, other, _, _) = people(&system).await;
@@ -238,7 +238,7 @@ fn a_handler_that_has_passed_its_reply_on_may_ask_the_one_who_waits_for_it() {
 }
 
 #[test]
-fn an_actor_that_has_a_reply_in_its_hands_or_its_stash_closes_a_circle() {
+fn ask_while_holding_or_stashing_reply_is_a_deadlock() {
     on_every_runtime(|system| async move {
         let (friend, clerk, other, _, _) = people(&system).await;
         let told = soon(friend.wait_for_first(clerk.clone())).await.unwrap();
@@ -257,7 +257,7 @@ fn an_actor_that_has_a_reply_in_its_hands_or_its_stash_closes_a_circle() {
 }
 
 #[test]
-fn who_keeps_the_reply_of_an_exclusive_request_may_ask_as_well() {
+fn holder_of_exclusive_requests_reply_may_ask() {
     on_every_runtime(|system| async move {
         let (friend, clerk, _, _, log) = people(&system).await;
         soon(friend.request(clerk.clone())).await.unwrap();
@@ -305,7 +305,7 @@ async fn diligent(system: &ActorSystem) -> (DiligentRef, Latch, Log) {
 }
 
 #[test]
-fn a_handler_sees_that_its_asker_has_gone() {
+fn handler_sees_dropped_caller() {
     on_every_runtime(|system| async move {
         let (actor, latch, log) = diligent(&system).await;
         let mut ask = Box::pin(actor.work().into_future());
@@ -335,7 +335,7 @@ fn a_handler_sees_that_its_asker_has_gone() {
 }
 
 #[test]
-fn a_handler_that_nobody_asked_is_not_abandoned_and_one_whose_time_is_over_is() {
+fn tell_is_never_abandoned_but_expired_ask_is() {
     in_virtual_time(|system| async move {
         let (actor, latch, log) = diligent(&system).await;
         actor.work().tell().unwrap();

@@ -40,7 +40,7 @@ fn ends_with_the_first_replies_in_the_order_of_asking() {
 }
 
 #[test]
-fn ends_at_the_deadline_and_names_what_is_missing() {
+fn deadline_reports_missing_replies() {
     in_virtual_time(|system| async move {
         let mut actors = three(&system).await;
         actors.push(gone(&system).await);
@@ -80,7 +80,7 @@ fn failures_are_no_replies_and_all_that_ended_is_the_end() {
 }
 
 #[test]
-fn ends_as_soon_as_what_is_wanted_cannot_come_any_more() {
+fn ends_early_when_goal_is_unreachable() {
     in_virtual_time(|system| async move {
         let (actor, gone) = (moody(&system).await.0, gone(&system).await);
         let start = Instant::now();
@@ -107,7 +107,7 @@ fn ends_as_soon_as_what_is_wanted_cannot_come_any_more() {
 
 /// Uses more calls than the aggregate processes before it yields.
 #[test]
-fn what_is_ready_at_the_deadline_is_not_missing() {
+fn reply_ready_at_deadline_is_included() {
     in_virtual_time(|_| async move {
         let count = 1000;
         let calls = (0..count).map(|number| ready(Ok::<_, ()>(number)));
@@ -154,7 +154,7 @@ fn without_more_it_ends_within_its_default() {
 }
 
 #[test]
-fn the_edges_of_its_numbers_have_a_meaning() {
+fn boundary_counts_are_defined() {
     in_virtual_time(|_| async move {
         let log = Log::default();
         let call = |number: u64| {

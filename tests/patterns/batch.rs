@@ -14,7 +14,7 @@ use tokio::time::Instant;
 use super::{MS, Parcel, SECOND, gone, moody, since};
 
 #[test]
-fn answers_come_in_the_order_of_the_calls_whoever_is_first() {
+fn replies_are_in_call_order() {
     in_virtual_time(|system| async move {
         let mut actors = Vec::new();
         for _ in 0..3 {
@@ -88,7 +88,7 @@ fn calls_that_are_ready_at_once_do_not_keep_the_thread() {
 }
 
 #[test]
-fn a_common_timeout_ends_what_has_no_answer_and_keeps_the_rest() {
+fn shared_timeout_keeps_completed_replies() {
     in_virtual_time(|system| async move {
         let (actor, log) = moody(&system).await;
         let start = Instant::now();
@@ -167,7 +167,7 @@ fn messages_to_a_recipient_come_back_in_their_order() {
 }
 
 #[test]
-fn a_batch_that_waits_for_room_sends_everything_in_order() {
+fn batch_waiting_for_capacity_keeps_order() {
     on_every_runtime(|system| async move {
         let (actor, log) = moody(&system).await;
         let sending = actor.clone();

@@ -30,7 +30,7 @@ async fn fail(breaker: &Breaker) {
 }
 
 #[test]
-fn a_handlers_own_error_is_an_answer_and_opens_nothing() {
+fn handler_error_does_not_open_breaker() {
     in_virtual_time(|system| async move {
         let (actor, _) = moody(&system).await;
         let (breaker, changes) = nervous();
@@ -92,7 +92,7 @@ fn a_timeout_and_a_panic_of_the_handler_are_failures() {
 }
 
 #[test]
-fn a_call_that_is_given_up_is_not_counted_and_frees_the_place_of_its_probe() {
+fn canceled_call_is_not_counted_and_frees_probe_slot() {
     in_virtual_time(|_| async move {
         let (breaker, _) = nervous();
         let never = breaker.call(pending::<Result<(), ()>>());
@@ -137,7 +137,7 @@ fn the_half_open_circuit_lets_one_probe_through_at_a_time() {
 }
 
 #[test]
-fn a_panic_counts_as_a_failure_and_goes_on() {
+fn panic_counts_as_failure_and_propagates() {
     in_virtual_time(|_| async move {
         let (breaker, _) = nervous();
         let panicking = breaker.clone();
@@ -186,7 +186,7 @@ fn a_slow_call_is_a_failure_and_its_result_is_kept() {
 }
 
 #[test]
-fn the_caller_says_what_a_result_means() {
+fn caller_classifies_results() {
     in_virtual_time(|_| async move {
         let breaker = Breaker::new("judged");
         let judge = |result: &Result<u32, &str>| match result {
@@ -204,7 +204,7 @@ fn the_caller_says_what_a_result_means() {
 }
 
 #[test]
-fn what_says_nothing_of_the_actor_is_not_counted() {
+fn errors_unrelated_to_actor_are_not_counted() {
     let verdict = |error: AskError<u32>| Verdict::from_reply(&Err::<(), _>(error));
     for error in [
         AskError::NotSent(SendFault::LocalOnly),

@@ -21,7 +21,7 @@ const POLICY: RetryPolicy = RetryPolicy::new()
     .backoff(Backoff::exponential(Duration::from_millis(100), SECOND));
 
 #[test]
-fn an_ask_that_may_have_been_handled_is_not_repeated_unless_that_does_no_harm() {
+fn possibly_handled_ask_is_retried_only_if_idempotent() {
     in_virtual_time(|system| async move {
         let (actor, log) = moody(&system).await;
         let ask = || actor.late(1, 300 * MS).timeout(200 * MS);
@@ -142,7 +142,7 @@ fn the_longest_times_overflow_nothing() {
 }
 
 #[test]
-fn a_tell_to_a_full_mailbox_is_repeated_until_there_is_room() {
+fn tell_to_full_mailbox_is_retried() {
     in_virtual_time(|system| async move {
         let (actor, log) = moody(&system).await;
         actor.late(1, 250 * MS).tell().unwrap();
@@ -230,7 +230,7 @@ fn a_retry_may_move_to_another_task() {
 }
 
 #[test]
-fn what_is_transient_is_what_may_be_answered_later() {
+fn transient_errors_are_those_worth_retrying() {
     let why = || "x".into();
     let yes: [AskError<()>; 9] = [
         AskError::Timeout,

@@ -35,7 +35,7 @@ fn a_rate_above_the_steps_of_the_timer_is_kept() {
 }
 
 #[test]
-fn who_waits_is_served_in_order_and_overtaken_by_nobody() {
+fn waiters_are_served_in_order() {
     in_virtual_time(|_| async move {
         let throttle = Throttle::new(1, SECOND, 1).unwrap();
         throttle.try_acquire().unwrap();
@@ -62,7 +62,7 @@ fn who_waits_is_served_in_order_and_overtaken_by_nobody() {
 }
 
 #[test]
-fn who_gives_up_takes_no_token_and_keeps_nobody_waiting() {
+fn canceled_waiter_takes_no_token_and_blocks_no_others() {
     in_virtual_time(|_| async move {
         let throttle = Throttle::new(1, SECOND, 1).unwrap();
         throttle.try_acquire().unwrap();

@@ -99,7 +99,7 @@ fn a_topic_is_one_by_name_and_type() {
 }
 
 #[test]
-fn each_subscriber_gets_what_a_publisher_publishes_in_its_order() {
+fn subscribers_receive_messages_in_publish_order() {
     on_every_runtime(|system| async move {
         let topic = system.topic("prices").unwrap();
         let (first, first_log) = board(&system).await;
@@ -165,7 +165,7 @@ fn a_full_subscriber_misses_messages_and_holds_up_no_other() {
 }
 
 #[test]
-fn who_has_ended_is_forgotten_and_an_empty_topic_too() {
+fn terminated_subscribers_and_empty_topics_are_removed() {
     on_every_runtime(|system| async move {
         let (first, _) = board(&system).await;
         let (second, _) = board(&system).await;
@@ -310,7 +310,7 @@ fn a_group_goes_round_members_that_are_full_or_gone() {
 }
 
 #[test]
-fn what_is_no_name_is_refused() {
+fn invalid_name_is_rejected() {
     on_every_runtime(|system| async move {
         for name in ["", "a..b", "a.*", "a b"] {
             let refused = system.topic::<Price>(name).map(drop);

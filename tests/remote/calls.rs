@@ -32,7 +32,7 @@ async fn asks_and_tells_reach_an_actor_on_another_node() -> TestResult {
 }
 
 #[tokio::test]
-async fn an_actor_on_another_node_is_told_later_by_this_one() -> TestResult {
+async fn scheduled_tell_reaches_remote_actor() -> TestResult {
     let (here, there) = (node().await?, node().await?);
     there.account().await?;
     let account = soon(here.remote.lookup::<Account>(there.addr(), "account")).await?;
@@ -61,7 +61,7 @@ async fn tells_of_a_pair_keep_their_order() -> TestResult {
 }
 
 #[tokio::test]
-async fn lookups_say_what_is_wrong() -> TestResult {
+async fn lookup_errors_name_the_problem() -> TestResult {
     let (here, there) = (node().await?, node().await?);
     there.system.spawn(Teller).name("teller").await?;
     there.system.spawn(Private).name("private").await?;

@@ -12,7 +12,7 @@ use tokio::time::Instant;
 use super::*;
 
 #[tokio::test]
-async fn strangers_are_refused_on_both_sides() -> TestResult {
+async fn untrusted_peers_are_rejected_on_both_sides() -> TestResult {
     let (here, stranger) = (node().await?, start(builder("another phrase")?).await?);
     for (from, to) in [(&here, &stranger), (&stranger, &here)] {
         let refused = soon(from.remote.lookup::<Teller>(to.addr(), "teller"))
@@ -152,7 +152,7 @@ async fn asks_fail_at_once_when_the_peer_goes() -> TestResult {
 }
 
 #[tokio::test]
-async fn a_thread_without_a_runtime_may_send_to_a_node_that_is_to_be_dialled() -> TestResult {
+async fn send_without_runtime_starts_a_dial() -> TestResult {
     let (here, there) = (node().await?, node().await?);
     there.account().await?;
     let account = here.remote.lookup::<Account>(there.addr(), "account");
@@ -250,7 +250,7 @@ async fn queues_to_a_silent_peer_are_bounded() -> TestResult {
 }
 
 #[tokio::test]
-async fn a_dial_that_nobody_answers_does_not_hold_up_the_end() -> TestResult {
+async fn pending_dial_does_not_delay_shutdown() -> TestResult {
     let silent = std::net::UdpSocket::bind("127.0.0.1:0")?;
     let (addr, short) = (silent.local_addr()?, Duration::from_millis(50));
     // One dial has timed out, and one is still pending.
@@ -272,7 +272,7 @@ async fn a_dial_that_nobody_answers_does_not_hold_up_the_end() -> TestResult {
 }
 
 #[tokio::test]
-async fn what_is_queued_is_flushed_before_the_end() -> TestResult {
+async fn shutdown_flushes_queued_frames() -> TestResult {
     let (here, there) = (node().await?, node().await?);
     let local = there.account().await?;
     let account = soon(here.remote.lookup::<Account>(there.addr(), "account")).await?;

@@ -77,7 +77,7 @@ async fn senders_that_wait_lose_nothing_and_keep_their_order() -> TestResult {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn asks_wait_for_room_and_keep_their_order_when_they_are_sent_one_by_one() -> TestResult {
+async fn sequential_asks_wait_for_capacity_in_order() -> TestResult {
     let (here, there) = (narrow().await?, node().await?);
     there.account().await?;
     let account = soon(here.remote.lookup::<Account>(there.addr(), "account")).await?;
@@ -94,7 +94,7 @@ async fn asks_wait_for_room_and_keep_their_order_when_they_are_sent_one_by_one()
 }
 
 #[tokio::test]
-async fn a_crowd_that_nobody_polls_holds_up_nobody() -> TestResult {
+async fn unpolled_waiters_do_not_block_others() -> TestResult {
     let (here, there) = (narrow().await?, node().await?);
     there.account().await?;
     let account = soon(here.remote.lookup::<Account>(there.addr(), "account")).await?;
@@ -115,7 +115,7 @@ async fn a_crowd_that_nobody_polls_holds_up_nobody() -> TestResult {
 }
 
 #[tokio::test]
-async fn those_who_wait_fail_when_the_node_is_not_reached() -> TestResult {
+async fn capacity_waiters_fail_when_peer_is_unreachable() -> TestResult {
     let (here, account, _silent, taken) = stuck().await?;
     let mut given_up = Box::pin(account.note(2).send());
     assert!(is_pending(&mut given_up).await);
@@ -151,7 +151,7 @@ async fn those_who_wait_fail_when_the_node_is_not_reached() -> TestResult {
 }
 
 #[tokio::test]
-async fn those_who_wait_fail_when_this_node_is_shut_down() -> TestResult {
+async fn capacity_waiters_fail_on_shutdown() -> TestResult {
     let (here, account, _silent, _) = stuck().await?;
     let mut waiting = Box::pin(account.note(2).send());
     let mut behind = Box::pin(account.note(2).send());

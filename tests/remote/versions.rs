@@ -153,7 +153,7 @@ async fn a_build_that_knows_less_is_served() -> TestResult {
 }
 
 #[tokio::test]
-async fn greetings_tell_what_differs() -> TestResult {
+async fn handshake_reports_schema_differences() -> TestResult {
     let (here, there, same) = (node().await?, node().await?, node().await?);
     there.account().await?;
     same.account().await?;
@@ -174,7 +174,7 @@ async fn greetings_tell_what_differs() -> TestResult {
 }
 
 #[tokio::test]
-async fn what_is_served_later_is_told_to_open_connections() -> TestResult {
+async fn newly_served_protocol_is_announced_on_open_connections() -> TestResult {
     let (here, there) = (node().await?, node().await?);
     soon(here.remote.ping(there.addr())).await?;
     there.account().await?;
@@ -198,7 +198,7 @@ async fn what_is_served_later_is_told_to_open_connections() -> TestResult {
 }
 
 #[tokio::test]
-async fn a_system_with_several_addresses_tells_at_each_what_it_serves() -> TestResult {
+async fn served_protocols_are_announced_on_every_address() -> TestResult {
     let (here, there) = (node().await?, node().await?);
     there.account().await?;
     let again = async || -> Result<Node, Box<dyn std::error::Error>> {
@@ -219,7 +219,7 @@ async fn a_system_with_several_addresses_tells_at_each_what_it_serves() -> TestR
 }
 
 #[tokio::test]
-async fn what_was_looked_up_before_is_compared_too() -> TestResult {
+async fn earlier_lookups_are_compared_too() -> TestResult {
     let (here, there) = (node().await?, node().await?);
     there.account().await?;
     soon(here.remote.lookup::<OldAccount>(there.addr(), "account")).await?;
@@ -266,7 +266,7 @@ impl Ledger {
 }
 
 #[test]
-fn kinds_of_grains_are_told_when_they_are_registered() {
+fn grain_kinds_are_announced_on_registration() {
     use akt_tests::nodes::{Node, until};
 
     let one = Node::start("one", &[], |grains| grains.register::<Ledger>());

@@ -50,7 +50,7 @@ fn circle(answer: Result<(), AskError<AskError>>) -> String {
 }
 
 #[test]
-fn a_circle_through_a_router_that_chooses_one_is_found_at_once() {
+fn deadlock_through_single_target_router_is_detected_immediately() {
     on_every_runtime(|system| async move {
         let (a, b) = (caller(&system, "a").await, caller(&system, "b").await);
         let inner = group(of(&system), &[&b]);
@@ -76,7 +76,7 @@ fn a_circle_through_a_router_that_chooses_one_is_found_at_once() {
 }
 
 #[test]
-fn no_circle_is_seen_where_another_routee_may_answer() {
+fn no_deadlock_if_another_routee_can_reply() {
     in_virtual_time(|system| async move {
         let (a, b) = (caller(&system, "a").await, caller(&system, "b").await);
         let within = Duration::from_secs(1);

@@ -37,7 +37,7 @@ async fn scattered(
 }
 
 #[test]
-fn the_first_answer_of_those_asked_wins() {
+fn first_reply_wins() {
     in_virtual_time(|system| async move {
         let (answer, took) = scattered(&system, &[Answers(50), Answers(20), Answers(80)]).await;
         assert_eq!(answer, Ok(1));
@@ -46,7 +46,7 @@ fn the_first_answer_of_those_asked_wins() {
 }
 
 #[test]
-fn failures_are_told_only_when_all_have_failed() {
+fn failure_is_reported_only_when_all_fail() {
     in_virtual_time(|system| async move {
         let (answer, took) = scattered(&system, &[Fail(5), Answers(30), Fail(10), Never]).await;
         assert_eq!(answer, Ok(1));
@@ -74,7 +74,7 @@ fn without_an_answer_in_time_the_ask_times_out() {
 }
 
 #[test]
-fn who_ends_while_it_is_asked_is_one_that_failed() {
+fn routee_terminating_during_ask_counts_as_failed() {
     in_virtual_time(|system| async move {
         let workers = pool(&system, 2).scatter_gather(MS * 100);
         let shop = shop(&[Never, Answers(30)]);
@@ -90,7 +90,7 @@ fn who_ends_while_it_is_asked_is_one_that_failed() {
 }
 
 #[test]
-fn what_cannot_be_copied_comes_back_however_many_there_are() {
+fn uncloneable_message_is_returned_for_any_routee_count() {
     in_virtual_time(|system| async move {
         for size in [1, 2] {
             let pool = || Router::<Worker>::pool(&system).size(size);
@@ -136,7 +136,7 @@ fn a_broadcast_reaches_each_and_is_answered_by_one() {
 }
 
 #[test]
-fn who_has_no_room_misses_a_broadcast_and_that_is_told() {
+fn full_routee_misses_broadcast_and_is_reported() {
     in_virtual_time(|system| async move {
         let shop = Shop::default();
         let builder = pool(&system, 2).broadcast();
@@ -186,7 +186,7 @@ fn a_tail_is_chopped_by_asking_the_next_one_after_each_interval() {
 }
 
 #[test]
-fn a_quick_answer_chops_nothing() {
+fn fast_reply_sends_no_backup_request() {
     in_virtual_time(|system| async move {
         let builder = pool(&system, 3).tail_chopping(MS * 10, MS * 100);
         let shop = shop(&[Answers(1); 3]);
@@ -200,7 +200,7 @@ fn a_quick_answer_chops_nothing() {
 }
 
 #[test]
-fn a_tail_without_an_answer_times_out_and_one_that_fails_as_a_whole_fails_early() {
+fn tail_chopping_times_out_or_fails_early_when_all_fail() {
     in_virtual_time(|system| async move {
         let builder = pool(&system, 2).tail_chopping(MS * 10, MS * 100);
         let silent = shop(&[Never, Fail(1)]);
@@ -223,7 +223,7 @@ fn a_tail_without_an_answer_times_out_and_one_that_fails_as_a_whole_fails_early(
 }
 
 #[test]
-fn what_is_told_to_a_tail_goes_to_one_and_an_ask_that_is_given_up_goes_no_further() {
+fn tail_chopping_tells_one_routee_and_stops_on_cancel() {
     in_virtual_time(|system| async move {
         let builder = pool(&system, 3).tail_chopping(MS * 10, MS * 100);
         let shop = shop(&[Never; 3]);

@@ -126,7 +126,7 @@ fn a_pool_may_be_one_of_a_group() {
 }
 
 #[test]
-fn what_cannot_leave_the_process_goes_to_a_routee_that_is_here() {
+fn local_only_message_goes_to_local_routee() {
     in_virtual_time(|system| async move {
         let shop = Shop::default();
         let here = system.spawn(shop.worker()).await.unwrap();

@@ -32,7 +32,7 @@ fn gathering(system: &ActorSystem, size: usize, within: Duration) -> [PoolBuilde
 }
 
 #[test]
-fn an_answered_ask_holds_neither_a_place_nor_a_copy() {
+fn completed_ask_holds_no_slot_or_copy() {
     in_virtual_time(|system| async move {
         for builder in gathering(&system, 2, HOUR) {
             let workers = builder.spawn_with(Shop::default().factory()).await.unwrap();
@@ -80,7 +80,7 @@ fn an_ask_that_was_given_up_gives_its_place_back() {
 }
 
 #[test]
-fn an_ask_that_was_awaited_gives_its_place_back_as_soon_as_it_is_given_up() {
+fn canceled_ask_frees_its_slot_immediately() {
     in_virtual_time(|system| async move {
         for builder in gathering(&system, 1, HOUR) {
             let shop = Shop {
@@ -132,7 +132,7 @@ fn asks_that_wait_for_a_place_get_it_one_after_the_other() {
 }
 
 #[test]
-fn an_ask_whose_routee_ends_while_it_waits_for_room_needs_no_second_place() {
+fn ask_rerouted_while_waiting_needs_no_second_slot() {
     in_virtual_time(|system| async move {
         let shop = Shop {
             answers: vec![Answers(0); 2],
@@ -162,7 +162,7 @@ fn an_ask_whose_routee_ends_while_it_waits_for_room_needs_no_second_place() {
 }
 
 #[test]
-fn the_time_of_an_ask_is_for_its_wait_for_a_place_as_well() {
+fn ask_timeout_includes_wait_for_slot() {
     in_virtual_time(|system| async move {
         let shop = Shop {
             answers: vec![Never],
@@ -186,7 +186,7 @@ fn the_time_of_an_ask_is_for_its_wait_for_a_place_as_well() {
 }
 
 #[test]
-fn the_time_of_an_ask_is_for_its_wait_for_room_as_well() {
+fn ask_timeout_includes_wait_for_capacity() {
     in_virtual_time(|system| async move {
         for builder in gathering(&system, 2, MS * 100) {
             let shop = Shop {
@@ -211,7 +211,7 @@ fn the_time_of_an_ask_is_for_its_wait_for_room_as_well() {
 }
 
 #[test]
-fn a_routee_that_cannot_be_sent_to_misses_a_copy_and_that_is_told() {
+fn unreachable_routee_misses_copy_and_is_reported() {
     in_virtual_time(|system| async move {
         let empty = Router::<Worker, _>::group(&system).name("empty").build();
         let clerk = system.spawn(Shop::default().worker()).await.unwrap();

@@ -130,7 +130,7 @@ fn without_a_key_messages_go_one_after_the_other() {
 }
 
 #[test]
-fn bounded_loads_hold_for_a_key_that_everybody_wants() {
+fn bounded_loads_hold_for_hot_key() {
     in_virtual_time(|system| async move {
         let shop = Shop::default();
         let builder = pool(&system, 4).bounded_hash();

@@ -68,7 +68,7 @@ fn random_gives_each_about_its_share() {
 }
 
 #[test]
-fn least_mailbox_goes_to_whoever_has_nothing_to_do() {
+fn least_mailbox_prefers_idle_routee() {
     in_virtual_time(|system| async move {
         let shop = Shop::default();
         let builder = pool(&system, 3).least_mailbox();
@@ -86,7 +86,7 @@ fn least_mailbox_goes_to_whoever_has_nothing_to_do() {
 }
 
 #[test]
-fn least_mailbox_takes_nobody_for_busy_who_was_only_woken() {
+fn least_mailbox_does_not_count_wakeup_as_busy() {
     in_virtual_time(|system| async move {
         let shop = Shop::default();
         let builder = pool(&system, 2).least_mailbox();
@@ -161,7 +161,7 @@ fn a_router_is_a_reference_with_the_methods_of_its_routees() {
 type WorkerRefAlias = <Worker as Actor>::Ref;
 
 #[test]
-fn a_message_for_nobody_comes_back_and_says_why() {
+fn message_to_empty_router_is_returned_with_reason() {
     in_virtual_time(|system| async move {
         let group = Router::<Worker, _>::group(&system).build();
         let back = group.carry(Parcel(7)).tell().unwrap_err();

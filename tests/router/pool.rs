@@ -112,7 +112,7 @@ fn a_routee_that_ends_is_replaced_and_the_router_loses_nothing() {
 }
 
 #[test]
-fn who_keeps_ending_is_replaced_more_and_more_slowly_and_then_given_up() {
+fn crashing_routee_is_replaced_with_backoff_then_abandoned() {
     in_virtual_time(|system| async move {
         let shop = Shop::default();
         let pauses = Backoff::fixed(Duration::from_millis(100));
@@ -205,7 +205,7 @@ fn a_routee_that_was_to_end_is_replaced_without_counting() {
 }
 
 #[test]
-fn a_pool_that_is_drained_finishes_what_it_has() {
+fn drained_pool_finishes_queued_messages() {
     on_every_runtime(|system| async move {
         let shop = Shop::default();
         let workers = pool(&system, 3).spawn_with(shop.factory()).await.unwrap();
@@ -228,7 +228,7 @@ fn a_pool_that_is_drained_finishes_what_it_has() {
 }
 
 #[test]
-fn who_waits_for_room_at_a_routee_that_leaves_is_sent_to_another_one() {
+fn capacity_waiter_is_rerouted_when_routee_leaves() {
     on_every_runtime(|system| async move {
         let shop = Shop::default();
         let builder = pool(&system, 2).routees(|spawn| spawn.mailbox(MailboxKind::bounded(2)));

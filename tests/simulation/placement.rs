@@ -106,7 +106,7 @@ fn strategies_select_the_node() {
 }
 
 #[test]
-fn singleton_runs_uncalled_on_its_role_and_comes_back() {
+fn singleton_starts_without_calls_on_its_role_and_restarts() {
     let mut sim = Simulation::new(seed(), 3, |node, builder| {
         builder
             .roles((node > 0).then_some("back"))

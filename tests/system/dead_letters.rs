@@ -45,7 +45,7 @@ fn read(letters: &akt::system::DeadLetters) -> Vec<(&'static str, DeadLetterReas
 }
 
 #[test]
-fn what_is_left_in_the_mailbox_and_what_comes_too_late_are_dead_letters() {
+fn unhandled_and_late_messages_are_dead_letters() {
     on_every_runtime(|system| async move {
         let letters = system.dead_letters(16);
         let (actor, latch) = silent(&system).await;
@@ -165,7 +165,7 @@ fn a_drained_actor_leaves_none() {
 }
 
 #[test]
-fn a_full_subscription_counts_what_it_misses_and_holds_nobody_up() {
+fn full_subscription_counts_drops_without_blocking() {
     in_virtual_time(|system| async move {
         let narrow = system.dead_letters(2);
         let least = system.dead_letters(0);

@@ -57,7 +57,7 @@ fn read(ticks: &Subscription<Tick>) -> Vec<u64> {
 }
 
 #[test]
-fn events_come_by_type_to_those_who_subscribed_before() {
+fn events_reach_existing_subscribers_by_type() {
     on_every_runtime(|system| async move {
         let events = system.events();
         events.publish(Tick(1));
@@ -119,7 +119,7 @@ fn a_lagging_subscription_keeps_the_newest_and_counts_the_others() {
 }
 
 #[test]
-fn a_lossless_subscription_ends_with_an_error_after_what_it_kept() {
+fn lossless_subscription_fails_after_buffered_events() {
     on_every_runtime(|system| async move {
         let events = system.events();
         let narrow = events.subscribe(Subscribe::lossless(2));
@@ -138,7 +138,7 @@ fn a_lossless_subscription_ends_with_an_error_after_what_it_kept() {
 }
 
 #[test]
-fn filters_choose_at_publish_and_their_panics_harm_nobody() {
+fn filters_run_at_publish_and_their_panics_are_contained() {
     on_every_runtime(|system| async move {
         let events = system.events();
         let even = Subscribe::lagging(9).filter(|tick: &Tick| tick.0.is_multiple_of(2));
@@ -176,7 +176,7 @@ fn a_filter_may_use_the_event_stream() {
 }
 
 #[test]
-fn an_event_is_made_once_and_only_if_anybody_listens() {
+fn event_is_built_once_and_only_with_subscribers() {
     #[derive(Debug)]
     struct Costly(Arc<AtomicUsize>);
     impl Clone for Costly {
@@ -315,7 +315,7 @@ fn an_actor_gets_events_until_it_has_ended() {
 }
 
 #[test]
-fn an_actor_with_a_full_mailbox_misses_events_and_holds_nobody_up() {
+fn full_subscriber_misses_events_without_blocking() {
     on_every_runtime(|system| async move {
         let events = system.events();
         let (actor, log, latch) = guard();
@@ -346,10 +346,10 @@ fn an_actor_with_a_full_mailbox_misses_events_and_holds_nobody_up() {
 struct Unused;
 
 #[actor]
-struct Undertaker;
+struct DeadLetterSink;
 
 #[handlers]
-impl Undertaker {
+impl DeadLetterSink {
     #[handler(message)]
     pub fn on_letter(&mut self, _letter: DeadLetter) {}
 
@@ -358,28 +358,28 @@ impl Undertaker {
 }
 
 #[test]
-fn dead_letters_are_events_and_a_dead_undertaker_makes_no_more_of_them() {
+fn terminated_dead_letter_subscriber_causes_no_more_dead_letters() {
     in_virtual_time(|system| async move {
-        let undertaker = system.spawn(Undertaker).await.unwrap();
+        let sink = system.spawn(DeadLetterSink).await.unwrap();
         let letters = system
             .events()
             .subscribe(Subscribe::<DeadLetter>::lossless(8));
-        undertaker.kill();
-        soon(undertaker.stopped()).await;
+        sink.kill();
+        soon(sink.stopped()).await;
         // Subscribe an actor that has already stopped.
         system
             .events()
-            .subscribe_actor(undertaker.recipient::<DeadLetter>());
-        undertaker.tell_message(Unused).unwrap_err();
+            .subscribe_actor(sink.recipient::<DeadLetter>());
+        sink.tell_message(Unused).unwrap_err();
         assert_eq!(letters.waiting(), 1);
-        assert_eq!(letters.recv().await.unwrap().path, undertaker.path());
+        assert_eq!(letters.recv().await.unwrap().path, sink.path());
         assert_eq!(system.dead_letter_count(), 1);
         assert_eq!(system.events().subscribers::<DeadLetter>(), 1);
     });
 }
 
 #[test]
-fn an_undertaker_whose_mailbox_drops_letters_makes_no_letters_about_letters() {
+fn full_dead_letter_subscriber_causes_no_more_dead_letters() {
     on_every_runtime(|system| async move {
         for overflow in [Overflow::DropOldest, Overflow::DropNewest] {
             let before = system.dead_letter_count();
@@ -387,12 +387,12 @@ fn an_undertaker_whose_mailbox_drops_letters_makes_no_letters_about_letters() {
                 capacity: 1,
                 overflow,
             };
-            let undertaker = system.spawn(Undertaker).mailbox(mailbox).await.unwrap();
-            undertaker.suspend().unwrap();
+            let sink = system.spawn(DeadLetterSink).mailbox(mailbox).await.unwrap();
+            sink.suspend().unwrap();
             let subscription = system
                 .events()
-                .subscribe_actor(undertaker.recipient::<DeadLetter>());
-            let gone = system.spawn(Undertaker).await.unwrap();
+                .subscribe_actor(sink.recipient::<DeadLetter>());
+            let gone = system.spawn(DeadLetterSink).await.unwrap();
             gone.kill();
             soon(gone.stopped()).await;
             for _ in 0..10 {
@@ -408,7 +408,7 @@ fn an_undertaker_whose_mailbox_drops_letters_makes_no_letters_about_letters() {
 #[test]
 fn a_filter_that_makes_dead_letters_of_its_own_is_not_asked_about_those() {
     in_virtual_time(|system| async move {
-        let gone = system.spawn(Undertaker).await.unwrap();
+        let gone = system.spawn(DeadLetterSink).await.unwrap();
         gone.kill();
         soon(gone.stopped()).await;
         let again = gone.clone();
@@ -427,7 +427,7 @@ fn a_filter_that_makes_dead_letters_of_its_own_is_not_asked_about_those() {
 #[test]
 fn a_cancelled_subscription_of_an_actor_leaves_no_task() {
     on_every_runtime(|system| async move {
-        let undertaker = system.spawn(Undertaker).await.unwrap();
+        let sink = system.spawn(DeadLetterSink).await.unwrap();
         let tasks = || {
             tokio::runtime::Handle::current()
                 .metrics()
@@ -435,7 +435,7 @@ fn a_cancelled_subscription_of_an_actor_leaves_no_task() {
         };
         let before = tasks();
         for _ in 0..1000 {
-            let letters = undertaker.recipient::<DeadLetter>();
+            let letters = sink.recipient::<DeadLetter>();
             system.events().subscribe_actor(letters).cancel();
         }
         until("their tasks are gone", || tasks() <= before).await;
@@ -444,7 +444,7 @@ fn a_cancelled_subscription_of_an_actor_leaves_no_task() {
 }
 
 #[test]
-fn subscriptions_end_with_the_shutdown_after_what_they_hold() {
+fn subscriptions_end_after_buffered_events_on_shutdown() {
     on_every_runtime(|_| async move {
         let system = ActorSystem::new("short").unwrap();
         let events = system.events();

@@ -149,7 +149,7 @@ impl Hermit {
 }
 
 #[test]
-fn what_goes_with_the_last_actor_of_a_system_is_dropped_outside_of_it() {
+fn extensions_are_dropped_outside_the_last_actor() {
     one_thread().block_on(soon(async {
         let (log, latch) = (Log::default(), Latch::default());
         let elsewhere = ActorSystem::new("elsewhere").unwrap();

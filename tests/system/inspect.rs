@@ -62,7 +62,7 @@ impl Desk {
 }
 
 #[test]
-fn the_numbers_of_an_actor_say_what_it_did_and_what_waits() {
+fn actor_metrics_count_handled_and_queued_messages() {
     on_every_runtime(|system| async move {
         quiet_planned_panics();
         let latch = Latch::default();

@@ -194,7 +194,7 @@ fn a_name_can_be_taken_again_and_the_incarnation_tells_them_apart() {
 }
 
 #[test]
-fn a_uid_never_comes_back() {
+fn uid_is_never_reused() {
     on_every_runtime(|system| async move {
         let rounds = if cfg!(akt_sanitize) { 20 } else { 500 };
         let spawners: Vec<_> = (0..4)

@@ -252,7 +252,7 @@ fn cancel_all_ends_every_schedule() {
 }
 
 #[test]
-fn what_cannot_be_scheduled_is_refused() {
+fn invalid_schedule_is_rejected() {
     in_virtual_time(|system| async move {
         let office = Office::open(system.clone()).await;
         let scheduler = system.scheduler();
@@ -299,7 +299,7 @@ fn a_schedule_ends_with_its_actor_and_a_single_message_becomes_a_dead_letter() {
 }
 
 #[test]
-fn a_message_that_finds_no_room_is_a_dead_letter_and_missed() {
+fn scheduled_message_to_full_mailbox_is_a_missed_dead_letter() {
     in_virtual_time(|system| async move {
         let office = Office::open(system.clone()).await;
         let letters = system.dead_letters(16);
@@ -498,7 +498,7 @@ fn a_nightly_report_comes_once_a_night_though_the_clocks_go_back() {
 }
 
 #[test]
-fn a_cron_schedule_has_seconds_pauses_and_makes_up_for_what_has_passed() {
+fn cron_schedule_supports_seconds_pause_and_catch_up() {
     over_days(utc(SPRING, 0, 0), |system| async move {
         let office = Office::open(system.clone()).await;
         let ticks = system

@@ -103,7 +103,7 @@ fn a_second_shutdown_is_the_first() {
 }
 
 #[test]
-fn a_shutdown_goes_on_when_its_caller_gives_up() {
+fn shutdown_continues_when_caller_cancels() {
     in_virtual_time(|system| async move {
         let (actor, log, latch) = guest();
         let guest = system.spawn(actor).await.unwrap();
@@ -138,7 +138,7 @@ fn a_shutdown_can_be_asked_from_another_thread() {
 }
 
 #[test]
-fn what_does_not_stop_in_time_is_killed() {
+fn actor_exceeding_shutdown_timeout_is_killed() {
     akt_tests::support::quiet_planned_panics();
     virtual_time().block_on(async {
         let system = ActorSystem::builder("slow")

@@ -199,7 +199,7 @@ fn a_shutdown_that_its_runtime_cuts_off_is_not_clean() {
 }
 
 #[test]
-fn as_many_hooks_as_there_may_be_leave_room_for_the_systems_own() {
+fn hook_limit_excludes_system_hooks() {
     in_virtual_time(|system| async move {
         let full = std::iter::repeat_with(|| {
             let hook = ShutdownHook::new("one of many", || async {});

@@ -136,7 +136,7 @@ fn phases_run_in_the_order_of_their_dependencies() {
 }
 
 #[test]
-fn what_does_not_fit_together_is_refused() {
+fn inconsistent_phases_are_rejected() {
     with(std::convert::identity, |system| async move {
         let circle = ActorSystem::builder("test")
             .shutdown_phase(PhaseSpec::new(CACHE).after(INDEX))
@@ -423,7 +423,7 @@ fn the_end_can_be_awaited_without_asking_for_it() {
 }
 
 #[test]
-fn a_hurried_shutdown_waits_for_nobody() {
+fn forced_shutdown_does_not_wait() {
     with(std::convert::identity, |system| async move {
         let latch = Latch::default();
         let guest = Guest {

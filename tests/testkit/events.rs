@@ -34,7 +34,7 @@ async fn ended(kit: &TestKit, name: &str) -> ClerkRef {
 }
 
 #[test]
-fn dead_letters_are_found_by_what_is_known_of_them() {
+fn dead_letters_are_matched_by_their_fields() {
     testkit::run(async |kit| {
         let (one, two) = (ended(&kit, "one").await, ended(&kit, "two").await);
         one.file(1).tell().unwrap_err();
@@ -61,7 +61,7 @@ fn dead_letters_are_found_by_what_is_known_of_them() {
 }
 
 #[test]
-fn a_dead_letter_that_does_not_come_is_told_with_those_that_did() {
+fn missing_dead_letter_failure_lists_those_received() {
     let text = failure(async |kit| {
         let one = ended(&kit, "one").await;
         one.file(1).tell().unwrap_err();
@@ -126,7 +126,7 @@ fn events_are_kept_until_they_are_expected() {
 }
 
 #[test]
-fn what_an_expectation_calls_may_publish() {
+fn expectation_predicate_may_publish() {
     testkit::run(async |kit| {
         kit.keep_events::<Filed>();
         let events = kit.system().events();

@@ -98,7 +98,7 @@ fn messages_of_one_sender_stay_in_their_order() {
 }
 
 #[test]
-fn turns_are_of_any_length_and_starve_nobody() {
+fn turn_lengths_vary_without_starvation() {
     // With the production budget, each actor's first 32 messages would run in one turn.
     let lengths = std::sync::Mutex::new(BTreeSet::new());
     testkit::explore(0..30, async |kit| {
@@ -219,7 +219,7 @@ fn ended_and_owned(seed: u64) -> (Vec<String>, Vec<u32>) {
 }
 
 #[test]
-fn what_was_spawned_before_in_the_process_does_not_change_the_order_of_a_seed() {
+fn seeded_order_is_independent_of_earlier_spawns() {
     let first = ended_and_owned(7);
     assert_eq!(first.0.len(), 6);
     assert!(first.1.iter().collect::<BTreeSet<_>>().len() > 1);
@@ -282,7 +282,7 @@ fn by_hand_an_actor_leaves_after_so_many_messages() {
 }
 
 #[test]
-fn by_hand_a_test_that_waits_for_an_actor_is_told_to_run_it() {
+fn manual_scheduling_reports_wait_for_unrun_actor() {
     let manual_stepping = TestKit::builder().manual_stepping();
     let text = failure_with(&manual_stepping, async |kit| {
         let one = kit.spawn(player(1, &Log::default())).name("one").start();

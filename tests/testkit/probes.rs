@@ -115,7 +115,7 @@ fn expectations_wait_by_the_clock_of_the_test() {
 }
 
 #[test]
-fn a_failure_says_what_was_expected_what_came_and_what_else_there_is() {
+fn failure_lists_expected_received_and_queued_messages() {
     let text = failure(async |kit| {
         let probe = kit.probe_named::<u32>("it");
         told(&probe, &[1, 2, 3]);
@@ -272,7 +272,7 @@ fn a_mock_is_an_actor_of_the_declared_type() {
 }
 
 #[test]
-fn a_mock_answers_by_itself_if_it_is_told_how() {
+fn mock_replies_automatically_when_configured() {
     testkit::run(async |kit| {
         let (account, mock) = kit.mock::<Account>();
         mock.reply_with(|it| it.balance(), |_| Ok(1));
@@ -296,7 +296,7 @@ fn a_mock_answers_by_itself_if_it_is_told_how() {
 }
 
 #[test]
-fn a_mock_says_what_came_instead() {
+fn mock_failure_names_the_received_message() {
     let text = failure(async |kit| {
         let (account, mock) = kit.mock_named::<Account>("it");
         account.deposit(1, String::new()).tell().unwrap();
@@ -377,7 +377,7 @@ fn a_probe_that_is_dropped_stops_and_frees_its_name() {
 }
 
 #[test]
-fn what_a_probe_ignores_may_be_decided_by_looking_at_the_probe() {
+fn ignore_filter_may_inspect_its_probe() {
     testkit::run(async |kit| {
         let probe = kit.probe::<u32>();
         let other = kit.probe::<u32>();

@@ -57,7 +57,7 @@ fn waiter() -> (Waiter, Log) {
 }
 
 #[test]
-fn a_test_gives_back_what_it_returns_and_shuts_its_system_down() {
+fn test_returns_its_result_and_shuts_down() {
     let system = testkit::run(async |kit| {
         kit.spawn(waiter().0).await?;
         Ok::<_, SpawnError>(kit.system().clone())
@@ -135,7 +135,7 @@ fn advancing_runs_each_thing_at_its_own_time() {
 }
 
 #[test]
-fn a_jump_makes_what_was_due_late() {
+fn time_jump_makes_due_timers_late() {
     testkit::run(async |kit| {
         let (actor, log) = waiter();
         let actor = kit.spawn(actor).await.unwrap();
@@ -151,7 +151,7 @@ fn a_jump_makes_what_was_due_late() {
 }
 
 #[test]
-fn timers_of_actors_ring_at_the_end_of_an_advance() {
+fn actor_timers_fire_at_end_of_advance() {
     testkit::run(async |kit| {
         let (actor, log) = waiter();
         let actor = kit.spawn(actor).await.unwrap();
@@ -169,7 +169,7 @@ fn timers_of_actors_ring_at_the_end_of_an_advance() {
 }
 
 #[test]
-fn a_stuck_test_fails_at_once_and_says_who_waits() {
+fn stuck_test_fails_immediately_and_lists_waiters() {
     let text = failure_with(&TestKit::builder().seed(11), async |kit| {
         kit.spawn(waiter().0).name("idle").await.unwrap();
         let stuck = kit.spawn(waiter().0).name("stuck").await.unwrap();
@@ -186,7 +186,7 @@ fn a_stuck_test_fails_at_once_and_says_who_waits() {
 }
 
 #[test]
-fn a_test_that_goes_round_in_circles_ends_at_its_limit() {
+fn livelocked_test_stops_at_its_limit() {
     let brief = TestKit::builder().limit(Duration::from_millis(50));
     let text = failure_with(&brief, async |kit| {
         let busy = kit.spawn(waiter().0).name("busy").await.unwrap();

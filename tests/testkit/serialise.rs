@@ -102,7 +102,7 @@ fn serialising() -> TestKitBuilder {
 }
 
 #[test]
-fn messages_and_answers_survive_the_way() {
+fn messages_and_replies_round_trip() {
     serialising().run(async |kit| {
         let (actor, seen) = desk();
         let desk = kit.spawn(actor).name("desk").await.unwrap();
@@ -129,7 +129,7 @@ fn messages_and_answers_survive_the_way() {
 }
 
 #[test]
-fn what_cannot_travel_is_found_although_it_stays_in_the_process() {
+fn unserializable_local_message_is_detected() {
     const SIZE: u32 = 64 * 1024 * 1024;
     let send = async |kit: TestKit| {
         let desk = kit.spawn(desk().0).await.unwrap();
@@ -146,7 +146,7 @@ fn what_cannot_travel_is_found_although_it_stays_in_the_process() {
 }
 
 #[test]
-fn what_does_not_travel_is_not_touched() {
+fn local_only_messages_are_not_serialized() {
     serialising().run(async |kit| {
         let local = kit.spawn(Local).await.unwrap();
         let note = Arc::new(Note);

@@ -124,7 +124,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_lock_lacks_is_found() {
+    fn missing_lock_entries_are_found() {
         let code = "#[message]\n#[derive(Debug)]\npub struct Order;\n#[message(part)]\nenum Kind { A }\n\
                     #[actor(remote, name = \"shop.Desk\")]\nstruct Desk;\n#[actor]\nstruct Here;\n\
                     #[grain(key = u64)]\nstruct Till;\n";

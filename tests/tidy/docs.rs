@@ -153,7 +153,7 @@ mod tests {
     use crate::workspace::holds;
 
     #[test]
-    fn the_papers_exist() {
+    fn required_documents_exist() {
         holds(papers_exist);
     }
 

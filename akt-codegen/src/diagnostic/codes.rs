@@ -275,7 +275,7 @@ mod tests {
     use super::ALL;
 
     #[test]
-    fn numbers_rise_and_texts_are_there() {
+    fn codes_ascend_and_have_messages() {
         for pair in ALL.windows(2) {
             assert!(
                 pair[0].id < pair[1].id,

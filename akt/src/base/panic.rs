@@ -126,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn values_that_panic_when_they_are_dropped_end_no_collection_and_no_thread_that_unwinds() {
+    fn panicking_drops_are_contained_in_collections_and_during_unwinding() {
         struct Bomb;
         impl Drop for Bomb {
             fn drop(&mut self) {

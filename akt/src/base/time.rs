@@ -233,7 +233,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_time_of_day_with_a_start_goes_on_with_virtual_time_alone() {
+    async fn wall_clock_with_fixed_start_follows_only_virtual_time() {
         let start = UNIX_EPOCH + HOUR * 400_000;
         let clock = WallClock::starting_at(start);
         assert_eq!(clock.now(), start);
@@ -242,7 +242,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn the_machines_time_of_day_goes_on_with_virtual_time() {
+    async fn system_wall_clock_advances_with_virtual_time() {
         let clock = WallClock::of_machine();
         let start = machine_wall();
         sleep(HOUR * 5).await;

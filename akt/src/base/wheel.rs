@@ -354,7 +354,7 @@ mod tests {
     }
 
     #[test]
-    fn values_come_out_in_the_order_of_their_ticks_and_ties_in_that_of_insertion() {
+    fn values_expire_in_tick_then_insertion_order() {
         let mut wheel = Wheel::new();
         let far = u64::MAX;
         for (value, tick) in [(1, 100), (2, 7), (3, far), (4, 100), (5, 0), (6, 5000)] {
@@ -370,7 +370,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_due_in_the_past_is_due_now() {
+    fn past_deadline_is_due_immediately() {
         let mut wheel = Wheel::new();
         assert_eq!(due(&mut wheel, 1000), []);
         wheel.insert(3, 1);
@@ -379,7 +379,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_taken_out_stays() {
+    fn unconsumed_entries_remain() {
         let mut wheel = Wheel::new();
         for value in 0..10 {
             wheel.insert(5, value);
@@ -440,7 +440,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_wheel_does_what_a_sorted_list_does(steps in prop::collection::vec(step(), 1..200)) {
+        fn wheel_matches_sorted_list_model(steps in prop::collection::vec(step(), 1..200)) {
             let mut wheel = Wheel::new();
             let mut now = 0u64;
             let mut keys = Vec::new();

@@ -226,7 +226,7 @@ mod tests {
     }
 
     #[test]
-    fn a_join_moves_only_what_the_joiner_wins() {
+    fn join_moves_keys_only_to_the_new_node() {
         let before = placement(0..4);
         let after = placement(0..5);
         let mut moved = 0;
@@ -245,7 +245,7 @@ mod tests {
     }
 
     #[test]
-    fn a_leave_moves_only_what_the_leaver_held() {
+    fn leave_moves_only_the_leaving_nodes_keys() {
         let before = placement(0..5);
         let after = placement([0, 1, 3, 4]);
         for key in 0..KEYS {
@@ -281,7 +281,7 @@ mod tests {
     }
 
     #[test]
-    fn nobody_means_the_fallback() {
+    fn no_candidate_selects_fallback() {
         assert_eq!(placement([]).owner(42), node(0));
     }
 

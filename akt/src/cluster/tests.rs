@@ -236,7 +236,7 @@ async fn a_killed_node_is_noticed_within_ten_seconds() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn two_seconds_of_silence_bury_nobody() {
+async fn two_seconds_of_silence_remove_no_member() {
     let net = Net::default();
     let [first, _second, third] = net.three().await;
     let mut events = first.membership.subscribe();
@@ -304,7 +304,7 @@ async fn the_last_member_can_leave() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_slow_subscriber_is_told_what_it_lost() {
+async fn slow_subscriber_is_notified_of_lost_events() {
     let net = Net::default();
     let running = net.join(node(1), &[]).await.unwrap();
     let mut events = running.membership.subscribe();

@@ -207,7 +207,7 @@ fn several_hours_go_by_the_clock_on_the_wall() {
 }
 
 #[test]
-fn what_is_wrong_is_said() {
+fn parse_errors_name_the_problem() {
     for wrong in [
         "",
         "* * * *",

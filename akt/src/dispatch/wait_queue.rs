@@ -48,7 +48,7 @@ mod tests {
     use super::in_line;
 
     #[test]
-    fn a_waker_that_panics_keeps_nobody_behind_it_in_line_asleep() {
+    fn panicking_waker_does_not_block_later_waiters() {
         #[derive(Default)]
         struct Counted(bool, std::sync::atomic::AtomicU32);
         impl Wake for Counted {

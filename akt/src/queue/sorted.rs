@@ -285,7 +285,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unstable_queue_gives_out_by_urgency_all_the_same() {
+    fn unstable_queue_still_orders_by_priority() {
         let mut queue = Priority::new(false);
         for priority in [3, 1, 2, 3, 0] {
             queue.push(priority, priority);
@@ -296,7 +296,7 @@ mod tests {
     }
 
     #[test]
-    fn a_mark_keeps_its_place_among_equals_and_takes_no_room() {
+    fn marker_keeps_position_and_uses_no_capacity() {
         for stable in [false, true] {
             let mut queue = Priority::new(stable);
             (0..20).for_each(|value| queue.push(0, value));
@@ -347,7 +347,7 @@ mod tests {
     }
 
     #[test]
-    fn what_comes_back_is_in_its_place_by_urgency() {
+    fn requeued_messages_keep_priority_order() {
         for stable in [false, true] {
             let mut queue = Priority::new(stable);
             for (priority, value) in [(0, 'a'), (0, 'b'), (5, 'x')] {
@@ -372,7 +372,7 @@ mod tests {
     }
 
     #[test]
-    fn what_comes_back_is_in_its_place_by_sender() {
+    fn requeued_messages_keep_sender_order() {
         let mut queue = Fair::new();
         queue.push_first('F');
         for (sender, value) in [(1, 'a'), (1, 'b'), (2, 'x'), (3, 'p'), (2, 'y')] {

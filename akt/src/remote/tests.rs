@@ -227,7 +227,7 @@ async fn calls_reach_grains_and_are_passed_on() {
 }
 
 #[tokio::test]
-async fn calls_that_go_in_circles_end() {
+async fn forwarding_loops_terminate() {
     let a = node().await;
     let b = node().await;
     let c = node().await;
@@ -331,7 +331,7 @@ async fn a_call_that_cannot_be_passed_on_is_given_back() {
 }
 
 #[tokio::test]
-async fn an_answer_is_that_of_the_run_whose_connection_brought_it() {
+async fn reply_belongs_to_incarnation_of_its_connection() {
     let a = node().await;
     let b = node().await;
     let peer = a.core.peer(b.local_addr());
@@ -517,7 +517,7 @@ async fn a_peer_that_was_forgotten_is_found_again() {
 }
 
 #[tokio::test]
-async fn strangers_are_refused_when_too_many_are_known_and_busy() {
+async fn new_peers_are_rejected_when_peer_table_is_full_and_busy() {
     let a = node().await;
     let b = node().await;
     let strangers = |count: usize| {

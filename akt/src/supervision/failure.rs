@@ -226,7 +226,7 @@ mod tests {
     impl std::error::Error for Own {}
 
     #[test]
-    fn an_error_of_the_actors_own_type_is_told_from_others() {
+    fn actor_error_type_is_distinguished_from_others() {
         let own = ErasedFailure::from_error::<Own>(Box::new(Own(7))).typed::<Own>();
         assert_eq!(own.error(), Some(&Own(7)));
         assert_eq!(own.erased().to_string(), "failed: own 7");

@@ -311,7 +311,7 @@ mod tests {
     }
 
     #[test]
-    fn what_comes_after_the_last_restart_can_be_chosen() {
+    fn action_after_last_restart_is_configurable() {
         for (exhausted, verdict) in [
             (Exhausted::Stop, Verdict::Stop),
             (Exhausted::Escalate, Verdict::Escalate),

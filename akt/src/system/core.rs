@@ -315,7 +315,7 @@ mod tests {
     use crate::system::{ActorSystem, Subscribe};
 
     #[tokio::test]
-    async fn lifecycle_events_of_the_engine_reach_those_who_look_on() {
+    async fn lifecycle_events_reach_subscribers() {
         let system = ActorSystem::new("test").unwrap();
         let started = Lifecycle::Started {
             path: ActorPath::new("/user/it"),

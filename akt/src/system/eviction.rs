@@ -281,7 +281,7 @@ mod tests {
     use super::{Eviction, Ledger, Order};
 
     #[test]
-    fn none_is_too_many_up_to_the_limit_and_then_a_fraction_or_what_is_above() {
+    fn eviction_starts_above_limit_and_takes_fraction_or_excess() {
         let eviction = Eviction::lru(100).fraction(0.2);
         for (actors, excess) in [
             (0, 0),

@@ -218,7 +218,7 @@ mod modelled {
     use super::{Ordering, RootActors};
 
     #[test]
-    fn loom_one_of_the_last_two_sees_that_none_is_left() {
+    fn loom_last_termination_sees_empty_system() {
         loom::model(|| {
             let roots = Arc::new(RootActors::default());
             for shard in &roots.shards[..2] {
@@ -248,7 +248,7 @@ mod tests {
     use crate::system::ActorSystem;
 
     #[tokio::test]
-    async fn totals_look_at_no_actor() {
+    async fn totals_do_not_visit_actors() {
         let system = ActorSystem::new("test").unwrap();
         let held = system
             .core

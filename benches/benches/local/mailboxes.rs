@@ -66,13 +66,13 @@ const fn priority(stable: bool) -> MailboxKind {
 
 /// Publishes its count through an atomic, because an ask would need mailbox capacity.
 #[actor(mailbox = priority)]
-struct Taker {
+struct Receiver {
     seen: u64,
     shown: Arc<AtomicU64>,
 }
 
 #[handlers]
-impl Taker {
+impl Receiver {
     #[handler]
     pub fn common(&mut self, _value: u64) {
         self.seen += 1;
@@ -87,7 +87,7 @@ impl Taker {
 
 /// Sends batches of tells with itself as the sender.
 #[actor]
-struct Teller(TakerRef);
+struct Teller(ReceiverRef);
 
 #[handlers]
 impl Teller {
@@ -108,15 +108,15 @@ fn fair(bench: &Bench, name: &str) -> Results {
         let system = bench.system().clone();
         bench.finish(async move {
             let shown = Arc::<AtomicU64>::default();
-            let taker = Taker {
+            let receiver = Receiver {
                 seen: 0,
                 shown: Arc::clone(&shown),
             };
             let kind = MailboxKind::Fair { capacity: None };
-            let taker = system.spawn(taker).mailbox(kind).await.unwrap();
+            let receiver = system.spawn(receiver).mailbox(kind).await.unwrap();
             let mut tellers = Vec::new();
             for _ in 0..TELLERS {
-                tellers.push(system.spawn(Teller(taker.clone())).await.unwrap());
+                tellers.push(system.spawn(Teller(receiver.clone())).await.unwrap());
             }
             let start = now();
             for _ in 0..messages / (TELLERS * ROW) {
@@ -128,7 +128,7 @@ fn fair(bench: &Bench, name: &str) -> Results {
                 tokio::task::yield_now().await;
             }
             let took = start.elapsed();
-            taker.stop();
+            receiver.stop();
             tellers.iter().for_each(|teller| teller.stop());
             took
         })
@@ -141,21 +141,21 @@ fn run(bench: &Bench, name: &str, kind: MailboxKind) -> Results {
         let system = bench.system().clone();
         bench.finish(async move {
             let shown = Arc::<AtomicU64>::default();
-            let taker = Taker {
+            let receiver = Receiver {
                 seen: 0,
                 shown: Arc::clone(&shown),
             };
-            let taker = system.spawn(taker).mailbox(kind).await.unwrap();
+            let receiver = system.spawn(receiver).mailbox(kind).await.unwrap();
             let dropped = system.dead_letter_count();
             let start = now();
-            send(&taker, kind, messages).await;
+            send(&receiver, kind, messages).await;
             // Every message was handled or is a dead letter.
             while shown.load(Ordering::Acquire) + system.dead_letter_count() - dropped < messages {
                 tokio::task::yield_now().await;
             }
             let took = start.elapsed();
-            taker.stop();
-            taker.stopped().await;
+            receiver.stop();
+            receiver.stopped().await;
             let seen = shown.load(Ordering::Acquire);
             assert_eq!(seen + system.dead_letter_count() - dropped, messages);
             if !drops(kind) {
@@ -174,16 +174,16 @@ fn drops(kind: MailboxKind) -> bool {
     matches!(overflow, Overflow::DropNewest | Overflow::DropOldest)
 }
 
-async fn send(taker: &TakerRef, kind: MailboxKind, messages: u64) {
+async fn send(receiver: &ReceiverRef, kind: MailboxKind, messages: u64) {
     if kind == MailboxKind::bounded(CAPACITY) {
         for value in 0..messages {
-            taker.common(value).send().await.unwrap();
+            receiver.common(value).send().await.unwrap();
         }
         return;
     }
     for value in 0..messages / 2 {
-        offer(|| taker.common(value).tell()).await;
-        offer(|| taker.urgent(value).tell()).await;
+        offer(|| receiver.common(value).tell()).await;
+        offer(|| receiver.urgent(value).tell()).await;
     }
 }
 

@@ -107,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn who_did_not_run_has_no_figures() {
+    fn skipped_framework_has_no_figures() {
         let row = summary("w", "f", &[]);
         assert_eq!(
             (row.per_second, row.min, row.disturbed),
@@ -116,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_process_leaves_out_was_not_measured() {
+    fn omitted_workload_counts_as_unmeasured() {
         let read: Figures = serde_json::from_str(r#"{"per_second":5.0}"#).unwrap();
         assert_eq!(read, Figures::rate(5.0));
         assert_eq!(

@@ -79,7 +79,7 @@ mod tests {
     }
 
     #[test]
-    fn what_became_slow_is_not_waited_for() {
+    fn slow_fill_is_cut_short() {
         let rate = fill(TIME, 1, |operations| {
             let slow = if operations > 1000 { 100_000 } else { 100 };
             Duration::from_nanos(slow * operations)

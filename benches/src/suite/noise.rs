@@ -103,7 +103,7 @@ mod tests {
     }
 
     #[test]
-    fn others_are_what_is_left_of_the_machine() {
+    fn other_load_is_machine_load_minus_own() {
         let before = Busy {
             machine: 1000,
             children: 50,

@@ -62,7 +62,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_due_at_once_is_due_at_the_start() {
+    fn immediate_requests_are_due_at_start() {
         assert_eq!(OpenLoop::AT_ONCE.due(3, 1_000_000), Duration::ZERO);
     }
 

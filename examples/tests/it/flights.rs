@@ -109,7 +109,7 @@ mod cli {
     }
 
     #[test]
-    fn damaged_data_is_refused_even_if_only_the_end_is_and_only_the_start_is_read() {
+    fn corrupt_tail_is_rejected_when_only_head_is_read() {
         let whole = fs::read(DATA).unwrap();
         let path = scratch("damaged.csv.zst");
         let mut flipped = whole.clone();

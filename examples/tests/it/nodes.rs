@@ -315,7 +315,7 @@ mod processes {
     }
 
     #[test]
-    fn ctrl_c_at_the_terminal_reaches_all_processes_and_one_answers() {
+    fn ctrl_c_to_process_group_is_handled_once() {
         let run = Run::start();
         // A terminal also signals the nodes, possibly before the launcher.
         run.nodes.iter().for_each(|node| send("INT", *node));

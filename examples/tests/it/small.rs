@@ -58,13 +58,13 @@ mod examples {
     }
 
     #[test]
-    fn hello_prints_what_it_promises() {
+    fn hello_prints_expected_output() {
         assert_eq!(printed(env!("CARGO_BIN_EXE_hello")), promised("hello.rs"));
     }
 
     #[test]
     #[cfg_attr(not(feature = "stream"), ignore = "needs the feature `stream`")]
-    fn streams_prints_what_it_promises() {
+    fn streams_prints_expected_output() {
         assert_eq!(
             printed(env!("CARGO_BIN_EXE_streams")),
             promised("streams.rs")
@@ -80,77 +80,77 @@ mod examples {
     }
 
     #[test]
-    fn patterns_prints_what_it_promises() {
+    fn patterns_prints_expected_output() {
         let printed = printed(env!("CARGO_BIN_EXE_patterns"));
         assert_eq!(printed, promised("patterns.rs"));
     }
 
     #[test]
     #[cfg_attr(not(feature = "pubsub"), ignore = "needs the feature `pubsub`")]
-    fn chat_prints_what_it_promises() {
+    fn chat_prints_expected_output() {
         let printed = printed(env!("CARGO_BIN_EXE_chat"));
         assert_eq!(printed, promised("chat.rs"));
     }
 
     #[test]
     #[cfg_attr(not(feature = "crdt"), ignore = "needs the feature `crdt`")]
-    fn shopping_cart_prints_what_it_promises() {
+    fn shopping_cart_prints_expected_output() {
         let printed = printed(env!("CARGO_BIN_EXE_shopping_cart"));
         assert_eq!(printed, promised("shopping_cart.rs"));
     }
 
     #[test]
-    fn singleton_prints_what_it_promises() {
+    fn singleton_prints_expected_output() {
         let printed = printed(env!("CARGO_BIN_EXE_singleton"));
         assert_eq!(printed, promised("singleton.rs"));
     }
 
     #[test]
     #[cfg_attr(not(feature = "datacenter"), ignore = "needs the feature `datacenter`")]
-    fn datacenters_prints_what_it_promises() {
+    fn datacenters_prints_expected_output() {
         let printed = printed(env!("CARGO_BIN_EXE_datacenters"));
         assert_eq!(printed, promised("datacenters.rs"));
     }
 
     #[test]
     #[cfg_attr(not(feature = "saga"), ignore = "needs the feature `saga`")]
-    fn saga_prints_what_it_promises() {
+    fn saga_prints_expected_output() {
         assert_eq!(printed(env!("CARGO_BIN_EXE_saga")), promised("saga.rs"));
     }
 
     #[test]
     #[cfg_attr(not(feature = "testkit"), ignore = "needs the feature `testkit`")]
-    fn simulation_prints_what_it_promises() {
+    fn simulation_prints_expected_output() {
         let printed = printed(env!("CARGO_BIN_EXE_simulation"));
         assert_eq!(printed, promised("simulation.rs"));
     }
 
     #[test]
-    fn routers_prints_what_it_promises() {
+    fn routers_prints_expected_output() {
         let printed = printed(env!("CARGO_BIN_EXE_routers"));
         assert_eq!(printed, promised("routers.rs"));
     }
 
     #[test]
-    fn protocols_prints_what_it_promises() {
+    fn protocols_prints_expected_output() {
         let printed = printed(env!("CARGO_BIN_EXE_protocols"));
         assert_eq!(printed, promised("protocols.rs"));
     }
 
     #[test]
     #[cfg_attr(not(feature = "testkit"), ignore = "needs the feature `testkit`")]
-    fn testing_prints_what_it_promises() {
+    fn testing_prints_expected_output() {
         let printed = printed(env!("CARGO_BIN_EXE_testing"));
         assert_eq!(printed, promised("testing.rs"));
     }
 
     #[test]
-    fn remote_prints_what_it_promises() {
+    fn remote_prints_expected_output() {
         assert_eq!(printed(env!("CARGO_BIN_EXE_remote")), promised("remote.rs"));
     }
 
     #[test]
-    fn what_travels_is_as_agreed() {
+    fn wire_schemas_match_lock_file() {
         let output = Command::new(env!("CARGO_BIN_EXE_remote"))
             .arg("check-schema")
             .output()
@@ -162,56 +162,56 @@ mod examples {
     }
 
     #[test]
-    fn reliable_delivery_prints_what_it_promises() {
+    fn reliable_delivery_prints_expected_output() {
         let printed = printed(env!("CARGO_BIN_EXE_reliable_delivery"));
         assert_eq!(printed, promised("reliable_delivery.rs"));
     }
 
     #[test]
-    fn hierarchy_prints_what_it_promises() {
+    fn hierarchy_prints_expected_output() {
         let printed = printed(env!("CARGO_BIN_EXE_hierarchy"));
         assert_eq!(printed, promised("hierarchy.rs"));
     }
 
     #[test]
-    fn supervision_prints_what_it_promises() {
+    fn supervision_prints_expected_output() {
         let printed = printed(env!("CARGO_BIN_EXE_supervision"));
         assert_eq!(printed, promised("supervision.rs"));
     }
 
     #[test]
-    fn behaviors_prints_what_it_promises() {
+    fn behaviors_prints_expected_output() {
         let printed = printed(env!("CARGO_BIN_EXE_behaviors"));
         assert_eq!(printed, promised("behaviors.rs"));
     }
 
     #[test]
-    fn stash_prints_what_it_promises() {
+    fn stash_prints_expected_output() {
         let printed = printed(env!("CARGO_BIN_EXE_stash"));
         assert_eq!(printed, promised("stash.rs"));
     }
 
     #[test]
     #[cfg_attr(not(feature = "cron"), ignore = "needs the feature `cron`")]
-    fn timers_and_cron_prints_what_it_promises() {
+    fn timers_and_cron_prints_expected_output() {
         let printed = printed(env!("CARGO_BIN_EXE_timers_and_cron"));
         assert_eq!(printed, promised("timers_and_cron.rs"));
     }
 
     #[test]
-    fn pipe_and_breaker_prints_what_it_promises() {
+    fn pipe_and_breaker_prints_expected_output() {
         let printed = printed(env!("CARGO_BIN_EXE_pipe_and_breaker"));
         assert_eq!(printed, promised("pipe_and_breaker.rs"));
     }
 
     #[test]
-    fn reentrancy_prints_what_it_promises() {
+    fn reentrancy_prints_expected_output() {
         let printed = printed(env!("CARGO_BIN_EXE_reentrancy"));
         assert_eq!(printed, promised("reentrancy.rs"));
     }
 
     #[test]
-    fn grains_prints_what_it_promises_but_for_the_numbers_that_differ() {
+    fn grains_prints_expected_output_except_varying_numbers() {
         let printed = printed(env!("CARGO_BIN_EXE_grains"));
         let promised = promised("grains.rs");
         assert_eq!(without_numbers(&printed), without_numbers(&promised));

@@ -3,7 +3,7 @@
 //! Set `TRYBUILD=overwrite` to update the snapshots.
 
 #[test]
-fn what_users_see() {
+fn diagnostics_match_snapshots() {
     // A single `pass` case would make trybuild compile the programs one at a time.
     trybuild::TestCases::new().compile_fail("fail/*.rs");
 }

@@ -183,7 +183,7 @@ mod tests {
     use super::{TokenStream, without_phantoms};
 
     #[test]
-    fn what_a_phantom_names_is_left_out() {
+    fn phantom_data_parameters_are_omitted() {
         let text = |tokens: &str| {
             tokens
                 .parse::<TokenStream>()

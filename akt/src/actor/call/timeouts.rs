@@ -150,7 +150,7 @@ mod tests {
     }
 
     #[test]
-    fn what_are_no_limits_is_refused() {
+    fn invalid_timeouts_are_rejected() {
         for text in [
             "within ",
             "within 1=2",

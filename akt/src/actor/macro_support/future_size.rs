@@ -93,7 +93,7 @@ mod tests {
     use super::{assert_fits, assert_futures_fit, future_bytes};
 
     #[test]
-    fn a_future_has_the_size_of_what_it_keeps() {
+    fn future_size_includes_captured_state() {
         async fn small(_: u8) {}
         async fn large(bytes: [u8; 500]) -> u8 {
             std::future::ready(()).await;
@@ -104,7 +104,7 @@ mod tests {
     }
 
     #[test]
-    fn what_fits_passes() {
+    fn future_within_limit_is_accepted() {
         assert_fits(&[("one", 8), ("two", 900)], "one", 8);
         assert_futures_fit(&[("one", 8), ("two", 9)], &[], 9);
         assert_futures_fit(&[("one", 8), ("two", 900)], &["two"], 8);
@@ -112,7 +112,7 @@ mod tests {
 
     #[test]
     #[should_panic(expected = "max_future")]
-    fn what_does_not_fit_is_refused() {
+    fn oversized_future_is_rejected() {
         assert_futures_fit(&[("one", 8), ("two", 900)], &["one"], 8);
     }
 }

@@ -181,7 +181,7 @@ mod tests {
     use super::{Handover, Holder};
 
     #[test]
-    fn a_reply_is_with_the_asked_until_its_handler_is_through_or_gives_it_away() {
+    fn callee_holds_reply_until_handler_returns_or_forwards_it() {
         let given = Holder::MESSAGE.after(Handover::to_handler(7, 3));
         assert!(Holder::MESSAGE.is(7, None) && Holder::MESSAGE.is(7, Some(4)));
         assert!(given.is(7, Some(3)));

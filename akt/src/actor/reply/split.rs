@@ -303,7 +303,7 @@ mod tests {
     }
 
     #[test]
-    fn a_part_sees_that_another_has_answered_or_that_nobody_waits() {
+    fn part_sees_earlier_reply_or_dropped_caller() {
         let (reply, receiver) = Reply::<u8>::pair();
         let mut parts = split(reply, 3).into_iter();
         let first = parts.next().unwrap();
@@ -332,7 +332,7 @@ mod tests {
     }
 
     #[test]
-    fn the_last_failure_is_told_when_all_have_failed() {
+    fn last_failure_is_reported_when_all_fail() {
         let (reply, mut receiver) = Reply::<u8, &str>::pair();
         let mut parts = split(reply, 4).into_iter();
         parts.next().unwrap().send(Err("first"));
@@ -396,7 +396,7 @@ mod tests {
     }
 
     #[test]
-    fn an_onlooker_sees_who_waits() {
+    fn observer_sees_whether_caller_waits() {
         assert!(look(&mut Reply::<u8, ()>::none()).is_none());
         let (mut asked, receiver) = Reply::<u8, ()>::pair();
         let whole = look(&mut asked).expect("somebody asked");
@@ -406,7 +406,7 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_rings_the_bell_of_those_who_look_on() {
+    fn reply_triggers_cancel_signal() {
         let (mut reply, _receiver) = Reply::<u8, ()>::pair();
         let other = reply.split();
         let whole = look(&mut reply).expect("somebody asked");
@@ -420,7 +420,7 @@ mod tests {
     }
 
     #[test]
-    fn an_ask_that_is_given_up_rings_the_bell_if_it_was_looked_for() {
+    fn dropped_ask_triggers_installed_cancel_signal() {
         let (mut reply, mut receiver) = Reply::<u8, ()>::pair();
         let whole = look(&mut reply).expect("somebody asked");
         assert!(!whole.listen(), "nobody has looked for the answer yet");
@@ -445,7 +445,7 @@ mod tests {
     }
 
     #[test]
-    fn an_asker_is_woken_also_with_a_bell_around_its_waker() {
+    fn caller_is_woken_through_cancel_signal() {
         struct Woken(AtomicUsize);
         impl std::task::Wake for Woken {
             fn wake(self: Arc<Self>) {
@@ -465,7 +465,7 @@ mod tests {
     }
 
     #[test]
-    fn what_nobody_asked_for_stays_so() {
+    fn split_tell_expects_no_reply() {
         let mut reply = Reply::<u8, ()>::none();
         let other = reply.split();
         assert!(!reply.is_some() && !other.is_some());
@@ -493,7 +493,7 @@ mod tests {
     }
 
     #[test]
-    fn a_value_that_panics_when_dropped_keeps_nobody_waiting() {
+    fn panicking_drop_does_not_block_caller() {
         #[derive(Debug)]
         struct Bomb(bool);
         impl Drop for Bomb {

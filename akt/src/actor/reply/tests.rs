@@ -98,7 +98,7 @@ mod modelled {
     }
 
     #[test]
-    fn loom_a_handover_is_seen_or_told() {
+    fn loom_handover_is_observed_or_notified() {
         loom::model(|| {
             let (reply, mut receiver) = Reply::<Value<u32>, ()>::pair();
             let (first, waker) = count();
@@ -122,7 +122,7 @@ mod modelled {
     }
 
     #[test]
-    fn loom_a_handover_meets_an_asker_that_leaves() {
+    fn loom_handover_races_caller_drop() {
         loom::model(|| {
             let (reply, mut receiver) = Reply::<Value<u32>, ()>::pair();
             assert!(poll(&mut receiver, &count().1).is_pending());
@@ -137,7 +137,7 @@ mod modelled {
     }
 
     #[test]
-    fn loom_a_bell_is_hung_while_the_asker_looks_again() {
+    fn loom_cancel_signal_install_races_poll() {
         loom::model(|| {
             let (reply, mut receiver) = Reply::<Value<u32>, ()>::pair();
             assert!(poll(&mut receiver, &count().1).is_pending());
@@ -156,7 +156,7 @@ mod modelled {
     }
 
     #[test]
-    fn loom_a_bell_is_hung_while_the_asker_leaves() {
+    fn loom_cancel_signal_install_races_caller_drop() {
         loom::model(|| {
             let (reply, mut receiver) = Reply::<Value<u32>, ()>::pair();
             assert!(poll(&mut receiver, &count().1).is_pending());
@@ -255,7 +255,7 @@ mod real {
     }
 
     #[test]
-    fn a_waker_that_panics_when_dropped_hides_from_nobody_that_its_asker_has_gone() {
+    fn caller_drop_is_visible_despite_panicking_waker_drop() {
         struct Bomb;
         impl Wake for Bomb {
             fn wake(self: Arc<Self>) {}
@@ -282,7 +282,7 @@ mod real {
     }
 
     #[test]
-    fn values_are_dropped_once_whoever_leaves_first() {
+    fn values_are_dropped_once_in_either_drop_order() {
         let counted = Arc::new(());
         let (reply, receiver) = Reply::<Arc<()>>::pair();
         drop(receiver);
@@ -295,7 +295,7 @@ mod real {
     }
 
     #[test]
-    fn the_waker_of_an_asker_may_panic_also_while_the_replier_does() {
+    fn caller_waker_may_panic_while_replier_unwinds() {
         struct Explosive;
         impl Wake for Explosive {
             fn wake(self: Arc<Self>) {

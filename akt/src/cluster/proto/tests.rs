@@ -308,7 +308,7 @@ fn an_earlier_start_of_this_node_is_ignored() {
 }
 
 #[test]
-fn what_gossip_forgets_is_forgotten_unless_it_lives() {
+fn member_dropped_by_gossip_is_removed_unless_alive() {
     let mut world = World::new()
         .up()
         .with(node(1, 1))
@@ -385,7 +385,7 @@ fn a_joiner_waits_for_a_member_and_gives_up_at_the_deadline() {
 }
 
 #[test]
-fn a_joiner_waits_until_every_node_it_hears_of_has_had_its_chance() {
+fn joiner_waits_for_every_discovered_node() {
     let mut world = World::new().with(node(1, 1));
     world.run(TICK * 2);
     world.peers.push((node(2, 1), Phase::Up, true));

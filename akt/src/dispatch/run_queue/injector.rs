@@ -136,7 +136,7 @@ mod tests {
     use crate::dispatch::runnable::dummy::{Dummy, Witness};
 
     #[test]
-    fn what_is_laid_is_taken_once_and_the_tray_goes_to_the_next_thread() {
+    fn local_injector_yields_once_and_is_reused_by_next_thread() {
         let owner = Arc::new(Witness::default());
         let weak: Weak<dyn Owner> = Arc::<Witness>::downgrade(&owner);
         let shared = Shared::without_workers(weak);

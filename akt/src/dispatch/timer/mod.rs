@@ -329,7 +329,7 @@ mod loom_tests {
     }
 
     #[test]
-    fn loom_an_alarm_that_is_set_while_the_driver_falls_asleep_is_not_overslept() {
+    fn loom_new_timer_wakes_parking_driver() {
         loom::model(|| {
             let shared = Arc::new(Shared::<u32>::new());
             // The driver is firing timers and is about to do its final scan.

@@ -63,7 +63,7 @@ fn an_id_is_small() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn alarms_ring_at_their_time_in_its_order() {
+async fn timers_fire_in_deadline_order() {
     let timers = timers();
     let fired = Rung::new();
     for (number, after) in [(1, 5000), (2, 3), (3, 70), (4, 3), (5, 0)] {
@@ -77,7 +77,7 @@ async fn alarms_ring_at_their_time_in_its_order() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_alarm_is_never_early_by_a_part_of_a_millisecond() {
+async fn timer_never_fires_a_fraction_of_a_millisecond_early() {
     let timers = timers();
     let fired = Rung::new();
     timers.set(now() + Duration::from_micros(2_001), fired.job(1));
@@ -88,7 +88,7 @@ async fn an_alarm_is_never_early_by_a_part_of_a_millisecond() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_earlier_alarm_shortens_the_sleep_and_a_cancelled_one_does_not_ring() {
+async fn earlier_timer_wakes_driver_and_canceled_timer_does_not_fire() {
     let timers = timers();
     let fired = Rung::new();
     let late = timers.set(now() + ms(1000), fired.job(1));
@@ -104,7 +104,7 @@ async fn an_earlier_alarm_shortens_the_sleep_and_a_cancelled_one_does_not_ring()
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_alarm_that_panics_does_not_stop_the_others() {
+async fn panicking_timer_does_not_stop_others() {
     let timers = timers();
     let fired = Rung::new();
     timers.set(
@@ -119,7 +119,7 @@ async fn an_alarm_that_panics_does_not_stop_the_others() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_alarm_may_set_and_cancel_others() {
+async fn timer_may_set_and_cancel_timers() {
     let timers = Arc::new(timers());
     let fired = Rung::new();
     let victim = timers.set(now() + ms(2), fired.job(1));
@@ -135,7 +135,7 @@ async fn an_alarm_may_set_and_cancel_others() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn more_alarms_at_once_than_a_batch_all_ring_in_order() {
+async fn timers_beyond_one_batch_fire_in_order() {
     let timers = timers();
     let fired = Rung::new();
     for number in 0..10_000 {
@@ -148,7 +148,7 @@ async fn more_alarms_at_once_than_a_batch_all_ring_in_order() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_closed_clock_drops_what_it_has_and_what_comes() {
+async fn closed_driver_drops_pending_and_new_timers() {
     let timers = timers();
     let fired = Rung::new();
     let held = Arc::new(());
@@ -258,7 +258,7 @@ async fn a_driver_without_alarms_does_not_wake_up() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn many_threads_set_and_cancel_and_each_alarm_rings_once_or_is_taken_back() {
+async fn concurrent_timers_fire_once_or_are_canceled() {
     const THREADS: usize = 4;
     const EACH: usize = 5_000;
     let timers = Arc::new(timers());

@@ -127,7 +127,7 @@ mod tests {
     use super::{BackupPool, WORKERS_MAX};
 
     #[test]
-    fn more_stand_in_only_where_those_before_block_and_there_is_an_end_to_it() {
+    fn backup_workers_start_only_when_blocked_and_are_bounded() {
         let mut backups = BackupPool::default();
         assert!(!backups.is_due(false, 0, 0));
         assert!(backups.is_due(true, 0, 0), "at the first look");

@@ -357,7 +357,7 @@ mod tests {
     }
 
     #[test]
-    fn a_long_turn_is_told_once_and_a_short_or_an_idle_one_never() {
+    fn only_long_turns_are_reported_once() {
         let start = cpu_now();
         let worker_slots = [WorkerSlot::default(), WorkerSlot::default()];
         let mut watch = Watch::new(SECOND, true);
@@ -390,7 +390,7 @@ mod tests {
     }
 
     #[test]
-    fn askers_that_run_actors_are_told_of_and_hide_no_workers_that_are_stuck() {
+    fn inline_turns_are_reported_and_do_not_hide_blocked_workers() {
         let start = cpu_now();
         let workers = [WorkerSlot::default()];
         let askers = [WorkerSlot::default()];
@@ -458,7 +458,7 @@ mod round_tests {
     }
 
     #[test]
-    fn loom_workers_that_have_had_no_thread_since_the_last_look_are_called_back() {
+    fn loom_watchdog_wakes_yielded_workers() {
         run(|| {
             let (handle, workers) = Handle::with_two(true);
             let shared = &handle.0;

@@ -154,7 +154,7 @@ fn messages_wait_for_an_activation_that_ended_by_itself() {
 }
 
 #[test]
-fn an_end_that_nobody_noticed_removes_the_slot() {
+fn unobserved_termination_removes_slot() {
     let slot = Slot::new();
     delivered(&slot, 1).end();
     let aftermath = slot.ended(|| panic!("nobody asked"), |_| {}, || {});
@@ -163,7 +163,7 @@ fn an_end_that_nobody_noticed_removes_the_slot() {
 }
 
 #[test]
-fn what_an_activation_left_comes_before_what_waited() {
+fn backlog_precedes_waiting_messages() {
     let slot = Slot::new();
     delivered(&slot, 1);
     assert!(slot.close().is_some());
@@ -179,7 +179,7 @@ fn what_an_activation_left_comes_before_what_waited() {
 }
 
 #[test]
-fn what_an_activation_left_that_ended_by_itself_is_kept() {
+fn backlog_of_self_stopped_activation_is_kept() {
     let slot = Slot::new();
     delivered(&slot, 1);
     slot.inherit(2);
@@ -193,7 +193,7 @@ fn what_an_activation_left_that_ended_by_itself_is_kept() {
 }
 
 #[test]
-fn an_activation_without_room_takes_what_was_accepted_before() {
+fn full_activation_takes_previously_accepted_messages() {
     let slot = Slot::new();
     delivered(&slot, 1);
     assert!(slot.close().is_some());
@@ -242,7 +242,7 @@ fn fed() -> (Slot<Recorder, u32>, Recorder) {
 }
 
 #[test]
-fn a_new_activation_gets_what_waited_in_portions_and_nothing_overtakes() {
+fn new_activation_receives_backlog_in_ordered_batches() {
     let (slot, new) = fed();
     assert_eq!(kind(&send_far(&slot, MANY)), "waiting");
     assert!(slot.is_holding(), "warm references go through the slot");
@@ -295,7 +295,7 @@ fn an_activation_that_has_ended_before_it_gets_its_portion_loses_nothing() {
 }
 
 #[test]
-fn a_fed_activation_can_be_closed_and_what_waits_is_kept() {
+fn closing_during_refill_keeps_backlog() {
     let (slot, new) = fed();
     assert!(slot.close().is_some());
     assert!(!slot.feed(ROOM, |_| panic!("it is ending")));
@@ -307,7 +307,7 @@ fn a_fed_activation_can_be_closed_and_what_waits_is_kept() {
 }
 
 #[test]
-fn what_waits_for_an_activation_that_fails_is_given_back() {
+fn failed_activation_returns_waiting_messages() {
     let (slot, new) = fed();
     let taken = u32::try_from(new.messages().len()).unwrap();
     assert_eq!(slot.abandon(), (taken..MANY).collect::<VecDeque<_>>());
@@ -319,7 +319,7 @@ fn what_waits_for_an_activation_that_fails_is_given_back() {
 }
 
 #[test]
-fn while_an_activation_is_fed_only_so_many_wait_and_portions_make_room() {
+fn backlog_is_bounded_and_refill_frees_capacity() {
     let (slot, new) = fed();
     assert_eq!(kind(&send(&slot, 0)), "full", "what is left counts as well");
     assert!(!slot.has_capacity(ROOM));
@@ -332,7 +332,7 @@ fn while_an_activation_is_fed_only_so_many_wait_and_portions_make_room() {
 }
 
 #[test]
-fn activations_that_end_at_once_make_no_room_for_more() {
+fn immediate_termination_frees_no_capacity() {
     let slot = Slot::new();
     delivered(&slot, 0);
     assert!(slot.close().is_some());
@@ -377,7 +377,7 @@ fn a_slot_for_which_nothing_waits_is_removed() {
 }
 
 #[test]
-fn what_waits_is_given_back_when_there_can_be_no_activation() {
+fn waiting_messages_are_returned_if_activation_is_impossible() {
     let slot = Slot::new();
     delivered(&slot, 1);
     assert!(slot.close().is_some());

@@ -158,7 +158,7 @@ fn probes_that_never_end_do_not_keep_others_out_for_ever() {
 }
 
 #[test]
-fn what_began_before_a_change_is_not_counted_after_it() {
+fn calls_started_before_a_state_change_are_not_counted() {
     let mut circuit = machine(|config| config.consecutive = Some(1));
     let early = circuit.admit(Duration::ZERO).0.expect("let through");
     run(&mut circuit, Duration::ZERO, Outcome::Failure);

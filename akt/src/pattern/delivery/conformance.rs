@@ -126,7 +126,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_queue_that_breaks_a_rule_is_told_which() {
+    async fn conformance_failure_names_the_broken_rule() {
         let queue = MemoryQueue::new();
         let careless = check_queue(|| Careless(queue.clone()), |number| number).await;
         let rule = "a write of an old epoch is refused";

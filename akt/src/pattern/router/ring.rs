@@ -120,7 +120,7 @@ mod tests {
     }
 
     #[test]
-    fn nobody_is_on_an_empty_ring() {
+    fn empty_ring_has_no_owner() {
         assert_eq!(Ring::new([].into_iter()).walk(7).next(), None);
     }
 
@@ -189,7 +189,7 @@ mod tests {
         }
 
         #[test]
-        fn nobody_gets_more_than_the_bound(
+        fn no_routee_exceeds_load_bound(
             routees in 1..12_usize, factor in 1.0..3.0_f64, hashes in prop::collection::vec(0..30_u64, 1..800),
         ) {
             let ring = Ring::new((0..routees as u64).collect::<Vec<_>>().into_iter());

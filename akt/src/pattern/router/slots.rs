@@ -171,7 +171,7 @@ mod tests {
     }
 
     #[test]
-    fn who_ends_too_soon_is_replaced_with_growing_pauses_until_that_was_too_often() {
+    fn short_lived_routee_is_replaced_with_backoff_up_to_limit() {
         let mut places = places(3);
         let start = now();
         let place = places.open(start);
@@ -186,7 +186,7 @@ mod tests {
     }
 
     #[test]
-    fn who_has_lived_is_replaced_at_once_again_and_again() {
+    fn long_lived_routee_is_replaced_immediately() {
         let mut places = places(1);
         let mut now = now();
         let place = places.open(now);
@@ -198,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn who_was_to_end_is_replaced_at_once_however_short_its_life() {
+    fn deliberately_stopped_routee_is_replaced_immediately() {
         let mut places = places(1);
         let now = now();
         let place = places.open(now);
@@ -210,7 +210,7 @@ mod tests {
     }
 
     #[test]
-    fn numbers_are_not_used_again_and_the_newest_go_first() {
+    fn ids_are_not_reused_and_newest_are_removed_first() {
         let mut places = places(1);
         let now = now();
         assert_eq!((places.open(now), places.open(now)), (0, 1));

@@ -231,7 +231,7 @@ mod tests {
     }
 
     #[test]
-    fn who_may_have_something_in_work_is_between_those_who_have_and_have_not() {
+    fn possibly_busy_routee_ranks_between_idle_and_busy() {
         let [idle, queued, waits] = [Some(false), None, Some(true)].map(|busy| Load::new(0, busy));
         assert!(idle.halves() < queued.halves() && queued.halves() < waits.halves());
         assert_eq!(waits.halves(), Load::new(1, Some(false)).halves());

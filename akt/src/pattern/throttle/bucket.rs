@@ -123,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn the_largest_numbers_overflow_nothing() {
+    fn maximum_values_do_not_overflow() {
         let mut slow = Bucket::new(1, Duration::MAX, u32::MAX);
         slow.take(slow.due(Duration::MAX));
         let mut one = Bucket::new(1, Duration::MAX, 1);

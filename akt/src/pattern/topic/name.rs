@@ -94,7 +94,7 @@ mod tests {
     }
 
     #[test]
-    fn what_matches() {
+    fn patterns_match_topic_names() {
         let cases = [
             ("a.b", "a.b", true),
             ("a.b", "a", false),

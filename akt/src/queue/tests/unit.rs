@@ -204,7 +204,7 @@ fn a_suspended_actor_is_woken_by_a_nudge_only() {
 }
 
 #[test]
-fn closing_returns_what_is_left_and_refuses_the_rest() {
+fn close_returns_remaining_values_and_rejects_new_ones() {
     let queue = Queue::new();
     for number in 0..100 {
         assert!(queue.push(number).is_ok());
@@ -310,7 +310,7 @@ fn the_stack_keeps_order_and_closes() {
 }
 
 #[test]
-fn the_length_is_exact_when_nobody_pushes_or_takes() {
+fn length_is_exact_when_quiescent() {
     fn check<T: Clone>(value: &T) {
         let queue = Queue::new();
         assert_eq!(queue.len(), 0);
@@ -350,7 +350,7 @@ fn the_length_is_exact_when_nobody_pushes_or_takes() {
 }
 
 #[test]
-fn the_length_holds_when_the_numbers_of_blocks_begin_anew() {
+fn length_survives_block_index_wraparound() {
     let rounds: usize = if cfg!(akt_sanitize) || cfg!(miri) {
         2_000
     } else {

@@ -370,7 +370,7 @@ mod tests {
     use crate::remote::tests::node;
 
     #[tokio::test]
-    async fn a_tell_is_a_dead_letter_when_the_node_shuts_down_while_it_is_written() {
+    async fn tell_serialized_during_shutdown_is_a_dead_letter() {
         let a = node().await;
         let b = node().await;
         let peer = a.core.peer(b.local_addr());

@@ -101,7 +101,7 @@ mod tests {
     use super::Protocols;
 
     #[test]
-    fn what_is_served_is_told_once() {
+    fn served_protocol_is_announced_once() {
         let protocols = Protocols::default();
         protocols.know("bank.Account", 7);
         let told = [(); 2].map(|()| protocols.serve("bank.Account", Vec::new));

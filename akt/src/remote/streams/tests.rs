@@ -86,7 +86,7 @@ async fn a_reader_gets_no_more_credit_than_was_used() {
 }
 
 #[tokio::test]
-async fn a_stream_has_one_reader_who_asks_once_at_a_time() {
+async fn stream_allows_one_reader_and_one_pull_at_a_time() {
     let a = node().await;
     let b = node().await;
     let c = node().await;
@@ -102,7 +102,7 @@ async fn a_stream_has_one_reader_who_asks_once_at_a_time() {
 }
 
 #[tokio::test]
-async fn a_sender_hears_that_its_values_cannot_be_read() {
+async fn sender_is_notified_of_undecodable_values() {
     let a = node().await;
     let b = node().await;
     let (sender, id) = offered(&b);
@@ -119,7 +119,7 @@ async fn a_sender_hears_that_its_values_cannot_be_read() {
 }
 
 #[tokio::test]
-async fn streams_that_nobody_reads_are_dropped_and_bounded() {
+async fn unread_streams_are_dropped_and_bounded() {
     let a = node().await;
     let (sender, _) = offered(&a);
     assert!(a.core.streams.drop_unread(now()), "it is not late");
@@ -142,7 +142,7 @@ async fn streams_end_with_their_node() {
 }
 
 #[tokio::test]
-async fn a_stream_that_comes_back_to_its_node_unread_is_itself_again() {
+async fn unread_stream_returned_to_its_node_becomes_local() {
     let a = node().await;
     let (sender, stream) = Streaming::channel(2);
     let mut address = Vec::new();
@@ -201,7 +201,7 @@ fn values_and_ends_come_back() {
 }
 
 #[test]
-fn values_that_nobody_asked_for_end_the_stream() {
+fn unrequested_values_end_the_stream() {
     let batch = answered::<u32>(2, Encoding::Archived, |out| {
         (0..3).for_each(|value| put_value(out, &value, Encoding::Archived).expect("it fits"));
     });
@@ -213,7 +213,7 @@ fn values_that_nobody_asked_for_end_the_stream() {
 }
 
 #[test]
-fn what_does_not_fit_leaves_no_trace() {
+fn oversized_value_leaves_no_partial_data() {
     let mut out = AlignedBuffer::with_limit(64);
     put_value(&mut out, &1_u32, Encoding::Archived).expect("it fits");
     let before = out.as_slice().to_vec();
@@ -224,7 +224,7 @@ fn what_does_not_fit_leaves_no_trace() {
 }
 
 #[test]
-fn what_is_no_address_is_refused() {
+fn invalid_address_is_rejected() {
     let full = "127.0.0.1:7000 1 2 3";
     assert!(Address::read(full).is_some());
     for text in [
@@ -243,7 +243,7 @@ proptest! {
     #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn no_answer_panics(
+    fn arbitrary_replies_do_not_panic(
         what in 0_u32..8,
         length in prop_oneof![0_u32..80, any::<u32>()],
         rest in proptest::collection::vec(any::<u8>(), 0..100),

@@ -106,7 +106,7 @@ fn a_flood_is_logged_in_part_and_the_rest_is_counted() {
 }
 
 #[test]
-fn what_was_only_counted_is_told_at_the_end() {
+fn suppressed_dead_letters_are_logged_at_shutdown() {
     let log = DeadLetterLog::default().per_second(0);
     let lines = logged(log, async |dead_letter_sink| {
         flood(dead_letter_sink, 3);
@@ -119,7 +119,7 @@ fn what_was_only_counted_is_told_at_the_end() {
 }
 
 #[test]
-fn what_an_orderly_end_leaves_over_is_no_warning() {
+fn dead_letters_of_graceful_stop_are_not_warnings() {
     let lines = logged(DeadLetterLog::default(), async |dead_letter_sink| {
         flood(dead_letter_sink, 1);
         dead_letter_sink.expect();

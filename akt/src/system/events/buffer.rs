@@ -153,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lossless_one_ends_after_what_it_kept() {
+    fn lossless_buffer_ends_after_retained_events() {
         let mut kept = filled(Overflow::End);
         assert!(kept.has_ended());
         kept.close();
@@ -171,7 +171,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lossless_one_ends_by_what_was_lost_before_it() {
+    fn lossless_buffer_ends_when_filter_panics() {
         let mut kept = Kept::new(0, Overflow::End);
         kept.push(Arc::new(1));
         kept.lose();

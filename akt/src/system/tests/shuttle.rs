@@ -200,7 +200,7 @@ impl Trainee {
 }
 
 #[test]
-fn shuttle_what_is_sent_is_handled_in_order_or_told_of() {
+fn shuttle_messages_are_handled_in_order_or_reported() {
     check(|system| async move {
         const NOTES: u64 = 4;
         let logs = [Log::default(), Log::default()];
@@ -249,7 +249,7 @@ fn shuttle_what_is_sent_is_handled_in_order_or_told_of() {
 }
 
 #[test]
-fn shuttle_an_asker_may_run_the_actor_itself() {
+fn shuttle_caller_may_run_actor_inline() {
     check(|system| async move {
         const ASKS: u64 = 6;
         let clerks = [Log::default(), Log::default()].map(|log| system.spawn(Clerk::new(&log)));
@@ -281,7 +281,7 @@ fn shuttle_an_asker_may_run_the_actor_itself() {
 }
 
 #[test]
-fn shuttle_what_is_asked_side_by_side_is_answered() {
+fn shuttle_concurrent_asks_get_replies() {
     check(|system| async move {
         let clerks = [0, 1].map(|_| system.spawn(Clerk::new(&Log::default())));
         let [first, second] = clerks;
@@ -306,7 +306,7 @@ fn shuttle_what_is_asked_side_by_side_is_answered() {
 }
 
 #[test]
-fn shuttle_an_actor_has_its_turn_although_its_asker_looks_late() {
+fn shuttle_inline_actor_runs_despite_late_poll() {
     check(|system| async move {
         let askers = [0, 1].map(|_| {
             let system = system.clone();
@@ -332,7 +332,7 @@ fn shuttle_an_actor_has_its_turn_although_its_asker_looks_late() {
 }
 
 #[test]
-fn shuttle_who_waits_for_room_gets_it_or_is_told() {
+fn shuttle_capacity_waiter_succeeds_or_fails() {
     check(|system| async move {
         let log = Log::default();
         let clerk = system.spawn(Clerk::new(&log));

@@ -13,7 +13,7 @@ use crate::system::Subscribe;
 use crate::system::tests::shuttle::{Clerk, Log, check, either};
 
 #[test]
-fn shuttle_every_watcher_hears_once_of_an_end() {
+fn shuttle_every_watcher_is_notified_once() {
     check(|system| async move {
         let target = system.spawn(Clerk::new(&Log::default())).await.unwrap();
         let ended = task::spawn({
@@ -46,7 +46,7 @@ fn shuttle_every_watcher_hears_once_of_an_end() {
 }
 
 #[test]
-fn shuttle_an_actor_that_panics_is_restarted_and_goes_on() {
+fn shuttle_panicking_actor_restarts_and_continues() {
     check(|system| async move {
         let log = Log::default();
         let made = log.clone();
@@ -125,7 +125,7 @@ fn shuttle_children_end_before_their_parent_whenever_they_come() {
 }
 
 #[test]
-fn shuttle_every_newborn_starts_once_and_answers_or_ends() {
+fn shuttle_spawned_actor_starts_once_and_replies_or_terminates() {
     check(|system| async move {
         let log = Log::default();
         let clerk = system.spawn(Clerk::new(&log)).await.unwrap();
@@ -146,7 +146,7 @@ fn shuttle_every_newborn_starts_once_and_answers_or_ends() {
 }
 
 #[test]
-fn shuttle_a_shutdown_ends_everybody_who_waits() {
+fn shuttle_shutdown_releases_all_waiters() {
     check(|system| async move {
         let log = Log::default();
         let clerks = [
@@ -209,7 +209,7 @@ fn shuttle_a_name_has_one_owner_and_is_free_after_its_end() {
 }
 
 #[test]
-fn shuttle_a_runtime_that_goes_ends_its_actors() {
+fn shuttle_runtime_shutdown_terminates_actors() {
     check(|_| async move {
         let log = Log::default();
         let island = Runtime::new(2);
@@ -247,7 +247,7 @@ fn shuttle_a_runtime_that_goes_ends_its_actors() {
 }
 
 #[test]
-fn shuttle_an_actor_that_is_suspended_goes_on_when_it_is_reinstated() {
+fn shuttle_suspended_actor_resumes_when_reinstated() {
     check(|system| async move {
         let log = Log::default();
         let made = log.clone();
@@ -273,7 +273,7 @@ fn shuttle_an_actor_that_is_suspended_goes_on_when_it_is_reinstated() {
 }
 
 #[test]
-fn shuttle_no_alarm_is_overslept() {
+fn shuttle_no_timer_is_missed() {
     check(|system| async move {
         let log = Log::default();
         let clerk = system.spawn(Clerk::new(&log)).await.unwrap();
@@ -300,7 +300,7 @@ fn shuttle_no_alarm_is_overslept() {
 }
 
 #[test]
-fn shuttle_who_looks_on_hears_of_a_birth_before_the_end() {
+fn shuttle_spawn_event_precedes_termination_event() {
     check(|system| async move {
         let events = system.events();
         let events = events.subscribe(Subscribe::<Lifecycle>::lagging(64));

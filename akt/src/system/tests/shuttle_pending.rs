@@ -51,7 +51,7 @@ fn soon() -> Passivation {
 }
 
 #[test]
-fn shuttle_who_leaves_memory_has_handled_what_came_or_it_is_told_of() {
+fn shuttle_passivation_handles_or_reports_every_message() {
     check(|system| async move {
         let log = Log::default();
         let letters = system.dead_letters(64);
@@ -73,7 +73,7 @@ fn shuttle_who_leaves_memory_has_handled_what_came_or_it_is_told_of() {
 }
 
 #[test]
-fn shuttle_who_comes_back_handles_every_message_once_and_in_order() {
+fn shuttle_reactivation_handles_messages_once_in_order() {
     check(|system| async move {
         let log = Log::default();
         let letters = system.dead_letters(64);
@@ -95,7 +95,7 @@ fn shuttle_who_comes_back_handles_every_message_once_and_in_order() {
 }
 
 #[test]
-fn shuttle_what_waits_for_who_may_not_come_back_is_told_of() {
+fn shuttle_denied_reactivation_reports_waiting_messages() {
     check(|system| async move {
         let log = Log::default();
         let letters = system.dead_letters(64);
@@ -123,7 +123,7 @@ fn shuttle_what_waits_for_who_may_not_come_back_is_told_of() {
 }
 
 #[test]
-fn shuttle_who_is_evicted_comes_back_for_what_is_sent_meanwhile() {
+fn shuttle_message_during_eviction_reactivates_actor() {
     check(|_| async move {
         let eviction = Eviction::lru(0).every(Duration::from_millis(10));
         let system = ActorSystem::builder("evicts").workers(2).seed(7);
@@ -227,7 +227,7 @@ fn visitors(porters: &[PorterRef]) -> [task::JoinHandle<()>; 2] {
 }
 
 #[test]
-fn shuttle_what_is_kept_back_comes_in_its_order_or_is_told_of() {
+fn shuttle_deferred_messages_keep_order_or_are_reported() {
     check(|system| async move {
         let log = Log::default();
         let letters = system.dead_letters(64);
@@ -267,7 +267,7 @@ fn shuttle_what_is_kept_back_comes_in_its_order_or_is_told_of() {
 }
 
 #[test]
-fn shuttle_others_wait_for_an_answer_and_nobody_for_ever() {
+fn shuttle_exclusive_request_defers_messages_until_reply() {
     check(|system| async move {
         let logs = [Log::default(), Log::default()];
         let porters = logs
@@ -292,7 +292,7 @@ fn shuttle_others_wait_for_an_answer_and_nobody_for_ever() {
 }
 
 #[test]
-fn shuttle_a_turn_on_a_thread_that_may_block_is_one_of_the_actor() {
+fn shuttle_blocking_turn_is_exclusive() {
     check(|system| async move {
         const ASKS: u64 = 3;
         let log = Log::default();
@@ -323,7 +323,7 @@ fn shuttle_a_turn_on_a_thread_that_may_block_is_one_of_the_actor() {
 }
 
 #[test]
-fn shuttle_a_task_that_keeps_its_thread_keeps_no_actor_from_another_one() {
+fn shuttle_blocked_thread_does_not_starve_actors() {
     check(|_| async move {
         time::watch_on();
         let island = Runtime::new(2);

@@ -74,7 +74,7 @@ proptest! {
 }
 
 #[test]
-fn what_became_another_type_is_read_where_that_is_clear() {
+fn unambiguous_type_changes_are_decoded() {
     assert_eq!(read::<Option<u64>>(&named(&7_u8)), Ok(Some(7)));
     assert_eq!(read::<u64>(&named(&Some(7_u8))), Ok(7));
     assert_eq!(read::<Vec<u32>>(&named(&[1_u16, 2])), Ok(vec![1, 2]));
@@ -90,7 +90,7 @@ fn what_became_another_type_is_read_where_that_is_clear() {
 }
 
 #[test]
-fn what_cannot_be_read_says_what_it_is() {
+fn decode_error_names_the_found_type() {
     assert_eq!(refused::<u16, u8>(&256), "256 does not fit `u8`");
     assert_eq!(refused::<i16, u8>(&-1), "-1 does not fit `u8`");
     assert_eq!(
@@ -135,7 +135,7 @@ fn arguments_are_found_by_name_and_have_defaults() {
 
 /// Whatever can be written can be read.
 #[test]
-fn what_nests_too_deeply_is_refused_by_its_writer() {
+fn writer_rejects_excessive_nesting() {
     let mut longest = 0;
     for depth in 0..200 {
         let value = tree(depth);
@@ -208,7 +208,7 @@ fn bytes_never_change() {
 
 /// A plain integer carries no unit.
 #[test]
-fn what_has_a_unit_is_no_number() {
+fn value_with_unit_is_not_a_plain_number() {
     let second = Duration::from_secs(1);
     let moment = UnixTime(SystemTime::UNIX_EPOCH + second);
     for text in [

@@ -51,7 +51,7 @@ proptest! {
 }
 
 #[test]
-fn loans_lie_in_the_frame_of_their_message() {
+fn borrowed_arguments_point_into_their_frame() {
     let mut frame = AlignedBuffer::new();
     frame.extend_zeroed(48);
     loans(&tree(3))
@@ -118,7 +118,7 @@ impl Schema for Wrong {
 }
 
 #[test]
-fn what_was_written_wrongly_becomes_no_view() {
+fn malformed_data_yields_no_view() {
     let refused = View::new(&Wrong).expect_err("zero is no `NonZeroU8`");
     assert!(matches!(refused, EncodeError::Failed(_)), "{refused}");
     assert!(Offered::from(&Wrong).open().is_err());

@@ -287,7 +287,7 @@ fn too_deep_values_are_refused_and_shallow_ones_are_not() {
 
 /// Whatever can be sent can be read, also when the tree is only a part of the message.
 #[test]
-fn what_its_receiver_would_refuse_for_its_depth_is_not_encoded() {
+fn encoder_enforces_receivers_depth_limit() {
     let limit = crate::base::limits::WIRE_DEPTH;
     let mut out = AlignedBuffer::new();
     5_u128.encode(&mut out).expect("encodes");
@@ -471,7 +471,7 @@ fn keys_are_limited_and_readable() {
 }
 
 #[test]
-fn methods_answer_to_one_id_each() {
+fn method_ids_are_unique() {
     const fn method(name: &'static str) -> Method {
         Method::new(MethodId::of(name), name, Arguments::new(&[]))
     }

@@ -372,7 +372,7 @@ mod tests {
     }
 
     #[test]
-    fn loom_of_two_actors_that_ask_each_other_at_once_one_is_told() {
+    fn loom_mutual_ask_detects_deadlock() {
         let mut builder = loom::model::Builder::new();
         builder.preemption_bound.get_or_insert(3);
         builder.check(|| {

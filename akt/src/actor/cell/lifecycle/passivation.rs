@@ -269,7 +269,7 @@ mod tests {
     }
 
     #[test]
-    fn idle_time_begins_with_the_first_look_and_anew_with_each_message() {
+    fn idle_time_starts_at_first_check_and_resets_per_message() {
         let start = now();
         let mut idle = idle(Passivation::Idle(MINUTE));
         assert_eq!(idle.look(0, start), Verdict::At(start + MINUTE));
@@ -297,7 +297,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_paused_stays_and_what_is_resumed_begins_anew() {
+    fn paused_passivation_restarts_on_resume() {
         let start = now();
         let mut idle = idle(Passivation::Idle(MINUTE));
         idle.paused = true;

@@ -155,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn ticks_are_told_from_messages() {
+    fn ticks_are_distinguished_from_messages() {
         let mut both = row(&[1, 2, 3, 4]);
         assert_eq!(messages(both.without_ticks()), [2, 4]);
         assert_eq!(messages(both), [1, 3]);

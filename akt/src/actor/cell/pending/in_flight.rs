@@ -66,7 +66,7 @@ mod tests {
     use super::{Later, Ordering};
 
     #[test]
-    fn loom_an_actor_that_waits_sees_the_end_of_a_future_or_is_told() {
+    fn loom_waiting_actor_sees_future_completion() {
         loom::model(|| {
             let later = Arc::new(Later::default());
             later.count.fetch_add(2, Ordering::Relaxed);

@@ -333,7 +333,7 @@ fn loom_cell_a_tell_races_the_stop() {
 }
 
 #[test]
-fn loom_cell_a_drain_handles_what_lies_behind_a_half_sent_message() {
+fn loom_cell_drain_handles_messages_behind_partial_send() {
     check(|| {
         let model = Model::new();
         let sender = model.spawn(|model| {
@@ -486,7 +486,7 @@ fn loom_cell_a_weak_reference_races_the_last_other_one() {
 }
 
 #[test]
-fn loom_cell_a_watch_races_the_end_and_is_told_once() {
+fn loom_cell_watch_racing_termination_is_notified_once() {
     check(|| {
         let model = Model::new();
         let stopper = model.spawn(|model| {

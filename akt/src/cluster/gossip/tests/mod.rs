@@ -208,7 +208,7 @@ pub(super) async fn talk() -> (Net, Vec<Agent>) {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_nodes_really_say_passes_untouched() {
+async fn valid_gossip_passes_unchanged() {
     let (net, _agents) = talk().await;
     let wire = Net::default().wire(addr(9));
     for kind in [SYN, SYN_ACK, ACK, BAD_CLUSTER] {
@@ -292,7 +292,7 @@ fn frames_that_hide_their_size_count_as_full_blocks() {
 }
 
 #[test]
-fn what_speaks_for_this_node_is_refused() {
+fn gossip_impersonating_this_node_is_rejected() {
     let guard = Guard::default();
     let me = id("me", 1);
     guard.observed(&me, &std::collections::BTreeMap::new());

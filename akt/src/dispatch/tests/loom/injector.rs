@@ -19,7 +19,7 @@ fn come_and_lay(handle: &Handle, count: usize) {
 }
 
 #[test]
-fn loom_who_is_laid_on_a_tray_and_a_worker_that_falls_asleep_do_not_miss_each_other() {
+fn loom_injection_wakes_parking_worker() {
     check(|| {
         while_another_falls_asleep(true, 2, |handle, _| {
             come_and_lay(handle, 2);
@@ -30,7 +30,7 @@ fn loom_who_is_laid_on_a_tray_and_a_worker_that_falls_asleep_do_not_miss_each_ot
 }
 
 #[test]
-fn loom_who_lies_on_a_tray_when_its_thread_leaves_is_taken_once() {
+fn loom_injected_actor_runs_once_after_thread_exit() {
     check_within(2, || {
         while_another_falls_asleep(true, 1, |handle, _| {
             come_and_lay(handle, 1);
@@ -41,7 +41,7 @@ fn loom_who_lies_on_a_tray_when_its_thread_leaves_is_taken_once() {
 }
 
 #[test]
-fn loom_the_next_thread_has_the_hand_with_its_tray() {
+fn loom_inline_slot_is_reused_with_its_injector() {
     check(|| {
         let (handle, _workers) = Handle::with_two(true);
         let come_and_go = |handle: &Handle| {

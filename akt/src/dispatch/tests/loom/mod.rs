@@ -104,7 +104,7 @@ impl Sleeper {
 }
 
 #[test]
-fn loom_work_that_comes_while_a_worker_falls_asleep_is_seen() {
+fn loom_parking_worker_sees_new_work() {
     loom::model(|| {
         let model = Model::new(1);
         let scheduler = {
@@ -123,7 +123,7 @@ fn loom_work_that_comes_while_a_worker_falls_asleep_is_seen() {
 }
 
 #[test]
-fn loom_a_worker_that_is_awake_takes_no_wake_up_from_one_that_sleeps() {
+fn loom_active_worker_does_not_consume_wakeup() {
     loom::model(|| {
         let model = Model::new(2);
         // The lowest index is woken first.
@@ -166,7 +166,7 @@ fn loom_two_schedulers_wake_two_workers() {
 }
 
 #[test]
-fn loom_a_wake_up_that_finds_nothing_is_not_the_last() {
+fn loom_empty_wakeup_does_not_block_later_wakeups() {
     let mut builder = loom::model::Builder::new();
     builder.preemption_bound = Some(3);
     builder.check(|| {
@@ -203,7 +203,7 @@ fn loom_a_wake_up_that_finds_nothing_is_not_the_last() {
 }
 
 #[test]
-fn loom_the_end_wakes_a_worker_that_falls_asleep() {
+fn loom_shutdown_wakes_parking_worker() {
     loom::model(|| {
         let model = Model::new(1);
         let stopper = {
@@ -249,7 +249,7 @@ impl States {
 }
 
 #[test]
-fn loom_who_waits_behind_a_long_turn_is_saved_or_runs_there_and_never_both() {
+fn loom_lifo_actor_is_rescued_or_run_but_not_both() {
     check(|| {
         let worker_slot = Arc::new(WorkerSlot::default());
         let states = Arc::new(States::default());
@@ -277,7 +277,7 @@ fn loom_who_waits_behind_a_long_turn_is_saved_or_runs_there_and_never_both() {
 }
 
 #[test]
-fn loom_a_claim_that_displaces_another_is_not_lost_to_the_watchdog() {
+fn loom_lifo_displacement_races_watchdog() {
     loom::model(|| {
         let worker_slot = Arc::new(WorkerSlot::default());
         let states = Arc::new(States::default());
@@ -302,7 +302,7 @@ fn loom_a_claim_that_displaces_another_is_not_lost_to_the_watchdog() {
 }
 
 #[test]
-fn loom_work_for_which_nobody_was_woken_is_seen_by_whoever_was_coming() {
+fn loom_waking_worker_sees_unnotified_work() {
     loom::model(|| {
         let model = Model::new(1);
         let mut worker = Sleeper::new(0);
@@ -327,7 +327,7 @@ fn loom_work_for_which_nobody_was_woken_is_seen_by_whoever_was_coming() {
 }
 
 #[test]
-fn loom_work_that_counts_on_a_worker_that_turns_back_is_seen() {
+fn loom_work_is_seen_when_worker_aborts_parking() {
     check(|| {
         let model = Model::new(1);
         let scheduler = {
@@ -351,7 +351,7 @@ fn loom_work_that_counts_on_a_worker_that_turns_back_is_seen() {
 
 /// The watchdog takes a claim from an inline slot while the caller may take it back.
 #[test]
-fn loom_whom_the_watchdog_takes_out_of_a_hand_has_its_whole_state() {
+fn loom_watchdog_sees_state_of_rescued_inline_actor() {
     loom::model(|| {
         let slot_index = Arc::new(WorkerSlot::default());
         let states = Arc::new(States::default());
@@ -376,7 +376,7 @@ fn loom_whom_the_watchdog_takes_out_of_a_hand_has_its_whole_state() {
 }
 
 #[test]
-fn loom_who_is_lent_to_an_asker_is_run_once() {
+fn loom_inline_actor_runs_once() {
     loom::model(|| {
         let slot_index = Arc::new(WorkerSlot::default());
         let states = Arc::new(States::default());
@@ -398,7 +398,7 @@ fn loom_who_is_lent_to_an_asker_is_run_once() {
 }
 
 #[test]
-fn loom_no_two_threads_have_the_same_hand() {
+fn loom_inline_slot_has_one_owner() {
     check(|| {
         let inline_slots = Arc::new(InlineSlots::new(2));
         let states = Arc::new(States::default());
@@ -434,7 +434,7 @@ fn drain(take: impl FnMut() -> Option<Runnable>) -> impl Iterator<Item = usize> 
 }
 
 #[test]
-fn loom_an_owner_and_a_thief_take_everybody_once() {
+fn loom_owner_and_thief_take_each_actor_once() {
     check(|| {
         let queues = Queues::new();
         let stealers = queues.stealers();
@@ -464,7 +464,7 @@ fn loom_an_owner_and_a_thief_take_everybody_once() {
 }
 
 #[test]
-fn loom_a_thief_that_is_disturbed_does_not_go_away_empty() {
+fn loom_contended_steal_is_retried() {
     check(|| {
         let queues = Queues::new();
         let stealers = queues.stealers();
@@ -540,7 +540,7 @@ fn push_two(busy: &Worker) {
 }
 
 #[test]
-fn loom_a_worker_that_has_too_much_and_one_that_falls_asleep_do_not_miss_each_other() {
+fn loom_surplus_work_wakes_parking_worker() {
     check(|| {
         while_another_falls_asleep(true, 2, |_, busy| {
             push_two(busy);
@@ -552,7 +552,7 @@ fn loom_a_worker_that_has_too_much_and_one_that_falls_asleep_do_not_miss_each_ot
 }
 
 #[test]
-fn loom_a_worker_in_a_long_turn_and_one_that_falls_asleep_do_not_miss_each_other() {
+fn loom_long_turn_wakes_parking_worker() {
     check(|| {
         // The last actor stays in the LIFO slot, where the watchdog would find it.
         while_another_falls_asleep(false, 1, |_, busy| {

@@ -107,7 +107,7 @@ fn queues_of_one_file_do_not_see_each_other() {
 
 /// Simulates a crash by using the contents of the file while the store is still open.
 #[test]
-fn a_file_without_a_clean_close_holds_what_was_written() {
+fn unclean_close_keeps_written_data() {
     let folder = Folder::new();
     run(async {
         let store = filled(&folder.file("a")).await;
@@ -132,7 +132,7 @@ fn a_file_is_open_once_at_a_time() {
 }
 
 #[test]
-fn what_is_no_store_is_damaged() {
+fn foreign_file_is_reported_as_corrupt() {
     let folder = Folder::new();
     fs::write(folder.file("a"), "no store at all".repeat(1000)).unwrap();
     let opened = run(DeliveryStore::open(folder.file("a")));

@@ -123,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_beyond_is_the_difference() {
+    fn beyond_is_set_difference() {
         for seed in 0..500 {
             println!("AKT_SEED={seed}");
             let mut rng = Rng::seeded(seed);
@@ -142,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn a_set_that_changes_has_the_ranges_of_its_numbers() {
+    fn ranges_track_a_changing_set() {
         for seed in 0..100 {
             println!("AKT_SEED={seed}");
             let mut rng = Rng::seeded(seed);

@@ -227,7 +227,7 @@ fn has_dialled(association: &Association<u32>) -> bool {
 }
 
 #[test]
-fn a_peer_that_accepts_and_drops_is_dialled_less_and_less_until_a_connection_settles() {
+fn flapping_peer_is_dialed_with_backoff() {
     let mut now = origin();
     let mut association = Association::<u32>::new(node(1, 1), bounds());
     association
@@ -252,7 +252,7 @@ fn a_peer_that_accepts_and_drops_is_dialled_less_and_less_until_a_connection_set
 }
 
 #[test]
-fn queues_are_bounded_and_answers_have_room_beyond() {
+fn queues_are_bounded_with_extra_capacity_for_replies() {
     let mut association = Association::<u32>::new(node(1, 1), bounds());
     let frame = call(1, &[0; 52]);
     assert_eq!(frame.len(), 112);
@@ -295,7 +295,7 @@ fn asks_end_at_their_deadline() {
 }
 
 #[test]
-fn what_was_not_handed_to_a_lost_connection_goes_over_the_next() {
+fn unsent_frames_use_next_connection() {
     let now = origin();
     let mut association = Association::<u32>::new(node(1, 1), bounds());
     association.ask(now, 1, 1, now + Duration::from_secs(60));
@@ -342,7 +342,7 @@ fn what_was_not_handed_to_a_lost_connection_goes_over_the_next() {
 }
 
 #[test]
-fn gossip_to_nobody_stays_bounded() {
+fn gossip_to_unreachable_peers_is_bounded() {
     let mut association = Association::<u32>::new(node(1, 1), bounds());
     let taken = (0..10_000)
         .filter(|_| association.gossip(vec![7; 64]))

@@ -4,7 +4,7 @@ use crate::base::limits;
 use crate::remote::proto::protocols::{self, Difference, Found, Theirs};
 
 #[test]
-fn answers_to_lookups_come_back_and_cut_ones_are_refused() {
+fn lookup_replies_round_trip_and_truncated_ones_are_rejected() {
     let found = Found {
         protocol: "bank.Account".into(),
         methods: vec![(1, 2), (3, 4)],

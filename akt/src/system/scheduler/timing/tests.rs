@@ -90,7 +90,7 @@ fn once_is_due_once() {
 }
 
 #[test]
-fn an_interval_keeps_its_rate_and_skips_what_has_passed() {
+fn interval_keeps_rate_and_skips_missed_ticks() {
     let clocks = Clocks::new();
     let mut course = begin(every(10), MissedTickPolicy::Skip, clocks.same(0));
     assert_eq!(course.turn(clocks.same(10)), clocks.turn(1, 0, Some(20)));
@@ -101,7 +101,7 @@ fn an_interval_keeps_its_rate_and_skips_what_has_passed() {
 }
 
 #[test]
-fn what_has_passed_is_made_up_for_up_to_a_bound() {
+fn missed_ticks_are_caught_up_to_a_limit() {
     let clocks = Clocks::new();
     let mut course = begin(every(10), MissedTickPolicy::Each { max: 3 }, clocks.same(0));
     assert_eq!(course.turn(clocks.same(25)), clocks.turn(2, 0, Some(30)));
@@ -177,7 +177,7 @@ fn jitter_moves_each_time_and_not_the_times_after_it() {
 }
 
 #[test]
-fn a_calendar_looks_at_the_clock_now_and_then() {
+fn calendar_rechecks_wall_clock_periodically() {
     let clocks = Clocks::new();
     let mut course = begin(
         calendar(3600, u64::MAX),
@@ -207,7 +207,7 @@ fn a_calendar_looks_at_the_clock_now_and_then() {
 }
 
 #[test]
-fn a_clock_that_is_put_forward_skips_or_makes_up_for_what_has_passed() {
+fn clock_jump_skips_or_catches_up_missed_ticks() {
     let clocks = Clocks::new();
     let mut course = begin(
         calendar(100, u64::MAX),
@@ -262,7 +262,7 @@ fn a_clock_that_is_put_back_does_nothing_twice_or_begins_anew() {
 }
 
 #[test]
-fn a_calendar_that_is_through_ends() {
+fn exhausted_calendar_ends() {
     let clocks = Clocks::new();
     let mut course = begin(calendar(100, 200), MissedTickPolicy::Skip, clocks.at(0, 0));
     assert_eq!(course.turn(clocks.at(100, 100)).times, 1);
@@ -277,7 +277,7 @@ fn a_calendar_that_is_through_ends() {
 }
 
 #[test]
-fn a_pause_leaves_out_what_passes_in_it() {
+fn pause_skips_ticks() {
     let clocks = Clocks::new();
     let mut course = begin(every(10), MissedTickPolicy::Each { max: 9 }, clocks.same(0));
     assert_eq!(course.resume(clocks.same(5)), Some(clocks.start + secs(10)));

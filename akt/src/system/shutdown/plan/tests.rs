@@ -68,7 +68,7 @@ fn phases_may_name_each_other_in_any_order() {
 }
 
 #[test]
-fn a_circle_is_told_with_its_phases() {
+fn cycle_error_names_its_phases() {
     let both = [
         PhaseSpec::new(CACHE).after(INDEX),
         PhaseSpec::new(INDEX).after(CACHE),
@@ -93,7 +93,7 @@ fn a_circle_is_told_with_its_phases() {
 }
 
 #[test]
-fn what_is_refused_changes_nothing() {
+fn rejected_change_leaves_plan_unchanged() {
     let mut phases = Phases::predefined();
     let unknown = phases.add([
         PhaseSpec::new(CACHE),

@@ -155,7 +155,7 @@ fn credit_lets_many_messages_go_without_a_round_trip_each() {
 }
 
 #[test]
-fn what_is_lost_between_others_is_sent_again_at_once_and_once() {
+fn gap_is_retransmitted_immediately_and_once() {
     let now = time::now();
     let mut producer = three_sent(now);
     let held = Ranges::ascending([1, 3]);
@@ -170,7 +170,7 @@ fn what_is_lost_between_others_is_sent_again_at_once_and_once() {
 }
 
 #[test]
-fn what_stays_unanswered_is_sent_again_ever_more_rarely() {
+fn unacknowledged_message_is_retransmitted_with_backoff() {
     let now = time::now();
     let mut producer = three_sent(now);
     let held = Ranges::ascending([1]);
@@ -298,7 +298,7 @@ fn messages_are_handed_out_in_order_and_once() {
 }
 
 #[test]
-fn a_failed_message_comes_again_before_the_next_one_and_is_given_up_in_the_end() {
+fn failed_message_is_retried_in_order_then_abandoned() {
     let now = time::now();
     let mut consumer = consumer();
     hear(&mut consumer, message(1, "a"));
@@ -325,7 +325,7 @@ fn a_failed_message_comes_again_before_the_next_one_and_is_given_up_in_the_end()
 }
 
 #[test]
-fn what_surely_was_not_handled_costs_no_attempt() {
+fn unhandled_message_costs_no_attempt() {
     let mut now = time::now();
     let mut consumer = consumer();
     hear(&mut consumer, message(1, "a"));
@@ -338,7 +338,7 @@ fn what_surely_was_not_handled_costs_no_attempt() {
 }
 
 #[test]
-fn what_is_beyond_the_window_is_not_kept() {
+fn message_beyond_window_is_dropped() {
     let mut consumer = consumer();
     for seq in (1..=100).rev() {
         hear(&mut consumer, message(seq, "x"));
@@ -348,7 +348,7 @@ fn what_is_beyond_the_window_is_not_kept() {
 }
 
 #[test]
-fn hostile_numbers_change_nothing() {
+fn invalid_sequence_numbers_are_ignored() {
     let now = time::now();
     let mut consumer = consumer();
     let probe = || What::Probe;

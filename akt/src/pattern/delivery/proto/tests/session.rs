@@ -19,7 +19,7 @@ use crate::pattern::delivery::proto::{
 };
 
 #[test]
-fn an_old_session_is_refused_and_a_new_one_goes_on_with_the_same_log() {
+fn old_session_is_rejected_and_new_session_resumes_log() {
     let now = time::now();
     let mut consumer = consumer();
     hear(&mut consumer, message(1, "a"));
@@ -38,7 +38,7 @@ fn an_old_session_is_refused_and_a_new_one_goes_on_with_the_same_log() {
 }
 
 #[test]
-fn an_equal_session_of_another_log_is_refused_and_hears_so() {
+fn equal_session_of_another_log_is_rejected() {
     let mut consumer = consumer();
     hear(&mut consumer, message(1, "a"));
     hear(&mut consumer, frame(5, 10, 1, What::Probe));
@@ -91,7 +91,7 @@ fn the_outcome_of_another_log_confirms_nothing() {
 }
 
 #[test]
-fn parts_are_joined_in_any_order_and_only_what_is_missing_is_sent_again() {
+fn chunks_reassemble_in_any_order_and_only_gaps_are_resent() {
     let now = time::now();
     let mut consumer = consumer();
     hear(&mut consumer, part(1, 2, 3, b"c"));
@@ -163,7 +163,7 @@ fn bytes_of_beginnings_are_bounded_and_the_next_message_still_gets_through() {
 }
 
 #[test]
-fn empty_parts_take_room_as_well() {
+fn empty_chunks_use_capacity() {
     let mut consumer = consumer();
     for index in 0..7 {
         hear(&mut consumer, part(2, index, 8, b""));
@@ -201,7 +201,7 @@ fn a_session_is_taken_as_it_wants_from_its_first_frame_on() {
 }
 
 #[test]
-fn a_session_that_nobody_knows_is_not_heard() {
+fn unknown_session_is_ignored() {
     let mut consumer = consumer();
     hear(&mut consumer, message(1, "a"));
     consumer.handle_frame(frame(6, 9, 1, What::Probe), None);
@@ -307,7 +307,7 @@ fn failed() -> Outcome {
 
 /// Puts the largest window in flight. A quadratic implementation would take minutes.
 #[test]
-fn ten_thousand_in_flight_cost_ten_thousand_times_what_one_costs() {
+fn cost_is_linear_in_messages_in_flight() {
     let now = time::now();
     let count = DELIVERY_WINDOW_MAX as u64;
     let wide = Intake {
