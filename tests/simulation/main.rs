@@ -13,6 +13,7 @@ mod handoff;
 mod lease;
 mod liveness;
 mod names;
+mod partial_faults;
 mod placement;
 mod processes;
 mod register;

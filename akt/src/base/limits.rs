@@ -852,8 +852,8 @@ pub const STORE_SILENCE: Duration = Duration::from_secs(4);
 /// How many idle durable grains per second check the store after another node may have served them.
 pub const CONTEST_CHECK_RATE: usize = 2000;
 
-/// How long after a member went down the durable grains first check that it did not serve them. The
-/// interval doubles until it returns or restarts.
+/// How often the durable grains in use check that a member that is down has not served them, until
+/// it returns or restarts.
 pub const CONTEST_INTERVAL: Duration = Duration::from_secs(15);
 
 /// Maximum number of entities in one transaction.

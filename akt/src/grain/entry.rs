@@ -37,6 +37,7 @@ pub(super) struct Entry<G: Grain> {
     pub(super) generation: AtomicU32,
     /// Consecutive activations that ended before handling a message.
     pub(super) failed_starts: AtomicU32,
+    open_replies: AtomicU32,
     /// The activation is stopping for a handoff.
     pub(super) is_moving: AtomicBool,
     /// Migrating state and its generation, boxed to keep idle entries small.
@@ -53,6 +54,7 @@ impl<G: Grain> Entry<G> {
             fence: Arc::clone(&host.router.coordinator.fence),
             generation: AtomicU32::new(0),
             failed_starts: AtomicU32::new(0),
+            open_replies: AtomicU32::new(0),
             is_moving: AtomicBool::new(false),
             state: Mutex::new(None),
             is_strict: host.is_strict(),
@@ -115,6 +117,10 @@ impl<G: Grain> Owner for Entry<G> {
     #[cfg(feature = "persistence")]
     fn stored_key(&self) -> Vec<u8> {
         self.key_bytes()
+    }
+
+    fn open_replies(&self) -> &AtomicU32 {
+        &self.open_replies
     }
 
     fn reference(self: Arc<Self>, activation: AnyRef) -> Option<Box<dyn Any>> {
@@ -184,6 +190,11 @@ impl<G: Grain> AnyEntry for Entry<G> {
         if let Some(actor) = self.activation() {
             actor.wake();
         }
+    }
+
+    #[cfg(feature = "persistence")]
+    fn has_open_replies(&self) -> bool {
+        self.open_replies.load(Ordering::Relaxed) > 0
     }
 
     fn discard(&self) {

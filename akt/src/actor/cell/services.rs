@@ -4,7 +4,7 @@ use std::any::{Any, TypeId};
 use std::future::Future;
 use std::pin::Pin;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 
 use crate::actor::cell::message::AnyMessage;
 use crate::actor::cell::{Observation, SystemMessage};
@@ -64,6 +64,9 @@ pub(crate) trait Owner: Activations {
     /// Returns a number that changes when another node may have served the grain.
     #[cfg(feature = "persistence")]
     fn contests(&self) -> u32;
+
+    /// Returns the number of replies that the grain's durable activations have not sent yet.
+    fn open_replies(&self) -> &AtomicU32;
 
     /// Returns an `ActorRef` that survives passivation.
     fn reference(self: Arc<Self>, activation: AnyRef) -> Option<Box<dyn Any>>;

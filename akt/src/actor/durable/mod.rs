@@ -19,7 +19,7 @@ use futures_util::future::BoxFuture;
 
 pub use self::error::{StoreError, StoreErrorKind};
 use self::methods::MethodTable;
-use self::output::Output;
+use self::output::{OpenReply, Output};
 use crate::actor::error::AskFault;
 use crate::actor::refs::any::AnyRef;
 use crate::actor::remoting::transport::InboundCall;
@@ -162,6 +162,9 @@ pub(crate) trait Gate: Any + Send + Sync {
 
     /// Discards this and all later steps. `failure` is `None` if the step was interrupted.
     fn roll_back(self: Arc<Self>, failure: Option<AskFault>);
+
+    /// Counts a reply as unsent. Returns `None` if the actor is not a grain.
+    fn open_reply(&self) -> Option<OpenReply>;
 
     /// Holds `output` until the outcome of `step` is known.
     fn hold(self: Arc<Self>, step: u64, output: Output);

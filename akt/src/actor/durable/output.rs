@@ -2,6 +2,8 @@
 
 use std::fmt;
 use std::marker::PhantomData;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
@@ -11,6 +13,7 @@ use super::{StoreError, StoreErrorKind};
 use crate::actor::call::message_context::MessageContext;
 use crate::actor::cell::current;
 use crate::actor::cell::deadlock::Callee;
+use crate::actor::cell::services::Owner;
 use crate::actor::dead_letter::{DeadLetter, DeadLetterReason};
 use crate::actor::error::{AskError, AskFault, SendFault, Unsent};
 use crate::actor::macro_support::clone_probe::SplitProbe;
@@ -145,14 +148,31 @@ fn not_deferrable() -> SendFault {
     SendFault::Store(StoreError::new(StoreErrorKind::Config, detail))
 }
 
+/// Counts one of a grain's [unsent replies](Owner::open_replies) until it is dropped.
+pub(crate) struct OpenReply(Arc<dyn Owner>);
+
+impl OpenReply {
+    pub(crate) fn new(owner: &Arc<dyn Owner>) -> Self {
+        owner.open_replies().fetch_add(1, Ordering::Relaxed);
+        Self(Arc::clone(owner))
+    }
+}
+
+impl Drop for OpenReply {
+    fn drop(&mut self) {
+        self.0.open_replies().fetch_sub(1, Ordering::Relaxed);
+    }
+}
+
 struct GatedReply<T, E> {
     reply: Reply<T, E>,
     ticket: Ticket,
+    _open: Option<OpenReply>,
 }
 
 impl<T: Send + 'static, E: Send + 'static> ReplyPort<T, E> for GatedReply<T, E> {
     fn complete(self: Box<Self>, outcome: Result<T, AskError<E>>) {
-        let Self { reply, ticket } = *self;
+        let Self { reply, ticket, .. } = *self;
         // The caller now waits for the store, so it cannot be part of a deadlock.
         reply.passes(Handover::Away);
         let is_result = matches!(outcome, Ok(_) | Err(AskError::Handler(_)));
@@ -183,9 +203,11 @@ impl<T: Send + 'static, E: Send + 'static> SplitProbe<'_, T, E> {
     /// Makes the reply wait for the step of `ticket`.
     pub fn gate(self, ticket: &Ticket) {
         if self.0.is_some() {
-            let reply = std::mem::replace(self.0, Reply::none());
-            let ticket = ticket.clone();
-            *self.0 = Reply::to_port(Box::new(GatedReply { reply, ticket }));
+            *self.0 = Reply::to_port(Box::new(GatedReply {
+                reply: std::mem::replace(self.0, Reply::none()),
+                ticket: ticket.clone(),
+                _open: ticket.gate.open_reply(),
+            }));
         }
     }
 }

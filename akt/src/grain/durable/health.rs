@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use crate::base::limits::{CONTEST_CHECK_RATE, STORE_PROBE_INTERVAL, STORE_PROBE_TIMEOUT};
 use crate::base::time;
+use crate::grain::proto::Contest;
 use crate::grain::service::Service;
 use crate::persistence::journal::Journal;
 
@@ -31,13 +32,18 @@ pub(super) async fn probe_store(service: Arc<Service>, has_durable_kinds: bool) 
 }
 
 /// Gives every durable activation a turn after another node may have served it, so that one that
-/// gets no message also finds out. A caller may be waiting for its deferred reply.
+/// gets no message also finds out.
+///
+/// An ongoing contest may never end, so it concerns only those for whose reply a caller is waiting.
 pub(super) async fn check_contested(service: Arc<Service>) {
     const PAUSE: Duration = Duration::from_millis(100);
     loop {
-        service.coordinator().fence.contest_ended().await;
+        let contest = service.coordinator().fence.next_contest().await;
         let hosts = service.hosts.values().filter(|host| host.is_durable());
-        let entries: Vec<_> = hosts.flat_map(|host| host.entries()).collect();
+        let entries: Vec<_> = hosts
+            .flat_map(|host| host.entries())
+            .filter(|entry| contest == Contest::Ended || entry.has_open_replies())
+            .collect();
         for entries in entries.chunks(CONTEST_CHECK_RATE / 10) {
             entries.iter().for_each(|entry| entry.check_fence());
             time::sleep(PAUSE).await;

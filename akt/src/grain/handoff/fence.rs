@@ -1,6 +1,6 @@
 //! Invalidation of all activations on a node that was paused or declared down.
 
-use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
 use std::time::Duration;
 
 use parking_lot::Mutex;
@@ -23,7 +23,9 @@ pub(in crate::grain) struct Fence {
     max_pause: Duration,
     /// Counts the [`Contest`]s. A durable activation checks the store when this has changed.
     contests: AtomicU32,
-    contest_ended: Notify,
+    contested: Notify,
+    /// One of the contests since the last [`Fence::next_contest`] was [`Contest::Ended`].
+    has_contest_ended: AtomicBool,
 }
 
 impl Fence {
@@ -35,7 +37,8 @@ impl Fence {
             origin: time::now(),
             max_pause,
             contests: AtomicU32::new(0),
-            contest_ended: Notify::new(),
+            contested: Notify::new(),
+            has_contest_ended: AtomicBool::new(false),
         }
     }
 
@@ -71,9 +74,9 @@ impl Fence {
 
     pub(super) fn contest(&self, contest: Contest) {
         self.contests.fetch_add(1, Ordering::AcqRel);
-        if contest == Contest::Ended {
-            self.contest_ended.notify_one();
-        }
+        self.has_contest_ended
+            .fetch_or(contest == Contest::Ended, Ordering::AcqRel);
+        self.contested.notify_one();
     }
 
     #[cfg(feature = "persistence")]
@@ -81,10 +84,15 @@ impl Fence {
         self.contests.load(Ordering::Acquire)
     }
 
-    /// Waits for the next [`Contest::Ended`]. Only one task may call this.
+    /// Waits for the next [`Contest`]. Only one task may call this.
     #[cfg(feature = "persistence")]
-    pub(in crate::grain) async fn contest_ended(&self) {
-        self.contest_ended.notified().await;
+    pub(in crate::grain) async fn next_contest(&self) -> Contest {
+        self.contested.notified().await;
+        if self.has_contest_ended.swap(false, Ordering::AcqRel) {
+            Contest::Ended
+        } else {
+            Contest::Ongoing
+        }
     }
 
     pub(super) fn elapsed(&self) -> Duration {

@@ -43,6 +43,10 @@ pub(in crate::grain) trait AnyEntry: Send + Sync + 'static {
     /// Gives the activation a turn, in which it terminates if it is stale.
     fn check_fence(&self);
 
+    /// Returns `true` if a caller is waiting for a reply from a durable activation.
+    #[cfg(feature = "persistence")]
+    fn has_open_replies(&self) -> bool;
+
     /// Kills the activation without running its stop hook. Its mailbox goes to the next one.
     fn discard(&self);
 

@@ -35,6 +35,8 @@ struct Peer {
     down_since: Duration,
     /// Its last probe said that it had declared this node down.
     is_contesting: bool,
+    /// It was down, and has come back withdrawn. It has thus discarded its activations.
+    is_back_withdrawn: bool,
 }
 
 impl Peer {
@@ -71,7 +73,7 @@ pub(in crate::grain) struct Roster {
 pub(in crate::grain) enum Contest {
     /// The node is still down, and may be running on the other side of a partition.
     Ongoing,
-    /// It has discarded its activations, or has restarted.
+    /// It has discarded its activations, has withdrawn, or has restarted.
     Ended,
 }
 
@@ -101,7 +103,7 @@ impl Roster {
             let was_alive = peer.is_member || peer.contact.is_some_and(|until| until <= now);
             if was_alive && members.binary_search(node).is_err() {
                 peer.depart(now);
-                if peer.was_down {
+                if peer.was_down && self.next_contest <= now {
                     self.next_contest = now + CONTEST_INTERVAL;
                 }
             }
@@ -152,22 +154,25 @@ impl Roster {
     /// Returns a reason for durable activations to check the store.
     ///
     /// A node that stays down may stop at any time without this one learning of it. So the checks
-    /// repeat at doubling intervals, which bounds stale reads by the length of the partition.
+    /// repeat, and their interval bounds the age of a stale read.
     pub(in crate::grain) fn poll_contest(&mut self, now: Duration) -> Option<Contest> {
+        // A withdrawn node exchanges no probes, so nothing else would end its contest.
+        for (node, peer) in &mut self.peers {
+            let exclusion = self.exclusions.get(node);
+            let is_back = peer.was_down && exclusion.is_some_and(|it| it.is_withdrawn);
+            self.has_contest_ended |= is_back && !peer.is_back_withdrawn;
+            peer.is_back_withdrawn = is_back;
+        }
         if std::mem::take(&mut self.has_contest_ended) {
             return Some(Contest::Ended);
         }
-        if now < self.next_contest {
+        let is_away = |peer: &Peer| {
+            peer.was_down && !peer.is_back_withdrawn && peer.status != Some(Status::Gone)
+        };
+        if now < self.next_contest || !self.peers.values().any(is_away) {
             return None;
         }
-        let is_away = |peer: &&Peer| peer.was_down && peer.status != Some(Status::Gone);
-        let since = self
-            .peers
-            .values()
-            .filter(is_away)
-            .map(|peer| peer.down_since)
-            .max()?;
-        self.next_contest = now + (now - since);
+        self.next_contest = now + CONTEST_INTERVAL;
         Some(Contest::Ongoing)
     }
 

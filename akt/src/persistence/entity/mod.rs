@@ -36,7 +36,7 @@ use super::journal::{Journal, unix_millis};
 use super::store::{EntityId, Record, Snapshot};
 use super::{DurableOptions, StoreError, StoreErrorKind};
 use crate::actor::durable::methods::MethodTable;
-use crate::actor::durable::output::{Output, Verdict};
+use crate::actor::durable::output::{OpenReply, Output, Verdict};
 use crate::actor::durable::{Access, Gate, Status};
 use crate::actor::meter::Measure;
 use crate::actor::{ActorPath, AnyRef, AskFault, InboundCall, ReplySink, StoredState, Ticket};
@@ -442,6 +442,10 @@ impl Gate for Entity {
         state.contests = self.contests();
         state.verification = Verification::Wanted;
         self.drive(state);
+    }
+
+    fn open_reply(&self) -> Option<OpenReply> {
+        self.actor.base().owner().map(OpenReply::new)
     }
 
     fn is_flushed(&self) -> bool {

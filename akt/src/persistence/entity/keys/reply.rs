@@ -7,7 +7,8 @@ use bytes::Bytes;
 
 use super::Key;
 use super::memory::Handled;
-use crate::actor::durable::output::Verdict;
+use crate::actor::durable::Gate;
+use crate::actor::durable::output::{OpenReply, Verdict};
 use crate::actor::durable::ticket::uncertain;
 use crate::actor::{AskFault, ReplySink};
 use crate::base::limits::IDEMPOTENCY_REPLY_BYTES;
@@ -20,6 +21,7 @@ pub(super) struct KeyedSink {
     step: u64,
     key: Key,
     caller: Option<Box<dyn ReplySink>>,
+    _open: Option<OpenReply>,
 }
 
 impl KeyedSink {
@@ -30,6 +32,7 @@ impl KeyedSink {
         caller: Option<Box<dyn ReplySink>>,
     ) -> Self {
         Self {
+            _open: caller.as_ref().and_then(|_| entity.open_reply()),
             entity,
             step,
             key,

@@ -1,0 +1,118 @@
+//! Single cases of partial faults, each with a fixed seed. `liveness` combines faults at random.
+
+use std::ops::Range;
+use std::sync::Mutex;
+
+use akt::Node;
+use akt::grain::NotReady;
+use akt::prelude::*;
+use akt::testkit::sim::Simulation;
+use futures_util::future::join_all;
+
+use crate::SECOND;
+
+const SEED: u64 = 1;
+const KEYS: Range<u64> = 0..12;
+
+#[grain(key = u64, durable(events = u64))]
+#[derive(Default)]
+struct Tally {
+    total: u64,
+    #[transient]
+    waiters: Mutex<Vec<Reply<u64>>>,
+}
+
+#[handlers]
+impl Tally {
+    #[handler]
+    pub fn add(&self, amount: u64, ctx: &mut Ctx<Self>) {
+        ctx.emit(amount);
+    }
+
+    #[handler]
+    pub fn get(&self) -> u64 {
+        self.total
+    }
+
+    /// Never replies if the total is still zero.
+    #[handler]
+    pub fn wait(&self, reply: Reply<u64>) {
+        match self.total {
+            0 => self.waiters.lock().unwrap().push(reply),
+            total => reply.ok(total),
+        }
+    }
+
+    #[on(event)]
+    fn apply(&mut self, amount: u64) {
+        self.total += amount;
+    }
+}
+
+/// A node that lacks this kind hosts fewer than the others, so it is the one to withdraw.
+#[grain(key = u64)]
+#[derive(Default)]
+struct Extra;
+
+#[handlers]
+impl Extra {
+    #[handler]
+    pub fn ping(&self) {}
+}
+
+fn started(mut sim: Simulation) -> Simulation {
+    sim.set_step(SECOND / 100);
+    sim.start_all();
+    sim.run_for(SECOND);
+    sim
+}
+
+fn break_link(sim: &mut Simulation, a: usize, b: usize) {
+    sim.cut(a, b);
+    sim.cut(b, a);
+}
+
+fn is_withdrawn(sim: &mut Simulation, node: usize) -> bool {
+    let readiness = sim.run_on(node, |node| async move { node.grains().readiness() });
+    matches!(readiness, Err(NotReady::Withdrawn(_)))
+}
+
+async fn add_five_to_each(node: Node) {
+    for key in KEYS {
+        node.grain::<Tally>(key).add(5).await.unwrap();
+    }
+}
+
+async fn wait_for_each(node: Node) -> Vec<u64> {
+    let wait = async |key| loop {
+        match node.grain::<Tally>(key).wait().await {
+            Ok(total) => break total,
+            Err(error) => assert!(error.is_transient(), "{error}"),
+        }
+    };
+    join_all(KEYS.map(wait)).await
+}
+
+#[test]
+fn waiting_callers_see_the_last_writes_of_a_long_partition() {
+    for has_crashed in [false, true] {
+        let mut sim = started(Simulation::new(SEED, 3, |index, node| match index {
+            2 => node.grain::<Tally>(),
+            _ => node.grain::<Tally>().grain::<Extra>(),
+        }));
+        sim.partition(&[2]);
+        sim.run_for(70 * SECOND);
+        let waiting = sim.spawn(0, wait_for_each);
+        sim.run_for(SECOND);
+        sim.run_on(2, add_five_to_each);
+        if has_crashed {
+            sim.crash(2);
+        }
+        sim.heal();
+        break_link(&mut sim, 0, 2);
+        sim.run_for(16 * SECOND);
+        assert!(has_crashed || is_withdrawn(&mut sim, 2));
+        assert!(waiting.is_finished(), "has_crashed: {has_crashed}");
+        assert_eq!(sim.join(waiting).unwrap(), [5; 12]);
+    }
+}
