@@ -6,6 +6,7 @@ use std::sync::Mutex;
 use akt::Node;
 use akt::grain::NotReady;
 use akt::prelude::*;
+use akt::remote::{ActorKind, Spawnable};
 use akt::testkit::sim::Simulation;
 use futures_util::future::join_all;
 
@@ -115,4 +116,76 @@ fn waiting_callers_see_the_last_writes_of_a_long_partition() {
         assert!(waiting.is_finished(), "has_crashed: {has_crashed}");
         assert_eq!(sim.join(waiting).unwrap(), [5; 12]);
     }
+}
+
+#[grain(key = u64)]
+#[derive(Default)]
+struct Rare;
+
+#[handlers]
+impl Rare {
+    #[handler]
+    pub fn ping(&self) {}
+}
+
+#[actor(remote, durable)]
+#[derive(Default)]
+struct Ledger(u64);
+
+impl Spawnable for Ledger {
+    type Args = u64;
+}
+
+#[handlers]
+impl Ledger {
+    #[handler]
+    pub fn add(&mut self) -> u64 {
+        self.0 += 1;
+        self.0
+    }
+}
+
+fn ledgers() -> ActorKind<Ledger> {
+    ActorKind::new(|first: &u64| Ledger(*first))
+}
+
+#[test]
+fn only_host_of_a_kind_does_not_withdraw() {
+    for is_actor in [false, true] {
+        let mut sim = started(Simulation::new(SEED, 3, move |index, node| match index {
+            0 if is_actor => node.actor(ledgers()),
+            0 => node.grain::<Rare>(),
+            _ => node.grain::<Tally>().grain::<Extra>(),
+        }));
+        break_link(&mut sim, 0, 1);
+        sim.run_for(12 * SECOND);
+        assert!(!is_withdrawn(&mut sim, 0));
+        assert!(is_withdrawn(&mut sim, 1));
+        sim.run_on(2, move |node| async move {
+            if is_actor {
+                let ledger = node.spawn::<Ledger>(0).name("a").await.unwrap();
+                assert_eq!(ledger.add().await, Ok(1));
+            } else {
+                node.grain::<Rare>(0).ping().await.unwrap();
+            }
+        });
+    }
+}
+
+#[test]
+fn kind_of_a_withdrawn_host_fails_with_a_transient_error() {
+    let mut sim = started(Simulation::new(SEED, 3, |index, node| match index {
+        0 => node.grain::<Rare>(),
+        1 => node.grain::<Tally>().actor(ledgers()),
+        _ => node,
+    }));
+    break_link(&mut sim, 0, 1);
+    sim.run_for(12 * SECOND);
+    assert!(is_withdrawn(&mut sim, 0));
+    sim.run_on(2, |node| async move {
+        let withdrawn = node.grain::<Rare>(0).ping().await.unwrap_err();
+        assert!(withdrawn.is_transient(), "{withdrawn}");
+        let unknown = node.grain::<Extra>(0).ping().await.unwrap_err();
+        assert!(!unknown.is_transient(), "{unknown}");
+    });
 }

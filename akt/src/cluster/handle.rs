@@ -321,6 +321,11 @@ impl Cluster {
         workload.durable_kinds = durable_kinds;
     }
 
+    /// Tells the other members whether a kind would have no host without this node.
+    pub(crate) fn set_sole_host(&self, is_sole_host: bool) {
+        self.shared.membership.workload.lock().is_sole_host = is_sole_host;
+    }
+
     /// Makes this node report whether its store responds.
     #[cfg(feature = "persistence")]
     pub(crate) fn watch_store(&self, pulse: Arc<crate::base::time::Pulse>) {

@@ -322,7 +322,8 @@ impl GrainsBuilder {
             announce.iter().for_each(|announce| announce(remote));
             self.hosting.links = Links::start(remote, self.homes);
         }
-        self.cluster.set_workload(hosts.len(), durable);
+        self.cluster
+            .set_workload(hosts.len() + self.actors.len(), durable);
         Ok(Grains {
             service: Service::start(&self.cluster, hosts, self.hosting, self.actors),
         })

@@ -285,7 +285,7 @@ impl Service {
         }
         let owner = known.unwrap_or_else(|| coordinator.cluster.owner(kind, key));
         let sent = if owner == coordinator.me {
-            Err((SendFault::NoSuchGrainKind, call))
+            Err((coordinator.no_host(kind), call))
         } else if let Some(remote) = self.router.remote().filter(|_| from == coordinator.me) {
             remote.send_serialized(owner.addr, kind, key, call)
         } else {

@@ -141,7 +141,7 @@ impl<G: Grain> GrainTarget<G> {
                         return host.router.send(owner, grain(kind, bytes), message);
                     }
                     None if view.is_joined && !view.is_provisional => {
-                        let fault = SendFault::NoSuchGrainKind;
+                        let fault = coordinator.no_host(kind);
                         return Err(Unsent { fault, message });
                     }
                     _ => host.insert(bytes, &self.key),

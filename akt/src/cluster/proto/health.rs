@@ -41,8 +41,10 @@ const KINDS_MAX: usize = 256;
 pub(crate) struct Health {
     /// The live members that it does not hear directly.
     pub(crate) unreachable: Vec<SocketAddr>,
-    /// The number of grain kinds that it hosts.
+    /// The number of grain and actor kinds that it hosts.
     pub(crate) kinds: usize,
+    /// No other node hosts one of them.
+    pub(crate) is_sole_host: bool,
     pub(crate) reaches_store: bool,
     pub(crate) exclusion: Exclusion,
 }
@@ -52,6 +54,9 @@ impl fmt::Display for Health {
         write!(f, "kinds={}", self.kinds)?;
         for addr in &self.unreachable {
             write!(f, " unreachable={addr}")?;
+        }
+        if self.is_sole_host {
+            f.write_str(" sole_host")?;
         }
         if self.reaches_store {
             f.write_str(" store")?;
@@ -75,6 +80,7 @@ impl Health {
             match word.split_once('=').unwrap_or((word, "")) {
                 ("kinds", count) => health.kinds = count.parse().unwrap_or(0),
                 ("unreachable", addr) => health.unreachable.extend(addr.parse::<SocketAddr>()),
+                ("sole_host", _) => health.is_sole_host = true,
                 ("store", _) => health.reaches_store = true,
                 ("withdrawn", _) => health.exclusion.is_withdrawn = true,
                 ("without_store", kinds) => {
@@ -94,6 +100,7 @@ impl Health {
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Workload {
     pub(crate) kinds: usize,
+    pub(crate) is_sole_host: bool,
     /// The kinds that need the store.
     pub(crate) durable_kinds: Arc<[u64]>,
     /// The time since the store last responded, or `None` if this node does not use one.
@@ -186,6 +193,7 @@ impl Monitor {
             .take(UNREACHABLE_MAX)
             .collect();
         self.health.kinds = workload.kinds;
+        self.health.is_sole_host = workload.is_sole_host;
         self.health.reaches_store = workload
             .store_silence
             .is_some_and(|time| time < STORE_SILENCE);
@@ -306,6 +314,8 @@ fn withdrawals(reports: &BTreeMap<NodeId, &Health>) -> BTreeSet<NodeId> {
                 links.len(),
                 health.map(|health| health.exclusion.is_withdrawn),
                 health.map(|health| !health.exclusion.is_none()),
+                // Ranked higher, this would let one faulty node make all the others withdraw.
+                health.map(|health| !health.is_sole_host),
                 health.map(|health| std::cmp::Reverse(health.kinds)),
                 node.incarnation,
             )

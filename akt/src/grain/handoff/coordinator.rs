@@ -9,6 +9,7 @@ use parking_lot::Mutex;
 use slab::Slab;
 use tokio::sync::{Notify, watch};
 
+use crate::actor::SendFault;
 use crate::base::time;
 use crate::cluster::control::Sessions;
 use crate::cluster::{Cluster, Member};
@@ -160,6 +161,15 @@ impl Coordinator {
             .then_some(view.generation)
     }
 
+    /// Returns the fault for a call to a kind that has no host in the view.
+    pub(in crate::grain) fn no_host(&self, kind: u64) -> SendFault {
+        if self.state.lock().roster.has_withdrawn_host(kind) {
+            SendFault::Unreachable("the hosts of the grain have withdrawn".into())
+        } else {
+            SendFault::NoSuchGrainKind
+        }
+    }
+
     /// Brings the roster up to date, applies `change`, and publishes the resulting view.
     ///
     /// The lock makes these steps atomic, so views are published in the order of their epochs.
@@ -232,6 +242,8 @@ impl Coordinator {
             }
             self.cluster
                 .set_hosted_kinds(hosted_kinds(roster, &view.layout));
+            let is_sole_host = view.layout.hosts().values().any(|all| *all == [self.me]);
+            self.cluster.set_sole_host(is_sole_host);
         }
         view
     }

@@ -147,7 +147,7 @@ async fn attempt(coordinator: &Coordinator, view: &View, entry: &Arc<dyn AnyEntr
         entry.reject(&if view.is_withdrawn {
             SendFault::Unreachable("this node has withdrawn, and knows no host of the grain".into())
         } else {
-            SendFault::NoSuchGrainKind
+            coordinator.no_host(kind)
         });
         return true;
     };

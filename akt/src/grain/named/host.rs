@@ -37,6 +37,10 @@ impl ActorKinds {
         self.0.is_empty()
     }
 
+    pub(in crate::grain) fn len(&self) -> usize {
+        self.0.len()
+    }
+
     pub(in crate::grain) fn insert<A: Spawnable>(&mut self, kind: ActorKind<A>) {
         self.0.insert(
             A::Protocol::name().text,

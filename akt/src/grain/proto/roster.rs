@@ -182,6 +182,20 @@ impl Roster {
             .is_some_and(|exclusion| exclusion.is_withdrawn)
     }
 
+    /// Returns `true` if a withdrawn member hosts `kind`, or has not said what it hosts.
+    pub(in crate::grain) fn has_withdrawn_host(&self, kind: u64) -> bool {
+        let mut withdrawn = self
+            .exclusions
+            .keys()
+            .filter(|node| self.is_withdrawn(**node));
+        withdrawn.any(|node| {
+            let status = self.peers.get(node).and_then(|peer| peer.status.as_ref());
+            status
+                .and_then(Status::kinds)
+                .is_none_or(|kinds| kinds.contains(&kind))
+        })
+    }
+
     /// Readmits a node that was down, once one of the two sides has discarded its activations.
     pub(in crate::grain) fn readmit(&mut self, node: NodeId) {
         if let Some(peer) = self.peers.get_mut(&node) {
