@@ -1,4 +1,4 @@
-//! Connections to PostgreSQL whose other end is gone without having closed them.
+//! Connections to PostgreSQL whose other end is gone without having closed them, or is read-only.
 
 use std::io::{self, Read, Write};
 use std::net::{Shutdown, TcpListener, TcpStream};
@@ -105,6 +105,34 @@ fn failover_replaces_dead_connections() {
         check_time("failover: every key answered", promotion, LIMIT);
         cluster.wait_for_projection();
         check_time("failover: the projection caught up", promotion, LIMIT);
+        cluster.verify();
+    });
+}
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn grains_leave_a_node_that_can_only_read() {
+    isolated(|mut cluster| {
+        cluster.database.query("CREATE ROLE other SUPERUSER LOGIN");
+        cluster.start(|node| match node {
+            1 => url(node).replace("akt@", "other@"),
+            _ => url(node),
+        });
+        // The server now rejects this node's writes with the same error as a standby.
+        let fault = Instant::now();
+        let database = &cluster.database;
+        database.query("ALTER ROLE other SET default_transaction_read_only = on");
+        database.query(
+            "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'other'",
+        );
+        cluster.wait_for_readiness(&[1], "NoStore");
+        cluster.wait_for_keys(&[0, 2]);
+        check_time("read-only: every key answered", fault, LIMIT);
+        cluster.wait_for_projection();
+        check_time("read-only: the projection caught up", fault, LIMIT);
+
+        cluster.database.query("ALTER ROLE other RESET ALL");
+        cluster.wait_for_all();
         cluster.verify();
     });
 }

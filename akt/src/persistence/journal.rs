@@ -26,7 +26,7 @@ pub(crate) struct Journal {
     connection: OnceCell<Connection>,
     pub(super) recoveries: Semaphore,
     pub(crate) grains: OnceLock<Arc<dyn DurableGrains>>,
-    /// Beats whenever the store has responded.
+    /// Beats whenever the store has accepted a write.
     pub(crate) pulse: Arc<Pulse>,
     /// Starts the task that deletes expired records.
     pub(super) expiry: Once,
@@ -150,11 +150,16 @@ impl Journal {
         connection.is_some_and(|connection| connection.store.indexed().is_some())
     }
 
-    /// Makes the cheapest request that the store must answer.
+    /// Makes a write that matches nothing. A read would also succeed on a read-only replica.
     pub(crate) async fn probe(&self) {
-        let entity = EntityId::new("akt.probe", Vec::new());
-        let read = async { self.connect().await?.store.due(&entity, 0, 1).await };
-        if bounded(read).await.is_ok() {
+        let claim = async {
+            self.connect()
+                .await?
+                .store
+                .claim("akt.probe", 0, 0, 1)
+                .await
+        };
+        if bounded(claim).await.is_ok() {
             self.pulse.beat();
         }
     }
@@ -183,7 +188,8 @@ impl Journal {
                 loads: Batcher::new(&store, &self.pulse, 1, |store, entities| {
                     Box::pin(async { indexed(store)?.load(entities).await })
                 }),
-                lookups: Batcher::new(&store, &self.pulse, 1, find_groups),
+                // These only read, so they must not beat the pulse.
+                lookups: Batcher::new(&store, &Arc::default(), 1, find_groups),
                 store,
             })
         };
