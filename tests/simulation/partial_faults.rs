@@ -4,7 +4,7 @@ use std::ops::Range;
 use std::sync::Mutex;
 
 use akt::Node;
-use akt::grain::NotReady;
+use akt::grain::{NotReady, Placement};
 use akt::prelude::*;
 use akt::remote::{ActorKind, Spawnable};
 use akt::testkit::sim::Simulation;
@@ -187,5 +187,40 @@ fn kind_of_a_withdrawn_host_fails_with_a_transient_error() {
         assert!(withdrawn.is_transient(), "{withdrawn}");
         let unknown = node.grain::<Extra>(0).ping().await.unwrap_err();
         assert!(!unknown.is_transient(), "{unknown}");
+    });
+}
+
+#[test]
+fn relocatable_durable_actor_leaves_a_node_without_the_store() {
+    let mut sim = started(Simulation::new(SEED, 3, |_, node| node.actor(ledgers())));
+    sim.run_on(1, |node| async move {
+        let spawn = |name| {
+            node.spawn::<Ledger>(0)
+                .name(name)
+                .placement(Placement::Local)
+        };
+        spawn("fixed").await.unwrap();
+        let ledger = spawn("moving").relocatable().await.unwrap();
+        assert_eq!(ledger.add().await, Ok(1));
+    });
+    sim.cut_store(1);
+    let fault = sim.elapsed();
+    sim.run_on(0, |node| async move {
+        let ledger = node.lookup::<Ledger>("moving").await.unwrap();
+        let add = || ledger.add().idempotency_key("second").timeout(SECOND);
+        while let Err(error) = add().await {
+            assert!(error.is_transient(), "{error}");
+            tokio::time::sleep(SECOND / 10).await;
+        }
+        assert_eq!(add().await, Ok(2));
+        for name in ["a", "b", "c"] {
+            node.spawn::<Ledger>(0).name(name).await.unwrap();
+        }
+    });
+    assert!(sim.elapsed() - fault < 20 * SECOND);
+    sim.heal();
+    sim.run_on(0, |node| async move {
+        let ledger = node.lookup::<Ledger>("fixed").await.unwrap();
+        assert_eq!(ledger.add().await, Ok(1));
     });
 }

@@ -178,7 +178,6 @@ pub struct GrainsBuilder {
 struct Kind {
     id: u64,
     name: &'static str,
-    #[cfg(feature = "persistence")]
     is_durable: bool,
     host: NewHost,
     announce: fn(&Remote),
@@ -245,7 +244,6 @@ impl GrainsBuilder {
         self.kinds.push(Kind {
             id: kind_of::<G>().id,
             name: kind_of::<G>().text,
-            #[cfg(feature = "persistence")]
             is_durable: G::DURABILITY.is_some(),
             host: Box::new(|router| Arc::new(Host::new(router, Some(kind)))),
             announce: Remote::serve::<G::Protocol>,
@@ -256,10 +254,11 @@ impl GrainsBuilder {
 
     /// Lets [`Grains::spawn`] place actors of this kind on this node.
     pub fn register_actor<A: Spawnable>(mut self, kind: ActorKind<A>) -> Self {
-        self.hosting.kinds.extend([
-            crate::remote::NAMED,
-            super::named::actor_kind(A::Protocol::name().text),
-        ]);
+        let id = super::named::actor_kind(A::Protocol::name().text);
+        self.hosting.kinds.extend([crate::remote::NAMED, id]);
+        if A::DURABILITY.is_some() {
+            self.hosting.durable_actors.push(id);
+        }
         if let Some(remote) = self.cluster.remote() {
             remote.register(kind.clone());
         }
@@ -307,6 +306,7 @@ impl GrainsBuilder {
         let durable = self.kinds.iter().filter(|kind| kind.is_durable);
         let durable = durable
             .flat_map(|kind| [kind.id, strict_kind(kind.id)])
+            .chain(self.hosting.durable_actors.iter().copied())
             .collect();
         let mut hosts = BTreeMap::new();
         for kind in self.kinds {

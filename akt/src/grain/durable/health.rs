@@ -13,7 +13,7 @@ use crate::persistence::journal::Journal;
 pub(super) async fn probe_store(service: Arc<Service>, has_durable_kinds: bool) {
     let cluster = &service.coordinator().cluster;
     let journal = Journal::of(cluster.system());
-    // Projections and named actors open the store on first use.
+    // Projections and local actors open the store on first use.
     while !has_durable_kinds && !journal.is_open() {
         time::sleep(STORE_PROBE_INTERVAL).await;
     }

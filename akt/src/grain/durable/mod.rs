@@ -59,7 +59,9 @@ pub(super) fn start(service: &Arc<Service>) -> Vec<JoinHandle<()>> {
     Journal::of(system)
         .grains
         .get_or_init(|| Arc::clone(&durable) as _);
-    let probe = health::probe_store(Arc::clone(service), !durable.kinds.is_empty());
+    let has_durable_kinds =
+        !durable.kinds.is_empty() || !service.coordinator().hosting.durable_actors.is_empty();
+    let probe = health::probe_store(Arc::clone(service), has_durable_kinds);
     let mut tasks = Vec::new();
     if service.coordinator().cluster.remote().is_some() {
         tasks.push(task::spawn_on(system.runtime(), probe));

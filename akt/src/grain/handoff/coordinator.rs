@@ -61,6 +61,8 @@ pub(in crate::grain) struct Hosting {
     /// The kinds that it announces, sorted.
     pub(in crate::grain) kinds: Vec<u64>,
     pub(in crate::grain) stateless: Vec<u64>,
+    /// The registered actor kinds that need the store.
+    pub(in crate::grain) durable_actors: Vec<u64>,
     pub(in crate::grain) has_strict: bool,
     pub(in crate::grain) rebalance_rate: u32,
     /// Set if the node is in a datacenter.

@@ -1,18 +1,15 @@
 //! Runs a named actor on this node, from taking its name to giving it up.
 
 use std::collections::BTreeMap;
-use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures_core::future::BoxFuture;
 use futures_util::FutureExt;
-use futures_util::future::Either;
-use futures_util::future::select;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
-use super::Directory;
+use super::{Directory, actor_kind};
 use crate::actor::grant::Grant;
 use crate::actor::{AnyRef, AskFault, StopKind, TypedRef, WireProtocol};
 use crate::base::panic::contain;
@@ -81,6 +78,14 @@ impl Hosted {
     }
 }
 
+/// Why a node stops hosting an actor.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum End {
+    Terminated,
+    Leaving,
+    NoStore,
+}
+
 /// Asks a node to take a name and start its actor.
 #[derive(Clone, Serialize, Deserialize)]
 pub(super) struct HostActor {
@@ -103,7 +108,7 @@ pub(super) async fn serve(
     request: HostActor,
 ) -> Result<(), OperationError> {
     let directory = directory.ok_or(OperationError::NoNode)?;
-    if *directory.leaving.borrow() {
+    if *directory.leaving.borrow() || directory.has_handed_over(actor_kind(&request.spec.kind)) {
         return Err(OperationError::NoNode);
     }
     let HostActor {
@@ -135,7 +140,7 @@ pub(super) async fn serve(
             directory.hosted.insert(name.clone(), Arc::clone(&hosted));
             // A leaving node does not wait for a start hook. Closing its lease ends that actor.
             let leaving = directory.leaving.subscribe();
-            task::spawn(directory.supervise(session, (name, spec.is_relocatable), hosted, leaving));
+            task::spawn(directory.supervise(session, name, spec, hosted, leaving));
             Ok(())
         }
         Err(error) => {
@@ -202,26 +207,59 @@ impl Directory {
         result
     }
 
+    /// Returns `true` if actors of `kind` need the store, and this node has reported losing it.
+    fn lacks_store(&self, kind: u64) -> bool {
+        let snapshot = self.coordinator().cluster.snapshot();
+        let kinds = snapshot.exclusion.without_store.as_ref();
+        kinds.is_some_and(|kinds| kinds.contains(&kind))
+    }
+
+    /// Returns `true` if other nodes host `kind` because this one has lost the store.
+    fn has_handed_over(&self, kind: u64) -> bool {
+        let coordinator = self.coordinator();
+        let is_me = |node| node == coordinator.me;
+        self.lacks_store(kind) && !coordinator.view().layout.hosts_of(kind).any(is_me)
+    }
+
+    async fn handed_over(&self, kind: u64) {
+        let coordinator = self.coordinator();
+        let mut changes = coordinator.cluster.changes();
+        loop {
+            // The cluster owns the sender, so this cannot fail.
+            let _ = changes.wait_for(|_| self.lacks_store(kind)).await;
+            let epoch = coordinator.view().epoch;
+            if self.has_handed_over(kind) {
+                return;
+            }
+            coordinator.changed(epoch).await;
+        }
+    }
+
     async fn supervise(
         self: Arc<Self>,
         session: Arc<Session>,
-        (name, is_relocatable): (String, bool),
+        name: String,
+        spec: NameSpec,
         hosted: Arc<Hosted>,
         mut leaving: watch::Receiver<bool>,
     ) {
         // The lease may have been lost before the actor was listed.
         hosted.actor.wake();
-        let is_leaving = matches!(
-            select(
-                hosted.actor.terminated(),
-                pin!(leaving.wait_for(|is_leaving| *is_leaving).map(drop))
-            )
-            .await,
-            Either::Right(_)
-        );
+        let end = tokio::select! {
+            biased;
+            _ = hosted.actor.terminated() => End::Terminated,
+            () = leaving.wait_for(|is_leaving| *is_leaving).map(drop) => End::Leaving,
+            // Any other actor would lose its name, so it waits for the store.
+            () = self.handed_over(actor_kind(&spec.kind)), if spec.is_relocatable => End::NoStore,
+        };
         self.hosted
             .remove_if(&name, |_, listed| Arc::ptr_eq(listed, &hosted));
-        if is_leaving {
+        if end == End::NoStore {
+            // A drain would wait for the store. The next host's load fences a write in flight.
+            hosted.actor.stop(StopKind::Kill);
+            // Whether it has stopped is checked below.
+            let _ = hosted.actor.terminated().await;
+        } else if end == End::Leaving {
             time::within(limits::GRAIN_DRAIN, async {
                 while Arc::strong_count(&hosted) > 1 {
                     time::sleep(Duration::from_millis(1)).await;
@@ -244,8 +282,8 @@ impl Directory {
                 .run(Op::Vacate {
                     name,
                     epoch: hosted.grant.epoch,
-                    relocates: is_relocatable
-                        && (is_leaving || self.router.system().is_shutting_down()),
+                    relocates: spec.is_relocatable
+                        && (end != End::Terminated || self.router.system().is_shutting_down()),
                 })
                 .await;
         }
