@@ -224,3 +224,26 @@ fn relocatable_durable_actor_leaves_a_node_without_the_store() {
         assert_eq!(ledger.add().await, Ok(1));
     });
 }
+
+#[test]
+fn only_one_of_two_joiners_without_a_link_becomes_a_host() {
+    for seed in 1..=3 {
+        let mut sim = Simulation::new(seed, 5, |_, node| node.grain::<Extra>());
+        sim.set_step(SECOND / 100);
+        (0..3).for_each(|node| sim.start(node));
+        sim.run_until("three nodes have joined", |sim| {
+            (0..3).all(|node| sim.node(node).is_some())
+        });
+        break_link(&mut sim, 3, 4);
+        sim.start(3);
+        sim.start(4);
+        let mut hosts = 0;
+        for _ in 0..150 {
+            sim.run_for(SECOND / 10);
+            let placement = sim.node(0).unwrap().grains().explain::<Extra>(&0);
+            hosts = placement.unwrap().hosts.len();
+            assert!(hosts <= 4, "both joiners are hosts");
+        }
+        assert_eq!(hosts, 4);
+    }
+}

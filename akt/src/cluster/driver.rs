@@ -125,12 +125,22 @@ impl Driver {
     fn join_verdict(&mut self, join: &Join) -> Verdict {
         let now = self.now();
         let verdict = join.verdict(now, &self.view);
-        let neighbors = self.view.neighbors(now);
-        if verdict == Verdict::Ready && !self.monitor.prove_links(&neighbors, now >= join.deadline)
-        {
-            return Verdict::Wait;
+        if verdict != Verdict::Ready {
+            return verdict;
         }
-        verdict
+        let neighbors = self.view.neighbors(now);
+        let joiners = self.view.fellow_joiners(now, join.settle);
+        let is_out_of_time = now >= join.deadline;
+        if self
+            .monitor
+            .prove_links(now, &neighbors, &joiners, is_out_of_time)
+        {
+            return Verdict::Ready;
+        }
+        joiners
+            .iter()
+            .for_each(|joiner| self.wire.ping(joiner.addr));
+        Verdict::Wait
     }
 
     /// Updates this node's health, and tests the links that have been quiet.

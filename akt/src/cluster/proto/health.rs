@@ -137,6 +137,8 @@ pub(crate) struct Monitor {
     heard: BTreeMap<SocketAddr, Duration>,
     /// The members whose links a joining node must prove. Later ones prove the link themselves.
     to_prove: Option<BTreeSet<NodeId>>,
+    /// When they were chosen.
+    proof_began: Duration,
     is_withdrawn: Debounced,
     is_without_store: Debounced,
     health: Health,
@@ -153,6 +155,7 @@ impl Monitor {
             links: BTreeMap::new(),
             heard: BTreeMap::new(),
             to_prove: None,
+            proof_began: Duration::ZERO,
             is_withdrawn: Debounced::default(),
             is_without_store: Debounced::default(),
             health: Health::default(),
@@ -253,8 +256,15 @@ impl Monitor {
     /// Decides how a joining node becomes a member, and returns `false` if it must wait.
     ///
     /// It must have heard every member that hosts grains. If it gives up on one, it joins withdrawn,
-    /// so that it owns nothing and the others do not wait for it.
-    pub(crate) fn prove_links(&mut self, neighbors: &[Neighbor<'_>], is_out_of_time: bool) -> bool {
+    /// so that it owns nothing and the others do not wait for it. `joiners` are the other nodes that
+    /// are joining, and may be hosts before this one.
+    pub(crate) fn prove_links(
+        &mut self,
+        now: Duration,
+        neighbors: &[Neighbor<'_>],
+        joiners: &[NodeId],
+        is_out_of_time: bool,
+    ) -> bool {
         if neighbors.iter().any(|neighbor| neighbor.health.is_none()) {
             return true;
         }
@@ -264,9 +274,25 @@ impl Monitor {
                 .is_some_and(|health| !health.exclusion.is_withdrawn)
         };
         let hosts = neighbors.iter().filter(is_host);
-        let to_prove = self
-            .to_prove
-            .get_or_insert_with(|| hosts.clone().map(|host| host.node).collect());
+        let to_prove = self.to_prove.get_or_insert_with(|| {
+            self.proof_began = now;
+            let hosts = hosts.clone().map(|host| host.node);
+            hosts.chain(joiners.iter().copied()).collect()
+        });
+        // Of two joiners without a link, the older goes first, and the other then proves it as a
+        // host. The older also waits a little, in case the other has not seen it yet.
+        let must_wait_for = |joiner: &NodeId| {
+            let is_older = (joiner.incarnation, *joiner) < (self.me.incarnation, self.me);
+            let limit = if is_older {
+                3 * LINK_SETTLE
+            } else {
+                LINK_SETTLE
+            };
+            !self.heard.contains_key(&joiner.addr) && now < self.proof_began + limit
+        };
+        if !is_out_of_time && joiners.iter().any(must_wait_for) {
+            return false;
+        }
         let mut has_failed = false;
         for neighbor in hosts.filter(|host| to_prove.contains(&host.node)) {
             let link = self.links.entry(neighbor.node).or_default();

@@ -190,6 +190,17 @@ impl View {
             })
     }
 
+    /// Returns the joining nodes that were discovered or sent a heartbeat within `recent`, and that
+    /// answer pings. A founder gets none, because they all wait for it.
+    pub(crate) fn fellow_joiners(&self, now: Duration, recent: Duration) -> Vec<NodeId> {
+        let is_joining = |peer: &Peer| {
+            peer.phase == Phase::Joining && peer.health.is_some() && peer.silence.age(now) < recent
+        };
+        let peers = self.peers.iter();
+        let joiners = peers.filter(|(_, peer)| is_joining(peer) && self.has_peer());
+        joiners.map(|(node, _)| *node).collect()
+    }
+
     /// The live members other than this node.
     pub(crate) fn peers(&self) -> impl Iterator<Item = NodeId> {
         self.peers
