@@ -8,6 +8,7 @@ use akt::grain::{NotReady, Placement};
 use akt::prelude::*;
 use akt::remote::{ActorKind, Spawnable};
 use akt::testkit::sim::Simulation;
+use akt_tests::support::Log;
 use futures_util::future::join_all;
 
 use crate::SECOND;
@@ -246,4 +247,70 @@ fn only_one_of_two_joiners_without_a_link_becomes_a_host() {
         }
         assert_eq!(hosts, 4);
     }
+}
+
+/// Logs its key once a second.
+#[grain(key = u64, durable)]
+#[derive(Default)]
+struct Metronome {
+    ticks: u64,
+    #[transient]
+    log: Log,
+}
+
+#[handlers]
+impl Metronome {
+    #[handler]
+    pub fn begin(&mut self, ctx: &mut Ctx<Self>) {
+        ctx.reminder("tick").every(SECOND, |this| this.tick());
+    }
+
+    #[handler]
+    pub fn tick(&mut self, ctx: &mut Ctx<Self>) {
+        self.ticks += 1;
+        self.log.add(ctx.key::<u64>().to_string());
+    }
+}
+
+/// Checks that no reminder misses a tick from 20 s after `fault`, while nothing calls its grain.
+fn check_reminders_after(fault: impl FnOnce(&mut Simulation)) {
+    let log = Log::default();
+    let shared = log.clone();
+    let mut sim = started(Simulation::new(SEED, 3, move |index, node| {
+        let log = shared.clone();
+        let node = node.grain_with(move |_: &u64| Metronome {
+            ticks: 0,
+            log: log.clone(),
+        });
+        if index == 2 {
+            node
+        } else {
+            node.grain::<Extra>()
+        }
+    }));
+    sim.run_on(2, |node| async move {
+        for key in KEYS {
+            node.grain::<Metronome>(key).begin().await.unwrap();
+        }
+        assert!(node.grains().count() > 0, "no grain is on the faulty node");
+    });
+    fault(&mut sim);
+    sim.run_for(20 * SECOND);
+    let ticks = |key: u64| log.count(&key.to_string());
+    let before: Vec<_> = KEYS.map(ticks).collect();
+    sim.run_for(20 * SECOND);
+    for (key, before) in KEYS.zip(before) {
+        let fired = ticks(key) - before;
+        assert!((19..=21).contains(&fired), "key {key} fired {fired} times");
+    }
+}
+
+#[test]
+fn withdrawn_node_does_not_delay_reminders() {
+    check_reminders_after(|sim| break_link(sim, 0, 2));
+}
+
+#[test]
+fn reminders_leave_a_node_without_the_store() {
+    check_reminders_after(|sim| sim.cut_store(2));
 }

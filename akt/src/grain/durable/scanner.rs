@@ -21,10 +21,13 @@ use crate::persistence::journal::{DurableGrains, Journal, bounded, millis};
 const MIN_INTERVAL: Duration = Duration::from_millis(5);
 
 pub(super) async fn run(service: Arc<Service>, durable: Arc<DurableService>) {
-    let journal = Journal::of(service.coordinator().cluster.system());
+    let cluster = &service.coordinator().cluster;
+    let journal = Journal::of(cluster.system());
     while durable.verified().await.is_ok() {
         durable.next_scan.store(u64::MAX, Ordering::Release);
-        for kind in &durable.kinds {
+        // A withdrawn node's claim would hide a record from an owner that it cannot wake.
+        let is_withdrawn = cluster.snapshot().exclusion.is_withdrawn;
+        for kind in durable.kinds.iter().filter(|_| !is_withdrawn) {
             match scan(&service, &journal, kind).await {
                 Ok(next) => drop(durable.next_scan.fetch_min(next, Ordering::AcqRel)),
                 Err(error) => tracing::debug!(%error, "failed to scan for due reminders"),
