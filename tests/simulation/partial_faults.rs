@@ -6,6 +6,7 @@ use std::sync::Mutex;
 use akt::Node;
 use akt::grain::{NotReady, Placement};
 use akt::prelude::*;
+use akt::projection::{Feed, Projection};
 use akt::remote::{ActorKind, Spawnable};
 use akt::testkit::sim::Simulation;
 use akt_tests::support::Log;
@@ -313,4 +314,32 @@ fn withdrawn_node_does_not_delay_reminders() {
 #[test]
 fn reminders_leave_a_node_without_the_store() {
     check_reminders_after(|sim| sim.cut_store(2));
+}
+
+#[test]
+fn withdrawn_node_runs_a_projection_only_if_no_other_does() {
+    for (runners, remaining) in [(2..3, "2"), (1..3, "1")] {
+        let log = Log::default();
+        let shared = log.clone();
+        let mut sim = started(Simulation::new(SEED, 3, move |index, mut node| {
+            let log = shared.clone();
+            if runners.contains(&index) {
+                let feed = Feed::events::<Tally>();
+                node = node.projection(Projection::new("log", feed, move |_, _| {
+                    log.add(index.to_string());
+                    async { Ok(()) }
+                }));
+            }
+            match index {
+                2 => node.grain::<Tally>(),
+                _ => node.grain::<Tally>().grain::<Extra>(),
+            }
+        }));
+        break_link(&mut sim, 0, 2);
+        sim.run_for(15 * SECOND);
+        assert!(is_withdrawn(&mut sim, 2));
+        sim.run_on(0, add_five_to_each);
+        sim.run_for(5 * SECOND);
+        assert_eq!(log.all(), [remaining; 12]);
+    }
 }

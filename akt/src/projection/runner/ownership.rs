@@ -8,6 +8,7 @@ use crate::base::limits::{
     PROJECTION_ERROR_INTERVAL, PROJECTION_POLL_INTERVAL, PROJECTION_TAKEOVER_DELAY,
 };
 use crate::base::time;
+use crate::cluster::Exclusion;
 use crate::persistence::journal::millis;
 use crate::persistence::store::{ProjectionChange, SaveOutcome, Statement};
 use crate::projection::BoxError;
@@ -66,7 +67,15 @@ impl Runner {
     fn update_runners(&mut self, runners: &mut BTreeSet<String>, is_stopping: bool) {
         let now = time::now();
         let members = self.cluster.members();
-        let hosts = members.iter().filter(|member| member.exclusion.is_none());
+        // A withdrawn node reaches the store, but its handlers may not reach every grain. So it runs
+        // the projection only if no other node does.
+        let has_substitute = members
+            .iter()
+            .any(|member| member.exclusion.is_none() && runners.contains(&member.node.to_string()));
+        let may_run = |exclusion: &Exclusion| {
+            exclusion.without_store.is_none() && !(exclusion.is_withdrawn && has_substitute)
+        };
+        let hosts = members.iter().filter(|member| may_run(&member.exclusion));
         let members: BTreeSet<_> = hosts.map(|member| member.node.to_string()).collect();
         self.absent
             .retain(|node, _| runners.contains(node) && !members.contains(node));
@@ -75,7 +84,7 @@ impl Runner {
                 || now < *self.absent.entry(node.clone()).or_insert(now) + PROJECTION_TAKEOVER_DELAY
         });
         // The others would remove an excluded node again and again.
-        if is_stopping || !self.cluster.snapshot().exclusion.is_none() {
+        if is_stopping || !may_run(&self.cluster.snapshot().exclusion) {
             runners.remove(&self.node);
         } else {
             runners.insert(self.node.clone());
