@@ -248,7 +248,14 @@ impl Leader {
                 .await
                 .ok()?;
         }
-        if let Some(successor) = candidates.first().filter(|_| must_hand_over) {
+        // A withdrawn leader cannot reach some member, and a transfer to that one would be lost.
+        let responds = |id: &&u64| {
+            let node = control.member(**id);
+            node.is_some_and(|node| !self.replica.responses.is_missing(node))
+        };
+        let mut voters = candidates.iter().filter(|id| wanted.contains(id));
+        let successor = voters.find(responds).or(candidates.first());
+        if let Some(successor) = successor.filter(|_| must_hand_over) {
             raft.trigger().transfer_leader(*successor).await.ok()?;
             return None;
         }
