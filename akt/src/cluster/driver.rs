@@ -180,6 +180,9 @@ impl Driver {
         self.publish();
         let after = self.membership.snapshot().exclusion.clone();
         if after.is_withdrawn && !before.is_withdrawn {
+            if let Some(stop_serving) = self.membership.on_withdrawal.get() {
+                stop_serving();
+            }
             warn!("this node withdraws from hosting until its links work again");
         } else if after.without_store.is_some() && before.without_store.is_none() {
             warn!(

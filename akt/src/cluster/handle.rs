@@ -368,6 +368,12 @@ impl Cluster {
         self.shared.remote.as_ref()
     }
 
+    /// Sets what stops this node from serving before it announces a withdrawal.
+    pub(crate) fn on_withdrawal(&self, stop_serving: impl Fn() + Send + Sync + 'static) {
+        let hook = &self.shared.membership.on_withdrawal;
+        hook.get_or_init(|| Box::new(stop_serving));
+    }
+
     /// Sets the work that must finish while this node is still a member.
     pub(crate) fn before_leave(&self, work: BoxFuture<'static, ()>) {
         *self.shared.before_leave.lock() = Some(work);

@@ -50,6 +50,8 @@ pub(crate) struct Membership {
     pub(super) store: OnceLock<Arc<Pulse>>,
     /// The live members with which this node has no direct link, by either's report.
     pub(super) unreachable: Mutex<Vec<SocketAddr>>,
+    /// Runs once the snapshot shows this node as withdrawn, before the other members are told.
+    pub(super) on_withdrawal: OnceLock<Box<dyn Fn() + Send + Sync>>,
 }
 
 impl Membership {
@@ -73,6 +75,7 @@ impl Membership {
             workload: Mutex::default(),
             store: OnceLock::new(),
             unreachable: Mutex::default(),
+            on_withdrawal: OnceLock::new(),
         }
     }
 

@@ -87,6 +87,13 @@ impl Service {
         let router = Router {
             coordinator: Arc::new(Coordinator::new(cluster.clone(), hosting)),
         };
+        // This advances the fence. The monitor task would too, but possibly after the announcement.
+        let coordinator = Arc::downgrade(&router.coordinator);
+        cluster.on_withdrawal(move || {
+            if let Some(coordinator) = coordinator.upgrade() {
+                coordinator.sync();
+            }
+        });
         let hosts = hosts
             .into_iter()
             .map(|(kind, new)| (kind, new(router.clone())));
