@@ -61,50 +61,30 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
 //! | read the guarantees; migrate from GoAkt | `docs::guarantees`; `docs::coming_from_goakt` |
 //!
 //! The [`prelude`] re-exports the most commonly used items.
-//!
-//! | Feature | Enables |
-//! |---|---|
-//! | `macros` (on by default) | the attribute macros |
-//! | `remote` | QUIC remoting between processes |
-//! | `cluster` | gossip membership, grains and `Node`; includes `remote` |
-//! | `dns`, `mdns`, `kubernetes`, `consul`, `etcd`, `nats` | discovery providers in `integration`; each includes `cluster` |
-//! | `kafka` | the Kafka publisher in `integration`; includes `cluster` and `persistence` |
-//! | `crdt`, `pubsub` | replicated data; cluster-wide topics; each includes `cluster` and `macros` |
-//! | `datacenter` | messaging, placement and replication between clusters; includes `cluster` |
-//! | `cron` | cron schedules in any time zone |
-//! | `metrics`, `opentelemetry` | metrics in `telemetry`; traces and OTLP export, which include `metrics` and `cluster` |
-//! | `persistence` | durable actors and grains; file-backed queues for reliable delivery |
-//! | `sqlite`, `postgres` | the stores of durable actors; each includes `persistence` |
-//! | `encryption` | encryption at rest; includes `persistence` |
-//! | `saga` | sagas; includes `cluster`, `macros` and `persistence` |
-//! | `stream` | reactive streams; includes `macros` |
-//! | `json`, `cbor`, `protobuf`, `uuid` | JSON, CBOR and Protocol Buffers serialization; `Uuid` in messages |
-//! | `admin`, `dashboard`, `cli` | health checks and a JSON API over HTTP; the web dashboard; the `akt` command |
-//! | `testkit` | the test kit; for `[dev-dependencies]` |
-//! | `full` | all except telemetry, administration, the discovery providers, `kafka` and `sqlite` (a program can link only one SQLite) |
+//! `docs/getting-started.md` in the repository lists all Cargo features.
 //!
 //! # Layers
 //!
 //! A module imports only from layers below its own; siblings never import each other; paths are
 //! written `crate::module::Item`. The test `tests/tidy` reads this table and enforces it.
 //!
-//! | layer | modules | contents |
+//! | Layer | Modules | Responsibility |
 //! |--:|---|---|
-//! | 0 | `base` | clock, randomness, hashing, ids, backoff, windows, limits: nothing about actors |
-//! | 1 | `queue`, `wire` | mailbox queues and memory pools; rkyv frames, schema fingerprints, keys |
-//! | 2 | `dispatch`, `supervision` | scheduling; failure policy |
-//! | 3 | `actor` | the contract (Actor, Ctx, refs, ask) and the engine (`actor::cell`) |
-//! | 4 | `system` | tree, names, dead letters, event stream, extensions, shutdown |
-//! | 5 | `pattern`, `schema`, `cron` | built on layers ≤ 4, no network |
-//! | 6 | `persistence`, `remote`, `stream` | durable state and its stores; the sans-I/O association protocol and its QUIC driver; reactive streams |
-//! | 7 | `cluster` | membership, failure suspicion, placement |
-//! | 8 | `grain`, `pubsub`, `crdt` | services over the cluster |
-//! | 9 | `datacenter`, `projection`, `saga` | the control plane and the table of datacenters; queries, projections and publishers; durable workflows |
-//! | 10 | `telemetry` | metrics and trace propagation |
-//! | 11 | `admin`, `integration` | health and dashboards; third-party integrations |
-//! | 12 | `node` | `Node`, which starts the layers below |
-//! | 13 | `testkit` | probes, virtual time, the simulated cluster |
-//! | 14 | `prelude`, `__private`, `docs` | re-exports and documentation |
+//! | 0 | `base` | Clock, randomness, limits, backoff, timer wheel, atomics that loom and shuttle can replace |
+//! | 1 | `queue`, `wire` | Mailbox queues and memory pools; serialization, schemas and fingerprints |
+//! | 2 | `dispatch`, `supervision` | Workers, run queues, watchdog and timers; restart policy as plain data |
+//! | 3 | `actor` | `Actor`, `Ctx`, references, calls and replies, and the cell that runs an actor |
+//! | 4 | `system` | Names, events, dead letters, schedules, extensions and shutdown |
+//! | 5 | `pattern`, `schema`, `cron` | Routers, topics, resilience and reliable delivery; the schema lock; cron |
+//! | 6 | `persistence`, `remote`, `stream` | Durable entities and their stores; the association protocol and its QUIC driver; stream operators |
+//! | 7 | `cluster` | Bootstrap, membership, failure detection, placement and the control log |
+//! | 8 | `grain`, `pubsub`, `crdt` | Virtual actors, handoff, cluster-wide names and schedules; cluster-wide topics; replicated data |
+//! | 9 | `datacenter`, `projection`, `saga` | The control plane and table of datacenters; queries, projections and publishers; durable workflows |
+//! | 10 | `telemetry` | The metric catalog, its Prometheus format, and trace propagation |
+//! | 11 | `admin`, `integration` | Health checks, the JSON API and the dashboard; redb queues, discovery providers, control planes, publishers and OTLP export |
+//! | 12 | `node` | `Node` and `Client`, which start the layers below |
+//! | 13 | `testkit` | The test kit and the cluster simulator |
+//! | 14 | `prelude`, `__private`, `docs` | Re-exports for users and for generated code; the list of macro errors |
 
 #[cfg(feature = "macros")]
 pub use akt_macros::{GrainKey, actor, grain, handler, handlers, main, message, on, protocol};
