@@ -185,6 +185,7 @@ impl Peer {
         let mut accounts = self.backlog.accounts.lock();
         let account = accounts.entry(key).or_default();
         change(account);
+        // A paused sender resumes only at half of the limit, so that the signal does not flap.
         let limit = self.backlog.actor_limit() / if account.is_paused { 2 } else { 1 };
         let is_paused = account.overflowed > 0 || account.bytes >= limit;
         if std::mem::replace(&mut account.is_paused, is_paused) != is_paused {
@@ -195,6 +196,7 @@ impl Peer {
         }
     }
 
+    /// Resends the pauses on a new connection, since the peer forgets them with the old one.
     pub(in crate::remote) fn repeat_pauses(&self) {
         for (key, account) in &*self.backlog.accounts.lock() {
             if account.is_paused {

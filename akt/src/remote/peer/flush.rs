@@ -43,6 +43,7 @@ impl Peer {
 
     /// Returns `true` once the peer has read every message lane up to this point.
     pub(in crate::remote) async fn flush(&self) -> bool {
+        // Read before the pings are queued, because they confirm only what precedes them.
         let written = self.tells.written.load(Ordering::Relaxed);
         let lanes = (1..=self.options.lanes).map(|lane| self.flush_lane(lane));
         let is_flushed = !join_all(lanes).await.contains(&false);

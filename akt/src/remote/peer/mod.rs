@@ -1,4 +1,21 @@
 //! Per-peer state: the locked association and the wakeups for its I/O tasks.
+//!
+//! # Lock order
+//!
+//! A thread that holds several of these locks takes them in this order:
+//!
+//! 1. A shard of the [peer table](table), or the [backlog's](backlog) `accounts`, but never both.
+//! 2. `association`.
+//! 3. `retries`.
+//!
+//! `connections`, `theirs`, `route`, `refusal`, `datacenter`, `announced_datacenter`,
+//! `dial_failures`, `dormant_since` and the two locks of [`flow`] are leaves: no other lock of a
+//! peer is taken while one of them is held. `reading` is an async lock, and is taken before all
+//! others.
+//!
+//! Completing or dropping a [`Waiting`] can run a caller's code, which may send to this peer again
+//! or release a backlog charge. It must therefore happen outside all of these locks. The association
+//! returns such work as events, and [`Peer::with`] handles them after unlocking.
 
 pub(super) mod backlog;
 mod barrier;
@@ -85,6 +102,14 @@ impl Waiting {
     }
 }
 
+/// Counts the times that the peer was found unreachable or was closed. A sender that waits for
+/// capacity fails when the count changes, because the queue may never drain.
+#[derive(Clone, Default)]
+struct DialFailures {
+    count: u64,
+    latest_reason: Arc<str>,
+}
+
 /// One peer.
 pub(crate) struct Peer {
     pub(crate) addr: SocketAddr,
@@ -120,16 +145,15 @@ pub(crate) struct Peer {
     /// Whether nothing is queued and no ask waits; readable without the lock.
     idle: AtomicBool,
     /// Wakes senders waiting for capacity, in FIFO order.
-    room: Notify,
-    /// The number of connection failures and the latest reason, used to fail senders waiting for
-    /// capacity.
-    unreached: Mutex<(u64, Arc<str>)>,
+    capacity_freed: Notify,
+    dial_failures: Mutex<DialFailures>,
     /// Whether the peer is closed; readable without the lock.
     closed: AtomicBool,
-    /// Whether the node's timer is armed for this peer.
+    /// Whether the node's timer is armed for this peer. Cleared only under the `association` lock,
+    /// when no timeout or retry is pending.
     armed: AtomicBool,
     /// Asks to retry because their replies were lost.
-    again: Mutex<Vec<RetryOnce>>,
+    retries: Mutex<Vec<RetryOnce>>,
     /// Bytes retained for retries.
     pub(super) kept: AtomicUsize,
     /// The time since which every check has found the peer dormant.
@@ -170,11 +194,11 @@ impl Peer {
             wakes: (0..=options.lanes).map(|_| Notify::new()).collect(),
             full: AtomicBool::new(false),
             idle: AtomicBool::new(true),
-            room: Notify::new(),
-            unreached: Mutex::new((0, "".into())),
+            capacity_freed: Notify::new(),
+            dial_failures: Mutex::default(),
             closed: AtomicBool::new(false),
             armed: AtomicBool::new(false),
-            again: Mutex::default(),
+            retries: Mutex::default(),
             kept: AtomicUsize::new(0),
             dormant_since: Mutex::new(None),
         }
@@ -195,18 +219,24 @@ impl Peer {
         let mut event = association.poll_event();
         drop(association);
         self.wake_waiting(freed_capacity, became_idle);
-        if timed
-            && !self.armed.load(Ordering::Acquire)
-            && !self.armed.swap(true, Ordering::AcqRel)
-            && let Some(core) = self.core.upgrade()
-        {
-            core.timer.notify_one();
+        if timed {
+            self.arm_timer();
         }
         while let Some(current) = event {
             self.act(current);
             event = self.association.lock().poll_event();
         }
         out
+    }
+
+    fn arm_timer(&self) {
+        // The load saves a read-modify-write operation on every ask after the first.
+        if !self.armed.load(Ordering::Acquire)
+            && !self.armed.swap(true, Ordering::AcqRel)
+            && let Some(core) = self.core.upgrade()
+        {
+            core.timer.notify_one();
+        }
     }
 
     fn act(&self, event: Event<Waiting>) {
@@ -256,19 +286,19 @@ impl Peer {
         mut message: P,
         send: impl Fn(P) -> Result<(), Unsent<P>>,
     ) -> Result<(), Unsent<P>> {
-        let began = self.unreached.lock().0;
+        let earlier_failures = self.dial_failures.lock().count;
         loop {
             if self.flow.is_paused(key) {
                 // This sender may have taken a wakeup that it cannot use.
-                self.room.notify_one();
+                self.capacity_freed.notify_one();
                 self.flow.resumed(key).await;
             }
-            let mut room = pin!(self.room.notified());
+            let mut freed = pin!(self.capacity_freed.notified());
             // Register before the attempt to avoid a lost wakeup.
-            room.as_mut().enable();
-            let (times, why) = self.unreached.lock().clone();
-            if times != began {
-                let fault = SendFault::Unreachable(why);
+            freed.as_mut().enable();
+            let failures = self.dial_failures.lock().clone();
+            if failures.count != earlier_failures {
+                let fault = SendFault::Unreachable(failures.latest_reason);
                 return Err(Unsent { fault, message });
             }
             match send(message) {
@@ -276,13 +306,13 @@ impl Peer {
                 done => {
                     if !self.full.load(Ordering::Relaxed) {
                         // There is capacity for the next waiter.
-                        self.room.notify_one();
+                        self.capacity_freed.notify_one();
                     }
                     return done;
                 }
             }
             if self.full.load(Ordering::Relaxed) {
-                room.await;
+                freed.await;
             } else {
                 tokio::task::consume_budget().await;
             }
@@ -291,23 +321,23 @@ impl Peer {
 
     /// Wakes the first few waiters when there is capacity, and all of them when the peer is idle,
     /// because the first few may be futures that are not being polled.
-    fn wake_waiting(&self, room: bool, idle: bool) {
-        if idle {
-            self.room.notify_waiters();
-        } else if room {
+    fn wake_waiting(&self, has_capacity: bool, is_idle: bool) {
+        if is_idle {
+            self.capacity_freed.notify_waiters();
+        } else if has_capacity {
             for _ in 0..WOKEN {
-                self.room.notify_one();
+                self.capacity_freed.notify_one();
             }
         }
     }
 
     /// Fails senders waiting for capacity because the peer is unreachable.
     fn fail_capacity_waiters(&self, why: &Why) {
-        let mut unreached = self.unreached.lock();
-        unreached.0 += 1;
-        unreached.1 = Arc::clone(&why.text);
-        drop(unreached);
-        self.room.notify_waiters();
+        let mut failures = self.dial_failures.lock();
+        failures.count += 1;
+        failures.latest_reason = Arc::clone(&why.text);
+        drop(failures);
+        self.capacity_freed.notify_waiters();
     }
 
     /// Counts tells that were accepted but not sent.
@@ -347,6 +377,8 @@ impl Peer {
         limit: Duration,
     ) -> bool {
         let asked = waiting.is_some().then(time::now);
+        // The ask is registered and its frame queued under one lock, so neither its reply nor a
+        // lost connection can come between them.
         let (sent, refused) = self.with(|association| {
             let mut correlation = 0;
             if let (Some(waiting), Some(asked)) = (waiting, asked) {
@@ -586,21 +618,21 @@ impl Peer {
             }
         }
         for correlation in abandoned {
-            if let Some(waiting) = self.answered(correlation) {
-                self.notice(
-                    None,
-                    &frame(
-                        Header {
-                            correlation,
-                            ..Header::new(Kind::Cancel)
-                        },
-                        &[],
-                        &[],
-                    ),
-                );
-                waiting.fail(AskFailure::Timeout);
-            }
+            self.cancel(correlation);
         }
+    }
+
+    /// Withdraws an ask and notifies the peer, unless its reply has arrived in the meantime.
+    fn cancel(&self, correlation: u64) {
+        let Some(waiting) = self.answered(correlation) else {
+            return;
+        };
+        let header = Header {
+            correlation,
+            ..Header::new(Kind::Cancel)
+        };
+        self.notice(None, &frame(header, &[], &[]));
+        waiting.fail(AskFailure::Timeout);
     }
 
     pub(crate) fn hello(
@@ -627,6 +659,7 @@ impl Peer {
         peer: NodeId,
         connection: &quinn::Connection,
     ) -> bool {
+        // The association can ask to close the connection at once, so it must be registered first.
         self.connections.lock().insert(ticket, connection.clone());
         let used = self.with(|association| association.handle_welcome(now(), ticket, peer));
         if !used {
@@ -681,10 +714,12 @@ impl Peer {
         }
         self.with(|association| association.handle_timeout(now()));
         self.review_asks();
-        let again = std::mem::take(&mut *self.again.lock());
-        again.into_iter().for_each(RetryOnce::send);
+        let retries = std::mem::take(&mut *self.retries.lock());
+        retries.into_iter().for_each(RetryOnce::send);
+        // Holding the lock until the store keeps a concurrent ask or retry from arming the timer
+        // in between, which the store would undo.
         let association = self.association.lock();
-        let needed = association.poll_timeout().is_some() || !self.again.lock().is_empty();
+        let needed = association.poll_timeout().is_some() || !self.retries.lock().is_empty();
         self.armed.store(needed, Ordering::Release);
         needed
     }
@@ -698,7 +733,7 @@ impl Peer {
             drop(association);
             return again.give_up();
         };
-        self.again.lock().push(again);
+        self.retries.lock().push(again);
         self.armed.store(true, Ordering::Release);
         drop(association);
         core.timer.notify_one();
@@ -719,12 +754,13 @@ impl Peer {
 
     /// Ends the association; connections are closed by their own tasks, which flush first.
     pub(crate) fn close(&self, why: &Why) {
+        // `ask_again` reads the flag under the lock that the next line takes. So it either sees the
+        // flag, or has added its retry before they are collected below.
         self.closed.store(true, Ordering::Relaxed);
         self.with(|association| association.close(why));
         self.flow.resume_all();
-        // No more retries can be added, because the peer is now marked closed.
-        let again = std::mem::take(&mut *self.again.lock());
-        again.into_iter().for_each(RetryOnce::give_up);
+        let retries = std::mem::take(&mut *self.retries.lock());
+        retries.into_iter().for_each(RetryOnce::give_up);
         self.fail_capacity_waiters(why);
     }
 }
