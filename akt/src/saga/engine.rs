@@ -1,4 +1,15 @@
 //! Decides what a saga does next, from its journal and its function. It performs no I/O.
+//!
+//! The engine keeps these invariants:
+//!
+//! - **One attempt at a time.** Only the outcome with the journal's latest token is accepted, and
+//!   only once. Duplicates and the outcomes of earlier attempts are ignored.
+//! - **A durable send is never repeated while its outcome is unknown.** It cannot be withdrawn, so a
+//!   timeout suspends the saga instead of retrying.
+//! - **Compensation starts only between attempts.** The function must see a step's result to
+//!   register its compensation, so a deadline or cancellation waits for the attempt in progress.
+//! - **The code must match the journal.** Every transition replays the function, and a mismatch
+//!   suspends the saga before anything is sent.
 
 use std::pin::pin;
 use std::time::Duration;
@@ -11,7 +22,7 @@ use xxhash_rust::xxh3::xxh3_128_with_seed;
 use super::context::mismatch;
 use super::journal::{Cause, Entry, Journal, Pending, State, Wait};
 use super::status::Command;
-use super::step::{Action, Step};
+use super::step::{Action, AttemptError, Outcome, Step};
 use super::{Saga, SagaCtx};
 use crate::base::backoff::Backoff;
 use crate::base::limits::{REMINDER_RETRY, SAGA_JOURNAL_BYTES, SAGA_STEPS};
@@ -20,7 +31,7 @@ use crate::base::rng::Rng;
 use crate::persistence::format;
 use crate::persistence::journal::millis;
 use crate::persistence::store::EntityId;
-use crate::persistence::stored_call::{ReplyTo, Requester, Response, StoredCall};
+use crate::persistence::stored_call::{ReplyTo, Requester, StoredCall};
 use crate::supervision::Failure;
 use crate::system::ActorSystem;
 
@@ -74,14 +85,20 @@ pub(super) struct Engine<'a> {
 #[derive(Default)]
 pub(super) struct Effects {
     pub(super) send: Option<(EntityId, StoredCall)>,
-    /// A task and its token.
-    pub(super) task: Option<(u64, BoxFuture<'static, Response>)>,
+    pub(super) task: Option<StartedTask>,
     /// When to advance the saga, if nothing else happens first.
     pub(super) wake: Option<u64>,
 }
 
+/// An attempt that runs in this activation, and not as a durable send.
+pub(super) struct StartedTask {
+    pub(super) token: u64,
+    pub(super) future: BoxFuture<'static, Outcome>,
+}
+
 /// How far the function and its compensations get with the recorded results.
 enum Replayed {
+    /// The first step or compensation without a result, and the deadline that applies to it.
     Step(Box<Step>, Option<u64>),
     Returned(Returned),
     Compensated(Cause),
@@ -89,7 +106,7 @@ enum Replayed {
 
 impl Engine<'_> {
     /// Records the outcome of the attempt with this token, unless the saga no longer waits for it.
-    pub(super) fn respond(&self, journal: &mut Journal, token: u64, response: Response) {
+    pub(super) fn respond(&self, journal: &mut Journal, token: u64, outcome: Outcome) {
         let is_latest = token == journal.token();
         let is_awaited = |pending: &&mut Pending| {
             is_latest && matches!(pending.wait, Wait::Response(_) | Wait::Task)
@@ -97,7 +114,8 @@ impl Engine<'_> {
         let Some(pending) = journal.pending.as_mut().filter(is_awaited) else {
             return;
         };
-        let suspension = match response {
+        let suspension = match outcome {
+            // Only the step can tell whether its result is an error, and the next replay yields it.
             Ok(result) if journal.cause.is_some() => {
                 pending.wait = Wait::Check(result);
                 None
@@ -106,8 +124,8 @@ impl Engine<'_> {
                 self.record(journal, result);
                 None
             }
-            Err((false, reason)) => self.retry(pending, &reason).err(),
-            Err((true, reason)) => {
+            Err(AttemptError::Failed(reason)) => self.retry(pending, &reason).err(),
+            Err(AttemptError::ResultLost(reason)) => {
                 pending.wait = Wait::Lost;
                 Some(format!(
                     "{} took effect, but its result is lost, and resuming repeats it: {reason}",
@@ -118,7 +136,8 @@ impl Engine<'_> {
         journal.suspension = suspension.map(shortened);
     }
 
-    pub(super) fn obey(&self, state: &mut State, command: Command) {
+    /// Applies an operator's command. Only a saga that has ended can be deleted.
+    pub(super) fn apply_command(&self, state: &mut State, command: Command) {
         let State::Active(journal) = state else {
             if command == Command::Delete {
                 *state = State::NotStarted;
@@ -136,7 +155,14 @@ impl Engine<'_> {
         if command == Command::Cancel && journal.pending.as_ref().is_some_and(is_lost) {
             return;
         }
-        if let (Some(_), Some(pending)) = (journal.suspension.take(), &mut journal.pending) {
+        self.resume(journal);
+    }
+
+    /// Lifts a suspension. The current step gets its attempts and its timeout anew, or it would be
+    /// suspended again at once.
+    fn resume(&self, journal: &mut Journal) {
+        let was_suspended = journal.suspension.take().is_some();
+        if was_suspended && let Some(pending) = &mut journal.pending {
             pending.failures = 0;
             if let Wait::Response(until) = &mut pending.wait {
                 *until = self.now + millis(self.kind.step_timeout);
@@ -162,20 +188,10 @@ impl Engine<'_> {
     fn transition(&mut self, journal: &mut Journal) -> Result<Option<State>, String> {
         let replayed = self.replay(journal)?;
         let step = match &replayed {
-            Replayed::Step(step, _) => Some(step),
+            Replayed::Step(step, _) => Some(&**step),
             _ => None,
         };
-        let label = step.map_or("the end", |step| &step.label);
-        let is_replaced = |old: &&Pending| step.is_none_or(|step| !step.matches(old.id));
-        match journal.pending.as_ref().filter(is_replaced) {
-            None => {}
-            // New code may replace a step that only failed.
-            Some(Pending {
-                wait: Wait::Retry(_),
-                ..
-            }) => journal.pending = None,
-            Some(old) => return Err(mismatch("the current step", &old.label, label)),
-        }
+        check_pending(journal, step)?;
         match replayed {
             Replayed::Step(step, deadline) => self.continue_step(journal, *step, deadline)?,
             Replayed::Returned(Err(error)) => journal.cause = Some(Cause::Failed(error)),
@@ -185,10 +201,12 @@ impl Engine<'_> {
         Ok(None)
     }
 
+    /// Finds the saga's next step or compensation, or returns the reason for a suspension.
     fn replay(&self, journal: &mut Journal) -> Result<Replayed, String> {
         let entries = std::mem::take(&mut journal.steps);
         let mut ctx = SagaCtx::new(self.system, self.id, entries, journal.started);
         let polled = catch(|| (self.kind.poll)(&journal.input, &mut ctx));
+        // This must precede every early return, or a suspension would commit an empty journal.
         journal.steps = ctx.entries;
         let panicked = |payload| format!("the saga {}", <Failure>::from_panic(payload));
         let replayed = match (ctx.next.transpose()?, polled.map_err(panicked)??) {
@@ -199,28 +217,27 @@ impl Engine<'_> {
             }
         };
         let place = format!("step {}", ctx.position + 1);
+        // A recorded step that the code no longer reaches would never be compensated.
         if let Some(entry) = journal.steps.get(ctx.position) {
             return Err(mismatch(&place, &entry.label, "the end"));
         }
-        let cause = match (&journal.cause, replayed) {
-            (None, replayed) => return Ok(replayed),
+        match (&journal.cause, replayed) {
+            (None, replayed) => Ok(replayed),
             (Some(Cause::Failed(_)), Replayed::Step(..) | Replayed::Returned(Ok(_))) => {
-                return Err(mismatch(&place, "a failure", "none"));
+                Err(mismatch(&place, "a failure", "none"))
             }
-            (Some(cause), _) => cause.clone(),
-        };
-        for (number, id) in (1..).zip(&journal.compensated) {
-            let step = ctx.compensations.pop();
-            if step.as_ref().is_none_or(|step| !step.matches(*id)) {
-                let actual = step.as_ref().map_or("the end", |step| &step.label);
-                let place = format!("compensation {number}");
-                return Err(mismatch(&place, "another", actual));
-            }
+            (Some(cause), _) => next_compensation(ctx.compensations, &journal.compensated, cause),
         }
-        Ok(match ctx.compensations.pop() {
-            Some(step) => Replayed::Step(Box::new(step), None),
-            None => Replayed::Compensated(cause),
-        })
+    }
+
+    /// Returns why the saga must take no more steps. Compensations cannot be interrupted.
+    fn interruption(&self, journal: &Journal, deadline: Option<u64>) -> Option<Cause> {
+        match deadline {
+            _ if journal.cause.is_some() => None,
+            _ if journal.is_canceled => Some(Cause::Canceled),
+            Some(deadline) if deadline <= self.now => Some(Cause::TimedOut),
+            _ => None,
+        }
     }
 
     fn continue_step(
@@ -229,14 +246,9 @@ impl Engine<'_> {
         step: Step,
         deadline: Option<u64>,
     ) -> Result<(), String> {
-        let interruption = match deadline {
-            _ if journal.cause.is_some() => None,
-            _ if journal.is_canceled => Some(Cause::Canceled),
-            Some(deadline) if deadline <= self.now => Some(Cause::TimedOut),
-            _ => None,
-        };
+        let interruption = self.interruption(journal, deadline);
         let wait = journal.pending.as_ref().map(|pending| pending.wait.clone());
-        // An attempt is never interrupted, because its compensation depends on its outcome.
+        // The order of the arms matters: those for an attempt in progress precede the interruption.
         match wait {
             Some(Wait::Response(until)) if until > self.now => self.effects.wake = Some(until),
             Some(Wait::Response(_)) => {
@@ -246,14 +258,10 @@ impl Engine<'_> {
                 ));
             }
             Some(Wait::Task) if self.task_token == Some(journal.token()) => self.watch_task(),
+            // The task ended with an earlier activation, or an operator has resumed the saga. Either
+            // way the step may have taken effect, so it is repeated even if the saga is interrupted.
             Some(Wait::Task | Wait::Lost) => self.begin(journal, step, deadline)?,
-            Some(Wait::Check(result)) => match ((step.check)(&result), &mut journal.pending) {
-                (Err(reason), Some(pending)) => self.retry(pending, &reason)?,
-                _ => {
-                    journal.pending = None;
-                    journal.compensated.push(step.id);
-                }
-            },
+            Some(Wait::Check(result)) => self.finish_compensation(journal, &step, &result)?,
             _ if interruption.is_some() => {
                 journal.cause = interruption;
                 journal.pending = None;
@@ -267,6 +275,23 @@ impl Engine<'_> {
         Ok(())
     }
 
+    /// Records a compensation as done, or retries it if its handler returned an error.
+    fn finish_compensation(
+        &self,
+        journal: &mut Journal,
+        step: &Step,
+        result: &[u8],
+    ) -> Result<(), String> {
+        if let Err(reason) = (step.check)(result)
+            && let Some(pending) = &mut journal.pending
+        {
+            return self.retry(pending, &reason);
+        }
+        journal.pending = None;
+        journal.compensated.push(step.id);
+        Ok(())
+    }
+
     /// Begins an attempt.
     fn begin(
         &mut self,
@@ -274,16 +299,11 @@ impl Engine<'_> {
         step: Step,
         deadline: Option<u64>,
     ) -> Result<(), String> {
-        let size = |entry: &Entry| entry.label.len() + entry.result.len();
-        if journal.cause.is_none()
-            && (journal.steps.len() >= SAGA_STEPS
-                || journal.steps.iter().map(size).sum::<usize>() >= SAGA_JOURNAL_BYTES)
-        {
-            return Err(format!(
-                "the journal is full (limits: {SAGA_STEPS} steps, {SAGA_JOURNAL_BYTES} bytes); \
-                 cancel the saga, and split its work"
-            ));
+        // Compensations add no entries, so a saga with a full journal can still be canceled.
+        if journal.cause.is_none() {
+            check_capacity(journal)?;
         }
+        // This changes the token, so the outcome of an earlier attempt is ignored from now on.
         journal.attempts += 1;
         let wait = match step.action {
             Action::Send(to, call) => {
@@ -299,7 +319,10 @@ impl Engine<'_> {
             }
             Action::Task(task) => {
                 let key = self.idempotency_key(journal, step.id);
-                self.effects.task = Some((journal.token(), task(key)));
+                self.effects.task = Some(StartedTask {
+                    token: journal.token(),
+                    future: task(key),
+                });
                 self.watch_task();
                 Wait::Task
             }
@@ -323,12 +346,17 @@ impl Engine<'_> {
         self.effects.wake = Some(self.now + millis(REMINDER_RETRY));
     }
 
+    /// Derives a key from the step's position, and not from the attempt, so that every retry has
+    /// the same one. The derivation must not change, since a retry can run on a later release.
     fn idempotency_key(&self, journal: &Journal, step: u64) -> String {
-        let undone = journal.cause.as_ref().map(|_| journal.compensated.len());
-        let place = [journal.steps.len(), undone.map_or(0, |count| count + 1)];
+        let steps = journal.steps.len();
+        let compensation = match journal.cause {
+            Some(_) => journal.compensated.len() + 1,
+            None => 0,
+        };
         let text = format!(
-            "{}/{}/{}/{}/{}",
-            self.entity.kind, self.id, journal.started, place[0], place[1]
+            "{}/{}/{}/{steps}/{compensation}",
+            self.entity.kind, self.id, journal.started
         );
         format!("{:032x}", xxh3_128_with_seed(text.as_bytes(), step))
     }
@@ -360,6 +388,58 @@ impl Engine<'_> {
         pending.wait = Wait::Retry(self.now + millis(delay));
         Ok(())
     }
+}
+
+/// Checks that `step`, which the code takes next, is the one that has begun.
+fn check_pending(journal: &mut Journal, step: Option<&Step>) -> Result<(), String> {
+    let Some(pending) = &journal.pending else {
+        return Ok(());
+    };
+    if step.is_some_and(|step| step.matches(pending.id)) {
+        return Ok(());
+    }
+    // New code may replace a step that only failed.
+    if matches!(pending.wait, Wait::Retry(_)) {
+        journal.pending = None;
+        return Ok(());
+    }
+    let actual = step.map_or("the end", |step| &step.label);
+    Err(mismatch("the current step", &pending.label, actual))
+}
+
+/// Returns the last of the `registered` compensations that is not `done`. Those that are done must
+/// be the last ones registered, in reverse order, or one would be skipped or repeated.
+fn next_compensation(
+    mut registered: Vec<Step>,
+    done: &[u64],
+    cause: &Cause,
+) -> Result<Replayed, String> {
+    for (number, id) in (1..).zip(done) {
+        let step = registered.pop();
+        if step.as_ref().is_none_or(|step| !step.matches(*id)) {
+            let actual = step.as_ref().map_or("the end", |step| &step.label);
+            let place = format!("compensation {number}");
+            return Err(mismatch(&place, "another", actual));
+        }
+    }
+    Ok(match registered.pop() {
+        Some(step) => Replayed::Step(Box::new(step), None),
+        None => Replayed::Compensated(cause.clone()),
+    })
+}
+
+/// Checks that the journal can record another step.
+fn check_capacity(journal: &Journal) -> Result<(), String> {
+    let size = |entry: &Entry| entry.label.len() + entry.result.len();
+    if journal.steps.len() >= SAGA_STEPS
+        || journal.steps.iter().map(size).sum::<usize>() >= SAGA_JOURNAL_BYTES
+    {
+        return Err(format!(
+            "the journal is full (limits: {SAGA_STEPS} steps, {SAGA_JOURNAL_BYTES} bytes); \
+             cancel the saga, and split its work"
+        ));
+    }
+    Ok(())
 }
 
 fn shortened(mut reason: String) -> String {

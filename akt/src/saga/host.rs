@@ -1,4 +1,8 @@
 //! The grain that runs a saga: it passes messages to the engine, and applies the effects.
+//!
+//! Each handler commits the journal, the durable send and the reminder in one fenced write, and a
+//! task starts only after that write. So every attempt that has an effect is in the journal, and
+//! every saga that is neither suspended nor ended has a reminder to reactivate it after a crash.
 
 use std::marker::PhantomData;
 use std::sync::Arc;
@@ -7,9 +11,10 @@ use std::time::{Duration, UNIX_EPOCH};
 use akt_macros::{grain, handlers};
 use parking_lot::Mutex;
 
-use super::engine::{Effects, Engine, Kind};
+use super::engine::{Effects, Engine, Kind, StartedTask};
 use super::journal::{Journal, State};
 use super::status::Command;
+use super::step::AttemptError;
 use super::{Saga, SagaStatus, index};
 use crate::actor::call::message_context::Scope;
 use crate::actor::durable::Gate;
@@ -28,6 +33,7 @@ const REMINDER: &str = "wake";
 #[grain(key = String, name = "akt.Saga", idle = "1m", durable)]
 pub struct Host<S: Saga> {
     state: State,
+    /// Transient on purpose: a task ends with its activation, and the next one must restart it.
     #[transient]
     task_token: Option<u64>,
     #[transient]
@@ -71,7 +77,7 @@ impl<S: Saga> Host<S> {
     pub fn respond(&mut self, token: u64, response: Response, ctx: &mut Ctx<Self>) {
         self.update(ctx, |engine, state| {
             if let State::Active(journal) = state {
-                engine.respond(journal, token, response);
+                engine.respond(journal, token, response.map_err(AttemptError::from));
             }
         });
     }
@@ -83,7 +89,7 @@ impl<S: Saga> Host<S> {
 
     #[handler]
     pub fn control(&mut self, command: Command, ctx: &mut Ctx<Self>) -> SagaStatus {
-        self.update(ctx, |engine, state| engine.obey(state, command));
+        self.update(ctx, |engine, state| engine.apply_command(state, command));
         self.state.status()
     }
 
@@ -136,14 +142,17 @@ impl<S: Saga> Host<S> {
             Some(time) => ctx.reminder(REMINDER).at(UNIX_EPOCH + time, |me| me.wake()),
             None => ctx.cancel_reminder(REMINDER),
         }
-        if let Some((token, task)) = effects.task {
+        if let Some(StartedTask { token, future }) = effects.task {
             self.task_token = Some(token);
             // The task must not inherit the deadline of the call that started the saga.
             let _detached = Scope::enter(None);
-            let failed = |error: PipeError| Err((false, error.to_string()));
-            ctx.pipe(task)
+            let failed = |error: PipeError| Err(AttemptError::Failed(error.to_string()));
+            ctx.pipe(future)
                 .timeout(S::STEP_TIMEOUT)
-                .tell(move |me, outcome| me.respond(token, outcome.unwrap_or_else(failed)));
+                .tell(move |me, outcome| {
+                    let outcome = outcome.unwrap_or_else(failed);
+                    me.respond(token, outcome.map_err(Into::into))
+                });
         }
         if let Some(report) = self.state.report() {
             for waiter in self.waiters.get_mut().drain(..) {
@@ -166,6 +175,7 @@ fn announce(entity: &Arc<Entity>, system: &ActorSystem, id: &str, before: SagaSt
     }
     let system = system.clone();
     let id = id.to_owned();
+    // The log and the metrics wait for the commit, because a failed write undoes the change.
     let report = move |verdict: Verdict| {
         if verdict.is_err() {
             return;

@@ -26,12 +26,14 @@ pub struct Journal {
     pub(super) input: Bytes,
     pub(super) started: u64,
     pub(super) steps: Vec<Entry>,
-    /// Set once the saga takes no more steps.
+    /// Set once the saga takes no more steps. From then on, neither it nor `steps` changes, so every
+    /// replay registers the same compensations.
     pub(super) cause: Option<Cause>,
     /// The IDs of the compensations that have succeeded.
     pub(super) compensated: Vec<u64>,
+    /// Steps run one at a time, so there is at most one.
     pub(super) pending: Option<Pending>,
-    /// The number of attempts so far, at all steps.
+    /// The number of attempts so far, at all steps. It only grows, so that no token is reused.
     pub(super) attempts: u64,
     pub(super) is_canceled: bool,
     pub(super) suspension: Option<String>,

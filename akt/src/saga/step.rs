@@ -13,7 +13,7 @@ use crate::actor::{Call, SendFault, WireProtocol};
 use crate::grain::Grains;
 use crate::persistence::format::{self, named_call};
 use crate::persistence::store::EntityId;
-use crate::persistence::stored_call::{Response, StoredCall};
+use crate::persistence::stored_call::StoredCall;
 use crate::system::ActorSystem;
 use crate::wire::{MethodId, Wire, stable_id};
 
@@ -28,8 +28,39 @@ pub(super) struct Step {
     pub(super) check: fn(&[u8]) -> Result<(), String>,
 }
 
+/// The encoded result of an attempt at a step.
+pub(super) type Outcome = Result<Bytes, AttemptError>;
+
+/// Why an attempt has no result.
+pub(super) enum AttemptError {
+    /// The attempt can be retried.
+    Failed(String),
+    /// The attempt took effect, so only an operator may repeat it.
+    ResultLost(String),
+}
+
+// Stored calls of the `respond` handler hold the error as a pair, which must keep its encoding.
+impl From<(bool, String)> for AttemptError {
+    fn from((took_effect, reason): (bool, String)) -> Self {
+        if took_effect {
+            Self::ResultLost(reason)
+        } else {
+            Self::Failed(reason)
+        }
+    }
+}
+
+impl From<AttemptError> for (bool, String) {
+    fn from(error: AttemptError) -> Self {
+        match error {
+            AttemptError::Failed(reason) => (false, reason),
+            AttemptError::ResultLost(reason) => (true, reason),
+        }
+    }
+}
+
 /// Takes the step's idempotency key.
-pub(super) type Task = Box<dyn FnOnce(String) -> BoxFuture<'static, Response> + Send>;
+pub(super) type Task = Box<dyn FnOnce(String) -> BoxFuture<'static, Outcome> + Send>;
 
 pub(super) enum Action {
     Send(EntityId, Box<StoredCall>),
@@ -85,9 +116,11 @@ impl Step {
         let system = system.clone();
         let task: Task = Box::new(move |key| {
             Box::pin(async move {
-                let value = run(key).await.map_err(|error| (false, error.to_string()))?;
+                let value = run(key)
+                    .await
+                    .map_err(|error| AttemptError::Failed(error.to_string()))?;
                 let encoded = system.enter(|| format::encode(&value));
-                encoded.map_err(|error| (true, error.to_string()))
+                encoded.map_err(|error| AttemptError::ResultLost(error.to_string()))
             })
         });
         Self::plain(format!("`{name}`"), Action::Task(task))
@@ -123,7 +156,7 @@ fn ask(system: &ActorSystem, kind: u64, key: Vec<u8>, call: StoredCall) -> Task 
                 Some(grains) => grains.ask_encoded(kind, &key, call).await,
                 None => Err(SendFault::NoGrains.into()),
             };
-            reply.map_err(|fault| (false, fault.to_string()))
+            reply.map_err(|fault| AttemptError::Failed(fault.to_string()))
         })
     })
 }
