@@ -54,6 +54,8 @@ pub(super) async fn read(
     let events = bounded(store.slice_events(kind, &ranges, limit)).await?;
     let mut rest = events.into_iter().peekable();
     let mut pages = Vec::new();
+    // A page may claim only positions that were really read: the offset moves to its end, and an
+    // event before that is never read again.
     for mut range in ranges {
         let is_in_range = |event: &Event| event.entity.slice() == range.slice;
         let events: Vec<_> = std::iter::from_fn(|| rest.next_if(is_in_range)).collect();

@@ -121,7 +121,10 @@ impl Runner {
             events: Vec::with_capacity(page.events.len()),
             failed: None,
         };
+        // The range must end before the first event that is not handled, because the commit moves
+        // the offset to its end.
         for stored in page.events {
+            // Each page handles at least one event, so that a slow handler still makes progress.
             if !handled.events.is_empty() && time::now() >= deadline {
                 handled.range.to = stored.position - 1;
                 break;

@@ -3,7 +3,7 @@
 use super::Runner;
 use super::batch::Handled;
 use super::retry::Verdict;
-use crate::persistence::store::{ProjectionChange, SaveOutcome};
+use crate::persistence::store::{ProjectionChange, SaveOutcome, SliceRange, Statement};
 use crate::projection::BoxError;
 use crate::projection::handler::Failure;
 use crate::projection::page::{position, set_position};
@@ -22,6 +22,37 @@ pub(super) struct Rejection {
     /// The place before the event whose statement failed, or `None` if the commit failed.
     source: Option<Cut>,
     pub(super) reason: String,
+}
+
+/// The contents of one transaction.
+#[derive(Default)]
+struct Prepared {
+    ranges: Vec<SliceRange>,
+    statements: Vec<Statement>,
+    /// For each statement, the place before the event that produced it.
+    sources: Vec<Cut>,
+}
+
+/// Collects the events before `cuts`. The ranges cover exactly the events whose statements are
+/// included, which is what makes each event's SQL take effect once.
+fn prepare(batch: &[Handled], cuts: &[Cut]) -> Prepared {
+    let mut prepared = Prepared::default();
+    for cut in cuts {
+        let Some(page) = batch.get(cut.page) else {
+            continue;
+        };
+        let range = page.range_before(cut.event);
+        prepared
+            .ranges
+            .extend((range.after < range.to).then_some(range));
+        for (event, handled) in page.events.iter().enumerate().take(cut.event) {
+            prepared.statements.extend_from_slice(&handled.statements);
+            prepared
+                .sources
+                .resize(prepared.statements.len(), Cut { event, ..*cut });
+        }
+    }
+    prepared
 }
 
 impl Runner {
@@ -58,20 +89,11 @@ impl Runner {
         cuts: &[Cut],
     ) -> Result<Option<Rejection>, BoxError> {
         loop {
-            let mut ranges = Vec::new();
-            let mut statements = Vec::new();
-            let mut sources = Vec::new();
-            for cut in cuts {
-                let Some(handled) = batch.get(cut.page) else {
-                    continue;
-                };
-                let range = handled.range_before(cut.event);
-                ranges.extend((range.after < range.to).then_some(range));
-                for (event, handled) in handled.events.iter().enumerate().take(cut.event) {
-                    statements.extend_from_slice(&handled.statements);
-                    sources.resize(statements.len(), Cut { event, ..*cut });
-                }
-            }
+            let Prepared {
+                ranges,
+                statements,
+                sources,
+            } = prepare(batch, cuts);
             if ranges.is_empty() {
                 return Ok(None);
             }

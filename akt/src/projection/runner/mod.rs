@@ -93,6 +93,8 @@ impl Runner {
         let backoff = Backoff::exponential(PROJECTION_BACKOFF_MIN, PROJECTION_STORE_BACKOFF_MAX);
         let mut delays = backoff.delays();
         loop {
+            // The last step gives up this node's slices, so that the others need not wait until it
+            // has left the cluster.
             let is_stopping = self.cluster.system().is_shutting_down() || self.cluster.is_leaving();
             let result = Box::pin(self.step(is_stopping)).await;
             if is_stopping {
@@ -106,6 +108,7 @@ impl Runner {
                 tracing::warn!(projection = %self.record.name, %error, "projection failed; retrying");
             }
             self.note_error(error.to_string());
+            // A failed write may still have been committed, so the offsets must be read again.
             self.reload_at = time::now();
             time::within(delays.advance(), self.signal.changed()).await;
         }
@@ -124,15 +127,7 @@ impl Runner {
         }
         let offsets = self.record.offsets;
         let ranges = self.ready(&offsets);
-        // The prefetch assumed that the last batch would be committed whole. A page that does not
-        // start at its slice's offset would omit or repeat events.
-        let mut pages = std::mem::take(&mut self.prefetched);
-        pages.retain(|page| {
-            let SliceRange { slice, after, .. } = page.range;
-            ranges
-                .iter()
-                .any(|range| range.slice == slice && range.after == after)
-        });
+        let mut pages = self.take_prefetched(&ranges);
         if ranges.is_empty() {
             if !is_stopping {
                 self.wait().await;
@@ -143,6 +138,21 @@ impl Runner {
             pages = self.read(ranges).await?;
         }
         self.process(pages).await
+    }
+
+    /// Returns the prefetched pages that start where one of `ranges` does.
+    ///
+    /// The prefetch assumed that the last batch would be committed whole. A page that does not start
+    /// at its slice's offset would omit or repeat events.
+    fn take_prefetched(&mut self, ranges: &[SliceRange]) -> Vec<Page> {
+        let mut pages = std::mem::take(&mut self.prefetched);
+        pages.retain(|page| {
+            let SliceRange { slice, after, .. } = page.range;
+            ranges
+                .iter()
+                .any(|range| range.slice == slice && range.after == after)
+        });
+        pages
     }
 
     /// Returns the unread ranges of this node's slices, except those that wait for a retry.
