@@ -20,7 +20,7 @@ use crate::pattern::delivery::asks::{Answer, Asks};
 use crate::pattern::delivery::hub::{Hub, Key, SystemEnd};
 use crate::pattern::delivery::message::Retained;
 use crate::pattern::delivery::proto::{
-    Consumer, Intake, Outcome, Ticket, ToConsumer, ToProducer, fenced, gone,
+    Consumer, Intake, Outcome, SessionId, Ticket, ToConsumer, ToProducer, fenced, gone,
 };
 use crate::pattern::delivery::timer::Timer;
 use crate::pattern::delivery::{Delivery, DeliveryId};
@@ -48,7 +48,7 @@ pub(super) async fn connect<M, P>(
     hub: &Arc<Hub>,
     consumer: &ActorRef<P>,
     name: &Arc<str>,
-    (session, log): (u64, u64),
+    SessionId { session, log }: SessionId,
     intake: Intake<Retained<M>>,
 ) -> Option<(Link<M>, mpsc::Receiver<ToProducer>)>
 where
@@ -104,8 +104,8 @@ struct Endpoint<M, P: Accepts<Delivery<M>>> {
     consumer: ActorRef<P>,
     proto: Consumer<Retained<M>>,
     inbox: mpsc::Receiver<ToEndpoint<M>>,
-    /// Connected producers, by session and log.
-    sessions: BTreeMap<(u64, u64), Connected<M>>,
+    /// The connected sessions.
+    sessions: BTreeMap<SessionId, Connected<M>>,
     asks: Asks<Ticket, P::Err>,
     stopped: Stopped,
     system_end: SystemEnd,
@@ -203,13 +203,13 @@ where
     /// A non-durable producer never resumes its log. However, its successor may already be
     /// connected without having sent a frame.
     fn is_over(&self) -> bool {
-        let Some((session, log)) = self.proto.producer() else {
+        let Some(SessionId { session, log }) = self.proto.producer() else {
             return false;
         };
         let mut sessions = self.sessions.iter();
         session == log
             && self.proto.is_idle()
-            && !sessions.any(|(&(other, _), one)| other > session && !one.back.is_closed())
+            && !sessions.any(|(other, one)| other.session > session && !one.back.is_closed())
     }
 
     fn poll_input(&mut self, cx: &mut Context<'_>) -> Poll<Input<M>> {
@@ -242,12 +242,16 @@ where
             } => {
                 self.prune();
                 let connected = Connected { back, intake };
-                self.sessions.insert((session, log), connected);
+                self.sessions.insert(SessionId { session, log }, connected);
                 // If the producer stopped waiting, `prune` detects its closed channel.
                 let _ = taken.send(());
             }
             ToEndpoint::Frame(frame) => {
-                let session = self.sessions.get(&(frame.session, frame.log));
+                let id = SessionId {
+                    session: frame.session,
+                    log: frame.log,
+                };
+                let session = self.sessions.get(&id);
                 let intake = session.map(|session| session.intake);
                 self.proto.handle_frame(frame, intake);
             }
@@ -263,7 +267,7 @@ where
     fn hand_out(&mut self) {
         let now = time::now();
         while let Some(handing) = self.proto.poll_handing(now) {
-            let log = self.proto.producer().map_or(0, |(_, log)| log);
+            let log = self.proto.producer().map_or(0, |id| id.log);
             let producer = Arc::clone(&self.key.2);
             let seq = handing.seq;
             let id = DeliveryId { producer, log, seq };
@@ -274,7 +278,11 @@ where
 
     fn report(&mut self) {
         while let Some(answer) = self.proto.poll_transmit() {
-            if let Some(session) = self.sessions.get(&(answer.session, answer.log)) {
+            let id = SessionId {
+                session: answer.session,
+                log: answer.log,
+            };
+            if let Some(session) = self.sessions.get(&id) {
                 // A report can be dropped if the channel is full, since the next supersedes it.
                 let _ = session.back.try_send(answer);
             }
@@ -295,11 +303,12 @@ where
             }
         }
         let newest = self.proto.producer();
-        for (&(session, log), connected) in &self.sessions {
+        for (&id, connected) in &self.sessions {
+            let SessionId { session, log } = id;
             let last = match newest {
                 _ if is_gone => gone(session, log),
-                Some((by, mine)) if session <= by && (session, log) != (by, mine) => {
-                    fenced(session, log, by)
+                Some(newest) if session <= newest.session && id != newest => {
+                    fenced(session, log, newest.session)
                 }
                 _ => continue,
             };

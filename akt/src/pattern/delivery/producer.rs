@@ -20,7 +20,7 @@ use crate::pattern::delivery::hub::Hub;
 use crate::pattern::delivery::message::Retained;
 use crate::pattern::delivery::options::{Options, unnamed};
 use crate::pattern::delivery::producer_task::{ProducerTask, resume};
-use crate::pattern::delivery::proto::{Intake, Join, Producer as Proto, Session, cut};
+use crate::pattern::delivery::proto::{Intake, Join, Producer as Proto, Session, SessionId, cut};
 use crate::pattern::delivery::{
     Delivery, DeliveryFault, DeliveryStartError, DurableQueue, Loaded, Receipt, Rejected, SendError,
 };
@@ -220,10 +220,13 @@ where
             parts,
             join,
         };
-        let run = (loaded.epoch, loaded.log);
+        let id = SessionId {
+            session: loaded.epoch,
+            log: loaded.log,
+        };
         let unconfirmed = loaded.take_messages();
         let open: Vec<u64> = unconfirmed.iter().map(|(seq, _)| *seq).collect();
-        let connected = connect(&hub, &self.consumer, &name, run, intake).await;
+        let connected = connect(&hub, &self.consumer, &name, id, intake).await;
         let (link, answers) = connected.ok_or(DeliveryStartError::SystemStopped)?;
         let session = Session {
             session: loaded.epoch,

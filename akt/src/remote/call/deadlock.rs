@@ -36,7 +36,27 @@ enum Callee {
 }
 
 /// Orders asks by the time they were sent, and then at random.
-type Rank = (u64, u64);
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(from = "(u64, u64)", into = "(u64, u64)")]
+struct Rank {
+    sent_micros: u64,
+    tiebreak: u64,
+}
+
+impl From<(u64, u64)> for Rank {
+    fn from((sent_micros, tiebreak): (u64, u64)) -> Self {
+        Self {
+            sent_micros,
+            tiebreak,
+        }
+    }
+}
+
+impl From<Rank> for (u64, u64) {
+    fn from(rank: Rank) -> Self {
+        (rank.sent_micros, rank.tiebreak)
+    }
+}
 
 /// An actor's pending ask.
 pub(crate) struct Tracked {
@@ -108,7 +128,10 @@ impl Tracked {
                 peer,
                 correlation,
                 callee: self.callee.clone(),
-                rank: (self.sent, core.jitter()),
+                rank: Rank {
+                    sent_micros: self.sent,
+                    tiebreak: core.jitter(),
+                },
             })
         });
         let Some(is_reentrant) =

@@ -6,13 +6,31 @@ use std::time::Duration;
 
 use dashmap::DashMap;
 use futures_util::future::join_all;
+use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
 use crate::base::time;
 use crate::remote::Remote;
 
-/// A scope and its epoch.
-pub(super) type Epoch = (u64, u64);
+/// The ownership under which a call was sent. Epochs are comparable only within a scope.
+#[derive(Clone, Copy, Serialize, Deserialize)]
+#[serde(from = "(u64, u64)", into = "(u64, u64)")]
+pub(in crate::remote) struct Epoch {
+    scope: u64,
+    epoch: u64,
+}
+
+impl From<(u64, u64)> for Epoch {
+    fn from((scope, epoch): (u64, u64)) -> Self {
+        Self { scope, epoch }
+    }
+}
+
+impl From<Epoch> for (u64, u64) {
+    fn from(Epoch { scope, epoch }: Epoch) -> Self {
+        (scope, epoch)
+    }
+}
 
 /// Far longer than a connection survives a paused sender.
 const MEMORY: Duration = Duration::from_secs(600);
@@ -22,7 +40,7 @@ pub(in crate::remote) struct Epochs(DashMap<u64, (u64, Instant)>);
 
 impl Epochs {
     /// Returns `false` if a higher epoch has been seen.
-    pub(super) fn observe(&self, (scope, epoch): Epoch) -> bool {
+    pub(super) fn observe(&self, Epoch { scope, epoch }: Epoch) -> bool {
         let seen = (epoch, time::now());
         let mut highest = self.0.entry(scope).or_insert(seen);
         *highest = seen.max(*highest);
@@ -38,7 +56,7 @@ impl Epochs {
 pub(super) fn current() -> Option<Epoch> {
     #[cfg(feature = "cluster")]
     if let Some(grant) = crate::actor::grant::current() {
-        return Some(grant.stamp());
+        return Some(grant.stamp().into());
     }
     None
 }
@@ -46,7 +64,7 @@ pub(super) fn current() -> Option<Epoch> {
 impl Remote {
     /// Records an epoch that this node has been granted.
     pub(crate) fn observe_epoch(&self, scope: u64, epoch: u64) {
-        self.core.epochs.observe((scope, epoch));
+        self.core.epochs.observe(Epoch { scope, epoch });
     }
 
     /// Waits until the connected peers in this datacenter have received everything queued so far.

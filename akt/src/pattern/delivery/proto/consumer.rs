@@ -22,6 +22,14 @@ use crate::pattern::delivery::proto::frame::{
     Answer, Body, Part, Rejection, Report, ToConsumer, ToProducer, What, fenced,
 };
 
+/// Identifies one session of a producer. A higher session fences all lower ones.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct SessionId {
+    pub(crate) session: u64,
+    /// The log that its sequence numbers refer to. A durable producer keeps it across sessions.
+    pub(crate) log: u64,
+}
+
 /// Identifies one dispatch, so that stale outcomes for the same sequence number are ignored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Ticket {
@@ -57,8 +65,8 @@ pub(crate) struct Consumer<T> {
     intake: Intake<T>,
     life: u64,
     serial: u64,
-    /// Session and log of the producer; none before the first frame.
-    producer: Option<(u64, u64)>,
+    /// `None` before the first frame.
+    producer: Option<SessionId>,
     base: u64,
     confirmed: u64,
     entries: Entries<T>,
@@ -107,8 +115,8 @@ impl<T: Clone> Consumer<T> {
         self.departed && self.in_flight == 0
     }
 
-    /// Session and log of the producer.
-    pub(crate) fn producer(&self) -> Option<(u64, u64)> {
+    /// Returns the producer's latest session.
+    pub(crate) fn producer(&self) -> Option<SessionId> {
         self.producer
     }
 
@@ -128,7 +136,11 @@ impl<T: Clone> Consumer<T> {
 
     /// Handles a frame. `intake` configures its session; without it, a new session is ignored.
     pub(crate) fn handle_frame(&mut self, frame: ToConsumer<T>, intake: Option<Intake<T>>) {
-        if !self.admit((frame.session, frame.log), frame.base, intake) {
+        let producer = SessionId {
+            session: frame.session,
+            log: frame.log,
+        };
+        if !self.admit(producer, frame.base, intake) {
             return;
         }
         match frame.what {
@@ -147,16 +159,17 @@ impl<T: Clone> Consumer<T> {
     }
 
     /// Applies a frame's header and returns whether it belongs to the current session.
-    fn admit(&mut self, producer: (u64, u64), base: u64, intake: Option<Intake<T>>) -> bool {
+    fn admit(&mut self, producer: SessionId, base: u64, intake: Option<Intake<T>>) -> bool {
         let base = base.max(1);
         if base > NUMBER_MAX {
             return false;
         }
         if self.producer != Some(producer) {
-            let (session, log) = producer;
-            if let Some((mine, _)) = self.producer.filter(|&(mine, _)| session <= mine) {
+            let SessionId { session, log } = producer;
+            if let Some(current) = self.producer.filter(|current| session <= current.session) {
                 if self.refusals.len() < REFUSALS_MAX {
-                    self.refusals.push_back(fenced(session, log, mine));
+                    self.refusals
+                        .push_back(fenced(session, log, current.session));
                 }
                 return false;
             }
@@ -179,8 +192,8 @@ impl<T: Clone> Consumer<T> {
     }
 
     /// A session of the producer begins.
-    fn begin(&mut self, producer: (u64, u64), base: u64, intake: Intake<T>) {
-        if self.producer.is_some_and(|(_, known)| known == producer.1) {
+    fn begin(&mut self, producer: SessionId, base: u64, intake: Intake<T>) {
+        if self.producer.is_some_and(|known| known.log == producer.log) {
             // The new session may use different chunk boundaries.
             self.entries
                 .retain(|entry| !matches!(entry, Entry::Parts(_)));
@@ -337,7 +350,7 @@ impl<T: Clone> Consumer<T> {
         if let Some(refusal) = self.refusals.pop_front() {
             return Some(refusal);
         }
-        let (session, log) = self.producer?;
+        let SessionId { session, log } = self.producer?;
         if !std::mem::take(&mut self.report) || self.departed {
             return None;
         }

@@ -22,7 +22,7 @@ mod ranges;
 mod tests;
 mod work;
 
-pub(crate) use consumer::{Consumer, Outcome, Ticket};
+pub(crate) use consumer::{Consumer, Outcome, SessionId, Ticket};
 pub(crate) use frame::{ToConsumer, ToProducer, cut, fenced, gone};
 pub(crate) use intake::{Intake, Join};
 pub(crate) use producer::{Event, Producer, Session};

@@ -15,7 +15,7 @@ use crate::base::time;
 use crate::pattern::delivery::proto::frame::{Answer, Body, Part, Report, What};
 use crate::pattern::delivery::proto::ranges::Ranges;
 use crate::pattern::delivery::proto::{
-    Consumer, Event, Intake, Outcome, Producer, Session, ToProducer, cut,
+    Consumer, Event, Intake, Outcome, Producer, Session, SessionId, ToProducer, cut,
 };
 
 #[test]
@@ -205,7 +205,7 @@ fn unknown_session_is_ignored() {
     let mut consumer = consumer();
     hear(&mut consumer, message(1, "a"));
     consumer.handle_frame(frame(6, 9, 1, What::Probe), None);
-    assert_eq!(consumer.producer(), Some((5, 9)));
+    assert_eq!(consumer.producer(), Some(SessionId { session: 5, log: 9 }));
     consumer.handle_frame(message(2, "b"), None);
     assert_eq!(consumer.kept(), 2, "this one is known already");
 }
