@@ -210,9 +210,10 @@ fn relocatable_durable_actor_leaves_a_node_without_the_store() {
     sim.run_on(0, |node| async move {
         let ledger = node.lookup::<Ledger>("moving").await.unwrap();
         let add = || ledger.add().idempotency_key("second").timeout(SECOND);
+        let mut retries = tokio::time::interval(SECOND / 10);
         while let Err(error) = add().await {
             assert!(error.is_transient(), "{error}");
-            tokio::time::sleep(SECOND / 10).await;
+            retries.tick().await;
         }
         assert_eq!(add().await, Ok(2));
         for name in ["a", "b", "c"] {
