@@ -1,6 +1,7 @@
 //! Durable actors and grains. The ignored tests need PostgreSQL, and `.ci/services` runs them.
 
 mod cluster;
+mod coded_arguments;
 mod due_work;
 mod events;
 mod evolution;

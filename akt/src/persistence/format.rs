@@ -14,7 +14,7 @@ use crate::actor::{InboundCall, ReplySink, StoredState};
 use crate::base::limits::{DURABLE_NAME_BYTES, DURABLE_RECORD_BYTES, DURABLE_STATE_BYTES};
 use crate::wire::inspect::Composite;
 use crate::wire::{
-    AlignedBuffer, Arguments, EncodeError, Encoding, MethodId, NamedError, NamedReader,
+    AlignedBuffer, Arguments, CodedOrder, EncodeError, Encoding, MethodId, NamedError, NamedReader,
     NamedWriter, Purpose, Wire,
 };
 
@@ -135,7 +135,8 @@ pub(super) fn comparable_state(
     state: &dyn StoredState,
     ignored: &BTreeSet<String>,
 ) -> Option<Bytes> {
-    write_state(state, Purpose::Comparison, Some(ignored)).ok()
+    let purpose = Purpose::Comparison(CodedOrder::Ignored);
+    write_state(state, purpose, Some(ignored)).ok()
 }
 
 /// Replaces the payload of a value that this node has encoded.
@@ -158,7 +159,7 @@ pub(super) fn encode_change(state: Option<&Bytes>) -> Result<Bytes, StoreError> 
     }
 }
 
-fn payload(stored: &[u8]) -> Result<&[u8], String> {
+pub(super) fn payload(stored: &[u8]) -> Result<&[u8], String> {
     match stored.split_first() {
         Some((&VERSION, payload)) => Ok(payload),
         Some((&ENCRYPTED, _)) => {

@@ -10,12 +10,14 @@ use super::format::{self, KEY_PREFIX};
 use super::journal::{bounded, millis};
 use super::store::{EntityId, IndexedStore, Record};
 use super::{DurableOptions, StoreError};
+use crate::actor::durable::methods::Canonical;
 use crate::base::limits::{IDEMPOTENCY_TTL, STORE_PAGE};
 use crate::wire::MethodId;
 use crate::wire::inspect::{Composite, Field, composite, scalar};
 
 const TIME: &str = "akt.time";
 const ARGUMENTS: &str = "akt.arguments";
+const ORDER: &str = "akt.order";
 const RETENTION: &str = "akt.retention";
 
 /// Carries the notes of a key without a reply: an empty variant that no reply type has. A node of
@@ -56,7 +58,9 @@ impl KeyRecord {
         let time = format::note(&self.time);
         let arguments = format::note(&self.arguments.as_ref().map(Digest::to_bytes));
         let retention = format::note(&self.retention.map(|kept| (kept.window, kept.ttl)));
-        let notes = [
+        let order = self.arguments.as_ref().and_then(|digest| digest.ordered);
+        let order = order.map(|hash| format::note(&hash));
+        let mut notes = vec![
             Field {
                 names: TIME,
                 value: &time,
@@ -70,6 +74,10 @@ impl KeyRecord {
                 value: &retention,
             },
         ];
+        notes.extend(order.as_deref().map(|value| Field {
+            names: ORDER,
+            value,
+        }));
         let reply = Composite::result(self.reply.as_deref().unwrap_or(NO_REPLY));
         let reply = Some(Bytes::from(reply.with_notes(&notes)));
         let Ok(data) = format::encode(&(self.number, reply)) else {
@@ -87,6 +95,9 @@ impl KeyRecord {
         let arguments: Option<Bytes> = noted
             .as_ref()
             .and_then(|noted| format::read_note(noted, ARGUMENTS));
+        let ordered = noted
+            .as_ref()
+            .and_then(|noted| format::read_note(noted, ORDER));
         let retention: Option<(u64, u64)> = noted
             .as_ref()
             .and_then(|noted| format::read_note(noted, RETENTION));
@@ -94,7 +105,7 @@ impl KeyRecord {
         Ok(Self {
             number,
             time,
-            arguments: arguments.as_deref().and_then(Digest::from_bytes),
+            arguments: arguments.and_then(|bytes| Digest::from_bytes(&bytes, ordered)),
             retention: retention.map(|(window, ttl)| Retention { window, ttl }),
             reply: reply.filter(|_| has_reply),
         })
@@ -133,6 +144,8 @@ pub(super) struct Digest {
     schema: u32,
     /// Of all arguments. It can only be compared under the same schema.
     whole: u64,
+    /// Like `whole`, but also of the order inside values with a codec, if there are any.
+    ordered: Option<u64>,
     /// These can be compared under any schema.
     scalars: Vec<Scalar>,
 }
@@ -145,14 +158,14 @@ struct Scalar {
 }
 
 impl Digest {
-    /// Equal values must have equal bytes in `canonical`.
-    pub(super) fn new(schema: u32, canonical: &[u8]) -> Self {
+    pub(super) fn new(schema: u32, canonical: &Canonical) -> Self {
         let mut digest = Self {
             schema,
-            whole: xxh3_64(canonical),
+            whole: xxh3_64(&canonical.unordered),
+            ordered: canonical.ordered.as_deref().map(xxh3_64),
             scalars: Vec::new(),
         };
-        digest.add_scalars(0, canonical);
+        digest.add_scalars(0, &canonical.unordered);
         digest
     }
 
@@ -182,9 +195,13 @@ impl Digest {
     }
 
     /// Returns `true` if the arguments are known to have different values.
-    pub(super) fn differs(&self, other: &Self) -> bool {
+    ///
+    /// `has_stable_order` is slow, and is called only if nothing but the order differs.
+    pub(super) fn differs(&self, other: &Self, has_stable_order: impl FnOnce() -> bool) -> bool {
         if self.schema == other.schema {
-            return self.whole != other.whole;
+            let orders = self.ordered.zip(other.ordered);
+            let is_reordered = orders.is_some_and(|(one, other)| one != other);
+            return self.whole != other.whole || (is_reordered && has_stable_order());
         }
         let conflicts = |one: &Scalar| {
             let mut others = other.scalars.iter();
@@ -193,6 +210,7 @@ impl Digest {
         self.scalars.iter().any(conflicts)
     }
 
+    /// Omits `ordered`, which has a note of its own because most calls have none.
     fn to_bytes(&self) -> Bytes {
         let mut bytes = [&self.schema.to_be_bytes()[..], &self.whole.to_be_bytes()].concat();
         for scalar in &self.scalars {
@@ -202,13 +220,14 @@ impl Digest {
         bytes.into()
     }
 
-    fn from_bytes(bytes: &[u8]) -> Option<Self> {
+    fn from_bytes(bytes: &[u8], ordered: Option<u64>) -> Option<Self> {
         let (schema, rest) = bytes.split_first_chunk()?;
         let (whole, rest) = rest.split_first_chunk()?;
         let pairs = rest.as_chunks::<4>().0.as_chunks::<2>().0;
         Some(Self {
             schema: u32::from_be_bytes(*schema),
             whole: u64::from_be_bytes(*whole),
+            ordered,
             scalars: pairs
                 .iter()
                 .map(|&[path, value]| Scalar { path, value })

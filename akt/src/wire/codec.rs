@@ -351,7 +351,17 @@ pub(crate) enum Purpose {
     /// The value is read long after it was acknowledged, so encoding fails unless it reads back.
     Storage,
     /// Equal values must have equal bytes, so maps and sets are sorted. The result is never read.
-    Comparison,
+    Comparison(CodedOrder),
+}
+
+/// How a comparison treats the order inside a value with a codec, where a set looks like a list.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[cfg_attr(not(feature = "persistence"), allow(dead_code))]
+pub(crate) enum CodedOrder {
+    /// Lists that differ only in order have equal bytes too.
+    Ignored,
+    /// Equal values may have different bytes if they contain a hash set or a hash map.
+    Kept,
 }
 
 /// A growable, size-limited serialization buffer aligned to [`WIRE_ALIGN`].
@@ -364,6 +374,8 @@ pub struct AlignedBuffer {
     overflow: usize,
     limit: usize,
     purpose: Purpose,
+    /// Whether the contents depend on the [`CodedOrder`] of a comparison.
+    pub(crate) has_coded_order: bool,
 }
 
 impl Default for AlignedBuffer {
@@ -396,6 +408,7 @@ impl AlignedBuffer {
             overflow: 0,
             limit,
             purpose: Purpose::Transfer,
+            has_coded_order: false,
         }
     }
 

@@ -14,7 +14,9 @@ use rkyv::ser::{Allocator, Writer};
 use rkyv::vec::{ArchivedVec, VecResolver};
 use rkyv::{Deserialize, Place, Portable};
 
-use crate::wire::{EncodeError, NamedError, NamedReader, NamedWriter, Purpose, SchemaWriter};
+use crate::wire::{
+    CodedOrder, EncodeError, NamedError, NamedReader, NamedWriter, Purpose, SchemaWriter,
+};
 
 /// An error returned by a custom codec.
 pub type CodecError = Box<dyn Error + Send + Sync>;
@@ -92,6 +94,13 @@ pub trait MessageCodec<T> {
     #[must_use]
     fn normalize_encoded(mut encoded: Vec<u8>) -> Vec<u8> {
         encoded.sort_unstable();
+        encoded
+    }
+
+    /// Sorts the maps in an encoding, if the format marks them, and keeps every other order.
+    #[doc(hidden)]
+    #[must_use]
+    fn sort_maps(encoded: Vec<u8>) -> Vec<u8> {
         encoded
     }
 }
@@ -216,6 +225,9 @@ pub fn put_coded<T: Coded>(value: &T, out: &mut NamedWriter<'_>) {
 }
 
 pub(super) fn put_by<C: MessageCodec<T>, T>(value: &T, out: &mut NamedWriter<'_>) {
+    if matches!(out.purpose(), Purpose::Comparison(_)) && !C::IS_ADDRESS {
+        out.mark_coded_order();
+    }
     match written_for::<C, T>(value, out.purpose()) {
         Ok(bytes) => out.bytes(&bytes),
         Err(error) => out.fail(EncodeError::Failed(error.to_string().into())),
@@ -229,7 +241,10 @@ fn written_for<C: MessageCodec<T>, T>(value: &T, purpose: Purpose) -> Result<Vec
             Ok(()) => Ok(bytes),
             Err(error) => Err(unreadable(core::any::type_name::<T>(), C::NAME, &error)),
         },
-        Purpose::Comparison if !C::IS_ADDRESS => Ok(C::normalize_encoded(bytes)),
+        Purpose::Comparison(order) if !C::IS_ADDRESS => Ok(match order {
+            CodedOrder::Ignored => C::normalize_encoded(bytes),
+            CodedOrder::Kept => C::sort_maps(bytes),
+        }),
         _ => Ok(bytes),
     }
 }

@@ -25,12 +25,12 @@ mod times;
 mod view;
 
 pub use borrowed::{Lends, Lent};
-pub(crate) use codec::Purpose;
 #[cfg(feature = "persistence")]
 pub(crate) use codec::check_codecs;
 pub use codec::{
     AlignedBuffer, Encoding, WIRE_ALIGN, Wire, WireDecoder, WireEncoder, WireValidator,
 };
+pub(crate) use codec::{CodedOrder, Purpose};
 pub use coded::{Cbor, CodecError, Coded, Json, MessageCodec, Protobuf};
 pub use error::{DecodeError, EncodeError, KeyError, WireFailure};
 pub use fingerprint::{fingerprint, fold_fingerprint};

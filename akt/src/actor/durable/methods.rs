@@ -7,7 +7,7 @@ use crate::actor::protocol::facet::remote_protocols;
 use crate::actor::remoting::codec::{MethodInfo, WireProtocol};
 use crate::actor::remoting::loopback::Way;
 use crate::actor::remoting::transport::InboundCall;
-use crate::wire::{Encoding, MethodId, Purpose};
+use crate::wire::{CodedOrder, Encoding, MethodId, Purpose};
 
 /// The handlers that can receive a serialized call, with the actor's type erased.
 #[derive(Debug, Clone, Copy)]
@@ -30,6 +30,18 @@ pub(crate) struct Handler {
     /// A hash of its argument and reply types.
     pub(crate) fingerprint: u32,
 }
+
+/// A call's arguments, encoded for comparison.
+pub(crate) struct Canonical {
+    /// Equal values have equal bytes. So do values that differ only in order inside a codec.
+    pub(crate) unordered: Bytes,
+    /// Also keeps that order. It is `None` if no argument uses a codec.
+    pub(crate) ordered: Option<Bytes>,
+}
+
+/// How often arguments must decode to the same order before it counts as part of their value. The
+/// likeliest accident, a hash set of two, repeats its order about 9 times in 16, so 1 in 10^12 passes.
+const ORDER_TRIALS: usize = 48;
 
 impl MethodTable {
     pub(crate) const fn of<P: WireProtocol>() -> Self {
@@ -66,12 +78,34 @@ impl MethodTable {
         (self.show)(named_call(method, body))
     }
 
-    /// Decodes arguments with the handler's current types, and encodes them so that equal values
-    /// have equal bytes. This runs the user's codecs and conversions.
-    pub(crate) fn canonical(&self, method: MethodId, body: &Bytes) -> Option<Bytes> {
-        let call = named_call(method, body);
-        let mut way = Way::named(Purpose::Comparison);
-        (self.reencode)(call, &mut way).then(|| way.into_call().body.clone())
+    /// Decodes arguments with the handler's current types, and encodes them for comparison. This
+    /// runs the user's codecs and conversions.
+    pub(crate) fn canonical(&self, method: MethodId, body: &Bytes) -> Option<Canonical> {
+        let way = self.compared(method, body, CodedOrder::Ignored)?;
+        let ordered = way.has_coded_order().then(|| self.ordered(method, body));
+        Some(Canonical {
+            unordered: way.into_call().body.clone(),
+            ordered: ordered.flatten(),
+        })
+    }
+
+    /// Returns `true` if the order inside the arguments' codecs is part of their value.
+    ///
+    /// A codec writes a hash set as it writes a list. But each new hash set has a random order,
+    /// while a list decodes to the same order every time.
+    pub(crate) fn has_stable_order(&self, method: MethodId, body: &Bytes) -> bool {
+        let first = self.ordered(method, body);
+        first.is_some() && (0..ORDER_TRIALS).all(|_| self.ordered(method, body) == first)
+    }
+
+    fn ordered(&self, method: MethodId, body: &Bytes) -> Option<Bytes> {
+        let way = self.compared(method, body, CodedOrder::Kept)?;
+        Some(way.into_call().body.clone())
+    }
+
+    fn compared(&self, method: MethodId, body: &Bytes, order: CodedOrder) -> Option<Way> {
+        let mut way = Way::named(Purpose::Comparison(order));
+        (self.reencode)(named_call(method, body), &mut way).then_some(way)
     }
 }
 

@@ -140,6 +140,11 @@ impl Way {
         }
     }
 
+    /// Returns `true` if the data depends on the order inside a value with a codec.
+    pub(crate) fn has_coded_order(&self) -> bool {
+        self.body.has_coded_order
+    }
+
     /// Converts the serialized data to an inbound call.
     pub(crate) fn into_call(self) -> InboundCall {
         InboundCall {

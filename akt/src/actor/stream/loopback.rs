@@ -46,7 +46,7 @@ impl<T: Schema> Schema for Streaming<T> {
 
     fn put(&self, out: &mut NamedWriter<'_>) {
         // A stream has no value to compare, and serializing it would start sending it.
-        if out.purpose() == Purpose::Comparison {
+        if matches!(out.purpose(), Purpose::Comparison(_)) {
             return out.nothing();
         }
         put_coded(self, out);

@@ -5,7 +5,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use super::finite::FiniteFloats;
-use crate::wire::{CodecError, Json, MessageCodec};
+use crate::wire::{CodecError, CodedOrder, Json, MessageCodec};
 
 impl<T: Serialize + DeserializeOwned> MessageCodec<T> for Json {
     const NAME: &'static str = "json";
@@ -27,23 +27,35 @@ impl<T: Serialize + DeserializeOwned> MessageCodec<T> for Json {
     }
 
     fn normalize_encoded(encoded: Vec<u8>) -> Vec<u8> {
-        let Ok(mut value) = serde_json::from_slice(&encoded) else {
-            return encoded;
-        };
-        sort(&mut value);
-        value.to_string().into_bytes()
+        sorted(encoded, CodedOrder::Ignored)
+    }
+
+    fn sort_maps(encoded: Vec<u8>) -> Vec<u8> {
+        sorted(encoded, CodedOrder::Kept)
     }
 }
 
-/// Sorts all objects, and all arrays, since any of them may be a set.
-fn sort(value: &mut Value) {
+fn sorted(encoded: Vec<u8>, arrays: CodedOrder) -> Vec<u8> {
+    let Ok(mut value) = serde_json::from_slice(&encoded) else {
+        return encoded;
+    };
+    sort(&mut value, arrays);
+    value.to_string().into_bytes()
+}
+
+/// Sorts all objects, and all arrays unless their order is kept.
+fn sort(value: &mut Value, arrays: CodedOrder) {
     match value {
         Value::Array(items) => {
-            items.iter_mut().for_each(sort);
-            items.sort_by_cached_key(Value::to_string);
+            for item in items.iter_mut() {
+                sort(item, arrays);
+            }
+            if arrays == CodedOrder::Ignored {
+                items.sort_by_cached_key(Value::to_string);
+            }
         }
         Value::Object(fields) => {
-            fields.values_mut().for_each(sort);
+            fields.values_mut().for_each(|field| sort(field, arrays));
             fields.sort_keys();
         }
         _ => {}

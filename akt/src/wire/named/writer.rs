@@ -65,6 +65,11 @@ impl<'a> NamedWriter<'a> {
         self.out.purpose()
     }
 
+    /// Records that the output depends on the order inside a value with a codec.
+    pub(crate) fn mark_coded_order(&mut self) {
+        self.out.has_coded_order = true;
+    }
+
     /// Counts `count` heap-allocated values of type `T`, as a reader will.
     pub(crate) fn claim<T>(&mut self, count: usize) {
         let bytes = size_of::<T>().saturating_mul(count);
@@ -205,7 +210,7 @@ impl<'a> NamedWriter<'a> {
 
     /// Records where the next element of a map or set starts, if they are to be sorted.
     fn start_unordered(&self, starts: &mut Vec<usize>) {
-        if self.purpose() == Purpose::Comparison {
+        if matches!(self.purpose(), Purpose::Comparison(_)) {
             starts.push(self.out.pos());
         }
     }

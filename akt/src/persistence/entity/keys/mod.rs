@@ -108,10 +108,11 @@ impl Entity {
             Err(error) => return self.refuse_keyed(call, error),
         };
         let canonical = self.methods.canonical(call.method, &call.body);
-        let arguments = canonical.map(|bytes| Digest::new(key.handler.fingerprint, &bytes));
+        let arguments = canonical.map(|canonical| Digest::new(key.handler.fingerprint, &canonical));
+        let has_stable_order = || self.methods.has_stable_order(call.method, &call.body);
         if let (Some(earlier), Some(arguments)) = (&earlier, &arguments)
             && let Some(first) = &earlier.record.arguments
-            && first.differs(arguments)
+            && first.differs(arguments, has_stable_order)
             && let Err(error) = self.key_reused(&key, checks_arguments)
         {
             return self.refuse_keyed(call, error);
