@@ -126,6 +126,28 @@ async fn reminders_of_the_start_hook_fire() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn start_hook_keeps_a_reminder_that_is_due_on_a_faster_clock() {
+    // The reminder is due at 4 s. Another node, whose clock is ahead, may wake the grain before.
+    for (woken_at, expiries) in [(3500, 1), (2500, 0)] {
+        for store in both_stores() {
+            let node = start_all(store.clone(), 0).await;
+            let monitor = node.grain::<Monitor>("once".into());
+            monitor.counts().await.unwrap();
+            node.shutdown().await;
+
+            let clock = UNIX_EPOCH + Duration::from_millis(woken_at);
+            let builder = builder(store).system(move |system| system.wall_clock_from(clock));
+            let node = builder.grain::<Monitor>().start().await.unwrap();
+            let monitor = node.grain::<Monitor>("once".into());
+            assert_eq!(monitor.counts().await, Ok([0, 0]));
+            pass(3).await;
+            assert_eq!(monitor.counts().await, Ok([0, expiries]), "{woken_at} ms");
+            node.shutdown().await;
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn reminder_fires_although_every_call_sets_it() {
     let store = MemoryStore::new();
     let node = start_all(store.clone(), 0).await;

@@ -204,3 +204,53 @@ async fn call_to_another_grain_does_not_match() {
     let reason = "was /grain/Account/1.deposit, but is now /grain/Account/2.deposit";
     assert_suspended(&saga, reason).await;
 }
+
+/// A release of [`Counter`] in which `add` has a new name.
+#[grain(key = u64, name = "Counter")]
+#[derive(Default)]
+struct Renamed(u64);
+
+#[handlers]
+impl Renamed {
+    #[handler(alias = "add")]
+    pub fn raise(&mut self, amount: u64) -> u64 {
+        self.0 += amount;
+        self.0
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn alias_matches_journaled_steps_and_compensations() {
+    /// Adds 1 and fails. The compensations add 10, wait in a step, and add 100.
+    macro_rules! script {
+        ($grain:ty, $method:ident) => {
+            |ctx| {
+                Box::pin(async move {
+                    let counter = ctx.grain::<$grain>(1);
+                    ctx.call(counter.$method(1)).await;
+                    ctx.compensate(counter.$method(100));
+                    ctx.compensate_with("slow", |_| async {
+                        pass(10).await;
+                        Ok(())
+                    });
+                    ctx.compensate(counter.$method(10));
+                    Err("planned".to_owned())
+                })
+            }
+        };
+    }
+    let world = World::default();
+    let (node, _) = world.run(script!(Counter, add)).await;
+    pass(1).await;
+    assert_eq!(node.grain::<Counter>(1).add(0).await, Ok(11));
+    node.shutdown().await;
+
+    let code: Code = script!(Renamed, raise);
+    let builder = builder(world.store.clone()).system(move |system| system.extension(code));
+    let builder = builder.grain::<Renamed>().saga::<Script>();
+    let node = builder.start().await.unwrap();
+    let result = soon(node.saga::<Script>("a").result()).await;
+    assert_eq!(result, Err(SagaError::Failed("planned".into())));
+    // The counter is not durable, so it shows only the calls since the restart.
+    assert_eq!(node.grain::<Renamed>(1).raise(0).await, Ok(100));
+}
