@@ -1,5 +1,6 @@
 //! Snapshots and events that another release wrote.
 
+use akt::persistence::StoreErrorKind;
 use akt::persistence::store::{Snapshot, Write};
 use akt::projection::Feed;
 use bytes::Bytes;
@@ -56,6 +57,12 @@ tally!(Versioned(version = 2), |amount| { total += amount, count += 1 });
 tally!(Doubling(snapshot_version = 2), |amount| {
     total += 2 * amount
 });
+tally!(Recounting(snapshot_version = 2), |amount| { total += amount, count += 1 });
+tally!(DoublingAndCounting(), |amount| { total += 2 * amount, count += 1 });
+tally!(Complete(snapshot_version = 2, complete_history), |amount| {
+    total += 2 * amount
+});
+tally!(Renamed(version = 2), |amount| { sum += amount });
 
 /// Stores 150 events, with a snapshot after 100.
 macro_rules! add_150 {
@@ -189,6 +196,85 @@ async fn snapshot_without_metadata_is_replayed_if_reproduced() {
         replace_snapshot(&store, bare_snapshot(total)).await;
         let (_node, tally) = deploy::<Counting>(&store).await;
         assert_eq!(tally.read().await, Ok(expected.into()));
+    }
+}
+
+/// Returns a store with 150 events, and a snapshot of akt 0.1.1 after 100. They add up to 200.
+async fn store_without_metadata(total: u8) -> MemoryStore {
+    let store = old_store().await;
+    replace_snapshot(&store, bare_snapshot(total)).await;
+    store
+}
+
+#[track_caller]
+fn assert_not_replayed(result: Result<Vec<u64>, AskError>, expected: StoreErrorKind) {
+    let text = result.as_ref().unwrap_err().to_string();
+    assert!(text.contains("`complete_history`"), "{text}");
+    assert_eq!(kind(result), expected);
+}
+
+#[tokio::test(start_paused = true)]
+async fn snapshot_version_drops_no_state_from_before_the_events() {
+    let store = store_without_metadata(209).await;
+    let (_node, tally) = deploy::<Recounting>(&store).await;
+    assert_not_replayed(tally.read().await, Config);
+
+    // A newer snapshot cannot say where the state came from either.
+    add_150!(Old, &store);
+    let (_node, tally) = deploy::<Doubling>(&store).await;
+    assert_not_replayed(tally.read().await, Config);
+    let (_node, tally) = deploy::<Old>(&store).await;
+    assert_eq!(tally.read().await, Ok(vec![609]));
+}
+
+#[tokio::test(start_paused = true)]
+async fn new_version_drops_no_state_from_before_the_events() {
+    let store = store_without_metadata(209).await;
+    let (_node, tally) = deploy::<Versioned>(&store).await;
+    assert_not_replayed(tally.read().await, Corrupt);
+    let (_node, tally) = deploy::<Renamed>(&store).await;
+    assert_not_replayed(tally.read().await, Corrupt);
+}
+
+#[tokio::test(start_paused = true)]
+async fn snapshot_without_metadata_is_discarded_if_reproduced() {
+    let store = store_without_metadata(200).await;
+    let (_node, tally) = deploy::<Recounting>(&store).await;
+    assert_eq!(tally.read().await, Ok(vec![300, 150]));
+    let (_node, tally) = deploy::<Versioned>(&store).await;
+    assert_eq!(tally.read().await, Ok(vec![300, 150]));
+
+    // The next snapshot records where the history starts.
+    tally.add(1).await.unwrap();
+    let (_node, tally) = deploy::<Doubling>(&store).await;
+    assert_eq!(tally.read().await, Ok(vec![604]));
+}
+
+#[tokio::test(start_paused = true)]
+async fn complete_history_allows_an_unchecked_replay() {
+    for store in [old_store().await, store_after_deletion().await] {
+        replace_snapshot(&store, bare_snapshot(200)).await;
+        let (_node, tally) = deploy::<Doubling>(&store).await;
+        assert_not_replayed(tally.read().await, Config);
+        let (_node, tally) = deploy::<Complete>(&store).await;
+        assert_eq!(tally.read().await, Ok(vec![600]));
+    }
+
+    // It does not override a snapshot that is known to hold more than its events.
+    let store = MemoryStore::new();
+    replace_snapshot(&store, bare_snapshot(9)).await;
+    add_150!(Old, &store);
+    let (_node, tally) = deploy::<Complete>(&store).await;
+    assert_eq!(kind(tally.read().await), Config);
+}
+
+#[tokio::test(start_paused = true)]
+async fn adding_a_field_changes_no_other() {
+    for store in [old_store().await, store_after_deletion().await] {
+        // Only the 50 events after the snapshot count double.
+        let (node, tally) = deploy::<DoublingAndCounting>(&store).await;
+        assert_eq!(tally.read().await, Ok(vec![400, 50]));
+        assert_eq!(mismatches(&node, "defaulted"), 1);
     }
 }
 

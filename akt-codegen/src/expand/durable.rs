@@ -77,6 +77,7 @@ fn options(durable: &Durable) -> TokenStream {
         ("records_changes", durable.records_changes),
         ("has_idempotency_window", has_window),
         ("check_arguments", durable.check_arguments),
+        ("has_complete_history", durable.has_complete_history),
     ];
     let flags = flags.iter().filter(|(_, is_set)| *is_set);
     let flags = flags.map(|(name, _)| format_ident!("{name}"));

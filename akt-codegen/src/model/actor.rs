@@ -38,6 +38,7 @@ pub(crate) struct Durable {
     pub(crate) numbers: Vec<(&'static str, u64)>,
     pub(crate) idempotency_ttl: Option<DurationLit>,
     pub(crate) check_arguments: bool,
+    pub(crate) has_complete_history: bool,
     /// The struct without its transient fields. It is stored as this message would be.
     pub(crate) state: super::message::Message,
 }

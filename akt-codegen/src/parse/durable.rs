@@ -17,6 +17,7 @@ const DURABLE: Spec = Spec {
         "events",
         "snapshot_every",
         "snapshot_version",
+        "complete_history",
         "keep_events",
         "changes",
         "idempotency_window",
@@ -65,14 +66,8 @@ pub(crate) fn durable(
     }
     let mut numbers = Vec::new();
     for (name, minimum, needs_events) in NUMBERS {
-        if let Some(key) = options.key(name).filter(|_| needs_events && !has_events) {
-            let help = format!("add `events = MyEvent`, or remove `{name}`");
-            diagnostics.report(
-                &Code::EVENTS_INCOMPLETE,
-                &key,
-                format!("`{name}` requires `events`"),
-                help,
-            );
+        if needs_events && !has_events {
+            report_without_events(&options, name, diagnostics);
         }
         let value = options.number(
             name,
@@ -86,6 +81,10 @@ pub(crate) fn durable(
         .string("idempotency_ttl", IDEMPOTENCY_TTL, diagnostics)
         .map(period);
     let check_arguments = options.flag("check_arguments", diagnostics);
+    if !has_events {
+        report_without_events(&options, "complete_history", diagnostics);
+    }
+    let has_complete_history = options.flag("complete_history", diagnostics);
     let Data::Struct(data) = syn::parse2::<DeriveInput>(item.clone()).ok()?.data else {
         let help = "put the `#[message]` enum in a field of a struct";
         diagnostics.report(
@@ -114,8 +113,18 @@ pub(crate) fn durable(
         numbers,
         idempotency_ttl,
         check_arguments,
+        has_complete_history,
         state,
     })
+}
+
+/// Reports the option `name`, if it is present, because it requires `events`.
+fn report_without_events(options: &Options, name: &str, diagnostics: &mut Diagnostics) {
+    if let Some(key) = options.key(name) {
+        let text = format!("`{name}` requires `events`");
+        let help = format!("add `events = MyEvent`, or remove `{name}`");
+        diagnostics.report(&Code::EVENTS_INCOMPLETE, &key, text, help);
+    }
 }
 
 fn is_transient(field: &syn::Field, diagnostics: &mut Diagnostics) -> bool {

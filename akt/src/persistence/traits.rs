@@ -58,6 +58,7 @@ pub struct DurableOptions {
     pub records_changes: bool,
     pub snapshot_every: u64,
     pub snapshot_version: u64,
+    pub has_complete_history: bool,
     pub keep_events: u64,
     pub idempotency_window: u64,
     /// Whether `idempotency_window` was given.
@@ -73,6 +74,7 @@ impl DurableOptions {
         records_changes: false,
         snapshot_every: limits::SNAPSHOT_EVERY,
         snapshot_version: 1,
+        has_complete_history: false,
         keep_events: u64::MAX,
         idempotency_window: limits::IDEMPOTENCY_WINDOW,
         has_idempotency_window: false,

@@ -17,6 +17,7 @@ use crate::base::panic::{catch, discard};
 use crate::persistence::format::{self, rejected};
 use crate::persistence::journal::bounded;
 use crate::persistence::store::{Snapshot, Store};
+use crate::wire::inspect::Composite;
 use crate::wire::{UnknownFields, read_metadata, read_noting_missing, write_with_metadata};
 
 /// The metadata field with the snapshot's [`Origin`]: an event number, or 0 for a stored state.
@@ -39,7 +40,8 @@ enum Origin {
     Event(u64),
     /// A state that was stored before the kind had events.
     StoredState,
-    /// The snapshot does not say, because it is damaged or was written by akt 0.1.1.
+    /// The snapshot does not say, because it is damaged, or it or the one that it was built on was
+    /// written by akt 0.1.1.
     #[default]
     Unknown,
 }
@@ -70,6 +72,11 @@ fn metadata(state: &[u8], name: &str) -> Option<u64> {
     format::read(state, |bytes| Ok(read_metadata(bytes, name))).ok()?
 }
 
+/// Returns the fields of a stored state, unless it is too damaged to tell them apart.
+fn parse(state: &[u8]) -> Option<Composite<'_>> {
+    Composite::parse(format::payload(state).ok()?)
+}
+
 /// Why a snapshot was not rebuilt from the events.
 enum RebuildError {
     /// The store failed, so another attempt may succeed.
@@ -84,6 +91,25 @@ impl RebuildError {
 }
 
 const EVENTS_DELETED: &str = "some of its events were deleted";
+
+const NOT_REPRODUCED: &str = "its events do not reproduce its other fields";
+
+const ORIGIN_UNKNOWN: &str = "its events are not known to reproduce it, and it may hold older state that akt 0.1.1 \
+    stored (if this kind has always had events and has never had `keep_events`, add `complete_history` to `durable`)";
+
+/// Where a replay starts, and how its result is checked.
+struct Replay {
+    first: u64,
+    check: Option<Check>,
+}
+
+/// Requires a replay to reproduce the fields as they are before it.
+struct Check {
+    /// The fields that the snapshot lacks.
+    ignored: BTreeSet<String>,
+    /// The reason to report if it does not.
+    failure: &'static str,
+}
 
 impl Entity {
     /// Sets the fields to the state as of `snapshot.event`.
@@ -128,10 +154,13 @@ impl Entity {
             Err(RebuildError::Store(error)) => return Err(error),
             Err(RebuildError::Impossible(reason)) => reason,
         };
-        let missing = missing?;
+        let missing = missing.map_err(|error| {
+            let detail = format!("{}; it is not replayed, because {reason}", error.detail());
+            StoreError::new(error.kind(), detail)
+        })?;
         if is_discarded {
             let detail = format!(
-                "`snapshot_version` discards the snapshot, but {reason}; set it back to {version}"
+                "`snapshot_version` discards the snapshot, but {reason}; to keep the snapshot, set it back to {version}"
             );
             return Err(StoreError::new(StoreErrorKind::Config, detail));
         }
@@ -156,9 +185,36 @@ impl Entity {
         missing: Option<&BTreeSet<String>>,
         is_discarded: bool,
     ) -> Result<(), RebuildError> {
-        // Adding a field must not change the others, even if `apply` has changed too.
-        let mut check = missing.filter(|_| !is_discarded);
-        let first = match Origin::of(snapshot) {
+        let Replay { first, check } = self
+            .plan_replay(store, snapshot, fields, missing, is_discarded)
+            .await?;
+        let comparable =
+            |fields: &dyn StoredState| format::comparable_state(fields, &check.as_ref()?.ignored);
+        let expected = comparable(fields);
+
+        self.reset(fields).map_err(RebuildError::Store)?;
+        self.apply_history(store, first, snapshot.event, fields)
+            .await?;
+        if let Some(check) = &check
+            && (expected.is_none() || expected != comparable(fields))
+        {
+            return Err(RebuildError::impossible(check.failure));
+        }
+        self.carried.lock().origin = Origin::Event(first);
+        Ok(())
+    }
+
+    /// Decides how to replay. If the result has a check, the fields hold the snapshot.
+    async fn plan_replay(
+        &self,
+        store: &dyn Store,
+        snapshot: &Snapshot,
+        fields: &mut dyn StoredState,
+        missing: Option<&BTreeSet<String>>,
+        is_discarded: bool,
+    ) -> Result<Replay, RebuildError> {
+        let origin = Origin::of(snapshot);
+        let first = match origin {
             Origin::Event(first) => first,
             Origin::StoredState => {
                 return Err(RebuildError::impossible(
@@ -169,33 +225,57 @@ impl Entity {
                 let oldest = bounded(store.events(&self.id, 0, 1)).await;
                 let oldest = oldest.map_err(RebuildError::Store)?;
                 let first = oldest.first().map_or(u64::MAX, |event| event.number);
-                // Either `delete_state` or `keep_events` deleted the events before the first, and
-                // the state may be older than all of them. So the replay must reproduce the
-                // snapshot, unless no event is gone and the snapshot is known to be of no use.
-                if first > 1 && (missing.is_none() || self.options.keep_events != u64::MAX) {
+                // Without `keep_events`, the events before the first belong to a deleted state.
+                if first > 1 && self.options.keep_events != u64::MAX {
                     return Err(RebuildError::impossible(EVENTS_DELETED));
                 }
-                check = missing.filter(|_| first > 1 || !is_discarded);
                 first
             }
         };
         if first > snapshot.event + 1 {
             return Err(RebuildError::impossible(EVENTS_DELETED));
         }
-        let expected = check.and_then(|ignored| format::comparable_state(fields, ignored));
 
-        self.reset(fields).map_err(RebuildError::Store)?;
-        self.apply_history(store, first, snapshot.event, fields)
-            .await?;
-        if let Some(ignored) = check
-            && (expected.is_none() || expected != format::comparable_state(fields, ignored))
-        {
-            return Err(RebuildError::impossible(
-                "its events do not reproduce its other fields",
-            ));
+        // Adding a field must not change the others, even if `apply` has changed too.
+        if let Some(missing) = missing.filter(|_| !is_discarded) {
+            let check = Some(Check {
+                ignored: missing.clone(),
+                failure: NOT_REPRODUCED,
+            });
+            return Ok(Replay { first, check });
         }
-        self.carried.lock().origin = Origin::Event(first);
-        Ok(())
+        if origin != Origin::Unknown || self.options.has_complete_history {
+            return Ok(Replay { first, check: None });
+        }
+
+        // The snapshot may be the only copy of a state from before the first event. That cannot be
+        // told from a change to `apply`, so only a replay that reproduces it may replace it.
+        let ignored = match (missing, snapshot.state.as_deref().and_then(parse)) {
+            (Some(missing), _) => Some(missing.clone()),
+            (None, Some(stored)) => self.load_by_name(&stored, fields),
+            // Nothing can be read from it, so the events are all that is left.
+            (None, None) if first == 1 => return Ok(Replay { first, check: None }),
+            (None, None) => None,
+        };
+        let check = Some(Check {
+            ignored: ignored.ok_or_else(|| RebuildError::impossible(ORIGIN_UNKNOWN))?,
+            failure: ORIGIN_UNKNOWN,
+        });
+        Ok(Replay { first, check })
+    }
+
+    /// Loads a state regardless of its `version`, and returns the names of the fields that it lacks.
+    /// Returns `None` unless each of its values fits a field of the same name.
+    fn load_by_name(
+        &self,
+        stored: &Composite<'_>,
+        fields: &mut dyn StoredState,
+    ) -> Option<BTreeSet<String>> {
+        let overlay = parse(self.initial.get()?)?.overlaid_with(stored)?;
+        let load = read_noting_missing(&overlay.encoded, &mut |input| fields.load(input));
+        let mut missing = load.ok()?;
+        missing.extend(overlay.untouched);
+        Some(missing)
     }
 
     async fn apply_history(

@@ -5,8 +5,9 @@
 
 use core::fmt::Write;
 use core::time::Duration;
+use std::collections::BTreeSet;
 
-use super::names::present;
+use super::names::{agree, meet, present};
 use super::value::{Cursor, write_count};
 pub(crate) use super::value::{Field, Record as Composite};
 use super::{DEPTH, METADATA_PREFIX, Tag};
@@ -52,6 +53,37 @@ impl<'a> Composite<'a> {
         fields.for_each(|field| field.write(&mut out));
         out
     }
+
+    /// Encodes this struct with the values of `other`, which may have another version. Returns
+    /// `None` if `other` has a field that this one lacks.
+    pub(crate) fn overlaid_with(&self, other: &Self) -> Option<Overlay> {
+        let mut fields = self.fields.clone();
+        let names = fields.iter().map(|field| present(field.names).to_owned());
+        let mut untouched: BTreeSet<_> = names.collect();
+        let given = other.fields.iter();
+        for new in given.filter(|field| !field.names.starts_with(METADATA_PREFIX)) {
+            let find = |matches: fn(&str, &str) -> bool| {
+                let mut own = self.fields.iter();
+                own.position(|field| matches(field.names, new.names))
+            };
+            let field = fields.get_mut(find(agree).or_else(|| find(meet))?)?;
+            field.value = new.value;
+            untouched.remove(present(field.names));
+        }
+        let mut encoded = self.head.to_vec();
+        write_count(fields.len(), &mut encoded);
+        for field in fields {
+            field.write(&mut encoded);
+        }
+        Some(Overlay { encoded, untouched })
+    }
+}
+
+/// The result of [`Composite::overlaid_with`].
+pub(crate) struct Overlay {
+    pub(crate) encoded: Vec<u8>,
+    /// The names of the fields that kept their values.
+    pub(crate) untouched: BTreeSet<String>,
 }
 
 /// Reads a struct or variant, also inside an option.
