@@ -59,6 +59,12 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: A projection has unread events but makes no progress
+      - alert: AktMemoryPressure
+        expr: akt_grain_memory_pressure > 1.15
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: Evicting grains does not keep a node's memory down
       - alert: AktRestartLoop
         expr: rate(akt_actor_restarts_total[5m]) > 0.1
         for: 5m

@@ -23,6 +23,16 @@ tests:
             exp_annotations: { summary: A cluster member was declared down }
   - interval: 1m
     input_series:
+      - { series: 'akt_grain_memory_pressure{instance="faulty"}', values: 1.2x20 }
+      - { series: 'akt_grain_memory_pressure{instance="healthy"}', values: 1.03x20 }
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: AktMemoryPressure
+        exp_alerts:
+          - exp_labels: { instance: faulty, severity: warning }
+            exp_annotations: { summary: Evicting grains does not keep a node's memory down }
+  - interval: 1m
+    input_series:
       - { series: 'akt_cluster_missing_voters{instance="faulty"}', values: 1x20 }
       - { series: 'akt_cluster_missing_voters{instance="healthy"}', values: 0x20 }
     alert_rule_test:

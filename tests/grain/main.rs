@@ -2,6 +2,7 @@
 
 mod activation;
 mod backpressure;
+mod eviction;
 mod failure;
 mod options;
 mod references;

@@ -78,6 +78,7 @@ fn options(durable: &Durable) -> TokenStream {
         ("has_idempotency_window", has_window),
         ("check_arguments", durable.check_arguments),
         ("has_complete_history", durable.has_complete_history),
+        ("has_transient_fields", durable.has_transient_fields),
     ];
     let flags = flags.iter().filter(|(_, is_set)| *is_set);
     let flags = flags.map(|(name, _)| format_ident!("{name}"));

@@ -96,6 +96,7 @@ pub(crate) fn durable(
         return None;
     };
     let mut state = message::with_options(options, akt.clone(), item, diagnostics)?;
+    let mut has_transient_fields = false;
     if let Shape::Struct(fields) = &mut state.shape {
         let mut declared = data.fields.iter();
         fields.retain(|_| {
@@ -103,6 +104,7 @@ pub(crate) fn durable(
                 .next()
                 .is_some_and(|field| is_transient(field, diagnostics))
         });
+        has_transient_fields = fields.len() < data.fields.len();
         fields
             .iter_mut()
             .for_each(|field| field.writer = Writer::Type);
@@ -114,6 +116,7 @@ pub(crate) fn durable(
         idempotency_ttl,
         check_arguments,
         has_complete_history,
+        has_transient_fields,
         state,
     })
 }

@@ -525,6 +525,20 @@ pub const EVENT_BUFFER: usize = 1024;
 /// Idle grains are swept eight times per period, so passivation is at most 25% late.
 pub const GRAIN_IDLE: Duration = Duration::from_secs(300);
 
+/// The share of the available memory, in percent, at which a node starts to evict grains. Set by
+/// `GrainsBuilder::memory_threshold`.
+pub const GRAIN_MEMORY_PERCENT: u8 = 80;
+
+/// How long a grain must be unused before it can be evicted. Set by
+/// `GrainsBuilder::eviction_min_idle`.
+pub const GRAIN_EVICTION_MIN_IDLE: Duration = Duration::from_secs(1);
+
+/// How often a node checks its limits on active grains while it activates or evicts any.
+pub const GRAIN_EVICTION_INTERVAL: Duration = Duration::from_millis(50);
+
+/// Maximum number of grains that one check examines for each limit, which bounds its duration.
+pub const GRAIN_EVICTION_BATCH: usize = 16_384;
+
 /// Maximum number of messages buffered for a grain while its old activation terminates or its new
 /// one processes the backlog. Further senders see a full mailbox.
 pub const GRAIN_WAITING: usize = 1024;

@@ -94,10 +94,12 @@ impl<T: Crdt> Subscription<T> {
     pub fn forward_to<P: Accepts<Change<T>> + Send>(mut self, actor: &ActorRef<P>) {
         let runtime = self.replicator.driver.cluster.system().runtime().clone();
         let actor = actor.clone();
+        // The watch begins at once, so that a subscribed grain is never evicted as unwatched.
+        let terminated = actor.local().map(|local| local.terminated());
         task::spawn_on(&runtime, async move {
             tokio::select! {
                 biased;
-                _ = actor.stopped(), if actor.is_local() => {}
+                Some(_) = futures_util::future::OptionFuture::from(terminated) => {}
                 () = self.forward(&actor) => {}
             }
         });

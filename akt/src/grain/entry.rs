@@ -16,6 +16,7 @@ use crate::base::panic::contain;
 use crate::cluster::control::ShardLock;
 use crate::grain::activation::{Live, Parcel};
 use crate::grain::backlog::SlotHandoff;
+use crate::grain::eviction::LastUse;
 use crate::grain::handoff::{AnyEntry, Fence};
 use crate::grain::host::Host;
 use crate::grain::slot::Slot;
@@ -40,6 +41,7 @@ pub(super) struct Entry<G: Grain> {
     open_replies: AtomicU32,
     /// The activation is stopping for a handoff.
     pub(super) is_moving: AtomicBool,
+    pub(super) last_use: LastUse,
     /// Migrating state and its generation, boxed to keep idle entries small.
     state: Mutex<Option<Box<(Bytes, u32)>>>,
 }
@@ -56,6 +58,7 @@ impl<G: Grain> Entry<G> {
             failed_starts: AtomicU32::new(0),
             open_replies: AtomicU32::new(0),
             is_moving: AtomicBool::new(false),
+            last_use: LastUse::default(),
             state: Mutex::new(None),
             is_strict: host.is_strict(),
             shard: Mutex::new(None),

@@ -11,6 +11,7 @@ use crate::actor::{ActorPath, Ctx, TypedRef, WireNameTaken, WireProtocol};
 use crate::base::{limits, time};
 use crate::cluster::{Cluster, shard_of, strict_kind};
 use crate::grain::client::{Home, Links};
+use crate::grain::eviction::{self, MemoryThreshold};
 use crate::grain::explain::Explanation;
 use crate::grain::handoff::Hosting;
 use crate::grain::host::Host;
@@ -43,6 +44,7 @@ impl Grains {
                 rebalance_rate: limits::GRAIN_REBALANCE_RATE,
                 ..Hosting::default()
             },
+            eviction: eviction::Settings::default(),
             invalid: None,
         }
     }
@@ -68,6 +70,13 @@ impl Grains {
     #[cfg(feature = "metrics")]
     pub(crate) fn fences(&self) -> u32 {
         self.service.coordinator().fence.generation()
+    }
+
+    /// Returns the memory in use divided by the eviction threshold, or 0 if it is not measured.
+    #[cfg(feature = "metrics")]
+    pub(crate) fn memory_pressure(&self) -> f64 {
+        let percent = &self.service.memory_pressure;
+        f64::from(percent.load(std::sync::atomic::Ordering::Relaxed)) / 100.0
     }
 
     #[cfg(feature = "datacenter")]
@@ -172,6 +181,7 @@ pub struct GrainsBuilder {
     actors: ActorKinds,
     homes: BTreeMap<u64, Home>,
     hosting: Hosting,
+    eviction: eviction::Settings,
     invalid: Option<GrainsError>,
 }
 
@@ -275,6 +285,26 @@ impl GrainsBuilder {
         self
     }
 
+    /// Sets the memory use at which this node evicts its least recently used grains. Defaults to
+    /// [80%](limits::GRAIN_MEMORY_PERCENT) of the container's or machine's memory.
+    ///
+    /// It applies to durable grains that lose nothing by it, and to kinds that are
+    /// [evictable](GrainKind::evictable).
+    pub fn memory_threshold(mut self, threshold: MemoryThreshold) -> Self {
+        self.eviction.threshold = threshold;
+        self
+    }
+
+    /// Sets how long a grain must be unused before any limit evicts it. Defaults to
+    /// [one second](limits::GRAIN_EVICTION_MIN_IDLE).
+    ///
+    /// Grains that are called at least this often stay active even above a limit, instead of being
+    /// evicted and reloaded in a loop. The node needs memory for all grains used within this time.
+    pub fn eviction_min_idle(mut self, min_idle: Duration) -> Self {
+        self.eviction.min_idle = min_idle;
+        self
+    }
+
     #[cfg(feature = "saga")]
     pub(crate) fn system(&self) -> &ActorSystem {
         self.cluster.system()
@@ -325,7 +355,13 @@ impl GrainsBuilder {
         self.cluster
             .set_workload(hosts.len() + self.actors.len(), durable);
         Ok(Grains {
-            service: Service::start(&self.cluster, hosts, self.hosting, self.actors),
+            service: Service::start(
+                &self.cluster,
+                hosts,
+                self.hosting,
+                self.actors,
+                self.eviction,
+            ),
         })
     }
 }

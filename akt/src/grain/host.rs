@@ -5,8 +5,8 @@
 
 use std::any::Any;
 use std::pin::pin;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -24,6 +24,7 @@ use crate::cluster::shard_of;
 use crate::grain::activation::{Fault, Live, Parcel};
 use crate::grain::backlog::{FeedMarker, migration_failed};
 use crate::grain::entry::Entry;
+use crate::grain::eviction::{Rules, Tracker};
 use crate::grain::handoff::{AnyEntry, resolve};
 use crate::grain::kind::GrainKind;
 use crate::grain::router::Router;
@@ -49,6 +50,11 @@ pub(super) trait AnyHost: Any + Send + Sync {
     fn active(&self) -> usize;
 
     fn sweep_interval(&self) -> Duration;
+
+    fn eviction_rules(&self) -> Rules;
+
+    /// Reports new entries and their use to `tracker` from now on.
+    fn track(&self, tracker: &Arc<Tracker>);
 
     /// Activates the singletons that this node owns.
     fn start_singletons(self: Arc<Self>);
@@ -85,6 +91,8 @@ pub(super) struct Host<G: Grain> {
     workers: Vec<Arc<Self>>,
     turn: AtomicUsize,
     singletons: Vec<KeyBytes>,
+    /// Set if grains of this kind can be evicted.
+    tracker: OnceLock<Arc<Tracker>>,
 }
 
 impl<G: Grain> Host<G> {
@@ -135,6 +143,7 @@ impl<G: Grain> Host<G> {
             router,
             kind,
             singletons,
+            tracker: OnceLock::new(),
             workers: Vec::new(),
             turn: AtomicUsize::new(0),
             entries: DashMap::new(),
@@ -159,6 +168,11 @@ impl<G: Grain> Host<G> {
     pub(super) fn insert(self: &Arc<Self>, bytes: &KeyBytes, key: &G::Key) -> Arc<Entry<G>> {
         let hash = hash_of(kind_of::<G>().id, bytes.as_slice());
         let entry = Arc::new(Entry::new(self, key.clone(), hash));
+        if let Some(tracker) = self.tracker.get()
+            && !self.singletons.contains(bytes)
+        {
+            tracker.add(&entry);
+        }
         Arc::clone(&self.entries.entry(bytes.clone()).or_insert(entry))
     }
 
@@ -174,6 +188,9 @@ impl<G: Grain> Host<G> {
         entry: &Arc<Entry<G>>,
         parcel: Parcel<G::Protocol>,
     ) -> Result<Option<Parcel<G::Protocol>>, Refused<G::Protocol>> {
+        if let Some(tracker) = self.tracker.get() {
+            tracker.touch(&entry.last_use);
+        }
         // Remote calls cannot be returned to their senders, so they need the larger buffer.
         let capacity = match parcel {
             Parcel::Message(_) if !entry.is_moving.load(Ordering::Relaxed) => limits::GRAIN_WAITING,
@@ -446,6 +463,15 @@ impl<G: Grain> AnyHost for Host<G> {
 
     fn sweep_interval(&self) -> Duration {
         (G::IDLE_TIMEOUT / SWEEPS_PER_IDLE).max(MIN_SWEEP_INTERVAL)
+    }
+
+    fn eviction_rules(&self) -> Rules {
+        self.kind.as_deref().map(Rules::of).unwrap_or_default()
+    }
+
+    fn track(&self, tracker: &Arc<Tracker>) {
+        self.tracker.get_or_init(|| Arc::clone(tracker));
+        self.workers.iter().for_each(|host| host.track(tracker));
     }
 
     fn sweep(&self) -> BoxFuture<'_, ()> {

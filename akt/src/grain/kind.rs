@@ -1,4 +1,4 @@
-//! Registration options of a grain kind: its factory and state migration.
+//! Registration options of a grain kind: its factory, limits and state migration.
 
 use std::fmt;
 
@@ -23,6 +23,9 @@ pub struct GrainKind<G: Grain> {
     /// The activations per key and node of a stateless worker, and otherwise 0.
     pub(super) workers: usize,
     pub(super) home: Option<Home>,
+    pub(super) max_active: Option<usize>,
+    /// `None` leaves it to whether a grain has something to lose.
+    pub(super) is_evictable: Option<bool>,
 }
 
 pub(super) struct Migration<G> {
@@ -58,6 +61,8 @@ impl<G: Grain> GrainKind<G> {
             singletons: Vec::new(),
             workers: 0,
             home: None,
+            max_active: None,
+            is_evictable: None,
         }
     }
 
@@ -78,6 +83,30 @@ impl<G: Grain> GrainKind<G> {
     /// to 256), and gives its own calls to an idle one, so calls are not ordered.
     pub fn stateless(mut self, per_node: usize) -> Self {
         self.workers = per_node.clamp(1, 256);
+        self
+    }
+
+    /// Limits the active grains of this kind on each node, by evicting the least recently used.
+    ///
+    /// Eviction is an early passivation: the stop hook runs and no message is lost, but state that
+    /// is not durable, timers and subscriptions end with the activation.
+    ///
+    /// The limit never delays or refuses a call. It is exceeded while the other grains are
+    /// singletons, are busy, have children, have paused passivation, or were
+    /// [used within the last second](crate::grain::GrainsBuilder::eviction_min_idle).
+    pub fn max_active(mut self, limit: usize) -> Self {
+        self.max_active = Some(limit);
+        self
+    }
+
+    /// Sets whether the node's [memory threshold](crate::grain::GrainsBuilder::memory_threshold) and
+    /// the system's [`Eviction`](crate::system::Eviction) policy apply to this kind.
+    ///
+    /// By default, they evict only grains that lose nothing by it: durable ones without
+    /// `#[transient]` fields, timers, subscriptions, watches or a behavior state. With `true`, they
+    /// evict the same grains as [`max_active`](Self::max_active), and with `false`, none.
+    pub fn evictable(mut self, is_evictable: bool) -> Self {
+        self.is_evictable = Some(is_evictable);
         self
     }
 

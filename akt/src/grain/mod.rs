@@ -14,7 +14,7 @@
 //!   `consistency = strict`. When it heals, the smaller
 //!   side discards its activations without running their stop hooks. So does a node that was paused
 //!   for long enough to be declared down.
-//! - Passivation and handoff lose no messages. A crash loses what was in memory.
+//! - Passivation, eviction and handoff lose no messages. A crash loses what was in memory.
 //! - A grain that fails is restarted like an actor. If its start hook fails, waiting asks fail with
 //!   [`SendFault::GrainNotStarted`](crate::actor::SendFault::GrainNotStarted), waiting tells become
 //!   dead letters, and the next call tries again.
@@ -28,6 +28,7 @@ pub(crate) mod client;
 #[cfg(feature = "persistence")]
 mod durable;
 mod entry;
+mod eviction;
 mod explain;
 mod handle;
 mod handoff;
@@ -48,6 +49,7 @@ mod target;
 
 #[cfg(feature = "persistence")]
 pub use durable::ReminderSetup;
+pub use eviction::MemoryThreshold;
 pub use explain::Explanation;
 pub use handle::{GrainExt, Grains, GrainsBuilder, GrainsError};
 pub use kind::GrainKind;

@@ -16,6 +16,7 @@ use crate::cluster::Cluster;
 use crate::dispatch::task;
 use crate::dispatch::task::TaskHandle;
 use crate::grain::client::Destination;
+use crate::grain::eviction::{self, Evictor};
 use crate::grain::handoff::{AnyEntry, Coordinator, Hosting};
 use crate::grain::host::{AnyHost, Host};
 use crate::grain::named::{ActorKinds, Directory};
@@ -37,6 +38,9 @@ pub(super) struct Service {
     /// Has a receiver for each schedule tick that is being delivered.
     pub(super) firing: watch::Sender<()>,
     pub(super) hosts: BTreeMap<u64, Arc<dyn AnyHost>>,
+    /// The memory in use, in percent of the eviction threshold.
+    #[cfg(feature = "metrics")]
+    pub(super) memory_pressure: Arc<std::sync::atomic::AtomicU32>,
     /// Hosts of the kinds that this node only calls. They hold calls and never activate.
     called: DashMap<TypeId, Arc<dyn Any + Send + Sync>>,
 }
@@ -81,6 +85,7 @@ impl Service {
         hosts: BTreeMap<u64, NewHost>,
         hosting: Hosting,
         actors: ActorKinds,
+        eviction: eviction::Settings,
     ) -> Arc<Self> {
         let system = cluster.system();
 
@@ -102,8 +107,12 @@ impl Service {
             directory: Directory::new(router.clone(), actors),
             firing: watch::Sender::default(),
             router,
+            #[cfg(feature = "metrics")]
+            memory_pressure: Arc::clone(&eviction.pressure),
             called: DashMap::new(),
         });
+        // Before anything can call a grain, so that every entry is tracked.
+        let evictor = Evictor::new(system, service.hosts.values(), eviction);
         #[cfg(feature = "persistence")]
         let durable = super::durable::start(&service);
         let registered = Arc::new(Registered(ArcSwapOption::new(Some(Arc::clone(&service)))));
@@ -116,6 +125,7 @@ impl Service {
         #[cfg(feature = "persistence")]
         tasks.extend(durable);
         tasks.extend(service.start_control_tasks());
+        tasks.extend(evictor.map(|evictor| task::spawn_on(runtime, evictor.run())));
         if let Some(remote) = cluster.remote() {
             let weak = || Arc::downgrade(&service);
             remote.set_grain_handler(Arc::new(Inbound {

@@ -65,6 +65,7 @@ pub struct DurableOptions {
     pub has_idempotency_window: bool,
     pub idempotency_ttl: Option<Duration>,
     pub check_arguments: bool,
+    pub has_transient_fields: bool,
 }
 
 impl DurableOptions {
@@ -80,6 +81,7 @@ impl DurableOptions {
         has_idempotency_window: false,
         idempotency_ttl: None,
         check_arguments: false,
+        has_transient_fields: false,
     };
 }
 
@@ -89,6 +91,7 @@ pub const fn durability<A: Durable>() -> Option<Durability<A>> {
     Some(Durability {
         state: |actor| actor,
         describe: A::describe_stored,
+        has_transient_fields: A::OPTIONS.has_transient_fields,
         open: |actor, methods, previous| {
             Ok(Arc::new(Entity::new(actor, A::OPTIONS, methods, previous)?))
         },

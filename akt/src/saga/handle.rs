@@ -12,7 +12,7 @@ use super::{Saga, SagaError, SagaStatus};
 use crate::actor::{Ask, AskFault, Call, Ctx, WireName, WireProtocol};
 use crate::base::limits::STORE_RETRY;
 use crate::base::time;
-use crate::grain::{GrainExt, GrainsBuilder};
+use crate::grain::{GrainExt, GrainKind, GrainsBuilder};
 use crate::persistence::format;
 use crate::system::{ActorSystem, SystemExt};
 
@@ -182,6 +182,7 @@ impl GrainsBuilder {
         let registry = self.system().extension_or(Registry::default);
         registry.0.lock().insert(S::NAME, control);
         WireName::assign::<Host<S>>(S::NAME);
-        self.register::<Host<S>>()
+        // Its transient fields lose nothing: a running task keeps it busy, and waiters ask again.
+        self.register_kind(GrainKind::<Host<S>>::default().evictable(true))
     }
 }

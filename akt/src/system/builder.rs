@@ -143,7 +143,7 @@ impl ActorSystemBuilder {
     }
 
     /// Enables eviction, which passivates idle actors when too many are in memory. Disabled by
-    /// default.
+    /// default. See [`Eviction`] for the actors and grains that it applies to.
     pub fn eviction(mut self, eviction: Eviction) -> Self {
         self.eviction = Some(eviction);
         self
@@ -414,6 +414,10 @@ impl ActorSystemBuilder {
             Sweeper::start(eviction, &core);
         }
         let system = ActorSystem::from_core(core);
+        #[cfg(feature = "cluster")]
+        if let Some(eviction) = self.eviction {
+            system.insert_extension(Arc::new(super::eviction::Configured(eviction)));
+        }
         for extend in self.extensions {
             extend(&system);
         }

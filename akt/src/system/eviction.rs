@@ -36,6 +36,14 @@ enum Order {
 /// suspended. It stops as if its idle timeout had elapsed, with the reason
 /// [`Passivated`](crate::actor::StopReason::Passivated).
 ///
+/// # Grains
+/// The policy also applies to the grains that lose nothing by it: durable ones without
+/// `#[transient]` fields, timers, subscriptions, watches or a behavior state. Other kinds opt in with
+/// `GrainKind::evictable`. Singletons and grains that are busy or were just used are never evicted.
+///
+/// The grains of those kinds are counted together, but apart from actors, so the system can have
+/// `limit` of each. They are always evicted least recently used first, whatever the policy's order.
+///
 /// # Number of actors evicted
 /// Nothing is evicted while at most `limit` such actors are in memory. Above that, a sweep evicts
 /// the excess or the configured [fraction](Self::fraction) of them, whichever is larger, so that
@@ -115,6 +123,17 @@ impl Eviction {
         self
     }
 
+    /// Returns the policy of a system, if it has one.
+    #[cfg(feature = "cluster")]
+    pub(crate) fn of(system: &crate::system::ActorSystem) -> Option<Self> {
+        system.extension::<Configured>().map(|policy| policy.0)
+    }
+
+    #[cfg(feature = "cluster")]
+    pub(crate) fn interval(&self) -> Duration {
+        self.every
+    }
+
     /// Returns how many of `actors` to evict.
     #[allow(
         clippy::cast_precision_loss,
@@ -122,7 +141,7 @@ impl Eviction {
         clippy::cast_sign_loss,
         reason = "an approximate fraction of the actor count is sufficient"
     )]
-    fn excess(&self, actors: usize) -> usize {
+    pub(crate) fn excess(&self, actors: usize) -> usize {
         if actors <= self.limit {
             return 0;
         }
@@ -130,6 +149,10 @@ impl Eviction {
         part.max(actors - self.limit).min(actors)
     }
 }
+
+/// The system extension through which the grain service finds the policy.
+#[cfg(feature = "cluster")]
+pub(super) struct Configured(pub(super) Eviction);
 
 /// The usage record of one actor.
 #[derive(Debug, Clone, Copy)]

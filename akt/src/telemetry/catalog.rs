@@ -216,6 +216,12 @@ const CLUSTER: &[Definition] = metrics! {
         => |s| s.counts(Measure::GrainActivation, grains(s).into_keys());
     Counter akt_grain_moves_total(kind) "Grains that stopped here to move to another node."
         => |s| s.counts(Measure::GrainMove, grains(s).into_keys());
+    Counter akt_grain_evictions_total(kind, reason)
+        "Grains evicted because of `max_active`, `memory` or the system's `policy`."
+        => evictions;
+    Gauge akt_grain_memory_pressure()
+        "Memory in use divided by the threshold for evicting grains, or 0 if none applies."
+        => |s| labeled(Grains::of(s.system).map(|grains| ("", grains.memory_pressure())));
     Histogram akt_grain_rebalance_duration_seconds()
         "Time that this node took to release its grains after a membership change."
         => |s| s.durations(Measure::GrainRebalance);
@@ -420,6 +426,21 @@ fn not_ready(scrape: &Scrape<'_>) -> Rows {
 fn grains(scrape: &Scrape<'_>) -> std::collections::BTreeMap<&'static str, usize> {
     let grains = Grains::of(scrape.system);
     grains.map_or_else(Default::default, |grains| grains.count_by_kind())
+}
+
+#[cfg(feature = "cluster")]
+fn evictions(scrape: &Scrape<'_>) -> Rows {
+    let mut rows = Rows::new();
+    for (reason, measure) in [
+        ("max_active", Measure::GrainEvictionForLimit),
+        ("memory", Measure::GrainEvictionForMemory),
+        ("policy", Measure::GrainEvictionForPolicy),
+    ] {
+        for ([kind, _], count) in scrape.counts(measure, grains(scrape).into_keys()) {
+            rows.push(([kind, reason.into()], count));
+        }
+    }
+    rows
 }
 
 #[cfg(all(feature = "cluster", feature = "persistence"))]

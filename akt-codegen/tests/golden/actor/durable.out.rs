@@ -183,8 +183,8 @@ impl ::akt::__private::ActorSpec for Account {
     #[automatically_derived] impl ::akt::__private::Durable for Account { const OPTIONS :
     ::akt::__private::DurableOptions = { let mut __options =
     ::akt::__private::DurableOptions::DEFAULT; __options.has_events = true; __options
-    .check_arguments = true; __options.snapshot_version = 2; __options.keep_events = 10;
-    __options.idempotency_ttl =
+    .check_arguments = true; __options.has_transient_fields = true; __options
+    .snapshot_version = 2; __options.keep_events = 10; __options.idempotency_ttl =
     ::core::option::Option::Some(::core::time::Duration::from_millis(300000)); __options
     }; fn describe_stored(__schema : & mut ::akt::__private::StoredSchema) { __schema
     .version(2); __schema.field("balance", ::akt::__private::part_of:: < u64 > ());

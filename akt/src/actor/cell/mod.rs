@@ -86,6 +86,8 @@ use vtable::AnyQueue;
 pub(crate) use future::Parked;
 pub use future::{HookSlot, Slot, Step};
 pub(crate) use lifecycle::alloc::{CellInit, abort, create};
+#[cfg(feature = "cluster")]
+pub(crate) use lifecycle::eviction::{EvictionOutcome, EvictionRequest, EvictionScope};
 pub(crate) use lifecycle::passivation::{Idle, Leave};
 pub(crate) use lifecycle::watchers::{Watcher, notify};
 pub(crate) use metrics::Observation;
@@ -125,6 +127,9 @@ pub(crate) enum SystemMessage {
     },
     /// Control passivation.
     Leave(Leave),
+    /// Stop a grain's activation if it is idle.
+    #[cfg(feature = "cluster")]
+    Evict(Arc<EvictionRequest>),
     /// An ask failed with a deadlock error, and its queued message must be discarded.
     Refused,
     /// Metrics were turned on after the actor was spawned.

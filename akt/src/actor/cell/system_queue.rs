@@ -71,6 +71,8 @@ impl Turn {
             SystemMessage::Room => self.engine().attention = true,
             SystemMessage::Late { id } => self.answered(id, None),
             SystemMessage::Leave(what) => self.leave(what),
+            #[cfg(feature = "cluster")]
+            SystemMessage::Evict(request) => self.evict(&request),
             SystemMessage::Refused => self.expect_refused(),
             #[cfg(feature = "metrics")]
             SystemMessage::Observe => self.engine().observes(),

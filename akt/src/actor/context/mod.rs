@@ -420,6 +420,14 @@ impl<A> Ctx<A> {
         extras.map_or_else(Vec::new, |extras| std::mem::take(&mut extras.tasks))
     }
 
+    /// Returns `true` if the actor watches another.
+    #[cfg(feature = "cluster")]
+    pub(crate) fn is_watching(&self) -> bool {
+        let extras = self.extras.as_ref();
+        extras
+            .is_some_and(|extras| !extras.watching.is_empty() || !extras.watching_remote.is_empty())
+    }
+
     /// Returns `true` if a deferred reply is pending.
     pub(crate) fn has_tasks(&self) -> bool {
         let extras = self.extras.as_ref();

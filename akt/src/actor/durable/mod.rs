@@ -61,6 +61,8 @@ pub struct Durability<A> {
     pub(crate) state: fn(&mut A) -> &mut dyn StoredState,
     pub(crate) open: Open,
     pub(crate) describe: fn(&mut StoredSchema),
+    #[cfg_attr(not(feature = "cluster"), allow(dead_code))]
+    pub(crate) has_transient_fields: bool,
 }
 
 /// The types that a durable actor stores, for its schema lock.

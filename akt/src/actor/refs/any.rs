@@ -268,7 +268,6 @@ impl AnyRef {
     }
 
     /// Returns a future that completes when the actor has terminated.
-    #[cfg(feature = "remote")]
     pub(crate) fn terminated(
         &self,
     ) -> impl Future<Output = Result<crate::actor::Terminated, crate::actor::AskFault>> + Unpin + use<>

@@ -64,13 +64,9 @@ impl<M, P: Accepts<M>> Tell<M> for ActorRef<P> {
     }
 
     fn ended(&self) -> Option<Ended> {
-        if !self.is_local() {
-            return None;
-        }
-        let actor = self.clone();
-        Some(Box::pin(async move {
-            actor.stopped().await;
-        }))
+        // The watch begins at once, so that a subscribed grain is never evicted as unwatched.
+        let terminated = self.local()?.terminated();
+        Some(Box::pin(async move { drop(terminated.await) }))
     }
 }
 

@@ -65,6 +65,8 @@ impl<A> Ctx<A> {
     /// Prevents [passivation](Spawn::passivate) and eviction until
     /// [`resume_passivation`](Self::resume_passivation) is called. Use it while waiting for
     /// something that the runtime does not track. Pauses do not nest.
+    ///
+    /// In a grain, this prevents only eviction. The grain's idle timeout still applies.
     pub fn pause_passivation(&self) {
         self.tell_self(Leave::Pause);
     }
@@ -83,6 +85,13 @@ impl AnyRef {
     /// Returns `true` if the actor can be evicted.
     pub(crate) fn is_evictable(&self) -> bool {
         self.base().evictable
+    }
+
+    /// Keeps a grain from being evicted by default, because a repeating schedule would end.
+    pub(crate) fn note_schedule(&self) {
+        if self.base().owner().is_some() {
+            self.send_system(SystemMessage::Leave(Leave::Scheduled));
+        }
     }
 
     /// Passivates the actor now if it is idle.

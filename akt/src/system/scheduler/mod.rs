@@ -177,6 +177,9 @@ impl Scheduler {
         E: 'static,
     {
         let callee = callee(actor.as_actor_ref());
+        if let Callee::Local(target) = &callee {
+            target.note_schedule();
+        }
         let actor = actor.clone();
         let sender = Origin::current();
         let job = move || {

@@ -23,6 +23,8 @@
 //! still freed and the actor continues.
 
 pub(super) mod alloc;
+#[cfg(feature = "cluster")]
+pub(super) mod eviction;
 pub(super) mod failure;
 pub(super) mod hooks;
 pub(super) mod passivation;

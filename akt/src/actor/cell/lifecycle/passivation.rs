@@ -41,12 +41,17 @@ pub(crate) enum Leave {
     Resume,
     /// Passivates the actor now if it is idle.
     Now,
+    /// Notes that a repeating schedule would end with this activation of a grain.
+    Scheduled,
 }
 
 /// The actor's passivation policy and state.
 pub(crate) struct Idle {
     when: Passivation,
-    paused: bool,
+    pub(super) paused: bool,
+    /// Whether a repeating schedule has been created for this activation of a grain.
+    #[cfg_attr(not(feature = "cluster"), allow(dead_code))]
+    pub(super) has_schedule: bool,
     /// The processed-message count at the last check.
     seen: u64,
     /// The actor's own timer ticks since the last check. They do not count as activity.
@@ -77,6 +82,7 @@ impl Idle {
             Box::new(Self {
                 when,
                 paused: false,
+                has_schedule: false,
                 seen: 0,
                 ticks: 0,
                 touched: false,
@@ -173,8 +179,13 @@ impl Turn {
     /// Handles a passivation command.
     pub(in crate::actor::cell) fn leave(&mut self, what: Leave) {
         let now = time::now();
+        // A grain has no policy of its own, but its eviction depends on these commands.
+        if self.idle().is_none() && self.base().owner().is_some() {
+            self.extras().idle = Idle::new(Passivation::Never, true);
+        }
         let Some(idle) = self.idle() else { return };
         match what {
+            Leave::Scheduled => idle.has_schedule = true,
             Leave::Pause => idle.paused = true,
             Leave::Resume => {
                 idle.paused = false;

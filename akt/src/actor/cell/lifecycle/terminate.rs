@@ -222,6 +222,8 @@ impl Turn {
                 | SystemMessage::Late { .. }
                 | SystemMessage::Leave(_)
                 | SystemMessage::Refused => {}
+                #[cfg(feature = "cluster")]
+                SystemMessage::Evict(_) => {}
                 #[cfg(feature = "metrics")]
                 SystemMessage::Observe => {}
                 // User destructors may panic.

@@ -51,6 +51,12 @@ impl Watchers {
         self.actors.is_empty() && self.futures.is_empty()
     }
 
+    /// Returns `true` if an actor or a future still waits for the termination.
+    #[cfg(feature = "cluster")]
+    pub(in crate::actor::cell) fn has_waiting(&self) -> bool {
+        !self.actors.is_empty() || self.futures.iter().any(|reply| !reply.is_abandoned())
+    }
+
     /// Notifies all watchers.
     pub(in crate::actor::cell) fn notify(self, terminated: &Terminated) {
         for actor in self.actors.into_values() {

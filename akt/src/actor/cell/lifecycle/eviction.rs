@@ -1,0 +1,117 @@
+//! Stops a grain's activation to free its memory, unless it is in use or has something to lose.
+//!
+//! Only the activation's own turn can see its timers, watchers and pending work, so eviction is a
+//! request that the activation may decline. One that accepts stops as if it had called `ctx.stop()`:
+//! its writes are flushed, and a message that arrives meanwhile goes to the next activation.
+
+use std::sync::{Arc, OnceLock};
+
+use crate::actor::cell::turn::Turn;
+use crate::actor::cell::{Phase, SystemMessage};
+use crate::actor::refs::any::AnyRef;
+use crate::actor::refs::target::StopKind;
+
+/// Which idle activations may be evicted.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum EvictionScope {
+    /// Those without timers, subscriptions, watches, watchers or a behavior state.
+    Lossless,
+    All,
+}
+
+/// An activation's response to an [`EvictionRequest`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum EvictionOutcome {
+    /// It is stopping.
+    Accepted,
+    /// It has work to do, or is stopping for another reason.
+    Busy,
+    /// It is idle, but must stay active.
+    Exempt,
+}
+
+pub(crate) struct EvictionRequest {
+    scope: EvictionScope,
+    /// The activation's message count when it was selected.
+    processed: u64,
+    outcome: OnceLock<EvictionOutcome>,
+}
+
+impl EvictionRequest {
+    /// Returns `None` until the activation has responded. It never does if it terminates first.
+    pub(crate) fn outcome(&self) -> Option<EvictionOutcome> {
+        self.outcome.get().copied()
+    }
+}
+
+impl AnyRef {
+    /// Asks an activation to stop if it is still idle. Returns `None` if it is not idle now.
+    pub(crate) fn request_eviction(&self, scope: EvictionScope) -> Option<Arc<EvictionRequest>> {
+        // The count is read first. A handler that runs after the check below may pause passivation
+        // with a system message that is queued behind this request, but it also changes the count.
+        let processed = self.processed();
+        if !self.is_idle() {
+            return None;
+        }
+        let request = Arc::new(EvictionRequest {
+            scope,
+            processed,
+            outcome: OnceLock::new(),
+        });
+        self.send_system(SystemMessage::Evict(Arc::clone(&request)));
+        Some(request)
+    }
+}
+
+impl Turn {
+    pub(in crate::actor::cell) fn evict(&mut self, request: &EvictionRequest) {
+        let outcome = if self.base().processed() != request.processed || self.is_in_use() {
+            EvictionOutcome::Busy
+        } else if self.is_exempt(request.scope) {
+            EvictionOutcome::Exempt
+        } else {
+            // Unlike a drain, this handles no further message, which could set a timer.
+            self.stop_asked(StopKind::Stop);
+            EvictionOutcome::Accepted
+        };
+        request.outcome.get_or_init(|| outcome);
+    }
+
+    fn is_in_use(&mut self) -> bool {
+        let engine = self.engine();
+        let is_running = engine.phase == Phase::Running && engine.stop.is_none() && !engine.held;
+        // `parts` requires that no future is parked, so `pending` is checked before it.
+        !is_running
+            || self.pending().is_some()
+            || !self.is_queue_empty()
+            || self.side().is_some_and(|side| side.len() > 0)
+            || self.work_if_any().is_some_and(|work| work.holds())
+            || self
+                .parts()
+                .is_none_or(|(parts, _)| parts.untyped().1.has_tasks())
+            || (self.vtable().is_durable() && self.awaits_flush())
+    }
+
+    /// No future may be parked.
+    fn is_exempt(&mut self, scope: EvictionScope) -> bool {
+        // Children would stop too, and the messages in their mailboxes would be lost.
+        self.base().child_count() > 0
+            || self.idle().is_some_and(|idle| idle.paused)
+            || (scope == EvictionScope::Lossless && self.has_runtime_state())
+    }
+
+    /// Returns `true` if the runtime keeps something that the next activation would not have.
+    fn has_runtime_state(&mut self) -> bool {
+        // A subscription watches its subscriber, so it counts as a watcher.
+        self.extras_if_any()
+            .is_some_and(|extras| extras.watchers.has_waiting())
+            || self.engine().state != 0
+            || self.idle().is_some_and(|idle| idle.has_schedule)
+            || self
+                .work_if_any()
+                .is_some_and(|work| work.timers.len() > 0 || !work.states.is_empty())
+            || self
+                .parts()
+                .is_some_and(|(parts, _)| parts.untyped().1.is_watching())
+    }
+}

@@ -1,0 +1,62 @@
+//! Eviction: stops the least recently used grains when a node has too many.
+//!
+//! One task per node, the [`Evictor`], advances a clock in *ticks* and enforces three limits:
+//! a kind's `max_active`, the [memory threshold](memory) and the system's eviction policy. A call
+//! only copies the current tick into its grain's entry. The evictor keeps the entries in a
+//! [`queue`], and asks the oldest ones to stop. No limit delays or refuses an activation.
+
+mod budget;
+mod evictor;
+mod memory;
+mod queue;
+
+use std::sync::Arc;
+use std::sync::atomic::AtomicU32;
+use std::time::Duration;
+
+pub(super) use self::evictor::Evictor;
+pub use self::memory::MemoryThreshold;
+pub(super) use self::queue::{LastUse, Tracker};
+use crate::actor::cell::EvictionScope;
+use crate::base::limits;
+use crate::grain::kind::GrainKind;
+use crate::grain::spec::Grain;
+
+/// The eviction settings of a node.
+pub(super) struct Settings {
+    pub(super) threshold: MemoryThreshold,
+    pub(super) min_idle: Duration,
+    /// Where the evictor publishes the memory in use, in percent of the threshold.
+    pub(super) pressure: Arc<AtomicU32>,
+}
+
+impl Default for Settings {
+    fn default() -> Self {
+        Self {
+            threshold: MemoryThreshold::default(),
+            min_idle: limits::GRAIN_EVICTION_MIN_IDLE,
+            pressure: Arc::default(),
+        }
+    }
+}
+
+/// The eviction settings of a kind.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Rules {
+    max_active: Option<usize>,
+    /// The grains to which the node-wide limits apply, if any.
+    node_scope: Option<EvictionScope>,
+}
+
+impl Rules {
+    pub(super) fn of<G: Grain>(kind: &GrainKind<G>) -> Self {
+        let is_fully_stored = G::DURABILITY.is_some_and(|durable| !durable.has_transient_fields);
+        Self {
+            max_active: kind.max_active,
+            node_scope: match kind.is_evictable {
+                Some(is_evictable) => is_evictable.then_some(EvictionScope::All),
+                None => is_fully_stored.then_some(EvictionScope::Lossless),
+            },
+        }
+    }
+}
