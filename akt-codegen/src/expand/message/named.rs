@@ -7,7 +7,7 @@ use syn::spanned::Spanned;
 use syn::{Expr, ExprLit, Lit};
 
 use crate::diagnostic::{Code, source};
-use crate::model::message::{Field, FieldDefault, Message, Shape, Writer};
+use crate::model::message::{Field, FieldDefault, Message, Shape, Variant, Writer};
 use crate::model::name;
 use crate::span::{at, item_of};
 
@@ -44,17 +44,7 @@ pub(crate) fn functions(model: &Message) -> TokenStream {
                     Self::#ident { #bound } => __out.variant(#version, #name, |__parts| { #put }),
                 }
             });
-            let take = variants.iter().map(|variant| {
-                let conditions = &variant.conditions;
-                let ident = &variant.ident;
-                let name = variant.names();
-                let taken = taken(model, &variant.fields);
-                let value = quote!(::core::result::Result::Ok(Self::#ident { #taken }));
-                match discard(model, &variant.fields) {
-                    Some(discard) => quote!(#conditions #name => { #discard #value }),
-                    None => quote!(#conditions #name => #value,),
-                }
-            });
+            let take = variants.iter().map(|variant| take_variant(model, variant));
             let known = variants.iter().map(|variant| {
                 let conditions = &variant.conditions;
                 let name = variant.names();
@@ -84,6 +74,19 @@ pub(crate) fn functions(model: &Message) -> TokenStream {
             #upcast
             #take
         }
+    }
+}
+
+/// Generates the match arm that decodes a variant.
+fn take_variant(model: &Message, variant: &Variant) -> TokenStream {
+    let conditions = &variant.conditions;
+    let ident = &variant.ident;
+    let name = variant.names();
+    let taken = taken(model, &variant.fields);
+    let value = quote!(::core::result::Result::Ok(Self::#ident { #taken }));
+    match discard(model, &variant.fields) {
+        Some(discard) => quote!(#conditions #name => { #discard #value }),
+        None => quote!(#conditions #name => #value,),
     }
 }
 
