@@ -16,7 +16,7 @@ use futures_util::future::join_all;
 
 use crate::consistency::FakeDatabase;
 use crate::register::{Record, all_written, is_linearizable};
-use crate::{SECOND, register, seed};
+use crate::{SECOND, init_log, register, seed};
 
 const LIMIT: Duration = Duration::from_secs(20);
 const KEYS: u64 = 12;
@@ -132,7 +132,10 @@ impl Run {
     /// Checks that at least `ready` nodes are ready, and that each key answers through all of them.
     fn check(&mut self, ready: usize) {
         let nodes = self.ready_nodes();
-        assert!(nodes.len() >= ready, "only {nodes:?} are ready");
+        if nodes.len() < ready {
+            let all: Vec<_> = (0..=self.size).map(|node| self.readiness(node)).collect();
+            panic!("fewer than {ready} nodes are ready: {all:?}");
+        }
         self.rounds += 1;
         let round = self.rounds;
         let written = self.history.lock().unwrap().len();
@@ -172,7 +175,21 @@ impl Run {
         }
     }
 
-    /// Repairs everything, and restarts the nodes that could not start, as a supervisor would.
+    /// Advances time, and restarts each node whose start has failed, as a supervisor would.
+    fn supervise(&mut self, duration: Duration) {
+        let end = self.sim.elapsed() + duration;
+        while self.sim.elapsed() < end {
+            for node in 0..=self.size {
+                if let Some(error) = self.sim.start_error(node) {
+                    println!("{:?}: start {node} again: {error}", self.sim.elapsed());
+                    self.start(node);
+                }
+            }
+            self.sim.run_for(SECOND);
+        }
+    }
+
+    /// Repairs everything, and waits for the time that the rule allows.
     fn repair(&mut self) {
         println!("{:?}: repair", self.sim.elapsed());
         self.sim.heal();
@@ -180,14 +197,7 @@ impl Run {
             self.sim.set_disk_full(node, false);
             self.sim.set_stall(node, Duration::ZERO);
         }
-        // A node whose store did not respond gives up within this time.
-        self.sim.run_for(SECOND);
-        for node in 0..=self.size {
-            if self.sim.start_error(node).is_some() {
-                self.start(node);
-            }
-        }
-        self.sim.run_for(LIMIT);
+        self.supervise(LIMIT);
     }
 
     /// Restarts each node in turn, and goes on even if it does not come back.
@@ -244,16 +254,18 @@ async fn call_every_key(node: Node, round: u64) -> Vec<String> {
         .collect()
 }
 
-/// Checks three fixed seeds. `AKT_RUNS=500` checks that many random ones, and `AKT_SEED` a given one.
-///
-/// Seed 9458046733278473144 is known to fail: after a rolling restart across a broken link, one node
-/// is not ready in time once the link works again.
+/// One seed for each fault, with a join or a rolling restart. In the last two, a node that restarted
+/// behind the broken link gives up a few seconds after the repair, and has to be started again.
+const SEEDS: [u64; 7] = [5, 6, 8, 13, 19, 20, 9_458_046_733_278_473_144];
+
+/// Checks [`SEEDS`]. `AKT_RUNS=500` checks that many random ones, and `AKT_SEED` a given one.
 #[test]
 fn every_key_answers_after_a_random_fault() {
+    init_log();
     let seeds: Vec<u64> = match (std::env::var("AKT_SEED"), std::env::var("AKT_RUNS")) {
         (Ok(given), _) => vec![given.parse().unwrap()],
         (_, Ok(runs)) => (0..runs.parse::<u32>().unwrap()).map(|_| seed()).collect(),
-        _ => vec![1, 2, 3],
+        _ => SEEDS.into(),
     };
     for seed in seeds {
         let size = 3 + (seed % 2) as usize;
@@ -289,7 +301,7 @@ fn every_key_answers_after_a_random_fault() {
                 run.rolling_restart();
             }
         }
-        run.sim.run_for(LIMIT);
+        run.supervise(LIMIT);
         let running = size + usize::from(matches!(meanwhile, Meanwhile::Join));
         run.check(running - 1);
         run.repair();

@@ -21,14 +21,19 @@ mod seeds;
 
 const SECOND: Duration = Duration::from_secs(1);
 
-/// Returns a random seed. With `AKT_LOG=info`, the nodes' logs are printed too.
-fn seed() -> u64 {
+/// Prints the nodes' logs if `AKT_LOG` is set to a level, such as `info`.
+fn init_log() {
     if let Ok(level) = std::env::var("AKT_LOG") {
         let _ = tracing_subscriber::fmt()
             .with_max_level(level.parse::<tracing::Level>().unwrap())
             .with_test_writer()
             .try_init();
     }
+}
+
+/// Returns a random seed, and calls [`init_log`].
+fn seed() -> u64 {
+    init_log();
     std::hash::BuildHasher::hash_one(&std::hash::RandomState::new(), ())
 }
 
