@@ -1,4 +1,4 @@
-//! A row that another PostgreSQL transaction has locked delays only its own entity.
+//! A row that another PostgreSQL transaction has locked delays only the entities that need it.
 
 use akt::persistence::PostgresStore;
 use akt::persistence::encryption::{Encryption, MasterKey, PostgresKeyStore};
@@ -125,4 +125,71 @@ async fn direct_call_waits_for_a_lock() {
     let (found, released) = tokio::join!(activate(), release);
     released.unwrap();
     assert_eq!(found.unwrap()[0].epoch, 2);
+}
+
+fn deposit(node: &Node, key: &str) -> impl Future<Output = Result<(), AskError>> + Send + use<> {
+    let account = node.grain::<Account>(key.to_owned());
+    let call = account.emit(vec![Change::Deposited(1)]);
+    call.timeout(secs(30)).into_future()
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn locked_slice_delays_only_its_own_writers() {
+    let url = database("locked_slice").await;
+    let node = node_at(&*url, 0).await;
+    let slice = entity("Account", "a").slice();
+    let keys = (0..).map(|key: u64| key.to_string());
+    let is_affected = |key: &String| entity("Account", key).slice() == slice;
+    let affected: Vec<_> = keys.clone().filter(is_affected).take(3).collect();
+    let others: Vec<_> = keys.filter(|key| !is_affected(key)).take(40).collect();
+    deposit(&node, "a").await.unwrap();
+    let holder = connect(&url).await;
+    let select = format!("BEGIN; SELECT FROM akt_slices WHERE slice = {slice} FOR UPDATE");
+    holder.batch_execute(&select).await.unwrap();
+
+    // Each round adds a writer of the locked slice to the batches of the others.
+    let mut waiting = Vec::new();
+    for key in &affected {
+        waiting.push(tokio::spawn(deposit(&node, key)));
+        let deposits = join_all(others.iter().map(|key| deposit(&node, key)));
+        let (deposits, ()) = tokio::join!(deposits, push_others(&node));
+        deposits.into_iter().for_each(Result::unwrap);
+    }
+    assert!(waiting.iter().all(|call| !call.is_finished()));
+    holder.batch_execute("ROLLBACK").await.unwrap();
+    for (key, call) in affected.into_iter().zip(waiting) {
+        call.await.unwrap().unwrap();
+        assert_eq!(node.grain::<Account>(key).read().await.unwrap().0, 1);
+    }
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn slow_commit_of_another_node_is_awaited() {
+    let url = database("slow_commit").await;
+    let node = node_at(&*url, 0).await;
+    let slice = entity("Account", "a").slice();
+    deposit(&node, "a").await.unwrap();
+    // A fake commit, which begins like a real one and holds the slice for 2.5 s.
+    let commit = format!(
+        "WITH accepted AS (UPDATE akt_slices SET position = position WHERE slice = {slice} RETURNING 1)
+         SELECT pg_sleep(2.5) FROM accepted"
+    );
+    let holder = connect(&url).await;
+    let observer = connect(&url).await;
+    let write = async {
+        let is_sleeping = "SELECT FROM pg_stat_activity
+            WHERE wait_event = 'PgSleep' AND datname = current_database()";
+        let began = std::time::Instant::now();
+        while observer.execute(is_sleeping, &[]).await.unwrap() == 0 {
+            assert!(began.elapsed() < secs(30), "the fake commit did not start");
+        }
+        deposit(&node, "a").await
+    };
+    let (committed, written) = tokio::join!(holder.batch_execute(&commit), write);
+    committed.unwrap();
+    written.unwrap();
+    let account = node.grain::<Account>("a".to_owned());
+    assert_eq!(account.read().await.unwrap().0, 2);
 }

@@ -3,14 +3,22 @@
 //! Values are bound as one array per column. The text depends only on which kinds of change the
 //! batch contains, so a connection prepares a bounded number of variants.
 
+use std::time::Duration;
+
 use tokio_postgres::types::ToSql;
 
 use super::pool::Pool;
+use super::slices::LockedSlices;
 use crate::actor::StoreError;
+use crate::base::time;
+use crate::persistence::batch;
 use crate::persistence::store::{Write, WriteOutcome, int};
 
 /// `IS TRUE` makes the planner use a hashed subplan instead of a join.
 const IS_ACCEPTED: &str = "(w.i IN (SELECT i FROM accepted)) IS TRUE";
+
+/// How long a batch waits for a row of `akt_slices` before it checks who holds the row.
+const SLICE_LOCK_TIMEOUT: Duration = Duration::from_secs(1);
 
 #[derive(Default)]
 struct Statement<'a> {
@@ -31,14 +39,38 @@ macro_rules! table {
     }};
 }
 
-pub(super) async fn commit(pool: &Pool, writes: &[Write]) -> Result<Vec<WriteOutcome>, StoreError> {
+pub(super) async fn commit(
+    pool: &Pool,
+    locked: &LockedSlices,
+    writes: &[Write],
+) -> Result<Vec<WriteOutcome>, StoreError> {
+    if !batch::is_in_batch() {
+        return execute(pool, writes, None).await;
+    }
+    locked.recheck(pool, writes).await?;
+    let began = time::now();
+    match execute(pool, writes, Some(SLICE_LOCK_TIMEOUT)).await {
+        Err(error) if error == batch::locked() && time::now() >= began + SLICE_LOCK_TIMEOUT => {
+            locked.check(pool, writes).await?;
+            // Another commit is slow. Splitting this batch would only add to the server's load.
+            execute(pool, writes, None).await
+        }
+        result => result,
+    }
+}
+
+async fn execute(
+    pool: &Pool,
+    writes: &[Write],
+    slice_timeout: Option<Duration>,
+) -> Result<Vec<WriteOutcome>, StoreError> {
     let mut statement = Statement {
         is_batch: writes.len() > 1,
         ..Statement::default()
     };
     statement.update_entities(writes);
     if writes.iter().any(|write| !write.events.is_empty()) {
-        statement.append_events(writes);
+        statement.append_events(writes, slice_timeout);
     }
     if writes.iter().any(|write| write.delete_events_to > 0) {
         statement.delete_events(writes);
@@ -112,6 +144,7 @@ impl<'a> Statement<'a> {
         } else {
             ""
         };
+        // `slices` recognizes a running commit by these first words.
         self.text += &format!(
             "WITH accepted AS (
                 UPDATE akt_entities e SET sequence = e.sequence + 1, last_event = w.last_event, {summary}
@@ -126,9 +159,10 @@ impl<'a> Statement<'a> {
 
     /// A slice's row stays locked until the commit, so positions are in commit order.
     ///
-    /// All writers take turns at these rows, so the lock timeout is lifted for them. The server gets
-    /// here last: it runs the main query, and then the remaining changes in reverse order.
-    fn append_events(&mut self, writes: &'a [Write]) {
+    /// All writers take turns at these rows, so they have their own lock timeout, if any. The server
+    /// gets here last: it runs the main query, and then the remaining changes in reverse order.
+    fn append_events(&mut self, writes: &'a [Write], timeout: Option<Duration>) {
+        let timeout = timeout.map_or(0, |timeout| timeout.as_millis());
         let rows = table!(self, for (index, write, event) in each(writes, Write::numbered_events) =>
             i: int = index,
             kind: text = &*write.entity.kind,
@@ -147,7 +181,7 @@ impl<'a> Statement<'a> {
             ), slices AS (
                 INSERT INTO akt_slices AS s
                 SELECT kind, slice, count(*) FROM events
-                WHERE (SELECT set_config('lock_timeout', '0', true)) IS NOT NULL
+                WHERE (SELECT set_config('lock_timeout', '{timeout}', true)) IS NOT NULL
                 GROUP BY slot, slice, kind ORDER BY slot
                 ON CONFLICT (kind, slice) DO UPDATE SET position = s.position + excluded.position
                 RETURNING kind, slice, position

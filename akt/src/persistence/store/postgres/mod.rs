@@ -11,6 +11,7 @@ mod liveness;
 mod migrate;
 mod pool;
 mod projections;
+mod slices;
 mod tls;
 
 use std::collections::BTreeMap;
@@ -22,6 +23,7 @@ use tokio_postgres::Row;
 
 use self::migrate::{Revisions, ensure_index, migrate};
 use self::pool::{Database, OWN_STATEMENTS, Pool};
+use self::slices::LockedSlices;
 use super::schema::Schema;
 use super::{
     Activation, Claimed, EntityId, Event, IndexedStore, ProjectionStore, Record, SliceRange,
@@ -54,6 +56,7 @@ pub struct PostgresStore {
     writers: Pool,
     readers: Pool,
     tables: Pool,
+    locked_slices: Arc<LockedSlices>,
 }
 
 impl PostgresStore {
@@ -76,6 +79,7 @@ impl PostgresStore {
             writers: database.pool(WRITERS, OWN_STATEMENTS)?,
             readers: database.pool(READERS, OWN_STATEMENTS)?,
             tables: database.pool(TABLES, "")?,
+            locked_slices: Arc::default(),
         };
         store.prepare().await.map_err(StoreError::unwritten)?;
         Ok(store)
@@ -203,7 +207,7 @@ impl Store for PostgresStore {
     }
 
     fn commit(&self, writes: Vec<Write>) -> StoreFuture<'_, Vec<WriteOutcome>> {
-        Box::pin(async move { commit::commit(&self.writers, &writes).await })
+        Box::pin(async move { commit::commit(&self.writers, &self.locked_slices, &writes).await })
     }
 
     fn events<'a>(
