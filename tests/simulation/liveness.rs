@@ -409,3 +409,41 @@ fn writes_of_the_smaller_side_are_read_after_a_partition() {
         assert_eq!(run.sim.run_on(0, read), written);
     }
 }
+
+#[test]
+fn separately_founded_clusters_merge_without_stale_reads() {
+    let add = |node: Node| async move {
+        let calls = (0..KEYS).map(|key| node.grain::<Stored>(key).add(1).into_future());
+        join_all(calls).await
+    };
+    let read = |node: Node| async move {
+        let calls = (0..KEYS).map(|key| node.grain::<Stored>(key).get().into_future());
+        join_all(calls).await
+    };
+    // Node 0 has no seeds and no data directory, so it founds a cluster whenever it starts alone.
+    for [reader, writer] in [[0, 1], [1, 0]] {
+        let mut sim = Simulation::new(seed(), 3, |index, node| {
+            let seeds = (index > 0).then_some("10.0.0.1:7000");
+            node.seeds(seeds).grain::<Stored>()
+        });
+        sim.set_step(SECOND / 100);
+        sim.start_all();
+        sim.run_on(1, add);
+        sim.shutdown(0);
+        sim.partition(&[0]);
+        sim.start(0);
+        sim.run_on(reader, read);
+        // The first attempt may find that the other side has taken the grain.
+        sim.run_on(writer, add);
+        let written = sim.run_on(writer, add);
+        assert!(written.iter().all(Result::is_ok), "{written:?}");
+        assert_eq!(sim.node(0).unwrap().cluster().members().len(), 1);
+
+        sim.heal();
+        sim.start_all();
+        sim.run_for(SECOND);
+        for node in 0..3 {
+            assert_eq!(sim.run_on(node, read), written, "through node {node}");
+        }
+    }
+}

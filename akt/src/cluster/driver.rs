@@ -17,7 +17,7 @@ use crate::cluster::contacts::Contacts;
 use crate::cluster::error::JoinError;
 use crate::cluster::gossip::{Agent, Notice, Wire};
 use crate::cluster::membership::Membership;
-use crate::cluster::proto::{Join, Monitor, Phase, Verdict, View};
+use crate::cluster::proto::{Health, Join, Monitor, Phase, Verdict, View};
 
 /// A command from a handle. The driver stops when all handles are dropped.
 #[derive(Debug)]
@@ -174,7 +174,10 @@ impl Driver {
 
     /// The local snapshot changes first, so that this node stops serving before others take over.
     async fn announce_health(&mut self) {
-        let health = self.monitor.health().clone();
+        let health = Health {
+            origins: self.view.origins().clone(),
+            ..self.monitor.health().clone()
+        };
         let before = self.membership.snapshot().exclusion.clone();
         self.view.set_exclusion(&health.exclusion);
         self.publish();

@@ -107,6 +107,7 @@ impl Cluster {
             name: "solo".into(),
             status: MemberStatus::Up,
             exclusion: Exclusion::default(),
+            is_foreign: false,
             metadata,
         };
         membership.publish(vec![member.clone()], [MemberEvent::Up(member)]);

@@ -17,6 +17,8 @@ pub struct Member {
     pub status: MemberStatus,
     pub(super) metadata: Metadata,
     pub(crate) exclusion: Exclusion,
+    /// It joined a cluster that was founded separately from the one that this node joined.
+    pub(crate) is_foreign: bool,
 }
 
 /// What a live member has stopped hosting because of a partial fault.

@@ -19,6 +19,7 @@ use std::time::Duration;
 
 use super::debounce::Debounced;
 use super::detector::Detection;
+use super::origins::Origins;
 use crate::base::limits::{DOWN_AFTER, STORE_SILENCE};
 use crate::cluster::member::Exclusion;
 use crate::remote::NodeId;
@@ -47,6 +48,7 @@ pub(crate) struct Health {
     pub(crate) is_sole_host: bool,
     pub(crate) reaches_store: bool,
     pub(crate) exclusion: Exclusion,
+    pub(crate) origins: Origins,
 }
 
 impl fmt::Display for Health {
@@ -66,7 +68,11 @@ impl fmt::Display for Health {
         }
         if let Some(kinds) = &self.exclusion.without_store {
             f.write_str(" without_store=")?;
-            kinds.iter().try_for_each(|kind| write!(f, "{kind:x},"))?;
+            write_ids(f, kinds)?;
+        }
+        if self.origins.is_known() {
+            f.write_str(" origins=")?;
+            write_ids(f, &self.origins.0)?;
         }
         Ok(())
     }
@@ -83,17 +89,22 @@ impl Health {
                 ("sole_host", _) => health.is_sole_host = true,
                 ("store", _) => health.reaches_store = true,
                 ("withdrawn", _) => health.exclusion.is_withdrawn = true,
-                ("without_store", kinds) => {
-                    let kinds = kinds
-                        .split(',')
-                        .flat_map(|kind| u64::from_str_radix(kind, 16));
-                    health.exclusion.without_store = Some(kinds.collect());
-                }
+                ("without_store", kinds) => health.exclusion.without_store = Some(parse_ids(kinds)),
+                ("origins", origins) => health.origins = Origins(parse_ids(origins)),
                 _ => {}
             }
         }
         health
     }
+}
+
+fn write_ids(f: &mut fmt::Formatter<'_>, ids: &[u64]) -> fmt::Result {
+    ids.iter().try_for_each(|id| write!(f, "{id:x},"))
+}
+
+fn parse_ids(text: &str) -> Arc<[u64]> {
+    let ids = text.split(',').flat_map(|id| u64::from_str_radix(id, 16));
+    ids.collect()
 }
 
 /// What the layers above report about this node.
@@ -403,7 +414,7 @@ mod tests {
 
     #[test]
     fn report_keeps_its_text() {
-        let text = "kinds=2 unreachable=[::1]:7 store withdrawn without_store=a,ff,";
+        let text = "kinds=2 unreachable=[::1]:7 store withdrawn without_store=a,ff, origins=0,1b,";
         assert_eq!(Health::parse(&format!("later=1 {text}")).to_string(), text);
     }
 }

@@ -9,6 +9,7 @@ mod debounce;
 mod detector;
 mod health;
 mod join;
+mod origins;
 #[cfg(test)]
 mod tests;
 mod view;

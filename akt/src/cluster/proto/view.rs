@@ -22,6 +22,7 @@ use crate::cluster::event::MemberEvent;
 use crate::cluster::member::{Exclusion, Member, MemberStatus, Metadata};
 use crate::cluster::proto::detector::{Detection, Judgement, Silence};
 use crate::cluster::proto::health::{Health, Neighbor};
+use crate::cluster::proto::origins::Origins;
 use crate::remote::NodeId;
 
 /// The phase that a node publishes.
@@ -106,6 +107,7 @@ struct Peer {
     phase: Phase,
     founding: Founding,
     health: Option<Health>,
+    is_foreign: bool,
     standing: Standing,
     heartbeat: Heartbeat,
     /// Whether the heartbeat has advanced since the node was discovered or marked down.
@@ -122,6 +124,7 @@ pub(crate) struct View {
     phase: Phase,
     pub(crate) metadata: Metadata,
     exclusion: Exclusion,
+    origins: Origins,
     detection: Detection,
     peers: BTreeMap<NodeId, Peer>,
     last_tick: Duration,
@@ -140,6 +143,7 @@ impl View {
             peers: BTreeMap::new(),
             metadata: Arc::default(),
             exclusion: Exclusion::default(),
+            origins: Origins::default(),
             last_tick: Duration::ZERO,
             events: VecDeque::new(),
             changed: false,
@@ -147,6 +151,10 @@ impl View {
     }
 
     // Getters.
+
+    pub(crate) fn origins(&self) -> &Origins {
+        &self.origins
+    }
 
     /// Whether another member is up.
     pub(crate) fn has_peer(&self) -> bool {
@@ -260,6 +268,7 @@ impl View {
             .collect();
         self.peers
             .retain(|node, peer| peer.is_live() || shown.contains(node));
+        self.inherit_origins();
     }
 
     /// Handles an up notice from a node already discovered through gossip.
@@ -332,6 +341,7 @@ impl View {
     pub(crate) fn announce_up(&mut self) {
         if self.phase == Phase::Joining {
             self.phase = Phase::Up;
+            self.inherit_origins();
             self.emit(MemberEvent::Up(self.myself()));
         }
     }
@@ -359,6 +369,14 @@ impl View {
         std::mem::take(&mut self.changed)
     }
 
+    /// A founder's up notice can overtake its origin, so this may take more than one attempt.
+    fn inherit_origins(&mut self) {
+        if self.phase == Phase::Up && !self.origins.is_known() {
+            let live = self.peers.values().filter(|peer| peer.is_live());
+            self.origins = Origins::inherit(self.me, live.map(|peer| peer.health.as_ref()));
+        }
+    }
+
     fn observe(&mut self, now: Duration, observation: &Observation) {
         let node = observation.node;
         let outdated = self.is_outdated(node);
@@ -369,6 +387,7 @@ impl View {
             phase: observation.phase,
             founding: observation.founding,
             health: None,
+            is_foreign: false,
             standing: Standing::Seen,
             heartbeat: observation.heartbeat,
             moved: false,
@@ -385,6 +404,8 @@ impl View {
             peer.health.clone_from(&observation.health);
             self.changed |= peer.is_live() && peer.exclusion() != before;
         }
+        peer.is_foreign =
+            (peer.health.as_ref()).is_some_and(|health| self.origins.is_foreign(&health.origins));
         if observation.heartbeat > peer.heartbeat {
             peer.heartbeat = observation.heartbeat;
             if peer.is_live() {
@@ -457,6 +478,7 @@ impl View {
             metadata: Arc::clone(&self.metadata),
             status: MemberStatus::Up,
             exclusion: self.exclusion.clone(),
+            is_foreign: false,
         }
     }
 
@@ -496,6 +518,7 @@ impl Peer {
             metadata: Arc::clone(&self.metadata),
             status,
             exclusion: self.exclusion(),
+            is_foreign: self.is_foreign,
         }
     }
 }

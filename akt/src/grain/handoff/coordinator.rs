@@ -207,6 +207,11 @@ impl Coordinator {
     }
 
     fn apply_members(&self, roster: &mut Roster, members: &[Member], old: &View, now: Duration) {
+        for member in members.iter().filter(|member| member.is_foreign) {
+            if roster.handle_foreign(now, member.node) {
+                tracing::warn!(node = %member.node, "merging with a separately founded cluster");
+            }
+        }
         roster.handle_members(now, members.iter().map(|member| member.node).collect());
         let excluded = members.iter().filter(|member| !member.exclusion.is_none());
         roster.exclusions = excluded

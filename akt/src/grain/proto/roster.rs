@@ -117,6 +117,21 @@ impl Roster {
         self.members = members;
     }
 
+    /// Records a member of a cluster that was founded separately. Both clusters have served the same
+    /// grains, so they merge like the sides of a partition. Call this before `handle_members`.
+    ///
+    /// Returns `false` if the node is known. If it made contact first, it has started the merge.
+    pub(in crate::grain) fn handle_foreign(&mut self, now: Duration, node: NodeId) -> bool {
+        if self.peers.contains_key(&node) {
+            return false;
+        }
+        let peer = self.peer(now, node);
+        peer.was_down = true;
+        peer.was_replaced = true;
+        peer.down_since = now;
+        true
+    }
+
     /// Records a node's status. Reports can arrive out of order.
     pub(in crate::grain) fn handle_status(&mut self, now: Duration, node: NodeId, status: Status) {
         let peer = self.peer(now, node);
