@@ -42,6 +42,18 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: Durable actors cannot load or commit their state
+      - alert: AktOverloaded
+        expr: rate(akt_admission_refusals_total[2m]) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: Durable grains are refusing calls that cannot meet their deadline
+      - alert: AktAdmissionSlow
+        expr: histogram_quantile(0.5, rate(akt_admission_delay_seconds_bucket[2m])) > 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: Durable grains wait over a second for a saturated store
       - alert: AktDurableCallsFailing
         expr: increase(akt_durable_call_errors_total[20m]) > 0 or increase(akt_durable_calls_postponed_total[20m]) > 0
         labels: { severity: warning }

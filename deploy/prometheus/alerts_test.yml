@@ -153,3 +153,26 @@ tests:
         exp_alerts:
           - exp_labels: { kind: Cart, instance: faulty, severity: warning }
             exp_annotations: { summary: Reminders or durable sends are failing }
+  - interval: 1m
+    input_series:
+      - { series: 'akt_admission_refusals_total{kind="Cart",instance="faulty"}', values: 0+100x20 }
+      - { series: 'akt_admission_refusals_total{kind="Cart",instance="healthy"}', values: 500x20 }
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: AktOverloaded
+        exp_alerts:
+          - exp_labels: { kind: Cart, instance: faulty, severity: warning }
+            exp_annotations: { summary: Durable grains are refusing calls that cannot meet their deadline }
+  - interval: 1m
+    input_series:
+      - { series: 'akt_admission_delay_seconds_bucket{kind="Cart",instance="faulty",le="1"}', values: 0x20 }
+      - { series: 'akt_admission_delay_seconds_bucket{kind="Cart",instance="faulty",le="10"}', values: 0+100x20 }
+      - { series: 'akt_admission_delay_seconds_bucket{kind="Cart",instance="faulty",le="+Inf"}', values: 0+100x20 }
+      - { series: 'akt_admission_delay_seconds_bucket{kind="Cart",instance="healthy",le="1"}', values: 0+100x20 }
+      - { series: 'akt_admission_delay_seconds_bucket{kind="Cart",instance="healthy",le="+Inf"}', values: 0+100x20 }
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: AktAdmissionSlow
+        exp_alerts:
+          - exp_labels: { kind: Cart, instance: faulty, severity: warning }
+            exp_annotations: { summary: Durable grains wait over a second for a saturated store }

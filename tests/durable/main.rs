@@ -12,6 +12,7 @@ mod gate;
 mod keys;
 mod locks;
 mod model;
+mod overload;
 mod postgres;
 #[cfg(unix)]
 mod processes;

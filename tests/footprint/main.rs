@@ -1,5 +1,5 @@
 //! Checks that an idle actor uses at most 256 bytes, or 400 if named, including the system's
-//! bookkeeping, and that the memory of a burst is released.
+//! bookkeeping, that a durable grain uses at most 1,200, and that the memory of a burst is released.
 //!
 //! This is the only test in its binary, because it measures the resident memory of the process,
 //! which grows only when fresh pages are used.
@@ -52,6 +52,45 @@ impl Greeted {
     pub fn get(&self) -> u64 {
         self.0 + self.1
     }
+}
+
+#[grain(key = u64, name = "Counter", durable)]
+#[derive(Default)]
+struct Counter(u64);
+
+#[handlers]
+impl Counter {
+    #[handler]
+    pub fn add(&mut self) {
+        self.0 += 1;
+    }
+}
+
+/// Returns the bytes per active grain that has written its state.
+async fn bytes_of_a_durable_grain() -> usize {
+    const GRAINS: u64 = 20_000;
+    const BATCH: u64 = 250;
+    let folder = tempfile::tempdir().expect("a folder");
+    let node = akt::Node::builder("footprint")
+        .read_env(false)
+        .handle_signals(false);
+    let node = node.store(format!("sqlite:{}/akt.db", folder.path().display()));
+    let node = node.grain::<Counter>().start().await.expect("it starts");
+    let mut before = 0;
+    // The first half fills the caches of the store and the allocator.
+    for first in (0..2 * GRAINS).step_by(BATCH as usize) {
+        if first == GRAINS {
+            before = resident();
+        }
+        let calls =
+            (first..first + BATCH).map(|key| node.grain::<Counter>(key).add().into_future());
+        futures_util::future::try_join_all(calls)
+            .await
+            .expect("they are stored");
+    }
+    let bytes = (resident() - before) / GRAINS as usize;
+    std::mem::forget(node);
+    bytes
 }
 
 /// Resident memory of this process, in bytes.
@@ -124,6 +163,9 @@ fn an_idle_actor_is_small() {
         assert!(unnamed <= 256, "{unnamed} bytes without a name");
         assert!(named <= 400, "{named} bytes with a name");
         assert!(greeted <= 256, "{greeted} bytes with a start hook");
+        let durable = bytes_of_a_durable_grain().await;
+        println!("{durable} bytes for a durable grain");
+        assert!(durable <= 1200, "{durable} bytes for a durable grain");
         a_burst_is_released(&system).await;
     });
 }

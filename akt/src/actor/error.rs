@@ -92,6 +92,12 @@ pub enum SendFault {
     /// The receiving datacenter's configuration places the grain in the datacenter with this name.
     #[error("the grain belongs to datacenter `{0}`; use the same `home` function everywhere")]
     WrongDatacenter(Arc<str>),
+    /// A durable grain or its node has too much work to handle the ask before its timeout. Nodes
+    /// that run akt 0.1.1 report this as [`Backpressure`](Self::Backpressure).
+    #[error(
+        "the grain or its node is overloaded, and the message was not handled; retry with backoff"
+    )]
+    Overloaded,
 }
 
 /// The reason a router rejected a message.
@@ -134,6 +140,7 @@ impl SendFault {
             | Self::NoQuorum
             | Self::DatacenterUnreachable(_)
             | Self::DatacenterTableStale
+            | Self::Overloaded
             | Self::Backpressure => true,
             Self::Store(error) => error.is_transient(),
             Self::LocalOnly

@@ -15,6 +15,7 @@
 //! | An actor terminates with queued messages | They become dead letters; asks fail with `Stopped` |
 //! | A reply is dropped | The ask fails immediately |
 
+pub(crate) mod admission;
 pub(crate) mod call;
 pub(crate) mod cell;
 mod context;

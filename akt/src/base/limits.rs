@@ -885,6 +885,28 @@ pub const STORE_RECOVERIES: usize = 256;
 /// How long an entity waits for its turn to be loaded.
 pub const STORE_RECOVERY_WAIT: Duration = Duration::from_secs(30);
 
+/// Maximum number of loads and writes in progress before durable grains wait for admission. It
+/// fills one transaction while another commits.
+pub const ADMISSION_LIMIT_MAX: u32 = 2048;
+
+/// The lowest value to which a slow store reduces that limit.
+pub const ADMISSION_LIMIT_MIN: u32 = 16;
+
+/// How much longer than new activations other work may wait for admission before it goes first.
+pub const ADMISSION_LAG: Duration = Duration::from_secs(1);
+
+/// The number of grains waiting for admission at which `send` waits too.
+pub const ADMISSION_PACE: usize = 1024;
+
+/// The number of grains waiting for admission at which even calls without a timeout are not added.
+pub const ADMISSION_WAITING: usize = 1 << 21;
+
+/// How long a queue counts as overloaded after a call has expired in it, in timeouts of that call.
+pub const OVERLOAD_PERIOD_TIMEOUTS: u32 = 10;
+
+/// The upper bound on that time.
+pub const OVERLOAD_PERIOD_MAX: Duration = Duration::from_mins(1);
+
 /// The interval at which a node checks for other nodes' events, while a kind has recent ones.
 pub const EVENT_POLL_ACTIVE_INTERVAL: Duration = Duration::from_millis(25);
 

@@ -50,6 +50,8 @@ impl<P: Protocol> Parcel<P> {
 pub(super) enum Fault {
     /// This node may not activate the grain now, so its messages are held.
     Held,
+    /// The grain waits for admission, so its messages are held.
+    Queued,
     Send(SendFault),
 }
 
@@ -57,6 +59,7 @@ impl From<Fault> for SendFault {
     fn from(fault: Fault) -> Self {
         match fault {
             Fault::Held => Self::GrainMoving,
+            Fault::Queued => Self::Overloaded,
             Fault::Send(fault) => fault,
         }
     }
@@ -111,7 +114,7 @@ impl<P: Protocol> Activation<Parcel<P>> for Live<P> {
     type Fault = Fault;
 
     fn holds(fault: &Fault) -> bool {
-        matches!(fault, Fault::Held)
+        matches!(fault, Fault::Held | Fault::Queued)
     }
 
     fn is_local(parcel: &Parcel<P>) -> bool {

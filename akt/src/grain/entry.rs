@@ -15,6 +15,7 @@ use crate::actor::{ActorPath, ActorRef, AnyRef, SendFault, StopKind};
 use crate::base::panic::contain;
 use crate::cluster::control::ShardLock;
 use crate::grain::activation::{Live, Parcel};
+use crate::grain::admission::{Entrance, EntryAdmission};
 use crate::grain::backlog::SlotHandoff;
 use crate::grain::eviction::LastUse;
 use crate::grain::handoff::{AnyEntry, Fence};
@@ -42,6 +43,7 @@ pub(super) struct Entry<G: Grain> {
     /// The activation is stopping for a handoff.
     pub(super) is_moving: AtomicBool,
     pub(super) last_use: LastUse,
+    pub(super) admission: EntryAdmission,
     /// Migrating state and its generation, boxed to keep idle entries small.
     state: Mutex<Option<Box<(Bytes, u32)>>>,
 }
@@ -59,6 +61,7 @@ impl<G: Grain> Entry<G> {
             open_replies: AtomicU32::new(0),
             is_moving: AtomicBool::new(false),
             last_use: LastUse::default(),
+            admission: EntryAdmission::default(),
             state: Mutex::new(None),
             is_strict: host.is_strict(),
             shard: Mutex::new(None),
@@ -126,6 +129,16 @@ impl<G: Grain> Owner for Entry<G> {
         &self.open_replies
     }
 
+    #[cfg(feature = "persistence")]
+    fn take_permit(&self) -> Option<crate::actor::admission::Permit> {
+        self.admission.take_permit()
+    }
+
+    #[cfg(feature = "persistence")]
+    fn set_mailbox_delay(&self, delay: std::time::Duration) {
+        self.admission.set_mailbox_delay(delay);
+    }
+
     fn reference(self: Arc<Self>, activation: AnyRef) -> Option<Box<dyn Any>> {
         let target = GrainTarget::of_activation(self.host.upgrade()?, self, activation);
         Some(Box::new(ActorRef::<G::Protocol>::from_target(Arc::new(
@@ -181,6 +194,7 @@ impl<G: Grain> AnyEntry for Entry<G> {
     }
 
     fn move_out(&self, how: StopKind) {
+        self.release_queued();
         if let Some(live) = self.slot.close() {
             self.is_moving.store(true, Ordering::Relaxed);
             live.end(how);
@@ -201,6 +215,7 @@ impl<G: Grain> AnyEntry for Entry<G> {
     }
 
     fn discard(&self) {
+        self.release_queued();
         self.mark_stale();
         self.check_fence();
     }
@@ -234,7 +249,7 @@ impl<G: Grain> AnyEntry for Entry<G> {
     fn activate(self: Arc<Self>, claimed: Option<u64>) -> bool {
         self.host
             .upgrade()
-            .is_none_or(|host| host.advance(&self, claimed))
+            .is_none_or(|host| host.advance(&self, claimed, Entrance::ACCEPTED))
     }
 
     fn forward(&self, owner: NodeId) -> bool {

@@ -14,6 +14,8 @@ use dashmap::DashMap;
 use futures_util::future::BoxFuture;
 use tokio::sync::Notify;
 
+use crate::actor::admission::Admission;
+use crate::actor::call::time_budget::TimeBudget;
 use crate::actor::cell::services::Owner;
 use crate::actor::meter::Measure;
 use crate::actor::refs::target::Activations;
@@ -22,6 +24,7 @@ use crate::base::panic::catch;
 use crate::base::{is_simulated, limits};
 use crate::cluster::shard_of;
 use crate::grain::activation::{Fault, Live, Parcel};
+use crate::grain::admission::Entrance;
 use crate::grain::backlog::{FeedMarker, migration_failed};
 use crate::grain::entry::Entry;
 use crate::grain::eviction::{Rules, Tracker};
@@ -84,6 +87,8 @@ pub(super) struct Host<G: Grain> {
     pub(super) router: Router,
     /// `None` if this node only calls the kind.
     pub(super) kind: Option<Arc<GrainKind<G>>>,
+    /// Set for a durable kind that this node hosts.
+    pub(super) admission: Option<Arc<Admission>>,
     entries: DashMap<KeyBytes, Arc<Entry<G>>>,
     active: AtomicUsize,
     changed: Box<[Notify]>,
@@ -139,7 +144,9 @@ impl<G: Grain> Host<G> {
             .flat_map(|kind| &kind.singletons)
             .flat_map(KeyBytes::of)
             .collect();
+        let is_durable = kind.is_some() && G::DURABILITY.is_some();
         Self {
+            admission: is_durable.then(|| router.system().admission()),
             router,
             kind,
             singletons,
@@ -186,7 +193,7 @@ impl<G: Grain> Host<G> {
     pub(super) fn offer(
         self: &Arc<Self>,
         entry: &Arc<Entry<G>>,
-        parcel: Parcel<G::Protocol>,
+        mut parcel: Parcel<G::Protocol>,
     ) -> Result<Option<Parcel<G::Protocol>>, Refused<G::Protocol>> {
         if let Some(tracker) = self.tracker.get() {
             tracker.touch(&entry.last_use);
@@ -196,11 +203,31 @@ impl<G: Grain> Host<G> {
             Parcel::Message(_) if !entry.is_moving.load(Ordering::Relaxed) => limits::GRAIN_WAITING,
             _ => limits::GRAIN_HANDOFF_WAITING,
         };
-        match entry
-            .slot
-            .deliver(parcel, capacity, || self.activate(entry, None))
-        {
-            Taken::Delivered | Taken::Waiting => Ok(None),
+        let mut request = None;
+        if const { G::DURABILITY.is_some() } {
+            let wanted = parcel.request();
+            if let Some(budget) = wanted.budget
+                && self.refuses(entry, budget, parcel.is_write())
+            {
+                return Err((SendFault::Overloaded, parcel));
+            }
+            parcel = parcel.with_budget(wanted.budget);
+            request = Some(wanted);
+        }
+        let mut is_queued = false;
+        let activate = || {
+            let entrance = request.map_or(Entrance::ACCEPTED, Entrance::Ask);
+            let activated = self.activate(entry, None, entrance);
+            is_queued = matches!(activated, Err(Fault::Queued));
+            activated
+        };
+        match entry.slot.deliver(parcel, capacity, activate) {
+            Taken::Delivered => Ok(None),
+            Taken::Waiting => {
+                self.admit_if_busy(entry);
+                Ok(None)
+            }
+            Taken::Held if is_queued => Ok(None),
             Taken::Held => {
                 resolve(&self.router.coordinator, Arc::clone(entry) as _);
                 Ok(None)
@@ -245,6 +272,7 @@ impl<G: Grain> Host<G> {
         &self,
         entry: &Arc<Entry<G>>,
         claimed: Option<u64>,
+        entrance: Entrance,
     ) -> Result<Live<G::Protocol>, Fault> {
         let generation = self
             .router
@@ -264,9 +292,12 @@ impl<G: Grain> Host<G> {
             grant = Some(Arc::clone(&lock.grant));
             *own = Some(lock);
         }
+        self.enter(entry, claimed, entrance)?;
         // Counted first, because the activation can end on another worker before `spawn` returns.
         self.active.fetch_add(1, Ordering::Relaxed);
-        let live = self.create(entry).and_then(|grain| {
+        // Messages that the factory sends must not inherit the caller's timeout.
+        let created = TimeBudget::scope(None, || self.create(entry));
+        let live = created.and_then(|grain| {
             entry.generation.store(generation, Ordering::Relaxed);
             entry.is_moving.store(false, Ordering::Relaxed);
             Live::spawn(self.router.system(), grain, Arc::clone(entry) as _, grant)
@@ -274,6 +305,7 @@ impl<G: Grain> Host<G> {
         self.count(Measure::GrainActivation, live.is_ok());
         live.map_err(|fault| {
             self.active.fetch_sub(1, Ordering::Relaxed);
+            drop(entry.admission.take_permit());
             self.forget(entry);
             Fault::Send(fault)
         })
@@ -338,21 +370,36 @@ impl<G: Grain> Host<G> {
     /// Handles the end of an activation.
     pub(super) fn ended(&self, entry: &Arc<Entry<G>>) {
         self.count(Measure::GrainMove, entry.is_moving.load(Ordering::Relaxed));
-        if !self.advance(entry, None) {
-            resolve(&self.router.coordinator, Arc::clone(entry) as _);
-        }
+        // It may have been stopped before its load.
+        drop(entry.admission.take_permit());
+        self.resume(entry, None, Entrance::ACCEPTED);
         self.active.fetch_sub(1, Ordering::Relaxed);
     }
 
+    /// Like [`advance`](Self::advance), but starts a handoff if the messages must be held.
+    pub(super) fn resume(&self, entry: &Arc<Entry<G>>, claimed: Option<u64>, entrance: Entrance) {
+        if !self.advance(entry, claimed, entrance) {
+            resolve(&self.router.coordinator, Arc::clone(entry) as _);
+        }
+    }
+
     /// Activates an inactive entry if messages wait, and removes it otherwise. Returns `false` if
-    /// the messages must be held.
-    pub(super) fn advance(&self, entry: &Arc<Entry<G>>, claimed: Option<u64>) -> bool {
+    /// the messages must be held for a handoff.
+    pub(super) fn advance(
+        &self,
+        entry: &Arc<Entry<G>>,
+        claimed: Option<u64>,
+        entrance: Entrance,
+    ) -> bool {
+        let mut is_queued = false;
         // Cleared under the slot's lock, because `spawn` may set it after a short activation has ended.
         let vacate = || *entry.current().lock() = None;
         let aftermath = entry.slot.ended(
             || {
                 vacate();
-                self.activate(entry, claimed)
+                let activated = self.activate(entry, claimed, entrance);
+                is_queued = matches!(activated, Err(Fault::Queued));
+                activated
             },
             |live| mark(entry, live),
             || {
@@ -363,7 +410,7 @@ impl<G: Grain> Host<G> {
         self.changed(entry.hash).notify_waiters();
         match aftermath {
             Aftermath::Activated | Aftermath::Removed => {}
-            Aftermath::Held => return false,
+            Aftermath::Held => return is_queued,
             Aftermath::Stranded(fault, parcels) => {
                 let fault = fault.into();
                 for parcel in parcels {

@@ -23,6 +23,7 @@
 //! not ordered.
 
 mod activation;
+mod admission;
 mod backlog;
 pub(crate) mod client;
 #[cfg(feature = "persistence")]

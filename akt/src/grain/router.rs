@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use tracing::debug;
 
-use crate::actor::call::message_context::{Scope, carry};
+use crate::actor::call::message_context::{MessageContext, Scope, carry};
+use crate::actor::call::time_budget::TimeBudget;
 use crate::actor::meter::Measure;
 use crate::actor::protocol::facet::method_name;
 use crate::actor::reply::unhandled_since;
@@ -125,14 +126,16 @@ impl Router {
                     |plain| (plain, None),
                     |(message, context)| (message, Some(*context)),
                 );
-                let _scope = Scope::enter(context);
+                let budget = context.as_ref().and_then(MessageContext::budget);
+                let _scope = Scope::enter(context.and_then(MessageContext::without_budget));
                 let target = Target::Grain {
                     kind,
                     key: key.as_slice(),
                     hops: 0,
                     is_accepted: true,
                 };
-                let unsent = self.send(owner, target, message).err()?;
+                let unsent =
+                    TimeBudget::scope(budget, || self.send(owner, target, message)).err()?;
                 (unsent.fault, Parcel::Message(carry(unsent.message)))
             }
         };

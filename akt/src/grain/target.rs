@@ -144,6 +144,10 @@ impl<G: Grain> GrainTarget<G> {
                         let fault = coordinator.no_host(kind);
                         return Err(Unsent { fault, message });
                     }
+                    _ if host.refuses_activation() => {
+                        let fault = SendFault::Overloaded;
+                        return Err(Unsent { fault, message });
+                    }
                     _ => host.insert(bytes, &self.key),
                 }
             };
@@ -193,7 +197,12 @@ impl<G: Grain> GrainTarget<G> {
                         )
                         .await
                 }
-                (None, _) => Err(unsent),
+                (None, _) => {
+                    if let Some(has_capacity) = host.pace(None) {
+                        has_capacity.await;
+                    }
+                    Err(unsent)
+                }
             };
             sent = match waited {
                 Err(unsent) if unsent.fault.is_full() || owner_now() != owner => {
@@ -263,17 +272,21 @@ impl<G: Grain> RefTarget<G::Protocol> for GrainTarget<G> {
     }
 
     fn pace(&self) -> Option<BoxFuture<'static, ()>> {
-        if self.entry.get().is_some_and(|entry| !entry.is_removed()) {
-            return None;
-        }
         let (host, bytes) = self.host_and_key().ok()?;
+        if let Some(entry) = self.entry.get().filter(|entry| !entry.is_removed()) {
+            return host.pace(Some(entry));
+        }
         let kind = kind_of::<G>().id;
-        let remote = host.router.remote()?;
-        let owner = host
+        match host
             .router
-            .owner(kind, self.hash())
-            .filter(|owner| *owner != remote.node())?;
-        remote.pace(owner.addr, grain(kind, bytes))
+            .remote()
+            .zip(host.router.owner(kind, self.hash()))
+        {
+            Some((remote, owner)) if owner != remote.node() => {
+                remote.pace(owner.addr, grain(kind, bytes))
+            }
+            _ => host.pace(None),
+        }
     }
 
     fn durable_kind(&self) -> Option<&'static str> {

@@ -13,6 +13,7 @@ use tokio::sync::oneshot;
 use super::journal::{bounded, unavailable};
 use super::store::{EntityId, Store, StoreFuture};
 use super::{StoreError, StoreErrorKind};
+use crate::actor::admission::{Admission, Stall};
 use crate::base::limits::{STORE_BATCH, STORE_BATCH_BYTES, STORE_RETRY, STORE_TIMEOUT};
 use crate::base::time::{self, Instant, Pulse};
 use crate::dispatch::task;
@@ -49,6 +50,7 @@ type Caller<O> = oneshot::Sender<Result<O, StoreError>>;
 pub(super) struct Batcher<I, O> {
     store: Arc<dyn Store>,
     pulse: Arc<Pulse>,
+    admission: Arc<Admission>,
     run: Run<I, O>,
     max_workers: usize,
     state: Mutex<State<I, O>>,
@@ -79,6 +81,8 @@ struct Request<I, O> {
     bytes: usize,
     since: Instant,
     caller: Caller<O>,
+    /// Set once the request has met a lock, so that it keeps no other grain from being admitted.
+    stall: Option<Stall>,
 }
 
 impl<I, O> Request<I, O> {
@@ -136,6 +140,7 @@ impl<I: Clone + Send + 'static, O: Send + 'static> Batcher<I, O> {
     pub(super) fn new(
         store: &Arc<dyn Store>,
         pulse: &Arc<Pulse>,
+        admission: &Arc<Admission>,
         max_workers: usize,
         run: Run<I, O>,
     ) -> Arc<Self> {
@@ -153,6 +158,7 @@ impl<I: Clone + Send + 'static, O: Send + 'static> Batcher<I, O> {
         Arc::new(Self {
             store: Arc::clone(store),
             pulse: Arc::clone(pulse),
+            admission: Arc::clone(admission),
             run,
             max_workers,
             state,
@@ -174,6 +180,7 @@ impl<I: Clone + Send + 'static, O: Send + 'static> Batcher<I, O> {
                 bytes,
                 since: time::now(),
                 caller,
+                stall: None,
             });
             let needs_worker = !state.is_claimed
                 && state.workers < self.max_workers
@@ -233,7 +240,10 @@ impl<I: Clone + Send + 'static, O: Send + 'static> Batcher<I, O> {
         Ok(())
     }
 
-    fn set_aside(self: &Arc<Self>, batch: Vec<Request<I, O>>) {
+    fn set_aside(self: &Arc<Self>, mut batch: Vec<Request<I, O>>) {
+        for request in &mut batch {
+            request.stall = Some(self.admission.stall());
+        }
         let had_worker = {
             let aside = &mut self.state.lock().aside;
             aside.add(batch);
@@ -288,7 +298,7 @@ impl<I: Clone + Send + 'static, O: Send + 'static> Batcher<I, O> {
         state.is_claimed = false;
         while batch.len() < STORE_BATCH
             && bytes < STORE_BATCH_BYTES
-            && let Some(request) = state.queue.pop_front()
+            && let Some(mut request) = state.queue.pop_front()
         {
             if request.is_expired(now) {
                 drop(
@@ -297,6 +307,7 @@ impl<I: Clone + Send + 'static, O: Send + 'static> Batcher<I, O> {
                         .send(Err(unavailable("timed out in the request queue"))),
                 );
             } else if let Some(later) = state.aside.later.get_mut(&request.entity) {
+                request.stall = Some(self.admission.stall());
                 later.push_back(request);
             } else if entities.insert(request.entity.clone()) {
                 bytes += request.bytes;

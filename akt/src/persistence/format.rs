@@ -308,6 +308,10 @@ impl Envelope {
         named_call(ENVELOPE, body.into(), sink)
     }
 
+    pub(crate) fn is_wake(call: &InboundCall) -> bool {
+        call.method == ENVELOPE && matches!(Self::decode(call), Some(Self::Wake { .. }))
+    }
+
     pub(super) fn decode(call: &InboundCall) -> Option<Self> {
         use bytes::Buf;
         let mut body = call.body.clone();

@@ -5,6 +5,7 @@ use std::panic::AssertUnwindSafe;
 use std::sync::{Arc, Once, OnceLock};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use parking_lot::RwLock;
@@ -15,6 +16,7 @@ use super::store::{
     Activation, EntityId, IndexedStore, Loaded, Record, RecordId, StoreFuture, Write, WriteOutcome,
 };
 use super::{Store, StoreError, StoreErrorKind, StoreSource};
+use crate::actor::admission::Admission;
 use crate::base::limits::{IDEMPOTENCY_REPLY_BYTES, STORE_RECOVERIES, STORE_TIMEOUT};
 use crate::base::time::{self, Pulse};
 use crate::system::ActorSystem;
@@ -24,6 +26,7 @@ pub(crate) struct Journal {
     #[cfg(feature = "encryption")]
     encryption: Option<Arc<super::encryption::Encryption>>,
     connection: OnceCell<Connection>,
+    pub(super) admission: Arc<Admission>,
     pub(super) recoveries: Semaphore,
     pub(crate) grains: OnceLock<Arc<dyn DurableGrains>>,
     /// Beats whenever the store has accepted a write.
@@ -32,6 +35,8 @@ pub(crate) struct Journal {
     pub(super) expiry: Once,
     /// By kind.
     write_watchers: RwLock<BTreeMap<&'static str, Arc<Notify>>>,
+    /// The name of each kind, and the initial state of its first entity. Entities share both.
+    kinds: RwLock<BTreeMap<Arc<str>, OnceLock<Bytes>>>,
 }
 
 pub(crate) struct Connection {
@@ -105,7 +110,9 @@ impl Journal {
             };
             #[cfg(feature = "encryption")]
             let encryption = system.extension();
+            let admission = system.admission();
             system.extension_or(|| Self {
+                admission,
                 source,
                 #[cfg(feature = "encryption")]
                 encryption,
@@ -115,8 +122,30 @@ impl Journal {
                 pulse: Arc::default(),
                 expiry: Once::new(),
                 write_watchers: RwLock::default(),
+                kinds: RwLock::default(),
             })
         })
+    }
+
+    pub(super) fn share_kind(&self, kind: &str) -> Arc<str> {
+        if let Some((shared, _)) = self.kinds.read().get_key_value(kind) {
+            return Arc::clone(shared);
+        }
+        let shared = Arc::from(kind);
+        self.kinds.write().entry(Arc::clone(&shared)).or_default();
+        shared
+    }
+
+    /// Returns `initial`, in a shared buffer unless the kind's factory varies it.
+    pub(super) fn share_initial(&self, kind: &str, initial: Bytes) -> Bytes {
+        let kinds = self.kinds.read();
+        match kinds
+            .get(kind)
+            .map(|first| first.get_or_init(|| initial.clone()))
+        {
+            Some(first) if *first == initial => first.clone(),
+            _ => initial,
+        }
     }
 
     /// Wraps the store if encryption is configured, and otherwise checks that it never was.
@@ -179,17 +208,29 @@ impl Journal {
             let writers = store.concurrent_commits().max(1);
             Ok(Connection {
                 // With one worker, a canceled activation cannot overtake its successor.
-                activations: Batcher::new(&store, &self.pulse, 1, |store, entities| {
-                    store.activate(entities)
-                }),
-                writes: Batcher::new(&store, &self.pulse, writers, |store, writes| {
-                    store.commit(writes)
-                }),
-                loads: Batcher::new(&store, &self.pulse, 1, |store, entities| {
-                    Box::pin(async { indexed(store)?.load(entities).await })
-                }),
+                activations: Batcher::new(
+                    &store,
+                    &self.pulse,
+                    &self.admission,
+                    1,
+                    |store, entities| store.activate(entities),
+                ),
+                writes: Batcher::new(
+                    &store,
+                    &self.pulse,
+                    &self.admission,
+                    writers,
+                    |store, writes| store.commit(writes),
+                ),
+                loads: Batcher::new(
+                    &store,
+                    &self.pulse,
+                    &self.admission,
+                    1,
+                    |store, entities| Box::pin(async { indexed(store)?.load(entities).await }),
+                ),
                 // These only read, so they must not beat the pulse.
-                lookups: Batcher::new(&store, &Arc::default(), 1, find_groups),
+                lookups: Batcher::new(&store, &Arc::default(), &self.admission, 1, find_groups),
                 store,
             })
         };

@@ -166,6 +166,10 @@ impl<P: WireProtocol + Send> RefTarget<P> for Keyed<P> {
         self.actor.local_recipient()
     }
 
+    fn has_admission_control(&self) -> bool {
+        self.actor.has_admission_control()
+    }
+
     fn activations(&self) -> Option<Arc<dyn Activations>> {
         self.actor.activations()
     }

@@ -93,7 +93,12 @@ pub const fn durability<A: Durable>() -> Option<Durability<A>> {
         describe: A::describe_stored,
         has_transient_fields: A::OPTIONS.has_transient_fields,
         open: |actor, methods, previous| {
-            Ok(Arc::new(Entity::new(actor, A::OPTIONS, methods, previous)?))
+            Ok(Arc::new(Entity::new(
+                actor,
+                const { &A::OPTIONS },
+                methods,
+                previous,
+            )?))
         },
     })
 }

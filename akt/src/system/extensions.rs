@@ -59,3 +59,11 @@ impl ActorSystem {
         }
     }
 }
+
+#[cfg(any(feature = "cluster", feature = "persistence"))]
+impl ActorSystem {
+    /// Returns the admission control that the grain service and the store share.
+    pub(crate) fn admission(&self) -> Arc<crate::actor::admission::Admission> {
+        self.extension_or(|| crate::actor::admission::Admission::new(self.runtime().clone()))
+    }
+}

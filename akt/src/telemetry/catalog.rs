@@ -241,6 +241,12 @@ const PERSISTENCE: &[Definition] = metrics! {
     Histogram akt_store_write_duration_seconds(kind)
         "Time to commit one durable actor's changes, including queueing."
         => |s| s.durations(Measure::StoreWrite);
+    Histogram akt_admission_delay_seconds(kind)
+        "Time that a durable grain waited for admission to a saturated store."
+        => |s| s.durations_like(Measure::AdmissionDelay, Measure::StoreLoad);
+    Counter akt_admission_refusals_total(kind)
+        "Calls to durable grains that were refused because they could not meet their deadline."
+        => |s| s.count_by_kind(Measure::CallRefused);
     Counter akt_state_mismatches_total(outcome)
         "Stored states of another release: unknown fields dropped, and snapshots replayed or loaded with defaults."
         => |s| s.counts(Measure::StateMismatch, ["dropped", "replayed", "defaulted"]);

@@ -92,8 +92,18 @@ impl<'a> Scrape<'a> {
     /// Returns a histogram for each label.
     #[allow(dead_code, reason = "only used by optional subsystems")]
     pub(super) fn durations(&self, measure: Measure) -> Rows {
-        let all = self.totals(measure).into_iter();
-        all.map(|(label, totals)| ([label, ""].map(Cow::Borrowed), histogram(&totals)))
+        self.durations_like(measure, measure)
+    }
+
+    /// Returns a histogram for each label, and an empty one for each further label of `other`.
+    #[allow(dead_code, reason = "only used by optional subsystems")]
+    pub(super) fn durations_like(&self, measure: Measure, other: Measure) -> Rows {
+        let mut all = self.totals(measure);
+        for label in self.totals(other).into_keys() {
+            all.entry(label).or_default();
+        }
+        all.into_iter()
+            .map(|(label, totals)| ([label, ""].map(Cow::Borrowed), histogram(&totals)))
             .collect()
     }
 

@@ -15,6 +15,7 @@ use std::time::Duration;
 use crate::actor::call::deadline::Deadline;
 use crate::actor::call::message_context::is_gated;
 use crate::actor::call::message_context::{MessageContext, is_set};
+use crate::actor::call::time_budget::TimeBudget;
 use crate::actor::cell::current::{self, Poller};
 use crate::actor::cell::deadlock::Callee;
 use crate::actor::cell::deadlock::waiter::Waiter;
@@ -26,7 +27,7 @@ use crate::actor::refs::any::AnyRef;
 use crate::actor::refs::target::Activations;
 use crate::actor::reply::{Receiver, Reply};
 use crate::actor::traits::Protocol;
-use crate::base::time;
+use crate::base::time::{self, Instant};
 use crate::dispatch::{self, InlineTicket};
 
 /// A message that is ready to be sent. Await it to ask, or [`tell`](Call::tell) it.
@@ -135,6 +136,9 @@ impl<'a, P: Protocol + Send, T: Send + 'static, E: Send + 'static> Call<'a, P, T
     ///
     /// A remote ask is also subject to the remoting timeout, which `limit` cannot extend.
     ///
+    /// A durable grain does not start a handler after the timeout. Under overload, it refuses the
+    /// ask earlier, with [`SendFault::Overloaded`](crate::actor::SendFault::Overloaded).
+    ///
     /// # Panics
     /// Panics if awaited outside a tokio runtime. Only the timer needs a runtime.
     pub fn timeout(self, limit: Duration) -> TimedCall<'a, P, T, E> {
@@ -147,7 +151,7 @@ impl<'a, P: Protocol + Send, T: Send + 'static, E: Send + 'static> Call<'a, P, T
         // An actor run inline would inherit the caller's message context.
         if const { P::INLINE } && self.message.is_inline() && !is_set() {
             let target = self.target;
-            let (mut ask, ticket) = dispatch::send_with_ticket(|| self.ask_within(false));
+            let (mut ask, ticket) = dispatch::send_with_ticket(|| self.ask_within(None));
             match ticket {
                 Some(ticket) if target.is_taken_by(ticket) => ask.ticket = Some(ticket),
                 // The caller must not run any other actor that the delivery scheduled.
@@ -156,12 +160,12 @@ impl<'a, P: Protocol + Send, T: Send + 'static, E: Send + 'static> Call<'a, P, T
             }
             return ask;
         }
-        self.ask_within(false)
+        self.ask_within(None)
     }
 
-    /// Sends the ask. With `own_limit`, the caller's timeout replaces the method's.
+    /// Sends the ask. The caller's own deadline, if it has one, replaces the method's timeout.
     #[inline]
-    pub(in crate::actor) fn ask_within(mut self, own_limit: bool) -> Ask<T, E> {
+    pub(in crate::actor) fn ask_within(mut self, own_deadline: Option<Instant>) -> Ask<T, E> {
         let (reply, receiver) = Reply::pair();
         if let Some(place) = (self.reply)(&mut self.message) {
             *place = reply;
@@ -179,15 +183,25 @@ impl<'a, P: Protocol + Send, T: Send + 'static, E: Send + 'static> Call<'a, P, T
             let (message, manner) = self.target.manner_of(self.message);
             self.message = message;
             reentrant = inside && manner.reentrant;
-            if manner.timeout_ms > 0 && !own_limit {
+            if manner.timeout_ms > 0 && own_deadline.is_none() {
                 ask.ends_after(Duration::from_millis(manner.timeout_ms.into()));
             }
+        }
+        if cfg!(feature = "persistence")
+            && (inside || own_deadline.is_some() || ask.extras.is_some())
+            && self.target.has_admission_control()
+        {
+            ask.set_budget(own_deadline);
         }
         if cfg!(feature = "persistence") && inside && is_gated() {
             ask.gate(DeferredSend::new(self.target, self.message), reentrant);
             return ask;
         }
-        if let Err(unsent) = self.target.deliver(self.message) {
+        let sent = match ask.extras.as_ref().and_then(|extras| extras.budget) {
+            Some(budget) => deliver_within(budget, self.target, self.message),
+            None => self.target.deliver(self.message),
+        };
+        if let Err(unsent) = sent {
             ask.extras().sending = Sending::failed(self.target, unsent);
         }
         if inside {
@@ -197,6 +211,15 @@ impl<'a, P: Protocol + Send, T: Send + 'static, E: Send + 'static> Call<'a, P, T
     }
 }
 
+#[inline(never)]
+fn deliver_within<P: Protocol + Send>(
+    budget: TimeBudget,
+    target: &ActorRef<P>,
+    message: P,
+) -> Result<(), Unsent<P>> {
+    TimeBudget::scope(Some(budget), || target.deliver(message))
+}
+
 /// Rarely used fields of an ask.
 struct AskExtras {
     sending: Sending,
@@ -204,6 +227,8 @@ struct AskExtras {
     reentrant: bool,
     /// Fires at the context's deadline or the method's timeout.
     limit: Option<Deadline>,
+    /// Set for an ask to a durable grain that has a deadline of any kind.
+    budget: Option<TimeBudget>,
     /// Replaces `Ask::target` for an actor that can be reactivated.
     slot: Option<Arc<dyn Activations>>,
 }
@@ -367,6 +392,7 @@ impl<T, E> Ask<T, E> {
                 sending: Sending::Done,
                 reentrant: false,
                 limit: None,
+                budget: None,
                 slot: None,
             })
         })
@@ -378,6 +404,20 @@ impl<T, E> Ask<T, E> {
         let extras = self.extras();
         if extras.limit.as_ref().is_none_or(|before| end < before.at()) {
             extras.limit = Some(Deadline::new(end));
+        }
+    }
+
+    /// Gives the ask a budget that ends at the earliest of its deadlines.
+    #[inline(never)]
+    fn set_budget(&mut self, own_deadline: Option<Instant>) {
+        let limit = self
+            .extras
+            .as_ref()
+            .and_then(|extras| extras.limit.as_ref());
+        let inherited = MessageContext::current().and_then(|context| context.deadline());
+        let deadlines = [own_deadline, limit.map(Deadline::at), inherited];
+        if let Some(deadline) = deadlines.into_iter().flatten().min() {
+            self.extras().budget = Some(TimeBudget::until(deadline));
         }
     }
 
@@ -530,12 +570,19 @@ impl<T, E> Ask<T, E> {
     }
 
     fn poll_sending(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), AskFault>> {
-        let Some(AskExtras { sending, slot, .. }) = self.extras.as_deref_mut() else {
+        let Some(AskExtras {
+            sending,
+            slot,
+            budget,
+            ..
+        }) = self.extras.as_deref_mut()
+        else {
             return Poll::Ready(Ok(()));
         };
         let was_gated = matches!(sending, Sending::Gated(_));
         if let Sending::Waiting(waiting) | Sending::Gated(waiting) = sending {
-            *sending = match ready!(waiting.as_mut().poll(cx)) {
+            let sent = TimeBudget::scope(*budget, || waiting.as_mut().poll(cx));
+            *sending = match ready!(sent) {
                 Ok(callee) => {
                     match callee.filter(|_| was_gated && current::uid() != 0) {
                         Some(Callee::Actor(actor)) => self.target = Some(actor),
@@ -575,10 +622,11 @@ impl<P: Protocol + Send, T: Send + 'static, E: Send + 'static> IntoFuture
 
     /// Sends the message and starts the timeout.
     fn into_future(self) -> TimedAsk<T, E> {
+        let deadline = time::later(time::now(), self.limit);
         TimedAsk {
-            deadline: Deadline::new(time::later(time::now(), self.limit)),
+            deadline: Deadline::new(deadline),
             // The timeout must fire even if the handler blocks its thread.
-            ask: self.call.ask_within(true),
+            ask: self.call.ask_within(Some(deadline)),
             limit: self.limit,
         }
     }

@@ -12,6 +12,7 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::actor::call::time_budget::TimeBudget;
 use crate::actor::call::trace;
 use crate::actor::context::Ctx;
 use crate::actor::traits::Protocol;
@@ -55,6 +56,10 @@ struct Inner {
     #[cfg_attr(not(feature = "remote"), allow(dead_code))]
     sequence: Option<Sequence>,
     baggage: BTreeMap<Arc<str>, Arc<str>>,
+    /// Set only while a message waits for a durable grain. It is removed before the handler runs.
+    budget: Option<TimeBudget>,
+    /// The message had no context before it got its budget.
+    is_only_budget: bool,
 }
 
 /// Numbers an ask to a remote actor, whose node then handles it once and in order, however often
@@ -227,6 +232,34 @@ impl MessageContext {
             Arc::make_mut(&mut context.0).deadline = None;
         }
         Some(context)
+    }
+
+    /// Adds a budget, if there is one, to a message's context, if it has one.
+    pub(crate) fn with_budget(context: Option<Self>, budget: Option<TimeBudget>) -> Option<Self> {
+        if budget.is_none() {
+            return context;
+        }
+        let is_only_budget = context.is_none();
+        let mut context = context.unwrap_or_default();
+        let inner = Arc::make_mut(&mut context.0);
+        inner.budget = budget;
+        inner.is_only_budget |= is_only_budget;
+        Some(context)
+    }
+
+    pub(crate) fn budget(&self) -> Option<TimeBudget> {
+        self.0.budget
+    }
+
+    /// Reverses [`with_budget`](Self::with_budget).
+    pub(crate) fn without_budget(mut self) -> Option<Self> {
+        if self.0.is_only_budget {
+            return None;
+        }
+        if self.0.budget.is_some() {
+            Arc::make_mut(&mut self.0).budget = None;
+        }
+        Some(self)
     }
 
     /// Sets the message's expiry.

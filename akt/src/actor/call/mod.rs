@@ -4,6 +4,7 @@ pub(super) mod ask;
 mod deadline;
 pub(super) mod expiry;
 pub(crate) mod message_context;
+pub(crate) mod time_budget;
 #[cfg_attr(
     not(feature = "remote"),
     allow(dead_code, reason = "used only by remoting")

@@ -90,7 +90,9 @@ impl Turn {
             // Its caller already has the error.
             return message.discard();
         }
-        if self.vtable().is_durable() && self.defer_for_gate(message, origin) {
+        if self.vtable().is_durable()
+            && (self.withhold(message, origin) || self.defer_for_gate(message, origin))
+        {
             return;
         }
         if let Some(context) = take_context(message) {
@@ -251,7 +253,7 @@ impl Turn {
 /// Detaches the context of a local message, or reads that of a remote call.
 fn take_context(message: &mut dyn AnyMessage) -> Option<MessageContext> {
     let Some(call) = message.take_inbound() else {
-        return message.take_context().map(|context| *context);
+        return message.take_context()?.without_budget();
     };
     let context = call.context();
     message.set_inbound(call);

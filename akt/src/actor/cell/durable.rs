@@ -36,6 +36,20 @@ pub(super) struct Session {
     outage: Option<StoreError>,
     /// Set if the running step is traced and may change the state.
     trace: Option<Box<CommitTrace>>,
+    /// The session was parked, and no message or step has come since.
+    was_idle: bool,
+}
+
+impl Session {
+    fn new(gate: Arc<dyn Gate>, was_idle: bool) -> Box<Self> {
+        Box::new(Self {
+            gate,
+            open: None,
+            outage: None,
+            trace: None,
+            was_idle,
+        })
+    }
 }
 
 impl<A> Ctx<A> {
@@ -47,7 +61,7 @@ impl<A> Ctx<A> {
 
 /// Starts loading the state, as a hook that precedes the start hook.
 pub(super) fn recover<'a>(
-    durability: &DurableVTable,
+    durability: &'static DurableVTable,
     parts: Parts<'a>,
     slot: HookSlot<'a>,
 ) -> Step<'a> {
@@ -55,17 +69,12 @@ pub(super) fn recover<'a>(
     let me = AnyRef::borrow(ctx.base_ptr());
     let session = &mut ctx.extras_of_cell().1.session;
     let previous = session.take().map(|previous| previous.gate);
-    let gate = match (durability.open)(me, durability.methods, previous) {
+    let gate = match (durability.open)(me, &durability.methods, previous) {
         Ok(gate) => gate,
         Err(error) => return slot.done(Err(error.into())),
     };
     let recovery = Arc::clone(&gate).recover((durability.stored)(actor));
-    *session = Some(Box::new(Session {
-        gate,
-        open: None,
-        outage: None,
-        trace: None,
-    }));
+    *session = Some(Session::new(gate, false));
     slot.run_on_any_thread(async move { Ok(recovery.await?) })
 }
 
@@ -74,18 +83,56 @@ fn with_envelope<T>(
     message: &mut dyn AnyMessage,
     inspect: impl FnOnce(&InboundCall) -> T,
 ) -> Option<T> {
-    let call = message.take_inbound()?;
-    let result = (call.method == ENVELOPE).then(|| inspect(&call));
-    message.set_inbound(call);
-    result
+    message.without_context(|message| {
+        let call = message.take_inbound()?;
+        let result = (call.method == ENVELOPE).then(|| inspect(&call));
+        message.set_inbound(call);
+        result
+    })
 }
 
 impl Turn {
     fn session(&mut self) -> Option<&mut Session> {
+        self.unpark_session();
         self.extras_if_any()?.session.as_deref_mut()
     }
 
-    fn gate(&mut self) -> Option<Arc<dyn Gate>> {
+    /// Frees the session and the extras of an idle grain, which are larger than its cell. Every step
+    /// and the termination ask for the session first, so user code never sees it parked.
+    fn park_session(&mut self) {
+        #[cfg(feature = "persistence")]
+        if self.base().owner().is_some()
+            && self.is_queue_empty()
+            && !self.has_messages_inside()
+            && let Some(extras) = self.extras_if_any()
+            && let Some(session) = extras.session.take_if(|session| session.open.is_none())
+            && let Some(parked) = self.base().parked_gate()
+        {
+            *parked.lock() = Some(session.gate);
+            self.shed();
+        }
+    }
+
+    pub(super) fn take_was_idle(&mut self) -> bool {
+        self.session()
+            .is_some_and(|session| std::mem::take(&mut session.was_idle))
+    }
+
+    pub(super) fn unpark_session(&mut self) {
+        #[cfg(feature = "persistence")]
+        if self
+            .extras_if_any()
+            .is_none_or(|extras| extras.session.is_none())
+            && let Some(gate) = self
+                .base()
+                .parked_gate()
+                .and_then(|parked| parked.lock().take())
+        {
+            self.extras().session = Some(Session::new(gate, true));
+        }
+    }
+
+    pub(super) fn gate(&mut self) -> Option<Arc<dyn Gate>> {
         Some(Arc::clone(&self.session()?.gate))
     }
 
@@ -112,6 +159,7 @@ impl Turn {
         let Some(session) = self.session() else {
             return;
         };
+        session.was_idle = false;
         session.open = Some((session.gate.step(), access));
         if access != Access::Read {
             let gate = Arc::clone(&session.gate);
@@ -132,11 +180,7 @@ impl Turn {
 
     /// Defers an envelope that the gate cannot open before it has read the store, and returns `true`
     /// if it did. The messages behind it are dequeued too, so that one read serves all of them.
-    pub(super) fn defer_for_gate(
-        &mut self,
-        message: &mut dyn AnyMessage,
-        mut origin: Origin,
-    ) -> bool {
+    pub(super) fn defer_for_gate(&mut self, message: &mut dyn AnyMessage, origin: Origin) -> bool {
         let Some(session) = self.session().filter(|session| session.outage.is_none()) else {
             return false;
         };
@@ -144,11 +188,7 @@ impl Turn {
             return false;
         }
         let gate = Arc::clone(&session.gate);
-        if origin.place == 0 {
-            origin.place = Origin::AHEAD;
-        }
-        let kept = self.keep(message.boxed(), origin);
-        self.keep_first(kept);
+        self.put_back(message, origin);
         self.dequeue_ahead(STORE_PAGE);
         if let Some(work) = self.work_if_any() {
             for message in work.front.messages_mut().take(STORE_PAGE) {
@@ -157,6 +197,15 @@ impl Turn {
         }
         gate.prepare();
         true
+    }
+
+    /// Makes a dequeued message the next one again.
+    pub(super) fn put_back(&mut self, message: &mut dyn AnyMessage, mut origin: Origin) {
+        if origin.place == 0 {
+            origin.place = Origin::AHEAD;
+        }
+        let kept = self.keep(message.boxed(), origin);
+        self.keep_first(kept);
     }
 
     /// Begins the step for a message, and decodes it. Returns `false` if no handler must run.
@@ -315,8 +364,12 @@ impl Turn {
     pub(super) fn check_gate(&mut self) -> Attend {
         // Supervision decides first, and a kill does not wait for the store.
         if self.engine().held || self.has_failure() || self.engine().stop == Some(StopKind::Kill) {
+            if let Some(session) = self.session() {
+                session.gate.release_permit();
+            }
             return Attend::Message;
         }
+        let is_stopping = self.engine().stop.is_some();
         let Some(session) = self.session() else {
             return Attend::Message;
         };
@@ -328,8 +381,15 @@ impl Turn {
             return Attend::Phase;
         }
         match session.gate.status() {
-            Status::Ready => return Attend::Message,
-            Status::Busy => return self.wait().map_or(Attend::Phase, Attend::Exit),
+            Status::Ready => {
+                self.park_session();
+                return Attend::Message;
+            }
+            // A handoff waits for a grain that is stopping.
+            Status::Queued if is_stopping => return Attend::Message,
+            Status::Busy | Status::Queued => {
+                return self.wait().map_or(Attend::Phase, Attend::Exit);
+            }
             Status::Contested => Arc::clone(&session.gate).verify(),
             Status::RolledBack => self.restart_after(Duration::ZERO),
             Status::Failed(error) => match self.base().owner() {

@@ -153,6 +153,16 @@ impl dyn AnyMessage {
         contain(|| self.clear());
     }
 
+    /// Calls `inspect` with the message that a context wraps, or else with this one.
+    pub(super) fn without_context<R>(&mut self, inspect: impl FnOnce(&mut Self) -> R) -> R {
+        let context = self.take_context();
+        let result = inspect(self);
+        if let Some(context) = context {
+            self.set_context(context);
+        }
+        result
+    }
+
     /// Attaches the thread's context, unless the message already has one.
     pub(super) fn inherit_context(&mut self) {
         if is_set()

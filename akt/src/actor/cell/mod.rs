@@ -30,6 +30,7 @@
 //!   whole body.
 //! - The state is initialized exactly while `Engine::has_state` is set. The last turn drops it.
 
+mod admission;
 pub(crate) mod current;
 pub(crate) mod deadlock;
 mod deliver;

@@ -71,6 +71,14 @@ pub(crate) trait Owner: Activations {
     /// Returns an `ActorRef` that survives passivation.
     fn reference(self: Arc<Self>, activation: AnyRef) -> Option<Box<dyn Any>>;
 
+    /// Takes the permit with which the activation was admitted.
+    #[cfg(feature = "persistence")]
+    fn take_permit(&self) -> Option<crate::actor::admission::Permit>;
+
+    /// Reports how long a call waited in an overloaded mailbox, or zero if it is not overloaded.
+    #[cfg(feature = "persistence")]
+    fn set_mailbox_delay(&self, delay: std::time::Duration);
+
     /// Returns the activation's factory and handoff.
     fn parts(self: Arc<Self>) -> Option<(AnyFactory, Box<dyn Handoff>)>;
 }

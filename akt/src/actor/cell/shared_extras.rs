@@ -15,6 +15,8 @@ use crate::actor::cell::deadlock::Waits;
 use crate::actor::cell::services::Owner;
 use crate::actor::cell::services::Tally;
 use crate::actor::cell::weak::WeakPlace;
+#[cfg(feature = "persistence")]
+use crate::actor::durable::Gate;
 use crate::actor::meter::Measure;
 use crate::actor::metrics::{Clocked, MetricsLevel};
 use crate::actor::path::ActorPath;
@@ -103,6 +105,9 @@ struct Colder {
     owner: std::sync::OnceLock<Arc<dyn Owner>>,
     #[cfg(feature = "cluster")]
     grant: std::sync::OnceLock<Arc<crate::actor::grant::Grant>>,
+    /// The gate of a durable grain while its mailbox is empty. Only the owning turn accesses it.
+    #[cfg(feature = "persistence")]
+    parked_gate: Mutex<Option<Arc<dyn Gate>>>,
 }
 
 /// The children of one actor.
@@ -198,6 +203,11 @@ impl Base {
 
     fn family_if_any(&self) -> Option<&Mutex<Family>> {
         self.shared_extras.get()?.family.get()
+    }
+
+    #[cfg(feature = "persistence")]
+    pub(super) fn parked_gate(&self) -> Option<&Mutex<Option<Arc<dyn Gate>>>> {
+        Some(&self.colder_if_any()?.parked_gate)
     }
 
     fn colder(&self) -> &Colder {

@@ -20,6 +20,7 @@ use futures_util::future::BoxFuture;
 pub use self::error::{StoreError, StoreErrorKind};
 use self::methods::MethodTable;
 use self::output::{OpenReply, Output};
+use crate::actor::call::time_budget::TimeBudget;
 use crate::actor::error::AskFault;
 use crate::actor::refs::any::AnyRef;
 use crate::actor::remoting::transport::InboundCall;
@@ -53,7 +54,7 @@ pub trait StoredState: Send {
 
 /// Creates the gate of an activation. After a restart, it also receives the previous gate.
 pub(crate) type Open =
-    fn(AnyRef, MethodTable, Option<Arc<dyn Gate>>) -> Result<Arc<dyn Gate>, StoreError>;
+    fn(AnyRef, &'static MethodTable, Option<Arc<dyn Gate>>) -> Result<Arc<dyn Gate>, StoreError>;
 
 /// Connects a durable actor type to the persistence layer.
 #[derive(Debug)]
@@ -105,11 +106,21 @@ pub(crate) enum Status {
     /// Too much is waiting for the store, or the next message is. The actor is woken when that
     /// changes.
     Busy,
+    /// The next message waits for [admission](Gate::enqueue). The actor is woken afterwards.
+    Queued,
     /// Another node may have served the grain, so the state must be [verified](Gate::verify).
     Contested,
     /// The state contains changes of a step that was rolled back.
     RolledBack,
     Failed(StoreError),
+}
+
+/// What admission control does with a grain's next message.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Decision {
+    Run,
+    Wait,
+    Refuse,
 }
 
 /// The persistence layer's side of one activation.
@@ -121,6 +132,17 @@ pub(crate) trait Gate: Any + Send + Sync {
     ) -> BoxFuture<'_, Result<(), StoreError>>;
 
     fn status(&self) -> Status;
+
+    /// Decides on the next message. [`Decision::Wait`] applies only if its handler may write, and
+    /// must then be followed by [`enqueue`](Self::enqueue). `was_idle` tells that the message did
+    /// not wait for an earlier one.
+    fn decide(&self, budget: Option<TimeBudget>, was_idle: bool) -> Decision;
+
+    /// Asks for admission. After [`Decision::Wait`], the gate is [queued](Status::Queued).
+    fn enqueue(self: Arc<Self>, budget: Option<TimeBudget>) -> Decision;
+
+    /// Gives up the permit of an actor that was admitted but cannot run.
+    fn release_permit(&self);
 
     /// Starts to check the state against the store. The gate is busy until then, and fails if the
     /// state is stale.

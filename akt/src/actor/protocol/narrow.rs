@@ -403,6 +403,10 @@ where
         self.actor.local_recipient()
     }
 
+    fn has_admission_control(&self) -> bool {
+        self.actor.has_admission_control()
+    }
+
     fn durable_kind(&self) -> Option<&'static str> {
         self.actor.durable_kind()
     }

@@ -442,6 +442,10 @@ impl<P: Protocol> ActorRef<P> {
         }
     }
 
+    pub(crate) fn has_admission_control(&self) -> bool {
+        matches!(&self.target, Target::Port(port) if port.has_admission_control())
+    }
+
     pub(crate) fn reconnected(&self) -> Option<BoxFuture<'static, bool>> {
         match &self.target {
             Target::Local(_) => None,

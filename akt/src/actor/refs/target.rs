@@ -108,6 +108,12 @@ pub trait RefTarget<P>: Send + Sync + 'static {
         None
     }
 
+    /// Returns `true` if the target is a durable grain, which must know the timeout of an ask.
+    #[doc(hidden)]
+    fn has_admission_control(&self) -> bool {
+        self.durable_kind().is_some()
+    }
+
     /// Starts watching a target on another node. Dropping the future ends the watch.
     #[doc(hidden)]
     fn watch_remote(&self) -> Option<BoxFuture<'static, Terminated>> {

@@ -5,6 +5,7 @@ use std::fmt;
 use bytes::Bytes;
 
 use crate::actor::call::message_context::MessageContext;
+use crate::actor::call::time_budget::TimeBudget;
 use crate::actor::error::{AskFault, SendFault};
 use crate::actor::reply::Handover;
 use crate::base::time::Instant;
@@ -130,6 +131,8 @@ pub(crate) enum WhenFull {
 #[cfg_attr(not(feature = "remote"), allow(dead_code))]
 pub(crate) struct CallExtras {
     pub(crate) context: Option<MessageContext>,
+    /// Set when an ask reaches the directory of a durable kind.
+    budget: Option<TimeBudget>,
     /// Counts toward the sender's backlog until the call is decoded or dropped.
     pub(crate) charges: Vec<Box<dyn std::any::Any + Send + Sync>>,
 }
@@ -137,6 +140,18 @@ pub(crate) struct CallExtras {
 impl InboundCall {
     pub(crate) fn context(&self) -> Option<MessageContext> {
         self.extras.as_ref()?.context.clone()
+    }
+
+    pub(crate) fn budget(&self) -> Option<TimeBudget> {
+        self.extras.as_ref()?.budget
+    }
+
+    /// Starts to count the time that the call waits on this node, if it has a deadline.
+    #[cfg(feature = "cluster")]
+    pub(crate) fn start_budget(&mut self) -> Option<TimeBudget> {
+        let deadline = self.deadline?;
+        let budget = &mut self.extras.get_or_insert_default().budget;
+        Some(*budget.get_or_insert_with(|| TimeBudget::until(deadline)))
     }
 }
 

@@ -120,6 +120,7 @@ impl Links {
             kind: NAMED,
             key: Ok(path.into()),
             path: ActorPath::new(ActorPath::resolve(path)),
+            is_durable: false,
         }))
     }
 

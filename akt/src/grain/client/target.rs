@@ -50,6 +50,7 @@ pub(in crate::grain) struct ClientTarget {
     pub(super) kind: u64,
     pub(super) key: Result<Vec<u8>, KeyError>,
     pub(super) path: ActorPath,
+    pub(super) is_durable: bool,
 }
 
 impl ClientTarget {
@@ -62,6 +63,7 @@ impl ClientTarget {
             kind: kind_of::<G>().id,
             key: KeyBytes::of(key).map(|key| key.as_slice().to_vec()),
             path: path_of_key::<G>(key),
+            is_durable: G::DURABILITY.is_some(),
         }))
     }
 
@@ -141,6 +143,10 @@ impl<P: WireProtocol + Send> RefTarget<P> for ClientTarget {
     fn pace(&self) -> Option<BoxFuture<'static, ()>> {
         let (to, target) = self.route()?;
         self.members.remote.pace(to, target)
+    }
+
+    fn has_admission_control(&self) -> bool {
+        self.is_durable
     }
 
     fn path(&self) -> ActorPath {

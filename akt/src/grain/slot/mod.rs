@@ -255,6 +255,45 @@ impl<M, A: Activation<M>> Slot<A, M> {
         message
     }
 
+    /// Returns the number of messages in a held slot, and otherwise 0.
+    pub(super) fn held(&self) -> usize {
+        match &*self.state.lock() {
+            State::Held(backlog) => backlog.len(),
+            _ => 0,
+        }
+    }
+
+    /// Passes each held message through `keep`, if `may_change` allows it under the slot's lock. If
+    /// no message is left, removes the slot and calls `removed`.
+    pub(super) fn retain_held(
+        &self,
+        may_change: impl FnOnce() -> bool,
+        mut keep: impl FnMut(M) -> Option<M>,
+        removed: impl FnOnce(),
+    ) {
+        let mut state = self.state.lock();
+        let State::Held(backlog) = &mut *state else {
+            return;
+        };
+        if !may_change() {
+            return;
+        }
+        for queue in [
+            &mut backlog.given_back,
+            &mut backlog.left,
+            &mut backlog.since,
+        ] {
+            for _ in 0..queue.len() {
+                let kept = queue.pop_front().and_then(&mut keep);
+                queue.extend(kept);
+            }
+        }
+        if backlog.len() == 0 {
+            *state = State::Removed;
+            removed();
+        }
+    }
+
     /// Puts back a message from [`Slot::pop_or_remove`].
     pub(super) fn push_front(&self, message: M) {
         if let State::Held(backlog) = &mut *self.state.lock() {

@@ -9,11 +9,14 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_util::FutureExt;
-use parking_lot::MutexGuard;
+use tokio::sync::oneshot;
 
+use super::idle::StateGuard;
 use super::reminders::KeepsTick;
 use super::{Entity, NO_ROW, State, Verification};
+use crate::actor::admission::Operation;
 use crate::actor::call::message_context::Scope;
+use crate::actor::call::time_budget::TimeBudget;
 use crate::actor::durable::output::{Output, Verdict};
 use crate::actor::durable::ticket::Gated;
 use crate::actor::meter::Measure;
@@ -40,18 +43,19 @@ struct PendingWrite {
     bytes: usize,
     unsettled: BTreeMap<Bytes, KeepsTick>,
     last_step: u64,
+    budget: Option<TimeBudget>,
 }
 
 impl Entity {
     /// Starts the driver on a task, unless it is running.
-    pub(super) fn drive(self: &Arc<Self>, state: MutexGuard<'_, State>) {
+    pub(super) fn drive(self: &Arc<Self>, state: StateGuard<'_>) {
         if let Some(driver) = self.driver(state) {
             task::spawn_on(self.system.runtime(), driver);
         }
     }
 
     /// Starts the driver on this thread. A step that wrote nothing then needs no task.
-    pub(super) fn drive_here(self: &Arc<Self>, state: MutexGuard<'_, State>) {
+    pub(super) fn drive_here(self: &Arc<Self>, state: StateGuard<'_>) {
         let Some(mut driver) = self.driver(state) else {
             return;
         };
@@ -63,7 +67,7 @@ impl Entity {
 
     fn driver(
         self: &Arc<Self>,
-        mut state: MutexGuard<'_, State>,
+        mut state: StateGuard<'_>,
     ) -> Option<impl Future<Output = ()> + Unpin + use<>> {
         if std::mem::replace(&mut state.is_driving, true) {
             return None;
@@ -83,7 +87,11 @@ impl Entity {
                 Job::Write(pending) => {
                     let start = time::now();
                     let last_step = pending.last_step;
+                    let permit = self.journal.admission.force(pending.budget);
                     let result = self.complete_and_write(*pending).await;
+                    if result.is_ok() {
+                        permit.succeed(Operation::Write);
+                    }
                     self.time(Measure::StoreWrite, start);
                     self.written(result, last_step);
                     has_written = true;
@@ -94,12 +102,12 @@ impl Entity {
                     }
                 }
                 Job::ReadDue(now) => {
+                    let _permit = self.journal.admission.force(None);
                     Box::pin(self.read_due(now)).await;
                     has_written = false;
                 }
             }
         }
-        self.driver_done.notify_waiters();
     }
 
     fn next_job(&self, has_written: bool) -> Option<Job> {
@@ -135,8 +143,14 @@ impl Entity {
             (!is_clean).then(|| self.take_write(&mut state))
         };
         state.is_driving = job.is_some();
-        if std::mem::take(&mut state.is_awaited) {
+        let is_awaited = std::mem::take(&mut state.is_awaited);
+        if job.is_none() {
+            state.driver_done = None;
+            state.compact();
+        } else {
             drop(state);
+        }
+        if is_awaited {
             self.actor.wake();
         }
         job
@@ -192,6 +206,7 @@ impl Entity {
             bytes,
             unsettled: changes.unsettled,
             last_step: state.ended,
+            budget: state.turn.budget.take(),
         }))
     }
 
@@ -296,6 +311,7 @@ impl Entity {
         state.sequence += 1;
         state.committed = last_step;
         state.inbox.written();
+        state.turn.written();
         let unwritten = [&state.pending.records, &state.open.changes.records];
         state
             .keys
@@ -323,9 +339,14 @@ impl Entity {
 
     /// Waits until the driver has nothing left to do.
     pub(super) async fn flushed(&self) {
-        let done = self.driver_done.notified();
-        if self.state.lock().is_driving {
-            done.await;
+        let (driver_done, done) = oneshot::channel();
+        {
+            let mut state = self.state.lock();
+            if !state.is_driving {
+                return;
+            }
+            state.driver_done = Some(driver_done);
         }
+        drop(done.await);
     }
 }

@@ -39,7 +39,41 @@ struct Queued {
     is_deferred: bool,
 }
 
+/// What remains of an inbox that has no records and no wakeup.
+#[derive(Clone, Copy)]
+pub(super) struct InboxCounters {
+    activation: u64,
+    counter: u64,
+}
+
+impl From<InboxCounters> for Inbox {
+    fn from(counters: InboxCounters) -> Self {
+        Self {
+            activation: counters.activation,
+            counter: counters.counter,
+            ..Self::default()
+        }
+    }
+}
+
 impl Inbox {
+    pub(super) fn counters_if_empty(&self) -> Option<InboxCounters> {
+        let Self {
+            activation,
+            queued,
+            counter,
+            wake: None,
+            has_more: false,
+        } = self
+        else {
+            return None;
+        };
+        queued.is_empty().then_some(InboxCounters {
+            activation: *activation,
+            counter: *counter,
+        })
+    }
+
     pub(super) fn wake(&mut self, now: u64) {
         self.wake = self.wake.max(Some(now));
     }

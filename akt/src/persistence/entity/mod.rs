@@ -7,9 +7,11 @@
 //! At most one write is in flight. The steps that end meanwhile are merged into the next. After a
 //! failed write, the activation is never used again.
 
+mod admission;
 mod changes;
 mod driver;
 mod failures;
+mod idle;
 mod inbox;
 mod keys;
 mod recovery;
@@ -24,9 +26,11 @@ use std::sync::{Arc, OnceLock};
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
-use tokio::sync::Notify;
+use tokio::sync::oneshot;
 
+use self::admission::Turn;
 use self::changes::Changes;
+use self::idle::StateCell;
 use self::inbox::Inbox;
 use self::keys::{Counter, Keys};
 pub(crate) use self::reminders::NewReminder;
@@ -35,9 +39,10 @@ use super::format::{self, Envelope, named_call, rejected};
 use super::journal::{Journal, unix_millis};
 use super::store::{EntityId, Record, Snapshot};
 use super::{DurableOptions, StoreError, StoreErrorKind};
+use crate::actor::call::time_budget::TimeBudget;
 use crate::actor::durable::methods::MethodTable;
 use crate::actor::durable::output::{OpenReply, Output, Verdict};
-use crate::actor::durable::{Access, Gate, Status};
+use crate::actor::durable::{Access, Decision, Gate, Status};
 use crate::actor::meter::Measure;
 use crate::actor::{ActorPath, AnyRef, AskFault, InboundCall, ReplySink, StoredState, Ticket};
 use crate::base::limits::{
@@ -54,14 +59,13 @@ pub(crate) struct Entity {
     actor: AnyRef,
     system: ActorSystem,
     journal: Arc<Journal>,
-    options: DurableOptions,
-    methods: MethodTable,
+    options: &'static DurableOptions,
+    methods: &'static MethodTable,
     /// The stored fields as the actor was created, for an entity that has no stored state.
     initial: OnceLock<Bytes>,
     carried: Mutex<Carried>,
     /// No user code runs under this lock.
-    state: Mutex<State>,
-    driver_done: Notify,
+    state: StateCell,
 }
 
 #[derive(Default)]
@@ -90,11 +94,14 @@ struct State {
     is_driving: bool,
     is_releasing: bool,
     is_awaited: bool,
+    /// Dropped when the driver ends. Only the next activation waits for that.
+    driver_done: Option<oneshot::Sender<()>>,
     /// A due record was rolled back, so the next activation must read the others.
     wakes_successor: bool,
     /// The owner's count of contests when the state was last known to be current.
     contests: u32,
     verification: Verification,
+    turn: Turn,
     keys: Keys,
     inbox: Inbox,
 }
@@ -126,6 +133,22 @@ struct Open {
 }
 
 impl Open {
+    fn is_empty(&self) -> bool {
+        matches!(
+            self,
+            Self {
+                changes,
+                deleted_after: None,
+                is_hook: false,
+                error: None,
+                before: None,
+                record: None,
+                refusal: None,
+                counter: None,
+            } if changes.is_empty()
+        )
+    }
+
     /// Returns the value of a change, unless it or an earlier one fails the step.
     fn accept<T>(&mut self, change: Result<T, StoreError>) -> Option<T> {
         match change {
@@ -163,8 +186,8 @@ impl State {
 impl Entity {
     pub(super) fn new(
         actor: AnyRef,
-        options: DurableOptions,
-        methods: MethodTable,
+        options: &'static DurableOptions,
+        methods: &'static MethodTable,
         previous: Option<Arc<dyn Gate>>,
     ) -> Result<Self, StoreError> {
         let invalid = |detail| StoreError::new(StoreErrorKind::Config, detail);
@@ -182,10 +205,11 @@ impl Entity {
             ActorSystem::of_services(actor.services()).ok_or_else(|| invalid("no actor system"))?;
         let previous: Option<Arc<Self>> =
             previous.and_then(|gate| (gate as Arc<dyn Any + Send + Sync>).downcast().ok());
+        let journal = Journal::of(&system);
         Ok(Self {
-            id: EntityId::new(actor.type_name(), key),
+            id: EntityId::new(journal.share_kind(actor.type_name()), key),
             actor,
-            journal: Journal::of(&system),
+            journal,
             system,
             options,
             methods,
@@ -194,11 +218,10 @@ impl Entity {
                 .map(|entity| entity.initial.clone())
                 .unwrap_or_default(),
             carried: Mutex::default(),
-            state: Mutex::new(State {
+            state: StateCell::new(State {
                 previous,
                 ..State::default()
             }),
-            driver_done: Notify::new(),
         })
     }
 
@@ -417,7 +440,10 @@ impl Gate for Entity {
     }
 
     fn status(&self) -> Status {
-        let mut state = self.state.lock();
+        let Some(mut state) = self.state.lock_unless_idle(self.contests()) else {
+            return Status::Ready;
+        };
+        state.turn.release();
         if let Some((error, _)) = &state.failure {
             Status::Failed(error.clone().unwritten())
         } else if state.rolled_back.is_some() {
@@ -432,9 +458,23 @@ impl Gate for Entity {
         {
             state.is_awaited = true;
             Status::Busy
+        } else if state.turn.is_queued() {
+            Status::Queued
         } else {
             Status::Ready
         }
+    }
+
+    fn decide(&self, budget: Option<TimeBudget>, was_idle: bool) -> Decision {
+        self.decide_turn(budget, was_idle)
+    }
+
+    fn enqueue(self: Arc<Self>, budget: Option<TimeBudget>) -> Decision {
+        self.request_turn(budget)
+    }
+
+    fn release_permit(&self) {
+        self.state.lock().turn.release();
     }
 
     fn verify(self: Arc<Self>) {

@@ -2,6 +2,7 @@
 
 use super::Entity;
 use super::keys::Keys;
+use crate::actor::admission::Operation;
 use crate::actor::{StoreError, StoreErrorKind, StoredState};
 use crate::base::limits::{STORE_PAGE, STORE_RECOVERY_WAIT};
 use crate::base::rng::Rng;
@@ -24,7 +25,7 @@ impl Entity {
         let id = self.id.clone();
         if connection.store.indexed().is_none() {
             let stored = connection.activations.submit(id.clone(), id, 0).await?;
-            let keys = Keys::loaded(&stored.records, &self.methods);
+            let keys = Keys::loaded(&stored.records, self.methods);
             return Ok((
                 stored,
                 keys.map_err(|reason| corrupt("idempotency key", &reason))?,
@@ -40,13 +41,21 @@ impl Entity {
     }
 
     pub(super) async fn load(&self, fields: &mut dyn StoredState) -> Result<(), StoreError> {
+        let admitted_with = self
+            .actor
+            .base()
+            .owner()
+            .and_then(|owner| owner.take_permit());
         let previous = self.state.lock().previous.take();
         if let Some(previous) = previous {
             previous.flushed().await;
             self.reset(fields)?;
         }
         if self.initial.get().is_none() {
-            let _ = self.initial.set(format::encode_state(fields)?);
+            let initial = format::encode_state(fields)?;
+            let _ = self
+                .initial
+                .set(self.journal.share_initial(&self.id.kind, initial));
         }
         let connection = self.journal.connect().await?;
         let admitted = async {
@@ -63,6 +72,10 @@ impl Entity {
         // Read first, so that a contest during the load is not missed.
         self.state.lock().contests = self.contests();
         let (stored, keys) = self.fence_and_read(connection).await?;
+        // A long replay must not keep other grains from being admitted.
+        if let Some(permit) = admitted_with {
+            permit.succeed(Operation::Load);
+        }
         // Otherwise, this epoch may be higher than that of the next owner.
         if self.is_exclusive() == Some(false) {
             return Err(unavailable("the node lost its lease while loading"));
@@ -76,6 +89,7 @@ impl Entity {
         state.epoch = stored.epoch;
         state.sequence = stored.sequence;
         state.keys = keys;
+        state.turn.begin();
         state.inbox.activation = Rng::fresh().next_u64();
         state.write_epoch = stored.epoch;
         state.last_event = stored.last_event;

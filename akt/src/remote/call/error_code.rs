@@ -20,6 +20,9 @@ const LOCAL_ONLY: u32 = 11;
 const NOT_REMOTE: u32 = 12;
 const TOO_LARGE: u32 = 13;
 const BACKPRESSURE: u32 = 14;
+/// In the header's `fingerprint`, refines [`BACKPRESSURE`]. Version 0.1.1 would take a new code for
+/// a permanent error.
+const OVERLOADED: u32 = 1;
 const REFUSED: u32 = 15;
 const NO_GRAINS: u32 = 16;
 const NO_SUCH_GRAIN_KIND: u32 = 17;
@@ -120,6 +123,10 @@ pub(crate) fn fault_frame(header: Header, fault: &AskFault) -> Vec<u8> {
         }
         AskFault::NotSent(SendFault::NotRemote) => NOT_REMOTE,
         AskFault::NotSent(SendFault::Backpressure) => BACKPRESSURE,
+        AskFault::NotSent(SendFault::Overloaded) => {
+            header.fingerprint = OVERLOADED;
+            BACKPRESSURE
+        }
         AskFault::NotSent(SendFault::NoGrains) => NO_GRAINS,
         AskFault::NotSent(SendFault::NoSuchGrainKind) => NO_SUCH_GRAIN_KIND,
         AskFault::NotSent(SendFault::GrainMoving) => GRAIN_MOVING,
@@ -191,6 +198,7 @@ pub(crate) fn fault_of(frame: &Frame) -> AskFault {
         NO_SUCH_ACTOR => AskFault::NotSent(SendFault::NoSuchActor),
         LOCAL_ONLY => AskFault::NotSent(SendFault::LocalOnly),
         NOT_REMOTE => AskFault::NotSent(SendFault::NotRemote),
+        BACKPRESSURE if fingerprint == OVERLOADED => SendFault::Overloaded.into(),
         BACKPRESSURE => AskFault::NotSent(SendFault::Backpressure),
         NO_GRAINS => AskFault::NotSent(SendFault::NoGrains),
         NO_SUCH_GRAIN_KIND => AskFault::NotSent(SendFault::NoSuchGrainKind),
@@ -241,6 +249,19 @@ mod tests {
         // Older nodes do not read this field.
         frame.header.fingerprint = 0;
         assert_eq!(fault_of(&frame), fault(StoreErrorKind::Corrupt));
+    }
+
+    #[test]
+    fn overloaded_is_backpressure_for_older_nodes() {
+        let bytes = fault_frame(Header::new(Kind::Fault), &SendFault::Overloaded.into());
+        let header = Header::decode(bytes.first_chunk::<HEADER_BYTES>().unwrap()).unwrap();
+        let mut frame = Frame {
+            header,
+            bytes: bytes.into(),
+        };
+        assert_eq!(fault_of(&frame), SendFault::Overloaded.into());
+        frame.header.fingerprint = 0;
+        assert_eq!(fault_of(&frame), SendFault::Backpressure.into());
     }
 
     #[test]

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::actor::WhenFull;
+use crate::actor::call::time_budget::TimeBudget;
 use crate::actor::cell::current;
 use crate::actor::remoting::transport::Encode;
 use crate::actor::reply::Handover;
@@ -14,7 +15,7 @@ use crate::actor::{
     AskFault, InboundCall, MessageContext, Outbound, PendingReply, ReplySink, SendFault, Unsent,
     WireProtocol,
 };
-use crate::base::limits;
+use crate::base::{limits, time};
 use crate::remote::call::deadlock::Tracked;
 use crate::remote::call::failover::{Failover, Reroute};
 use crate::remote::call::retry::RetryOnce;
@@ -114,13 +115,18 @@ struct OutboundCall<'a> {
 
 impl<'a> OutboundCall<'a> {
     fn new(peer: &'a Arc<Peer>, target: Target<'a>, method_map: &'a MethodMap) -> Self {
+        let mut timeout = peer.options.ask_timeout;
+        if let Some(budget) = TimeBudget::current() {
+            // Rounded up, so that the receiver does not give up before the caller.
+            timeout = timeout.min(budget.left(time::now()) + SHORTEST_TIMEOUT);
+        }
         Self {
             peer,
             target,
             method_map,
             repeats: false,
             may_overflow: false,
-            timeout: peer.options.ask_timeout,
+            timeout,
             buffer: take_buffer(),
             context: MessageContext::current(),
             lane_key: target.lane_key(),

@@ -75,6 +75,8 @@ impl Turn {
             return;
         }
         if self.vtable().is_durable() {
+            // The new gate must wait for the writes of the previous one.
+            self.unpark_session();
             if let Some(outcome) = self.run_hook(Activity::Recovery) {
                 self.recovered(outcome);
             }

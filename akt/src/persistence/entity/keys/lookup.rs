@@ -65,6 +65,7 @@ impl Entity {
 
     /// Returns the data of the records that exist, by name.
     async fn read_keys(&self, keys: &[Key]) -> Result<HashMap<Bytes, Bytes>, StoreError> {
+        let _permit = self.journal.admission.force(None);
         let connection = self.journal.connect().await?;
         // No key is added before the count is known, so the scan misses none.
         if self.state.lock().keys.counter.is_none() {

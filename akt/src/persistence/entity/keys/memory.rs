@@ -33,6 +33,43 @@ pub(in crate::persistence::entity) struct Keys {
     handlers: Vec<Arc<Handler>>,
 }
 
+/// The keys of an idle entity. Those of one that has handled no keyed call take no allocation.
+#[derive(Default)]
+pub(in crate::persistence::entity) enum IdleKeys {
+    #[default]
+    Uncounted,
+    None,
+    Some(Box<Keys>),
+}
+
+impl From<Keys> for IdleKeys {
+    fn from(keys: Keys) -> Self {
+        // Every use of a key registers its handler first.
+        match (&keys.counter, &keys.rest, keys.handlers.is_empty()) {
+            (None, Rest::Nothing, true) => Self::Uncounted,
+            (
+                Some(Counter {
+                    count: 0,
+                    sweep_due: 0,
+                }),
+                Rest::Hashes(_),
+                true,
+            ) => Self::None,
+            _ => Self::Some(Box::new(keys)),
+        }
+    }
+}
+
+impl From<IdleKeys> for Keys {
+    fn from(idle: IdleKeys) -> Self {
+        match idle {
+            IdleKeys::Uncounted => Self::default(),
+            IdleKeys::None => Self::summarized(None, 0),
+            IdleKeys::Some(keys) => *keys,
+        }
+    }
+}
+
 /// What is known about the keys that are not in memory.
 #[derive(Default)]
 enum Rest {

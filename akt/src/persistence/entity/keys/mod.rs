@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 
-pub(super) use self::memory::{Counter, Keys};
+pub(super) use self::memory::{Counter, IdleKeys, Keys};
 use self::memory::{Handled, Known};
 use self::reply::KeyedSink;
 use super::{Entity, State};
@@ -56,12 +56,12 @@ impl Key {
 
 impl Entity {
     fn retention(&self) -> Retention {
-        Retention::of(&self.options)
+        Retention::of(self.options)
     }
 
     /// Returns `None` if no handler has this ID.
     pub(super) fn key(&self, state: &mut State, method: MethodId, text: Bytes) -> Option<Key> {
-        let handler = state.keys.handler(&self.methods, method)?;
+        let handler = state.keys.handler(self.methods, method)?;
         Some(Key::new(handler, text))
     }
 

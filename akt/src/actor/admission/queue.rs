@@ -1,0 +1,117 @@
+//! One first-in-first-out queue of grains that wait for the store.
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::Waiter;
+use super::overload::{Overload, would_wait_too_long};
+use crate::actor::call::time_budget::TimeBudget;
+use crate::base::limits::{ADMISSION_WAITING, STORE_RECOVERY_WAIT};
+use crate::base::time::Instant;
+
+pub(super) struct Queued {
+    pub(super) waiter: Arc<dyn Waiter>,
+    /// The budget of the waiter's first call.
+    pub(super) budget: Option<TimeBudget>,
+    pub(super) since: Instant,
+    /// The queue's count of admissions when the waiter arrived.
+    admitted_before: u64,
+}
+
+#[derive(Default)]
+pub(super) struct Queue {
+    waiting: VecDeque<Queued>,
+    admitted: u64,
+    pub(super) overload: Overload,
+}
+
+impl Queue {
+    pub(super) fn len(&self) -> usize {
+        self.waiting.len()
+    }
+
+    pub(super) fn push(
+        &mut self,
+        waiter: Arc<dyn Waiter>,
+        budget: Option<TimeBudget>,
+        now: Instant,
+    ) {
+        self.waiting.push_back(Queued {
+            waiter,
+            budget,
+            since: now,
+            admitted_before: self.admitted,
+        });
+    }
+
+    /// Puts back a waiter that has further calls after its first was refused.
+    pub(super) fn push_front(&mut self, queued: Queued) {
+        self.waiting.push_front(queued);
+    }
+
+    pub(super) fn admit(&mut self) -> Option<Queued> {
+        let queued = self.waiting.pop_front()?;
+        self.admitted += 1;
+        Some(queued)
+    }
+
+    /// Takes the first waiter if its call must be refused.
+    pub(super) fn shed(&mut self, now: Instant) -> Option<Queued> {
+        let budget = self.waiting.front()?.budget?;
+        let is_refused = self.overload.sheds(budget, now);
+        self.waiting.pop_front_if(|_| is_refused)
+    }
+
+    /// Takes the first waiter if it has waited for as long as any call may.
+    pub(super) fn take_overdue(&mut self, now: Instant) -> Option<Queued> {
+        let is_overdue = self.oldest(now) >= STORE_RECOVERY_WAIT;
+        self.waiting.pop_front_if(|_| is_overdue)
+    }
+
+    pub(super) fn shrink(&mut self) {
+        self.waiting.shrink_to_fit();
+    }
+
+    /// Returns `true` if even a call without a timeout must not be added.
+    pub(super) fn is_full(&self, now: Instant) -> bool {
+        self.len() >= ADMISSION_WAITING || self.delay(now) >= STORE_RECOVERY_WAIT
+    }
+
+    /// Returns `true` if a new call cannot be expected to meet its deadline.
+    pub(super) fn refuses(&self, budget: TimeBudget, now: Instant) -> bool {
+        let delay = self.delay(now);
+        delay > budget.left(now)
+            || (self.overload.applies_to(budget, now) && would_wait_too_long(budget, delay))
+    }
+
+    /// Records that a call expired after it was admitted. If waits here are long, they are the
+    /// cause, although each call leaves the queue in time.
+    pub(super) fn note_late(&mut self, budget: TimeBudget, now: Instant) {
+        if would_wait_too_long(budget, self.delay(now)) {
+            self.overload.note_expired(budget, now);
+        }
+    }
+
+    /// Returns how long the first waiter has waited.
+    pub(super) fn oldest(&self, now: Instant) -> Duration {
+        let first = self.waiting.front();
+        first.map_or(Duration::ZERO, |first| {
+            now.saturating_duration_since(first.since)
+        })
+    }
+
+    /// Estimates how long a new call would wait, erring on the low side.
+    ///
+    /// The age of the oldest waiter is too high at the end of a burst, when few are left behind it.
+    /// The length divided by the rate is too high at the start, when the rate is unknown.
+    #[allow(clippy::cast_precision_loss, reason = "an estimate")]
+    fn delay(&self, now: Instant) -> Duration {
+        let Some(first) = self.waiting.front() else {
+            return Duration::ZERO;
+        };
+        let admitted = (self.admitted - first.admitted_before).max(1);
+        let share = self.len() as f64 / admitted as f64;
+        self.oldest(now).mul_f64(share.min(1.0))
+    }
+}

@@ -1,0 +1,65 @@
+//! The time that a caller allows for an ask, as admission control sees it.
+//!
+//! Delivery is synchronous, so a thread-local passes the budget from the ask to its target. The
+//! target attaches it to the message, or sends it to the owner's node as the call's timeout.
+
+#![cfg_attr(not(feature = "cluster"), allow(dead_code))]
+
+use std::cell::Cell;
+use std::time::Duration;
+
+use crate::base::time::{self, Instant};
+
+thread_local! {
+    static CURRENT: Cell<Option<TimeBudget>> = const { Cell::new(None) };
+}
+
+/// When an ask was made, and when its caller stops waiting.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct TimeBudget {
+    sent: Instant,
+    deadline: Instant,
+}
+
+impl TimeBudget {
+    /// Returns the budget of an ask that is made now.
+    pub(crate) fn until(deadline: Instant) -> Self {
+        Self {
+            sent: time::now(),
+            deadline,
+        }
+    }
+
+    pub(crate) fn total(self) -> Duration {
+        self.deadline.saturating_duration_since(self.sent)
+    }
+
+    pub(crate) fn used(self, now: Instant) -> Duration {
+        now.saturating_duration_since(self.sent)
+    }
+
+    pub(crate) fn left(self, now: Instant) -> Duration {
+        self.deadline.saturating_duration_since(now)
+    }
+
+    pub(crate) fn is_spent(self, now: Instant) -> bool {
+        now >= self.deadline
+    }
+
+    /// Returns the budget of the ask that this thread is delivering.
+    pub(crate) fn current() -> Option<Self> {
+        CURRENT.get()
+    }
+
+    /// Calls `deliver` with `budget` as the [current](Self::current) one.
+    pub(crate) fn scope<R>(budget: Option<Self>, deliver: impl FnOnce() -> R) -> R {
+        struct Restore(Option<TimeBudget>);
+        impl Drop for Restore {
+            fn drop(&mut self) {
+                CURRENT.set(self.0);
+            }
+        }
+        let _restore = Restore(CURRENT.replace(budget));
+        deliver()
+    }
+}

@@ -1,0 +1,93 @@
+//! Applies admission control to the next message of a durable grain.
+
+use std::sync::Arc;
+
+use super::message::AnyMessage;
+use super::pending::deferred::Origin;
+use super::turn::Turn;
+use crate::actor::call::message_context::MessageContext;
+use crate::actor::call::time_budget::TimeBudget;
+use crate::actor::durable::{Decision, ENVELOPE};
+use crate::actor::error::SendFault;
+use crate::actor::meter::Measure;
+use crate::actor::remoting::codec::decode_into;
+use crate::actor::reply::refused;
+
+impl Turn {
+    /// Refuses or defers the message if the grain or its node is overloaded, and returns `true` if
+    /// it did.
+    pub(super) fn withhold(&mut self, message: &mut dyn AnyMessage, origin: Origin) -> bool {
+        let Some(gate) = self.gate().filter(|_| self.base().owner().is_some()) else {
+            return false;
+        };
+        let budget = budget_of(message);
+        let mut decision = gate.decide(budget, self.take_was_idle());
+        if decision == Decision::Wait {
+            if !self.decode_early(message, budget) {
+                self.release_permit(origin.permit);
+                return true;
+            }
+            // A handoff waits for a grain that is stopping.
+            if self.engine().stop.is_some() || self.is_read_only(message) {
+                return false;
+            }
+            decision = Arc::clone(&gate).enqueue(budget);
+        }
+        match decision {
+            Decision::Run => return false,
+            Decision::Wait => self.put_back(message, origin),
+            Decision::Refuse => {
+                self.release_permit(origin.permit);
+                self.base().count(Measure::CallRefused);
+                refuse_overloaded(message);
+            }
+        }
+        true
+    }
+
+    /// Decodes a remote call, so that its handler is known. Returns `false` if that failed it.
+    fn decode_early(&self, message: &mut dyn AnyMessage, budget: Option<TimeBudget>) -> bool {
+        let Some(call) = message.take_inbound() else {
+            return true;
+        };
+        if call.method == ENVELOPE {
+            message.set_inbound(call);
+            return true;
+        }
+        let context = MessageContext::with_budget(call.context(), budget);
+        let is_decoded = decode_into(message, *call, self.base());
+        if let Some(context) = context.filter(|_| is_decoded) {
+            message.set_context(Box::new(context));
+        }
+        is_decoded
+    }
+
+    fn is_read_only(&self, message: &mut dyn AnyMessage) -> bool {
+        let Some(durable) = &self.vtable().durable else {
+            return true;
+        };
+        message.without_context(|message| (durable.admit)(message, None))
+    }
+}
+
+fn budget_of(message: &mut dyn AnyMessage) -> Option<TimeBudget> {
+    if let Some(call) = message.take_inbound() {
+        let budget = call.budget();
+        message.set_inbound(call);
+        return budget;
+    }
+    let context = message.take_context()?;
+    let budget = context.budget();
+    message.set_context(context);
+    budget
+}
+
+/// Only asks have a budget, so there is a caller to tell and no dead letter.
+fn refuse_overloaded(message: &mut dyn AnyMessage) {
+    drop(message.take_context());
+    let fault = SendFault::Overloaded.into();
+    match message.take_inbound() {
+        Some(call) => call.refuse(fault),
+        None => drop(refused(fault, || message.clear())),
+    }
+}

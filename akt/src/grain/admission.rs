@@ -1,0 +1,328 @@
+//! A grain directory's side of [admission control](crate::actor::admission).
+//!
+//! While the node is saturated, an inactive durable grain is *queued*: its slot holds its calls, as
+//! in a handoff, and no actor exists yet. A held slot needs exactly one party that will activate or
+//! remove it. For a queued grain, that is whoever clears the entry's `is_queued` flag.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
+use std::time::Duration;
+
+use futures_util::future::BoxFuture;
+use parking_lot::Mutex;
+
+use crate::actor::admission::overload::{has_waited_too_long, would_wait_too_long};
+use crate::actor::admission::{Admission, Lane, Permit, Remaining, Request, Waiter};
+use crate::actor::call::message_context::MessageContext;
+use crate::actor::call::time_budget::TimeBudget;
+use crate::actor::meter::Measure;
+use crate::actor::reply::refused;
+use crate::actor::{Protocol, SendFault, StoreError, StoreErrorKind};
+use crate::base::time::{self, Instant};
+use crate::grain::activation::{Fault, Parcel};
+use crate::grain::entry::Entry;
+use crate::grain::handoff::{AnyEntry, resolve};
+use crate::grain::host::Host;
+use crate::grain::slot::PORTION;
+use crate::grain::spec::{Grain, kind_of};
+
+/// An entry's part of admission control.
+#[derive(Default)]
+pub(super) struct EntryAdmission {
+    is_queued: AtomicBool,
+    /// While the grain's mailbox is overloaded, how long the last call waited in it, in milliseconds.
+    mailbox_delay: AtomicU32,
+    /// Counts a new activation from its creation until it takes this permit for its load.
+    permit: Mutex<Option<Box<Permit>>>,
+}
+
+impl EntryAdmission {
+    pub(super) fn take_permit(&self) -> Option<Permit> {
+        self.permit.lock().take().map(|permit| *permit)
+    }
+
+    #[cfg(feature = "persistence")]
+    pub(super) fn set_mailbox_delay(&self, delay: Duration) {
+        let millis = u32::try_from(delay.as_millis()).unwrap_or(u32::MAX);
+        // Load first to avoid invalidating the cache line on other cores.
+        if self.mailbox_delay.load(Ordering::Relaxed) != millis {
+            self.mailbox_delay.store(millis, Ordering::Relaxed);
+        }
+    }
+
+    /// Takes a queued grain out of its lane. Returns `true` if the caller is now responsible for it.
+    fn dequeue(&self) -> bool {
+        self.is_queued.swap(false, Ordering::AcqRel)
+    }
+}
+
+/// How an activation gets its permit.
+pub(super) enum Entrance {
+    Ask(Request),
+    Admitted(Permit),
+}
+
+impl Entrance {
+    /// For messages that a slot has already accepted.
+    pub(super) const ACCEPTED: Self = Self::Ask(Request {
+        lane: Lane::Activation,
+        budget: None,
+        is_returnable: false,
+    });
+}
+
+impl<P: Protocol> Parcel<P> {
+    /// Describes the activation that a new message for a durable grain may need.
+    pub(super) fn request(&mut self) -> Request {
+        let mut request = Request {
+            lane: Lane::Activation,
+            budget: None,
+            is_returnable: false,
+        };
+        match self {
+            Self::Message(_) => {
+                request.budget = TimeBudget::current();
+                request.is_returnable = true;
+            }
+            Self::Call(call) => {
+                request.budget = call.start_budget();
+                #[cfg(feature = "persistence")]
+                if crate::persistence::format::Envelope::is_wake(call) {
+                    request.lane = Lane::Wakeup;
+                }
+            }
+            Self::Activate => request.lane = Lane::Wakeup,
+        }
+        request
+    }
+
+    /// Returns `true` if the message is known to have a handler that may write. That of a remote
+    /// call, or of one with a context, is not known before it is dequeued.
+    pub(super) fn is_write(&self) -> bool {
+        matches!(self, Self::Message(message) if !message.is_special() && !message.is_read_only())
+    }
+
+    /// Attaches the caller's budget to a local message. A remote call has its own.
+    pub(super) fn with_budget(self, budget: Option<TimeBudget>) -> Self {
+        match self {
+            Self::Message(message) if budget.is_some() => Self::Message(attach(message, budget)),
+            other => other,
+        }
+    }
+
+    fn with_its_budget(self) -> (Self, Option<TimeBudget>) {
+        match self {
+            Self::Message(message) => match message.uncarry() {
+                Ok((message, context)) => {
+                    let budget = context.budget();
+                    (Self::Message(message.carry(context)), budget)
+                }
+                Err(message) => (Self::Message(message), None),
+            },
+            Self::Call(call) => {
+                let budget = call.budget();
+                (Self::Call(call), budget)
+            }
+            Self::Activate => (Self::Activate, None),
+        }
+    }
+
+    /// Only asks have a budget, so there is a caller to tell and no dead letter.
+    fn refuse_overloaded(self) {
+        let fault = SendFault::Overloaded.into();
+        match self {
+            Self::Message(message) => drop(refused(fault, || drop(message))),
+            Self::Call(call) => call.refuse(fault),
+            Self::Activate => {}
+        }
+    }
+}
+
+fn attach<P: Protocol>(message: P, budget: Option<TimeBudget>) -> P {
+    let (message, context) = match message.uncarry() {
+        Ok((message, context)) => (message, Some(*context)),
+        Err(message) => (message, None),
+    };
+    match MessageContext::with_budget(context, budget) {
+        Some(context) => message.carry(Box::new(context)),
+        None => message,
+    }
+}
+
+impl<G: Grain> Host<G> {
+    /// Returns the admission control of a durable kind that this node hosts.
+    pub(super) fn admission(&self) -> Option<&Arc<Admission>> {
+        self.admission
+            .as_ref()
+            .filter(|_| const { G::DURABILITY.is_some() })
+    }
+
+    /// Refuses an ask for an inactive grain before it costs an entry.
+    pub(super) fn refuses_activation(&self) -> bool {
+        let refuses = self.admission().zip(TimeBudget::current());
+        let refuses =
+            refuses.is_some_and(|(admission, budget)| admission.refuses_activation(budget));
+        self.count_refused(usize::from(refuses));
+        refuses
+    }
+
+    /// Gives the entry a permit for its activation, or queues it. Runs under the slot's lock.
+    pub(super) fn enter(
+        &self,
+        entry: &Arc<Entry<G>>,
+        claimed: Option<u64>,
+        entrance: Entrance,
+    ) -> Result<(), Fault> {
+        let Some(admission) = self.admission() else {
+            return Ok(());
+        };
+        let waiter = || {
+            // Set before the lane can see the waiter.
+            entry.admission.is_queued.store(true, Ordering::Release);
+            Arc::new(QueuedGrain {
+                entry: Arc::clone(entry),
+                claimed,
+            }) as _
+        };
+        let permit = match entrance {
+            Entrance::Admitted(permit) => permit,
+            Entrance::Ask(request) => match admission.enter(request, waiter) {
+                Ok(permit) => permit.ok_or(Fault::Queued)?,
+                Err(fault) => {
+                    self.count_refused(usize::from(fault == SendFault::Overloaded));
+                    self.forget(entry);
+                    return Err(Fault::Send(fault));
+                }
+            },
+        };
+        *entry.admission.permit.lock() = Some(Box::new(permit));
+        Ok(())
+    }
+
+    /// Returns `true`, and counts the refusal, if a new call to an active grain would wait too long.
+    pub(super) fn refuses(&self, entry: &Entry<G>, budget: TimeBudget, may_write: bool) -> bool {
+        let delay = entry.admission.mailbox_delay.load(Ordering::Relaxed);
+        // The delay is not updated once the mailbox is empty.
+        let is_backlogged = would_wait_too_long(budget, Duration::from_millis(delay.into()))
+            && entry.slot.active().is_some_and(|live| !live.is_idle());
+        let by_node =
+            |admission: &Arc<Admission>| admission.refuses(budget, may_write) && entry.is_running();
+        let refuses = is_backlogged || self.admission().is_some_and(by_node);
+        self.count_refused(usize::from(refuses));
+        refuses
+    }
+
+    /// Activates a queued grain out of turn once it has a batch of messages. One load serves them
+    /// all, and only its mailbox has the capacity and the policy that its senders expect.
+    pub(super) fn admit_if_busy(&self, entry: &Arc<Entry<G>>) {
+        if let Some(admission) = self.admission()
+            && entry.admission.is_queued.load(Ordering::Acquire)
+            && entry.slot.held() >= PORTION
+            && entry.admission.dequeue()
+        {
+            self.resume(entry, None, Entrance::Admitted(admission.force(None)));
+        }
+    }
+
+    /// Returns a future if a sender should wait before it sends to a grain on this node.
+    pub(super) fn pace(&self, entry: Option<&Entry<G>>) -> Option<BoxFuture<'static, ()>> {
+        let admission = self
+            .admission()
+            .filter(|admission| admission.is_saturated())?;
+        let lane = match entry {
+            Some(entry) if entry.is_running() => Lane::Write,
+            _ => Lane::Activation,
+        };
+        Some(Box::pin(admission.pace(lane)?))
+    }
+
+    /// Refuses the held calls of a queued grain for which `is_late` holds, and removes the entry if
+    /// none remains. `is_own` tells whether the lane is still responsible for the entry.
+    fn shed(
+        &self,
+        entry: &Entry<G>,
+        is_own: impl FnOnce() -> bool,
+        is_late: fn(TimeBudget, Instant) -> bool,
+    ) -> Remaining {
+        let now = time::now();
+        let mut late = Vec::new();
+        let mut remaining = Remaining::None;
+        let keep = |parcel: Parcel<G::Protocol>| {
+            let (parcel, budget) = parcel.with_its_budget();
+            if budget.is_some_and(|budget| is_late(budget, now)) {
+                late.push(parcel);
+                return None;
+            }
+            if matches!(remaining, Remaining::None) {
+                remaining = Remaining::Calls(budget);
+            }
+            Some(parcel)
+        };
+        // A handoff that takes the entry after the check needs the slot's lock, so it finds the
+        // slot shorter or removed. One that took it earlier may have a message to put back.
+        entry.slot.retain_held(is_own, keep, || self.forget(entry));
+        if entry.is_removed() {
+            self.changed(entry.hash).notify_waiters();
+        }
+        self.count_refused(late.len());
+        late.into_iter().for_each(Parcel::refuse_overloaded);
+        remaining
+    }
+
+    fn count_refused(&self, calls: usize) {
+        if calls > 0 {
+            let system = self.router.system();
+            system.count(Measure::CallRefused, kind_of::<G>().text, calls);
+        }
+    }
+}
+
+impl<G: Grain> Entry<G> {
+    /// Lets a handoff forward a queued grain's calls without waiting for its turn.
+    pub(super) fn release_queued(&self) {
+        if self.admission.is_queued.load(Ordering::Acquire)
+            && let Some(host) = self.host.upgrade()
+            && let Some(entry) = host.find(&self.bytes())
+            && entry.admission.dequeue()
+        {
+            resolve(&host.router.coordinator, entry);
+        }
+    }
+}
+
+struct QueuedGrain<G: Grain> {
+    entry: Arc<Entry<G>>,
+    /// The epoch in which the other nodes have released the grain, if they had to.
+    claimed: Option<u64>,
+}
+
+impl<G: Grain> Waiter for QueuedGrain<G> {
+    fn admit(self: Arc<Self>, permit: Permit, since: Instant) {
+        if let Some(host) = self.entry.host.upgrade()
+            && self.entry.admission.dequeue()
+            && let Remaining::Calls(_) = host.shed(&self.entry, || true, TimeBudget::is_spent)
+        {
+            let system = host.router.system();
+            system.time(Measure::AdmissionDelay, kind_of::<G>().text, since);
+            host.resume(&self.entry, self.claimed, Entrance::Admitted(permit));
+        }
+    }
+
+    fn shed(self: Arc<Self>) -> Remaining {
+        let is_queued = || self.entry.admission.is_queued.load(Ordering::Acquire);
+        match self.entry.host.upgrade() {
+            Some(host) => host.shed(&self.entry, is_queued, has_waited_too_long),
+            None => Remaining::None,
+        }
+    }
+
+    fn time_out(self: Arc<Self>) {
+        if self.entry.admission.dequeue() {
+            let error = StoreError::new(
+                StoreErrorKind::Unavailable,
+                "timed out waiting to be loaded",
+            );
+            self.entry.reject(&SendFault::Store(error));
+        }
+    }
+}

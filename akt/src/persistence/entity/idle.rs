@@ -1,0 +1,156 @@
+//! Keeps the state of an idle entity in a few words.
+//!
+//! Most active grains are idle, and most of a [`State`] describes work in progress. So the state is
+//! expanded when it is locked, and compacted when the driver ends. Compaction loses nothing that
+//! affects behavior, so it is safe at any time.
+
+use std::ops::{Deref, DerefMut};
+
+use parking_lot::{Mutex, MutexGuard};
+
+use super::admission::Turn;
+use super::inbox::{Inbox, InboxCounters};
+use super::keys::{IdleKeys, Keys};
+use super::{State, Verification};
+
+pub(super) struct StateCell(Mutex<Form>);
+
+enum Form {
+    Idle(IdleState),
+    Expanded(Box<State>),
+}
+
+/// The fields of a [`State`] that has no work in progress.
+struct IdleState {
+    epoch: u64,
+    write_epoch: u64,
+    sequence: u64,
+    last_event: u64,
+    snapshot_event: u64,
+    /// Both the last step that ended and the last that is committed.
+    step: u64,
+    contests: u32,
+    keys: IdleKeys,
+    inbox: InboxCounters,
+}
+
+impl IdleState {
+    /// Takes the lasting fields of `state`, unless it has work in progress.
+    fn take(state: &mut State) -> Option<Self> {
+        // There is no `..`, so that a new field cannot be forgotten.
+        let State {
+            previous: None,
+            epoch,
+            write_epoch,
+            sequence,
+            last_event,
+            snapshot_event,
+            ended,
+            committed,
+            open,
+            pending,
+            outputs,
+            rolled_back: None,
+            failure: None,
+            is_driving: false,
+            is_releasing: false,
+            is_awaited: false,
+            driver_done: None,
+            wakes_successor: false,
+            contests,
+            verification: Verification::Done,
+            turn,
+            keys,
+            inbox,
+        } = state
+        else {
+            return None;
+        };
+        let is_idle = ended == committed
+            && open.is_empty()
+            && pending.is_empty()
+            && outputs.is_empty()
+            && turn.is_idle();
+        let inbox = inbox.counters_if_empty().filter(|_| is_idle)?;
+        Some(Self {
+            epoch: *epoch,
+            write_epoch: *write_epoch,
+            sequence: *sequence,
+            last_event: *last_event,
+            snapshot_event: *snapshot_event,
+            step: *ended,
+            contests: *contests,
+            keys: std::mem::take(keys).into(),
+            inbox,
+        })
+    }
+
+    fn expand(&mut self) -> State {
+        State {
+            epoch: self.epoch,
+            write_epoch: self.write_epoch,
+            sequence: self.sequence,
+            last_event: self.last_event,
+            snapshot_event: self.snapshot_event,
+            ended: self.step,
+            committed: self.step,
+            contests: self.contests,
+            turn: Turn::default(),
+            keys: Keys::from(std::mem::take(&mut self.keys)),
+            inbox: Inbox::from(self.inbox),
+            ..State::default()
+        }
+    }
+}
+
+impl StateCell {
+    pub(super) fn new(state: State) -> Self {
+        Self(Mutex::new(Form::Expanded(Box::new(state))))
+    }
+
+    pub(super) fn lock(&self) -> StateGuard<'_> {
+        let mut form = self.0.lock();
+        if let Form::Idle(idle) = &mut *form {
+            *form = Form::Expanded(Box::new(idle.expand()));
+        }
+        StateGuard(form)
+    }
+
+    /// Locks the state, unless it is compact and was current at `contests`.
+    pub(super) fn lock_unless_idle(&self, contests: u32) -> Option<StateGuard<'_>> {
+        let is_idle = matches!(&*self.0.lock(), Form::Idle(idle) if idle.contests == contests);
+        (!is_idle).then(|| self.lock())
+    }
+}
+
+/// A locked state, which is always expanded.
+pub(super) struct StateGuard<'a>(MutexGuard<'a, Form>);
+
+impl StateGuard<'_> {
+    /// Unlocks the state, and compacts it if it has no work in progress.
+    pub(super) fn compact(mut self) {
+        if let Some(idle) = IdleState::take(&mut self) {
+            *self.0 = Form::Idle(idle);
+        }
+    }
+}
+
+impl Deref for StateGuard<'_> {
+    type Target = State;
+
+    fn deref(&self) -> &State {
+        match &*self.0 {
+            Form::Expanded(state) => state,
+            Form::Idle(_) => unreachable!("invariant: locking expands the state"),
+        }
+    }
+}
+
+impl DerefMut for StateGuard<'_> {
+    fn deref_mut(&mut self) -> &mut State {
+        match &mut *self.0 {
+            Form::Expanded(state) => state,
+            Form::Idle(_) => unreachable!("invariant: locking expands the state"),
+        }
+    }
+}
