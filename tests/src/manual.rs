@@ -59,6 +59,9 @@ mod observability {}
 #[doc = include_str!("../../docs/admin.md")]
 mod admin {}
 
+#[doc = include_str!("../../docs/capacity.md")]
+mod capacity {}
+
 #[doc = include_str!("../../docs/persistence.md")]
 mod persistence {}
 
