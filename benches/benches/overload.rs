@@ -22,7 +22,7 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant, SystemTime};
 
 use akt::actor::SendFault;
-use akt::grain::GrainKind;
+use akt::grain::{GrainKind, MemoryThreshold};
 use akt::prelude::*;
 use akt::{Client, Node};
 use akt_benches::{percentile, resident_bytes};
@@ -36,6 +36,8 @@ const LOADS: [f64; 5] = [0.5, 1.0, 2.0, 5.0, 0.5];
 /// The number of keys in the `warm` scenario, and the limit on active grains in all but `keys`.
 const WARM_KEYS: u64 = 100_000;
 const MANY_KEYS: u64 = 5_000_000;
+/// The default threshold of a node that is limited to 512 MB.
+const MANY_KEYS_THRESHOLD: MemoryThreshold = MemoryThreshold::Bytes((512 << 20) * 8 / 10);
 const REMINDERS: u64 = 1_000_000;
 
 const DEFAULT_SCENARIOS: [&str; 2] = ["new", "cluster"];
@@ -102,6 +104,9 @@ impl Target {
             }
             let builder = Node::builder("bench").read_env(false).handle_signals(false);
             let mut builder = builder.store(store).grain_kind(kind);
+            if scenario == "keys" {
+                builder = builder.grains(|grains| grains.memory_threshold(MANY_KEYS_THRESHOLD));
+            }
             if is_networked {
                 let seeds = nodes.first().map(address);
                 builder = builder
@@ -235,7 +240,7 @@ async fn spike(target: &'static Target) {
     }
 }
 
-/// Sends to many keys as fast as backpressure allows. Run it in a cgroup with a memory limit.
+/// Sends to many keys as fast as backpressure allows.
 async fn many_keys(target: &'static Target) {
     let began = Instant::now();
     let mut peak_bytes = 0;
