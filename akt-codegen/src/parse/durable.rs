@@ -64,19 +64,7 @@ pub(crate) fn durable(
         let help = "remove `changes`; projections can read the events";
         diagnostics.report(&Code::BAD_VALUE, key, text, help);
     }
-    let mut numbers = Vec::new();
-    for (name, minimum, needs_events) in NUMBERS {
-        if needs_events && !has_events {
-            report_without_events(&options, name, diagnostics);
-        }
-        let value = options.number(
-            name,
-            minimum..=u64::MAX,
-            &format!("{name} = 100"),
-            diagnostics,
-        );
-        numbers.extend(value.map(|value| (name, value)));
-    }
+    let numbers = numbers(&mut options, has_events, diagnostics);
     let idempotency_ttl = options
         .string("idempotency_ttl", IDEMPOTENCY_TTL, diagnostics)
         .map(period);
@@ -119,6 +107,28 @@ pub(crate) fn durable(
         has_transient_fields,
         state,
     })
+}
+
+/// Parses the numeric options that are present.
+fn numbers(
+    options: &mut Options,
+    has_events: bool,
+    diagnostics: &mut Diagnostics,
+) -> Vec<(&'static str, u64)> {
+    let mut numbers = Vec::new();
+    for (name, minimum, needs_events) in NUMBERS {
+        if needs_events && !has_events {
+            report_without_events(options, name, diagnostics);
+        }
+        let value = options.number(
+            name,
+            minimum..=u64::MAX,
+            &format!("{name} = 100"),
+            diagnostics,
+        );
+        numbers.extend(value.map(|value| (name, value)));
+    }
+    numbers
 }
 
 /// Reports the option `name`, if it is present, because it requires `events`.

@@ -110,37 +110,9 @@ pub(crate) fn fault_frame(header: Header, fault: &AskFault) -> Vec<u8> {
             set_store_kind(&mut header, error.kind());
             with_text(&mut text, error.detail(), STORE)
         }
-        AskFault::NotSent(SendFault::NoSuchActor) => NO_SUCH_ACTOR,
-        AskFault::NotSent(SendFault::LocalOnly) => LOCAL_ONLY,
-        AskFault::NotSent(SendFault::Unauthorized) => UNAUTHORIZED,
-        AskFault::NotSent(SendFault::NoQuorum) => NO_QUORUM,
-        AskFault::NotSent(SendFault::DatacenterUnreachable(name)) => {
-            with_text(&mut text, name, DATACENTER_UNREACHABLE)
-        }
-        AskFault::NotSent(SendFault::DatacenterTableStale) => DATACENTER_TABLE_STALE,
-        AskFault::NotSent(SendFault::WrongDatacenter(name)) => {
-            with_text(&mut text, name, WRONG_DATACENTER)
-        }
-        AskFault::NotSent(SendFault::NotRemote) => NOT_REMOTE,
-        AskFault::NotSent(SendFault::Backpressure) => BACKPRESSURE,
-        AskFault::NotSent(SendFault::Overloaded) => {
-            header.fingerprint = OVERLOADED;
-            BACKPRESSURE
-        }
-        AskFault::NotSent(SendFault::NoGrains) => NO_GRAINS,
-        AskFault::NotSent(SendFault::NoSuchGrainKind) => NO_SUCH_GRAIN_KIND,
-        AskFault::NotSent(SendFault::GrainMoving) => GRAIN_MOVING,
-        AskFault::NotSent(SendFault::GrainNotStarted(why)) => {
-            with_text(&mut text, why, GRAIN_NOT_STARTED)
-        }
-        AskFault::NotSent(SendFault::TooLarge { bytes, limit }) => {
-            header.method = u32::try_from(*bytes).unwrap_or(u32::MAX);
-            header.fingerprint = u32::try_from(*limit).unwrap_or(u32::MAX);
-            TOO_LARGE
-        }
-        other => {
-            text = other.to_string().into();
-            REFUSED
+        AskFault::NotSent(fault) => send_code(fault, &mut header, &mut text),
+        AskFault::Handler(_) | AskFault::ForwardFailed(_) => {
+            with_text(&mut text, &fault.to_string().into(), REFUSED)
         }
     };
     header.code |= flag;
@@ -149,6 +121,35 @@ pub(crate) fn fault_frame(header: Header, fault: &AskFault) -> Vec<u8> {
         text = fault.to_string().into();
     }
     frame(header, &[], text.as_bytes())
+}
+
+/// Returns the code of a send fault, and puts its details in `header` and `text`.
+fn send_code(fault: &SendFault, header: &mut Header, text: &mut Arc<str>) -> u32 {
+    match fault {
+        SendFault::NoSuchActor => NO_SUCH_ACTOR,
+        SendFault::LocalOnly => LOCAL_ONLY,
+        SendFault::Unauthorized => UNAUTHORIZED,
+        SendFault::NoQuorum => NO_QUORUM,
+        SendFault::DatacenterUnreachable(name) => with_text(text, name, DATACENTER_UNREACHABLE),
+        SendFault::DatacenterTableStale => DATACENTER_TABLE_STALE,
+        SendFault::WrongDatacenter(name) => with_text(text, name, WRONG_DATACENTER),
+        SendFault::NotRemote => NOT_REMOTE,
+        SendFault::Backpressure => BACKPRESSURE,
+        SendFault::Overloaded => {
+            header.fingerprint = OVERLOADED;
+            BACKPRESSURE
+        }
+        SendFault::NoGrains => NO_GRAINS,
+        SendFault::NoSuchGrainKind => NO_SUCH_GRAIN_KIND,
+        SendFault::GrainMoving => GRAIN_MOVING,
+        SendFault::GrainNotStarted(why) => with_text(text, why, GRAIN_NOT_STARTED),
+        SendFault::TooLarge { bytes, limit } => {
+            header.method = u32::try_from(*bytes).unwrap_or(u32::MAX);
+            header.fingerprint = u32::try_from(*limit).unwrap_or(u32::MAX);
+            TOO_LARGE
+        }
+        other => with_text(text, &other.to_string().into(), REFUSED),
+    }
 }
 
 fn set_store_kind(header: &mut Header, kind: StoreErrorKind) {
