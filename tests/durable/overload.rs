@@ -40,9 +40,7 @@ impl Counter {
 
     #[handler]
     pub async fn add_slowly(&mut self) -> u64 {
-        tokio::time::interval_at(Instant::now() + 2 * COST, COST)
-            .tick()
-            .await;
+        work().await;
         self.add()
     }
 
@@ -61,6 +59,25 @@ impl Counter {
         ctx.reminder("add").once(delay, |me| me.add());
         ctx.stop();
     }
+}
+
+#[grain(key = u64, name = "Bounded", durable, mailbox = bounded(8))]
+#[derive(Default)]
+struct Bounded(u64);
+
+#[handlers]
+impl Bounded {
+    #[handler]
+    pub async fn add_slowly(&mut self) -> u64 {
+        work().await;
+        self.0 += 1;
+        self.0
+    }
+}
+
+/// Takes as long as a call to a new grain.
+async fn work() {
+    let _ = tokio::time::timeout(2 * COST, std::future::pending::<()>()).await;
 }
 
 /// Adds to three new counters.
@@ -133,10 +150,13 @@ fn with_counters(
     handled: &Arc<AtomicU64>,
 ) -> akt::node::NodeBuilder {
     let handled = Arc::clone(handled);
-    builder.saga::<AddThree>().grain_with(move |_| Counter {
-        count: 0,
-        handled: Arc::clone(&handled),
-    })
+    builder
+        .grain::<Bounded>()
+        .saga::<AddThree>()
+        .grain_with(move |_| Counter {
+            count: 0,
+            handled: Arc::clone(&handled),
+        })
 }
 
 /// Makes `rate` calls a second on a fixed schedule, without waiting for their results.
@@ -255,6 +275,44 @@ async fn spike_on_one_grain() {
             .into_future()
     };
     survives_a_spike(&fixture, COLD_CAPACITY, call).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn spike_on_a_bounded_mailbox() {
+    let fixture = Fixture::start().await;
+    let grain = fixture.node.grain::<Bounded>(0);
+    let mut call = || grain.add_slowly().timeout(TIMEOUT).into_future();
+    let _onset = offer(2 * COLD_CAPACITY, 4, &mut call).await;
+    let spike = tally(offer(2 * COLD_CAPACITY, 4, &mut call).await).await;
+    assert!(spike.succeeded >= COLD_CAPACITY * 4 * 8 / 10, "{spike:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn cold_restart_under_full_load() {
+    const KEYS: u64 = 2000;
+    // The store can serve this only once most grains are active again.
+    const RATE: u64 = WARM_CAPACITY * 8 / 10;
+    let stopped = Fixture::start().await;
+    join_all((0..KEYS).map(|key| stopped.counter(key).add().into_future())).await;
+    stopped.node.shutdown().await;
+    let store = stopped.store;
+    let fixture = Fixture::on(Throttled::new(store.clone(), COST), store).await;
+    let mut keys = (0..KEYS).cycle();
+    let mut call = || {
+        fixture
+            .counter(keys.next().unwrap())
+            .add()
+            .timeout(TIMEOUT)
+            .into_future()
+    };
+    let warming = offer(RATE, 30, &mut call).await;
+    let warm = tally(offer(RATE, 5, &mut call).await).await;
+    let warming = tally(warming).await;
+    assert!(
+        warming.succeeded >= COLD_CAPACITY * 30 * 8 / 10,
+        "{warming:?}"
+    );
+    assert_eq!(warm.succeeded, RATE * 5, "{warm:?}");
 }
 
 #[tokio::test(start_paused = true)]

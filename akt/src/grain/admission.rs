@@ -105,7 +105,7 @@ impl<P: Protocol> Parcel<P> {
     /// Attaches the caller's budget to a local message. A remote call has its own.
     pub(super) fn with_budget(self, budget: Option<TimeBudget>) -> Self {
         match self {
-            Self::Message(message) if budget.is_some() => Self::Message(attach(message, budget)),
+            Self::Message(message) => Self::Message(attach(message, budget)),
             other => other,
         }
     }
@@ -138,7 +138,10 @@ impl<P: Protocol> Parcel<P> {
     }
 }
 
-fn attach<P: Protocol>(message: P, budget: Option<TimeBudget>) -> P {
+pub(super) fn attach<P: Protocol>(message: P, budget: Option<TimeBudget>) -> P {
+    if budget.is_none() {
+        return message;
+    }
     let (message, context) = match message.uncarry() {
         Ok((message, context)) => (message, Some(*context)),
         Err(message) => (message, None),

@@ -194,13 +194,14 @@ impl<G: Grain> AnyEntry for Entry<G> {
     }
 
     fn move_out(&self, how: StopKind) {
-        self.release_queued();
         if let Some(live) = self.slot.close() {
             self.is_moving.store(true, Ordering::Relaxed);
             live.end(how);
         } else if how != StopKind::Drain {
             self.stop(how);
         }
+        // A grain is queued under the slot's lock, so one that `close` missed is seen here.
+        self.release_queued();
     }
 
     fn check_fence(&self) {

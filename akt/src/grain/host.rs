@@ -15,6 +15,7 @@ use futures_util::future::BoxFuture;
 use tokio::sync::Notify;
 
 use crate::actor::admission::Admission;
+use crate::actor::call::message_context::{carry, uncarry};
 use crate::actor::call::time_budget::TimeBudget;
 use crate::actor::cell::services::Owner;
 use crate::actor::meter::Measure;
@@ -24,7 +25,7 @@ use crate::base::panic::catch;
 use crate::base::{is_simulated, limits};
 use crate::cluster::shard_of;
 use crate::grain::activation::{Fault, Live, Parcel};
-use crate::grain::admission::Entrance;
+use crate::grain::admission::{Entrance, attach};
 use crate::grain::backlog::{FeedMarker, migration_failed};
 use crate::grain::entry::Entry;
 use crate::grain::eviction::{Rules, Tracker};
@@ -253,12 +254,19 @@ impl<G: Grain> Host<G> {
         let mut changed = pin!(self.changed(entry.hash).notified());
         changed.as_mut().enable();
         if let Some(live) = entry.slot.active() {
-            return match live.actor.deliver_waiting(message).await {
-                Err(unsent) if unsent.fault == SendFault::Stopped => {
-                    Err(Unsent { fault, ..unsent })
-                }
-                done => done,
+            // The budget is in scope while an ask is polled.
+            let message = match TimeBudget::current() {
+                None => message,
+                budget => attach(carry(message), budget),
             };
+            let sent = live.actor.deliver_waiting(message).await;
+            return sent.map_err(|unsent| Unsent {
+                fault: match unsent.fault {
+                    SendFault::Stopped => fault,
+                    other => other,
+                },
+                message: uncarry(unsent.message),
+            });
         }
         if !entry.slot.has_capacity(limits::GRAIN_WAITING) {
             changed.await;

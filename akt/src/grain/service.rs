@@ -322,6 +322,15 @@ struct Inbound {
 }
 
 impl InboundGrain for Inbound {
+    #[cfg(feature = "persistence")]
+    fn hosts_durable(&self, kind: u64) -> bool {
+        let host = self
+            .service
+            .upgrade()
+            .and_then(|service| service.any_host(kind));
+        host.is_some_and(|host| host.is_durable())
+    }
+
     fn next_hop(&self, kind: u64, key: &[u8]) -> Option<SocketAddr> {
         let service = self.service.upgrade()?;
         if let Some(links) = service.router.links()

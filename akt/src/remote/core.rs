@@ -45,6 +45,11 @@ const UNKNOWN_METHOD: &str = "<remote>";
 
 /// Handles incoming grain calls.
 pub(crate) trait InboundGrain: Send + Sync + 'static {
+    /// Returns `true` if this node hosts `kind`, and it is durable.
+    fn hosts_durable(&self, _kind: u64) -> bool {
+        false
+    }
+
     /// Handles a call from another node. Must not block.
     ///
     /// Returns the call if the grain's mailbox reported backpressure.

@@ -256,14 +256,16 @@ impl Admission {
     }
 
     /// Returns a future if a sender should wait before it adds to `lane`. The sender waits in the
-    /// lane itself, so it gets its turn however many others keep arriving.
+    /// lane itself, so it gets its turn however many others keep arriving. A sender that was
+    /// refused because the lane is full gets a future too, so that it does not spin.
     pub(crate) fn pace(self: &Arc<Self>, lane: Lane) -> Option<impl Future<Output = ()> + use<>> {
         if !self.is_saturated() {
             return None;
         }
         self.update(|state| {
             let queue = state.queue(lane);
-            (queue.len() >= ADMISSION_PACE).then(|| Marker::push(queue))
+            (queue.len() >= ADMISSION_PACE || queue.is_full(time::now()))
+                .then(|| Marker::push(queue))
         })
     }
 

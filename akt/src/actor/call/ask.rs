@@ -136,7 +136,7 @@ impl<'a, P: Protocol + Send, T: Send + 'static, E: Send + 'static> Call<'a, P, T
     ///
     /// A remote ask is also subject to the remoting timeout, which `limit` cannot extend.
     ///
-    /// A durable grain does not start a handler after the timeout. Under overload, it refuses the
+    /// A durable grain skips an ask that has timed out in its mailbox. Under overload, it refuses the
     /// ask earlier, with [`SendFault::Overloaded`](crate::actor::SendFault::Overloaded).
     ///
     /// # Panics

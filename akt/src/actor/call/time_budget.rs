@@ -30,6 +30,10 @@ impl TimeBudget {
         }
     }
 
+    pub(crate) fn deadline(self) -> Instant {
+        self.deadline
+    }
+
     pub(crate) fn total(self) -> Duration {
         self.deadline.saturating_duration_since(self.sent)
     }

@@ -365,7 +365,9 @@ impl Turn {
         // Supervision decides first, and a kill does not wait for the store.
         if self.engine().held || self.has_failure() || self.engine().stop == Some(StopKind::Kill) {
             if let Some(session) = self.session() {
-                session.gate.release_permit();
+                session.gate.leave_queue();
+                // The next message has waited for this actor, not for the node.
+                session.was_idle = false;
             }
             return Attend::Message;
         }
@@ -386,7 +388,10 @@ impl Turn {
                 return Attend::Message;
             }
             // A handoff waits for a grain that is stopping.
-            Status::Queued if is_stopping => return Attend::Message,
+            Status::Queued if is_stopping => {
+                session.gate.leave_queue();
+                return Attend::Message;
+            }
             Status::Busy | Status::Queued => {
                 return self.wait().map_or(Attend::Phase, Attend::Exit);
             }

@@ -141,8 +141,8 @@ pub(crate) trait Gate: Any + Send + Sync {
     /// Asks for admission. After [`Decision::Wait`], the gate is [queued](Status::Queued).
     fn enqueue(self: Arc<Self>, budget: Option<TimeBudget>) -> Decision;
 
-    /// Gives up the permit of an actor that was admitted but cannot run.
-    fn release_permit(&self);
+    /// Stops waiting for admission, and gives up the permit if it has arrived.
+    fn leave_queue(&self);
 
     /// Starts to check the state against the store. The gate is busy until then, and fails if the
     /// state is stale.

@@ -56,9 +56,16 @@ impl Turn {
         }
     }
 
-    /// Releases a permit that the actor has not used, for example because it is suspended.
+    /// Releases the permit of a turn that was granted.
     pub(super) fn release(&mut self) {
         if matches!(self.progress, Progress::Granted(_)) {
+            self.progress = Progress::Running;
+        }
+    }
+
+    /// Also stops waiting, so that no permit arrives while the actor is suspended or runs user code.
+    pub(super) fn abandon(&mut self) {
+        if matches!(self.progress, Progress::Queued | Progress::Granted(_)) {
             self.progress = Progress::Running;
         }
     }
@@ -123,8 +130,12 @@ impl Entity {
     }
 
     fn end_wait(&self, progress: Progress) {
-        self.state.lock().turn.progress = progress;
-        self.actor.wake();
+        let mut state = self.state.lock();
+        if state.turn.is_queued() {
+            state.turn.progress = progress;
+            drop(state);
+            self.actor.wake();
+        }
     }
 }
 

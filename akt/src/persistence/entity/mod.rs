@@ -473,8 +473,8 @@ impl Gate for Entity {
         self.request_turn(budget)
     }
 
-    fn release_permit(&self) {
-        self.state.lock().turn.release();
+    fn leave_queue(&self) {
+        self.state.lock().turn.abandon();
     }
 
     fn verify(self: Arc<Self>) {

@@ -12,6 +12,7 @@ use std::time::Duration;
 use futures_core::future::BoxFuture;
 use xxhash_rust::const_xxh3::xxh3_64_with_seed;
 
+use crate::actor::call::time_budget::TimeBudget;
 use crate::actor::call::timeouts::Timeouts;
 use crate::actor::refs::address::Address;
 use crate::actor::refs::target::OptionsSource;
@@ -101,6 +102,9 @@ impl<P: WireProtocol> RefTarget<P> for UntypedGrain<P> {
         if let Some(context) = MessageContext::current() {
             call.extras.get_or_insert_default().context = Some(context);
         }
+        call.deadline = call
+            .deadline
+            .or(TimeBudget::current().map(TimeBudget::deadline));
         call.when_full = WhenFull::Report;
         if let Some(mut call) = grains.call(core.id, self.kind, &self.key, call) {
             // A serialized call cannot be returned, so it is accepted, and the next one waits for it.
@@ -138,6 +142,12 @@ impl<P: WireProtocol> RefTarget<P> for UntypedGrain<P> {
     fn pace(&self) -> Option<BoxFuture<'static, ()>> {
         let (peer, key) = self.next_hop()?;
         peer.pace(key)
+    }
+
+    fn has_admission_control(&self) -> bool {
+        let core = self.node.upgrade();
+        let grains = core.as_ref().and_then(|core| core.grain_handler());
+        grains.is_some_and(|grains| grains.hosts_durable(self.kind))
     }
 
     fn path(&self) -> ActorPath {
