@@ -215,19 +215,20 @@ async fn offer(target: &'static Target, rate: f64) -> Arc<Mutex<Results>> {
 
 async fn spike(target: &'static Target) {
     capacity(target, PHASE / 2).await;
-    let capacity = capacity(target, PHASE / 2).await;
-    println!("capacity: {capacity:.0} calls/s");
+    let before = capacity(target, PHASE / 2).await;
     let mut phases = Vec::new();
     for load in LOADS {
-        phases.push(offer(target, load * capacity).await);
+        phases.push(offer(target, load * before).await);
     }
+    let after = capacity(target, PHASE / 2).await;
+    println!("capacity: {before:.0} calls/s before, {after:.0} after");
     println!("load  goodput  refused  failed  p99 ms  last error s  peak MB");
     for (load, results) in LOADS.iter().zip(phases) {
         while Arc::strong_count(&results) > 1 {
             tokio::time::sleep(TIMEOUT / 10).await;
         }
         let results = results.lock().unwrap();
-        let share = |calls: f64| calls / PHASE.as_secs_f64() / capacity;
+        let share = |calls: f64| calls / PHASE.as_secs_f64() / before;
         println!(
             "{load:4.1} {:8.2} {:8.2} {:7.2} {:7.0} {:13.1} {:8}",
             share(results.latencies.len() as f64),
