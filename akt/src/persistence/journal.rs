@@ -36,7 +36,7 @@ pub(crate) struct Journal {
     /// By kind.
     write_watchers: RwLock<BTreeMap<&'static str, Arc<Notify>>>,
     /// The name of each kind, and the initial state of its first entity. Entities share both.
-    kinds: RwLock<BTreeMap<Arc<str>, OnceLock<Bytes>>>,
+    kinds: RwLock<BTreeMap<Arc<str>, OnceLock<Arc<Bytes>>>>,
 }
 
 pub(crate) struct Connection {
@@ -137,13 +137,14 @@ impl Journal {
     }
 
     /// Returns `initial`, in a shared buffer unless the kind's factory varies it.
-    pub(super) fn share_initial(&self, kind: &str, initial: Bytes) -> Bytes {
+    pub(super) fn share_initial(&self, kind: &str, initial: Bytes) -> Arc<Bytes> {
+        let initial = Arc::new(initial);
         let kinds = self.kinds.read();
         match kinds
             .get(kind)
-            .map(|first| first.get_or_init(|| initial.clone()))
+            .map(|first| first.get_or_init(|| Arc::clone(&initial)))
         {
-            Some(first) if *first == initial => first.clone(),
+            Some(first) if *first == initial => Arc::clone(first),
             _ => initial,
         }
     }

@@ -33,6 +33,7 @@ use self::changes::Changes;
 use self::idle::StateCell;
 use self::inbox::Inbox;
 use self::keys::{Counter, Keys};
+#[cfg(feature = "cluster")]
 pub(crate) use self::reminders::NewReminder;
 use self::snapshot::Carried;
 use super::format::{self, Envelope, named_call, rejected};
@@ -62,7 +63,7 @@ pub(crate) struct Entity {
     options: &'static DurableOptions,
     methods: &'static MethodTable,
     /// The stored fields as the actor was created, for an entity that has no stored state.
-    initial: OnceLock<Bytes>,
+    initial: OnceLock<Arc<Bytes>>,
     carried: Mutex<Carried>,
     /// No user code runs under this lock.
     state: StateCell,
