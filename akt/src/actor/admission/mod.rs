@@ -24,7 +24,6 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use tokio::runtime::Handle;
 use tokio::sync::{Notify, oneshot};
 
 pub(crate) use self::limit::Operation;
@@ -35,7 +34,7 @@ use crate::actor::SendFault;
 use crate::actor::call::time_budget::TimeBudget;
 use crate::base::limits::{ADMISSION_LAG, ADMISSION_PACE, STORE_TIMEOUT};
 use crate::base::time::{self, Instant};
-use crate::dispatch::task;
+use crate::dispatch::task::{self, Handle};
 
 /// How often waiting calls are checked for expiry while no operation ends.
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
