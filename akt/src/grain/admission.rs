@@ -2,7 +2,7 @@
 //!
 //! While the node is saturated, an inactive durable grain is *queued*: its slot holds its calls, as
 //! in a handoff, and no actor exists yet. A held slot needs exactly one party that will activate or
-//! remove it. For a queued grain, that is whoever clears the entry's `is_queued` flag.
+//! remove it. For a queued grain, that is the task that clears the entry's `is_queued` flag.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};

@@ -111,14 +111,14 @@ impl Watch {
     pub(super) fn look<'a>(
         &mut self,
         workers: impl ExactSizeIterator<Item = &'a WorkerSlot>,
-        askers: &'a [WorkerSlot],
+        callers: &'a [WorkerSlot],
         now: Instant,
     ) -> Vec<Long> {
         let own = workers.len();
         self.quiet = self.quiet.saturating_add(1);
         let mut long = Vec::new();
         let mut moved = false;
-        for (worker, worker_slot) in workers.chain(askers).enumerate() {
+        for (worker, worker_slot) in workers.chain(callers).enumerate() {
             if worker == self.seen.len() {
                 self.seen.push(None);
             }
@@ -393,16 +393,16 @@ mod tests {
     fn inline_turns_are_reported_and_do_not_hide_blocked_workers() {
         let start = cpu_now();
         let workers = [WorkerSlot::default()];
-        let askers = [WorkerSlot::default()];
+        let callers = [WorkerSlot::default()];
         let mut watch = Watch::new(SECOND, true);
         workers[0].begin(1, 7);
-        askers[0].begin(1, 8);
-        let mut look = |after| watch.look(workers.iter(), &askers, start + after);
+        callers[0].begin(1, 8);
+        let mut look = |after| watch.look(workers.iter(), &callers, start + after);
         assert_eq!(look(Duration::ZERO), []);
         let told = look(SECOND);
         let told: Vec<_> = told.iter().map(|long| (long.worker, long.actor)).collect();
         assert_eq!(told, [(0, 7), (1, 8)]);
-        askers[0].begin(2, 8);
+        callers[0].begin(2, 8);
         assert_eq!(look(2 * SECOND).len(), 1);
         assert!(watch.is_stuck(), "an asker that goes on is no worker");
     }
