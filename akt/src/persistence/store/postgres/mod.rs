@@ -13,6 +13,7 @@ mod pool;
 mod projections;
 mod slices;
 mod tls;
+mod transaction;
 
 use std::collections::BTreeMap;
 use std::fmt;

@@ -12,6 +12,7 @@ use tokio_postgres::types::ToSql;
 use tokio_postgres::{Config, Error, Row};
 use tokio_postgres_rustls::MakeRustlsConnect;
 
+use super::transaction::Transaction;
 use super::{liveness, tls};
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::time::{self, Instant};
@@ -59,18 +60,31 @@ pub(super) struct InUse<'a> {
     connection: Option<Object>,
     database: &'a Database,
     since: Instant,
+    is_in_transaction: bool,
 }
 
 impl InUse<'_> {
+    /// Only for building an index. Use [`begin`](Self::begin), which also works behind a pooler.
     pub(super) fn client(&mut self) -> &mut Object {
         self.connection
             .as_mut()
             .expect("invariant: only `release` and `drop` take the connection")
     }
 
-    /// Returns the connection to its pool.
+    /// Starts a transaction. `modes` are those of `BEGIN`, such as `READ ONLY`.
+    pub(super) async fn begin(&mut self, modes: &str) -> Result<Transaction<'_>, Error> {
+        let connection = self
+            .connection
+            .as_ref()
+            .expect("invariant: only `release` and `drop` take the connection");
+        Transaction::begin(connection, &mut self.is_in_transaction, modes).await
+    }
+
+    /// Returns the connection to its pool, unless a transaction is still open.
     pub(super) fn release(mut self) {
-        self.connection = None;
+        if !self.is_in_transaction {
+            self.connection = None;
+        }
     }
 }
 
@@ -143,6 +157,7 @@ impl Pool {
             connection,
             database: &self.database,
             since: time::now(),
+            is_in_transaction: false,
         })
     }
 

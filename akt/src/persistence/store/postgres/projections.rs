@@ -7,13 +7,13 @@ use std::collections::HashMap;
 use std::collections::hash_map::Entry;
 
 use bytes::{BufMut, BytesMut};
-use deadpool_postgres::Transaction;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesOrdered;
 use tokio_postgres::types::{Format, FromSql, IsNull, ToSql, Type, to_sql_checked};
 use tokio_postgres::{Error, Row};
 
 use super::pool::{classify, describe};
+use super::transaction::Transaction;
 use super::{PostgresStore, bytes, number, range_columns};
 use crate::actor::StoreError;
 use crate::persistence::format::rejected;
@@ -51,7 +51,7 @@ impl ProjectionStore for PostgresStore {
         Box::pin(async move {
             let mut connection = self.tables.acquire().await?;
             let saved = async {
-                let transaction = connection.client().transaction().await?;
+                let transaction = connection.begin("").await?;
                 let outcome = match change(&transaction, &write).await? {
                     true => execute(&transaction, &write.statements).await?,
                     false => SaveOutcome::Conflict,
@@ -113,11 +113,11 @@ impl ProjectionStore for PostgresStore {
         Box::pin(async move {
             let mut connection = self.tables.acquire().await?;
             let read = async {
-                let begin = connection.client().build_transaction().read_only(true);
-                let transaction = begin.start().await?;
-                let prepared = transaction.prepare(statement.sql).await?;
+                let transaction = connection.begin("READ ONLY").await?;
+                let client = transaction.client();
+                let prepared = client.prepare(statement.sql).await?;
                 let rows = match statement.check_count(prepared.params().len()) {
-                    Ok(()) => Ok(transaction.query(&prepared, &bound(&statement)).await?),
+                    Ok(()) => Ok(client.query(&prepared, &bound(&statement)).await?),
                     Err(reason) => Err(reason),
                 };
                 transaction.commit().await?;
@@ -175,38 +175,34 @@ async fn change(transaction: &Transaction<'_>, write: &ProjectionWrite) -> Resul
     // committing between that read and this transaction's commit. It is taken in a statement of
     // its own, so that the next one's snapshot includes any update that it waited for.
     let is_shared = matches!(write.change, ProjectionChange::Advance(_));
-    count(transaction, if is_shared { SHARE } else { LOCK }, &[name]).await?;
+    transaction
+        .query(if is_shared { SHARE } else { LOCK }, &[name])
+        .await?;
     Ok(match &write.change {
         ProjectionChange::Create { data, offsets } => {
             let data = &**data;
             let offsets = offsets.map(int).to_vec();
-            count(transaction, CREATE, &[name, kind, version, &data, &offsets]).await? > 0
+            transaction
+                .execute(CREATE, &[name, kind, version, &data, &offsets])
+                .await?
+                > 0
         }
         ProjectionChange::Update { data, rewinds } => {
             let data = &**data;
-            count(transaction, UPDATE, &[name, kind, version, &data, rewinds]).await? > 0
+            transaction
+                .execute(UPDATE, &[name, kind, version, &data, rewinds])
+                .await?
+                > 0
         }
         ProjectionChange::Advance(ranges) => {
             let [slices, after, to] = &range_columns(ranges);
-            count(
-                transaction,
-                ADVANCE,
-                &[name, kind, version, slices, after, to],
-            )
-            .await?
-                == ranges.len() as u64
+            let advanced = transaction
+                .execute(ADVANCE, &[name, kind, version, slices, after, to])
+                .await?;
+            advanced == ranges.len() as u64
         }
-        ProjectionChange::Delete => count(transaction, DELETE, &[name, kind, version]).await? > 0,
+        ProjectionChange::Delete => transaction.execute(DELETE, &[name, kind, version]).await? > 0,
     })
-}
-
-async fn count(
-    transaction: &Transaction<'_>,
-    sql: &str,
-    parameters: &[&(dyn ToSql + Sync)],
-) -> Result<u64, Error> {
-    let prepared = transaction.prepare_cached(sql).await?;
-    transaction.execute(&prepared, parameters).await
 }
 
 /// Runs a projection's statements in order, without waiting for each result.
@@ -222,7 +218,7 @@ async fn execute(
     while let Some(&(index, next)) = rest.peek() {
         // A statement may need a table that an earlier one creates, so those have finished by now.
         if let Entry::Vacant(entry) = prepared.entry(next.sql) {
-            match transaction.prepare(next.sql).await {
+            match transaction.client().prepare(next.sql).await {
                 Ok(statement) => drop(entry.insert(statement)),
                 Err(error) => return rejection(index, error),
             }
@@ -237,7 +233,10 @@ async fn execute(
                 });
             }
             sent.push_back(async move {
-                let result = transaction.execute(&prepared, &bound(statement)).await;
+                let result = transaction
+                    .client()
+                    .execute(&prepared, &bound(statement))
+                    .await;
                 (index, result)
             });
             rest.next();
