@@ -8,6 +8,7 @@ mod deferred;
 mod failures;
 mod fixtures;
 mod history;
+mod kafka;
 mod queries;
 mod rebuilds;
 mod retention;

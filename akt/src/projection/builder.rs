@@ -105,6 +105,7 @@ impl<K: GrainKey, T: 'static> Projection<K, T> {
                 uses_sql: false,
                 setup: None,
                 setup_sql: Vec::new(),
+                on_resume: None,
             },
             closures: Closures {
                 feed,

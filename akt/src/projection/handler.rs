@@ -160,6 +160,7 @@ pub(super) struct Options {
     pub(super) uses_sql: bool,
     pub(super) setup: Option<Hook<ActorSystem>>,
     pub(super) setup_sql: Vec<Statement>,
+    pub(super) on_resume: Option<Box<dyn Fn() + Send + Sync>>,
 }
 
 /// A projection without its types.

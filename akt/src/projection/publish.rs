@@ -27,6 +27,13 @@ pub trait Publisher: Send + Sync + 'static {
         &self,
         message: BrokerMessage,
     ) -> impl Future<Output = Result<(), PublishError>> + Send;
+
+    /// Called before this node's first message, and before its first one after a pause or a halt.
+    /// No [`publish`](Self::publish) call of the projection is running.
+    ///
+    /// Discard here what an operator may have changed meanwhile, such as a topic's partitions. A
+    /// publisher that wraps another must pass this call on. The default does nothing.
+    fn on_resume(&self) {}
 }
 
 /// An error from a [`Publisher`].
@@ -139,6 +146,7 @@ impl<K: GrainKey, T: 'static> Projection<K, T> {
         payload: Payload<K, T>,
     ) -> Self {
         let publisher = Arc::new(publisher);
+        let resumed = Arc::clone(&publisher);
         let mut projection = Self::with(name, feed, move |event, _, _| {
             let message = BrokerMessage {
                 id: format!("{name}:{}", event.id()),
@@ -159,6 +167,7 @@ impl<K: GrainKey, T: 'static> Projection<K, T> {
             Ok(Some(publish.boxed()))
         });
         projection.options.is_timeout_transient = true;
+        projection.options.on_resume = Some(Box::new(move || resumed.on_resume()));
         projection
     }
 }

@@ -36,9 +36,23 @@ pub(crate) fn unavailable(error: impl Into<BoxError>) -> PublishError {
     PublishError::Unavailable(error.into())
 }
 
+/// Fails if the broker takes too long to complete `exchange`.
+pub(crate) async fn in_time<F: Future>(exchange: F) -> Result<F::Output, BoxError> {
+    let late = || format!("no response within {REQUEST_TIMEOUT:?}").into();
+    time::within(REQUEST_TIMEOUT, exchange)
+        .await
+        .ok_or_else(late)
+}
+
 impl<C: Send + Sync + 'static> Connection<C> {
     pub(crate) fn new() -> Self {
         Self(Mutex::new(None))
+    }
+
+    /// Makes the next call connect again. Calls in progress keep their connection.
+    #[cfg(feature = "kafka")]
+    pub(crate) fn reset(&self) {
+        self.0.lock().take();
     }
 
     pub(crate) async fn send<F: Future<Output = Result<(), PublishError>>>(
@@ -58,9 +72,7 @@ impl<C: Send + Sync + 'static> Connection<C> {
             attempt,
             has_responded: false,
         };
-        let sent = async { send(connected.await.map_err(unavailable)?).await };
-        let late = || unavailable(format!("no response within {REQUEST_TIMEOUT:?}"));
-        let result = time::within(REQUEST_TIMEOUT, sent).await.ok_or_else(late)?;
+        let result = send(connected.await.map_err(unavailable)?).await;
         in_use.has_responded = !matches!(result, Err(PublishError::Unavailable(_)));
         result
     }

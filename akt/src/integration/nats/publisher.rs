@@ -10,7 +10,7 @@ use async_nats::{ConnectOptions, HeaderMap};
 use futures_util::FutureExt;
 
 use super::NatsConfig;
-use crate::integration::client::broker::{Connection, unavailable};
+use crate::integration::client::broker::{Connection, in_time, unavailable};
 use crate::projection::{BoxError, BrokerMessage, PublishError, Publisher};
 
 /// A [`Publisher`] for a NATS JetStream subject. A stream that captures the subject must exist.
@@ -59,7 +59,8 @@ impl Publisher for JetStreamPublisher {
             sent.map_err(classify)?.await.map(drop).map_err(classify)
         };
         let connect = || connect(self.config.clone()).boxed();
-        self.connection.send(connect, send).await
+        let sent = self.connection.send(connect, send);
+        in_time(sent).await.map_err(unavailable)?
     }
 }
 

@@ -49,6 +49,8 @@ pub(super) struct Runner {
     /// on an outdated version or offset.
     record: Record,
     reload_at: Instant,
+    /// The projection may have been paused since this node's last batch.
+    was_suspended: bool,
     heads: Heads,
     /// Changes when this node has changed a projection's record, or is shutting down.
     signal: watch::Receiver<()>,
@@ -77,6 +79,7 @@ impl Runner {
             store: registered.store,
             record: registered.record,
             reload_at: time::now(),
+            was_suspended: true,
             heads,
             signal,
             absent: BTreeMap::new(),
@@ -137,7 +140,23 @@ impl Runner {
         if pages.is_empty() {
             pages = self.read(ranges).await?;
         }
+        if self.was_suspended {
+            self.notify_resumed().await?;
+        }
         self.process(pages).await
+    }
+
+    async fn notify_resumed(&mut self) -> Result<(), BoxError> {
+        let options = &self.definition.options;
+        if let Some(hook) = &options.on_resume {
+            let call = options.guard(|| {
+                hook();
+                Ok(None)
+            });
+            call.await.map_err(|failure| failure.message)?;
+        }
+        self.was_suspended = false;
+        Ok(())
     }
 
     /// Returns the prefetched pages that start where one of `ranges` does.

@@ -20,6 +20,10 @@ impl Runner {
         self.signal.mark_unchanged();
         self.record = load_or_create(&*self.store, &self.definition.options).await?;
         self.reload_at = time::now() + PROJECTION_POLL_INTERVAL;
+        // A pause completes only after each owner has read it here. A node without slices can miss it.
+        let control = &self.record.control;
+        let is_owner = control.owners.values().any(|owner| *owner == self.node);
+        self.was_suspended |= control.mode != Mode::Running || !is_owner;
         Ok(())
     }
 
