@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use akt::datacenter::{ControlPlane, ControlPlaneError, DatacenterConfig, State, conformance};
+use akt::datacenter::{
+    ControlPlane, ControlPlaneError, DatacenterConfig, Record, State, conformance,
+};
 use akt::integration::etcd::{EtcdConfig, EtcdControlPlane};
 use akt::integration::nats::{NatsConfig, NatsControlPlane};
 
@@ -61,6 +63,39 @@ async fn etcd() {
         Err(ControlPlaneError::Config(_))
     ));
     survives_data_loss(&mut server, ETCD_READY, plane).await;
+}
+
+#[tokio::test]
+#[ignore = "needs .ci/services"]
+async fn etcd_renews_a_record_without_a_new_revision() {
+    // Long enough that a slow machine does not miss a renewal.
+    const TTL: Duration = Duration::from_secs(9);
+    let (_server, url) = start_etcd().await;
+    let plane = || EtcdControlPlane::new(EtcdConfig::new([&url])).ttl(TTL);
+    let record = Record::new("eu").endpoints(["127.0.0.1:1"]);
+    let node = bare(DatacenterConfig::new(record, plane())).start();
+    let _node = node.await.unwrap();
+    let observer = plane();
+    let version = async |name: &str| {
+        let mut entries = observer.list().await.unwrap().into_iter();
+        Some(entries.find(|entry| entry.name == name)?.version)
+    };
+    eventually("the record", async || version("eu").await.is_some()).await;
+    let first = version("eu").await;
+
+    // When a later value has expired, only renewals can have kept the record.
+    assert!(observer.put("later", b"", None).await.unwrap());
+    eventually("the expiry", async || version("later").await.is_none()).await;
+    assert_eq!(version("eu").await, first);
+
+    // A changed TTL needs a new lease, once.
+    assert!(observer.put("us", b"a", None).await.unwrap());
+    let longer = plane().ttl(TTL * 10);
+    for is_written in [true, false] {
+        let before = version("us").await.unwrap();
+        assert!(longer.renew("us", b"a", before).await.unwrap());
+        assert_eq!(version("us").await != Some(before), is_written);
+    }
 }
 
 #[tokio::test]

@@ -3,8 +3,9 @@
 use std::time::Duration;
 
 use akt::cluster::discovery::Discovery;
+use akt::datacenter::ControlPlane;
 use akt::integration::Secret;
-use akt::integration::etcd::{Etcd, EtcdConfig};
+use akt::integration::etcd::{Etcd, EtcdConfig, EtcdControlPlane};
 use futures_util::StreamExt;
 
 use crate::fake_http::serve;
@@ -117,4 +118,24 @@ async fn rotated_password_renews_the_token() {
     );
     let _three = Watch::new(&etcd, node(3));
     one.expect(&[1, 2, 3].map(address)).await;
+}
+
+#[tokio::test]
+#[ignore = "needs .ci/services"]
+async fn credentials_work_while_authentication_is_turned_on_and_off() {
+    let (_server, url) = start("http", "").await;
+    let config = EtcdConfig::new([&url]).user("root", "admin");
+    let etcd = Etcd::new(config.clone());
+    // Unlike a new watch, this keeps its session, with or without a token.
+    let plane = EtcdControlPlane::new(config);
+    for (name, command) in [
+        ("a", "user add root:admin"),
+        ("b", "user grant-role root root"),
+        ("c", "auth enable"),
+        ("d", "--user root:admin auth disable"),
+    ] {
+        etcdctl(&url, command);
+        first(&etcd).await.unwrap();
+        assert!(plane.put(name, b"", None).await.unwrap(), "{command}");
+    }
 }

@@ -78,6 +78,10 @@ async fn check_versions(plane: &dyn ControlPlane) -> Result<(), Violation> {
         !plane.put("eu", b"b", Some(first.version)).await?,
         "an old version is refused",
     )?;
+    require(
+        !plane.renew("eu", b"a", first.version).await?,
+        "an old version is not renewed",
+    )?;
 
     let values = [b"0", b"1", b"2", b"3"];
     let mut writes = Vec::new();
@@ -110,6 +114,10 @@ async fn check_versions(plane: &dyn ControlPlane) -> Result<(), Violation> {
 
 async fn check_leases(plane: &dyn ControlPlane) -> Result<(), Violation> {
     let ttl = plane.ttl();
+    require(
+        plane.put("asia", b"a", None).await?,
+        "an absent value can be created",
+    )?;
     let began = time::now();
     require(
         plane.put("us", b"a", None).await?,
@@ -123,6 +131,11 @@ async fn check_leases(plane: &dyn ControlPlane) -> Result<(), Violation> {
         let version = read(plane, "eu").await?.version;
         require(
             plane.put("eu", b"a", Some(version)).await?,
+            "a write renews the lease",
+        )?;
+        let version = read(plane, "asia").await?.version;
+        require(
+            plane.renew("asia", b"a", version).await?,
             "a lease can be renewed",
         )?;
         time::sleep(ttl / 10).await;
@@ -132,6 +145,7 @@ async fn check_leases(plane: &dyn ControlPlane) -> Result<(), Violation> {
         "a value is listed until its lease ends",
     )?;
     read(plane, "eu").await?;
+    read(plane, "asia").await?;
     require(
         plane.put("us", b"b", None).await?,
         "an expired value can be created again",

@@ -12,7 +12,7 @@ use crate::cluster::discovery::DiscoveryError;
 /// future can be dropped at any point. With the feature `testkit`, `conformance::check` tests an
 /// implementation.
 pub trait ControlPlane: Send + Sync + 'static {
-    /// Returns how long a value lasts after its last write.
+    /// Returns how long a value lasts after its last write or renewal.
     fn ttl(&self) -> Duration;
 
     /// Returns the values that have not expired, in any order. Expiry must be measured by the
@@ -27,6 +27,19 @@ pub trait ControlPlane: Send + Sync + 'static {
         value: &'a [u8],
         expected: Option<u64>,
     ) -> BoxFuture<'a, Result<bool, ControlPlaneError>>;
+
+    /// Makes an unchanged value last for another TTL, if its current version is `version`. Returns
+    /// `false` if the version differs.
+    ///
+    /// The default writes `value` again. A store that can extend a lease may keep the version.
+    fn renew<'a>(
+        &'a self,
+        name: &'a str,
+        value: &'a [u8],
+        version: u64,
+    ) -> BoxFuture<'a, Result<bool, ControlPlaneError>> {
+        self.put(name, value, Some(version))
+    }
 }
 
 /// A value in a [`ControlPlane`].

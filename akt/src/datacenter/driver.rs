@@ -1,7 +1,8 @@
 //! Reads the control plane, and keeps the local datacenter's record in it.
 //!
-//! There is no elected writer. A node writes the record if it is missing or outdated, or if its
-//! version has not changed for a third of the TTL. The version check makes one of them win.
+//! There is no elected writer. A node writes the record if it is missing or outdated, and the
+//! version check makes one of them win. A node renews the record a third of the TTL after it last
+//! did so or saw a new version.
 
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -209,7 +210,7 @@ impl Driver {
         }
     }
 
-    /// `seen` is the version of the local record, and when this node first saw it.
+    /// `seen` is the version of the local record, and when this node first saw or last renewed it.
     async fn refresh(&self, seen: &mut Option<(u64, Instant)>) -> Result<(), ControlPlaneError> {
         let plane = &self.config.control_plane;
         let record = self.record();
@@ -219,9 +220,21 @@ impl Driver {
             Some(known) == version && since.elapsed() >= plane.ttl() / 3
         });
 
-        if (is_due || stored.as_ref() != Some(&record)) && !self.grains.cluster().is_leaving() {
-            plane.put(&record.name, &record.encode(), version).await?;
-            version = self.read().await?.0;
+        if !self.grains.cluster().is_leaving() {
+            match version.filter(|_| stored.as_ref() == Some(&record)) {
+                None => {
+                    plane.put(&record.name, &record.encode(), version).await?;
+                    version = self.read().await?.0;
+                }
+                Some(current) if is_due => {
+                    // A renewal need not change the version, so its time is recorded here.
+                    if plane.renew(&record.name, &record.encode(), current).await? {
+                        *seen = Some((current, time::now()));
+                    }
+                    version = self.read().await?.0;
+                }
+                Some(_) => {}
+            }
         }
         if version != seen.map(|(known, _)| known) {
             *seen = version.map(|version| (version, time::now()));

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use futures_util::future::select_ok;
-use hyper::{Method, StatusCode};
+use hyper::Method;
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 
@@ -31,7 +31,7 @@ impl EtcdConfig {
         }
     }
 
-    /// Authenticates with a user name and password.
+    /// Authenticates with a user name and password, whenever etcd has authentication enabled.
     pub fn user(mut self, name: impl Into<String>, password: impl Into<Secret>) -> Self {
         self.user = Some((name.into(), password.into()));
         self
@@ -82,18 +82,21 @@ impl Client {
         self.open(path, &body, Duration::ZERO).await?.json().await
     }
 
-    /// Calls a method whose replies may take `wait` to arrive. Renews an expired token.
+    /// Calls a method whose replies may take `wait` to arrive.
     pub(super) async fn open(&self, path: &str, body: &Value, wait: Duration) -> Result<Response> {
-        let send = || {
+        let send = || async {
             let token = self.token.lock().clone();
-            self.http.send(Method::POST, path, token, Some(body), wait)
+            let response = self.http.send(Method::POST, path, token, Some(body), wait);
+            response.await?.success().await.map_err(classify)
         };
-        let mut response = send().await?;
-        if response.status() == StatusCode::UNAUTHORIZED {
-            self.authenticate().await?;
-            response = send().await?;
+        match send().await {
+            // The token has expired, or authentication was turned on or off.
+            Err(DiscoveryError::Denied(_)) if self.user.is_some() => {
+                self.authenticate().await?;
+                send().await
+            }
+            result => result,
         }
-        response.success().await.map_err(classify)
     }
 
     async fn authenticate(&self) -> Result<()> {
@@ -106,9 +109,13 @@ impl Client {
         let request = self
             .http
             .send(Method::POST, path, None, Some(&body), Duration::ZERO);
-        let response = request.await?.success().await.map_err(classify)?;
-        let reply = response.json().await?;
-        *self.token.lock() = Some(field(&reply, "/token")?.to_owned());
+        let token = match request.await?.success().await {
+            Ok(response) => Some(field(&response.json().await?, "/token")?.to_owned()),
+            // Clients get their credentials before an operator runs `auth enable`.
+            Err(error) if error.to_string().contains("authentication is not enabled") => None,
+            Err(error) => return Err(classify(error)),
+        };
+        *self.token.lock() = token;
         Ok(())
     }
 }

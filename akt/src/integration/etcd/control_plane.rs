@@ -1,4 +1,4 @@
-//! The etcd control plane: one key per datacenter, written with a new lease each time.
+//! The etcd control plane: one key per datacenter, with a new lease for each change.
 
 use std::fmt;
 use std::time::Duration;
@@ -23,6 +23,8 @@ pub struct EtcdControlPlane {
     ttl: Duration,
     /// Kept only after a success, so that a failure selects an endpoint again.
     client: Mutex<Option<Client>>,
+    /// The seconds that etcd last granted. It raises a TTL that is short for its election timeout.
+    granted_ttl: Mutex<Option<String>>,
 }
 
 impl EtcdControlPlane {
@@ -33,6 +35,7 @@ impl EtcdControlPlane {
             prefix: "/akt/datacenters".to_owned(),
             ttl: Duration::from_secs(15),
             client: Mutex::default(),
+            granted_ttl: Mutex::default(),
         }
     }
 
@@ -63,6 +66,28 @@ impl EtcdControlPlane {
         let reply = client.call(path, body).await?;
         *self.client.lock() = Some(client);
         Ok(reply)
+    }
+
+    fn ttl_seconds(&self) -> String {
+        self.ttl.as_millis().div_ceil(1000).to_string()
+    }
+
+    /// Extends the lease of a key that has this version. Returns whether it now has a full TTL.
+    async fn keep_alive(&self, name: &str, version: u64) -> Result<bool, DiscoveryError> {
+        let range = json!({ "key": self.key(&format!("/{name}")) });
+        let stored = self.call("/v3/kv/range", range).await?;
+        let is_current =
+            field(&stored, "/kvs/0/mod_revision").is_ok_and(|found| found.parse() == Ok(version));
+        let Some(lease) = field(&stored, "/kvs/0/lease").ok().filter(|_| is_current) else {
+            return Ok(false);
+        };
+        let reply = self
+            .call("/v3/lease/keepalive", json!({ "ID": lease }))
+            .await?;
+        // An expired lease has no TTL. One that a node with another setting created must be replaced.
+        Ok(field(&reply, "/result/TTL").is_ok_and(|ttl| {
+            ttl == self.ttl_seconds() || self.granted_ttl.lock().as_deref() == Some(ttl)
+        }))
     }
 
     fn entry(&self, stored: &Value) -> Option<Entry> {
@@ -107,8 +132,9 @@ impl ControlPlane for EtcdControlPlane {
         expected: Option<u64>,
     ) -> BoxFuture<'a, Result<bool, ControlPlaneError>> {
         Box::pin(async move {
-            let grant = json!({ "TTL": self.ttl.as_millis().div_ceil(1000).to_string() });
+            let grant = json!({ "TTL": self.ttl_seconds() });
             let granted = self.call("/v3/lease/grant", grant).await?;
+            *self.granted_ttl.lock() = field(&granted, "/TTL").ok().map(str::to_owned);
             let key = self.key(&format!("/{name}"));
             let version = expected.unwrap_or(0).to_string();
             let put = json!({ "key": key, "value": BASE64_STANDARD.encode(value), "lease": field(&granted, "/ID")? });
@@ -118,6 +144,19 @@ impl ControlPlane for EtcdControlPlane {
             });
             let reply = self.call("/v3/kv/txn", transaction).await?;
             Ok(reply.get("succeeded") == Some(&Value::Bool(true)))
+        })
+    }
+
+    fn renew<'a>(
+        &'a self,
+        name: &'a str,
+        value: &'a [u8],
+        version: u64,
+    ) -> BoxFuture<'a, Result<bool, ControlPlaneError>> {
+        // etcd keeps every written revision until an operator compacts it, so write only if needed.
+        Box::pin(async move {
+            Ok(self.keep_alive(name, version).await?
+                || self.put(name, value, Some(version)).await?)
         })
     }
 }
