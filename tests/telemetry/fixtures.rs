@@ -118,11 +118,7 @@ pub struct Process {
 impl Process {
     /// Starts a process that exports only to `collector`.
     pub fn start(role: &str, collector: &str, variables: &[(&str, &str)]) -> Self {
-        let mut child = Command::new(env::current_exe().unwrap())
-            .args(["--exact", thread::current().name().unwrap(), "--nocapture"])
-            .env_clear()
-            .env("TEST_ROLE", role)
-            .env("OTEL_EXPORTER_OTLP_ENDPOINT", collector)
+        let mut child = Self::command(role, collector)
             .envs(variables.iter().copied())
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
@@ -135,6 +131,17 @@ impl Process {
             lines.try_for_each(|line| sender.send(line))
         });
         Self { child, lines }
+    }
+
+    /// Returns a command that runs the current test in this role.
+    pub fn command(role: &str, collector: &str) -> Command {
+        let mut command = Command::new(env::current_exe().unwrap());
+        command
+            .args(["--exact", thread::current().name().unwrap(), "--nocapture"])
+            .env_clear()
+            .env("TEST_ROLE", role)
+            .env("OTEL_EXPORTER_OTLP_ENDPOINT", collector);
+        command
     }
 
     /// Waits for a line that contains `marker`, and returns the rest of it.

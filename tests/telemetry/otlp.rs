@@ -9,7 +9,9 @@ use akt::integration::otlp;
 use akt::node::{NodeBuilder, NodeError};
 use akt::telemetry::Metrics;
 use akt_tests::support::{one_thread, threads, until};
-use opentelemetry_proto::tonic::metrics::v1::{metric, number_data_point};
+use opentelemetry_proto::tonic::metrics::v1::{
+    AggregationTemporality, HistogramDataPoint, metric, number_data_point,
+};
 use tracing::level_filters::LevelFilter;
 use tracing::{Instrument, info_span};
 use tracing_subscriber::prelude::*;
@@ -150,16 +152,79 @@ fn check_metrics(received: &Received) {
         sum("shop", "akt_messages_total", "method", "file"),
         (one, true)
     );
-    let writes = sum(
-        "orders",
-        "akt_store_write_duration_seconds_bucket",
-        "le",
-        "+Inf",
-    );
-    assert_eq!(
-        writes,
-        (Some(number_data_point::Value::AsDouble(2.0)), false)
-    );
+}
+
+/// Returns the points of the handler histogram for `Desk::nap`, in the order of their export.
+fn naps(received: &Received, temporality: AggregationTemporality) -> Vec<HistogramDataPoint> {
+    let mut points = Vec::new();
+    for (_, metric) in &received.metrics {
+        let Some(suffix) = metric.name.strip_prefix("akt_handler_duration_seconds") else {
+            continue;
+        };
+        let Some(metric::Data::Histogram(histogram)) = &metric.data else {
+            panic!("{metric:?}");
+        };
+        assert!(suffix.is_empty() && !metric.description.is_empty());
+        assert_eq!(histogram.aggregation_temporality(), temporality);
+        let all = histogram.data_points.iter().cloned();
+        points.extend(all.filter(|point| text(&point.attributes, "method") == "nap"));
+    }
+    points
+}
+
+/// Makes calls that take 30 ms of virtual time, before and after the parent has seen an export.
+async fn nap_twice() {
+    let node = exporting().start().await.unwrap();
+    let desk = node.system().spawn(Desk::default()).await.unwrap();
+    desk.nap(30).await.unwrap();
+    finish_requested().await;
+    desk.nap(30).await.unwrap();
+    node.shutdown().await;
+}
+
+#[test]
+fn histograms_are_exported_as_histograms() {
+    if role().is_some() {
+        let mut runtime = tokio::runtime::Builder::new_current_thread();
+        let runtime = runtime.enable_all().start_paused(true).build().unwrap();
+        return runtime.block_on(nap_twice());
+    }
+    let runtime = threads(1);
+    for (preference, temporality) in [
+        ("cumulative", AggregationTemporality::Cumulative),
+        ("Delta", AggregationTemporality::Delta),
+    ] {
+        let (url, received) = runtime.block_on(receiver::start());
+        let variables = [
+            (
+                "OTEL_EXPORTER_OTLP_METRICS_TEMPORALITY_PREFERENCE",
+                preference,
+            ),
+            ("OTEL_METRIC_EXPORT_INTERVAL", "100"),
+        ];
+        let process = Process::start("node", &url, &variables);
+        let points = || naps(&received.lock().unwrap(), temporality);
+        runtime.block_on(until("an export", || {
+            points().iter().any(|point| point.count > 0)
+        }));
+        process.finish();
+
+        let mut points = points();
+        if temporality == AggregationTemporality::Cumulative {
+            points = points.split_off(points.len() - 1);
+        }
+        assert_eq!(points.iter().map(|point| point.count).sum::<u64>(), 2);
+        let sum: f64 = points.iter().map(|point| point.sum.unwrap()).sum();
+        assert!((0.059..0.065).contains(&sum), "{sum}");
+        for point in points {
+            let mut counts = vec![0; point.explicit_bounds.len() + 1];
+            counts[point.explicit_bounds.partition_point(|bound| *bound < 0.03)] = point.count;
+            assert_eq!(point.bucket_counts, counts);
+            assert_eq!(text(&point.attributes, "kind"), "Desk");
+            assert_eq!(point.attributes.len(), 2);
+            assert!((1..=point.time_unix_nano).contains(&point.start_time_unix_nano));
+        }
+    }
 }
 
 fn exporting() -> NodeBuilder {
@@ -187,46 +252,147 @@ fn an_installed_subscriber_is_kept() {
     assert!(received.spans.is_empty() && !received.metrics.is_empty());
 }
 
-#[test]
-fn settings_disable_export_or_are_rejected() {
-    if role().is_some() {
-        return one_thread().block_on(async {
-            match exporting().start().await {
-                Ok(node) => println!("outcome: started {:?}", node.shutdown().await),
-                Err(NodeError::Otlp(error)) => println!("outcome: {error}"),
-                Err(other) => panic!("{other}"),
+/// What a node did with its settings.
+#[derive(Debug, PartialEq)]
+struct Outcome {
+    has_metrics: bool,
+    has_spans: bool,
+    /// The warnings, or the error that stopped it.
+    log: String,
+}
+
+/// Starts a node, and records a span.
+fn run_with_settings() {
+    one_thread().block_on(async {
+        match exporting().start().await {
+            Ok(node) => {
+                info_span!("request").in_scope(|| ());
+                node.shutdown().await;
             }
-        });
-    }
+            Err(NodeError::Otlp(error)) => eprintln!("not started: {error}"),
+            Err(other) => panic!("{other}"),
+        }
+    });
+}
+
+/// Runs the current test in a process with the settings `NAME=VALUE`, each without `OTEL_`.
+fn outcome_of(settings: &[&str]) -> Outcome {
     let runtime = threads(1);
     let (url, received) = runtime.block_on(receiver::start());
-    for (name, value, outcome) in [
-        ("OTEL_SDK_DISABLED", "true", "started"),
-        ("OTEL_METRICS_EXPORTER", "none", "started"),
-        ("OTEL_TRACES_SAMPLER", "ratio", "or traceidratio"),
-        ("OTEL_TRACES_EXPORTER", "zipkin", "expected otlp or none"),
-        (
-            "OTEL_EXPORTER_OTLP_PROTOCOL",
-            "grpc",
-            "expected http/protobuf",
-        ),
-        ("OTEL_EXPORTER_OTLP_METRICS_TIMEOUT", "5s", "milliseconds"),
-        (
-            "OTEL_EXPORTER_OTLP_ENDPOINT",
-            &url[7..],
-            "must start with http://",
-        ),
-        (
-            "OTEL_EXPORTER_OTLP_CERTIFICATE",
-            "missing.pem",
-            "missing.pem",
-        ),
-    ] {
-        let process = Process::start("node", &url, &[(name, value)]);
-        let line = process.expect("outcome:");
-        assert!(line.contains(outcome), "{name}: {line}");
+    let mut command = Process::command("node", &url);
+    for setting in settings {
+        let (name, value) = setting.split_once('=').unwrap();
+        command.env(format!("OTEL_{name}"), value);
     }
-    assert!(received.lock().unwrap().headers.is_empty());
+    let output = command.output().unwrap();
+    let log = String::from_utf8(output.stderr).unwrap();
+    assert!(output.status.success(), "{log}");
+    let received = received.lock().unwrap();
+    Outcome {
+        has_metrics: !received.metrics.is_empty(),
+        has_spans: !received.spans.is_empty(),
+        log,
+    }
+}
+
+#[test]
+fn settings_ignore_case() {
+    if role().is_some() {
+        return run_with_settings();
+    }
+    let cases: [(&[&str], bool, bool); 5] = [
+        (&["SDK_DISABLED=TRUE"], false, false),
+        (
+            &[
+                "METRICS_EXPORTER=None",
+                "TRACES_EXPORTER=OTLP",
+                "TRACES_SAMPLER=ALWAYS_ON",
+            ],
+            false,
+            true,
+        ),
+        (
+            &[
+                "TRACES_SAMPLER=ALWAYS_OFF",
+                "EXPORTER_OTLP_PROTOCOL=HTTP/Protobuf",
+            ],
+            true,
+            false,
+        ),
+        (
+            &[
+                "TRACES_SAMPLER=ParentBased_TraceIdRatio",
+                "TRACES_SAMPLER_ARG=0",
+            ],
+            true,
+            false,
+        ),
+        (&["EXPORTER_OTLP_TIMEOUT=0", "TRACES_SAMPLER="], true, true),
+    ];
+    for (settings, has_metrics, has_spans) in cases {
+        let expected = Outcome {
+            has_metrics,
+            has_spans,
+            log: String::new(),
+        };
+        assert_eq!(outcome_of(settings), expected, "{settings:?}");
+    }
+}
+
+#[test]
+fn invalid_settings_are_ignored_with_one_warning() {
+    if role().is_some() {
+        return run_with_settings();
+    }
+    let cases: [(&[&str], bool, bool); 4] = [
+        (
+            &[
+                "SDK_DISABLED=yes",
+                "TRACES_EXPORTER=otlp, console",
+                "METRICS_EXPORTER=unknown",
+                "TRACES_SAMPLER=xray",
+                "EXPORTER_OTLP_PROTOCOL=grpc",
+                "EXPORTER_OTLP_METRICS_TIMEOUT=5s",
+            ],
+            true,
+            true,
+        ),
+        (&["TRACES_EXPORTER=zipkin"], true, false),
+        (
+            &["EXPORTER_OTLP_METRICS_ENDPOINT=user:secret@127.0.0.1:1"],
+            false,
+            true,
+        ),
+        (
+            &["EXPORTER_OTLP_TRACES_ENDPOINT=http://user:secret@not a host"],
+            true,
+            false,
+        ),
+    ];
+    for (settings, has_metrics, has_spans) in cases {
+        let outcome = outcome_of(settings);
+        assert_eq!(outcome.has_metrics, has_metrics, "{outcome:?}");
+        assert_eq!(outcome.has_spans, has_spans, "{outcome:?}");
+        assert!(!outcome.log.contains("secret"), "{outcome:?}");
+        for (name, _) in settings
+            .iter()
+            .filter_map(|setting| setting.split_once('='))
+        {
+            assert_eq!(outcome.log.matches(name).count(), 1, "{name}: {outcome:?}");
+        }
+    }
+}
+
+#[test]
+fn unreadable_certificate_fails_the_start() {
+    if role().is_some() {
+        return run_with_settings();
+    }
+    let log = outcome_of(&["EXPORTER_OTLP_CERTIFICATE=missing.pem"]).log;
+    assert!(
+        log.contains("not started") && log.contains("missing.pem"),
+        "{log}"
+    );
 }
 
 #[test]

@@ -19,7 +19,7 @@ pub enum NodeError {
         /// What is wrong with it.
         reason: String,
     },
-    /// An `OTEL_*` variable is invalid.
+    /// The certificate or key that an `OTEL_*` variable names cannot be loaded.
     #[cfg(feature = "opentelemetry")]
     #[error(transparent)]
     Otlp(#[from] crate::integration::otlp::OtlpError),

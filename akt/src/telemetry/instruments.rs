@@ -30,6 +30,12 @@ impl Metrics {
     /// the series `_bucket`, `_sum` and `_count`. Each bucket counts toward the provider's
     /// cardinality limit.
     pub fn register(&self, meter: &Meter) {
+        self.register_with(meter, false);
+    }
+
+    /// The SDK computes deltas only of monotonic sums, so `is_delta` makes the series of histograms
+    /// monotonic.
+    pub(crate) fn register_with(&self, meter: &Meter, is_delta: bool) {
         let collector = Arc::new(Collector {
             system: WeakSystem::new(&self.system),
             unread: Mutex::default(),
@@ -51,6 +57,7 @@ impl Metrics {
                 match metric.kind {
                     Kind::Counter => build!(f64_observable_counter),
                     Kind::Gauge => build!(f64_observable_gauge),
+                    Kind::Histogram if is_delta => build!(f64_observable_counter),
                     // Prometheus would append `_total` to the name of a monotonic sum.
                     Kind::Histogram => build!(f64_observable_up_down_counter),
                 }

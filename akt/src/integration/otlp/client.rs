@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use http_body_util::{BodyExt, Full, Limited};
+use hyper::header::CONTENT_ENCODING;
 use hyper::{Request, Response};
 use hyper_rustls::HttpsConnector;
 use hyper_util::client::legacy;
@@ -15,8 +16,8 @@ use hyper_util::client::legacy::connect::HttpConnector;
 use hyper_util::rt::TokioExecutor;
 use opentelemetry_http::{HttpClient, HttpError};
 
-use super::OtlpError;
 use super::settings::Signal;
+use super::{OtlpError, histograms};
 use crate::base::time;
 
 /// Maximum size of a response.
@@ -32,7 +33,7 @@ pub(super) struct Client {
 
 impl Client {
     pub(super) async fn new(signal: Signal) -> Result<Self, OtlpError> {
-        signal.check_transport()?;
+        signal.check_protocol();
         let tls = signal.tls()?.load().await.map_err(OtlpError::new)?;
         let mut tcp = HttpConnector::new();
         tcp.enforce_http(false);
@@ -40,12 +41,17 @@ impl Client {
         Ok(Self {
             signal,
             connector: (tcp, tls).into(),
-            timeout: signal.timeout()?,
+            timeout: signal.timeout(),
             is_failing: AtomicBool::new(false),
         })
     }
 
-    fn send(&self, request: Request<Bytes>) -> Result<Response<Bytes>, HttpError> {
+    fn send(&self, mut request: Request<Bytes>) -> Result<Response<Bytes>, HttpError> {
+        // A body is compressed only if the program enables that in `opentelemetry-otlp` itself.
+        let is_compressed = request.headers().contains_key(CONTENT_ENCODING);
+        if matches!(self.signal, Signal::Metrics) && !is_compressed {
+            *request.body_mut() = histograms::merge(request.body().clone())?;
+        }
         let runtime = tokio::runtime::Builder::new_current_thread()
             .enable_all()
             .build()?;

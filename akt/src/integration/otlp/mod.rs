@@ -4,14 +4,18 @@
 //! [`layer`] to it first. `docs/observability.md` lists the variables.
 
 mod client;
+mod histograms;
 mod settings;
 
 use std::sync::atomic::{AtomicU32, Ordering};
 
 use opentelemetry::metrics::MeterProvider;
 use opentelemetry::trace::TracerProvider;
-use opentelemetry_otlp::{MetricExporter, SpanExporter, WithHttpConfig};
-use opentelemetry_sdk::metrics::{Instrument, SdkMeterProvider, Stream};
+use opentelemetry_otlp::{
+    MetricExporter, Protocol, SpanExporter, WithExportConfig, WithHttpConfig,
+};
+use opentelemetry_sdk::metrics::exporter::PushMetricExporter;
+use opentelemetry_sdk::metrics::{Instrument, SdkMeterProvider, Stream, Temporality};
 use opentelemetry_sdk::trace::SdkTracerProvider;
 use tokio::sync::OnceCell;
 use tracing::level_filters::LevelFilter;
@@ -30,7 +34,7 @@ use crate::dispatch::task;
 use crate::system::{ActorSystem, Phase};
 use crate::telemetry::{Metrics, TraceLayer};
 
-/// An invalid `OTEL_*` setting.
+/// An `OTEL_*` setting that cannot be ignored, such as an unreadable certificate.
 #[derive(Debug, Clone, thiserror::Error)]
 #[error("invalid OpenTelemetry setting: {0}")]
 pub struct OtlpError(String);
@@ -51,12 +55,13 @@ static TRACES: OnceCell<SdkTracerProvider> = OnceCell::const_new();
 /// [`TraceLayer`], a warning is logged and only metrics are exported.
 ///
 /// # Errors
-/// Fails if a setting is invalid. An unreachable collector is not an error.
+/// Fails if a certificate or key cannot be loaded. Other invalid settings are ignored with a
+/// warning, and an unreachable collector is not an error.
 pub async fn export(system: &ActorSystem) -> Result<(), OtlpError> {
-    if Signal::Traces.is_enabled()? && trace::tracer().is_none() {
+    if Signal::Traces.is_enabled() && trace::tracer().is_none() {
         install_subscriber(system.name()).await?;
     }
-    let metrics = if Signal::Metrics.is_enabled()? {
+    let metrics = if Signal::Metrics.is_enabled() {
         Some(meter_provider(system).await?)
     } else {
         None
@@ -78,17 +83,16 @@ pub async fn export(system: &ActorSystem) -> Result<(), OtlpError> {
 /// Spans are flushed when a system that called [`export`] shuts down.
 ///
 /// # Errors
-/// Fails if a setting is invalid.
+/// Fails if a certificate or key cannot be loaded.
 pub async fn layer<S>(service: &str) -> Result<Box<dyn Layer<S> + Send + Sync>, OtlpError>
 where
     S: Subscriber + Send + Sync + for<'span> LookupSpan<'span>,
 {
     let filter = Targets::new();
-    if !Signal::Traces.is_enabled()? {
+    if !Signal::Traces.is_enabled() {
         let disabled = tracing_subscriber::layer::Identity::new();
         return Ok(disabled.with_filter(filter).boxed());
     }
-    settings::check_sampler()?;
     let provider = TRACES.get_or_try_init(|| tracer_provider(service)).await?;
     // The spans of these dependencies describe background work, and some never end.
     let noisy = ["chitchat", "openraft", "quinn"].map(|target| (target, LevelFilter::OFF));
@@ -124,9 +128,14 @@ async fn install_subscriber(service: &str) -> Result<(), OtlpError> {
 
 async fn tracer_provider(service: &str) -> Result<SdkTracerProvider, OtlpError> {
     let client = Client::new(Signal::Traces).await?;
-    let exporter = SpanExporter::builder().with_http().with_http_client(client);
+    let exporter = SpanExporter::builder()
+        .with_http()
+        .with_protocol(Protocol::HttpBinary)
+        .with_timeout(Signal::Traces.timeout())
+        .with_http_client(client);
     Ok(SdkTracerProvider::builder()
         .with_resource(resource(service, 0))
+        .with_sampler(settings::sampler())
         .with_batch_exporter(exporter.build().map_err(OtlpError::new)?)
         .build())
 }
@@ -136,12 +145,15 @@ async fn meter_provider(system: &ActorSystem) -> Result<SdkMeterProvider, OtlpEr
     let client = Client::new(Signal::Metrics).await?;
     let exporter = MetricExporter::builder()
         .with_http()
+        .with_protocol(Protocol::HttpBinary)
+        .with_timeout(Signal::Metrics.timeout())
         .with_http_client(client);
     let exporter = exporter.build().map_err(OtlpError::new)?;
-    // The default limit of 2,000 series would hold the buckets of only a hundred handlers.
+    let is_delta = exporter.temporality() == Temporality::Delta;
+    // The default limit of 2,000 series would hold the buckets of only a hundred handlers or kinds.
     let all_handlers = |instrument: &Instrument| {
         let buckets = match instrument.name() {
-            "akt_handler_duration_seconds_bucket" => BOUNDS.len() + 1,
+            name if name.ends_with("_bucket") => BOUNDS.len() + 1,
             name if name.starts_with("akt_handler_") || name == "akt_messages_total" => 1,
             _ => return None,
         };
@@ -154,6 +166,6 @@ async fn meter_provider(system: &ActorSystem) -> Result<SdkMeterProvider, OtlpEr
         .with_periodic_exporter(exporter)
         .with_view(all_handlers)
         .build();
-    Metrics::of(system).register(&provider.meter("akt"));
+    Metrics::of(system).register_with(&provider.meter("akt"), is_delta);
     Ok(provider)
 }
