@@ -20,6 +20,7 @@ mod records;
 mod retries;
 mod schema_lock;
 mod snapshots;
+mod sqlite_urls;
 mod state;
 mod stores;
 mod unknown_fields;

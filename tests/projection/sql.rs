@@ -32,6 +32,11 @@ pub async fn postgres(name: &str) -> String {
     format!("{}/{name}", url.rsplit_once('/').unwrap().0)
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn sqlite_in_memory_applies_each_event_once() {
+    check_exactly_once("sqlite:exactly-once?mode=memory").await;
+}
+
 /// Nodes without a network do not see each other, so both handle every slice, as in a split brain.
 async fn check_exactly_once(url: &str) {
     let (node, projection) = start(url, balances()).await;

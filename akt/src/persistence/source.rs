@@ -13,6 +13,7 @@ use crate::system::ActorSystemBuilder;
 /// | URL | Store | Feature |
 /// |---|---|---|
 /// | `sqlite:data/shop.db` | an SQLite file, created if missing | `sqlite` |
+/// | `sqlite::memory:` | a new SQLite database in memory | `sqlite` |
 /// | `postgres://user:password@host/database` | PostgreSQL | `postgres` |
 /// | `memory:` | a new [`MemoryStore`] | |
 #[derive(Clone)]
@@ -21,6 +22,10 @@ pub struct StoreSource(Source);
 #[derive(Clone)]
 enum Source {
     Url(String),
+    /// The path of an SQLite file. Unlike in a URL, its percent signs are literal.
+    File(
+        #[cfg_attr(not(feature = "sqlite"), allow(dead_code, reason = "cannot be opened"))] String,
+    ),
     Open(Arc<dyn Store>),
 }
 
@@ -31,11 +36,8 @@ impl StoreSource {
             b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'-' | b'_' => char::from(byte).to_string(),
             _ => format!("%{byte:02X}"),
         };
-        format!(
-            "sqlite:akt-data/{}.db",
-            system.bytes().map(escape).collect::<String>()
-        )
-        .into()
+        let name: String = system.bytes().map(escape).collect();
+        Self(Source::File(format!("akt-data/{name}.db")))
     }
 
     /// Connects to the store, and creates or migrates its schema.
@@ -53,14 +55,17 @@ impl StoreSource {
             let url = match &self.0 {
                 Source::Open(store) => return Ok(Arc::clone(store)),
                 Source::Url(url) => url.trim(),
+                #[cfg(feature = "sqlite")]
+                Source::File(path) => return Ok(Arc::new(super::SqliteStore::open(path).await?)),
+                #[cfg(not(feature = "sqlite"))]
+                Source::File(_) => "sqlite:",
             };
             // Errors do not quote the URL, which may contain a password.
             let problem = match url.split_once(':') {
                 Some(("memory", "")) => return Ok(Arc::new(MemoryStore::new())),
                 #[cfg(feature = "sqlite")]
-                Some(("sqlite", path)) => {
-                    let path = path.strip_prefix("//").unwrap_or(path);
-                    return Ok(Arc::new(super::SqliteStore::open(path).await?));
+                Some(("sqlite", location)) => {
+                    return Ok(Arc::new(super::SqliteStore::open_url(location).await?));
                 }
                 #[cfg(not(feature = "sqlite"))]
                 Some(("sqlite", _)) => "the embedded store requires akt's `sqlite` feature",

@@ -6,6 +6,7 @@ pub(in crate::persistence) mod keys;
 mod migrate;
 mod projections;
 mod queries;
+mod url;
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -74,13 +75,18 @@ impl SqliteStore {
         path.parent()
             .map_or(Ok(()), std::fs::create_dir_all)
             .map_err(invalid)?;
-        let mut writer = connect(&path).map_err(failed)?;
+        Self::connect_all(&path)
+    }
+
+    /// Opens the store's connections to an absolute path or a `file:` URI.
+    fn connect_all(path: &Path) -> Result<Self, StoreError> {
+        let mut writer = connect(path).map_err(failed)?;
         migrate::migrate(&mut writer, &SCHEMA)?;
         let id: i64 = writer
             .query_row("SELECT id FROM akt_meta", [], |row| row.get(0))
             .map_err(failed)?;
         let reader = || {
-            let connection = connect(&path)?;
+            let connection = connect(path)?;
             connection.execute_batch("PRAGMA query_only = ON")?;
             Ok(Arc::new(Mutex::new(connection)))
         };

@@ -1,0 +1,119 @@
+//! Opens a store from a `sqlite:` URL, in the forms that sqlx accepts.
+
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use percent_encoding::{NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
+
+use super::SqliteStore;
+use crate::actor::{StoreError, StoreErrorKind};
+use crate::dispatch::task;
+use crate::persistence::journal::unavailable;
+
+/// What a URL refers to.
+enum Target {
+    File {
+        path: PathBuf,
+        may_create: bool,
+    },
+    /// A database that the stores of this process share by name. Without a name, it is private.
+    Memory {
+        name: Option<String>,
+    },
+}
+
+impl SqliteStore {
+    /// Opens the store whose URL is `sqlite:` followed by `location`.
+    pub(in crate::persistence) async fn open_url(location: &str) -> Result<Self, StoreError> {
+        let location = location.strip_prefix("//").unwrap_or(location).to_owned();
+        let target = task::spawn_blocking(move || resolve(&location));
+        match target.await.map_err(unavailable)?? {
+            Target::File { path, .. } => Self::open(path).await,
+            Target::Memory { name } => {
+                let open = move || Self::connect_all(&memory_uri(name.as_deref()));
+                task::spawn_blocking(open).await.map_err(unavailable)?
+            }
+        }
+    }
+}
+
+fn resolve(location: &str) -> Result<Target, StoreError> {
+    let target = parse(location);
+    // akt 0.1.1 took the whole text as a path. If it created such a file, the data is there.
+    let literal = Path::new(location);
+    if literal.is_file() {
+        if !matches!(&target, Ok(Target::File { path, .. }) if path == literal) {
+            tracing::warn!(
+                path = location,
+                "using the existing file whose name is the whole SQLite URL; \
+                 to get the URL's usual meaning, stop all nodes and move it and its -wal file"
+            );
+        }
+        return Ok(Target::File {
+            path: literal.to_owned(),
+            may_create: false,
+        });
+    }
+    match target? {
+        Target::File {
+            path,
+            may_create: false,
+        } if !path.exists() => Err(invalid(format!(
+            "{path:?} does not exist; use mode=rwc to create it"
+        ))),
+        target => Ok(target),
+    }
+}
+
+fn parse(location: &str) -> Result<Target, StoreError> {
+    // A question mark that no parameters follow is part of the file name.
+    let is_query = |query: &str| query.split('&').all(|pair| pair.contains('='));
+    let split = location
+        .split_once('?')
+        .filter(|(_, query)| is_query(query));
+    let (name, query) = split.unwrap_or((location, ""));
+    let name = match name.strip_prefix("file:") {
+        Some(name) => name.strip_prefix("//").unwrap_or(name),
+        None => name,
+    };
+    let name = percent_decode_str(name)
+        .decode_utf8()
+        .unwrap_or(name.into());
+
+    let mut mode = "rwc";
+    for (key, value) in query.split('&').filter_map(|pair| pair.split_once('=')) {
+        match (key, value) {
+            ("mode", "rw" | "rwc" | "memory") => mode = value,
+            ("mode", _) => return Err(invalid("the SQLite mode must be rw, rwc or memory")),
+            ("immutable", "true" | "1") => return Err(invalid("a store cannot be immutable")),
+            // A shared cache changes only how the connections of one process lock.
+            ("cache" | "immutable", _) => {}
+            _ => tracing::warn!(parameter = key, "ignoring a parameter of the SQLite URL"),
+        }
+    }
+    Ok(match (&*name, mode) {
+        (":memory:", _) | ("", "memory") => Target::Memory { name: None },
+        (name, "memory") => Target::Memory {
+            name: Some(name.to_owned()),
+        },
+        (name, _) => Target::File {
+            path: name.into(),
+            may_create: mode == "rwc",
+        },
+    })
+}
+
+/// With `:memory:`, each of a store's connections would have its own database. Those of the `memdb`
+/// VFS are shared if their name starts with a slash, and last until their last connection closes.
+fn memory_uri(name: Option<&str>) -> PathBuf {
+    static PRIVATE: AtomicU64 = AtomicU64::new(0);
+    let name = match name {
+        Some(name) => format!("named/{}", utf8_percent_encode(name, NON_ALPHANUMERIC)),
+        None => format!("private/{}", PRIVATE.fetch_add(1, Ordering::Relaxed)),
+    };
+    format!("file:/akt/{name}?vfs=memdb").into()
+}
+
+fn invalid(reason: impl std::fmt::Display) -> StoreError {
+    StoreError::new(StoreErrorKind::Config, reason)
+}
