@@ -172,6 +172,7 @@ fn blocking<C: Send + 'static, T: Send + 'static>(
 }
 
 fn connect(path: &Path) -> rusqlite::Result<Connection> {
+    #[allow(unused_mut, reason = "only newer versions of rusqlite need it")]
     let mut connection = Connection::open(path)?;
     connection.set_prepared_statement_cache_capacity(CACHED_STATEMENTS);
     connection.busy_timeout(Duration::ZERO)?;
