@@ -516,6 +516,7 @@ impl<E: fmt::Debug + fmt::Display> Error for AskError<E> {
     fn source(&self) -> Option<&(dyn Error + 'static)> {
         match self {
             Self::NotSent(fault) => fault.source(),
+            Self::Store(error) => error.source(),
             _ => None,
         }
     }

@@ -1,13 +1,30 @@
 //! Errors from loading and saving durable state.
 
+use std::error::Error;
 use std::fmt;
+use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 
 /// An error from loading or saving durable state.
-#[derive(Debug, Clone, PartialEq, Eq)]
+///
+/// Its [`source`](Error::source) is the database driver's error, if there was one. The source and
+/// the [SQLSTATE](Self::sqlstate) are not sent to other nodes, and are ignored in comparisons.
+#[derive(Clone)]
 pub struct StoreError {
     kind: StoreErrorKind,
-    detail: Arc<str>,
+    // One pointer keeps the result of every ask small.
+    details: Arc<Details>,
+}
+
+struct Details {
+    text: Arc<str>,
+    cause: Option<Arc<Cause>>,
+}
+
+struct Cause {
+    /// It is never mutated, so a panic cannot leave it half changed.
+    source: AssertUnwindSafe<Box<dyn Error + Send + Sync>>,
+    sqlstate: Option<Box<str>>,
 }
 
 /// The category of a [`StoreError`]. Nothing was written unless it is
@@ -34,13 +51,59 @@ pub enum StoreErrorKind {
     /// An idempotency key was reused with other arguments, and the call or its kind asks for this
     /// error. Nodes that run akt 0.1.1 report this as [`Rejected`](Self::Rejected).
     KeyReused,
+    /// The store has lost events that a query has already read, because it was restored from a
+    /// backup or failed over to a standby that lagged.
+    Rewound,
 }
 
 impl StoreError {
     /// Creates an error.
     pub fn new(kind: StoreErrorKind, detail: impl fmt::Display) -> Self {
-        let detail = detail.to_string().into();
-        Self { kind, detail }
+        Self::from_parts(kind, detail.to_string().into(), None)
+    }
+
+    fn from_parts(kind: StoreErrorKind, text: Arc<str>, cause: Option<Arc<Cause>>) -> Self {
+        let details = Arc::new(Details { text, cause });
+        Self { kind, details }
+    }
+
+    /// Sets the error's [`source`](Error::source).
+    #[must_use]
+    pub fn with_source(self, source: impl Into<Box<dyn Error + Send + Sync>>) -> Self {
+        self.with_cause(source.into(), None)
+    }
+
+    pub(crate) fn with_cause(
+        self,
+        source: Box<dyn Error + Send + Sync>,
+        sqlstate: Option<Box<str>>,
+    ) -> Self {
+        let source = AssertUnwindSafe(source);
+        let cause = Arc::new(Cause { source, sqlstate });
+        Self::from_parts(self.kind, Arc::clone(self.detail()), Some(cause))
+    }
+
+    /// Returns this error with another text, and the same source.
+    #[cfg_attr(
+        not(feature = "persistence"),
+        allow(dead_code, reason = "only stores add context")
+    )]
+    pub(crate) fn with_detail(&self, detail: impl fmt::Display) -> Self {
+        Self::from_parts(
+            self.kind,
+            detail.to_string().into(),
+            self.details.cause.clone(),
+        )
+    }
+
+    pub(crate) fn with_kind(self, kind: StoreErrorKind) -> Self {
+        Self { kind, ..self }
+    }
+
+    /// Returns PostgreSQL's five-character error code, such as `53100` for a full disk.
+    #[must_use]
+    pub fn sqlstate(&self) -> Option<&str> {
+        self.details.cause.as_ref()?.sqlstate.as_deref()
     }
 
     /// Returns the category of the error.
@@ -63,7 +126,7 @@ impl StoreError {
     }
 
     pub(crate) fn detail(&self) -> &Arc<str> {
-        &self.detail
+        &self.details.text
     }
 
     /// Returns this error as it applies to a change that was never sent to the store.
@@ -88,9 +151,31 @@ impl fmt::Display for StoreError {
             StoreErrorKind::KeyReused => "the idempotency key was first used with other arguments",
             StoreErrorKind::Config => "invalid persistence configuration",
             StoreErrorKind::NewerRelease => "this node must be upgraded to read a stored record",
+            StoreErrorKind::Rewound => "the store went back in time",
         };
-        write!(f, "{summary}: {}", self.detail)
+        write!(f, "{summary}: {}", self.detail())
     }
 }
 
-impl std::error::Error for StoreError {}
+impl fmt::Debug for StoreError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("StoreError")
+            .field("kind", &self.kind)
+            .field("detail", self.detail())
+            .finish()
+    }
+}
+
+impl PartialEq for StoreError {
+    fn eq(&self, other: &Self) -> bool {
+        self.kind == other.kind && self.detail() == other.detail()
+    }
+}
+
+impl Eq for StoreError {}
+
+impl Error for StoreError {
+    fn source(&self) -> Option<&(dyn Error + 'static)> {
+        Some(&*self.details.cause.as_ref()?.source.0)
+    }
+}

@@ -9,7 +9,7 @@ use futures_util::future::BoxFuture;
 use tokio::sync::oneshot;
 
 use super::output::{Output, Verdict};
-use super::{Gate, StoreError, StoreErrorKind};
+use super::{Gate, StoreErrorKind};
 use crate::actor::call::message_context;
 use crate::actor::cell::current;
 use crate::actor::error::{AskError, AskFault};
@@ -94,10 +94,7 @@ impl Ticket {
 /// have been committed.
 pub(crate) fn uncertain<E>(fault: AskError<E>) -> AskError<E> {
     match fault {
-        AskError::Store(error) => AskError::Store(StoreError::new(
-            StoreErrorKind::OutcomeUnknown,
-            error.detail(),
-        )),
+        AskError::Store(error) => AskError::Store(error.with_kind(StoreErrorKind::OutcomeUnknown)),
         fault => fault,
     }
 }

@@ -265,10 +265,7 @@ impl Entity {
 
     /// Adds the entity's name to an error.
     fn named(&self, error: &StoreError) -> StoreError {
-        StoreError::new(
-            error.kind(),
-            format!("{:?}: {}", self.path().as_str(), error.detail()),
-        )
+        error.with_detail(format!("{:?}: {}", self.path().as_str(), error.detail()))
     }
 
     pub(crate) fn now(&self) -> u64 {

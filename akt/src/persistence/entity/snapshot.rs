@@ -156,7 +156,7 @@ impl Entity {
         };
         let missing = missing.map_err(|error| {
             let detail = format!("{}; it is not replayed, because {reason}", error.detail());
-            StoreError::new(error.kind(), detail)
+            error.with_detail(detail)
         })?;
         if is_discarded {
             let detail = format!(

@@ -49,9 +49,8 @@ impl SqliteKeyStore {
     pub async fn open(path: impl Into<PathBuf>) -> Result<Self, StoreError> {
         let path = path.into();
         let open = move || {
-            Self::open_blocking(&path).map_err(|error| {
-                StoreError::new(error.kind(), format!("{path:?}: {}", error.detail()))
-            })
+            Self::open_blocking(&path)
+                .map_err(|error| error.with_detail(format!("{path:?}: {}", error.detail())))
         };
         task::spawn_blocking(open).await.map_err(unavailable)?
     }

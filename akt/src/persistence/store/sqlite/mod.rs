@@ -61,9 +61,8 @@ impl SqliteStore {
     pub async fn open(path: impl Into<PathBuf>) -> Result<Self, StoreError> {
         let path = path.into();
         let open = move || {
-            Self::open_blocking(&path).map_err(|error| {
-                StoreError::new(error.kind(), format!("{path:?}: {}", error.detail()))
-            })
+            Self::open_blocking(&path)
+                .map_err(|error| error.with_detail(format!("{path:?}: {}", error.detail())))
         };
         task::spawn_blocking(open).await.map_err(unavailable)?
     }
@@ -205,12 +204,12 @@ fn failed(error: rusqlite::Error) -> StoreError {
         Some(ErrorCode::NotADatabase | ErrorCode::CannotOpen) => StoreErrorKind::Config,
         _ => StoreErrorKind::Unavailable,
     };
-    StoreError::new(kind, error)
+    StoreError::new(kind, &error).with_source(error)
 }
 
 /// The commit record may be on disk although a later write or the sync failed.
 fn commit_failed(error: rusqlite::Error) -> StoreError {
-    StoreError::new(StoreErrorKind::OutcomeUnknown, error)
+    StoreError::new(StoreErrorKind::OutcomeUnknown, &error).with_source(error)
 }
 
 impl Store for SqliteStore {
