@@ -24,6 +24,7 @@ mod page;
 mod publish;
 mod query;
 mod record;
+mod rewind;
 mod runner;
 mod service;
 mod stall;

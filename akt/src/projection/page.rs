@@ -2,7 +2,7 @@
 
 use crate::actor::StoreError;
 use crate::persistence::Store;
-use crate::persistence::journal::bounded;
+use crate::persistence::journal::{bounded, unavailable};
 use crate::persistence::store::{Event, Positions, SLICES, SliceRange};
 
 /// All events that exist in a range. Retention leaves gaps, so there may be none.
@@ -69,7 +69,33 @@ pub(super) async fn read(
             break;
         }
     }
+    check_ends(store, kind, &pages).await?;
     Ok(pages)
+}
+
+/// Fails if a page claims positions that the store has yet to assign.
+///
+/// A page without its last event is usually the work of retention. But after a failover, the caller's
+/// heads may be those of the former primary, and the offset would move past future events.
+async fn check_ends(store: &dyn Store, kind: &str, pages: &[Page]) -> Result<(), StoreError> {
+    let is_whole = |page: &Page| {
+        page.events
+            .last()
+            .is_some_and(|last| last.position == page.range.to)
+    };
+    if pages.iter().all(is_whole) {
+        return Ok(());
+    }
+    let heads = bounded(store.projections().heads(kind)).await?;
+    if pages
+        .iter()
+        .any(|page| page.range.to > position(&heads, page.range.slice))
+    {
+        return Err(unavailable(format!(
+            "the store went back in time while `{kind}` was read"
+        )));
+    }
+    Ok(())
 }
 
 /// Returns the limit per range at which the ranges fill a batch. Short ones leave more for the rest.

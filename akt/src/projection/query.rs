@@ -8,10 +8,12 @@ use futures_util::{StreamExt, TryStreamExt, future};
 use super::build::Generation;
 use super::heads::Heads;
 use super::page::{self, position, set_position};
+use super::rewind::{self, Marks};
 use super::{Event, Feed};
 use crate::actor::StoreError;
 use crate::base::limits::{PROJECTION_BATCH, STORE_PAGE, STORE_RETRY};
 use crate::base::time;
+use crate::persistence::Store;
 use crate::persistence::journal::{Journal, bounded};
 use crate::persistence::store::{self, EntityId, Positions};
 use crate::system::ActorSystem;
@@ -22,8 +24,12 @@ use crate::wire::GrainKey;
 /// An event that cannot be decoded yields [`Corrupt`] or [`NewerRelease`], and the stream
 /// continues. Any other error ends it. A live query retries transient errors instead.
 ///
+/// If the store loses events that the query has passed, new ones take their positions. Rather than
+/// skip those, the stream ends with [`Rewound`]. So does one whose offset is past the last event.
+///
 /// [`Corrupt`]: crate::persistence::StoreErrorKind::Corrupt
 /// [`NewerRelease`]: crate::persistence::StoreErrorKind::NewerRelease
+/// [`Rewound`]: crate::persistence::StoreErrorKind::Rewound
 pub type EventStream<K, T> = BoxStream<'static, Result<Event<K, T>, StoreError>>;
 
 /// How far a query has read each slice of a kind. Store its numbers to resume the query later.
@@ -96,6 +102,18 @@ enum Cursor {
     Kind(Box<Positions>),
 }
 
+impl Cursor {
+    /// Reads the events after which a query resumes.
+    async fn marks(&self, store: &dyn Store, kind: &str) -> Result<Marks, StoreError> {
+        let events = match self {
+            Self::Entity(_, 0) => Vec::new(),
+            Self::Entity(id, after) => bounded(store.events(id, after - 1, 1)).await?,
+            Self::Kind(offsets) => rewind::events_at(store, kind, offsets).await?,
+        };
+        Ok(Marks::new(&events))
+    }
+}
+
 struct Reader {
     journal: Arc<Journal>,
     kind: &'static str,
@@ -104,6 +122,8 @@ struct Reader {
     live: Option<Heads>,
     /// The heads when the last read began.
     heads: Option<Positions>,
+    /// `None` until the first read.
+    marks: Option<Marks>,
     reads: usize,
 }
 
@@ -120,6 +140,7 @@ impl Reader {
             cursor,
             live: is_live.then(|| Heads::subscribe(system, kind)),
             heads: None,
+            marks: None,
             reads: 0,
         });
         let pages = stream::try_unfold(reader, |mut reader| async move {
@@ -139,7 +160,7 @@ impl Reader {
                 }
                 (Ok(None), Some(live)) => match (&self.cursor, &self.heads) {
                     (Cursor::Entity(id, _), Some(seen)) => {
-                        while position(&live.get(), id.slice()) <= position(seen, id.slice()) {
+                        while position(&live.get(), id.slice()) == position(seen, id.slice()) {
                             live.changed().await;
                         }
                     }
@@ -154,24 +175,41 @@ impl Reader {
     async fn read(&mut self) -> Result<Option<Vec<store::Event>>, StoreError> {
         let store = &*self.journal.connect().await?.store;
         self.heads = self.live.as_mut().map(Heads::get).or(self.heads);
+        let marks = match &mut self.marks {
+            Some(marks) => marks,
+            empty => empty.insert(self.cursor.marks(store, self.kind).await?),
+        };
+        // The cursor moves only after all checks, because a read that fails may be repeated.
         match &mut self.cursor {
             Cursor::Entity(id, after) => {
                 let events = bounded(store.events(id, *after, STORE_PAGE)).await?;
+                rewind::check_heads(store, self.kind, &marks.positions(), self.heads.as_ref())
+                    .await?;
+                marks.advance(store, self.kind, &events).await?;
                 *after = events.last().map_or(*after, |last| last.number);
                 Ok((!events.is_empty()).then_some(events))
             }
             Cursor::Kind(offsets) => {
-                if self.heads.is_none() {
-                    self.heads = Some(bounded(store.projections().heads(self.kind)).await?);
-                }
-                let ranges = page::unread(offsets, &self.heads.unwrap_or([0; _]));
+                let heads = match self.heads {
+                    Some(heads) => heads,
+                    None => *self
+                        .heads
+                        .insert(bounded(store.projections().heads(self.kind)).await?),
+                };
+                rewind::check_heads(store, self.kind, offsets, Some(&heads)).await?;
+                let ranges = page::unread(offsets, &heads);
                 self.reads = self.reads.wrapping_add(1);
                 let pages = page::read(store, self.kind, ranges, PROJECTION_BATCH, self.reads);
+                let mut reached = offsets.clone();
                 let mut events = None::<Vec<_>>;
                 for page in pages.await? {
-                    set_position(offsets, page.range.slice, page.range.to);
+                    set_position(&mut reached, page.range.slice, page.range.to);
                     events.get_or_insert_default().extend(page.events);
                 }
+                marks
+                    .advance(store, self.kind, events.as_deref().unwrap_or_default())
+                    .await?;
+                *offsets = reached;
                 Ok(events)
             }
         }
