@@ -15,6 +15,14 @@ mod model;
 mod overload;
 mod postgres;
 #[cfg(unix)]
+mod postgres_failover;
+#[cfg(unix)]
+mod postgres_pooler;
+#[cfg(unix)]
+mod postgres_server;
+#[cfg(unix)]
+mod postgres_urls;
+#[cfg(unix)]
 mod processes;
 mod records;
 mod retries;

@@ -65,6 +65,9 @@ mod capacity {}
 #[doc = include_str!("../../docs/persistence.md")]
 mod persistence {}
 
+#[doc = include_str!("../../docs/postgresql.md")]
+mod postgresql {}
+
 #[doc = include_str!("../../docs/reminders-and-sends.md")]
 mod reminders_and_sends {}
 

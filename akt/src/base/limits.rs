@@ -870,6 +870,12 @@ pub const CONTEST_CHECK_RATE: usize = 2000;
 /// it returns or restarts.
 pub const CONTEST_INTERVAL: Duration = Duration::from_secs(15);
 
+/// Default size of each pool of connections to PostgreSQL.
+pub const POSTGRES_POOL_SIZE: usize = 4;
+
+/// Default time after which an unused connection to PostgreSQL is closed.
+pub const POSTGRES_IDLE_TIMEOUT: Duration = Duration::from_secs(10);
+
 /// Maximum number of entities in one transaction.
 pub const STORE_BATCH: usize = 1024;
 

@@ -1,10 +1,12 @@
 //! The key store in a PostgreSQL database.
 
+use std::error::Error;
 use std::fmt;
 
 use tokio_postgres::Row;
 
 use super::migrate::migrate;
+use super::password::Password;
 use super::pool::{Database, OWN_STATEMENTS, Pool};
 use super::{bytes, entity, number};
 use crate::actor::StoreError;
@@ -19,7 +21,7 @@ const SCHEMA: Schema = Schema {
 };
 
 const VERSION_1: &str = r#"
-    CREATE TABLE akt_keys_meta (version BIGINT NOT NULL);
+    CREATE TABLE akt_keys_meta (version BIGINT PRIMARY KEY);
     INSERT INTO akt_keys_meta VALUES (1);
     CREATE TABLE akt_keys (
         kind TEXT COLLATE "C" NOT NULL,
@@ -29,9 +31,7 @@ const VERSION_1: &str = r#"
         PRIMARY KEY (kind, key)
     )"#;
 
-const CONNECTIONS: usize = 4;
-
-/// A [`KeyStore`] in a PostgreSQL database, with up to four connections.
+/// A [`KeyStore`] in a PostgreSQL database, with up to `pool_writers` connections.
 ///
 /// A replaced key remains in the server's files until the table is vacuumed and the write-ahead log
 /// is recycled.
@@ -45,8 +45,28 @@ impl PostgresKeyStore {
     /// # Errors
     /// Fails if the URL is invalid, the server cannot be reached, or the schema is newer.
     pub async fn connect(url: &str) -> Result<Self, StoreError> {
-        let store = Self(Database::new(url)?.pool(CONNECTIONS, OWN_STATEMENTS)?);
-        migrate(&store.0, &SCHEMA)
+        Box::pin(Self::open(url, None)).await
+    }
+
+    /// Like [`connect`](Self::connect), but calls `password` for each new connection.
+    ///
+    /// # Errors
+    /// As [`connect`](Self::connect), or if `password` fails.
+    pub async fn connect_with_password<F, E>(
+        url: &str,
+        password: impl Fn() -> F + Send + Sync + 'static,
+    ) -> Result<Self, StoreError>
+    where
+        F: Future<Output = Result<String, E>> + Send + 'static,
+        E: Into<Box<dyn Error + Send + Sync>> + 'static,
+    {
+        Box::pin(Self::open(url, Some(Password::callback(password)))).await
+    }
+
+    async fn open(url: &str, password: Option<Password>) -> Result<Self, StoreError> {
+        let database = Database::open(url, password, SCHEMA.meta).await?;
+        let store = Self(database.pool(database.pool_settings().writers, OWN_STATEMENTS)?);
+        migrate(&store.0, &SCHEMA, "version")
             .await
             .map_err(StoreError::unwritten)?;
         Ok(store)

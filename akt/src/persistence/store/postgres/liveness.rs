@@ -8,7 +8,9 @@ use std::time::Duration;
 use tokio_postgres::Config;
 
 /// Below `STORE_PROBE_TIMEOUT`, so that a probe gets past a dead host to the URL's next one.
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
+pub(super) const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
+/// For the login, if there is no other address to try. A serverless database may be starting.
+pub(super) const LAST_CONNECT_TIMEOUT: Duration = Duration::from_secs(8);
 const KEEPALIVE_IDLE: Duration = Duration::from_secs(2);
 const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(1);
 const KEEPALIVE_RETRIES: u32 = 3;

@@ -1,8 +1,13 @@
 //! Creates and upgrades the tables of a PostgreSQL database, while other nodes use them.
 
+use std::sync::Arc;
 use std::time::Duration;
 
-use super::pool::{Pool, classify};
+use tokio_postgres::types::{ToSql, Type};
+
+use super::error::classify;
+use super::pool::{Database, Pool};
+use super::settings::PoolMode;
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::backoff::Backoff;
 use crate::base::time;
@@ -27,13 +32,19 @@ pub(super) enum Revisions {
 }
 
 /// Runs the missing scripts. A version that cannot be installed is an error. A revision is not,
-/// because the node works without it.
-pub(super) async fn migrate(pool: &Pool, schema: &Schema) -> Result<Revisions, StoreError> {
+/// because the node works without it. `key` is the primary key of the meta table.
+pub(super) async fn migrate(
+    pool: &Pool,
+    schema: &Schema,
+    key: &str,
+) -> Result<Revisions, StoreError> {
+    ensure_key(pool, schema.meta, key).await?;
     let mut current = installed(pool, schema.meta).await?;
     let mut delays = LOCK_BACKOFF.delays();
     let started = time::now();
     while let Some(next) = schema.next(current)? {
-        let result = run(pool, schema, &next).await;
+        let (Migration::Version(script) | Migration::Revision(script)) = next;
+        let result = run(pool, schema.meta, script).await;
         // Each script is one transaction. If another node ran it first, it failed here and changed
         // nothing, so only the numbers tell whether the schema advanced.
         let before = std::mem::replace(&mut current, installed(pool, schema.meta).await?);
@@ -58,9 +69,27 @@ pub(super) async fn migrate(pool: &Pool, schema: &Schema) -> Result<Revisions, S
     Ok(Revisions::Complete)
 }
 
-async fn run(pool: &Pool, schema: &Schema, migration: &Migration) -> Result<(), StoreError> {
-    let (Migration::Version(script) | Migration::Revision(script)) = migration;
-    let meta = schema.meta;
+/// Gives a meta table from an earlier release its primary key. Without one, a table that is in a
+/// publication cannot be updated, so this comes before any migration.
+async fn ensure_key(pool: &Pool, meta: &str, key: &str) -> Result<(), StoreError> {
+    let lacks_key = format!(
+        "SELECT FROM pg_class c WHERE oid = to_regclass('{meta}') AND pg_has_role(relowner, 'USAGE')
+            AND NOT EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indisprimary)"
+    );
+    if pool.query(&lacks_key, &[]).await?.is_empty() {
+        return Ok(());
+    }
+    let script = format!(
+        "SET LOCAL lock_timeout = '250ms';
+        DO $$ BEGIN IF EXISTS ({lacks_key}) THEN ALTER TABLE {meta} ADD PRIMARY KEY ({key}); END IF; END $$"
+    );
+    if let Err(error) = run(pool, meta, &script).await {
+        tracing::warn!(%error, table = meta, "failed to add a primary key; the next node that starts tries again");
+    }
+    Ok(())
+}
+
+async fn run(pool: &Pool, meta: &str, script: &str) -> Result<(), StoreError> {
     pool.script(&format!(
         "SET LOCAL statement_timeout = 0; SET LOCAL lock_timeout = 0; SET LOCAL enable_seqscan = on;
          SELECT pg_advisory_xact_lock(hashtext('{meta}')); {script}"
@@ -88,7 +117,7 @@ async fn installed(pool: &Pool, meta: &str) -> Result<Installed, StoreError> {
 #[derive(Clone, Copy)]
 pub(super) struct Index {
     pub(super) name: &'static str,
-    /// The part of `CREATE INDEX` after `ON`.
+    /// The part of `CREATE INDEX` after `ON`. It begins with the name of the table.
     pub(super) definition: &'static str,
 }
 
@@ -97,9 +126,9 @@ pub(super) async fn ensure_index(pool: &Pool, index: Index) -> Result<(), StoreE
     if !pool.query(IS_VALID, &[&index.name]).await?.is_empty() {
         return Ok(());
     }
-    let pool = pool.clone();
+    let database = Arc::clone(&pool.database);
     let build = task::spawn(async move {
-        if let Err(error) = build_index(&pool, index).await {
+        if let Err(error) = build_index(&database, index).await {
             tracing::warn!(%error, index = index.name, "failed to build an index; the next node that starts tries again");
         }
     });
@@ -110,26 +139,45 @@ pub(super) async fn ensure_index(pool: &Pool, index: Index) -> Result<(), StoreE
 const IS_VALID: &str =
     "SELECT FROM pg_index WHERE indexrelid = to_regclass($1::text) AND indisvalid";
 
-async fn build_index(pool: &Pool, Index { name, definition }: Index) -> Result<(), StoreError> {
-    // The connection is never released to the pool. Closing it frees the lock and the settings.
-    let mut connection = pool.acquire().await?;
-    let client = connection.client();
-    let build = async {
-        // Waiting for the lock would deadlock: a concurrent build waits for all open transactions.
-        let lock = "SELECT WHERE pg_try_advisory_lock(hashtext($1::text))";
-        let is_locked = !client.query(lock, &[&name]).await?.is_empty();
-        if !is_locked || !client.query(IS_VALID, &[&name]).await?.is_empty() {
-            return Ok(());
-        }
-        // An interrupted build leaves an invalid index. Each statement needs its own transaction.
-        for statement in [
-            "SET statement_timeout = 0".to_owned(),
-            format!("DROP INDEX CONCURRENTLY IF EXISTS {name}"),
-            format!("CREATE INDEX CONCURRENTLY {name} ON {definition}"),
-        ] {
-            client.batch_execute(&statement).await?;
-        }
-        Ok(())
+/// Uses connections of its own, which have no search path. Closing them frees the lock.
+async fn build_index(database: &Database, index: Index) -> Result<(), StoreError> {
+    const IS_LOCKED: &str = "SELECT WHERE pg_try_advisory_xact_lock(hashtext($1))";
+    let schema = &database.namespace.quoted;
+    let name = format!("{schema}.{}", index.name);
+    let parameters: [(&(dyn ToSql + Sync), _); _] = [(&name, Type::TEXT)];
+
+    // A concurrent build cannot be in a transaction, and behind a pooler a lock lasts only for one.
+    // So a second connection holds the lock.
+    let holder = database.connect().await?;
+    let lock = async {
+        let client = &holder.client;
+        let begin = "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL idle_in_transaction_session_timeout = 0";
+        client.batch_execute(begin).await?;
+        // Waiting for the lock would deadlock, because the build waits for all older snapshots.
+        let is_locked = !client.query_typed(IS_LOCKED, &parameters).await?.is_empty();
+        let is_needed = is_locked && client.query_typed(IS_VALID, &parameters).await?.is_empty();
+        // The last query keeps its snapshot until another statement replaces it.
+        client
+            .batch_execute(if is_needed { "SELECT" } else { "ROLLBACK" })
+            .await?;
+        Ok(is_needed)
     };
-    build.await.map_err(|error| classify(&error))
+    if !lock.await.map_err(classify)? {
+        return Ok(());
+    }
+    let builder = database.connect().await?;
+    let build = async {
+        let client = &builder.client;
+        if builder.mode == PoolMode::Session {
+            client.batch_execute("SET statement_timeout = 0").await?;
+        }
+        // An interrupted build leaves an invalid index.
+        let drop = format!("DROP INDEX CONCURRENTLY IF EXISTS {name}");
+        client.batch_execute(&drop).await?;
+        let Index { name, definition } = index;
+        let create = format!("CREATE INDEX CONCURRENTLY {name} ON {schema}.{definition}");
+        client.batch_execute(&create).await?;
+        holder.client.batch_execute("ROLLBACK").await
+    };
+    build.await.map_err(classify)
 }

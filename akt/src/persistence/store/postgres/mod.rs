@@ -3,19 +3,30 @@
 //! Every change to entities is a single statement. It takes one round trip, and a paused client
 //! holds no locks.
 
+mod certificate;
 mod commit;
+mod connection;
+mod connector;
+mod environment;
+mod error;
 mod indexed;
 #[cfg(feature = "encryption")]
 pub(in crate::persistence) mod keys;
 mod liveness;
 mod migrate;
+mod namespace;
+mod parameters;
+mod password;
 mod pool;
+mod pooler;
 mod projections;
+mod settings;
 mod slices;
 mod tls;
 mod transaction;
 
 use std::collections::BTreeMap;
+use std::error::Error;
 use std::fmt;
 use std::sync::Arc;
 
@@ -23,6 +34,7 @@ use bytes::Bytes;
 use tokio_postgres::Row;
 
 use self::migrate::{Revisions, ensure_index, migrate};
+use self::password::Password;
 use self::pool::{Database, OWN_STATEMENTS, Pool};
 use self::slices::LockedSlices;
 use super::schema::Schema;
@@ -40,46 +52,69 @@ const SCHEMA: Schema = Schema {
     revisions: &[include_str!("r1.sql"), include_str!("r2.sql")],
 };
 
-/// Commits have their own connections, so that mass recovery does not delay them.
-const WRITERS: usize = 4;
-const READERS: usize = 4;
-/// These run users' SQL, with the server's own planner settings.
-const TABLES: usize = 4;
-
-/// A store in a PostgreSQL database, version 13 or later, with up to eight connections, and four
-/// more for projections.
+/// A store in a PostgreSQL database, version 13 or later.
 ///
-/// Its tables start with `akt_` and are created in the first schema of the search path.
+/// Its tables start with `akt_`, and are in the URL's `schema`, or else in the first schema of the
+/// search path. By default, it has up to eight connections, and four more for projections.
 #[derive(Clone)]
 pub struct PostgresStore {
     id: u64,
     revisions: Revisions,
+    /// Commits have their own connections, so that mass recovery does not delay them.
     writers: Pool,
     readers: Pool,
+    /// These connections run users' SQL, with the server's own planner settings.
     tables: Pool,
     locked_slices: Arc<LockedSlices>,
 }
 
 impl PostgresStore {
-    /// Connects to a `postgres://` URL, and creates or migrates the schema.
+    /// Connects to a `postgres://` URL, and creates or migrates the tables.
     ///
-    /// As in libpq, `sslmode` defaults to `prefer`, and neither that nor `require` checks the
-    /// server's certificate unless `sslrootcert` is set. `verify-ca` and `verify-full` both check
-    /// the certificate and the host name, against `sslrootcert` or else the system's roots.
+    /// The URL means what it does to `psql`, including its `PG*` variables and its files. It may
+    /// name a pooler in any mode but `statement`. akt adds these parameters:
     ///
-    /// Both ends give up on a silent connection after 5 s. The URL's `connect_timeout`,
-    /// `tcp_user_timeout` and `keepalives*` parameters replace the defaults on this end.
+    /// | Parameter | Meaning | Default |
+    /// |---|---|---|
+    /// | `schema` | The schema of the tables | The first on the search path |
+    /// | `password_file` | A file with only the password, read for each connection | |
+    /// | `pool_writers`, `pool_readers`, `pool_projections` | The most connections for each job | 4 |
+    /// | `pool_idle_timeout` | Seconds until an unused connection is closed, or 0 | 10 |
+    /// | `pool_mode` | `session`, `transaction`, or `auto` to detect a pooler | `auto` |
+    ///
+    /// The manual's page on PostgreSQL has the details.
     ///
     /// # Errors
-    /// Fails if the URL is invalid, the server cannot be reached, or the schema is newer.
+    /// Fails if the URL is invalid, the server cannot be reached, or the tables are newer.
     pub async fn connect(url: &str) -> Result<Self, StoreError> {
-        let database = Database::new(url)?;
+        Box::pin(Self::open(url, None)).await
+    }
+
+    /// Like [`connect`](Self::connect), but calls `password` for each new connection. Use it for
+    /// tokens that expire.
+    ///
+    /// # Errors
+    /// As [`connect`](Self::connect), or if `password` fails.
+    pub async fn connect_with_password<F, E>(
+        url: &str,
+        password: impl Fn() -> F + Send + Sync + 'static,
+    ) -> Result<Self, StoreError>
+    where
+        F: Future<Output = Result<String, E>> + Send + 'static,
+        E: Into<Box<dyn Error + Send + Sync>> + 'static,
+    {
+        Box::pin(Self::open(url, Some(Password::callback(password)))).await
+    }
+
+    async fn open(url: &str, password: Option<Password>) -> Result<Self, StoreError> {
+        let database = Database::open(url, password, SCHEMA.meta).await?;
+        let sizes = database.pool_settings();
         let mut store = Self {
             id: 0,
             revisions: Revisions::Missing,
-            writers: database.pool(WRITERS, OWN_STATEMENTS)?,
-            readers: database.pool(READERS, OWN_STATEMENTS)?,
-            tables: database.pool(TABLES, "")?,
+            writers: database.pool(sizes.writers, OWN_STATEMENTS)?,
+            readers: database.pool(sizes.readers, OWN_STATEMENTS)?,
+            tables: database.pool(sizes.projections, &[])?,
             locked_slices: Arc::default(),
         };
         store.prepare().await.map_err(StoreError::unwritten)?;
@@ -88,9 +123,9 @@ impl PostgresStore {
 
     /// Brings the schema up to date, and reads the store's ID.
     async fn prepare(&mut self) -> Result<(), StoreError> {
-        self.revisions = migrate(&self.writers, &SCHEMA).await?;
+        self.revisions = migrate(&self.writers, &SCHEMA, "id").await?;
         if self.revisions == Revisions::Complete {
-            ensure_index(&self.tables, indexed::ORDER).await?;
+            ensure_index(&self.writers, indexed::ORDER).await?;
         }
         let rows = self.writers.query("SELECT id FROM akt_meta", &[]).await?;
         self.id = rows.first().map_or(0, |row| number(row, 0));
@@ -159,7 +194,7 @@ impl Store for PostgresStore {
     }
 
     fn concurrent_commits(&self) -> usize {
-        WRITERS
+        self.writers.database.pool_settings().writers
     }
 
     fn activate(&self, entities: Vec<EntityId>) -> StoreFuture<'_, Vec<Activation>> {

@@ -1,31 +1,33 @@
-//! Runs statements on pooled connections, and decides whether a failed one may have committed.
+//! Keeps pools of connections, and runs statements on them.
 
-use std::error::Error as _;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use deadpool_postgres::{Hook, HookError, Manager, Object, PoolError};
-use futures_util::TryStreamExt;
+use deadpool::managed::{self, Metrics, Object, PoolError, QueueMode, RecycleError, RecycleResult};
 use parking_lot::Mutex;
-use tokio_postgres::error::{Severity, SqlState};
+use tokio_postgres::error::SqlState;
 use tokio_postgres::types::ToSql;
-use tokio_postgres::{Config, Error, Row};
-use tokio_postgres_rustls::MakeRustlsConnect;
+use tokio_postgres::{Error, Row};
 
+use super::connection::Connection;
+use super::connector::Connector;
+use super::error::{caused_by, classify};
+use super::namespace::Namespace;
+use super::password::Password;
+use super::settings::{PoolSettings, Settings};
 use super::transaction::Transaction;
-use super::{liveness, tls};
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::time::{self, Instant};
+use crate::dispatch::task;
 use crate::persistence::batch;
 use crate::persistence::journal::unavailable;
 
 /// The timeouts are below `STORE_TIMEOUT`, so that a statement's outcome is known, and a paused
 /// client's locks are released before others give up.
-const SESSION: &str = "
-    SET default_transaction_isolation = 'read committed'; SET statement_timeout = '8s';
-    SET idle_in_transaction_session_timeout = '5s';
-    SELECT set_config('synchronous_commit', 'on', false)
-    WHERE current_setting('synchronous_commit') = 'off'";
+const TIMEOUTS: [&str; 2] = [
+    "statement_timeout = '8s'",
+    "idle_in_transaction_session_timeout = '5s'",
+];
 
 /// The `statement_timeout` above.
 const STATEMENT_TIMEOUT: Duration = Duration::from_secs(8);
@@ -34,50 +36,88 @@ const STATEMENT_TIMEOUT: Duration = Duration::from_secs(8);
 ///
 /// They look rows up by key, and fixed plans keep it that way while a table outgrows its statistics.
 /// They stop waiting for a lock early, so that one locked row does not delay a batch for long.
-pub(super) const OWN_STATEMENTS: &str = "
-    SET plan_cache_mode = force_generic_plan; SET jit = off; SET enable_seqscan = off;
-    SET enable_hashjoin = off; SET enable_mergejoin = off; SET enable_material = off;
-    SET enable_bitmapscan = off; SET lock_timeout = '100ms'";
+pub(super) const OWN_STATEMENTS: &[&str] = &[
+    "plan_cache_mode = force_generic_plan",
+    "jit = off",
+    "enable_seqscan = off",
+    "enable_hashjoin = off",
+    "enable_mergejoin = off",
+    "enable_material = off",
+    "enable_bitmapscan = off",
+    "lock_timeout = '100ms'",
+];
 
 /// A connection that is given up after this long may be dead, even if its socket is open.
 const SUSPECT_AFTER: Duration = Duration::from_secs(2);
 
 /// A database, and the pools that connect to it.
 pub(super) struct Database {
-    config: Config,
-    tls: MakeRustlsConnect,
-    pools: Mutex<Vec<deadpool_postgres::Pool>>,
+    connector: Arc<Connector>,
+    pub(super) namespace: Namespace,
+    pools: Mutex<Vec<managed::Pool<Manager>>>,
 }
 
 #[derive(Clone)]
 pub(super) struct Pool {
-    connections: deadpool_postgres::Pool,
-    database: Arc<Database>,
+    connections: managed::Pool<Manager>,
+    pub(super) database: Arc<Database>,
+}
+
+struct Manager {
+    connector: Arc<Connector>,
+    settings: Vec<String>,
+}
+
+impl managed::Manager for Manager {
+    type Type = Connection;
+    type Error = StoreError;
+
+    async fn create(&self) -> Result<Connection, StoreError> {
+        let mut connection = Box::pin(self.connector.connect()).await.map_err(|error| {
+            // These settings have worked before. While a password or a certificate is being
+            // replaced, the server and the files may disagree, or a file may be missing.
+            let may_heal = match error.sqlstate() {
+                Some("28P01") => self.connector.settings.password.can_change(),
+                Some(code) => code == "28000",
+                None => true,
+            };
+            if may_heal {
+                error.with_kind(StoreErrorKind::Unavailable)
+            } else {
+                error
+            }
+        })?;
+        let configured = connection.configure(&self.settings).await;
+        configured.map_err(|error| classify(error).unwritten())?;
+        Ok(connection)
+    }
+
+    async fn recycle(&self, connection: &mut Connection, _: &Metrics) -> RecycleResult<StoreError> {
+        if connection.client.is_closed() {
+            return Err(RecycleError::message("the connection is closed"));
+        }
+        Ok(())
+    }
 }
 
 /// Closes a connection whose statement was abandoned, since it may never respond.
 pub(super) struct InUse<'a> {
-    connection: Option<Object>,
+    connection: Option<Object<Manager>>,
     database: &'a Database,
     since: Instant,
     is_in_transaction: bool,
 }
 
-impl InUse<'_> {
-    /// Only for building an index. Use [`begin`](Self::begin), which also works behind a pooler.
-    pub(super) fn client(&mut self) -> &mut Object {
-        self.connection
-            .as_mut()
-            .expect("invariant: only `release` and `drop` take the connection")
-    }
+fn held(connection: Option<&Object<Manager>>) -> &Connection {
+    connection.expect("invariant: only `release` and `drop` take the connection")
+}
 
+impl InUse<'_> {
     /// Starts a transaction. `modes` are those of `BEGIN`, such as `READ ONLY`.
     pub(super) async fn begin(&mut self, modes: &str) -> Result<Transaction<'_>, Error> {
-        let connection = self
-            .connection
-            .as_ref()
-            .expect("invariant: only `release` and `drop` take the connection");
-        Transaction::begin(connection, &mut self.is_in_transaction, modes).await
+        let connection = held(self.connection.as_ref());
+        let namespace = &self.database.namespace;
+        Transaction::begin(connection, namespace, &mut self.is_in_transaction, modes).await
     }
 
     /// Returns the connection to its pool, unless a transaction is still open.
@@ -94,39 +134,61 @@ impl Drop for InUse<'_> {
             return;
         };
         // After a failover, the others are dead too, and each would cost a statement its timeout.
-        if connection.is_closed() || time::now() >= self.since + SUSPECT_AFTER {
-            self.database.close_idle_connections();
+        if connection.client.is_closed() || time::now() >= self.since + SUSPECT_AFTER {
+            self.database.close_connections_idle_for(Duration::ZERO);
         }
     }
 }
 
 impl Database {
-    pub(super) fn new(url: &str) -> Result<Arc<Self>, StoreError> {
-        let (mut config, tls) = tls::parse(url)?;
-        liveness::set_client_defaults(&mut config);
-        let pools = Mutex::default();
-        Ok(Arc::new(Self { config, tls, pools }))
+    /// Connects once, to find the schema of the store whose meta table is `meta`.
+    pub(super) async fn open(
+        url: &str,
+        password: Option<Password>,
+        meta: &str,
+    ) -> Result<Arc<Self>, StoreError> {
+        let connector = Arc::new(Connector::new(Settings::load(url, password).await?));
+        let connection = Box::pin(connector.connect()).await?;
+        let namespace = Namespace::choose(&connection.client, &connector.settings, meta).await;
+        connector.put_back(connection);
+        let database = Arc::new(Self {
+            connector,
+            namespace: namespace.map_err(StoreError::unwritten)?,
+            pools: Mutex::default(),
+        });
+        if let Some(timeout) = database.pool_settings().idle_timeout {
+            task::spawn(close_idle_connections(Arc::downgrade(&database), timeout));
+        }
+        Ok(database)
+    }
+
+    pub(super) fn pool_settings(&self) -> &PoolSettings {
+        &self.connector.settings.pools
+    }
+
+    /// Opens a connection that is in no pool, and has none of their settings.
+    pub(super) async fn connect(&self) -> Result<Connection, StoreError> {
+        Box::pin(self.connector.connect()).await
     }
 
     pub(super) fn pool(
         self: &Arc<Self>,
         size: usize,
-        settings: &'static str,
+        settings: &[&str],
     ) -> Result<Pool, StoreError> {
-        let configure = Hook::async_fn(move |client, _| {
-            Box::pin(async move {
-                let keepalives = liveness::SERVER_DEFAULTS;
-                client
-                    .batch_execute(&format!("{SESSION}; {keepalives}; {settings}"))
-                    .await
-                    .map_err(HookError::Backend)
-            })
-        });
-        let manager = Manager::new(self.config.clone(), self.tls.clone());
-        let connections = deadpool_postgres::Pool::builder(manager)
+        let search_path = format!("search_path = {}", self.namespace.quoted);
+        let settings = TIMEOUTS
+            .iter()
+            .chain(settings)
+            .map(|&setting| setting.to_owned());
+        let manager = Manager {
+            connector: Arc::clone(&self.connector),
+            settings: settings.chain([search_path]).collect(),
+        };
+        // Reusing the latest connection lets the others become idle.
+        let connections = managed::Pool::builder(manager)
             .max_size(size)
-            .queue_mode(deadpool_postgres::QueueMode::Lifo)
-            .post_create(configure)
+            .queue_mode(QueueMode::Lifo)
             .build()
             .map_err(unavailable)?;
         self.pools.lock().push(connections.clone());
@@ -136,37 +198,50 @@ impl Database {
         })
     }
 
-    fn close_idle_connections(&self) {
+    fn close_connections_idle_for(&self, duration: Duration) {
         for pool in self.pools.lock().iter() {
-            drop(pool.retain(|_, _| false));
+            drop(pool.retain(|_, metrics| metrics.last_used() < duration));
+        }
+    }
+}
+
+async fn close_idle_connections(database: Weak<Database>, timeout: Duration) {
+    loop {
+        time::sleep(timeout / 4).await;
+        match database.upgrade() {
+            Some(database) => database.close_connections_idle_for(timeout),
+            None => return,
         }
     }
 }
 
 impl Pool {
-    async fn get(&self) -> Result<Object, StoreError> {
-        self.connections.get().await.map_err(|error| match error {
-            PoolError::Backend(error) => classify(&error).unwritten(),
-            error => unavailable(error),
-        })
-    }
-
     pub(super) async fn acquire(&self) -> Result<InUse<'_>, StoreError> {
-        let connection = Some(self.get().await?);
+        let connection = self.connections.get().await.map_err(|error| match error {
+            PoolError::Backend(error) => error,
+            error => unavailable(error),
+        })?;
         Ok(InUse {
-            connection,
+            connection: Some(connection),
             database: &self.database,
             since: time::now(),
             is_in_transaction: false,
         })
     }
 
+    /// Runs statements as one transaction, in one round trip.
     pub(super) async fn script(&self, sql: &str) -> Result<(), StoreError> {
-        self.get()
-            .await?
-            .batch_execute(sql)
+        let in_use = self.acquire().await?;
+        let connection = held(in_use.connection.as_ref());
+        let script = format!("{}; {sql}\n; COMMIT", connection.begin(""));
+        // After an error, the transaction ends with the connection.
+        connection
+            .client
+            .batch_execute(&script)
             .await
-            .map_err(|error| classify(&error))
+            .map_err(classify)?;
+        in_use.release();
+        Ok(())
     }
 
     /// Runs one statement as a transaction.
@@ -185,16 +260,15 @@ impl Pool {
         parameters: &[&(dyn ToSql + Sync)],
         convert: impl Fn(Row) -> T,
     ) -> Result<Vec<T>, StoreError> {
-        let mut in_use = self.acquire().await?;
+        let in_use = self.acquire().await?;
         let deadline = in_use.since + STATEMENT_TIMEOUT;
-        let client = in_use.client();
+        let connection = held(in_use.connection.as_ref());
         let result = loop {
             let mut is_sent = false;
             let read = async {
-                let statement = client.prepare_cached(sql).await?;
+                let prepared = connection.prepare(sql).await?;
                 is_sent = true;
-                let rows = client.query_raw(&statement, parameters.iter().copied());
-                rows.await?.map_ok(&convert).try_collect::<Vec<T>>().await
+                connection.run(sql, prepared, parameters, &convert).await
             };
             let error = match read.await {
                 Ok(rows) => break Ok(rows),
@@ -203,36 +277,15 @@ impl Pool {
             // After either of these errors, the server has rolled the statement back.
             if error.code() == Some(&SqlState::LOCK_NOT_AVAILABLE) {
                 if batch::is_in_batch() || time::now() >= deadline {
-                    break Err(batch::locked());
+                    break Err(caused_by(batch::locked(), error));
                 }
             } else if error.code() != Some(&SqlState::T_R_DEADLOCK_DETECTED) {
                 // This closes the connection too, in case its server is no longer the primary.
-                let error = classify(&error);
+                let error = classify(error);
                 return Err(if is_sent { error } else { error.unwritten() });
             }
         };
         in_use.release();
         result
     }
-}
-
-pub(super) fn classify(error: &Error) -> StoreError {
-    let Some(reported) = error.as_db_error() else {
-        return StoreError::new(StoreErrorKind::OutcomeUnknown, describe(error));
-    };
-    let kind = match (reported.code().code().get(..2), reported.parsed_severity()) {
-        // Authorization, an unknown database or schema, missing tables or privileges.
-        (Some("28" | "3D" | "3F" | "42"), _) => StoreErrorKind::Config,
-        // A proxy lost its connection, or reports that the outcome is unknown.
-        (Some("08" | "40"), _) => StoreErrorKind::OutcomeUnknown,
-        (_, Some(Severity::Error)) => StoreErrorKind::Unavailable,
-        _ => StoreErrorKind::OutcomeUnknown,
-    };
-    StoreError::new(kind, reported.message())
-}
-
-pub(super) fn describe(error: &Error) -> String {
-    error
-        .source()
-        .map_or_else(|| error.to_string(), |source| format!("{error}: {source}"))
 }

@@ -12,7 +12,7 @@ use futures_util::stream::FuturesOrdered;
 use tokio_postgres::types::{Format, FromSql, IsNull, ToSql, Type, to_sql_checked};
 use tokio_postgres::{Error, Row};
 
-use super::pool::{classify, describe};
+use super::error::{caused_by, classify, describe};
 use super::transaction::Transaction;
 use super::{PostgresStore, bytes, number, range_columns};
 use crate::actor::StoreError;
@@ -67,7 +67,7 @@ impl ProjectionStore for PostgresStore {
                     Err(error) => rejection(write.statements.len(), error),
                 }
             };
-            let outcome = saved.await.map_err(|error| classify(&error))?;
+            let outcome = saved.await.map_err(classify)?;
             connection.release();
             Ok(outcome)
         })
@@ -114,18 +114,13 @@ impl ProjectionStore for PostgresStore {
             let mut connection = self.tables.acquire().await?;
             let read = async {
                 let transaction = connection.begin("READ ONLY").await?;
-                let client = transaction.client();
-                let prepared = client.prepare(statement.sql).await?;
-                let rows = match statement.check_count(prepared.params().len()) {
-                    Ok(()) => Ok(client.query(&prepared, &bound(&statement)).await?),
-                    Err(reason) => Err(reason),
-                };
+                let rows = select(&transaction, &statement).await?;
                 transaction.commit().await?;
-                Ok::<_, Error>(rows)
+                Ok(rows)
             };
             let rows = read.await.map_err(query_error)?;
             connection.release();
-            rows.map_err(rejected)?.iter().map(values).collect()
+            rows
         })
     }
 }
@@ -205,10 +200,70 @@ async fn change(transaction: &Transaction<'_>, write: &ProjectionWrite) -> Resul
     })
 }
 
+/// Runs a user's query. The inner error leaves the connection usable.
+async fn select(
+    transaction: &Transaction<'_>,
+    statement: &Statement,
+) -> Result<Result<Vec<Vec<Value>>, StoreError>, Error> {
+    transaction.enter_user_path().await?;
+    let client = transaction.client();
+    let rows = if transaction.is_pooled() && !needs_types(statement) {
+        client
+            .query_typed(statement.sql, &untyped(statement))
+            .await?
+    } else {
+        let prepared = client.prepare(statement.sql).await?;
+        if let Err(reason) = statement.check_count(prepared.params().len()) {
+            return Ok(Err(rejected(reason)));
+        }
+        client.query(&prepared, &bound(statement)).await?
+    };
+    Ok(rows.iter().map(values).collect())
+}
+
 /// Runs a projection's statements in order, without waiting for each result.
-///
-/// They are prepared anew in each transaction, because a rebuild may have changed their tables.
 async fn execute(
+    transaction: &Transaction<'_>,
+    statements: &[Statement],
+) -> Result<SaveOutcome, Error> {
+    if statements.is_empty() {
+        return Ok(SaveOutcome::Committed);
+    }
+    transaction.enter_user_path().await?;
+    // To prepare a statement that has a custom type, tokio-postgres prepares a lookup of its own,
+    // and expects to find it in later transactions.
+    if !transaction.is_pooled() || statements.iter().any(needs_types) {
+        return execute_prepared(transaction, statements).await;
+    }
+    let client = transaction.client();
+    let mut sent = FuturesOrdered::new();
+    for (index, statement) in statements.iter().enumerate() {
+        sent.push_back(async move {
+            (
+                index,
+                client
+                    .execute_typed(statement.sql, &untyped(statement))
+                    .await,
+            )
+        });
+    }
+    while let Some((index, result)) = sent.next().await {
+        if let Err(error) = result {
+            return rejection(index, error);
+        }
+    }
+    Ok(SaveOutcome::Committed)
+}
+
+/// Returns `true` if a value's encoding depends on its parameter's type: the text format of `BYTEA`
+/// treats a backslash as an escape.
+fn needs_types(statement: &Statement) -> bool {
+    let mut texts = statement.parameters.iter().filter_map(Value::as_str);
+    texts.any(|text| text.contains('\\'))
+}
+
+/// The statements are prepared anew each time, because a rebuild may have changed their tables.
+async fn execute_prepared(
     transaction: &Transaction<'_>,
     statements: &[Statement],
 ) -> Result<SaveOutcome, Error> {
@@ -258,7 +313,10 @@ fn rejection(statement: usize, error: Error) -> Result<SaveOutcome, Error> {
 }
 
 fn query_error(error: Error) -> StoreError {
-    statement_fault(&error).map_or_else(|| classify(&error).unwritten(), rejected)
+    match statement_fault(&error) {
+        Some(reason) => caused_by(rejected(reason), error),
+        None => classify(error).unwritten(),
+    }
 }
 
 /// Returns the message of an error that the statement caused, rather than the server's condition.
@@ -267,6 +325,10 @@ fn statement_fault(error: &Error) -> Option<String> {
     match reported.code().code() {
         // A query that writes. In `save`, a read-only server has already refused the offsets.
         "25006" => {}
+        // An unprepared statement has too few values.
+        "08P01" if reported.routine() == Some("exec_bind_message") => {}
+        // A pooler's session has other prepared statements than this client expects.
+        "26000" | "42P05" => return None,
         // The connection, a timeout, a deadlock, resources, locks, a shutdown, or the server itself.
         code if matches!(
             code.get(..2)?,
@@ -283,6 +345,14 @@ fn statement_fault(error: &Error) -> Option<String> {
 fn bound(statement: &Statement) -> Vec<&(dyn ToSql + Sync)> {
     let parameters = statement.parameters.iter();
     parameters.map(|value| value as _).collect()
+}
+
+/// Leaves the types of the parameters to the server.
+fn untyped(statement: &Statement) -> Vec<(&(dyn ToSql + Sync), Type)> {
+    let parameters = statement.parameters.iter();
+    parameters
+        .map(|value| (value as _, Type::UNKNOWN))
+        .collect()
 }
 
 fn values(row: &Row) -> Result<Vec<Value>, StoreError> {

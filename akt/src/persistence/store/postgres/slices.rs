@@ -14,7 +14,8 @@ use crate::actor::StoreError;
 use crate::persistence::batch;
 use crate::persistence::store::Write;
 
-/// Selects the given rows that are locked, unless the holder is running a commit statement.
+/// Selects the given rows that are locked, unless the holder is running a commit statement, or
+/// the `COMMIT` that follows it behind a pooler.
 const SELECT_LOCKED: &str = "
     SELECT s.kind, s.slice FROM unnest($1::text[], $2::bigint[]) w (kind, slice)
     JOIN akt_slices s ON (s.kind, s.slice) = (w.kind, w.slice)
@@ -23,7 +24,8 @@ const SELECT_LOCKED: &str = "
         FOR NO KEY UPDATE SKIP LOCKED
     ) AND NOT EXISTS (
         SELECT FROM pg_stat_activity a
-        WHERE a.backend_xid = s.xmax AND a.state = 'active' AND a.query LIKE 'WITH accepted AS%'
+        WHERE a.backend_xid = s.xmax AND a.state = 'active'
+            AND (a.query LIKE 'WITH accepted AS%' OR a.query = 'COMMIT')
     )";
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]

@@ -1,113 +1,191 @@
-//! Reads a URL's TLS parameters, which tokio-postgres leaves to its caller.
+//! Builds the TLS configuration of a connection from libpq's `ssl*` parameters.
+//!
+//! The files are read for each connection, so that they can be renewed while a node runs.
 
+use std::fmt::Display;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use percent_encoding::percent_decode_str;
-use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use rustls::crypto::{self, WebPkiSupportedAlgorithms};
+use rustls::crypto::{self, CryptoProvider};
 use rustls::pki_types::pem::PemObject;
-use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
-use rustls::{ClientConfig, DigitallySignedStruct, Error, RootCertStore, SignatureScheme};
-use tokio_postgres::Config;
+use rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use rustls::sign::{CertifiedKey, SingleCertAndKey};
+use rustls::version::{TLS12, TLS13};
+use rustls::{ClientConfig, RootCertStore, SupportedProtocolVersion};
 use tokio_postgres::config::SslMode;
 use tokio_postgres_rustls::MakeRustlsConnect;
 
-use super::pool::describe;
-use crate::actor::{StoreError, StoreErrorKind};
+use super::certificate::{Roots, Verifier};
+use super::environment::user_file;
+use super::error::invalid;
+use super::parameters::Parameters;
+use crate::actor::StoreError;
 
-fn invalid(detail: impl std::fmt::Display) -> StoreError {
-    StoreError::new(StoreErrorKind::Config, detail)
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Mode {
+    Disable,
+    Allow,
+    Prefer,
+    Require,
+    VerifyCa,
+    VerifyFull,
 }
 
-pub(super) fn parse(url: &str) -> Result<(Config, MakeRustlsConnect), StoreError> {
-    let (base, query) = url.split_once('?').unwrap_or((url, ""));
-    let mut verifies = false;
-    let mut root_file = None;
-    let mut others = Vec::new();
-    for parameter in query.split('&') {
-        match parameter.split_once('=') {
-            Some(("sslmode", "verify-ca" | "verify-full") | ("sslrootcert", "system")) => {
-                verifies = true
+const MODES: [(&str, Mode); 6] = [
+    ("disable", Mode::Disable),
+    ("allow", Mode::Allow),
+    ("prefer", Mode::Prefer),
+    ("require", Mode::Require),
+    ("verify-ca", Mode::VerifyCa),
+    ("verify-full", Mode::VerifyFull),
+];
+
+/// Each version of TLS, and its minor number.
+const VERSIONS: [(&str, u8); 4] = [("TLSv1", 0), ("TLSv1.1", 1), ("TLSv1.2", 2), ("TLSv1.3", 3)];
+
+enum Trust {
+    Anything,
+    System(Arc<Roots>),
+    File(PathBuf),
+}
+
+pub(super) struct Tls {
+    mode: Mode,
+    trust: Trust,
+    certificate: Option<PathBuf>,
+    key: Option<PathBuf>,
+    versions: Vec<&'static SupportedProtocolVersion>,
+    sends_name: bool,
+}
+
+impl Tls {
+    pub(super) fn new(parameters: &mut Parameters) -> Result<Self, StoreError> {
+        let mut mode = parameters
+            .take_choice("sslmode", &MODES)?
+            .unwrap_or(Mode::Prefer);
+        let wants_system = parameters.get("sslrootcert").as_deref() == Some("system");
+        let mut file = |name, default| {
+            let default = user_file(&format!(".postgresql/{default}"), default);
+            let given = parameters.take(name).map(PathBuf::from);
+            given.or(default.filter(|file| file.exists()))
+        };
+        let roots = file("sslrootcert", "root.crt").filter(|_| !wants_system);
+        let certificate = file("sslcert", "postgresql.crt");
+        let key = file("sslkey", "postgresql.key");
+        let trust = match roots {
+            Some(file) => Trust::File(file),
+            None if wants_system || mode >= Mode::VerifyCa => {
+                // A public CA signs a certificate for anyone, so only the name means anything.
+                mode = Mode::VerifyFull;
+                let certificates = rustls_native_certs::load_native_certs().certs;
+                Trust::System(Arc::new(roots_of(certificates, false)?))
             }
-            Some(("sslrootcert", path)) => {
-                root_file = Some(percent_decode_str(path).decode_utf8_lossy())
-            }
-            _ => others.push(parameter),
+            None => Trust::Anything,
+        };
+        let min = parameters.take_choice("ssl_min_protocol_version", &VERSIONS)?;
+        let max = parameters.take_choice("ssl_max_protocol_version", &VERSIONS)?;
+        let allowed = min.unwrap_or(0)..=max.unwrap_or(u8::MAX);
+        let versions = [(3, &TLS13), (2, &TLS12)].into_iter();
+        let versions =
+            versions.filter_map(|(minor, version)| allowed.contains(&minor).then_some(version));
+        let sends_name = parameters.take_choice("sslsni", &[("0", false), ("1", true)])?;
+        Ok(Self {
+            mode,
+            trust,
+            certificate,
+            key,
+            versions: versions.collect(),
+            sends_name: sends_name.unwrap_or(true),
+        })
+    }
+
+    /// Returns the modes in which to try a TCP connection, in order.
+    pub(super) fn attempts(&self) -> &'static [SslMode] {
+        match (self.mode, &self.trust) {
+            (Mode::Disable, _) => &[SslMode::Disable],
+            (Mode::Allow, _) => &[SslMode::Disable, SslMode::Require],
+            (Mode::Prefer, Trust::Anything) => &[SslMode::Prefer, SslMode::Disable],
+            // Unlike in libpq, a certificate that fails its check does not lead to plain text.
+            (Mode::Prefer, _) => &[SslMode::Prefer],
+            _ => &[SslMode::Require],
         }
     }
-    let config = format!("{base}?{}", others.join("&")).parse();
-    let mut config: Config = config.map_err(|error| invalid(describe(&error)))?;
-    if verifies {
-        config.ssl_mode(SslMode::Require);
+
+    /// Reads the files, which blocks. `host` is the name that the server's certificate should have.
+    pub(super) fn connector(&self, host: String) -> Result<MakeRustlsConnect, StoreError> {
+        #[allow(
+            deprecated,
+            reason = "newer rustls prefers aws-lc-rs, which is harder to build"
+        )]
+        let provider = Arc::new(crypto::ring::default_provider());
+        let verifier = Verifier {
+            algorithms: provider.signature_verification_algorithms,
+            roots: match &self.trust {
+                Trust::Anything => None,
+                Trust::System(roots) => Some(Arc::clone(roots)),
+                Trust::File(file) => Some(Arc::new(roots_of(read("sslrootcert", file)?, true)?)),
+            },
+            host: (self.mode == Mode::VerifyFull).then_some(host),
+        };
+        let identity = self.identity(&provider)?;
+        let builder = ClientConfig::builder_with_provider(provider)
+            .with_protocol_versions(&self.versions)
+            .map_err(|_| invalid("akt supports only TLSv1.2 and TLSv1.3"))?
+            .dangerous()
+            .with_custom_certificate_verifier(Arc::new(verifier));
+        let mut config = match identity {
+            Some(identity) => builder.with_client_cert_resolver(Arc::new(identity)),
+            None => builder.with_no_client_auth(),
+        };
+        config.enable_sni = self.sends_name;
+        // The server requires this with `sslnegotiation=direct`.
+        config.alpn_protocols = vec![b"postgresql".to_vec()];
+        Ok(MakeRustlsConnect::new(config))
     }
-    #[allow(
-        deprecated,
-        reason = "newer rustls prefers aws-lc-rs, which is harder to build"
-    )]
-    let provider = Arc::new(crypto::ring::default_provider());
-    let unverified = Arc::new(Unverified(provider.signature_verification_algorithms));
-    let tls = ClientConfig::builder_with_provider(provider)
-        .with_safe_default_protocol_versions()
-        .map_err(invalid)?;
-    let tls = if verifies || root_file.is_some() {
-        tls.with_root_certificates(roots(root_file.as_deref())?)
-    } else {
-        tls.dangerous().with_custom_certificate_verifier(unverified)
-    };
-    Ok((config, MakeRustlsConnect::new(tls.with_no_client_auth())))
+
+    fn identity(&self, provider: &CryptoProvider) -> Result<Option<SingleCertAndKey>, StoreError> {
+        let Some(certificate) = &self.certificate else {
+            return Ok(None);
+        };
+        let chain = read("sslcert", certificate)?;
+        let file = self
+            .key
+            .as_ref()
+            .ok_or_else(|| invalid("`sslcert` needs an `sslkey`"))?;
+        let unusable = |error: &dyn Display| {
+            invalid(format!(
+                "sslkey {file:?}: {error}; it must be an unencrypted PEM key"
+            ))
+        };
+        let key = PrivateKeyDer::from_pem_file(file).map_err(|error| unusable(&error))?;
+        let key = provider.key_provider.load_private_key(key);
+        let key = key.map_err(|error| unusable(&error))?;
+        // `with_client_auth_cert` would parse the certificate, and refuse X.509 version 1.
+        Ok(Some(CertifiedKey::new(chain, key).into()))
+    }
 }
 
-fn roots(file: Option<&str>) -> Result<RootCertStore, StoreError> {
-    let certificates = match file {
-        Some(file) => CertificateDer::pem_file_iter(file)
-            .and_then(Iterator::collect)
-            .map_err(|error| invalid(format!("sslrootcert {file:?}: {error}")))?,
-        None => rustls_native_certs::load_native_certs().certs,
-    };
-    let mut roots = RootCertStore::empty();
-    match roots.add_parsable_certificates(certificates) {
-        (0, _) => Err(invalid(
+fn read(parameter: &str, file: &Path) -> Result<Vec<CertificateDer<'static>>, StoreError> {
+    match CertificateDer::pem_file_iter(file).and_then(Iterator::collect::<Result<Vec<_>, _>>) {
+        Ok(certificates) if !certificates.is_empty() => Ok(certificates),
+        Ok(_) => Err(invalid(format!(
+            "{parameter} {file:?} has no PEM certificate"
+        ))),
+        Err(error) => Err(invalid(format!("{parameter} {file:?}: {error}"))),
+    }
+}
+
+fn roots_of(
+    certificates: Vec<CertificateDer<'static>>,
+    is_private: bool,
+) -> Result<Roots, StoreError> {
+    let mut anchors = RootCertStore::empty();
+    anchors.add_parsable_certificates(certificates.iter().cloned());
+    if anchors.is_empty() {
+        return Err(invalid(
             "no root certificate found; set `sslrootcert` to a PEM file",
-        )),
-        _ => Ok(roots),
+        ));
     }
-}
-
-/// Accepts any certificate, which is what `sslmode=prefer` and `sslmode=require` specify.
-#[derive(Debug)]
-struct Unverified(WebPkiSupportedAlgorithms);
-
-impl ServerCertVerifier for Unverified {
-    fn verify_server_cert(
-        &self,
-        _: &CertificateDer<'_>,
-        _: &[CertificateDer<'_>],
-        _: &ServerName<'_>,
-        _: &[u8],
-        _: UnixTime,
-    ) -> Result<ServerCertVerified, Error> {
-        Ok(ServerCertVerified::assertion())
-    }
-
-    fn verify_tls12_signature(
-        &self,
-        message: &[u8],
-        certificate: &CertificateDer<'_>,
-        signature: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, Error> {
-        crypto::verify_tls12_signature(message, certificate, signature, &self.0)
-    }
-
-    fn verify_tls13_signature(
-        &self,
-        message: &[u8],
-        certificate: &CertificateDer<'_>,
-        signature: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, Error> {
-        crypto::verify_tls13_signature(message, certificate, signature, &self.0)
-    }
-
-    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.0.supported_schemes()
-    }
+    let private = if is_private { certificates } else { Vec::new() };
+    Ok(Roots { anchors, private })
 }

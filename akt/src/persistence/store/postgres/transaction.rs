@@ -1,28 +1,40 @@
 //! A transaction of several statements.
 
-use deadpool_postgres::Object;
+use std::pin::pin;
+
+use futures_util::TryStreamExt;
 use tokio_postgres::types::ToSql;
-use tokio_postgres::{Client, Error, Row};
+use tokio_postgres::{Client, Error, Row, RowStream};
+
+use super::connection::Connection;
+use super::namespace::Namespace;
+use super::settings::PoolMode;
 
 /// An open transaction. Unless it is committed or rolled back, its connection is closed.
 ///
 /// Behind a pooler, the next transaction may run in another session. So change settings only with
 /// `SET LOCAL`, and take only `xact` advisory locks.
 pub(super) struct Transaction<'a> {
-    connection: &'a Object,
+    connection: &'a Connection,
+    namespace: &'a Namespace,
     is_open: &'a mut bool,
 }
 
 impl<'a> Transaction<'a> {
     pub(super) async fn begin(
-        connection: &'a Object,
+        connection: &'a Connection,
+        namespace: &'a Namespace,
         is_open: &'a mut bool,
         modes: &str,
     ) -> Result<Self, Error> {
         *is_open = true;
-        connection.batch_execute(&format!("BEGIN {modes}")).await?;
+        connection
+            .client
+            .batch_execute(&connection.begin(modes))
+            .await?;
         Ok(Self {
             connection,
+            namespace,
             is_open,
         })
     }
@@ -33,8 +45,9 @@ impl<'a> Transaction<'a> {
         sql: &str,
         parameters: &[&(dyn ToSql + Sync)],
     ) -> Result<u64, Error> {
-        let statement = self.connection.prepare_cached(sql).await?;
-        self.connection.execute(&statement, parameters).await
+        let mut rows = pin!(self.send(sql, parameters).await?);
+        while rows.try_next().await?.is_some() {}
+        Ok(rows.rows_affected().unwrap_or(0))
     }
 
     /// Runs one of akt's statements, and returns its rows.
@@ -43,13 +56,35 @@ impl<'a> Transaction<'a> {
         sql: &str,
         parameters: &[&(dyn ToSql + Sync)],
     ) -> Result<Vec<Row>, Error> {
-        let statement = self.connection.prepare_cached(sql).await?;
-        self.connection.query(&statement, parameters).await
+        self.send(sql, parameters).await?.try_collect().await
+    }
+
+    async fn send(
+        &self,
+        sql: &str,
+        parameters: &[&(dyn ToSql + Sync)],
+    ) -> Result<RowStream, Error> {
+        let prepared = self.connection.prepare(sql).await?;
+        self.connection.send(sql, prepared, parameters).await
+    }
+
+    /// Switches to the search path of users' SQL. None of akt's statements may follow.
+    pub(super) async fn enter_user_path(&self) -> Result<(), Error> {
+        if let Some(path) = &self.namespace.user_path {
+            self.execute("SELECT set_config('search_path', $1, true)", &[path])
+                .await?;
+        }
+        Ok(())
+    }
+
+    /// Returns `true` if other clients may use the session after this transaction.
+    pub(super) fn is_pooled(&self) -> bool {
+        self.connection.mode == PoolMode::Transaction
     }
 
     /// Returns the client. Drop what it prepares, and the rows of that, before the transaction ends.
     pub(super) fn client(&self) -> &Client {
-        self.connection
+        &self.connection.client
     }
 
     pub(super) async fn commit(self) -> Result<(), Error> {
@@ -61,7 +96,7 @@ impl<'a> Transaction<'a> {
     }
 
     async fn end(self, sql: &str) -> Result<(), Error> {
-        self.connection.batch_execute(sql).await?;
+        self.client().batch_execute(sql).await?;
         *self.is_open = false;
         Ok(())
     }

@@ -1,4 +1,4 @@
-CREATE TABLE akt_meta (version BIGINT NOT NULL, id BIGINT NOT NULL);
+CREATE TABLE akt_meta (version BIGINT NOT NULL, id BIGINT PRIMARY KEY);
 INSERT INTO akt_meta VALUES (1, hashtextextended(gen_random_uuid()::text, 0));
 
 CREATE TABLE akt_entities (
