@@ -96,8 +96,9 @@ impl<'a> Transaction<'a> {
     }
 
     async fn end(self, sql: &str) -> Result<(), Error> {
-        self.client().batch_execute(sql).await?;
-        *self.is_open = false;
-        Ok(())
+        let result = self.client().batch_execute(sql).await;
+        // A commit that the server refuses, as for a deferred constraint, ends the transaction too.
+        *self.is_open = result.as_ref().is_err_and(|error| error.code().is_none());
+        result
     }
 }
