@@ -432,6 +432,44 @@ fn restart(server: &Server, certificate: &str, access: &str) {
     ));
 }
 
+/// The server's certificate is for `localhost`.
+async fn check_root_files_without_verify_modes(server: &Server) {
+    let folder = server.folder.path().display();
+    let root = format!("{folder}/root.crt");
+    let url = |name: &str, parameters: &str| {
+        let port = server.port;
+        format!("postgres://akt@{name}:{port}/postgres?hostaddr=127.0.0.1&{parameters}")
+    };
+    let expected = id(&url("localhost", "")).await;
+
+    // Unlike psql, akt 0.1.1 checks the name if the URL has a root file.
+    for mode in ["", "sslmode=prefer&", "sslmode=require&"] {
+        let parameters = format!("{mode}sslrootcert={root}");
+        assert_eq!(id(&url("localhost", &parameters)).await, expected);
+        let misnamed = url("other.test", &parameters);
+        assert!(psql_connects(&misnamed, &[]));
+        assert_mentions(open_error(&misnamed).await, "`sslmode=verify-ca`");
+    }
+
+    // It ignores a root file from the environment, which therefore means what it does to psql.
+    let required = url("other.test", "sslmode=require");
+    let variables = [("PGSSLROOTCERT", &*root)];
+    assert!(psql_connects(&required, &variables));
+    assert_eq!(connect_with(&required, &variables), Ok(expected));
+    let impostor = format!("{folder}/impostor.crt");
+    let variables = [("PGSSLROOTCERT", &*impostor)];
+    assert!(!psql_connects(&required, &variables));
+    assert_mentions(
+        connect_with(&required, &variables).unwrap_err(),
+        "UnknownIssuer",
+    );
+    // Here psql would try plain text.
+    assert_eq!(
+        connect_with(&url("localhost", ""), &variables),
+        Ok(expected)
+    );
+}
+
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn certificates_are_checked_as_in_psql() {
@@ -467,6 +505,7 @@ async fn certificates_are_checked_as_in_psql() {
     check("project%3Ainstance", issuer, true).await;
     let socket = format!("postgres://akt@/postgres?host={folder}&port={port}&sslmode=require");
     id(&socket).await;
+    check_root_files_without_verify_modes(&server).await;
 
     restart(&server, "own", "hostssl all all all cert");
     let client = "sslcert=$client.crt&sslkey=$client.key";

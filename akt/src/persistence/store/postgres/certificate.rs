@@ -4,7 +4,7 @@
 //! version 1, a self-signed CA that the server uses directly, and one that has only a common name.
 //! They are accepted under the roots of an `sslrootcert` file, and never under the system's.
 
-use std::sync::Arc;
+use std::sync::{Arc, Once};
 
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
@@ -13,7 +13,9 @@ use rustls::pki_types::{
     CertificateDer, ServerName, SignatureVerificationAlgorithm, SubjectPublicKeyInfoDer, UnixTime,
 };
 use rustls::server::ParsedCertificate;
-use rustls::{CertificateError, DigitallySignedStruct, Error, RootCertStore, SignatureScheme};
+use rustls::{
+    CertificateError, DigitallySignedStruct, Error, OtherError, RootCertStore, SignatureScheme,
+};
 use webpki::RawPublicKeyEntity;
 use x509_cert::der::oid::ObjectIdentifier;
 use x509_cert::der::oid::db::rfc4519::COMMON_NAME;
@@ -28,13 +30,36 @@ pub(super) struct Roots {
     pub(super) private: Vec<CertificateDer<'static>>,
 }
 
+/// What happens if the certificate is for another host.
+///
+/// libpq checks the name only for `verify-full`. Released versions of akt check it whenever the URL
+/// has `sslrootcert`, and their programs must not lose that check without notice.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum NameCheck {
+    Skipped,
+    /// The connection is made, with one warning per process.
+    WarnOnly,
+    /// The connection fails, although `psql` would make it.
+    Implied,
+    /// The connection fails.
+    Requested,
+}
+
+#[derive(Debug, thiserror::Error)]
+#[error(
+    "the server's certificate is not valid for {0:?}; with `sslrootcert` in the URL, akt checks the \
+     host name unless you set `sslmode=verify-ca`"
+)]
+struct NameMismatch(String);
+
 #[derive(Debug)]
 pub(super) struct Verifier {
     pub(super) algorithms: WebPkiSupportedAlgorithms,
     /// Without roots, any certificate is accepted, as `sslmode=prefer` and `require` specify.
     pub(super) roots: Option<Arc<Roots>>,
-    /// The name to check, for `sslmode=verify-full`.
-    pub(super) host: Option<String>,
+    /// The name that the certificate should have.
+    pub(super) host: String,
+    pub(super) name_check: NameCheck,
 }
 
 impl Verifier {
@@ -80,6 +105,25 @@ impl Verifier {
             Err(CertificateError::Expired.into())
         } else {
             Ok(())
+        }
+    }
+
+    fn on_other_name(&self, error: Error) -> Result<(), Error> {
+        static WARNING: Once = Once::new();
+        match self.name_check {
+            NameCheck::Skipped => Ok(()),
+            NameCheck::WarnOnly => {
+                WARNING.call_once(|| {
+                    tracing::warn!(
+                        host = self.host,
+                        "accepting a PostgreSQL certificate for another host name, because of \
+                         `sslmode=verify-ca`; use `verify-full` to refuse it"
+                    );
+                });
+                Ok(())
+            }
+            NameCheck::Implied => Err(OtherError(Arc::new(NameMismatch(self.host.clone()))).into()),
+            NameCheck::Requested => Err(error),
         }
     }
 
@@ -188,8 +232,8 @@ impl ServerCertVerifier for Verifier {
     ) -> Result<ServerCertVerified, Error> {
         if let Some(roots) = &self.roots {
             self.check_issuer(roots, leaf, intermediates, now)?;
-            if let Some(host) = &self.host {
-                check_name(roots, leaf, intermediates, host)?;
+            if let Err(error) = check_name(roots, leaf, intermediates, &self.host) {
+                self.on_other_name(error)?;
             }
         }
         Ok(ServerCertVerified::assertion())

@@ -9,7 +9,7 @@ use crate::actor::StoreError;
 
 /// This includes variables whose parameters are refused, because ignoring them would skip a check
 /// that the user asked for.
-const VARIABLES: [(&str, &str); 24] = [
+const VARIABLES: [(&str, &str); 26] = [
     ("PGHOST", "host"),
     ("PGHOSTADDR", "hostaddr"),
     ("PGPORT", "port"),
@@ -30,8 +30,10 @@ const VARIABLES: [(&str, &str); 24] = [
     ("PGSSLKEY", "sslkey"),
     ("PGSSLSNI", "sslsni"),
     ("PGSSLMINPROTOCOLVERSION", "ssl_min_protocol_version"),
+    ("PGSSLMAXPROTOCOLVERSION", "ssl_max_protocol_version"),
     ("PGGSSENCMODE", "gssencmode"),
     ("PGSSLCRL", "sslcrl"),
+    ("PGSSLCRLDIR", "sslcrldir"),
     ("PGREQUIREAUTH", "require_auth"),
     ("PGREQUIREPEER", "requirepeer"),
 ];

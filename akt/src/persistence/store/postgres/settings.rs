@@ -114,6 +114,7 @@ impl Settings {
     }
 
     fn new(given: Parameters, password: Option<Password>) -> Result<Self, StoreError> {
+        let url_has_roots = given.get("sslrootcert").is_some();
         let completed = environment::complete(given)?;
         let mut parameters = completed.parameters;
         for name in IGNORED_PARAMETERS {
@@ -135,7 +136,7 @@ impl Settings {
             user,
             database,
             password: password.unwrap_or(Password::new(&mut parameters)),
-            tls: Arc::new(Tls::new(&mut parameters)?),
+            tls: Arc::new(Tls::new(&mut parameters, url_has_roots)?),
             connect_timeout,
             driver,
             schema: parameters.take("schema"),

@@ -15,7 +15,7 @@ use rustls::{ClientConfig, RootCertStore, SupportedProtocolVersion};
 use tokio_postgres::config::SslMode;
 use tokio_postgres_rustls::MakeRustlsConnect;
 
-use super::certificate::{Roots, Verifier};
+use super::certificate::{NameCheck, Roots, Verifier};
 use super::environment::user_file;
 use super::error::invalid;
 use super::parameters::Parameters;
@@ -52,6 +52,7 @@ enum Trust {
 pub(super) struct Tls {
     mode: Mode,
     trust: Trust,
+    name_check: NameCheck,
     certificate: Option<PathBuf>,
     key: Option<PathBuf>,
     versions: Vec<&'static SupportedProtocolVersion>,
@@ -59,7 +60,11 @@ pub(super) struct Tls {
 }
 
 impl Tls {
-    pub(super) fn new(parameters: &mut Parameters) -> Result<Self, StoreError> {
+    /// `url_has_roots` is set if `sslrootcert` is in the URL itself, and not from the environment.
+    pub(super) fn new(
+        parameters: &mut Parameters,
+        url_has_roots: bool,
+    ) -> Result<Self, StoreError> {
         let mut mode = parameters
             .take_choice("sslmode", &MODES)?
             .unwrap_or(Mode::Prefer);
@@ -72,7 +77,9 @@ impl Tls {
         let roots = file("sslrootcert", "root.crt").filter(|_| !wants_system);
         let certificate = file("sslcert", "postgresql.crt");
         let key = file("sslkey", "postgresql.key");
-        let trust = match roots {
+        // In the optional modes, libpq falls back to plain text if a check fails, and akt does not.
+        // So a root file that the URL does not name, perhaps another server's, must not apply.
+        let trust = match roots.filter(|_| url_has_roots || mode >= Mode::Require) {
             Some(file) => Trust::File(file),
             None if wants_system || mode >= Mode::VerifyCa => {
                 // A public CA signs a certificate for anyone, so only the name means anything.
@@ -81,6 +88,12 @@ impl Tls {
                 Trust::System(Arc::new(roots_of(certificates, false)?))
             }
             None => Trust::Anything,
+        };
+        let name_check = match mode {
+            Mode::VerifyFull => NameCheck::Requested,
+            Mode::Prefer | Mode::Require if url_has_roots => NameCheck::Implied,
+            Mode::VerifyCa if url_has_roots => NameCheck::WarnOnly,
+            _ => NameCheck::Skipped,
         };
         let min = parameters.take_choice("ssl_min_protocol_version", &VERSIONS)?;
         let max = parameters.take_choice("ssl_max_protocol_version", &VERSIONS)?;
@@ -92,6 +105,7 @@ impl Tls {
         Ok(Self {
             mode,
             trust,
+            name_check,
             certificate,
             key,
             versions: versions.collect(),
@@ -125,7 +139,8 @@ impl Tls {
                 Trust::System(roots) => Some(Arc::clone(roots)),
                 Trust::File(file) => Some(Arc::new(roots_of(read("sslrootcert", file)?, true)?)),
             },
-            host: (self.mode == Mode::VerifyFull).then_some(host),
+            host,
+            name_check: self.name_check,
         };
         let identity = self.identity(&provider)?;
         let builder = ClientConfig::builder_with_provider(provider)
