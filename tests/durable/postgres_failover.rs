@@ -1,9 +1,12 @@
 //! A primary and its streaming standby.
 
+use std::time::Duration;
+
 use akt::persistence::PostgresStore;
 use akt::persistence::encryption::PostgresKeyStore;
 use akt::projection::{EventStream, Feed, Offset};
 use futures_util::StreamExt;
+use tokio::time::timeout;
 
 use crate::fixtures::*;
 use crate::postgres::connect;
@@ -106,4 +109,18 @@ async fn frozen_primary_is_replaced_by_a_lagging_standby() {
     assert_rewound(entity).await;
     skip(&mut feed.live(node.system(), Offset::START), 180).await;
     soon(async { while list(&node, "b").push(1).await.is_err() {} }).await;
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn frozen_host_is_skipped_if_callers_give_up_before_connect_timeout() {
+    let primary = Server::start();
+    PostgresStore::connect(&primary.url()).await.unwrap();
+    let standby = primary.start_standby();
+    let url = format!("{}?connect_timeout=3600", url_of(&primary, &standby));
+    let store = PostgresStore::connect(&url).await.unwrap();
+    primary.freeze();
+    standby.shell("pg_ctl -s -D data promote");
+    let call = async || timeout(Duration::from_secs(3), store.projections().heads("a")).await;
+    soon(async { while !matches!(call().await, Ok(Ok(_))) {} }).await;
 }

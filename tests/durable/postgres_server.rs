@@ -5,6 +5,7 @@ use std::fs::{self, Permissions};
 use std::net::TcpListener;
 use std::os::unix::fs::PermissionsExt;
 use std::process::{Command, Output};
+use std::sync::atomic::{AtomicU32, Ordering};
 
 use tempfile::TempDir;
 
@@ -27,11 +28,15 @@ pub struct Server {
 impl Server {
     /// Runs `create`, which must make the folder `data`, and starts the server.
     fn start_from(create: &str) -> Self {
+        static TRIED: AtomicU32 = AtomicU32::new(0);
         let folder = tempfile::tempdir().unwrap();
         fs::set_permissions(folder.path(), Permissions::from_mode(0o777)).unwrap();
-        // Ports below the ephemeral range are not taken by other tests' connections.
+        // Ports below the ephemeral range are not taken by other tests' connections. A port
+        // stays free until `create` has run, so each is offered only once.
         let first = 10_000 + std::process::id() % 9_000;
-        let mut ports = (first..20_000).map(|port| u16::try_from(port).unwrap());
+        let mut ports = (0..1_000)
+            .map(|_| first + TRIED.fetch_add(1, Ordering::Relaxed))
+            .map(|port| u16::try_from(port).unwrap());
         let port = ports.find(|&port| TcpListener::bind(("127.0.0.1", port)).is_ok());
         let server = Self {
             folder,

@@ -24,7 +24,7 @@ use super::pooler;
 use super::settings::{Host, Settings, Target};
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::rng::Rng;
-use crate::base::time;
+use crate::base::time::{self, Instant};
 use crate::dispatch::task::{self, TaskHandle};
 use crate::persistence::journal::unavailable;
 
@@ -33,8 +33,48 @@ pub(super) struct Connector {
     /// The index of the host that was tried last, where the next search begins. So a dead host
     /// delays one search only, and a search that is canceled is resumed.
     current: AtomicUsize,
+    /// The index, modulo their number, of the address of a host that is tried first.
+    first_address: AtomicUsize,
     /// A connection without settings, which saves the next caller a login.
     spare: Mutex<Option<Connection>>,
+}
+
+/// Moves a starting index past a host or an address if the caller gives up while it is silent.
+///
+/// `connect_timeout` may exceed the callers' own timeouts. Each search would then begin at the same
+/// frozen server, and be canceled there.
+struct SkipIfCanceled<'a> {
+    start: &'a AtomicUsize,
+    index: usize,
+    since: Instant,
+    is_complete: bool,
+}
+
+impl SkipIfCanceled<'_> {
+    /// Runs `attempt`, which `start` selects while its value is `index`.
+    async fn run<F: Future>(start: &AtomicUsize, index: usize, attempt: F) -> F::Output {
+        let mut guard = SkipIfCanceled {
+            start,
+            index,
+            since: time::now(),
+            is_complete: false,
+        };
+        let output = attempt.await;
+        guard.is_complete = true;
+        output
+    }
+}
+
+impl Drop for SkipIfCanceled<'_> {
+    fn drop(&mut self) {
+        if !self.is_complete && time::now() >= self.since + CONNECT_TIMEOUT {
+            // This fails if another search has already moved on.
+            let order = Ordering::Relaxed;
+            let _ = self
+                .start
+                .compare_exchange(self.index, self.index + 1, order, order);
+        }
+    }
 }
 
 /// A new connection, and the state of its server.
@@ -98,6 +138,7 @@ impl Connector {
         Self {
             settings,
             current: AtomicUsize::new(0),
+            first_address: AtomicUsize::new(0),
             spare: Mutex::default(),
         }
     }
@@ -112,12 +153,13 @@ impl Connector {
             return Ok(connection);
         }
         let mut hosts: Vec<_> = self.settings.hosts.iter().enumerate().collect();
-        hosts.rotate_left(self.current.load(Ordering::Relaxed));
+        rotate(&mut hosts, self.current.load(Ordering::Relaxed));
         self.shuffle(&mut hosts);
         let mut search = Search::default();
         for (index, host) in hosts {
             self.current.store(index, Ordering::Relaxed);
-            match Box::pin(self.try_host(host, &mut search)).await {
+            let attempt = Box::pin(self.try_host(host, &mut search));
+            match SkipIfCanceled::run(&self.current, index, attempt).await {
                 Ok(Some(connection)) => return Ok(connection),
                 Ok(None) => {}
                 Err(error) => search.fail(host, &error),
@@ -150,12 +192,15 @@ impl Connector {
             config.password(password);
         }
         let mut addresses = resolve(host).await?;
+        let first = self.first_address.load(Ordering::Relaxed);
+        rotate(&mut addresses, first);
         self.shuffle(&mut addresses);
         let count = addresses.len();
         for (index, address) in addresses.into_iter().enumerate() {
             let timeout = self.timeout(index + 1 == count);
-            let attempt =
-                time::within(timeout, self.try_address(config.clone(), host, address)).await;
+            let attempt = self.try_address(config.clone(), host, address);
+            let attempt = Box::pin(time::within(timeout, attempt));
+            let attempt = SkipIfCanceled::run(&self.first_address, first, attempt).await;
             let silent = || {
                 Err(unavailable(format!(
                     "no connection within {timeout:?}; see `connect_timeout`"
@@ -261,6 +306,10 @@ impl Connector {
             is_read_only: state.try_get(2)?,
         })
     }
+}
+
+fn rotate<T>(items: &mut [T], first: usize) {
+    items.rotate_left(first.checked_rem(items.len()).unwrap_or(0));
 }
 
 /// Returns the addresses of `host`, or one `None` for a Unix socket.
