@@ -2,7 +2,7 @@
 
 use std::{env, fs};
 
-use akt::projection::Value;
+use akt::projection::{Status, Value};
 use tokio_postgres::{Client, NoTls};
 
 use crate::fixtures::*;
@@ -52,13 +52,14 @@ async fn check_exactly_once(url: &str) {
     assert_eq!(projection.status().await.unwrap().failing_slices, 0);
     other.shutdown().await;
 
-    // Neither statement of the rejected event takes effect, and all others in its batch do.
+    // Neither statement of the rejected event takes effect, and those of the others do.
     projection.pause().await.unwrap();
     join_all([("a", 13), ("b", 3)].map(|(key, x)| deposit(&node, key, [1, x, 2]))).await;
     projection.resume().await.unwrap();
-    let stuck = status(&projection, |status| status.failing_slices == 1).await;
+    // The runner may learn of the events of "b" only after its first batch.
+    let is_stuck = |status: &Status| status.failing_slices == 1 && status.lag == 2;
+    let stuck = status(&projection, is_stuck).await;
     assert!(last_error(&stuck).starts_with("event 2 of Account \"a\": "));
-    assert_eq!(stuck.lag, 2);
     projection.skip().await.unwrap();
     assert_eq!(totals(&node).await, (2014, 2006));
     check_queries(&node).await;
