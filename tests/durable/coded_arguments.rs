@@ -117,24 +117,114 @@ async fn order_of_a_map_or_set_is_no_difference() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn map_hides_no_difference_in_json_or_cbor() {
-    let priced = |items| Order {
-        tags: HashSet::new(),
-        ..order(items, 50)
-    };
-    for codec in [Codec::Json, Codec::Cbor] {
-        let (_node, shop) = deploy::<Shop>(&MemoryStore::new()).await;
-        place(&shop, codec, priced([1, 2])).await.unwrap();
-        assert_eq!(place(&shop, codec, priced([1, 2])).await, Ok(()));
-        assert_eq!(kind(place(&shop, codec, priced([2, 1])).await), KeyReused);
-
-        // These prices have the same bytes, in other places. The set changes nothing about that.
+async fn map_or_set_hides_no_difference() {
+    for codec in [Codec::Json, Codec::Cbor, Codec::Protobuf] {
         let (_node, shop) = deploy::<Shop>(&MemoryStore::new()).await;
         place(&shop, codec, order([1, 2], 50)).await.unwrap();
+        let reversed = place(&shop, codec, order([2, 1], 50)).await;
+        assert_eq!(kind(reversed), KeyReused, "{codec:?}");
+
+        // These prices have the same bytes, in other places.
         let mut swapped = order([1, 2], 50);
         swapped.prices.extend([(1, 2), (2, 1)]);
-        assert_eq!(kind(place(&shop, codec, swapped).await), KeyReused);
+        let swapped = place(&shop, codec, swapped).await;
+        assert_eq!(kind(swapped), KeyReused, "{codec:?}");
     }
+}
+
+/// Defines a release of a kind whose argument has these further fields, also in a list.
+macro_rules! release {
+    ($module:ident { $($(#[$attribute:meta])* $field:ident: $type:ty),* }) => {
+        mod $module {
+            use super::*;
+
+            #[derive(Serialize, Deserialize, Default)]
+            pub struct Line {
+                $($(#[$attribute])* pub $field: $type,)*
+                pub count: u64,
+            }
+
+            #[derive(Serialize, Deserialize, Default)]
+            #[serde(untagged)]
+            pub enum Contact {
+                #[default]
+                Unknown,
+                Mail { mail: String },
+                Phone { phone: String },
+            }
+
+            #[message(codec = json)]
+            #[derive(Serialize, Deserialize, Default)]
+            pub struct Invoice {
+                pub amount: u64,
+                pub lines: Vec<Line>,
+                pub contact: Contact,
+                #[serde(skip_serializing_if = "Option::is_none")]
+                pub discount: Option<u64>,
+            }
+
+            pub fn invoice(amount: u64) -> Invoice {
+                let lines = vec![Line::default()];
+                Invoice { amount, lines, ..Invoice::default() }
+            }
+
+            #[grain(key = String, name = "Ledger", durable(check_arguments))]
+            #[derive(Default)]
+            pub struct Ledger(u64);
+
+            #[handlers]
+            impl Ledger {
+                #[handler]
+                pub fn book(&mut self, invoice: Invoice) -> u64 {
+                    self.0 += invoice.amount;
+                    self.0
+                }
+            }
+        }
+    };
+}
+
+release!(old {});
+release!(new {
+    #[serde(default)]
+    note: String
+});
+
+#[tokio::test(start_paused = true)]
+async fn field_added_or_removed_inside_a_codec_is_no_difference() {
+    let store = MemoryStore::new();
+    let (_node, ledger) = deploy::<old::Ledger>(&store).await;
+    let first = ledger.book(old::invoice(5)).idempotency_key("a");
+    assert_eq!(first.await, Ok(5));
+
+    let (_node, ledger) = deploy::<new::Ledger>(&store).await;
+    let book = |amount, key| ledger.book(new::invoice(amount)).idempotency_key(key);
+    assert_eq!(book(5, "a").await, Ok(5));
+    assert_eq!(kind(book(900, "a").await), KeyReused);
+    assert_eq!(book(7, "b").await, Ok(12));
+
+    let (_node, ledger) = deploy::<old::Ledger>(&store).await;
+    let book = |amount| ledger.book(old::invoice(amount)).idempotency_key("b");
+    assert_eq!(book(7).await, Ok(12));
+    assert_eq!(kind(book(900).await), KeyReused);
+}
+
+#[tokio::test(start_paused = true)]
+async fn skipped_field_or_untagged_variant_is_no_new_release() {
+    let (_node, ledger) = deploy::<old::Ledger>(&MemoryStore::new()).await;
+    let book = |contact, discount| {
+        let invoice = old::Invoice {
+            contact,
+            discount,
+            ..old::invoice(5)
+        };
+        ledger.book(invoice).idempotency_key("k")
+    };
+    let mail = || old::Contact::Mail { mail: "a".into() };
+    let phone = old::Contact::Phone { phone: "1".into() };
+    assert_eq!(book(mail(), None).await, Ok(5));
+    assert_eq!(kind(book(mail(), Some(1)).await), KeyReused);
+    assert_eq!(kind(book(phone, None).await), KeyReused);
 }
 
 /// A change to these hashes would make a retry after an upgrade look like other arguments.

@@ -19,6 +19,7 @@
 #![cfg_attr(not(feature = "cluster"), allow(dead_code))]
 
 mod batch;
+pub(crate) mod digest;
 #[cfg(feature = "encryption")]
 pub mod encryption;
 pub(crate) mod entity;

@@ -360,7 +360,7 @@ pub(crate) enum Purpose {
 pub(crate) enum CodedOrder {
     /// Lists that differ only in order have equal bytes too.
     Ignored,
-    /// Equal values may have different bytes if they contain a hash set or a hash map.
+    /// Equal values may have different bytes if they contain a set or map that the codec cannot recognize.
     Kept,
 }
 
@@ -461,6 +461,11 @@ impl AlignedBuffer {
     #[must_use]
     pub fn as_mut_slice(&mut self) -> &mut [u8] {
         self.bytes.as_mut_slice()
+    }
+
+    #[cfg(feature = "persistence")]
+    pub(crate) fn reserve(&mut self, bytes: usize) {
+        self.bytes.reserve_exact(bytes);
     }
 
     /// Empties the buffer and keeps its memory.

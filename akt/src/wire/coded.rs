@@ -86,22 +86,23 @@ pub trait MessageCodec<T> {
         Self::decode(encoded).map(drop)
     }
 
-    /// Converts an encoding to bytes that do not depend on the order of any maps and sets in it.
+    /// Writes `value` for a comparison.
     ///
-    /// Equal values must give equal bytes. The default knows nothing about the format, so it also
-    /// equates values whose encodings are permutations of each other.
+    /// Where order is ignored, equal values must give equal bytes. The default knows nothing about
+    /// the format, so it also equates values whose encodings are permutations of each other.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the value cannot be serialized.
     #[doc(hidden)]
-    #[must_use]
-    fn normalize_encoded(mut encoded: Vec<u8>) -> Vec<u8> {
-        encoded.sort_unstable();
-        encoded
-    }
-
-    /// Sorts the maps in an encoding, if the format marks them, and keeps every other order.
-    #[doc(hidden)]
-    #[must_use]
-    fn sort_maps(encoded: Vec<u8>) -> Vec<u8> {
-        encoded
+    fn put_comparable(value: &T, out: &mut NamedWriter<'_>) -> Result<(), CodecError> {
+        let mut encoded = Vec::new();
+        Self::encode(value, &mut encoded)?;
+        if out.purpose() == Purpose::Comparison(CodedOrder::Ignored) {
+            encoded.sort_unstable();
+        }
+        out.bytes(&encoded);
+        Ok(())
     }
 }
 
@@ -225,12 +226,14 @@ pub fn put_coded<T: Coded>(value: &T, out: &mut NamedWriter<'_>) {
 }
 
 pub(super) fn put_by<C: MessageCodec<T>, T>(value: &T, out: &mut NamedWriter<'_>) {
-    if matches!(out.purpose(), Purpose::Comparison(_)) && !C::IS_ADDRESS {
+    let result = if matches!(out.purpose(), Purpose::Comparison(_)) && !C::IS_ADDRESS {
         out.mark_coded_order();
-    }
-    match written_for::<C, T>(value, out.purpose()) {
-        Ok(bytes) => out.bytes(&bytes),
-        Err(error) => out.fail(EncodeError::Failed(error.to_string().into())),
+        C::put_comparable(value, out)
+    } else {
+        written_for::<C, T>(value, out.purpose()).map(|bytes| out.bytes(&bytes))
+    };
+    if let Err(error) = result {
+        out.fail(EncodeError::Failed(error.to_string().into()));
     }
 }
 
@@ -241,10 +244,6 @@ fn written_for<C: MessageCodec<T>, T>(value: &T, purpose: Purpose) -> Result<Vec
             Ok(()) => Ok(bytes),
             Err(error) => Err(unreadable(core::any::type_name::<T>(), C::NAME, &error)),
         },
-        Purpose::Comparison(order) if !C::IS_ADDRESS => Ok(match order {
-            CodedOrder::Ignored => C::normalize_encoded(bytes),
-            CodedOrder::Kept => C::sort_maps(bytes),
-        }),
         _ => Ok(bytes),
     }
 }

@@ -2,6 +2,8 @@
 
 #[cfg(feature = "cbor")]
 mod cbor;
+#[cfg(any(feature = "cbor", feature = "json"))]
+mod compare;
 #[cfg(feature = "json")]
 mod finite;
 #[cfg(feature = "json")]

@@ -1,6 +1,11 @@
 //! The Protocol Buffers codec.
 
-use crate::wire::{CodecError, MessageCodec, Protobuf};
+use prost::encoding::{WireType, decode_key, decode_varint};
+
+use crate::wire::{CodecError, CodedOrder, MessageCodec, NamedWriter, Protobuf, Purpose};
+
+/// The nesting up to which prost decodes messages.
+const DEPTH: usize = 100;
 
 impl<T: prost::Message + Default> MessageCodec<T> for Protobuf {
     const NAME: &'static str = "protobuf";
@@ -12,4 +17,77 @@ impl<T: prost::Message + Default> MessageCodec<T> for Protobuf {
     fn decode(bytes: &[u8]) -> Result<T, CodecError> {
         Ok(T::decode(bytes)?)
     }
+
+    fn put_comparable(value: &T, out: &mut NamedWriter<'_>) -> Result<(), CodecError> {
+        let mut encoded = value.encode_to_vec();
+        if out.purpose() == Purpose::Comparison(CodedOrder::Ignored) {
+            sort_maps(&mut encoded, 0);
+        }
+        out.bytes(&encoded);
+        Ok(())
+    }
+}
+
+/// The place of one field in an encoded message.
+struct Field {
+    tag: u32,
+    start: usize,
+    /// Where a length-delimited value starts. It equals `end` for any other.
+    content: usize,
+    end: usize,
+}
+
+/// Returns `None` if `message` is not one. Groups are not supported.
+fn fields(message: &[u8]) -> Option<Vec<Field>> {
+    let mut rest = message;
+    let mut fields = Vec::new();
+    while !rest.is_empty() {
+        let start = message.len() - rest.len();
+        let (tag, wire_type) = decode_key(&mut rest).ok()?;
+        let length = match wire_type {
+            WireType::Varint => decode_varint(&mut rest).map(|_| 0).ok()?,
+            WireType::SixtyFourBit => 8,
+            WireType::ThirtyTwoBit => 4,
+            WireType::LengthDelimited => decode_varint(&mut rest).ok()?.try_into().ok()?,
+            WireType::StartGroup | WireType::EndGroup => return None,
+        };
+        rest = rest.get(length..)?;
+        let end = message.len() - rest.len();
+        let is_delimited = wire_type == WireType::LengthDelimited;
+        let content = if is_delimited { end - length } else { end };
+        fields.push(Field {
+            tag,
+            start,
+            content,
+            end,
+        });
+    }
+    Some(fields)
+}
+
+/// Sorts every repeated field that could be a map, whose entries have only fields 1 and 2. The
+/// format does not say which are, so a list of such pairs is sorted too.
+fn sort_maps(message: &mut [u8], depth: usize) -> Option<()> {
+    let all = fields(message).filter(|_| depth < DEPTH)?;
+    for field in &all {
+        sort_maps(message.get_mut(field.content..field.end)?, depth + 1);
+    }
+    for repeated in all.chunk_by(|one, other| one.tag == other.tag) {
+        let is_entry = |field: &Field| {
+            let entry = message.get(field.content..field.end).and_then(fields);
+            let is_pair = |entry: Vec<Field>| entry.iter().all(|field| field.tag <= 2);
+            entry.is_some_and(is_pair)
+        };
+        if !repeated.iter().all(is_entry) {
+            continue;
+        }
+        let entries = repeated.iter();
+        let entries = entries.map(|field| message.get(field.start..field.end));
+        let mut entries: Vec<_> = entries.collect::<Option<_>>()?;
+        entries.sort_unstable();
+        let sorted = entries.concat();
+        let range = repeated.first()?.start..repeated.last()?.end;
+        message.get_mut(range)?.copy_from_slice(&sorted);
+    }
+    Some(())
 }

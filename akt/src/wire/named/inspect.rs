@@ -92,6 +92,14 @@ pub(crate) fn composite(value: &[u8]) -> Option<Composite<'_>> {
     Composite::parse(value.get(start..)?)
 }
 
+/// Returns the elements of a list, or the keys and values of a map, also inside an option.
+pub(crate) fn elements(value: &[u8]) -> impl Iterator<Item = &[u8]> {
+    let mut cursor = Cursor(value);
+    let has_elements = matches!(cursor.tag_in_option(), Some(Tag::List | Tag::Map));
+    let has_elements = has_elements && cursor.count().is_some();
+    core::iter::from_fn(move || cursor.value().filter(|_| has_elements))
+}
+
 /// Returns the text of an integer, boolean, character or string, also inside an option. It stays
 /// the same if the value's type is widened.
 pub(crate) fn scalar(value: &[u8]) -> Option<String> {

@@ -200,19 +200,23 @@ impl<'a> NamedWriter<'a> {
     pub(crate) fn set<'v, T: Schema>(&mut self, items: impl ExactSizeIterator<Item = &'v T>) {
         self.claim::<T>(items.len());
         self.open_list(items.len());
-        let mut starts = Vec::new();
-        for item in items {
-            self.start_unordered(&mut starts);
-            self.value(item);
-        }
-        self.sort(&starts);
+        self.unordered(items, |item, out| out.value(item));
     }
 
-    /// Records where the next element of a map or set starts, if they are to be sorted.
-    fn start_unordered(&self, starts: &mut Vec<usize>) {
-        if matches!(self.purpose(), Purpose::Comparison(_)) {
-            starts.push(self.out.pos());
+    /// Writes the elements of a map or set, and sorts them if they are to be compared.
+    pub(crate) fn unordered<T>(
+        &mut self,
+        items: impl Iterator<Item = T>,
+        write: impl Fn(T, &mut Self),
+    ) {
+        let mut starts = Vec::new();
+        for item in items {
+            if matches!(self.purpose(), Purpose::Comparison(_)) {
+                starts.push(self.out.pos());
+            }
+            write(item, self);
         }
+        self.sort(&starts);
     }
 
     /// Sorts the elements at the end of the buffer by their bytes.
@@ -244,15 +248,17 @@ impl<'a> NamedWriter<'a> {
         entries: impl ExactSizeIterator<Item = (&'v K, &'v V)>,
     ) {
         self.claim::<(K, V)>(entries.len());
+        self.open_map(entries.len());
+        self.unordered(entries, |(key, value), out| {
+            out.value(key);
+            out.value(value);
+        });
+    }
+
+    /// Opens a map whose keys and values follow.
+    pub(crate) fn open_map(&mut self, count: usize) {
         self.tag(Tag::Map);
-        self.count(entries.len());
-        let mut starts = Vec::new();
-        for (key, value) in entries {
-            self.start_unordered(&mut starts);
-            self.value(key);
-            self.value(value);
-        }
-        self.sort(&starts);
+        self.count(count);
     }
 
     /// Writes a nested value.
@@ -329,7 +335,7 @@ impl PartWriter<'_, '_> {
         self.write(name, |out| (part.put)(value, out));
     }
 
-    fn write(&mut self, name: &str, write: impl FnOnce(&mut NamedWriter<'_>)) {
+    pub(crate) fn write(&mut self, name: &str, write: impl FnOnce(&mut NamedWriter<'_>)) {
         if self
             .out
             .omitted

@@ -20,9 +20,10 @@ use crate::actor::durable::methods::Handler;
 use crate::actor::meter::Measure;
 use crate::actor::{AskFault, InboundCall, StoreError, StoreErrorKind};
 use crate::base::limits::IDEMPOTENCY_SWEEP_DELAY;
+use crate::persistence::digest::Digest;
 use crate::persistence::expiry;
 use crate::persistence::journal::{millis, unavailable};
-use crate::persistence::key_record::{Digest, KeyRecord, Retention};
+use crate::persistence::key_record::{KeyRecord, Retention};
 use crate::persistence::store::Record;
 use crate::wire::MethodId;
 

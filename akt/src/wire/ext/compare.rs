@@ -1,0 +1,322 @@
+//! Writes a serde value for comparison, in the named encoding.
+//!
+//! JSON and CBOR write a struct as a map, and a set as a list. Serde's data model keeps them apart.
+
+use core::any::type_name;
+use core::fmt::Display;
+
+use serde::ser::{self, Serialize, Serializer};
+
+use crate::wire::{CodecError, CodedOrder, NamedWriter, Purpose};
+
+pub(super) fn put_comparable<T: Serialize>(
+    value: &T,
+    out: &mut NamedWriter<'_>,
+) -> Result<(), CodecError> {
+    value.serialize(ToValue)?.put(out);
+    Ok(())
+}
+
+/// A value in serde's data model, without the names of its types.
+enum Value {
+    Nothing,
+    Truth(bool),
+    Signed(i128),
+    Unsigned(u128),
+    Float(f64),
+    Text(String),
+    Bytes(Vec<u8>),
+    Some(Box<Self>),
+    List(Vec<Self>),
+    Set(Vec<Self>),
+    /// Each element is a key or a value, in turn.
+    Map(Vec<Self>),
+    Fields(Fields),
+}
+
+/// A struct, or a variant with data.
+struct Fields {
+    variant: &'static str,
+    named: Vec<Field>,
+}
+
+struct Field {
+    name: &'static str,
+    value: Value,
+}
+
+impl Value {
+    fn put(&self, out: &mut NamedWriter<'_>) {
+        match self {
+            Self::Nothing => out.none(),
+            Self::Truth(value) => out.truth(*value),
+            Self::Signed(number) => match u128::try_from(*number) {
+                Ok(number) => out.unsigned(number),
+                Err(_) => out.signed(*number),
+            },
+            Self::Unsigned(number) => out.unsigned(*number),
+            Self::Float(number) => out.float(*number),
+            Self::Text(text) => out.text(text),
+            Self::Bytes(bytes) => out.bytes(bytes),
+            Self::Some(value) => out.some_as(|out| value.put(out)),
+            Self::List(items) if out.purpose() == Purpose::Comparison(CodedOrder::Kept) => {
+                out.open_list(items.len());
+                items.iter().for_each(|item| item.put(out));
+            }
+            Self::List(items) | Self::Set(items) => {
+                out.open_list(items.len());
+                out.unordered(items.iter(), Self::put);
+            }
+            Self::Map(items) => {
+                out.open_map(items.len() / 2);
+                out.unordered(items.chunks(2), |entry, out| {
+                    entry.iter().for_each(|item| item.put(out));
+                });
+            }
+            Self::Fields(fields) => out.variant(0, fields.variant, |parts| {
+                for field in &fields.named {
+                    parts.write(field.name, |out| field.value.put(out));
+                }
+            }),
+        }
+    }
+
+    /// Returns a variant whose data has no field names.
+    fn variant(variant: &'static str, value: Self) -> Self {
+        let named = vec![Field { name: "0", value }];
+        Self::Fields(Fields { variant, named })
+    }
+}
+
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+struct Error(String);
+
+impl ser::Error for Error {
+    fn custom<T: Display>(message: T) -> Self {
+        Self(message.to_string())
+    }
+}
+
+/// Collects the elements of a list, tuple or map.
+struct Items {
+    variant: Option<&'static str>,
+    values: Vec<Value>,
+}
+
+impl Items {
+    fn new(variant: Option<&'static str>) -> Self {
+        let values = Vec::new();
+        Self { variant, values }
+    }
+
+    fn into_list(self) -> Value {
+        let list = Value::List(self.values);
+        match self.variant {
+            Some(variant) => Value::variant(variant, list),
+            None => list,
+        }
+    }
+
+    fn into_map(self) -> Value {
+        Value::Map(self.values)
+    }
+}
+
+struct ToValue;
+
+/// Implements the methods for values that contain no others.
+macro_rules! leaves {
+    ($($method:ident($argument:ty) => $variant:ident;)*) => {$(
+        fn $method(self, value: $argument) -> Result<Value, Error> {
+            Ok(Value::$variant(value.into()))
+        }
+    )*};
+}
+
+impl Serializer for ToValue {
+    type Ok = Value;
+    type Error = Error;
+    type SerializeSeq = Items;
+    type SerializeTuple = Items;
+    type SerializeTupleStruct = Items;
+    type SerializeTupleVariant = Items;
+    type SerializeMap = Items;
+    type SerializeStruct = Fields;
+    type SerializeStructVariant = Fields;
+
+    leaves! {
+        serialize_bool(bool) => Truth;
+        serialize_i8(i8) => Signed;
+        serialize_i16(i16) => Signed;
+        serialize_i32(i32) => Signed;
+        serialize_i64(i64) => Signed;
+        serialize_i128(i128) => Signed;
+        serialize_u8(u8) => Unsigned;
+        serialize_u16(u16) => Unsigned;
+        serialize_u32(u32) => Unsigned;
+        serialize_u64(u64) => Unsigned;
+        serialize_u128(u128) => Unsigned;
+        serialize_f32(f32) => Float;
+        serialize_f64(f64) => Float;
+        serialize_char(char) => Text;
+        serialize_str(&str) => Text;
+        serialize_bytes(&[u8]) => Bytes;
+    }
+
+    fn serialize_none(self) -> Result<Value, Error> {
+        Ok(Value::Nothing)
+    }
+
+    fn serialize_some<T: Serialize + ?Sized>(self, value: &T) -> Result<Value, Error> {
+        Ok(Value::Some(Box::new(value.serialize(self)?)))
+    }
+
+    fn serialize_unit(self) -> Result<Value, Error> {
+        Ok(Value::Nothing)
+    }
+
+    fn serialize_unit_struct(self, _: &'static str) -> Result<Value, Error> {
+        Ok(Value::Nothing)
+    }
+
+    fn serialize_unit_variant(
+        self,
+        _: &'static str,
+        _: u32,
+        variant: &'static str,
+    ) -> Result<Value, Error> {
+        self.serialize_str(variant)
+    }
+
+    fn serialize_newtype_struct<T: Serialize + ?Sized>(
+        self,
+        _: &'static str,
+        value: &T,
+    ) -> Result<Value, Error> {
+        value.serialize(self)
+    }
+
+    fn serialize_newtype_variant<T: Serialize + ?Sized>(
+        self,
+        _: &'static str,
+        _: u32,
+        variant: &'static str,
+        value: &T,
+    ) -> Result<Value, Error> {
+        Ok(Value::variant(variant, value.serialize(self)?))
+    }
+
+    /// Collections pass themselves to this method, so the type's name identifies a hash set. Any
+    /// other set is taken for a list here, and is found by its unstable order instead.
+    fn collect_seq<I: IntoIterator<Item: Serialize>>(self, items: I) -> Result<Value, Error> {
+        let outer = type_name::<I>().split('<').next().unwrap_or_default();
+        let values = items.into_iter().map(|item| item.serialize(Self));
+        let values = values.collect::<Result<_, _>>()?;
+        Ok(if outer.ends_with("::HashSet") {
+            Value::Set(values)
+        } else {
+            Value::List(values)
+        })
+    }
+
+    fn serialize_seq(self, _: Option<usize>) -> Result<Items, Error> {
+        Ok(Items::new(None))
+    }
+
+    fn serialize_tuple(self, _: usize) -> Result<Items, Error> {
+        Ok(Items::new(None))
+    }
+
+    fn serialize_tuple_struct(self, _: &'static str, _: usize) -> Result<Items, Error> {
+        Ok(Items::new(None))
+    }
+
+    fn serialize_tuple_variant(
+        self,
+        _: &'static str,
+        _: u32,
+        variant: &'static str,
+        _: usize,
+    ) -> Result<Items, Error> {
+        Ok(Items::new(Some(variant)))
+    }
+
+    fn serialize_map(self, _: Option<usize>) -> Result<Items, Error> {
+        Ok(Items::new(None))
+    }
+
+    fn serialize_struct(self, name: &'static str, length: usize) -> Result<Fields, Error> {
+        self.serialize_struct_variant(name, 0, "", length)
+    }
+
+    fn serialize_struct_variant(
+        self,
+        _: &'static str,
+        _: u32,
+        variant: &'static str,
+        _: usize,
+    ) -> Result<Fields, Error> {
+        let named = Vec::new();
+        Ok(Fields { variant, named })
+    }
+}
+
+/// Implements the traits for values whose elements have no names.
+macro_rules! items {
+    ($($trait:ident { $($method:ident),* } => $finish:ident;)*) => {$(
+        impl ser::$trait for Items {
+            type Ok = Value;
+            type Error = Error;
+
+            $(fn $method<T: Serialize + ?Sized>(&mut self, value: &T) -> Result<(), Error> {
+                self.values.push(value.serialize(ToValue)?);
+                Ok(())
+            })*
+
+            fn end(self) -> Result<Value, Error> {
+                Ok(self.$finish())
+            }
+        }
+    )*};
+}
+
+items! {
+    SerializeSeq { serialize_element } => into_list;
+    SerializeTuple { serialize_element } => into_list;
+    SerializeTupleStruct { serialize_field } => into_list;
+    SerializeTupleVariant { serialize_field } => into_list;
+    SerializeMap { serialize_key, serialize_value } => into_map;
+}
+
+/// Implements the traits for values whose elements have names.
+macro_rules! fields {
+    ($($trait:ident),*) => {$(
+        impl ser::$trait for Fields {
+            type Ok = Value;
+            type Error = Error;
+
+            fn serialize_field<T: Serialize + ?Sized>(
+                &mut self,
+                name: &'static str,
+                value: &T,
+            ) -> Result<(), Error> {
+                let value = value.serialize(ToValue)?;
+                self.named.push(Field { name, value });
+                Ok(())
+            }
+
+            // The field is still part of the type. Leaving it out would look like another release.
+            fn skip_field(&mut self, name: &'static str) -> Result<(), Error> {
+                ser::$trait::serialize_field(self, name, &())
+            }
+
+            fn end(mut self) -> Result<Value, Error> {
+                self.named.sort_by_key(|field| field.name);
+                Ok(Value::Fields(self))
+            }
+        }
+    )*};
+}
+
+fields!(SerializeStruct, SerializeStructVariant);
