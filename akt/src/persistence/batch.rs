@@ -7,6 +7,7 @@ use std::collections::hash_map::Entry;
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::sync::Arc;
 
+use futures_util::FutureExt;
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
 
@@ -165,12 +166,13 @@ impl<I: Clone + Send + 'static, O: Send + 'static> Batcher<I, O> {
         })
     }
 
-    pub(super) async fn submit(
+    /// Queues a request at once, so that the future need not keep the input.
+    pub(super) fn submit(
         self: &Arc<Self>,
         entity: EntityId,
         input: I,
         bytes: usize,
-    ) -> Result<O, StoreError> {
+    ) -> impl Future<Output = Result<O, StoreError>> + use<I, O> {
         let (caller, result) = oneshot::channel();
         let needs_worker = {
             let mut state = self.state.lock();
@@ -193,7 +195,7 @@ impl<I: Clone + Send + 'static, O: Send + 'static> Batcher<I, O> {
             task::spawn(Arc::clone(self).work());
         }
         let lost = |_| StoreError::new(StoreErrorKind::OutcomeUnknown, "the store gave no result");
-        result.await.map_err(lost)?
+        result.map(move |result| result.map_err(lost)?)
     }
 
     async fn work(self: Arc<Self>) {

@@ -53,6 +53,9 @@ pub(crate) fn check_name(what: &str, name: &[u8]) -> Result<(), StoreError> {
     )))
 }
 
+/// A buffer of this size holds a small state without growing.
+const SMALL_VALUE_BYTES: usize = 112;
+
 fn write(
     what: &str,
     limit: usize,
@@ -60,6 +63,7 @@ fn write(
     write: &mut dyn FnMut(&mut AlignedBuffer) -> Result<(), EncodeError>,
 ) -> Result<Bytes, StoreError> {
     let mut buffer = AlignedBuffer::with_limit(limit).with_purpose(purpose);
+    buffer.reserve(SMALL_VALUE_BYTES);
     match write(&mut buffer) {
         Ok(()) => Ok([&[VERSION], buffer.as_slice()].concat().into()),
         Err(EncodeError::TooLarge { bytes, .. }) => Err(rejected(format!(

@@ -25,21 +25,22 @@ use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::panic::contain;
 use crate::base::time;
 use crate::dispatch::task;
-use crate::persistence::store::{Write, WriteOutcome};
+use crate::persistence::store::{Activation, Write, WriteOutcome};
 
 /// How often one write takes the epoch back. Each previous owner can raise it only once.
 const RECLAIMS: usize = 3;
 
 enum Job {
     Release(Output, Verdict),
-    Write(Box<PendingWrite>),
+    Write(PendingWrite),
     ReadDue(u64),
     /// Verifies an entity that has no row, without creating one.
     CheckAbsent,
 }
 
 struct PendingWrite {
-    write: Write,
+    /// Boxed, because each future that it is passed through would otherwise have room for it.
+    write: Box<Write>,
     bytes: usize,
     unsettled: BTreeMap<Bytes, KeepsTick>,
     last_step: u64,
@@ -88,7 +89,7 @@ impl Entity {
                     let start = time::now();
                     let last_step = pending.last_step;
                     let permit = self.journal.admission.force(pending.budget);
-                    let result = self.complete_and_write(*pending).await;
+                    let result = self.complete_and_write(pending).await;
                     if result.is_ok() {
                         permit.succeed(Operation::Write);
                     }
@@ -201,13 +202,13 @@ impl Entity {
                 None => write.delete.push(name),
             }
         }
-        Job::Write(Box::new(PendingWrite {
-            write,
+        Job::Write(PendingWrite {
+            write: Box::new(write),
             bytes,
             unsettled: changes.unsettled,
             last_step: state.ended,
             budget: state.turn.budget.take(),
-        }))
+        })
     }
 
     /// Reads what a write still needs from the store, and then writes it.
@@ -217,10 +218,16 @@ impl Entity {
             kept.await.map_err(StoreError::unwritten)?;
         }
         if pending.write.epoch == NO_ROW {
-            let created = Box::pin(self.create_row()).await;
+            let created = self.create_row().await;
             pending.write.epoch = created.map_err(StoreError::unwritten)?;
         }
         self.write_as_owner(pending.write, pending.bytes).await
+    }
+
+    async fn raise_epoch(&self) -> Result<Activation, StoreError> {
+        let activations = &self.journal.connect().await?.activations;
+        let raised = activations.submit(self.id.clone(), self.id.clone(), 0);
+        raised.await
     }
 
     /// Creates the row of an entity that had none when it was loaded, and returns its epoch.
@@ -228,10 +235,7 @@ impl Entity {
     /// A load cannot fence an activation that has no row, so this one checks for itself. If it is
     /// still the owner once the row exists, every later load finds the row and raises its epoch.
     async fn create_row(&self) -> Result<u64, StoreError> {
-        let activations = &self.journal.connect().await?.activations;
-        let stored = activations
-            .submit(self.id.clone(), self.id.clone(), 0)
-            .await?;
+        let stored = self.raise_epoch().await?;
         let detail = if stored.sequence > 0 {
             "another activation wrote first"
         } else if self.actor.is_stopped() || self.actor.base().is_superseded() {
@@ -247,16 +251,14 @@ impl Entity {
     ///
     /// That owner writes nothing, because it checks its lease after the load. An unchanged sequence
     /// confirms that this activation's state is current.
-    async fn write_as_owner(&self, mut write: Write, bytes: usize) -> Result<(), StoreError> {
+    async fn write_as_owner(&self, mut write: Box<Write>, bytes: usize) -> Result<(), StoreError> {
         let is_owner = || self.is_exclusive() == Some(true);
         for _ in (0..RECLAIMS).take_while(|_| is_owner()) {
             let conflict = match self.write(write.clone(), bytes).await {
                 Err(error) if error.kind() == StoreErrorKind::Superseded && is_owner() => error,
                 result => return result,
             };
-            let activations = &self.journal.connect().await?.activations;
-            let raised = activations.submit(self.id.clone(), self.id.clone(), 0);
-            let stored = raised.await.map_err(StoreError::unwritten)?;
+            let stored = self.raise_epoch().await.map_err(StoreError::unwritten)?;
             if stored.sequence != write.sequence || !is_owner() {
                 return Err(conflict);
             }
@@ -266,14 +268,15 @@ impl Entity {
         self.write(write, bytes).await
     }
 
-    pub(super) async fn write(&self, write: Write, bytes: usize) -> Result<(), StoreError> {
+    pub(super) async fn write(&self, write: Box<Write>, bytes: usize) -> Result<(), StoreError> {
         let due = write
             .put
             .iter()
             .filter_map(|record| Some((record.entity.clone(), record.due?)));
         let due: Vec<_> = due.collect();
         let writes = &self.journal.connect().await?.writes;
-        let refusal = match writes.submit(self.id.clone(), write, bytes).await? {
+        let outcome = writes.submit(self.id.clone(), *write, bytes);
+        let refusal = match outcome.await? {
             WriteOutcome::Committed => None,
             WriteOutcome::Conflict => {
                 Some((StoreErrorKind::Superseded, "the store has a later epoch"))

@@ -283,7 +283,7 @@ impl Entity {
         if record.data.is_empty() {
             return;
         }
-        state.open.record = Some(record.clone());
+        state.open.record = Some(Box::new(record.clone()));
         drop(state);
         let record = match self.open_due(&record, decode) {
             Ok(None) => return,

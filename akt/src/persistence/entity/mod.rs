@@ -126,7 +126,7 @@ struct Open {
     error: Option<StoreError>,
     before: Option<Bytes>,
     /// The due record that the step handles.
-    record: Option<Record>,
+    record: Option<Box<Record>>,
     /// Why no handler took that record.
     refusal: Option<String>,
     /// The entity's counter, if the step adds an idempotency key.
@@ -613,7 +613,7 @@ impl Gate for Entity {
         let mut state = self.state.lock();
         let open = std::mem::take(&mut state.open);
         if let (Some(record), Some(fault)) = (open.record, &failure) {
-            self.not_handled(&mut state, record, fault);
+            self.not_handled(&mut state, *record, fault);
         }
         state
             .rolled_back

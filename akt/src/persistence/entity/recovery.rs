@@ -83,7 +83,9 @@ impl Entity {
         let snapshot_event = self
             .load_snapshot(&*connection.store, &stored.snapshot, fields)
             .await?;
-        self.replay(&*connection.store, &stored, fields).await?;
+        if stored.snapshot.event < stored.last_event {
+            Box::pin(self.replay(&*connection.store, &stored, fields)).await?;
+        }
 
         let mut state = self.state.lock();
         state.epoch = stored.epoch;
@@ -113,7 +115,8 @@ impl Entity {
             let number = after + 1;
             let Some(event) = page.next().filter(|event| event.number == number) else {
                 // A newer activation may have deleted it. An empty write finds out.
-                let mut probe = Write::new(self.id.clone(), stored.epoch, stored.sequence);
+                let probe = Write::new(self.id.clone(), stored.epoch, stored.sequence);
+                let mut probe = Box::new(probe);
                 probe.last_event = stored.last_event;
                 self.write(probe, 0).await?;
                 return Err(corrupt(format!("event {number}"), "it is missing"));

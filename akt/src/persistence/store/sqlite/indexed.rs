@@ -118,11 +118,14 @@ fn any_exists(db: &Connection, entities: &[EntityId]) -> Result<bool> {
 
 fn load(db: &Connection, entity: &EntityId) -> Result<Option<Loaded>> {
     let id = (&*entity.kind, &*entity.key);
-    let mut raise = db.prepare_cached(
-        "UPDATE akt_entities SET epoch = epoch + 1 WHERE kind = ? AND key = ?
-         RETURNING epoch, sequence, last_event, state_event, state, summary",
+    let mut raise =
+        db.prepare_cached("UPDATE akt_entities SET epoch = epoch + 1 WHERE kind = ? AND key = ?")?;
+    raise.execute(id)?;
+    let mut select = db.prepare_cached(
+        "SELECT epoch, sequence, last_event, state_event, state, summary FROM akt_entities
+         WHERE kind = ? AND key = ?",
     )?;
-    let raised = raise.query_row(id, |row| {
+    let raised = select.query_row(id, |row| {
         Ok(Loaded {
             activation: activation(row)?,
             summary: row.get::<_, Option<Vec<u8>>>(5)?.map(Bytes::from),

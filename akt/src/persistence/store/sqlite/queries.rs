@@ -55,12 +55,17 @@ pub(super) fn activation(row: &Row<'_>) -> Result<Activation> {
 
 pub(super) fn activate(db: &Connection, entity: &EntityId) -> Result<Activation> {
     let id = (&*entity.kind, &*entity.key);
+    // `RETURNING` would create a temporary table for each row, which costs more than a query.
     let mut raise = db.prepare_cached(
         "INSERT INTO akt_entities (kind, key) VALUES (?, ?)
-         ON CONFLICT DO UPDATE SET epoch = epoch + 1
-         RETURNING epoch, sequence, last_event, state_event, state",
+         ON CONFLICT DO UPDATE SET epoch = epoch + 1",
     )?;
-    let mut activation = raise.query_row(id, activation)?;
+    raise.execute(id)?;
+    let mut select = db.prepare_cached(
+        "SELECT epoch, sequence, last_event, state_event, state FROM akt_entities
+         WHERE kind = ? AND key = ?",
+    )?;
+    let mut activation = select.query_row(id, activation)?;
     let mut records = db.prepare_cached(
         "SELECT name, data, due FROM akt_records WHERE kind = ? AND key = ? AND due IS NULL",
     )?;
