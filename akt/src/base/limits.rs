@@ -895,6 +895,9 @@ pub const STORE_RECOVERY_WAIT: Duration = Duration::from_secs(30);
 /// fills one transaction while another commits.
 pub const ADMISSION_LIMIT_MAX: u32 = 2048;
 
+/// That limit on an overloaded node, which adds 100 for each millisecond of its store's latency.
+pub const ADMISSION_LIMIT_OVERLOADED: u32 = 448;
+
 /// The lowest value to which a slow store reduces that limit.
 pub const ADMISSION_LIMIT_MIN: u32 = 16;
 

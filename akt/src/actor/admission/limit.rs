@@ -2,11 +2,14 @@
 //!
 //! More concurrency makes larger batches, but work that has started cannot be refused any more. So
 //! the limit stays at its maximum unless the store is too slow to finish that much work in time.
+//!
+//! An overloaded node lowers the maximum too. It has a queue to fill its batches from, and is short
+//! of CPU time: with thousands of operations in progress, each step of one misses the cache.
 
 use std::time::Duration;
 
 use crate::actor::call::time_budget::TimeBudget;
-use crate::base::limits::{ADMISSION_LIMIT_MAX, ADMISSION_LIMIT_MIN};
+use crate::base::limits::{ADMISSION_LIMIT_MAX, ADMISSION_LIMIT_MIN, ADMISSION_LIMIT_OVERLOADED};
 use crate::base::time::Instant;
 
 /// The share of a timeout that concurrency may add to one operation. A first call needs a load and
@@ -15,6 +18,9 @@ const TARGET_SHARE: f64 = 0.2;
 
 /// The weight of one late operation. A few callers with very short timeouts must not throttle all.
 const LATE_WEIGHT: f64 = 1.0 / 16.0;
+
+/// The operations per second that an overloaded node's limit allows, however far away its store is.
+const DISTANT_RATE: f64 = 100_000.0;
 
 /// A store operation that a grain needs.
 #[derive(Debug, Clone, Copy)]
@@ -41,6 +47,7 @@ pub(super) struct Sample {
     /// The number of operations that were in progress when it began.
     pub(super) concurrency: u32,
     pub(super) budget: Option<TimeBudget>,
+    pub(super) is_overloaded: bool,
 }
 
 #[derive(Debug)]
@@ -50,6 +57,8 @@ pub(super) struct Limit {
     /// a store that is far away is not throttled.
     unloaded_load: Duration,
     unloaded_write: Duration,
+    /// The store's latency. Unlike the above, it rises slowly, so that one slow write changes little.
+    fastest_write: Option<Duration>,
 }
 
 impl Default for Limit {
@@ -58,6 +67,7 @@ impl Default for Limit {
             value: ADMISSION_LIMIT_MAX.into(),
             unloaded_load: Duration::ZERO,
             unloaded_write: Duration::ZERO,
+            fastest_write: None,
         }
     }
 }
@@ -83,9 +93,27 @@ impl Limit {
             let estimate = f64::from(sample.concurrency) / slowness;
             self.value -= (self.value - estimate).max(0.0) * LATE_WEIGHT;
         }
-        self.value = self
-            .value
-            .clamp(ADMISSION_LIMIT_MIN.into(), ADMISSION_LIMIT_MAX.into());
+        let maximum = self.maximum(sample);
+        self.value = self.value.clamp(ADMISSION_LIMIT_MIN.into(), maximum);
+    }
+
+    /// Updates the store's latency, and returns the highest limit.
+    fn maximum(&mut self, sample: &Sample) -> f64 {
+        if matches!(sample.operation, Operation::Write) {
+            let mut fastest = self.fastest_write.unwrap_or(sample.duration);
+            if sample.concurrency <= ADMISSION_LIMIT_MIN {
+                fastest += fastest / 16 + Duration::from_micros(1);
+            }
+            self.fastest_write = Some(fastest.min(sample.duration));
+        }
+        let maximum = f64::from(ADMISSION_LIMIT_MAX);
+        match self.fastest_write {
+            Some(latency) if sample.is_overloaded => {
+                let in_transit = latency.as_secs_f64() * DISTANT_RATE;
+                maximum.min(f64::from(ADMISSION_LIMIT_OVERLOADED) + in_transit)
+            }
+            _ => maximum,
+        }
     }
 
     /// Returns the part of the operation's duration that is due to other operations.
@@ -98,5 +126,32 @@ impl Limit {
             *unloaded = sample.duration;
         }
         sample.duration.saturating_sub(*unloaded)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Duration, Limit, Operation, Sample};
+    use crate::base::time;
+
+    /// Returns the limit after many writes that take `millis` each.
+    fn limit_after(limit: &mut Limit, millis: u64, is_overloaded: bool) -> Option<u32> {
+        let sample = Sample {
+            operation: Operation::Write,
+            duration: Duration::from_millis(millis),
+            concurrency: 1,
+            budget: None,
+            is_overloaded,
+        };
+        (0..5000).for_each(|_| limit.update(&sample, time::now()));
+        (0..9999).find(|operations| !limit.allows_more_than(*operations))
+    }
+
+    #[test]
+    fn overload_lowers_the_limit_unless_the_store_is_far_away() {
+        let limit = &mut Limit::default();
+        assert_eq!(limit_after(limit, 0, true), Some(448));
+        assert_eq!(limit_after(limit, 0, false), Some(2048));
+        assert_eq!(limit_after(limit, 50, true), Some(2048));
     }
 }

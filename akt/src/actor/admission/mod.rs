@@ -135,6 +135,10 @@ impl State {
         self.activations.len() + self.wakeups.len() + self.writes.len() > 0
     }
 
+    fn is_overloaded(&self, now: Instant) -> bool {
+        self.activations.overload.is_recent(now) || self.writes.overload.is_recent(now)
+    }
+
     fn has_capacity(&self) -> bool {
         let running = self.permits.saturating_sub(self.stalled);
         self.limit.allows_more_than(running)
@@ -392,6 +396,7 @@ impl Drop for Permit {
                     duration: now.saturating_duration_since(self.since),
                     concurrency: self.concurrency,
                     budget: self.budget,
+                    is_overloaded: state.is_overloaded(now),
                 };
                 state.limit.update(&sample, now);
                 state.last_success = now;

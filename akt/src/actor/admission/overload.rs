@@ -22,6 +22,12 @@ struct Episode {
     timeout: Duration,
 }
 
+impl Episode {
+    fn covers(self, budget: TimeBudget) -> bool {
+        budget.total() / 2 <= self.timeout
+    }
+}
+
 impl Overload {
     pub(crate) fn is_active(&self) -> bool {
         self.0.is_some_and(|episode| time::now() < episode.until)
@@ -29,7 +35,21 @@ impl Overload {
 
     pub(crate) fn applies_to(&self, budget: TimeBudget, now: Instant) -> bool {
         self.0
-            .is_some_and(|episode| now < episode.until && budget.total() / 2 <= episode.timeout)
+            .is_some_and(|episode| now < episode.until && episode.covers(budget))
+    }
+
+    /// Returns `true` during an episode and for two timeouts after it. If the load is still too
+    /// high, the next episode has begun by then.
+    pub(crate) fn is_recent(&self, now: Instant) -> bool {
+        self.0.is_some_and(|episode| {
+            now < time::later(episode.until, episode.timeout.saturating_mul(2))
+        })
+    }
+
+    /// Returns `true` if an episode that applied to such a call has just ended.
+    pub(crate) fn has_just_ended(&self, budget: TimeBudget, now: Instant) -> bool {
+        let has_ended = |episode: Episode| episode.until <= now && episode.covers(budget);
+        self.0.is_some_and(has_ended) && self.is_recent(now)
     }
 
     /// Records that a call has expired in the queue. Refusals do not extend an episode, or it

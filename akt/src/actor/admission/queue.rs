@@ -79,7 +79,14 @@ impl Queue {
     }
 
     /// Returns `true` if a new call cannot be expected to meet its deadline.
-    pub(super) fn refuses(&self, budget: TimeBudget, now: Instant) -> bool {
+    pub(super) fn refuses(&mut self, budget: TimeBudget, now: Instant) -> bool {
+        // Waiting for a call to expire again would let the queue grow to many timeouts of work.
+        if self.overload.has_just_ended(budget, now)
+            && would_wait_too_long(budget, self.oldest(now))
+            && self.projected(now) > budget.total()
+        {
+            self.overload.note_expired(budget, now);
+        }
         let delay = self.delay(now);
         delay > budget.left(now)
             || (self.overload.applies_to(budget, now) && would_wait_too_long(budget, delay))
@@ -105,13 +112,18 @@ impl Queue {
     ///
     /// The age of the oldest waiter is too high at the end of a burst, when few are left behind it.
     /// The length divided by the rate is too high at the start, when the rate is unknown.
-    #[allow(clippy::cast_precision_loss, reason = "an estimate")]
     fn delay(&self, now: Instant) -> Duration {
+        self.projected(now).min(self.oldest(now))
+    }
+
+    /// Returns how long the waiters take at the rate of admissions since the first one arrived.
+    #[allow(clippy::cast_precision_loss, reason = "an estimate")]
+    fn projected(&self, now: Instant) -> Duration {
         let Some(first) = self.waiting.front() else {
             return Duration::ZERO;
         };
         let admitted = (self.admitted - first.admitted_before).max(1);
         let share = self.len() as f64 / admitted as f64;
-        self.oldest(now).mul_f64(share.min(1.0))
+        self.oldest(now).mul_f64(share)
     }
 }
