@@ -136,7 +136,7 @@ impl State {
     }
 
     fn is_overloaded(&self, now: Instant) -> bool {
-        self.activations.overload.is_recent(now) || self.writes.overload.is_recent(now)
+        self.activations.is_overloaded(now) || self.writes.is_overloaded(now)
     }
 
     fn has_capacity(&self) -> bool {

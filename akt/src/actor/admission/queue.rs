@@ -73,6 +73,13 @@ impl Queue {
         self.waiting.shrink_to_fit();
     }
 
+    /// Returns `true` if calls have expired here lately, or are about to.
+    pub(super) fn is_overloaded(&self, now: Instant) -> bool {
+        let first = self.waiting.front().and_then(|first| first.budget);
+        self.overload.is_recent(now)
+            || first.is_some_and(|budget| would_wait_too_long(budget, self.oldest(now)))
+    }
+
     /// Returns `true` if even a call without a timeout must not be added.
     pub(super) fn is_full(&self, now: Instant) -> bool {
         self.len() >= ADMISSION_WAITING || self.delay(now) >= STORE_RECOVERY_WAIT
