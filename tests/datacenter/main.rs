@@ -11,6 +11,7 @@ mod placement;
 mod processes;
 mod providers;
 mod replication;
+mod sagas;
 #[allow(dead_code, reason = "shared with another test")]
 #[path = "../discovery/server.rs"]
 mod server;

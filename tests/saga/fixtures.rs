@@ -12,7 +12,7 @@ pub use akt::persistence::encryption::{Encryption, KeyStore, MasterKey, MemoryKe
 use akt::persistence::store::EntityId;
 pub use akt::persistence::{Fault, MemoryStore, Store, StoreErrorKind};
 pub use akt::prelude::*;
-pub use akt::saga::{Saga, SagaCtx, SagaError, SagaRef, SagaStatus};
+pub use akt::saga::{Saga, SagaCtx, SagaError, SagaRef, SagaSignal, SagaStatus, StepPolicy};
 use akt::wire::KeyBytes;
 pub use akt_tests::support::{Log, soon};
 use futures_util::future::LocalBoxFuture;
@@ -119,6 +119,11 @@ impl Account {
         ctx.send_durable(ctx.saga::<Transfer>(id).start(transfer));
     }
 
+    #[handler]
+    pub fn approve(&self, id: String, ctx: &mut Ctx<Self>) {
+        ctx.send_durable(ctx.saga::<Script>(id).signal(Approval(self.balance)));
+    }
+
     #[on(event)]
     fn apply(&mut self, change: Change) {
         match change {
@@ -188,6 +193,14 @@ impl Saga for Script {
         let code = *ctx.system().extension::<Code>().unwrap();
         code(ctx).await
     }
+}
+
+#[message(name = "Approval")]
+#[derive(Debug, PartialEq)]
+pub struct Approval(pub u64);
+
+impl SagaSignal for Approval {
+    const NAME: &'static str = "approval";
 }
 
 pub fn builder(store: impl Into<StoreSource>) -> NodeBuilder {

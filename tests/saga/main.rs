@@ -1,5 +1,6 @@
 //! Sagas and encryption at rest. The ignored tests need PostgreSQL, and `.ci/services` runs them.
 
+mod children;
 mod encryption;
 mod fixtures;
 mod golden;
@@ -8,4 +9,8 @@ mod operations;
 #[cfg(unix)]
 mod processes;
 mod recovery;
+#[cfg(unix)]
+mod releases;
+mod signals;
 mod steps;
+mod upgrades;

@@ -1012,6 +1012,24 @@ pub const SAGA_ATTEMPTS: u32 = 10;
 /// Default time that a saga waits for one attempt at a step.
 pub const SAGA_STEP_TIMEOUT: Duration = Duration::from_secs(600);
 
+/// Maximum number of unread signals of a saga.
+pub const SAGA_SIGNALS: usize = 256;
+
+/// Maximum total size of those signals.
+pub const SAGA_SIGNAL_BYTES: usize = 512 << 10;
+
+/// How long the signals of a saga that has not been started are kept.
+pub const SAGA_EARLY_SIGNAL_TTL: Duration = Duration::from_hours(7 * 24);
+
+/// Maximum number of calls that a saga makes at once.
+pub const SAGA_PARALLEL_CALLS: usize = 256;
+
+/// The length at which a saga's progress text is cut off.
+pub const SAGA_PROGRESS_BYTES: usize = 1024;
+
+/// How long a saga repeats a call to another datacenter whose outcome is unknown.
+pub const SAGA_FOREIGN_CALL_TIME: Duration = Duration::from_hours(24);
+
 /// Maximum number of callers that wait for the result of one saga. Any others poll.
 pub const SAGA_WAITERS: usize = 256;
 

@@ -39,6 +39,9 @@ pub(super) const KEY_PREFIX: u8 = b'k';
 pub(crate) const REMINDER_PREFIX: u8 = b'r';
 pub(super) const SEND_PREFIX: u8 = b's';
 
+/// Starts the idempotency keys of a saga's calls to another datacenter, which are kept for longer.
+pub(crate) const SAGA_KEY_PREFIX: &str = "akt.saga/";
+
 pub(crate) fn rejected(detail: impl std::fmt::Display) -> StoreError {
     StoreError::new(StoreErrorKind::Rejected, detail)
 }
@@ -163,7 +166,7 @@ pub(super) fn encode_change(state: Option<&Bytes>) -> Result<Bytes, StoreError> 
     }
 }
 
-pub(super) fn payload(stored: &[u8]) -> Result<&[u8], String> {
+pub(crate) fn payload(stored: &[u8]) -> Result<&[u8], String> {
     match stored.split_first() {
         Some((&VERSION, payload)) => Ok(payload),
         Some((&ENCRYPTED, _)) => {
@@ -232,7 +235,7 @@ pub(crate) fn apply_event(state: &mut dyn StoredState, stored: &[u8]) -> Result<
 
 /// Encodes one of akt's own records, whose parts were already checked against their limits. With
 /// `fields`, a tuple is written as a struct, to which later releases can add fields.
-pub(super) fn encode_record(
+pub(crate) fn encode_record(
     value: &impl Wire,
     fields: Option<&'static Arguments>,
 ) -> Result<Bytes, StoreError> {
@@ -242,6 +245,15 @@ pub(super) fn encode_record(
         Purpose::Transfer,
         &mut |out| value.encode_named(fields, out),
     )
+}
+
+/// Encodes a value that contains a whole state.
+#[cfg(feature = "saga")]
+pub(crate) fn encode_large(value: &impl Wire) -> Result<Bytes, StoreError> {
+    let limit = DURABLE_STATE_BYTES + DURABLE_RECORD_BYTES;
+    write("value", limit, Purpose::Transfer, &mut |out| {
+        value.encode_named(None, out)
+    })
 }
 
 /// Decodes the result of [`encode_record`] with the same `fields`.

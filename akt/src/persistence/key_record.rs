@@ -29,7 +29,8 @@ const NO_REPLY_VARIANT: &str = "akt.no_reply";
 pub(super) struct KeyRecord {
     /// Counts the entity's keyed calls, from 0.
     pub(super) number: u64,
-    /// When it was handled. Version 0.1.1 records neither this nor the arguments.
+    /// When it begins to age, which is normally when it was handled. Version 0.1.1 records neither
+    /// this nor the arguments.
     pub(super) time: Option<u64>,
     pub(super) arguments: Option<Digest>,
     /// The entity's settings at that time.
@@ -128,8 +129,8 @@ impl Retention {
 
     /// Returns `true` if an entity that has handled `count` keyed calls still knows `key`.
     pub(super) fn keeps(self, key: &KeyRecord, count: u64, now: u64) -> bool {
-        let age = key.time.map_or(u64::MAX, |time| now.saturating_sub(time));
-        count.saturating_sub(key.number) <= self.window || age < self.ttl
+        let is_young = |time: u64| now < time.saturating_add(self.ttl);
+        count.saturating_sub(key.number) <= self.window || key.time.is_some_and(is_young)
     }
 }
 

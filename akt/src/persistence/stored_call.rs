@@ -113,12 +113,21 @@ impl StoredCall {
     }
 
     /// Returns a call of the handler `respond(token: u64, response: Response)`.
-    pub(super) fn respond(token: u64, response: Response) -> Result<Self, StoreError> {
+    pub(crate) fn respond(token: u64, response: Response) -> Result<Self, StoreError> {
         static ARGUMENTS: Arguments = Arguments::new(&["token", "response"]);
+        Self::named("respond", &ARGUMENTS, &(token, response))
+    }
+
+    /// Returns a call of a handler whose actor's type is not known. `values` is a tuple.
+    pub(crate) fn named(
+        method: &str,
+        names: &'static Arguments,
+        values: &impl Wire,
+    ) -> Result<Self, StoreError> {
         let mut body = AlignedBuffer::new();
-        let encoded = (token, response).encode_named(Some(&ARGUMENTS), &mut body);
+        let encoded = values.encode_named(Some(names), &mut body);
         encoded.map_err(rejected)?;
-        Ok(Self::new(MethodId::of("respond"), body.into_bytes()))
+        Ok(Self::new(MethodId::of(method), body.into_bytes()))
     }
 
     /// Returns `true` if both call the same handler with the same bytes.

@@ -3,26 +3,37 @@
 use std::convert::Infallible;
 use std::fmt::{self, Debug};
 use std::future::pending;
+use std::marker::PhantomData;
 use std::time::{Duration, SystemTime};
 
 use bytes::Bytes;
 
-use super::journal::Entry;
-use super::step::Step;
+use super::child::{Child, Request};
+use super::journal::{Ending, Entry, Journal, Patch};
+use super::obstacle::{Difference, Obstacle};
+use super::replay::Kind;
+use super::status::result_of;
+use super::step::{Action, Step};
+use super::{Saga, SagaError, SagaSignal, StepError, StepFailure, StepPolicy, payload, shortened};
 use crate::actor::{Call, WireProtocol};
+use crate::base::limits::{SAGA_PARALLEL_CALLS, SAGA_PROGRESS_BYTES};
 use crate::grain::{Grain, GrainExt};
 use crate::persistence::format;
 use crate::persistence::journal::millis;
 use crate::system::ActorSystem;
-use crate::wire::{Schema, Wire};
-
-/// The error of an attempt at a [`SagaCtx::step`]. Any error or string converts to it with `?`.
-pub type StepError = Box<dyn std::error::Error + Send + Sync>;
+use crate::wire::{Schema, Wire, stable_id};
 
 /// The steps that a saga can take, one at a time.
 pub struct SagaCtx {
     system: ActorSystem,
+    kind: &'static str,
     id: String,
+    compares_arguments: bool,
+    pub(super) checks_fields: bool,
+    /// Whether no code has gone beyond the recorded steps, so that a patch can still apply there.
+    can_add_patches: bool,
+    policy: StepPolicy,
+    pub(super) progress: Option<String>,
     /// The recorded steps, and how many of them the function has repeated.
     pub(super) entries: Vec<Entry>,
     pub(super) position: usize,
@@ -30,17 +41,24 @@ pub struct SagaCtx {
     pub(super) deadline: Option<u64>,
     pub(super) compensations: Vec<Step>,
     /// The first step that is not recorded, or the reason why the function cannot continue.
-    pub(super) next: Option<Result<Step, String>>,
+    pub(super) next: Option<Result<Step, Obstacle>>,
 }
 
 impl SagaCtx {
-    pub(super) fn new(system: &ActorSystem, id: &str, entries: Vec<Entry>, started: u64) -> Self {
+    /// Takes the journal's steps, which the caller must put back.
+    pub(super) fn new(system: &ActorSystem, kind: &Kind, id: &str, journal: &mut Journal) -> Self {
         Self {
             system: system.clone(),
+            kind: kind.name,
             id: id.to_owned(),
-            entries,
+            compares_arguments: kind.compares_arguments,
+            checks_fields: journal.checks_fields,
+            can_add_patches: journal.pending.is_none() && journal.cause.is_none(),
+            policy: StepPolicy::new(),
+            progress: None,
+            entries: std::mem::take(&mut journal.steps),
             position: 0,
-            now: started,
+            now: journal.started,
             deadline: None,
             compensations: Vec::new(),
             next: None,
@@ -80,10 +98,46 @@ impl SagaCtx {
         self.take::<Result<T, E>>(step).await.into_output()
     }
 
+    /// Calls up to 256 durable grains at once, and returns what each handler returned, in order.
+    ///
+    /// Each call takes effect once or not at all, and is not retried. The step ends when all have an
+    /// outcome, so the saga can register a compensation for each that succeeded.
+    pub async fn call_all<'a, P, T, E>(
+        &mut self,
+        calls: impl IntoIterator<Item = Call<'a, P, T, E>>,
+    ) -> Vec<Result<StepOutput<T, E>, StepFailure>>
+    where
+        P: WireProtocol,
+        E: Debug,
+        Result<T, E>: StepReply,
+    {
+        let steps = calls.into_iter().map(|call| Step::call(&self.system, call));
+        let steps = steps.collect::<Result<Vec<_>, _>>();
+        let mut steps = self
+            .or_stop(steps.and_then(check_parallel))
+            .await
+            .into_iter();
+        let mut results = Vec::new();
+        while let Some(step) = steps.next() {
+            if self.next_entry().is_none() {
+                let steps = [step].into_iter().chain(steps);
+                let steps: Vec<_> = steps.map(|step| self.configured(step)).collect();
+                let label = format!("{} parallel calls", steps.len());
+                return self
+                    .stop(Ok(Step::plain(label, Action::Parallel(steps))))
+                    .await;
+            }
+            let result = self.try_take::<Result<T, E>>(Ok(step)).await;
+            results.push(result.map(StepReply::into_output));
+        }
+        results
+    }
+
     /// Runs any async code at least once, and records its result.
     ///
     /// `run` receives an idempotency key, which is the same in every attempt at this step. An error
-    /// or a panic is [retried](super::Saga::ATTEMPTS), so return a final refusal as part of `T`.
+    /// or a panic is [retried](super::Saga::ATTEMPTS), and the saga is suspended if the step fails
+    /// for good.
     pub async fn step<T: Wire, F>(
         &mut self,
         name: &str,
@@ -96,9 +150,127 @@ impl SagaCtx {
         self.take(Ok(step)).await
     }
 
+    /// Like [`step`](Self::step), but returns a failure to the saga.
+    ///
+    /// # Errors
+    /// Fails if `run` returns a [`FinalError`](super::FinalError), or has used up its attempts.
+    pub async fn try_step<T: Wire, F>(
+        &mut self,
+        name: &str,
+        run: impl FnOnce(String) -> F + Send + 'static,
+    ) -> Result<T, StepFailure>
+    where
+        F: Future<Output = Result<T, StepError>> + Send + 'static,
+    {
+        let mut step = Step::task(&self.system, name, run);
+        step.is_fallible = true;
+        self.try_take(Ok(step)).await
+    }
+
+    /// Sets the attempts, backoff and timeout of the steps and compensations that follow.
+    pub fn set_policy(&mut self, policy: StepPolicy) {
+        self.policy = policy;
+    }
+
+    /// Publishes a text of up to 1 KiB for [`SagaHistory::progress`](super::SagaHistory::progress).
+    pub fn set_progress(&mut self, text: impl Into<String>) {
+        self.progress = Some(shortened(text.into(), SAGA_PROGRESS_BYTES));
+    }
+
     /// Waits for `duration`, which a restart does not extend. The saga need not stay in memory.
     pub async fn sleep(&mut self, duration: Duration) {
-        self.replay(Ok(Step::sleep(duration))).await;
+        let step = Step::plain("sleep".to_owned(), Action::Sleep(duration));
+        self.replay(Ok(step)).await;
+    }
+
+    /// Returns the oldest [signal](super::SagaRef::signal) of type `T` that the saga has not received,
+    /// and waits if there is none. The saga need not stay in memory.
+    pub async fn receive<T: SagaSignal>(&mut self) -> T {
+        // Only earlier code, which had a timeout here, can have recorded none.
+        let missing = || format!("the wait for `{}` timed out, but now cannot", T::NAME);
+        let signal = self.receive_or_time_out(None).await;
+        self.or_stop(signal.ok_or_else(missing)).await
+    }
+
+    /// Like [`receive`](Self::receive), but returns `None` after `timeout`. A signal that comes later
+    /// stays in the buffer.
+    pub async fn receive_within<T: SagaSignal>(&mut self, timeout: Duration) -> Option<T> {
+        self.receive_or_time_out(Some(timeout)).await
+    }
+
+    async fn receive_or_time_out<T: SagaSignal>(&mut self, timeout: Option<Duration>) -> Option<T> {
+        let name = T::NAME;
+        let label = format!("signal `{name}`");
+        let step = Step::plain(label.clone(), Action::Receive { name, timeout });
+        let entry = self.replay(Ok(step)).await;
+        if entry.result.is_empty() {
+            return None;
+        }
+        match payload::decode(&label, &entry.result, self.checks_fields) {
+            Ok(signal) => Some(signal),
+            Err(obstacle) => self.stop(Err(obstacle)).await,
+        }
+    }
+
+    /// Returns `true`, unless earlier code has already taken this saga past this point.
+    ///
+    /// Branch on it to change a saga's steps while some are running. Once it has returned `true`,
+    /// code without this call does not advance the saga.
+    pub fn patched(&mut self, name: &str) -> bool {
+        self.mark(name, Patch::Active)
+    }
+
+    /// Replaces [`patched`](Self::patched) once no saga is left on its old branch. Remove it in turn
+    /// when the sagas that passed `patched` have ended.
+    pub fn retire_patch(&mut self, name: &str) {
+        self.mark(name, Patch::Retired);
+    }
+
+    /// Starts a saga as a child of this one, and returns without waiting for its end.
+    ///
+    /// This also registers a compensation that cancels the child and waits for its compensations,
+    /// even if it has completed. The step fails if `id` is in use.
+    pub async fn start_child<S: Saga>(&mut self, id: impl Into<String>, input: S) -> Child<S> {
+        let id = id.into();
+        let input = format::encode(&input).map_err(|error| error.to_string());
+        let start = input.and_then(|input| Step::child(S::NAME, &id, Request::Start(input)));
+        self.replay(start).await;
+        self.register(Step::child(S::NAME, &id, Request::Undo));
+        let kind = PhantomData;
+        Child { id, kind }
+    }
+
+    /// Waits for a child to end, and returns its result.
+    ///
+    /// # Errors
+    /// Fails if the child did not complete. It keeps waiting while the child is suspended.
+    pub async fn join<S: Saga>(
+        &mut self,
+        child: Child<S>,
+    ) -> Result<S::Output, SagaError<S::Error>> {
+        let step = Step::child(S::NAME, &child.id, Request::Join);
+        let ending: Ending = self.take(step).await;
+        match result_of::<S>(ending.into()) {
+            Err(SagaError::Ask(fault)) => self.or_stop(Err(self.undecodable(fault))).await,
+            result => result,
+        }
+    }
+
+    /// Starts the saga over with a new input and an empty journal, and never returns.
+    ///
+    /// It keeps its ID and its unread signals. Its compensations and its deadline are dropped.
+    ///
+    /// # Errors
+    /// The return type only lets the function end with this call.
+    pub async fn continue_as<S: Saga>(&mut self, input: S) -> Result<S::Output, S::Error> {
+        let input = match format::encode(&input) {
+            _ if S::NAME != self.kind => Err(format!("it must continue as a {}", self.kind)),
+            input => input.map_err(|error| error.to_string()),
+        };
+        let step = input.map(|input| Step::plain("continue".to_owned(), Action::Continue(input)));
+        // The step is never recorded, so this reports a mismatch or ends the replay.
+        self.replay(step).await;
+        pending().await
     }
 
     /// Registers a call that undoes a step. If the saga fails, its compensations run in reverse order.
@@ -137,48 +309,141 @@ impl SagaCtx {
             _ if self.next.is_some() => {}
             Ok(mut step) => {
                 step.label.insert_str(0, "compensation ");
-                self.compensations.push(step);
+                self.compensations.push(self.configured(step));
             }
-            Err(reason) => self.next = Some(Err(reason)),
+            Err(reason) => self.next = Some(Err(Obstacle::in_code(reason))),
         }
+    }
+
+    fn configured(&self, mut step: Step) -> Step {
+        step.policy = self.policy;
+        step.arguments.take_if(|_| !self.compares_arguments);
+        step
+    }
+
+    /// Repeats or records the marker of a patch, and returns `false` if the saga has none here.
+    ///
+    /// The answer never changes: a saga gets no marker only if it has an entry here, or a step that
+    /// becomes one, or takes no more steps.
+    fn mark(&mut self, name: &str, patch: Patch) -> bool {
+        let label = format!("patch `{name}`");
+        let id = stable_id(&label);
+        self.skip_patches(|entry| entry.patch == Some(Patch::Retired) && entry.id != id);
+        if self.position == self.entries.len() && self.can_add_patches && self.next.is_none() {
+            self.entries.push(Entry {
+                id,
+                label,
+                time: self.now,
+                patch: Some(patch),
+                ..Entry::default()
+            });
+        }
+        let entry = self.entries.get(self.position);
+        let is_marked = entry.is_some_and(|entry| entry.id == id);
+        self.position += usize::from(is_marked);
+        is_marked
+    }
+
+    fn skip_patches(&mut self, skips: impl Fn(&Entry) -> bool) {
+        while self.entries.get(self.position).is_some_and(&skips) {
+            self.position += 1;
+        }
+    }
+
+    /// Returns the next entry that the function must repeat.
+    pub(super) fn next_entry(&mut self) -> Option<&Entry> {
+        self.skip_patches(|entry| entry.patch == Some(Patch::Retired));
+        self.entries.get(self.position)
     }
 
     async fn take<T: Wire>(&mut self, step: Result<Step, String>) -> T {
-        match format::decode(&self.replay(step).await) {
-            Ok(value) => value,
-            Err(reason) => {
-                let number = self.position;
-                let reason = format!("the result of step {number} cannot be decoded: {reason}");
-                self.next = Some(Err(reason));
-                pending().await
-            }
+        let result = self.try_take(step).await;
+        let number = self.position;
+        let unhandled = |failure| format!("step {number} failed, but now cannot: {failure}");
+        self.or_stop(result.map_err(unhandled)).await
+    }
+
+    async fn try_take<T: Wire>(&mut self, step: Result<Step, String>) -> Result<T, StepFailure> {
+        let entry = self.replay(step).await;
+        if let Some(failure) = entry.failure {
+            return Err(failure);
+        }
+        let value = format::decode(&entry.result).map_err(|reason| self.undecodable(reason));
+        Ok(self.or_stop(value).await)
+    }
+
+    fn undecodable(&self, reason: impl fmt::Display) -> String {
+        let number = self.position;
+        format!("the result of step {number} cannot be decoded: {reason}")
+    }
+
+    /// Returns the recorded outcome of `step`, and never completes if there is none.
+    async fn replay(&mut self, step: Result<Step, String>) -> Recorded {
+        let step = self.or_stop(step).await;
+        let step = self.configured(step);
+        if self.next.is_some() || self.next_entry().is_none() {
+            return self.stop(Ok(step)).await;
+        }
+        match self.repeat(&step) {
+            Ok(recorded) => recorded,
+            Err(obstacle) => self.stop(Err(obstacle)).await,
         }
     }
 
-    /// Returns the recorded result of `step`, and never completes if there is none.
-    async fn replay(&mut self, step: Result<Step, String>) -> Bytes {
-        match (step, self.entries.get(self.position)) {
-            _ if self.next.is_some() => {}
-            (Ok(step), Some(entry)) if step.matches(entry.id) => {
-                self.position += 1;
-                self.now = entry.time;
-                return entry.result.clone();
-            }
-            (Ok(step), Some(entry)) => {
-                let place = format!("step {}", self.position + 1);
-                self.next = Some(Err(mismatch(&place, &entry.label, &step.label)));
-            }
-            (step, _) => self.next = Some(step),
+    /// Moves past the next entry, which must be that of `step`.
+    fn repeat(&mut self, step: &Step) -> Result<Recorded, Obstacle> {
+        let index = self.position;
+        let Some(entry) = self.entries.get(index) else {
+            unreachable!("invariant: the caller has found the entry");
+        };
+        if !step.matches(entry.id) {
+            return Err(Obstacle::other_step(index, entry, &step.label));
         }
+        let number = index + 1;
+        let place = format_args!("step {number}");
+        step.check_arguments(place, entry.arguments.as_ref(), Difference::Step(index))?;
+        self.position += 1;
+        self.now = entry.time;
+        Ok(Recorded {
+            result: entry.result.clone(),
+            failure: entry.failure.clone(),
+        })
+    }
+
+    /// Returns the value, or ends the replay with an error that other code may avoid.
+    async fn or_stop<T>(&mut self, result: Result<T, String>) -> T {
+        match result {
+            Ok(value) => value,
+            Err(reason) => self.stop(Err(Obstacle::in_code(reason))).await,
+        }
+    }
+
+    /// Ends the replay, unless it has ended already.
+    async fn stop<T>(&mut self, next: Result<Step, Obstacle>) -> T {
+        self.next.get_or_insert(next);
         pending().await
     }
 }
 
-pub(super) fn mismatch(place: &str, recorded: &str, actual: &str) -> String {
-    format!(
-        "the code does not match the journal: {place} was {recorded}, but is now {actual}; deploy \
-         compatible code and resume the saga"
-    )
+/// The outcome of a step that has ended.
+struct Recorded {
+    result: Bytes,
+    failure: Option<StepFailure>,
+}
+
+fn check_parallel(steps: Vec<Step>) -> Result<Vec<Step>, String> {
+    let other = |step: &&Step| !matches!(step.action, Action::Send(..));
+    match steps.iter().find(other) {
+        Some(step) => Err(format!(
+            "{}: `call_all` requires durable grains in this datacenter",
+            step.label
+        )),
+        None if steps.len() > SAGA_PARALLEL_CALLS => Err(format!(
+            "`call_all` has {} calls, and the limit is {SAGA_PARALLEL_CALLS}",
+            steps.len()
+        )),
+        None => Ok(steps),
+    }
 }
 
 impl GrainExt for SagaCtx {

@@ -6,14 +6,13 @@ use std::fmt;
 use parking_lot::Mutex;
 
 use super::host::{Host, HostRef};
-use super::journal::{Cause, State};
-use super::status::Command;
-use super::{Saga, SagaError, SagaStatus};
-use crate::actor::{Ask, AskFault, Call, Ctx, WireName, WireProtocol};
+use super::payload::Payload;
+use super::status::{Command, result_of};
+use super::{Saga, SagaError, SagaHistory, SagaSignal, SagaStatus, SignalError};
+use crate::actor::{Ask, Call, Ctx, WireName, WireProtocol};
 use crate::base::limits::STORE_RETRY;
 use crate::base::time;
 use crate::grain::{GrainExt, GrainKind, GrainsBuilder};
-use crate::persistence::format;
 use crate::system::{ActorSystem, SystemExt};
 
 /// Refers to sagas by their IDs.
@@ -64,12 +63,26 @@ impl<S: Saga> SagaRef<S> {
     /// Once the call has returned, the saga runs to its end without the caller. A durable grain can
     /// pass the call to `Ctx::send_durable`.
     pub fn start(&self, input: S) -> Call<'_, impl WireProtocol + Send + use<S>, bool> {
-        self.host.start(input)
+        self.host.start(Payload::of(&self.system, &input))
+    }
+
+    /// Sends a signal, which the saga keeps until it [receives](super::SagaCtx::receive) it. The saga
+    /// need not have started.
+    ///
+    /// Add an idempotency key to make the call safe to retry. A durable grain can pass it to
+    /// `Ctx::send_durable`.
+    pub fn signal<T: SagaSignal>(
+        &self,
+        signal: T,
+    ) -> Call<'_, impl WireProtocol + Send + use<S, T>, (), SignalError> {
+        let value = Payload::of(&self.system, &signal);
+        self.host.signal(T::NAME.to_owned(), value)
     }
 
     /// Waits until the saga has been started and has ended, and returns its result.
     ///
-    /// This keeps waiting while nodes or the store fail. Dropping the future does not affect the saga.
+    /// This keeps waiting while nodes or the store fail, and while the saga waits for a host with
+    /// newer code. Dropping the future does not affect the saga.
     ///
     /// # Errors
     /// Fails if the saga did not complete, or is suspended.
@@ -85,19 +98,12 @@ impl<S: Saga> SagaRef<S> {
                 reply => break reply.map_err(SagaError::Ask)?,
             }
         };
-        let invalid = |reason: String| SagaError::Ask(AskFault::Decode(reason.into()));
-        self.system.enter(|| match state {
-            State::Completed(output) => format::decode(&output).map_err(invalid),
-            State::Compensated(Cause::Failed(error)) => {
-                Err(format::decode(&error).map_or_else(invalid, SagaError::Failed))
-            }
-            State::Compensated(Cause::TimedOut) => Err(SagaError::TimedOut),
-            State::Compensated(Cause::Canceled) => Err(SagaError::Canceled),
-            State::Active(journal) => {
-                Err(SagaError::Suspended(journal.suspension.unwrap_or_default()))
-            }
-            State::Abandoned | State::NotStarted => Err(SagaError::Abandoned),
-        })
+        self.system.enter(|| result_of::<S>(state))
+    }
+
+    /// Returns the saga's progress and steps.
+    pub fn history(&self) -> Call<'_, impl WireProtocol + Send + use<S>, SagaHistory> {
+        self.host.history()
     }
 
     /// Returns the saga's current status.
@@ -108,6 +114,12 @@ impl<S: Saga> SagaRef<S> {
     /// Makes a suspended saga try again.
     pub fn resume(&self) -> Call<'_, impl WireProtocol + Send + use<S>, SagaStatus> {
         self.host.control(Command::Resume)
+    }
+
+    /// Resumes a saga that is suspended for changed arguments or unknown fields, and ignores that
+    /// difference from now on. The call is not repeated: its recorded result stands.
+    pub fn accept(&self) -> Call<'_, impl WireProtocol + Send + use<S>, SagaStatus> {
+        self.host.control(Command::Accept)
     }
 
     /// Makes the saga take no more steps, and compensate. An attempt that is in progress ends first,
@@ -131,7 +143,7 @@ impl<S: Saga> SagaRef<S> {
     /// # Errors
     /// See [`Grains::erase`](crate::grain::Grains::erase).
     #[cfg(feature = "encryption")]
-    pub async fn erase(&self) -> Result<(), AskFault> {
+    pub async fn erase(&self) -> Result<(), crate::actor::AskFault> {
         let grains = crate::grain::Grains::of(&self.system);
         let grains = grains.ok_or(crate::actor::SendFault::NoGrains)?;
         self.abandon().await?;

@@ -2,20 +2,25 @@
 //!
 //! Each handler commits the journal, the durable send and the reminder in one fenced write, and a
 //! task starts only after that write. So every attempt that has an effect is in the journal, and
-//! every saga that is neither suspended nor ended has a reminder to reactivate it after a crash.
+//! every saga that waits for a time or a task has a reminder to reactivate it after a crash.
 
 use std::marker::PhantomData;
 use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
 
 use akt_macros::{grain, handlers};
+use bytes::Bytes;
 use parking_lot::Mutex;
 
-use super::engine::{Effects, Engine, Kind, StartedTask};
-use super::journal::{Journal, State};
+use super::child::{ParentId, Request};
+use super::engine::{Effects, Engine, StartedTask};
+use super::journal::State;
+use super::payload::Payload;
+use super::replay::Kind;
+use super::signal::Buffered;
 use super::status::Command;
-use super::step::AttemptError;
-use super::{Saga, SagaStatus, index};
+use super::step::{AttemptError, Outcome};
+use super::{Saga, SagaHistory, SagaStatus, SignalError, index};
 use crate::actor::call::message_context::Scope;
 use crate::actor::durable::Gate;
 use crate::actor::durable::output::{Output, Verdict};
@@ -23,11 +28,11 @@ use crate::actor::meter::Measure;
 use crate::actor::{Ctx, PipeError, Reply};
 use crate::base::limits::SAGA_WAITERS;
 use crate::persistence::entity::Entity;
-use crate::persistence::format;
 use crate::persistence::stored_call::Response;
 use crate::system::{ActorSystem, SystemExt};
 
 const REMINDER: &str = "wake";
+const EXPIRY_REMINDER: &str = "expire";
 
 /// Each kind is renamed to its [`Saga::NAME`].
 #[grain(key = String, name = "akt.Saga", idle = "1m", durable)]
@@ -56,30 +61,67 @@ impl<S: Saga> Default for Host<S> {
 #[handlers]
 impl<S: Saga> Host<S> {
     #[handler]
-    pub fn start(&mut self, input: S, ctx: &mut Ctx<Self>) -> bool {
-        let is_new = matches!(self.state, State::NotStarted);
-        match format::encode(&input) {
-            _ if !is_new => {}
-            Ok(input) => self.update(ctx, |engine, state| {
-                *state = State::Active(Journal {
-                    input,
-                    started: engine.now,
-                    ..Journal::default()
-                });
-            }),
-            Err(error) => ctx.entity().put(Err(error)),
+    pub fn start(&mut self, input: Payload, ctx: &mut Ctx<Self>) -> bool {
+        if self.state.status() != SagaStatus::NotStarted {
+            return false;
         }
-        is_new
+        if let Some(input) = stored(input, ctx) {
+            self.update(ctx, |engine, state| _ = engine.start(state, input));
+        }
+        true
+    }
+
+    #[handler]
+    pub fn signal(
+        &mut self,
+        name: String,
+        value: Payload,
+        ctx: &mut Ctx<Self>,
+    ) -> Result<(), SignalError> {
+        let Some(value) = stored(value, ctx) else {
+            return Ok(());
+        };
+        let now = ctx.entity().now();
+        let buffered = self.state.buffer(Buffered { name, value }, now);
+        self.update(ctx, |_, _| {});
+        buffered
     }
 
     /// Receives the response to a durable send, or the outcome of a task.
     #[handler]
     pub fn respond(&mut self, token: u64, response: Response, ctx: &mut Ctx<Self>) {
+        self.record(token, response.map_err(AttemptError::from), ctx);
+    }
+
+    /// Receives a task's final error, which a [`Response`] cannot express.
+    #[handler]
+    pub fn fail(&mut self, token: u64, reason: String, ctx: &mut Ctx<Self>) {
+        self.record(token, Err(AttemptError::Final(reason)), ctx);
+    }
+
+    /// Receives a request from the saga's parent.
+    #[handler]
+    pub fn request(&mut self, parent: ParentId, token: u64, request: Request, ctx: &mut Ctx<Self>) {
         self.update(ctx, |engine, state| {
-            if let State::Active(journal) = state {
-                engine.respond(journal, token, response.map_err(AttemptError::from));
-            }
+            engine.handle_request(state, &parent, token, request);
         });
+    }
+
+    /// Deletes the result after [`Saga::RETENTION`].
+    #[handler]
+    pub fn expire(&mut self, ctx: &mut Ctx<Self>) {
+        if self.state.is_final() {
+            ctx.delete_state();
+        }
+    }
+
+    #[handler]
+    pub fn history(&self, ctx: &Ctx<Self>) -> SagaHistory {
+        SagaHistory {
+            kind: S::NAME.to_owned(),
+            id: ctx.key::<String>().clone(),
+            state: self.state.clone(),
+        }
     }
 
     #[handler]
@@ -114,10 +156,19 @@ impl<S: Saga> Host<S> {
 }
 
 impl<S: Saga> Host<S> {
-    fn update(&mut self, ctx: &mut Ctx<Self>, change: impl FnOnce(&Engine<'_>, &mut State)) {
+    fn record(&mut self, token: u64, outcome: Outcome, ctx: &mut Ctx<Self>) {
+        self.update(ctx, |engine, state| {
+            if let Some(journal) = state.journal_mut() {
+                engine.respond(journal, token, outcome);
+            }
+        });
+    }
+
+    fn update(&mut self, ctx: &mut Ctx<Self>, change: impl FnOnce(&mut Engine<'_>, &mut State)) {
         let entity = ctx.entity();
         let system = ctx.system();
         let before = self.state.status();
+        let was_final = self.state.is_final();
         let mut engine = Engine {
             kind: Kind::of::<S>(),
             system: &system,
@@ -125,34 +176,31 @@ impl<S: Saga> Host<S> {
             entity: &entity.id,
             now: entity.now(),
             task_token: self.task_token,
+            failed: None,
             effects: Effects::default(),
         };
-        change(&engine, &mut self.state);
+        change(&mut engine, &mut self.state);
         engine.advance(&mut self.state);
+        self.state.mark_for_storage();
         announce(&entity, &system, engine.id, before, &self.state);
         let effects = engine.effects;
         self.apply(ctx, &entity, effects);
+        if let Some(retention) = S::RETENTION.filter(|_| !was_final && self.state.is_final()) {
+            ctx.reminder(EXPIRY_REMINDER)
+                .once(retention, |me| me.expire());
+        }
     }
 
     fn apply(&mut self, ctx: &mut Ctx<Self>, entity: &Entity, effects: Effects) {
-        if let Some(send) = effects.send {
-            entity.send(Ok(send));
+        for send in effects.sends {
+            entity.send(send);
         }
         match effects.wake.map(Duration::from_millis) {
             Some(time) => ctx.reminder(REMINDER).at(UNIX_EPOCH + time, |me| me.wake()),
             None => ctx.cancel_reminder(REMINDER),
         }
-        if let Some(StartedTask { token, future }) = effects.task {
-            self.task_token = Some(token);
-            // The task must not inherit the deadline of the call that started the saga.
-            let _detached = Scope::enter(None);
-            let failed = |error: PipeError| Err(AttemptError::Failed(error.to_string()));
-            ctx.pipe(future)
-                .timeout(S::STEP_TIMEOUT)
-                .tell(move |me, outcome| {
-                    let outcome = outcome.unwrap_or_else(failed);
-                    me.respond(token, outcome.map_err(Into::into))
-                });
+        if let Some(task) = effects.task {
+            self.run_task(task, ctx);
         }
         if let Some(report) = self.state.report() {
             for waiter in self.waiters.get_mut().drain(..) {
@@ -160,6 +208,28 @@ impl<S: Saga> Host<S> {
             }
         }
     }
+
+    fn run_task(&mut self, task: StartedTask, ctx: &mut Ctx<Self>) {
+        let token = task.token;
+        self.task_token = Some(token);
+        // The task must not inherit the deadline of the call that started the saga.
+        let _detached = Scope::enter(None);
+        let mut pipe = ctx.pipe(task.future);
+        if let Some(timeout) = task.timeout {
+            pipe = pipe.timeout(timeout);
+        }
+        let failed = |error: PipeError| Err(AttemptError::Failed(error.to_string()));
+        pipe.tell(move |me, outcome| match outcome.unwrap_or_else(failed) {
+            Err(AttemptError::Final(reason)) => me.fail(token, reason),
+            outcome => me.respond(token, outcome.map_err(Into::into)),
+        });
+    }
+}
+
+/// Returns the stored form of a payload, or fails the running handler.
+fn stored<S: Saga>(payload: Payload, ctx: &mut Ctx<Host<S>>) -> Option<Bytes> {
+    let stored = payload.into_stored();
+    stored.map_err(|error| ctx.entity().put(Err(error))).ok()
 }
 
 /// Reports a change of status to the list of suspended sagas, the log and the metrics.

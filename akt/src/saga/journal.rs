@@ -2,11 +2,17 @@
 //!
 //! Inputs and results are in the stored format, so the journal loads even if their types have
 //! changed. Times are milliseconds since the Unix epoch.
+//!
+//! Version 0.1.1 drops the fields that have a default here. A journal that cannot do without them
+//! is stored as [`State::Extended`], which that version fails to load.
 
 use akt_macros::message;
 use bytes::Bytes;
 
-use super::SagaStatus;
+use super::arguments::RecordedArguments;
+use super::child::{Parent, SagaId};
+use super::signal::Buffered;
+use super::{SagaStatus, StepFailure};
 
 #[message(part, name = "akt.saga.State", version = 1)]
 #[derive(Debug, Clone)]
@@ -18,6 +24,7 @@ pub enum State {
     Completed(Bytes),
     Compensated(Cause),
     Abandoned,
+    Extended(Journal),
 }
 
 #[message(part, name = "akt.saga.Journal", version = 1)]
@@ -37,16 +44,68 @@ pub struct Journal {
     pub(super) attempts: u64,
     pub(super) is_canceled: bool,
     pub(super) suspension: Option<String>,
+    /// Set if other code can lift the suspension.
+    pub(super) code_wait: Option<CodeWait>,
+    /// The details of `compensated`. Only the last ones are known if 0.1.1 has saved the journal.
+    #[default]
+    pub(super) compensations: Vec<Entry>,
+    /// Whether unknown fields in the input or a signal stop the saga.
+    #[default]
+    pub(super) checks_fields: bool,
+    pub(super) progress: Option<String>,
+    /// Set for good once the saga has used a feature that 0.1.1 lacks.
+    #[default]
+    pub(super) is_extended: bool,
+    /// The journal only holds signals that came before the start. `started` is when the first did.
+    #[default]
+    pub(super) awaits_start: bool,
+    #[default]
+    pub(super) signals: Vec<Buffered>,
+    #[default]
+    pub(super) has_stable_keys: bool,
+    /// How often the saga has continued with a new input.
+    #[default]
+    pub(super) run: u64,
+    pub(super) parent: Option<Parent>,
+    #[default]
+    pub(super) children: Vec<SagaId>,
+    /// A child keeps its journal after its end, since its parent may still have to undo it.
+    pub(super) ending: Option<Ending>,
 }
 
-/// A step that has ended.
+/// A suspension that ends when the saga runs on code that matches its journal.
+#[message(part, name = "akt.saga.CodeWait")]
+#[derive(Debug, Clone, Copy)]
+pub struct CodeWait {
+    /// How often the code was tried.
+    pub(super) checks: u32,
+    /// The code is known to be older than the saga, as is normal during a deploy.
+    pub(super) is_for_newer_code: bool,
+}
+
+/// A step that has ended, or the marker of a patch.
 #[message(part, name = "akt.saga.Entry")]
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Default)]
 pub struct Entry {
     pub(super) id: u64,
     pub(super) label: String,
     pub(super) result: Bytes,
     pub(super) time: u64,
+    pub(super) arguments: Option<RecordedArguments>,
+    #[default]
+    pub(super) failures: u32,
+    /// Set instead of `result` if the function was given a failure.
+    pub(super) failure: Option<StepFailure>,
+    pub(super) patch: Option<Patch>,
+}
+
+#[message(part, name = "akt.saga.Patch")]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Patch {
+    /// Code that does not know the patch must not continue.
+    Active,
+    /// Code that does not know the patch skips it.
+    Retired,
 }
 
 /// The step or compensation that has begun.
@@ -57,12 +116,36 @@ pub struct Pending {
     pub(super) label: String,
     pub(super) failures: u32,
     pub(super) wait: Wait,
+    pub(super) arguments: Option<RecordedArguments>,
+    /// The step's timeout, in milliseconds.
+    pub(super) timeout: Option<u64>,
+    /// Set while a call to another datacenter has no definite outcome.
+    pub(super) keyed: Option<KeyedAttempt>,
+    /// The calls of a parallel step. Their tokens are consecutive, and end with the journal's.
+    #[default]
+    pub(super) calls: Vec<ParallelCall>,
+}
+
+/// An attempt that is repeated with one idempotency key.
+#[message(part, name = "akt.saga.KeyedAttempt")]
+#[derive(Debug, Clone, Copy)]
+pub struct KeyedAttempt {
+    /// The token from which the key is derived.
+    pub(super) token: u64,
+    pub(super) began: u64,
+}
+
+#[message(part, name = "akt.saga.ParallelCall")]
+#[derive(Debug, Clone)]
+pub struct ParallelCall {
+    pub(super) entry: Entry,
+    pub(super) has_ended: bool,
 }
 
 #[message(part, name = "akt.saga.Wait")]
 #[derive(Debug, Clone)]
 pub enum Wait {
-    /// For the response to a durable send. The saga is suspended at this time.
+    /// For the responses to durable sends. The saga is suspended at this time.
     Response(u64),
     /// For a task, which is lost if the activation ends.
     Task,
@@ -74,6 +157,10 @@ pub enum Wait {
     Check(Bytes),
     /// For an operator. The attempt took effect, but its result is lost.
     Lost,
+    /// For a signal, until this time.
+    Signal(Option<u64>),
+    /// For a child to end.
+    Child,
 }
 
 /// Why a saga compensates.
@@ -85,34 +172,94 @@ pub enum Cause {
     Canceled,
 }
 
+/// How a saga has ended.
+#[message(part, name = "akt.saga.Ending")]
+#[derive(Debug, Clone)]
+pub enum Ending {
+    Completed(Bytes),
+    Compensated(Cause),
+    Abandoned,
+}
+
+impl From<Ending> for State {
+    fn from(ending: Ending) -> Self {
+        match ending {
+            Ending::Completed(output) => Self::Completed(output),
+            Ending::Compensated(cause) => Self::Compensated(cause),
+            Ending::Abandoned => Self::Abandoned,
+        }
+    }
+}
+
 impl State {
+    pub(super) fn journal(&self) -> Option<&Journal> {
+        match self {
+            Self::Active(journal) | Self::Extended(journal) => Some(journal),
+            _ => None,
+        }
+    }
+
+    pub(super) fn journal_mut(&mut self) -> Option<&mut Journal> {
+        match self {
+            Self::Active(journal) | Self::Extended(journal) => Some(journal),
+            _ => None,
+        }
+    }
+
+    /// Selects the variant under which the journal is stored.
+    pub(super) fn mark_for_storage(&mut self) {
+        if let Some(journal) = self.journal_mut().map(std::mem::take) {
+            // Version 0.1.1 would repeat a call to another datacenter without its key.
+            let is_keyed = |pending: &Pending| pending.keyed.is_some();
+            *self = if journal.is_extended || journal.pending.as_ref().is_some_and(is_keyed) {
+                Self::Extended(journal)
+            } else {
+                Self::Active(journal)
+            };
+        }
+    }
+
+    /// Returns `true` if only the saga's result is left.
+    pub(super) fn is_final(&self) -> bool {
+        self.journal().is_none() && !matches!(self, Self::NotStarted)
+    }
+
     pub(super) fn status(&self) -> SagaStatus {
         let journal = match self {
             Self::NotStarted => return SagaStatus::NotStarted,
-            Self::Active(journal) => journal,
+            Self::Active(journal) | Self::Extended(journal) => journal,
             Self::Completed(_) => return SagaStatus::Completed,
             Self::Compensated(_) => return SagaStatus::Compensated,
             Self::Abandoned => return SagaStatus::Abandoned,
         };
+        if let Some(ending) = &journal.ending {
+            return Self::from(ending.clone()).status();
+        }
         let pending = journal.pending.as_ref();
         let step = pending.map_or_else(String::new, |pending| pending.label.clone());
         match (&journal.suspension, &journal.cause) {
+            _ if journal.awaits_start => SagaStatus::NotStarted,
             (Some(reason), _) => SagaStatus::Suspended(reason.clone()),
             (None, Some(_)) => SagaStatus::Compensating(step),
             (None, None) => SagaStatus::Running(step),
         }
     }
 
-    /// Returns the state without its journal, unless the saga has yet to end or be suspended.
+    /// Returns the state without its journal, unless a caller of `result` must keep waiting.
     pub(super) fn report(&self) -> Option<Self> {
-        match self {
-            Self::NotStarted => None,
-            Self::Active(journal) => Some(Self::Active(Journal {
-                suspension: Some(journal.suspension.clone()?),
-                ..Journal::default()
-            })),
-            ended => Some(ended.clone()),
+        let Some(journal) = self.journal() else {
+            return self.is_final().then(|| self.clone());
+        };
+        if let Some(ending) = &journal.ending {
+            return Some(ending.clone().into());
         }
+        if journal.code_wait.is_some_and(|wait| wait.is_for_newer_code) {
+            return None;
+        }
+        Some(Self::Active(Journal {
+            suspension: Some(journal.suspension.clone()?),
+            ..Journal::default()
+        }))
     }
 }
 
@@ -120,5 +267,33 @@ impl Journal {
     /// Identifies the latest attempt, also among deleted sagas that had the same ID.
     pub(super) fn token(&self) -> u64 {
         (self.started << 20).wrapping_add(self.attempts)
+    }
+
+    /// Returns `true` if the saga has been started, and has not ended.
+    pub(super) fn is_in_progress(&self) -> bool {
+        !self.awaits_start && self.ending.is_none()
+    }
+
+    /// Returns the details of the compensation at `index` in `compensated`.
+    pub(super) fn compensation_mut(&mut self, index: usize) -> Option<&mut Entry> {
+        let unknown = self
+            .compensated
+            .len()
+            .checked_sub(self.compensations.len())?;
+        self.compensations.get_mut(index.checked_sub(unknown)?)
+    }
+}
+
+impl Pending {
+    pub(super) fn into_entry(self, result: Bytes, time: u64) -> Entry {
+        Entry {
+            id: self.id,
+            label: self.label,
+            result,
+            time,
+            arguments: self.arguments,
+            failures: self.failures,
+            ..Entry::default()
+        }
     }
 }

@@ -7,21 +7,34 @@
 //! function from the start. Recorded steps return their results at once, and the first other step is
 //! begun. So no future is kept, and recovery is no different from normal operation.
 
+mod arguments;
+mod child;
 mod context;
 mod engine;
+mod foreign;
 mod handle;
+mod history;
 #[allow(unreachable_pub, reason = "only `pub` handlers can be called remotely")]
 mod host;
 mod index;
 mod journal;
+mod obstacle;
+mod payload;
+mod policy;
+mod replay;
+mod signal;
 mod status;
 mod step;
 
-pub use self::context::{SagaCtx, StepError, StepReply};
+pub use self::child::Child;
+pub use self::context::{SagaCtx, StepReply};
 #[cfg(feature = "admin")]
 pub(crate) use self::handle::Registry;
 pub use self::handle::{SagaExt, SagaRef};
+pub use self::history::{ReplayError, SagaHistory, StepRecord};
 pub(crate) use self::index::suspended;
+pub use self::policy::{FinalError, StepError, StepFailure, StepPolicy};
+pub use self::signal::{SagaSignal, SignalError};
 #[cfg(feature = "admin")]
 pub(crate) use self::status::Command;
 pub use self::status::{SagaError, SagaStatus};
@@ -50,6 +63,20 @@ pub trait Saga: Schema {
     /// arrives. Any other attempt is dropped and counts as failed.
     const STEP_TIMEOUT: Duration = SAGA_STEP_TIMEOUT;
 
+    /// Whether a call whose arguments differ from the recorded ones suspends the saga.
+    const COMPARE_ARGUMENTS: bool = true;
+
+    /// Whether a step's idempotency key depends only on the saga's ID and the step.
+    ///
+    /// By default, it also depends on when the saga started. With stable keys, a saga that runs again
+    /// after the store was restored repeats no effect. Nor does one that was deleted, so never reuse
+    /// an ID for other work. A change applies to the sagas that start afterwards.
+    const STABLE_KEYS: bool = false;
+
+    /// How long the result of a saga is kept, or `None` to keep it until it is deleted. Its ID can be
+    /// started again afterwards.
+    const RETENTION: Option<Duration> = None;
+
     /// The result of a saga that completes.
     type Output: Wire;
 
@@ -61,4 +88,9 @@ pub trait Saga: Schema {
     /// This is called again after every step, so it must be deterministic, and may await only the
     /// methods of `ctx`. Do I/O, and read clocks or random numbers, in [`SagaCtx::step`].
     fn run(self, ctx: &mut SagaCtx) -> impl Future<Output = Result<Self::Output, Self::Error>>;
+}
+
+fn shortened(mut text: String, bytes: usize) -> String {
+    text.truncate(text.floor_char_boundary(bytes));
+    text
 }

@@ -4,7 +4,10 @@ use std::fmt;
 
 use akt_macros::message;
 
+use super::Saga;
+use super::journal::{Cause, State};
 use crate::actor::AskFault;
+use crate::persistence::format;
 
 /// The state of a saga.
 #[message(part, name = "akt.saga.Status")]
@@ -82,6 +85,23 @@ pub enum SagaError<E> {
     Ask(AskFault),
 }
 
+/// Decodes the result of a saga that has ended or is suspended.
+pub(super) fn result_of<S: Saga>(state: State) -> Result<S::Output, SagaError<S::Error>> {
+    let invalid = |reason: String| SagaError::Ask(AskFault::Decode(reason.into()));
+    match state {
+        State::Completed(output) => format::decode(&output).map_err(invalid),
+        State::Compensated(Cause::Failed(error)) => {
+            Err(format::decode(&error).map_or_else(invalid, SagaError::Failed))
+        }
+        State::Compensated(Cause::TimedOut) => Err(SagaError::TimedOut),
+        State::Compensated(Cause::Canceled) => Err(SagaError::Canceled),
+        State::Active(journal) | State::Extended(journal) => {
+            Err(SagaError::Suspended(journal.suspension.unwrap_or_default()))
+        }
+        State::Abandoned | State::NotStarted => Err(SagaError::Abandoned),
+    }
+}
+
 #[message(part, name = "akt.saga.Command")]
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Command {
@@ -89,4 +109,5 @@ pub enum Command {
     Cancel,
     Abandon,
     Delete,
+    Accept,
 }

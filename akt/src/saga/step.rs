@@ -1,13 +1,18 @@
 //! A step or compensation, as the saga's function describes it.
 
-use std::fmt::Debug;
+use std::fmt::{Debug, Display};
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-use super::StepError;
+use super::arguments::{CallArguments, RecordedArguments};
+use super::child::Request;
+use super::foreign::ForeignCall;
+use super::obstacle::{Difference, Obstacle};
+use super::{FinalError, StepError, StepPolicy};
+use crate::actor::durable::methods::MethodTable;
 use crate::actor::refs::address::Address;
 use crate::actor::{Call, SendFault, WireProtocol};
 use crate::grain::Grains;
@@ -15,15 +20,20 @@ use crate::persistence::format::{self, named_call};
 use crate::persistence::store::EntityId;
 use crate::persistence::stored_call::StoredCall;
 use crate::system::ActorSystem;
-use crate::wire::{MethodId, Wire, stable_id};
+use crate::wire::{KeyBytes, MethodId, Wire, stable_id};
 
 pub(super) struct Step {
-    /// Compared with the journal. It leaves out the arguments, whose encoding may evolve.
+    /// Compared with the journal. It leaves out the arguments, which are compared by value.
     pub(super) id: u64,
     /// The IDs that the step has under the aliases of its handler.
     aliases: Vec<u64>,
     pub(super) label: String,
     pub(super) action: Action,
+    /// `None` unless it is a call whose arguments are compared.
+    pub(super) arguments: Option<CallArguments>,
+    pub(super) policy: StepPolicy,
+    /// Whether the function handles a failure. Otherwise, that suspends the saga.
+    pub(super) is_fallible: bool,
     /// Returns the error in a result, which makes a compensation fail.
     pub(super) check: fn(&[u8]) -> Result<(), String>,
 }
@@ -35,6 +45,8 @@ pub(super) type Outcome = Result<Bytes, AttemptError>;
 pub(super) enum AttemptError {
     /// The attempt can be retried.
     Failed(String),
+    /// A retry would fail too.
+    Final(String),
     /// The attempt took effect, so only an operator may repeat it.
     ResultLost(String),
 }
@@ -53,7 +65,7 @@ impl From<(bool, String)> for AttemptError {
 impl From<AttemptError> for (bool, String) {
     fn from(error: AttemptError) -> Self {
         match error {
-            AttemptError::Failed(reason) => (false, reason),
+            AttemptError::Failed(reason) | AttemptError::Final(reason) => (false, reason),
             AttemptError::ResultLost(reason) => (true, reason),
         }
     }
@@ -64,8 +76,18 @@ pub(super) type Task = Box<dyn FnOnce(String) -> BoxFuture<'static, Outcome> + S
 
 pub(super) enum Action {
     Send(EntityId, Box<StoredCall>),
+    /// Steps that are all sends.
+    Parallel(Vec<Step>),
+    Foreign(Box<ForeignCall>),
     Task(Task),
     Sleep(Duration),
+    Receive {
+        name: &'static str,
+        timeout: Option<Duration>,
+    },
+    Child(EntityId, Request),
+    /// Begins a new run with this input.
+    Continue(Bytes),
 }
 
 impl Step {
@@ -94,8 +116,22 @@ impl Step {
             id: id(&call.method),
             aliases: aliases.iter().map(id).collect(),
             label,
+            arguments: method.map(|method| CallArguments {
+                methods: MethodTable::of::<P>(),
+                method: call.method,
+                fingerprint: method.fingerprint,
+                body: call.body.clone(),
+            }),
+            policy: StepPolicy::new(),
+            is_fallible: false,
             action: match target.durable_kind() {
                 Some(name) => Action::Send(EntityId::new(name, key), Box::new(call)),
+                None if target.is_foreign_durable() => Action::Foreign(Box::new(ForeignCall {
+                    grains: Grains::of(system),
+                    kind,
+                    key,
+                    call,
+                })),
                 None => Action::Task(ask(system, kind, key, call)),
             },
             check: |result| {
@@ -116,9 +152,13 @@ impl Step {
         let system = system.clone();
         let task: Task = Box::new(move |key| {
             Box::pin(async move {
-                let value = run(key)
-                    .await
-                    .map_err(|error| AttemptError::Failed(error.to_string()))?;
+                let value = run(key).await.map_err(|error| {
+                    if error.is::<FinalError>() {
+                        AttemptError::Final(error.to_string())
+                    } else {
+                        AttemptError::Failed(error.to_string())
+                    }
+                })?;
                 let encoded = system.enter(|| format::encode(&value));
                 encoded.map_err(|error| AttemptError::ResultLost(error.to_string()))
             })
@@ -131,16 +171,60 @@ impl Step {
         self.id == id || self.aliases.contains(&id)
     }
 
-    pub(super) fn sleep(duration: Duration) -> Self {
-        Self::plain("sleep".to_owned(), Action::Sleep(duration))
+    pub(super) fn record_arguments(&self) -> Option<RecordedArguments> {
+        self.arguments.as_ref()?.record()
     }
 
-    fn plain(label: String, action: Action) -> Self {
+    /// Fails if the step, which is at `place` in the journal, had other arguments there.
+    pub(super) fn check_arguments(
+        &self,
+        place: impl Display,
+        recorded: Option<&RecordedArguments>,
+        difference: Difference,
+    ) -> Result<(), Obstacle> {
+        match self.arguments.as_ref().zip(recorded) {
+            Some((actual, recorded)) if actual.differ_from(recorded) => {
+                let recorded = format!("{}({})", self.label, recorded.text);
+                let actual = format!("{}({})", self.label, actual.text());
+                let obstacle = Obstacle::mismatch(&place.to_string(), &recorded, &actual);
+                Err(obstacle.acceptable(difference))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Returns `true` if version 0.1.1 could not continue a saga that has begun this step.
+    pub(super) fn needs_extended_journal(&self) -> bool {
+        let is_known = matches!(
+            self.action,
+            Action::Send(..) | Action::Foreign(_) | Action::Task(_) | Action::Sleep(_)
+        );
+        self.is_fallible || !is_known
+    }
+
+    /// Returns the step that sends `request` to the saga of this kind and ID.
+    pub(super) fn child(kind: &str, id: &String, request: Request) -> Result<Self, String> {
+        let verb = match request {
+            Request::Start(_) => "start",
+            Request::Join => "join",
+            Request::Undo | Request::Release => "undo",
+        };
+        let label = format!("{verb} {kind} {id:?}");
+        let key = KeyBytes::of(id).map_err(|error| format!("{label}: {error}"))?;
+        let child = EntityId::new(kind, key.as_slice().to_vec());
+        Ok(Self::plain(label, Action::Child(child, request)))
+    }
+
+    /// Returns a step that is identified by its label.
+    pub(super) fn plain(label: String, action: Action) -> Self {
         Self {
             id: stable_id(&label),
             aliases: Vec::new(),
             label,
             action,
+            arguments: None,
+            policy: StepPolicy::new(),
+            is_fallible: false,
             check: |_| Ok(()),
         }
     }

@@ -119,6 +119,13 @@ mod examples {
     }
 
     #[test]
+    #[cfg_attr(not(feature = "saga"), ignore = "needs the feature `saga`")]
+    fn checkout_prints_expected_output() {
+        let printed = printed(env!("CARGO_BIN_EXE_checkout"));
+        assert_eq!(printed, promised("checkout.rs"));
+    }
+
+    #[test]
     #[cfg_attr(not(feature = "testkit"), ignore = "needs the feature `testkit`")]
     fn simulation_prints_expected_output() {
         let printed = printed(env!("CARGO_BIN_EXE_simulation"));

@@ -446,6 +446,12 @@ impl<P: Protocol> ActorRef<P> {
         matches!(&self.target, Target::Port(port) if port.has_admission_control())
     }
 
+    /// Returns `true` if the target is a durable grain of another cluster, and so of another store.
+    #[cfg(all(feature = "cluster", feature = "persistence"))]
+    pub(crate) fn is_foreign_durable(&self) -> bool {
+        self.has_admission_control() && self.durable_kind().is_none()
+    }
+
     pub(crate) fn reconnected(&self) -> Option<BoxFuture<'static, bool>> {
         match &self.target {
             Target::Local(_) => None,

@@ -60,6 +60,7 @@ struct Request {
 enum Action {
     Status,
     Resume,
+    Accept,
     Cancel,
     Abandon,
 }
@@ -74,13 +75,15 @@ async fn act(state: Shared, body: Result<Json<Request>, JsonRejection>) -> ApiRe
     let command = match action {
         Action::Status => None,
         Action::Resume => Some(Command::Resume),
+        Action::Accept => Some(Command::Accept),
         Action::Cancel => Some(Command::Cancel),
         Action::Abandon => Some(Command::Abandon),
     };
+    let outcome = control(&state.system, id.clone(), command).await;
     if let Some(command) = command {
-        tracing::warn!(saga = %kind, ?id, ?command, "saga changed through the admin API");
+        tracing::warn!(saga = %kind, ?id, ?command, ?outcome, "saga command from the admin API");
     }
-    match control(&state.system, id.clone(), command).await {
+    match outcome {
         Ok(SagaStatus::NotStarted) => {
             Err(ApiError::not_found(format!("no {kind} has the ID {id:?}")))
         }

@@ -13,6 +13,8 @@ pub(crate) enum SagaCommand {
     Status(Target),
     /// Make a suspended saga try again.
     Resume(Target),
+    /// Resume a saga, and ignore the changed arguments or unknown fields that suspended it.
+    Accept(Target),
     /// Make a saga take no more steps, and run its compensations.
     Cancel(Target),
     /// End a saga without running its compensations.
@@ -33,6 +35,7 @@ pub(crate) async fn run(client: &Client, command: Option<SagaCommand>, output: O
         None => return suspended(client, output).await,
         Some(SagaCommand::Status(target)) => ("status", target),
         Some(SagaCommand::Resume(target)) => ("resume", target),
+        Some(SagaCommand::Accept(target)) => ("accept", target),
         Some(SagaCommand::Cancel(target)) => ("cancel", target),
         Some(SagaCommand::Abandon(target)) => ("abandon", target),
     };

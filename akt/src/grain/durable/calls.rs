@@ -24,6 +24,11 @@ fn addressed<P: WireProtocol, T, E>(
         (Some(kind), Some(Address::Grain { key, .. })) => {
             Ok((EntityId::new(kind, key), StoredCall::of(message)?))
         }
+        _ if target.is_foreign_durable() => Err(rejected(format!(
+            "`send_durable` cannot reach {}, whose home is another datacenter with a store of its \
+             own; call it from a saga instead",
+            target.path()
+        ))),
         _ => Err(rejected(format!(
             "`send_durable` requires a durable grain with a valid key, not {}",
             target.path()

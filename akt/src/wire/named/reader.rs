@@ -222,6 +222,13 @@ impl<'a> NamedReader<'a> {
         Ok(value)
     }
 
+    /// Takes the next value without decoding it.
+    #[cfg(feature = "saga")]
+    pub(crate) fn encoded_value(&mut self) -> Result<&'a [u8], NamedError> {
+        let value = super::value::Cursor(self.rest).value();
+        self.raw(value.ok_or_else(NamedError::broken)?.len())
+    }
+
     fn raw(&mut self, length: usize) -> Result<&'a [u8], NamedError> {
         let (taken, rest) = self
             .rest

@@ -102,6 +102,12 @@ impl UnknownFields {
         Ok(Some(Box::new(Self { root, dropped })))
     }
 
+    #[cfg(feature = "saga")]
+    pub(crate) fn into_names(mut self) -> BTreeSet<String> {
+        self.dropped.add(self.root);
+        self.dropped.names
+    }
+
     /// Appends the encoded `value` to `out`, with the unknown fields put back.
     pub(crate) fn write(&mut self, value: &[u8], out: &mut Vec<u8>) -> Dropped {
         let mut merger = Merger {

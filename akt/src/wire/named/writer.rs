@@ -94,7 +94,7 @@ impl<'a> NamedWriter<'a> {
         self.arguments.take()
     }
 
-    fn raw(&mut self, bytes: &[u8]) {
+    pub(crate) fn raw(&mut self, bytes: &[u8]) {
         // Excess bytes are counted and reported at the end.
         let _ = Writer::<WireFailure>::write(self.out, bytes);
     }

@@ -19,9 +19,10 @@ use crate::actor::durable::Gate;
 use crate::actor::durable::methods::Handler;
 use crate::actor::meter::Measure;
 use crate::actor::{AskFault, InboundCall, StoreError, StoreErrorKind};
-use crate::base::limits::IDEMPOTENCY_SWEEP_DELAY;
+use crate::base::limits::{IDEMPOTENCY_SWEEP_DELAY, SAGA_FOREIGN_CALL_TIME};
 use crate::persistence::digest::Digest;
 use crate::persistence::expiry;
+use crate::persistence::format::SAGA_KEY_PREFIX;
 use crate::persistence::journal::{millis, unavailable};
 use crate::persistence::key_record::{KeyRecord, Retention};
 use crate::persistence::store::Record;
@@ -159,9 +160,22 @@ impl Entity {
         let retention = self.retention();
         let state = &mut *self.state.lock();
         let mut counter = state.keys.counter.unwrap_or_default();
+        let mut time = now;
+        if key.text.starts_with(SAGA_KEY_PREFIX.as_bytes()) {
+            // The saga repeats its call for up to one period. The second allows for clock skew, and
+            // rounding lets one task delete many keys.
+            let period = millis(SAGA_FOREIGN_CALL_TIME);
+            time = (now + 2 * period).next_multiple_of(period);
+            if !state.keys.is_complete() {
+                let due = time.saturating_add(retention.ttl);
+                let task = expiry::key_task(&self.id, retention, due);
+                state.open.changes.put(task);
+                self.journal.start_expiry(&self.system);
+            }
+        }
         let record = KeyRecord {
             number: counter.count,
-            time: Some(now),
+            time: Some(time),
             arguments,
             retention: Some(retention),
             reply: None,

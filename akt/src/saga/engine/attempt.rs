@@ -1,0 +1,247 @@
+//! Begins the attempts at a step.
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures_util::future::BoxFuture;
+use xxhash_rust::xxh3::xxh3_128_with_seed;
+
+use super::{Engine, FailedAttempt, StartedTask};
+use crate::base::limits::{REMINDER_RETRY, SAGA_FOREIGN_CALL_TIME, SAGA_JOURNAL_BYTES, SAGA_STEPS};
+use crate::base::time;
+use crate::persistence::format::SAGA_KEY_PREFIX;
+use crate::persistence::journal::millis;
+use crate::persistence::store::EntityId;
+use crate::persistence::stored_call::{ReplyTo, Requester, StoredCall};
+use crate::saga::child::Request;
+use crate::saga::foreign::ForeignCall;
+use crate::saga::journal::{Entry, Journal, KeyedAttempt, ParallelCall, Pending, Wait};
+use crate::saga::step::{Action, Outcome, Step};
+
+impl Engine<'_> {
+    pub(super) fn timeout(&self, step: &Step) -> Duration {
+        step.policy.timeout.unwrap_or(self.kind.step_timeout)
+    }
+
+    pub(super) fn attempts(&self, step: &Step) -> u32 {
+        step.policy.attempts.unwrap_or(self.kind.attempts)
+    }
+
+    /// Begins an attempt, or returns the reason for a suspension.
+    pub(super) fn begin(
+        &mut self,
+        journal: &mut Journal,
+        step: Step,
+        deadline: Option<u64>,
+    ) -> Result<(), String> {
+        // Compensations add no entries, so a saga with a full journal can still be canceled.
+        if journal.cause.is_none() && !matches!(step.action, Action::Continue(_)) {
+            check_capacity(journal)?;
+        }
+        // This changes the token, so the outcome of an earlier attempt is ignored from now on.
+        journal.attempts += 1;
+        journal.is_extended |= step.needs_extended_journal();
+        let earlier = journal.pending.take();
+        let timeout = self.timeout(&step);
+        let mut pending = Pending {
+            id: step.id,
+            arguments: step.record_arguments(),
+            label: step.label,
+            failures: earlier.as_ref().map_or(0, |earlier| earlier.failures),
+            wait: Wait::Response(self.now + millis(timeout)),
+            timeout: Some(millis(timeout)),
+            keyed: None,
+            calls: Vec::new(),
+        };
+        match step.action {
+            Action::Send(to, call) => self.send(to, *call, journal.token()),
+            Action::Parallel(steps) => pending.calls = self.send_all(journal, steps),
+            Action::Task(task) => {
+                let future = task(self.idempotency_key(journal, step.id));
+                self.run_task(journal, future, Some(timeout));
+                pending.wait = Wait::Task;
+            }
+            Action::Foreign(call) => {
+                let earlier = earlier.and_then(|earlier| earlier.keyed);
+                pending.keyed = Some(self.call_foreign(journal, *call, earlier));
+                pending.wait = Wait::Task;
+            }
+            Action::Sleep(duration) => pending.wait = Wait::Sleep(self.now + millis(duration)),
+            Action::Receive { timeout, .. } => {
+                pending.wait = Wait::Signal(timeout.map(|timeout| self.now + millis(timeout)));
+            }
+            Action::Child(child, request) => {
+                if !matches!(request, Request::Start(_)) {
+                    pending.wait = Wait::Child;
+                }
+                self.ask_child(journal, child, request);
+            }
+            Action::Continue(input) => {
+                self.continue_with(journal, input);
+                return Ok(());
+            }
+        }
+        match pending.wait {
+            Wait::Response(until) => self.wait_until(Some(until)),
+            Wait::Sleep(until) => self.wait_interruptibly(Some(until), deadline),
+            Wait::Child => self.wait_until(deadline),
+            Wait::Task => self.watch_task(),
+            // The next transition looks for a signal that came early.
+            _ => {}
+        }
+        journal.pending = Some(pending);
+        Ok(())
+    }
+
+    fn send(&mut self, to: EntityId, mut call: StoredCall, token: u64) {
+        call.reply_to = ReplyTo::Requester(Requester {
+            sender: self.entity.clone(),
+            token,
+        });
+        self.effects.sends.push(Ok((to, call)));
+    }
+
+    fn send_all(&mut self, journal: &mut Journal, steps: Vec<Step>) -> Vec<ParallelCall> {
+        let begin = |step: Step| {
+            let entry = Entry {
+                id: step.id,
+                arguments: step.record_arguments(),
+                label: step.label,
+                ..Entry::default()
+            };
+            journal.attempts += 1;
+            if let Action::Send(to, call) = step.action {
+                self.send(to, *call, journal.token());
+            }
+            ParallelCall {
+                entry,
+                has_ended: false,
+            }
+        };
+        steps.into_iter().map(begin).collect()
+    }
+
+    fn run_task(
+        &mut self,
+        journal: &Journal,
+        future: BoxFuture<'static, Outcome>,
+        timeout: Option<Duration>,
+    ) {
+        self.effects.task = Some(StartedTask {
+            token: journal.token(),
+            future,
+            timeout,
+        });
+    }
+
+    /// Sets the reminder that restarts a task after a crash.
+    pub(super) fn watch_task(&mut self) {
+        self.wait_until(Some(self.now + millis(REMINDER_RETRY)));
+    }
+
+    /// Calls a grain in another datacenter, with the key of the `earlier` attempt if that has no
+    /// outcome. Otherwise it needs a new key, or a retry would get the stored reply.
+    fn call_foreign(
+        &mut self,
+        journal: &Journal,
+        call: ForeignCall,
+        earlier: Option<KeyedAttempt>,
+    ) -> KeyedAttempt {
+        let attempt = earlier.unwrap_or(KeyedAttempt {
+            token: journal.token(),
+            began: self.now,
+        });
+        let saga = format!("{}/{}", self.entity.kind, self.id);
+        let hash = xxh3_128_with_seed(saga.as_bytes(), attempt.token);
+        let key = format!("{SAGA_KEY_PREFIX}{hash:032x}");
+        let used = Duration::from_millis(self.now.saturating_sub(attempt.began));
+        let give_up = time::later(time::now(), SAGA_FOREIGN_CALL_TIME.saturating_sub(used));
+        let future = call.run(key.into(), give_up, earlier.is_some());
+        self.run_task(journal, Box::pin(future), None);
+        attempt
+    }
+
+    /// Repeats a task that ended with an earlier activation.
+    ///
+    /// It may have taken effect, so this happens even if the saga is interrupted. But it may also be
+    /// what crashed the process, so it counts as an attempt.
+    pub(super) fn repeat_lost_task(
+        &mut self,
+        journal: &mut Journal,
+        step: Step,
+        deadline: Option<u64>,
+    ) -> Result<(), String> {
+        if let Some(pending) = &mut journal.pending
+            && pending.keyed.is_none()
+        {
+            pending.failures += 1;
+            if pending.failures >= self.attempts(&step) {
+                pending.wait = Wait::Retry(self.now);
+                self.failed = Some(FailedAttempt {
+                    reason: "its host stopped or crashed during the attempt".to_owned(),
+                    is_final: false,
+                });
+                return Ok(());
+            }
+        }
+        self.begin(journal, step, deadline)
+    }
+
+    /// Replaces the journal with that of a new run.
+    fn continue_with(&mut self, journal: &mut Journal, input: Bytes) {
+        self.release_children(Some(journal));
+        *journal = Journal {
+            input,
+            // Tokens and idempotency keys depend on this, and must differ from the last run's.
+            started: self.now.max(journal.started + 1),
+            run: journal.run + 1,
+            signals: std::mem::take(&mut journal.signals),
+            parent: journal.parent.take(),
+            checks_fields: true,
+            has_stable_keys: journal.has_stable_keys,
+            is_extended: true,
+            ..Journal::default()
+        };
+        // Committing first keeps a run without steps from blocking the thread.
+        self.wait_until(Some(self.now));
+    }
+
+    /// Derives a key from the step's position, and not from the attempt, so that every retry has
+    /// the same one. The derivation must not change, since a retry can run on a later release.
+    fn idempotency_key(&self, journal: &Journal, step: u64) -> String {
+        let saga = format!("{}/{}", self.entity.kind, self.id);
+        let text = match (journal.has_stable_keys, &journal.cause) {
+            (true, None) => {
+                let earlier = journal.steps.iter().filter(|entry| entry.id == step);
+                format!("{saga}/run {}/step {}", journal.run, earlier.count())
+            }
+            (true, Some(_)) => {
+                let earlier = journal.compensated.iter().filter(|id| **id == step);
+                format!("{saga}/run {}/undo {}", journal.run, earlier.count())
+            }
+            (false, cause) => {
+                let steps = journal.steps.len();
+                let compensation = cause.as_ref().map_or(0, |_| journal.compensated.len() + 1);
+                format!("{saga}/{}/{steps}/{compensation}", journal.started)
+            }
+        };
+        format!("{:032x}", xxh3_128_with_seed(text.as_bytes(), step))
+    }
+}
+
+/// Checks that the journal can record another step.
+fn check_capacity(journal: &Journal) -> Result<(), String> {
+    let size = |entry: &Entry| {
+        let failure = entry.failure.as_ref();
+        entry.label.len() + entry.result.len() + failure.map_or(0, |failure| failure.reason.len())
+    };
+    if journal.steps.len() >= SAGA_STEPS
+        || journal.steps.iter().map(size).sum::<usize>() >= SAGA_JOURNAL_BYTES
+    {
+        return Err(format!(
+            "the journal is full (limits: {SAGA_STEPS} steps, {SAGA_JOURNAL_BYTES} bytes); \
+             cancel the saga, and split its work with `continue_as` or child sagas"
+        ));
+    }
+    Ok(())
+}

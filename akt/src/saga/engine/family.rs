@@ -1,0 +1,117 @@
+//! A saga's side of the [messages](crate::saga::child) to its children and from its parent.
+
+use bytes::Bytes;
+
+use super::Engine;
+use crate::persistence::format;
+use crate::persistence::store::EntityId;
+use crate::persistence::stored_call::StoredCall;
+use crate::saga::child::{Parent, ParentId, Request, SagaId};
+use crate::saga::journal::{Ending, Journal, State};
+use crate::saga::step::{AttemptError, Outcome};
+
+impl Engine<'_> {
+    pub(super) fn ask_child(&mut self, journal: &mut Journal, child: EntityId, request: Request) {
+        let id = SagaId::of(&child);
+        // Listed before it has replied, so that it is released even if this saga is abandoned.
+        if !journal.children.contains(&id) {
+            journal.children.push(id);
+        }
+        self.send_request(journal, child, request);
+    }
+
+    fn send_request(&mut self, journal: &Journal, child: EntityId, request: Request) {
+        let me = ParentId {
+            saga: SagaId::of(self.entity),
+            started: journal.started,
+        };
+        let call = request.into_call(me, journal.token());
+        self.effects.sends.push(call.map(|call| (child, call)));
+    }
+
+    /// Tells the children that they will not be undone, before `journal` is dropped.
+    pub(super) fn release_children(&mut self, journal: Option<&Journal>) {
+        let Some(journal) = journal else { return };
+        for child in &journal.children {
+            self.send_request(journal, child.entity(), Request::Release);
+        }
+    }
+
+    pub(in crate::saga) fn handle_request(
+        &mut self,
+        state: &mut State,
+        from: &ParentId,
+        token: u64,
+        request: Request,
+    ) {
+        if let Request::Start(input) = request {
+            let outcome = self.start_child(state, from, input);
+            return self.answer(from, token, outcome);
+        }
+        let is_own = |journal: &&mut Journal| {
+            let parent = journal.parent.as_ref();
+            parent.is_some_and(|parent| parent.id == *from)
+        };
+        match (state.journal_mut().filter(is_own), request) {
+            (Some(journal), Request::Release) => journal.parent = None,
+            (Some(journal), request) => {
+                let undoes = matches!(request, Request::Undo);
+                if undoes {
+                    let is_completed = |ending: &mut Ending| matches!(ending, Ending::Completed(_));
+                    journal.ending.take_if(is_completed);
+                    self.cancel(journal);
+                }
+                journal.parent = Some(Parent {
+                    id: from.clone(),
+                    waiting: Some(token),
+                    undoes,
+                });
+            }
+            (None, Request::Release) => {}
+            // An operator has deleted or erased the child.
+            (None, _) => self.answer(from, token, encode(&Ending::Abandoned)),
+        }
+    }
+
+    fn start_child(&self, state: &mut State, parent: &ParentId, input: Bytes) -> Outcome {
+        let in_use = || AttemptError::Failed("a saga with this ID exists already".to_owned());
+        let journal = self.start(state, input).ok_or_else(in_use)?;
+        journal.is_extended = true;
+        journal.parent = Some(Parent {
+            id: parent.clone(),
+            waiting: None,
+            undoes: false,
+        });
+        Ok(Bytes::new())
+    }
+
+    /// If the saga has ended, tells a parent that waits for it. Without a parent, nothing can undo
+    /// the saga any more, so only its result is kept.
+    pub(super) fn report_ending(&mut self, state: &mut State) {
+        let Some(journal) = state.journal_mut() else {
+            return;
+        };
+        let Some(ending) = journal.ending.clone() else {
+            return;
+        };
+        journal.suspension = None;
+        journal.pending = None;
+        let Some(parent) = &mut journal.parent else {
+            self.release_children(Some(journal));
+            return *state = ending.into();
+        };
+        if let Some(token) = parent.waiting.take() {
+            self.answer(&parent.id, token, encode(&ending));
+        }
+    }
+
+    fn answer(&mut self, parent: &ParentId, token: u64, outcome: Outcome) {
+        let call = StoredCall::respond(token, outcome.map_err(Into::into));
+        let send = call.map(|call| (parent.saga.entity(), call));
+        self.effects.sends.push(send);
+    }
+}
+
+fn encode(ending: &Ending) -> Outcome {
+    format::encode_record(ending, None).map_err(|error| AttemptError::Failed(error.to_string()))
+}

@@ -1,0 +1,301 @@
+//! Decides what a saga does next, from its journal and its function. It performs no I/O.
+//!
+//! The engine keeps these invariants:
+//!
+//! - **One step at a time.** Only an outcome with a token of the current attempt is accepted, and
+//!   only once. Duplicates and the outcomes of earlier attempts are ignored.
+//! - **A call to a durable grain is never repeated as a new call while its outcome is unknown.** It
+//!   cannot be withdrawn, so a timeout suspends the saga instead of retrying.
+//! - **Compensation starts only between attempts.** The function must see a step's result to
+//!   register its compensation, so a deadline or cancellation waits for the attempt in progress.
+//! - **The code must match the journal.** Every transition replays the function, and a mismatch
+//!   suspends the saga before anything is sent.
+//! - **A wait has one result.** A signal leaves the buffer in the commit that records it, and a
+//!   timeout is recorded only while the buffer has none.
+
+mod attempt;
+mod family;
+mod outcome;
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures_util::future::BoxFuture;
+
+use super::journal::{Cause, CodeWait, Ending, Journal, Pending, State, Wait};
+use super::obstacle::{Obstacle, Remedy};
+use super::replay::{Kind, Replayed};
+use super::shortened;
+use super::status::Command;
+use super::step::{Action, Outcome, Step};
+use crate::actor::StoreError;
+use crate::base::backoff::Backoff;
+use crate::base::limits::SAGA_EARLY_SIGNAL_TTL;
+use crate::base::rng::Rng;
+use crate::persistence::journal::millis;
+use crate::persistence::store::EntityId;
+use crate::persistence::stored_call::StoredCall;
+use crate::system::ActorSystem;
+
+/// The longest reason for a suspension, in bytes.
+const REASON_BYTES: usize = 4096;
+
+/// When a saga whose code does not match tries again. It may have moved to another host by then.
+const CODE_CHECKS: Backoff = Backoff::exponential(Duration::from_secs(2), Duration::from_secs(60));
+
+/// Handles one message of a saga, and collects what must be committed with its new state.
+pub(super) struct Engine<'a> {
+    pub(super) kind: Kind,
+    pub(super) system: &'a ActorSystem,
+    pub(super) id: &'a str,
+    pub(super) entity: &'a EntityId,
+    pub(super) now: u64,
+    /// The token of the last task that this activation started.
+    pub(super) task_token: Option<u64>,
+    /// The failure that the message reports. Only the step knows whether to retry it.
+    pub(super) failed: Option<FailedAttempt>,
+    pub(super) effects: Effects,
+}
+
+pub(super) struct FailedAttempt {
+    reason: String,
+    is_final: bool,
+}
+
+#[derive(Default)]
+pub(super) struct Effects {
+    pub(super) sends: Vec<Result<(EntityId, StoredCall), StoreError>>,
+    pub(super) task: Option<StartedTask>,
+    /// When to advance the saga, if nothing else happens first.
+    pub(super) wake: Option<u64>,
+    /// Nothing more can be done before the next message.
+    is_waiting: bool,
+}
+
+/// An attempt that runs in this activation, and not as a durable send.
+pub(super) struct StartedTask {
+    pub(super) token: u64,
+    pub(super) future: BoxFuture<'static, Outcome>,
+    pub(super) timeout: Option<Duration>,
+}
+
+impl Engine<'_> {
+    /// Starts the saga, and returns its journal, unless its ID is in use.
+    pub(super) fn start<'s>(&self, state: &'s mut State, input: Bytes) -> Option<&'s mut Journal> {
+        let signals = match state {
+            State::NotStarted => Vec::new(),
+            _ => {
+                let early = state.journal_mut().filter(|journal| journal.awaits_start)?;
+                std::mem::take(&mut early.signals)
+            }
+        };
+        *state = State::Active(Journal {
+            input,
+            started: self.now,
+            checks_fields: true,
+            has_stable_keys: self.kind.has_stable_keys,
+            is_extended: self.kind.has_stable_keys || !signals.is_empty(),
+            signals,
+            ..Journal::default()
+        });
+        state.journal_mut()
+    }
+
+    /// Applies an operator's command. A saga in progress cannot be deleted.
+    pub(super) fn apply_command(&mut self, state: &mut State, command: Command) {
+        let in_progress = state
+            .journal_mut()
+            .filter(|journal| journal.is_in_progress());
+        let Some(journal) = in_progress else {
+            if command == Command::Delete {
+                self.release_children(state.journal());
+                *state = State::NotStarted;
+            }
+            return;
+        };
+        match command {
+            Command::Delete => {}
+            Command::Abandon => journal.ending = Some(Ending::Abandoned),
+            Command::Cancel => self.cancel(journal),
+            Command::Resume => self.resume(journal),
+            Command::Accept => self.accept(journal),
+        }
+    }
+
+    fn cancel(&self, journal: &mut Journal) {
+        journal.is_canceled = true;
+        // Without the result, the function cannot reach the compensation of this step.
+        let is_lost = |pending: &Pending| matches!(pending.wait, Wait::Lost);
+        if !journal.pending.as_ref().is_some_and(is_lost) {
+            self.resume(journal);
+        }
+    }
+
+    /// Lifts a suspension. The current step gets its attempts and its timeout anew, or it would be
+    /// suspended again at once.
+    fn resume(&self, journal: &mut Journal) {
+        journal.code_wait = None;
+        let was_suspended = journal.suspension.take().is_some();
+        if was_suspended && let Some(pending) = &mut journal.pending {
+            pending.failures = 0;
+            if let Wait::Response(until) = &mut pending.wait {
+                *until = self.now + pending.timeout.unwrap_or(millis(self.kind.step_timeout));
+            }
+        }
+    }
+
+    /// Accepts the difference for which the saga is suspended, but no other that the operator has
+    /// not seen.
+    fn accept(&self, journal: &mut Journal) {
+        if journal.suspension.is_some()
+            && let Err(obstacle) = self.kind.replay(self.system, self.id, journal)
+            && let Some(difference) = obstacle.difference
+            && journal.suspension == Some(shortened(obstacle.reason, REASON_BYTES))
+        {
+            journal.accept(difference);
+            self.resume(journal);
+        }
+    }
+
+    /// Runs the saga until it must wait, ends or is suspended.
+    pub(super) fn advance(&mut self, state: &mut State) {
+        let Some(journal) = state.journal_mut() else {
+            return;
+        };
+        if journal.awaits_start {
+            let expiry = journal.started + millis(SAGA_EARLY_SIGNAL_TTL);
+            if expiry > self.now {
+                return self.wait_until(Some(expiry));
+            }
+            tracing::warn!(saga = self.kind.name, id = ?self.id, "dropping the signals of a saga that was never started");
+            return *state = State::NotStarted;
+        }
+        // The host may have other code by now.
+        let code_wait = journal.code_wait.take();
+        if code_wait.is_some() {
+            journal.suspension = None;
+        }
+        while journal.ending.is_none() && journal.suspension.is_none() && !self.effects.is_waiting {
+            if let Err(obstacle) = self.transition(journal) {
+                self.suspend(journal, obstacle, code_wait.map_or(0, |wait| wait.checks));
+            }
+        }
+        self.report_ending(state);
+    }
+
+    fn suspend(&mut self, journal: &mut Journal, obstacle: Obstacle, checks: u32) {
+        journal.suspension = Some(shortened(obstacle.reason, REASON_BYTES));
+        if obstacle.remedy != Remedy::Operator {
+            journal.code_wait = Some(CodeWait {
+                checks: checks.saturating_add(1),
+                is_for_newer_code: obstacle.remedy == Remedy::NewerCode,
+            });
+            let delay = CODE_CHECKS.delay(checks, Rng::fresh().next_u64());
+            self.wait_until(Some(self.now + millis(delay)));
+        }
+    }
+
+    /// Ends the handling of this message. Without a time, only another message advances the saga.
+    fn wait_until(&mut self, time: Option<u64>) {
+        self.effects.wake = time;
+        self.effects.is_waiting = true;
+    }
+
+    /// Waits until the earlier of the two times.
+    fn wait_interruptibly(&mut self, until: Option<u64>, deadline: Option<u64>) {
+        self.wait_until(until.into_iter().chain(deadline).min());
+    }
+
+    /// Makes one change.
+    fn transition(&mut self, journal: &mut Journal) -> Result<(), Obstacle> {
+        let is_undone = journal.parent.as_ref().is_some_and(|parent| parent.undoes);
+        match self.kind.replay(self.system, self.id, journal)? {
+            Replayed::Step(step, deadline) => {
+                let continued = self.continue_step(journal, *step, deadline);
+                continued.map_err(Obstacle::for_operator)?;
+            }
+            Replayed::Returned(Err(error)) => journal.cause = Some(Cause::Failed(error)),
+            Replayed::Returned(Ok(_)) if is_undone => journal.cause = Some(Cause::Canceled),
+            Replayed::Returned(Ok(output)) => journal.ending = Some(Ending::Completed(output)),
+            Replayed::Compensated(cause) => journal.ending = Some(Ending::Compensated(cause)),
+        }
+        Ok(())
+    }
+
+    /// Returns why the saga must take no more steps. Compensations cannot be interrupted.
+    fn interruption(&self, journal: &Journal, deadline: Option<u64>) -> Option<Cause> {
+        match deadline {
+            _ if journal.cause.is_some() => None,
+            _ if journal.is_canceled => Some(Cause::Canceled),
+            Some(deadline) if deadline <= self.now => Some(Cause::TimedOut),
+            _ => None,
+        }
+    }
+
+    /// Returns the reason for a suspension, if there is one.
+    fn continue_step(
+        &mut self,
+        journal: &mut Journal,
+        step: Step,
+        deadline: Option<u64>,
+    ) -> Result<(), String> {
+        let interruption = self.interruption(journal, deadline);
+        let wait = journal.pending.as_ref().map(|pending| pending.wait.clone());
+        let failed = self.failed.take();
+        // The order of the arms matters: those for an attempt in progress precede the interruption.
+        match (wait, failed) {
+            (Some(Wait::Response(until)), _) if until > self.now => self.wait_until(Some(until)),
+            (Some(Wait::Response(_)), _) => {
+                return Err(format!(
+                    "{} has not replied within {:?}; the saga continues when it does",
+                    step.label,
+                    self.timeout(&step)
+                ));
+            }
+            (Some(Wait::Task), _) if self.task_token == Some(journal.token()) => self.watch_task(),
+            (Some(Wait::Task), _) => self.repeat_lost_task(journal, step, deadline)?,
+            // An operator has resumed the saga. The step took effect, so it is repeated even if the
+            // saga is interrupted.
+            (Some(Wait::Lost), _) => self.begin(journal, step, deadline)?,
+            (Some(Wait::Check(result)), _) => self.finish_compensation(journal, &step, &result),
+            _ if interruption.is_some() => {
+                journal.cause = interruption;
+                journal.pending = None;
+            }
+            (Some(Wait::Retry(_)), Some(failed)) => self.retry(journal, &step, failed)?,
+            (Some(Wait::Sleep(until) | Wait::Retry(until)), _) if until > self.now => {
+                self.wait_interruptibly(Some(until), deadline);
+            }
+            (Some(Wait::Sleep(_)), _) => self.record(journal, Bytes::new()),
+            (Some(Wait::Signal(until)), _) => self.receive(journal, &step, until, deadline),
+            (Some(Wait::Child), _) => self.wait_until(deadline),
+            (Some(Wait::Retry(_)) | None, _) => self.begin(journal, step, deadline)?,
+        }
+        Ok(())
+    }
+
+    /// Records the step's signal, or else its timeout as an empty result, or keeps waiting.
+    fn receive(
+        &mut self,
+        journal: &mut Journal,
+        step: &Step,
+        until: Option<u64>,
+        deadline: Option<u64>,
+    ) {
+        if let Action::Receive { name, .. } = step.action
+            && let Some(signal) = journal.take_signal(name)
+        {
+            self.record(journal, signal);
+        } else if until.is_some_and(|until| until <= self.now) {
+            self.record(journal, Bytes::new());
+        } else {
+            self.wait_interruptibly(until, deadline);
+        }
+    }
+
+    fn record(&self, journal: &mut Journal, result: Bytes) {
+        let pending = journal.pending.take();
+        let entry = pending.map(|pending| pending.into_entry(result, self.now));
+        journal.steps.extend(entry);
+    }
+}

@@ -1,0 +1,71 @@
+//! Calls a durable grain in another datacenter exactly once.
+//!
+//! A durable send needs a shared store. So this repeats an ask with one idempotency key until its
+//! outcome is certain, which the recipient supports by keeping a saga's keys for longer than others.
+
+use std::time::Duration;
+
+use bytes::Bytes;
+
+use super::step::{AttemptError, Outcome};
+use crate::actor::{AskFault, SendFault};
+use crate::base::backoff::Backoff;
+use crate::base::time::{self, Instant};
+use crate::grain::Grains;
+use crate::persistence::format::Envelope;
+use crate::persistence::stored_call::StoredCall;
+
+const BACKOFF: Backoff = Backoff::exponential(Duration::from_millis(100), Duration::from_secs(5));
+
+/// How long one ask waits for its reply.
+const ASK_TIMEOUT: Duration = Duration::from_secs(30);
+
+pub(super) struct ForeignCall {
+    pub(super) grains: Option<Grains>,
+    pub(super) kind: u64,
+    pub(super) key: Vec<u8>,
+    pub(super) call: StoredCall,
+}
+
+impl ForeignCall {
+    /// Sends the call until `give_up`. `may_have_run` says that an earlier activation has sent it.
+    pub(super) async fn run(self, key: Bytes, give_up: Instant, mut may_have_run: bool) -> Outcome {
+        let mut delays = BACKOFF.delays();
+        let mut fault = AskFault::Timeout;
+        // Checked before each ask, because the recipient may have forgotten the key by then.
+        while time::now() < give_up {
+            fault = match time::within(ASK_TIMEOUT, self.ask(key.clone())).await {
+                Some(Ok(reply)) => return Ok(reply),
+                Some(Err(fault)) => fault,
+                None => AskFault::Timeout,
+            };
+            match fault {
+                // The handler ran, so no earlier ask had committed, and this one was rolled back.
+                AskFault::Panicked => return Err(AttemptError::Failed(fault.to_string())),
+                AskFault::ReplyNotSent(_) => {
+                    return Err(AttemptError::ResultLost(fault.to_string()));
+                }
+                _ if !fault.is_transient() => break,
+                _ => may_have_run |= !fault.not_delivered(),
+            }
+            time::sleep(delays.advance()).await;
+        }
+        Err(if may_have_run {
+            AttemptError::ResultLost(format!("its outcome is unknown: {fault}"))
+        } else {
+            AttemptError::Failed(fault.to_string())
+        })
+    }
+
+    async fn ask(&self, key: Bytes) -> Result<Bytes, AskFault> {
+        let envelope = Envelope::Keyed {
+            method: self.call.method,
+            key,
+            body: self.call.body.clone(),
+            checks_arguments: false,
+        };
+        let grains = self.grains.as_ref().ok_or(SendFault::NoGrains)?;
+        let call = envelope.into_call(None);
+        grains.ask_encoded(self.kind, &self.key, call).await
+    }
+}

@@ -1,0 +1,126 @@
+//! A copy of a saga's journal, to show it or to try it on other code.
+
+use std::time::{Duration, SystemTime};
+
+use akt_macros::message;
+use bytes::Bytes;
+
+use super::journal::{Entry, State};
+use super::replay::Kind;
+use super::{Saga, SagaStatus};
+use crate::actor::StoreError;
+use crate::persistence::format;
+use crate::system::ActorSystem;
+use crate::wire::Wire;
+use crate::wire::inspect::describe;
+
+/// What a saga has done so far. One that has ended keeps only its result, and has no steps.
+#[message(part, name = "akt.saga.History")]
+#[derive(Debug, Clone)]
+pub struct SagaHistory {
+    pub(super) kind: String,
+    pub(super) id: String,
+    pub(super) state: State,
+}
+
+/// A step, patch or compensation in a [`SagaHistory`].
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct StepRecord {
+    /// Names the step, as [`SagaStatus`] does.
+    pub label: String,
+    /// The start of a call's arguments, without the redacted ones.
+    pub arguments: Option<String>,
+    /// The number of attempts that failed since the saga was last resumed.
+    pub failures: u32,
+    /// `None` for the current step.
+    pub ended: Option<SystemTime>,
+    /// The start of the result, or why there is none. `#[redact]` does not apply to it.
+    pub result: Option<String>,
+}
+
+/// The reason that a saga could not continue under this program's code.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{0}")]
+pub struct ReplayError(String);
+
+impl SagaHistory {
+    /// Returns the saga's status.
+    #[must_use]
+    pub fn status(&self) -> SagaStatus {
+        self.state.status()
+    }
+
+    /// Returns the last text that the saga passed to [`set_progress`](super::SagaCtx::set_progress).
+    #[must_use]
+    pub fn progress(&self) -> Option<&str> {
+        self.state.journal()?.progress.as_deref()
+    }
+
+    /// Returns the steps and compensations, oldest first.
+    #[must_use]
+    pub fn steps(&self) -> Vec<StepRecord> {
+        let Some(journal) = self.state.journal() else {
+            return Vec::new();
+        };
+        let ended = journal.steps.iter().chain(&journal.compensations);
+        let current = journal.pending.iter().map(|pending| StepRecord {
+            ended: None,
+            ..StepRecord::of(&pending.clone().into_entry(Bytes::new(), 0))
+        });
+        ended.map(StepRecord::of).chain(current).collect()
+    }
+
+    /// Checks that the saga could continue under the code of `S`. It takes no step, so `system` needs
+    /// neither a store nor any grains.
+    ///
+    /// # Errors
+    /// Fails with the reason for which the saga would be suspended.
+    pub fn replay<S: Saga>(&self, system: &ActorSystem) -> Result<(), ReplayError> {
+        if self.kind != S::NAME {
+            let reason = format!("the history is of a {}, not a {}", self.kind, S::NAME);
+            return Err(ReplayError(reason));
+        }
+        let journal = self.state.journal().filter(|journal| !journal.awaits_start);
+        let Some(mut journal) = journal.cloned() else {
+            return Ok(());
+        };
+        let replayed = system.enter(|| Kind::of::<S>().replay(system, &self.id, &mut journal));
+        replayed
+            .map(drop)
+            .map_err(|obstacle| ReplayError(obstacle.reason))
+    }
+
+    /// Encodes the history for [`from_bytes`](Self::from_bytes), in this or a later version of akt.
+    /// It includes the saga's input and results, unencrypted.
+    ///
+    /// # Errors
+    /// Fails if it exceeds the size of a stored state.
+    pub fn to_bytes(&self) -> Result<Vec<u8>, StoreError> {
+        format::encode_large(self).map(Vec::from)
+    }
+
+    /// Decodes the result of [`to_bytes`](Self::to_bytes).
+    ///
+    /// # Errors
+    /// Fails if `bytes` is anything else.
+    pub fn from_bytes(bytes: &[u8]) -> Result<Self, StoreError> {
+        let decoded = format::read(bytes, Self::decode_stored);
+        decoded.map_err(|failure| failure.of("saga history"))
+    }
+}
+
+impl StepRecord {
+    fn of(entry: &Entry) -> Self {
+        let failure = entry.failure.as_ref();
+        let failure = failure.map(|failure| format!("failed: {failure}"));
+        let arguments = entry.arguments.as_ref();
+        Self {
+            label: entry.label.clone(),
+            arguments: arguments.map(|arguments| arguments.text.clone()),
+            failures: entry.failures,
+            ended: Some(SystemTime::UNIX_EPOCH + Duration::from_millis(entry.time)),
+            result: failure.or_else(|| format::payload(&entry.result).ok().map(describe)),
+        }
+    }
+}

@@ -1,0 +1,91 @@
+//! The reasons for which a saga is suspended.
+
+use std::collections::BTreeSet;
+
+use super::journal::Entry;
+use crate::persistence::format::DecodeFailure;
+
+/// Why a saga cannot continue.
+pub(super) struct Obstacle {
+    pub(super) reason: String,
+    pub(super) remedy: Remedy,
+    /// Set if an operator can accept the difference instead.
+    pub(super) difference: Option<Difference>,
+}
+
+/// What ends a suspension.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Remedy {
+    Operator,
+    MatchingCode,
+    /// Matching code, which is known to be newer than this host's.
+    NewerCode,
+}
+
+/// The place where the code and the journal differ.
+#[derive(Clone, Copy)]
+pub(super) enum Difference {
+    /// The arguments of the recorded step at this index.
+    Step(usize),
+    /// Those of the current step.
+    Pending,
+    /// Those of the compensation at this index.
+    Compensation(usize),
+    UnknownFields,
+}
+
+impl Obstacle {
+    pub(super) fn for_operator(reason: String) -> Self {
+        Self::new(reason, Remedy::Operator)
+    }
+
+    pub(super) fn in_code(reason: String) -> Self {
+        Self::new(reason, Remedy::MatchingCode)
+    }
+
+    fn new(reason: String, remedy: Remedy) -> Self {
+        Self {
+            reason,
+            remedy,
+            difference: None,
+        }
+    }
+
+    pub(super) fn mismatch(place: &str, recorded: &str, actual: &str) -> Self {
+        Self::in_code(format!(
+            "the code does not match the journal: {place} was {recorded}, but is now {actual}; the \
+             saga continues under code that matches"
+        ))
+    }
+
+    /// The code takes the step `actual` where the journal has `entry`.
+    pub(super) fn other_step(index: usize, entry: &Entry, actual: &str) -> Self {
+        let mut obstacle = Self::mismatch(&format!("step {}", index + 1), &entry.label, actual);
+        if entry.patch.is_some() {
+            obstacle.remedy = Remedy::NewerCode;
+        }
+        obstacle
+    }
+
+    pub(super) fn acceptable(mut self, difference: Difference) -> Self {
+        self.reason.push_str(", or if you accept the difference");
+        self.difference = Some(difference);
+        self
+    }
+
+    pub(super) fn undecodable(what: &str, failure: &DecodeFailure) -> Self {
+        let remedy = match failure {
+            DecodeFailure::Corrupt(_) => Remedy::MatchingCode,
+            DecodeFailure::NewerRelease(_) => Remedy::NewerCode,
+        };
+        Self::new(format!("{what} cannot be decoded: {failure}"), remedy)
+    }
+
+    pub(super) fn unknown_fields(what: &str, names: &BTreeSet<String>) -> Self {
+        let reason = format!(
+            "{what} has fields that this code does not know, {names:?}; the saga continues under \
+             code that has them or names them in `drop_fields`"
+        );
+        Self::new(reason, Remedy::NewerCode).acceptable(Difference::UnknownFields)
+    }
+}

@@ -1,0 +1,80 @@
+//! Inputs and signals, which a host stores without decoding them.
+
+use std::fmt;
+
+use bytes::Bytes;
+use rkyv::{Archive, Deserialize, Serialize};
+
+use super::obstacle::Obstacle;
+use crate::actor::StoreError;
+use crate::persistence::format;
+use crate::system::ActorSystem;
+use crate::wire::{
+    EncodeError, NamedError, NamedReader, NamedWriter, Schema, SchemaWriter, UnknownFields, Wire,
+};
+
+/// A value as its sender encoded it, or the reason why it could not.
+///
+/// A host with older types would drop the fields that it does not know. In the named encoding, this
+/// looks like the value itself, which is what version 0.1.1 sends and expects.
+#[derive(Archive, Serialize, Deserialize)]
+pub struct Payload(Result<Vec<u8>, String>);
+
+impl Payload {
+    pub(super) fn of(system: &ActorSystem, value: &impl Wire) -> Self {
+        let stored = system.enter(|| format::encode(value));
+        let stored = stored.map_err(|error| error.detail().to_string());
+        Self(stored.and_then(|stored| format::payload(&stored).map(<[u8]>::to_vec)))
+    }
+
+    pub(super) fn into_stored(self) -> Result<Bytes, StoreError> {
+        format::encode(&self)
+    }
+}
+
+/// Shows no content, since the value may have redacted fields.
+impl fmt::Debug for Payload {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Payload").finish_non_exhaustive()
+    }
+}
+
+impl Schema for Payload {
+    fn describe(schema: &mut SchemaWriter) {
+        schema.coded("akt.saga.Payload", "named");
+    }
+
+    fn put(&self, out: &mut NamedWriter<'_>) {
+        match &self.0 {
+            Ok(encoded) => out.raw(encoded),
+            Err(reason) => out.fail(EncodeError::Failed(reason.as_str().into())),
+        }
+    }
+
+    fn take(input: &mut NamedReader<'_>) -> Result<Self, NamedError> {
+        Ok(Self(Ok(input.encoded_value()?.to_vec())))
+    }
+}
+
+/// Decodes an input or signal. If `checks_fields`, one that newer code has sent is refused.
+pub(super) fn decode<T: Schema>(
+    what: &str,
+    stored: &[u8],
+    checks_fields: bool,
+) -> Result<T, Obstacle> {
+    let mut value = None;
+    let unknown = format::read(stored, |bytes| {
+        UnknownFields::read(bytes, &mut |input| {
+            value = Some(T::take(input)?);
+            Ok(())
+        })
+    });
+    let unknown = unknown.map_err(|failure| Obstacle::undecodable(what, &failure))?;
+    if let Some(unknown) = unknown.filter(|_| checks_fields) {
+        return Err(Obstacle::unknown_fields(what, &unknown.into_names()));
+    }
+    let Some(value) = value else {
+        unreachable!("invariant: a successful read has decoded the value");
+    };
+    Ok(value)
+}

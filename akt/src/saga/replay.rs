@@ -1,0 +1,201 @@
+//! Runs a saga's function against its journal, and checks that they match.
+
+use std::pin::pin;
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures_util::FutureExt;
+
+use super::journal::{Cause, Journal, Pending, Wait};
+use super::obstacle::{Difference, Obstacle};
+use super::step::{Action, Step};
+use super::{Saga, SagaCtx, payload};
+use crate::base::backoff::Backoff;
+use crate::base::panic::catch;
+use crate::persistence::format;
+use crate::supervision::Failure;
+use crate::system::ActorSystem;
+
+/// What the function returned, encoded.
+type Returned = Result<Bytes, Bytes>;
+
+/// A [`Saga`] without its types.
+pub(super) struct Kind {
+    pub(super) name: &'static str,
+    pub(super) attempts: u32,
+    pub(super) backoff: Backoff,
+    pub(super) step_timeout: Duration,
+    pub(super) compares_arguments: bool,
+    pub(super) has_stable_keys: bool,
+    poll: fn(&[u8], &mut SagaCtx) -> Result<Option<Returned>, Obstacle>,
+}
+
+impl Kind {
+    pub(super) fn of<S: Saga>() -> Self {
+        Self {
+            name: S::NAME,
+            attempts: S::ATTEMPTS,
+            backoff: S::BACKOFF,
+            step_timeout: S::STEP_TIMEOUT,
+            compares_arguments: S::COMPARE_ARGUMENTS,
+            has_stable_keys: S::STABLE_KEYS,
+            poll: |input, ctx| {
+                let input: S = payload::decode("the input", input, ctx.checks_fields)?;
+                let encoded = match pin!(input.run(ctx)).now_or_never() {
+                    None => return Ok(None),
+                    Some(Ok(output)) => format::encode(&output).map(Ok),
+                    Some(Err(error)) => format::encode(&error).map(Err),
+                };
+                let invalid = |error| format!("the saga's result is invalid: {error}");
+                let encoded = encoded.map(Some).map_err(invalid);
+                encoded.map_err(Obstacle::in_code)
+            },
+        }
+    }
+}
+
+/// How far the function and its compensations get with the recorded results.
+pub(super) enum Replayed {
+    /// The first step or compensation without a result, and the deadline that applies to it.
+    Step(Box<Step>, Option<u64>),
+    Returned(Returned),
+    Compensated(Cause),
+}
+
+impl Kind {
+    /// Finds the saga's next step or compensation, and records the patches on the way to it.
+    pub(super) fn replay(
+        &self,
+        system: &ActorSystem,
+        id: &str,
+        journal: &mut Journal,
+    ) -> Result<Replayed, Obstacle> {
+        let recorded = journal.steps.len();
+        let mut ctx = SagaCtx::new(system, self, id, journal);
+        let replayed = self.run(&mut ctx, journal);
+        // This must precede every early return, or a suspension would commit an empty journal.
+        journal.steps = std::mem::take(&mut ctx.entries);
+        // Code that does not match leaves no markers, since other code may have to take over.
+        let replayed = replayed.inspect_err(|_| journal.steps.truncate(recorded))?;
+        journal.is_extended |= journal.steps.len() > recorded;
+        journal.progress = ctx.progress;
+        Ok(replayed)
+    }
+
+    fn run(&self, ctx: &mut SagaCtx, journal: &mut Journal) -> Result<Replayed, Obstacle> {
+        let polled = catch(|| (self.poll)(&journal.input, ctx));
+        let panicked = |payload| format!("the saga {}", <Failure>::from_panic(payload));
+        let polled = polled.map_err(panicked).map_err(Obstacle::in_code);
+        let replayed = match (ctx.next.take().transpose()?, polled??) {
+            (Some(step), _) => Replayed::Step(Box::new(step), ctx.deadline),
+            (None, Some(returned)) => Replayed::Returned(returned),
+            (None, None) => {
+                let reason = "the saga awaited something other than a step; use `ctx.step`";
+                return Err(Obstacle::in_code(reason.into()));
+            }
+        };
+        // A recorded step that the code no longer reaches would never be compensated.
+        if let Some(entry) = ctx.next_entry().cloned() {
+            return Err(Obstacle::other_step(ctx.position, &entry, "the end"));
+        }
+        let replayed = match (journal.cause.clone(), replayed) {
+            (None, replayed) => replayed,
+            (Some(Cause::Failed(_)), Replayed::Step(..) | Replayed::Returned(Ok(_))) => {
+                let place = format!("step {}", ctx.position + 1);
+                return Err(Obstacle::mismatch(&place, "a failure", "none"));
+            }
+            (Some(cause), _) => {
+                let registered = std::mem::take(&mut ctx.compensations);
+                let next = next_compensation(registered, journal)?;
+                next.map_or(Replayed::Compensated(cause), |step| {
+                    Replayed::Step(Box::new(step), None)
+                })
+            }
+        };
+        match &replayed {
+            Replayed::Step(step, _) => check_pending(journal, Some(step))?,
+            _ => check_pending(journal, None)?,
+        }
+        Ok(replayed)
+    }
+}
+
+/// Checks that `step`, which the code takes next, is the one that has begun.
+fn check_pending(journal: &mut Journal, step: Option<&Step>) -> Result<(), Obstacle> {
+    const PLACE: &str = "the current step";
+    let Some(pending) = &journal.pending else {
+        return Ok(());
+    };
+    let same = step.filter(|step| step.matches(pending.id));
+    // New code may replace a step that only failed, or change its arguments.
+    if matches!(pending.wait, Wait::Retry(_)) {
+        journal.pending.take_if(|_| same.is_none());
+        return Ok(());
+    }
+    let Some(step) = same else {
+        let actual = step.map_or("the end", |step| &step.label);
+        return Err(Obstacle::mismatch(PLACE, &pending.label, actual));
+    };
+    step.check_arguments(PLACE, pending.arguments.as_ref(), Difference::Pending)?;
+    check_parallel_calls(pending, step)
+}
+
+fn check_parallel_calls(pending: &Pending, step: &Step) -> Result<(), Obstacle> {
+    let Action::Parallel(steps) = &step.action else {
+        return Ok(());
+    };
+    for (index, (step, call)) in steps.iter().zip(&pending.calls).enumerate() {
+        let place = format!("parallel call {}", index + 1);
+        if !step.matches(call.entry.id) {
+            return Err(Obstacle::mismatch(&place, &call.entry.label, &step.label));
+        }
+        step.check_arguments(&place, call.entry.arguments.as_ref(), Difference::Pending)?;
+    }
+    Ok(())
+}
+
+/// Returns the last of the `registered` compensations that is not done. Those that are done must be
+/// the last ones registered, in reverse order, or one would be skipped or repeated.
+fn next_compensation(
+    mut registered: Vec<Step>,
+    journal: &mut Journal,
+) -> Result<Option<Step>, Obstacle> {
+    for (index, id) in journal.compensated.clone().into_iter().enumerate() {
+        let place = format!("compensation {}", index + 1);
+        let entry = journal.compensation_mut(index).map(|entry| &*entry);
+        match registered.pop() {
+            Some(step) if step.matches(id) => {
+                let recorded = entry.and_then(|entry| entry.arguments.as_ref());
+                step.check_arguments(&place, recorded, Difference::Compensation(index))?;
+            }
+            step => {
+                let recorded = entry.map_or("another", |entry| &entry.label);
+                let actual = step.as_ref().map_or("the end", |step| &step.label);
+                return Err(Obstacle::mismatch(&place, recorded, actual));
+            }
+        }
+    }
+    Ok(registered.pop())
+}
+
+impl Journal {
+    /// Forgets the recorded side of a difference, so that no replay finds it again.
+    pub(super) fn accept(&mut self, difference: Difference) {
+        let entry = match difference {
+            Difference::UnknownFields => return self.checks_fields = false,
+            Difference::Step(index) => self.steps.get_mut(index),
+            Difference::Compensation(index) => self.compensation_mut(index),
+            Difference::Pending => {
+                if let Some(pending) = &mut self.pending {
+                    pending.arguments = None;
+                    let calls = pending.calls.iter_mut();
+                    calls.for_each(|call| call.entry.arguments = None);
+                }
+                None
+            }
+        };
+        if let Some(entry) = entry {
+            entry.arguments = None;
+        }
+    }
+}

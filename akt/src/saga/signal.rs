@@ -1,0 +1,72 @@
+//! Signals: messages for which a saga waits.
+
+use akt_macros::message;
+use bytes::Bytes;
+
+use super::journal::{Journal, State};
+use crate::base::limits::{SAGA_SIGNAL_BYTES, SAGA_SIGNALS};
+use crate::wire::Schema;
+
+/// A `#[message]` that can be sent to a saga. See [`SagaCtx::receive`](super::SagaCtx::receive).
+pub trait SagaSignal: Schema {
+    /// The name under which signals of this type are stored. It must differ from those of the other
+    /// signals that a saga receives.
+    const NAME: &'static str;
+}
+
+/// The reason that a saga did not take a signal.
+#[message(part, name = "akt.saga.SignalError")]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum SignalError {
+    /// The saga has ended, or is compensating.
+    #[error("the saga has ended or is compensating")]
+    Ended,
+    /// The saga has too many signals that it has not received yet.
+    #[error("the saga has too many unread signals")]
+    Full,
+}
+
+/// A signal that the function has not received yet.
+#[message(part, name = "akt.saga.Signal")]
+#[derive(Debug, Clone)]
+pub struct Buffered {
+    pub(super) name: String,
+    pub(super) value: Bytes,
+}
+
+impl Buffered {
+    fn size(&self) -> usize {
+        self.name.len() + self.value.len()
+    }
+}
+
+impl State {
+    pub(super) fn buffer(&mut self, signal: Buffered, now: u64) -> Result<(), SignalError> {
+        if matches!(self, Self::NotStarted) {
+            *self = Self::Active(Journal {
+                awaits_start: true,
+                started: now,
+                ..Journal::default()
+            });
+        }
+        let is_open = |journal: &&mut Journal| journal.cause.is_none() && journal.ending.is_none();
+        let journal = self.journal_mut().filter(is_open);
+        let journal = journal.ok_or(SignalError::Ended)?;
+        let bytes: usize = journal.signals.iter().map(Buffered::size).sum();
+        if journal.signals.len() >= SAGA_SIGNALS || bytes + signal.size() > SAGA_SIGNAL_BYTES {
+            return Err(SignalError::Full);
+        }
+        journal.signals.push(signal);
+        journal.is_extended = true;
+        Ok(())
+    }
+}
+
+impl Journal {
+    /// Removes the oldest signal with this name.
+    pub(super) fn take_signal(&mut self, name: &str) -> Option<Bytes> {
+        let index = self.signals.iter().position(|signal| signal.name == name)?;
+        Some(self.signals.remove(index).value)
+    }
+}
