@@ -177,3 +177,11 @@ async fn main() -> Result<(), Box<dyn Error>> {
     node.shutdown().await;
     Ok(())
 }
+
+/// Fails when the calls or the stored types change, so that the change gets a review.
+#[test]
+fn schema_is_unchanged() {
+    let lock = akt::schema::SchemaLock::new().actor::<Stock>();
+    let lock = lock.message::<Checkout>().message::<Decision>();
+    lock.check("checkout.contracts.txt").unwrap();
+}

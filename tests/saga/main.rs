@@ -9,8 +9,6 @@ mod operations;
 #[cfg(unix)]
 mod processes;
 mod recovery;
-#[cfg(unix)]
-mod releases;
 mod signals;
 mod steps;
 mod upgrades;
