@@ -8,6 +8,7 @@
 use std::fs;
 use std::time::{Duration, UNIX_EPOCH};
 
+use akt::persistence::backup;
 use tokio_postgres::NoTls;
 
 use crate::workload::{self, Workload};
@@ -74,13 +75,17 @@ async fn execute(url: &str, sql: &str) {
     client.batch_execute(sql).await.unwrap();
 }
 
-async fn check_postgres(mode: Mode) {
+async fn database(name: &str) -> String {
     let server = std::env::var("AKT_TEST_POSTGRES").unwrap();
-    let name = format!("akt_test_in_flight_{}", mode.name());
+    let name = format!("akt_test_in_flight_{name}");
     let drop = format!("DROP DATABASE IF EXISTS {name} WITH (FORCE)");
     execute(&server, &drop).await;
     execute(&server, &format!("CREATE DATABASE {name}")).await;
-    let url = format!("{}/{name}", server.rsplit_once('/').unwrap().0);
+    format!("{}/{name}", server.rsplit_once('/').unwrap().0)
+}
+
+async fn check_postgres(mode: Mode) {
+    let url = database(mode.name()).await;
     execute(&url, &fs::read_to_string(mode.sample("sql")).unwrap()).await;
     check_completes(&url, mode).await;
 }
@@ -105,4 +110,36 @@ async fn postgres_plain() {
 #[ignore = "needs PostgreSQL"]
 async fn postgres_encrypted() {
     check_postgres(Mode::Encrypted).await;
+}
+
+/// The projection's own table, which an export does not include.
+const TOTALS: &str = "CREATE TABLE totals (id BIGINT PRIMARY KEY, amount BIGINT, events BIGINT);
+    INSERT INTO totals VALUES (0, 6, 3), (1, 6, 3)";
+
+/// `akt store export` wrote the file from the encrypted SQLite sample.
+#[tokio::test]
+async fn imports_export_format_1() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("store.db");
+    let url = format!("sqlite:{}", path.display());
+    let imported = backup::import("compat/export-1.akt", &url, |_| {}).await;
+    assert!(imported.unwrap().is_encrypted);
+    let db = rusqlite::Connection::open(path).unwrap();
+    db.execute_batch(TOTALS).unwrap();
+    check_completes(&url, Mode::Encrypted).await;
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn copies_an_encrypted_release_store_between_databases() {
+    let source = database("source").await;
+    let sample = fs::read_to_string(Mode::Encrypted.sample("sql")).unwrap();
+    execute(&source, &sample).await;
+    let folder = tempfile::tempdir().unwrap();
+    let via = format!("sqlite:{}/store.db", folder.path().display());
+    let target = database("target").await;
+    backup::copy(&source, &via, |_| {}).await.unwrap();
+    backup::copy(&via, &target, |_| {}).await.unwrap();
+    execute(&target, TOTALS).await;
+    check_completes(&target, Mode::Encrypted).await;
 }

@@ -8,7 +8,7 @@ fn identity() -> Identity {
     Identity::development("durable tests").unwrap()
 }
 
-async fn join(store: &MemoryStore, seed: Option<&Node>) -> Result<Node, NodeError> {
+pub async fn join(store: &MemoryStore, seed: Option<&Node>) -> Result<Node, NodeError> {
     let seeds = seed.map(|seed| seed.cluster().local_node().addr);
     builder(store.clone())
         .listen("127.0.0.1:0")

@@ -1,7 +1,9 @@
 //! Durable actors and grains. The ignored tests need PostgreSQL, and `.ci/services` runs them.
 
+mod backup;
 mod cluster;
 mod coded_arguments;
+mod data;
 mod due_work;
 mod events;
 mod evolution;
@@ -25,6 +27,7 @@ mod postgres_urls;
 #[cfg(unix)]
 mod processes;
 mod records;
+mod restore;
 mod retries;
 mod schema_lock;
 mod snapshots;

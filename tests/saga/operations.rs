@@ -35,6 +35,7 @@ async fn failing_compensation_suspends_and_is_resumed_after_a_restart() {
     let commits = world.store.commits();
     pass(600).await;
     assert_eq!(world.store.commits(), commits);
+    assert_eq!(node.system().stats().dead_letters, 0);
     node.shutdown().await;
 
     let node = world.node(700, STUCK).await;

@@ -885,6 +885,24 @@ pub const STORE_BATCH_BYTES: usize = 8 << 20;
 /// Maximum number of events or due records in one read.
 pub const STORE_PAGE: usize = 256;
 
+/// How long counting the rows of all kinds may take.
+pub const STORE_USAGE_TIMEOUT: Duration = Duration::from_secs(50);
+
+/// How often a node checks that the store has not gone back in time.
+pub const RESTORE_CHECK_INTERVAL: Duration = Duration::from_secs(1);
+
+/// How long a repair waits for each member to confirm that it has stopped the grain.
+pub const REPAIR_STOP_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Maximum number of records that one write of a purge deletes.
+pub const PURGE_RECORDS: usize = 16_384;
+
+/// How often the keys of a kind with `expire_after` are read per lifetime.
+pub const EXPIRY_SWEEPS: u32 = 8;
+
+/// The number of a kind's waiting calls at which the metrics and the admin tables stop counting.
+pub const BACKLOG_CALLS: u64 = 10_000;
+
 /// Maximum number of entities that a system loads at the same time.
 pub const STORE_RECOVERIES: usize = 256;
 
@@ -1044,6 +1062,12 @@ pub const ADMIN_REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// How long the admin API waits for a member before it reports the member as unreachable.
 pub const ADMIN_QUERY_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// How long the admin server waits for a count of the waiting calls.
+pub const ADMIN_BACKLOG_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Maximum size of a request that changes stored data.
+pub const ADMIN_REPAIR_BYTES: usize = 32 << 20;
 
 /// The most rows in a page of the admin API.
 pub const ADMIN_PAGE_ROWS: usize = 1000;

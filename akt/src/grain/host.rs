@@ -34,6 +34,8 @@ use crate::grain::kind::GrainKind;
 use crate::grain::router::Router;
 use crate::grain::slot::{Activation, Aftermath, Slot, Taken};
 use crate::grain::spec::{Grain, kind_of};
+#[cfg(feature = "persistence")]
+use crate::persistence::data::KindTypes;
 use crate::remote::hash_of;
 use crate::supervision::Failure;
 use crate::wire::{KeyBytes, KeyError};
@@ -49,6 +51,10 @@ pub(super) trait AnyHost: Any + Send + Sync {
 
     #[cfg(feature = "persistence")]
     fn is_durable(&self) -> bool;
+
+    /// Returns `None` unless the kind is durable.
+    #[cfg(feature = "persistence")]
+    fn stored_types(&self) -> Option<Arc<dyn KindTypes>>;
 
     /// Returns the number of activations.
     fn active(&self) -> usize;
@@ -505,6 +511,16 @@ impl<G: Grain> AnyHost for Host<G> {
     #[cfg(feature = "persistence")]
     fn is_durable(&self) -> bool {
         G::DURABILITY.is_some()
+    }
+
+    #[cfg(feature = "persistence")]
+    fn stored_types(&self) -> Option<Arc<dyn KindTypes>> {
+        // The constant keeps this code from being compiled for other kinds.
+        if const { G::DURABILITY.is_some() } {
+            Some(Arc::new(super::durable::Types(self.kind.clone())))
+        } else {
+            None
+        }
     }
 
     fn name(&self) -> &'static str {

@@ -26,6 +26,11 @@ pub struct GrainKind<G: Grain> {
     pub(super) max_active: Option<usize>,
     /// `None` leaves it to whether a grain has something to lose.
     pub(super) is_evictable: Option<bool>,
+    #[cfg(feature = "persistence")]
+    pub(super) expire_after: Option<std::time::Duration>,
+    /// Returns a record that an operator's deletion of a state must also write.
+    #[cfg(feature = "persistence")]
+    pub(crate) deletion_record: Option<fn(&G::Key) -> crate::persistence::store::Record>,
 }
 
 pub(super) struct Migration<G> {
@@ -63,6 +68,10 @@ impl<G: Grain> GrainKind<G> {
             home: None,
             max_active: None,
             is_evictable: None,
+            #[cfg(feature = "persistence")]
+            expire_after: None,
+            #[cfg(feature = "persistence")]
+            deletion_record: None,
         }
     }
 
@@ -107,6 +116,21 @@ impl<G: Grain> GrainKind<G> {
     /// evict the same grains as [`max_active`](Self::max_active), and with `false`, none.
     pub fn evictable(mut self, is_evictable: bool) -> Self {
         self.is_evictable = Some(is_evictable);
+        self
+    }
+
+    /// [Purges](crate::persistence::data::StoredEntity::purge) each grain that was not written for
+    /// `lifetime`, unless it has a reminder or a waiting durable send. Reads do not keep it.
+    ///
+    /// The hosts read all keys of the kind [eight times](crate::base::limits::EXPIRY_SWEEPS) per
+    /// lifetime, so a grain is purged after 1 to about 1.3 lifetimes. For those that are already
+    /// stored, the time starts at the first sweep.
+    #[cfg(feature = "persistence")]
+    pub fn expire_after(mut self, lifetime: std::time::Duration) -> Self
+    where
+        G: crate::persistence::Durable,
+    {
+        self.expire_after = Some(lifetime);
         self
     }
 

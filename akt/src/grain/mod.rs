@@ -49,7 +49,7 @@ mod spec;
 mod target;
 
 #[cfg(feature = "persistence")]
-pub use durable::ReminderSetup;
+pub use durable::{ReminderSetup, StoredGrains};
 pub use eviction::MemoryThreshold;
 pub use explain::Explanation;
 pub use handle::{GrainExt, Grains, GrainsBuilder, GrainsError};

@@ -125,7 +125,7 @@ pub(super) fn path_of_key<G: Grain>(key: &G::Key) -> ActorPath {
 }
 
 /// Formats a key for display.
-struct Shown<'a, K>(&'a K);
+pub(super) struct Shown<'a, K>(pub(super) &'a K);
 
 impl<K: GrainKey> fmt::Display for Shown<'_, K> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

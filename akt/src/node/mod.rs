@@ -14,6 +14,8 @@ mod projection;
 #[cfg(feature = "saga")]
 mod saga;
 mod settings;
+#[cfg(feature = "persistence")]
+mod stored;
 #[cfg(feature = "metrics")]
 mod telemetry;
 

@@ -20,7 +20,7 @@ use crate::dispatch::task;
 use crate::system::ActorSystem;
 
 /// The key of such an entity is the kind whose records it cleans up.
-const KIND: &str = "akt.expiry";
+const KIND: &str = format::EXPIRY_KIND;
 
 /// The length of a failed call's record name: a prefix, its time, and two numbers that make it
 /// unique within its entity.

@@ -26,6 +26,26 @@ pub(super) const ENCRYPTED: u8 = 0xE1;
 /// The kind of the entity that marks a store as encrypted, with a record that is always due.
 pub(super) const ENCRYPTION_KIND: &str = "akt.encryption";
 
+/// The kind of the entities that hold the tasks which delete old records.
+pub(super) const EXPIRY_KIND: &str = "akt.expiry";
+
+/// The kind of the entities that note when the others were last written.
+pub(super) const SWEEP_KIND: &str = "akt.sweep";
+
+/// The kind of the entities that list the suspended sagas.
+pub(crate) const SUSPENDED_SAGAS_KIND: &str = "akt.saga.Suspended";
+
+/// Returns `true` for the kinds that only hold akt's own records, and are never grains.
+pub(crate) fn is_internal_kind(kind: &str) -> bool {
+    [
+        ENCRYPTION_KIND,
+        EXPIRY_KIND,
+        SWEEP_KIND,
+        SUSPENDED_SAGAS_KIND,
+    ]
+    .contains(&kind)
+}
+
 /// Replaces the version byte of a value that could not be decrypted. The reason follows. It is
 /// never stored.
 const UNREADABLE: u8 = 0xE0;

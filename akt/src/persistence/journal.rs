@@ -1,6 +1,7 @@
 //! A system's connection to its store, shared by all of its durable actors.
 
 use std::collections::BTreeMap;
+use std::net::SocketAddr;
 use std::panic::AssertUnwindSafe;
 use std::sync::{Arc, Once, OnceLock};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -12,8 +13,10 @@ use parking_lot::RwLock;
 use tokio::sync::{Notify, OnceCell, Semaphore};
 
 use super::batch::Batcher;
+use super::restore::RestoreDetector;
 use super::store::{
-    Activation, EntityId, IndexedStore, Loaded, Record, RecordId, StoreFuture, Write, WriteOutcome,
+    Activation, EntityId, IndexedStore, InspectableStore, Loaded, Record, RecordId, StoreFuture,
+    Write, WriteOutcome,
 };
 use super::{Store, StoreError, StoreErrorKind, StoreSource};
 use crate::actor::admission::Admission;
@@ -33,6 +36,7 @@ pub(crate) struct Journal {
     pub(crate) pulse: Arc<Pulse>,
     /// Starts the task that deletes expired records.
     pub(super) expiry: Once,
+    pub(super) restore_detector: RestoreDetector,
     /// By kind.
     write_watchers: RwLock<BTreeMap<&'static str, Arc<Notify>>>,
     /// The name of each kind, and the initial state of its first entity. Entities share both.
@@ -89,6 +93,13 @@ pub(super) fn indexed(store: &dyn Store) -> Result<&dyn IndexedStore, StoreError
         .ok_or_else(|| StoreError::new(StoreErrorKind::Config, detail))
 }
 
+pub(super) fn inspectable(store: &dyn Store) -> Result<&dyn InspectableStore, StoreError> {
+    let detail = "this operation needs a store that implements `InspectableStore`";
+    store
+        .inspectable()
+        .ok_or_else(|| StoreError::new(StoreErrorKind::Config, detail))
+}
+
 /// The grain service, as this layer sees it.
 pub(crate) trait DurableGrains: Send + Sync {
     /// Waits until this node is known to use the same store as the other hosts of its kinds.
@@ -99,6 +110,10 @@ pub(crate) trait DurableGrains: Send + Sync {
 
     /// Makes the next activation of `entity` read its due records, after this one has failed.
     fn wake_successor(self: Arc<Self>, entity: &EntityId);
+
+    /// Stops the activation of `entity` on whichever member, because its stored data was changed.
+    /// Returns the members that did not confirm.
+    fn discard<'a>(&'a self, entity: &'a EntityId) -> BoxFuture<'a, Vec<SocketAddr>>;
 }
 
 impl Journal {
@@ -121,6 +136,7 @@ impl Journal {
                 grains: OnceLock::new(),
                 pulse: Arc::default(),
                 expiry: Once::new(),
+                restore_detector: RestoreDetector::default(),
                 write_watchers: RwLock::default(),
                 kinds: RwLock::default(),
             })

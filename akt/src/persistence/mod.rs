@@ -12,13 +12,19 @@
 //! | send durably; set reminders (feature `cluster`) | `Ctx::send_durable`, `Ctx::reminder` |
 //! | encrypt the store; erase an entity (feature `encryption`) | `encryption` |
 //! | read events; build read models (feature `cluster`) | `akt::projection` |
+//! | list, show, repair and purge stored grains (feature `cluster`) | `data` |
+//! | export, import and copy a store (feature `sqlite` or `postgres`) | `backup` |
 //! | inject faults in tests | [`MemoryStore`] |
 //! | write a store | [`store`] |
 
 // Reminders and durable sends are delivered by the grain service.
 #![cfg_attr(not(feature = "cluster"), allow(dead_code))]
 
+#[cfg(any(feature = "sqlite", feature = "postgres"))]
+pub mod backup;
 mod batch;
+#[cfg(feature = "cluster")]
+pub mod data;
 pub(crate) mod digest;
 #[cfg(feature = "encryption")]
 pub mod encryption;
@@ -29,6 +35,7 @@ pub(crate) mod format;
 pub(crate) mod journal;
 mod key_record;
 mod keyed;
+mod restore;
 mod source;
 pub mod store;
 pub(crate) mod stored_call;

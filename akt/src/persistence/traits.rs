@@ -91,6 +91,7 @@ pub const fn durability<A: Durable>() -> Option<Durability<A>> {
     Some(Durability {
         state: |actor| actor,
         describe: A::describe_stored,
+        options: const { &A::OPTIONS },
         has_transient_fields: A::OPTIONS.has_transient_fields,
         open: |actor, methods, previous| {
             Ok(Arc::new(Entity::new(

@@ -175,7 +175,7 @@ type Control = fn(&ActorSystem, String, Option<Command>) -> Ask<SagaStatus>;
 pub(crate) struct Registry(Mutex<BTreeMap<&'static str, Control>>);
 
 impl Registry {
-    #[cfg(feature = "admin")]
+    #[cfg(feature = "metrics")]
     pub(crate) fn kinds(system: &ActorSystem) -> BTreeMap<&'static str, Control> {
         system.extension_or(Self::default).0.lock().clone()
     }
@@ -195,6 +195,8 @@ impl GrainsBuilder {
         registry.0.lock().insert(S::NAME, control);
         WireName::assign::<Host<S>>(S::NAME);
         // Its transient fields lose nothing: a running task keeps it busy, and waiters ask again.
-        self.register_kind(GrainKind::<Host<S>>::default().evictable(true))
+        let mut kind = GrainKind::<Host<S>>::default().evictable(true);
+        kind.deletion_record = Some(|id| super::index::entry(S::NAME, id, false));
+        self.register_kind(kind)
     }
 }

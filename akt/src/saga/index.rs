@@ -6,6 +6,7 @@
 use bytes::Bytes;
 
 use crate::actor::StoreError;
+use crate::persistence::format::SUSPENDED_SAGAS_KIND;
 use crate::persistence::journal::{Journal, bounded};
 use crate::persistence::store::{EntityId, Record};
 use crate::system::ActorSystem;
@@ -13,7 +14,7 @@ use crate::system::ActorSystem;
 const PREFIX: &[u8] = b"i";
 
 fn owner(kind: &str) -> EntityId {
-    EntityId::new("akt.saga.Suspended", kind.as_bytes().to_vec())
+    EntityId::new(SUSPENDED_SAGAS_KIND, kind.as_bytes().to_vec())
 }
 
 pub(super) fn entry(kind: &str, id: &str, is_suspended: bool) -> Record {

@@ -40,10 +40,13 @@ pub use key::KeyFields;
 pub use key::{GrainKey, KeyBytes, KeyReader, KeyWriter};
 #[cfg(feature = "persistence")]
 pub(crate) use named::inspect;
+#[cfg(any(feature = "sqlite", feature = "postgres"))]
+pub(crate) use named::is_well_formed;
+#[cfg(all(feature = "cluster", feature = "json", feature = "persistence"))]
+pub(crate) use named::json;
 pub use named::{NamedError, NamedParts, NamedReader, NamedWriter, Part, PartWriter, part_of};
 #[cfg(feature = "persistence")]
 pub(crate) use named::{UnknownFields, read_metadata, read_noting_missing, write_with_metadata};
-#[cfg(any(feature = "crdt", feature = "pubsub"))]
 pub(crate) use schema::WireType;
 pub use schema::{FieldWriter, Schema, SchemaWriter, Travels, VariantWriter};
 pub use times::UnixTime;

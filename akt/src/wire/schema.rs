@@ -127,7 +127,7 @@ pub(crate) struct WireType {
 
 /// The top level of a type's description.
 #[derive(Debug, Default)]
-#[cfg_attr(not(any(feature = "crdt", feature = "pubsub")), allow(dead_code))]
+#[allow(dead_code, reason = "each feature reads only some of the fields")]
 pub(crate) struct Outline {
     /// The wire name, without type arguments. Empty for a wrapper that adds nothing to its part.
     pub(crate) name: String,
@@ -137,6 +137,19 @@ pub(crate) struct Outline {
     pub(crate) parts: Vec<WireType>,
     /// The length of an array.
     pub(crate) length: Option<u64>,
+    /// The version of a message, if it is above 1.
+    pub(crate) version: Option<u32>,
+    /// Whether a codec writes the type.
+    pub(crate) is_coded: bool,
+    /// The fields of a struct, or each variant of an enum followed by its fields.
+    pub(crate) members: Vec<Member>,
+}
+
+#[derive(Debug)]
+#[allow(dead_code, reason = "only the conversion from JSON reads them")]
+pub(crate) enum Member {
+    Variant(String),
+    Field(String, WireType),
 }
 
 impl WireType {
@@ -147,7 +160,14 @@ impl WireType {
         }
     }
 
-    #[cfg(any(feature = "crdt", feature = "pubsub"))]
+    pub(crate) fn of_part<T>(part: &Part<T>) -> Self {
+        Self {
+            rust_name: type_name::<T>(),
+            describe: part.visit,
+        }
+    }
+
+    #[allow(dead_code, reason = "only some features need it")]
     pub(crate) fn outline(self) -> Outline {
         let mut schema = SchemaWriter {
             outline: Some(Outline::default()),
@@ -177,6 +197,9 @@ impl SchemaWriter {
     /// but different meanings.
     pub fn version(&mut self, version: u32) {
         if version > 1 {
+            if let Some(outline) = self.unnamed_outline() {
+                outline.version = Some(version);
+            }
             self.tag(Tag::Version);
             self.number(version.into());
         }
@@ -185,6 +208,9 @@ impl SchemaWriter {
     /// Describes a type that a codec writes.
     pub(crate) fn coded(&mut self, name: &str, codec: &str) {
         self.has_codec = true;
+        if let Some(outline) = self.unnamed_outline() {
+            outline.is_coded = true;
+        }
         self.named(Tag::Coded, name);
         self.text(codec);
     }
@@ -258,14 +284,25 @@ impl SchemaWriter {
         self.out
     }
 
+    /// A field can describe itself without a visit, so only the first name is the type's.
+    fn unnamed_outline(&mut self) -> Option<&mut Outline> {
+        let outline = self.outline.as_mut();
+        outline.filter(|outline| outline.name.is_empty())
+    }
+
     fn outline_name(&mut self, name: &str, is_message: bool) {
-        // A field can describe itself without a visit, so only the first name is the type's.
-        if let Some(outline) = &mut self.outline
-            && outline.name.is_empty()
-        {
+        if let Some(outline) = self.unnamed_outline() {
             outline.name = name.to_owned();
             outline.is_message = is_message;
         }
+    }
+
+    fn begin_variant(&mut self, name: &str) {
+        if let Some(outline) = &mut self.outline {
+            outline.members.push(Member::Variant(name.to_owned()));
+        }
+        self.tag(Tag::Variant);
+        self.text(name);
     }
 
     fn named(&mut self, tag: Tag, name: &str) {
@@ -296,9 +333,16 @@ pub struct FieldWriter<'a> {
 impl FieldWriter<'_> {
     /// Describes the next field. Fields of a tuple are named `0`, `1`, ….
     pub fn field<T>(&mut self, name: &str, part: Part<T>) {
+        self.describe(name, WireType::of_part(&part));
+    }
+
+    fn describe(&mut self, name: &str, ty: WireType) {
+        if let Some(outline) = &mut self.schema.outline {
+            outline.members.push(Member::Field(name.to_owned(), ty));
+        }
         self.schema.tag(Tag::Field);
         self.schema.text(name);
-        (part.visit)(self.schema);
+        (ty.describe)(self.schema);
     }
 }
 
@@ -311,8 +355,7 @@ pub struct VariantWriter<'a> {
 impl VariantWriter<'_> {
     /// Describes the next variant with its fields.
     pub fn variant(&mut self, name: &str, fields: impl FnOnce(&mut FieldWriter<'_>)) {
-        self.schema.tag(Tag::Variant);
-        self.schema.text(name);
+        self.schema.begin_variant(name);
         fields(&mut FieldWriter {
             schema: self.schema,
         });

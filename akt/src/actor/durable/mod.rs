@@ -24,7 +24,7 @@ use crate::actor::call::time_budget::TimeBudget;
 use crate::actor::error::AskFault;
 use crate::actor::refs::any::AnyRef;
 use crate::actor::remoting::transport::InboundCall;
-use crate::wire::{MethodId, NamedError, NamedReader, NamedWriter, Part};
+use crate::wire::{MethodId, NamedError, NamedReader, NamedWriter, Part, WireType};
 
 /// The method of calls that the gate unwraps, such as those with an idempotency key.
 pub(crate) const ENVELOPE: MethodId = MethodId::of("akt.durable.envelope");
@@ -62,6 +62,9 @@ pub struct Durability<A> {
     pub(crate) state: fn(&mut A) -> &mut dyn StoredState,
     pub(crate) open: Open,
     pub(crate) describe: fn(&mut StoredSchema),
+    /// The persistence layer's `DurableOptions`.
+    #[cfg_attr(not(feature = "cluster"), allow(dead_code))]
+    pub(crate) options: &'static (dyn Any + Send + Sync),
     #[cfg_attr(not(feature = "cluster"), allow(dead_code))]
     pub(crate) has_transient_fields: bool,
 }
@@ -72,6 +75,9 @@ pub struct StoredSchema {
     pub(crate) version: u32,
     /// The fingerprint of each stored field, by name.
     pub(crate) fields: BTreeMap<&'static str, u64>,
+    /// The type of each stored field, in the order of their declaration.
+    #[cfg_attr(not(all(feature = "cluster", feature = "json")), allow(dead_code))]
+    pub(crate) types: Vec<(&'static str, WireType)>,
     /// The fingerprint of the event type.
     pub(crate) events: Option<u64>,
 }
@@ -85,6 +91,7 @@ impl StoredSchema {
     /// Adds a stored field.
     pub fn field<T>(&mut self, name: &'static str, part: Part<T>) {
         self.fields.insert(name, part.fingerprint());
+        self.types.push((name, WireType::of_part(&part)));
     }
 }
 

@@ -1,13 +1,17 @@
-//! Reports to the cluster whether the store responds, and has contested activations check it.
+//! Reports to the cluster whether the store responds, and has activations check it after a contest or
+//! a restore.
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::base::limits::{CONTEST_CHECK_RATE, STORE_PROBE_INTERVAL, STORE_PROBE_TIMEOUT};
+use crate::base::limits::{
+    CONTEST_CHECK_RATE, RESTORE_CHECK_INTERVAL, STORE_PROBE_INTERVAL, STORE_PROBE_TIMEOUT,
+};
 use crate::base::time;
 use crate::grain::proto::Contest;
 use crate::grain::service::Service;
 use crate::persistence::journal::Journal;
+use crate::system::ActorSystem;
 
 /// Probes the store whenever nothing else has used it for a while.
 pub(super) async fn probe_store(service: Arc<Service>, has_durable_kinds: bool) {
@@ -48,5 +52,13 @@ pub(super) async fn check_contested(service: Arc<Service>) {
             entries.iter().for_each(|entry| entry.check_fence());
             time::sleep(PAUSE).await;
         }
+    }
+}
+
+pub(super) async fn watch_for_restores(system: ActorSystem) {
+    let journal = Journal::of(&system);
+    loop {
+        time::sleep(RESTORE_CHECK_INTERVAL).await;
+        journal.check_for_restore(&system).await;
     }
 }

@@ -10,23 +10,32 @@ mod erase;
 mod failed;
 mod health;
 mod scanner;
+mod stored;
 
 use std::collections::BTreeSet;
+use std::net::SocketAddr;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
 
-use futures_util::future::BoxFuture;
+use futures_util::future::{BoxFuture, join_all};
 use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
 
 pub(super) use self::agreement::{check_before_start, describe_store};
 pub use self::calls::ReminderSetup;
+pub use self::stored::StoredGrains;
+pub(super) use self::stored::Types;
+use super::proto::{Request, Response};
 use super::service::Service;
 use crate::actor::{AskFault, ReplySink, StoreError};
+use crate::base::limits::REPAIR_STOP_TIMEOUT;
+use crate::base::time;
 use crate::dispatch::task::{self, JoinHandle};
-use crate::persistence::format::Envelope;
+use crate::persistence::data::StoredKind;
+use crate::persistence::format::{Envelope, is_internal_kind};
 use crate::persistence::journal::{DurableGrains, Journal, unavailable, unix_millis};
 use crate::persistence::store::EntityId;
+use crate::remote::ControlError;
 use crate::wire::{AlignedBuffer, EncodeError, stable_id};
 
 struct DurableService {
@@ -66,8 +75,23 @@ pub(super) fn start(service: &Arc<Service>) -> Vec<JoinHandle<()>> {
     if service.coordinator().cluster.remote().is_some() {
         tasks.push(task::spawn_on(system.runtime(), probe));
     }
+    if has_durable_kinds {
+        let watch = health::watch_for_restores(system.clone());
+        tasks.push(task::spawn_on(system.runtime(), watch));
+    }
     if durable.kinds.is_empty() {
         return tasks;
+    }
+    for kind in stored_kinds(service) {
+        let Some(lifetime) = kind.types.expire_after() else {
+            continue;
+        };
+        let durable = Arc::clone(&durable);
+        tasks.push(task::spawn_on(system.runtime(), async move {
+            if durable.verified().await.is_ok() {
+                Box::pin(kind.expire(lifetime)).await;
+            }
+        }));
     }
     system.insert_extension(Arc::clone(&durable));
     Journal::of(system).start_expiry(system);
@@ -83,6 +107,48 @@ pub(super) fn start(service: &Arc<Service>) -> Vec<JoinHandle<()>> {
         task::spawn_on(system.runtime(), scanner::run(Arc::clone(service), durable)),
     ]);
     tasks
+}
+
+fn stored_kinds(service: &Service) -> Vec<StoredKind> {
+    let system = service.coordinator().cluster.system();
+    let hosts = service.hosts.values();
+    let types = hosts.filter_map(|host| host.stored_types());
+    types.map(|types| StoredKind::new(system, types)).collect()
+}
+
+/// Asks every member, because the grain may be moving or active twice.
+async fn discard(service: &Service, entity: &EntityId) -> Vec<SocketAddr> {
+    let kind = stable_id(&entity.kind);
+    if let Some(entry) = service.entry(kind, &entity.key) {
+        entry.discard();
+    }
+    let cluster = &service.coordinator().cluster;
+    let Some(remote) = cluster.remote() else {
+        return Vec::new();
+    };
+    let request = Request::Stop {
+        kind,
+        key: entity.key.to_vec(),
+        how: Request::DISCARD,
+    };
+    let request = request.encode();
+    let mut replies = Vec::new();
+    for node in cluster.members().iter().map(|member| member.node) {
+        if node == cluster.local_node() {
+            continue;
+        }
+        let reply = remote.grain_control(node, None, &request);
+        replies.push(async move {
+            let is_confirmed = match time::within(REPAIR_STOP_TIMEOUT, reply).await {
+                Some(Ok(reply)) => Response::decode(&reply) == Some(Response::Done),
+                None | Some(Err(ControlError::Failed)) => false,
+                // The process that was this member has no durable grains.
+                Some(Err(_)) => true,
+            };
+            (!is_confirmed).then_some(node.addr)
+        });
+    }
+    join_all(replies).await.into_iter().flatten().collect()
 }
 
 impl DurableGrains for DurableService {
@@ -101,6 +167,10 @@ impl DurableGrains for DurableService {
         let Some(service) = self.service.upgrade() else {
             return;
         };
+        // Waking an entity that is no grain would only cause a dead letter.
+        if is_internal_kind(&entity.kind) {
+            return;
+        }
         if due <= now(&service) {
             let mut waking = self.waking.lock();
             let is_first = waking.insert(entity.clone()) && waking.len() == 1;
@@ -128,6 +198,15 @@ impl DurableGrains for DurableService {
             entity: entity.clone(),
         };
         wake(&service, &entity.kind, &entity.key, Some(Box::new(again)));
+    }
+
+    fn discard<'a>(&'a self, entity: &'a EntityId) -> BoxFuture<'a, Vec<SocketAddr>> {
+        Box::pin(async move {
+            match self.service.upgrade() {
+                Some(service) => discard(&service, entity).await,
+                None => Vec::new(),
+            }
+        })
     }
 }
 

@@ -47,8 +47,10 @@ pub(in crate::grain) fn serve(service: Arc<Service>, from: NodeId, call: Inbound
         #[cfg(not(feature = "persistence"))]
         Request::Store => respond(call, &Response::Done),
         Request::Stop { kind, key, how } => {
-            if let Some(entry) = service.entry(kind, &key) {
-                entry.stop(StopKind::from_code(how));
+            match service.entry(kind, &key) {
+                Some(entry) if how == Request::DISCARD => entry.discard(),
+                Some(entry) => entry.stop(StopKind::from_code(how)),
+                None => {}
             }
             respond(call, &Response::Done);
         }

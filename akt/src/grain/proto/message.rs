@@ -54,10 +54,16 @@ pub(in crate::grain) enum Request {
         key: Vec<u8>,
         state: Vec<u8>,
     },
-    /// Deactivates a grain. `how` is the code of a `StopKind`.
+    /// Deactivates a grain. `how` is the code of a `StopKind`, or [`Request::DISCARD`].
     Stop { kind: u64, key: Vec<u8>, how: u32 },
     /// Asks which store the node uses. `Done` means that it hosts no durable kind.
     Store,
+}
+
+impl Request {
+    /// Stops an activation whose state is outdated, without its stop hook. Versions up to 0.1.1 read
+    /// it as an ordinary stop.
+    pub(in crate::grain) const DISCARD: u32 = 4;
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Archive, Serialize, Deserialize)]

@@ -6,6 +6,7 @@
 
 mod cipher;
 mod indexed;
+mod inspect;
 mod key_store;
 mod keyring;
 mod store;

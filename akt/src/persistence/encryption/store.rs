@@ -26,17 +26,17 @@ use crate::base::time;
 use crate::persistence::format::{self, ENCRYPTION_KIND};
 use crate::persistence::journal::unavailable;
 use crate::persistence::store::{
-    Activation, Claimed, EntityId, Event, IndexedStore, ProjectionStore, Record, SliceRange,
-    Snapshot, Store, StoreFuture, Write, WriteOutcome,
+    Activation, Claimed, EntityId, Event, IndexedStore, InspectableStore, ProjectionStore, Record,
+    SliceRange, Snapshot, Store, StoreFuture, Write, WriteOutcome,
 };
 use crate::persistence::{StoreError, StoreErrorKind};
 use crate::wire::stable_id;
 
 /// The record that holds the generation of an entity's data, unless it is 0.
-const GENERATION: &[u8] = crate::persistence::store::ERASURE_RECORD;
+pub(super) const GENERATION: &[u8] = crate::persistence::store::ERASURE_RECORD;
 
 /// The bits of an epoch below the generation. The whole number fits an `i64`.
-const EPOCH_BITS: u32 = ERASURES_MAX.leading_zeros() + 31;
+pub(super) const EPOCH_BITS: u32 = ERASURES_MAX.leading_zeros() + 31;
 
 /// How often a write of this store is repeated after another activation superseded it.
 const ATTEMPTS: u32 = 32;
@@ -284,9 +284,11 @@ pub(super) fn generation_of(found: &Activation) -> u32 {
         .records
         .iter()
         .find(|record| record.name == GENERATION);
-    marker.map_or(0, |marker| {
-        marker.data.clone().try_get_u32().unwrap_or(u32::MAX)
-    })
+    marker.map_or(0, stored_generation)
+}
+
+pub(super) fn stored_generation(marker: &Record) -> u32 {
+    marker.data.clone().try_get_u32().unwrap_or(u32::MAX)
 }
 
 pub(super) fn key_of(keys: &Keys, entity: &EntityId) -> Result<DataKey, String> {
@@ -351,6 +353,11 @@ impl Store for Encrypted {
 
     fn projections(&self) -> &dyn ProjectionStore {
         self.inner.projections()
+    }
+
+    fn inspectable(&self) -> Option<&dyn InspectableStore> {
+        self.inner.indexed()?;
+        self.inner.inspectable().map(|_| self as _)
     }
 
     fn indexed(&self) -> Option<&dyn IndexedStore> {

@@ -26,6 +26,8 @@ use crate::base::panic::contain;
 use crate::base::time;
 use crate::dispatch::task;
 use crate::persistence::store::{Activation, Write, WriteOutcome};
+use crate::persistence::journal::unavailable;
+use crate::persistence::restore::Confirmed;
 
 /// How often one write takes the epoch back. Each previous owner can raise it only once.
 const RECLAIMS: usize = 3;
@@ -274,13 +276,12 @@ impl Entity {
             .iter()
             .filter_map(|record| Some((record.entity.clone(), record.due?)));
         let due: Vec<_> = due.collect();
+        let mut row = self.confirmed(write.epoch, write.sequence);
         let writes = &self.journal.connect().await?.writes;
         let outcome = writes.submit(self.id.clone(), *write, bytes);
         let refusal = match outcome.await? {
             WriteOutcome::Committed => None,
-            WriteOutcome::Conflict => {
-                Some((StoreErrorKind::Superseded, "the store has a later epoch"))
-            }
+            WriteOutcome::Conflict => return Err(Box::pin(self.conflict(&row)).await),
             WriteOutcome::NoKey => Some((
                 StoreErrorKind::Config,
                 "this node cannot read the key of the entity or of a recipient; see its log",
@@ -289,12 +290,24 @@ impl Entity {
         if let Some((kind, detail)) = refusal {
             return Err(StoreError::new(kind, detail));
         }
+        row.sequence += 1;
+        self.journal.restore_detector.sample(row);
         self.journal.notify_written(&self.id.kind);
         if let Some(grains) = self.journal.grains.get() {
             due.iter()
                 .for_each(|(entity, due)| Arc::clone(grains).scheduled(entity, *due));
         }
         Ok(())
+    }
+
+    /// Returns why the store no longer has the row that a write expected.
+    async fn conflict(&self, expected: &Confirmed) -> StoreError {
+        if !matches!(self.journal.has_lost(expected).await, Ok(true)) {
+            let detail = "another activation or a repair has changed the entity";
+            return StoreError::new(StoreErrorKind::Superseded, detail);
+        }
+        self.journal.check_for_restore(&self.system).await;
+        unavailable("the store went back in time, so the entity is reloaded")
     }
 
     fn written(&self, result: Result<(), StoreError>, last_step: u64) {

@@ -35,9 +35,14 @@ use self::inbox::Inbox;
 use self::keys::{Counter, Keys};
 #[cfg(feature = "cluster")]
 pub(crate) use self::reminders::NewReminder;
-use self::snapshot::Carried;
+pub(super) use self::snapshot::Carried;
+#[cfg(feature = "cluster")]
+pub(super) use self::snapshot::Snapshots;
+#[cfg(all(feature = "cluster", feature = "json"))]
+pub(super) use self::snapshot::first_replayable_event;
 use super::format::{self, Envelope, named_call, rejected};
 use super::journal::{Journal, unix_millis};
+use super::restore::Confirmed;
 use super::store::{EntityId, Record, Snapshot};
 use super::{DurableOptions, StoreError, StoreErrorKind};
 use crate::actor::call::time_budget::TimeBudget;
@@ -243,11 +248,19 @@ impl Entity {
         None
     }
 
+    /// Counts the occasions on which the store may have stopped matching the state.
     fn contests(&self) -> u32 {
-        self.actor
-            .base()
-            .owner()
-            .map_or(0, |owner| owner.contests())
+        let owner = self.actor.base().owner();
+        let contests = owner.map_or(0, |owner| owner.contests());
+        contests.wrapping_add(self.journal.restore_detector.restores())
+    }
+
+    fn confirmed(&self, epoch: u64, sequence: u64) -> Confirmed {
+        Confirmed {
+            entity: self.id.clone(),
+            epoch,
+            sequence,
+        }
     }
 
     fn lost_lease(&self) -> Option<AskFault> {
@@ -568,7 +581,7 @@ impl Gate for Entity {
     ) -> Result<(), StoreError> {
         let snapshot = self
             .fold(fields, access)
-            .and_then(|snapshot| self.complete_snapshot(snapshot))
+            .and_then(|new| new.map(|new| self.snapshots().complete(new)).transpose())
             .and_then(|snapshot| self.record_change(snapshot))
             .map_err(|error| self.named(&error))?;
         let mut state = self.state.lock();

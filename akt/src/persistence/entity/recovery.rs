@@ -1,7 +1,7 @@
 //! Loads an entity: raises its epoch, then reads its snapshot and replays the later events.
 
-use super::Entity;
 use super::keys::Keys;
+use super::{Entity, NO_ROW};
 use crate::actor::admission::Operation;
 use crate::actor::{StoreError, StoreErrorKind, StoredState};
 use crate::base::limits::{STORE_PAGE, STORE_RECOVERY_WAIT};
@@ -72,6 +72,10 @@ impl Entity {
         // Read first, so that a contest during the load is not missed.
         self.state.lock().contests = self.contests();
         let (stored, keys) = self.fence_and_read(connection).await?;
+        if stored.epoch != NO_ROW {
+            let row = self.confirmed(stored.epoch, stored.sequence);
+            self.journal.restore_detector.sample(row);
+        }
         // A long replay must not keep other grains from being admitted.
         if let Some(permit) = admitted_with {
             permit.succeed(Operation::Load);
@@ -81,7 +85,8 @@ impl Entity {
             return Err(unavailable("the node lost its lease while loading"));
         }
         let snapshot_event = self
-            .load_snapshot(&*connection.store, &stored.snapshot, fields)
+            .snapshots()
+            .load(&*connection.store, &stored.snapshot, fields)
             .await?;
         if stored.snapshot.event < stored.last_event {
             Box::pin(self.replay(&*connection.store, &stored, fields)).await?;

@@ -8,15 +8,17 @@
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
+use parking_lot::Mutex;
 
 use super::Entity;
 use crate::actor::meter::Measure;
 use crate::actor::{StoreError, StoreErrorKind, StoredState};
 use crate::base::limits::{DURABLE_STATE_BYTES, STORE_PAGE};
 use crate::base::panic::{catch, discard};
+use crate::persistence::DurableOptions;
 use crate::persistence::format::{self, rejected};
 use crate::persistence::journal::bounded;
-use crate::persistence::store::{Snapshot, Store};
+use crate::persistence::store::{EntityId, Snapshot, Store};
 use crate::wire::inspect::Composite;
 use crate::wire::{UnknownFields, read_metadata, read_noting_missing, write_with_metadata};
 
@@ -28,7 +30,7 @@ const SNAPSHOT_VERSION: &str = "akt.snapshot_version";
 
 /// What an activation carries from the state that it loaded to those that it saves.
 #[derive(Default)]
-pub(super) struct Carried {
+pub(in crate::persistence) struct Carried {
     unknown: Option<Box<UnknownFields>>,
     origin: Origin,
 }
@@ -65,6 +67,16 @@ impl Origin {
             Self::StoredState => Some(0),
             Self::Unknown => None,
         }
+    }
+}
+
+/// Returns the event from which a replay onto the initial state leads to `snapshot`, if there is one.
+#[cfg(all(feature = "cluster", feature = "json"))]
+pub(in crate::persistence) fn first_replayable_event(snapshot: &Snapshot) -> Option<u64> {
+    match Origin::of(snapshot) {
+        Origin::Event(first) => Some(first),
+        Origin::StoredState => None,
+        Origin::Unknown => Some(1),
     }
 }
 
@@ -111,12 +123,56 @@ struct Check {
     failure: &'static str,
 }
 
+/// Loads and saves the snapshots of an entity, for its activation or for an operator.
+pub(in crate::persistence) struct Snapshots<'a> {
+    id: &'a EntityId,
+    options: &'static DurableOptions,
+    carried: &'a Mutex<Carried>,
+    /// The stored fields as the actor was created. Only loading needs them.
+    initial: Option<&'a Bytes>,
+    /// Only an activation logs and counts what it finds.
+    activation: Option<&'a Entity>,
+}
+
 impl Entity {
+    pub(super) fn snapshots(&self) -> Snapshots<'_> {
+        Snapshots {
+            initial: self.initial.get().map(|initial| &**initial),
+            activation: Some(self),
+            ..Snapshots::new(&self.id, self.options, &self.carried)
+        }
+    }
+
+    fn note_mismatch(&self, outcome: &'static str, count: usize) {
+        self.system.count(Measure::StateMismatch, outcome, count);
+    }
+}
+
+impl<'a> Snapshots<'a> {
+    pub(in crate::persistence) fn new(
+        id: &'a EntityId,
+        options: &'static DurableOptions,
+        carried: &'a Mutex<Carried>,
+    ) -> Self {
+        Self {
+            id,
+            options,
+            carried,
+            initial: None,
+            activation: None,
+        }
+    }
+
+    pub(in crate::persistence) fn with_initial(self, initial: &'a Bytes) -> Self {
+        let initial = Some(initial);
+        Self { initial, ..self }
+    }
+
     /// Sets the fields to the state as of `snapshot.event`.
     ///
     /// Returns the event from which the distance to the next snapshot counts. It is 0 after a
     /// rebuild, so that the next event replaces the snapshot.
-    pub(super) async fn load_snapshot(
+    pub(in crate::persistence) async fn load(
         &self,
         store: &dyn Store,
         snapshot: &Snapshot,
@@ -145,10 +201,12 @@ impl Entity {
         let rebuild = self.rebuild(store, snapshot, fields, missing.as_ref().ok(), is_discarded);
         let reason = match Box::pin(rebuild).await {
             Ok(()) => {
-                if let Err(error) = missing {
-                    tracing::warn!(entity = %self.path(), %error, "replayed the events of an undecodable snapshot");
+                if let Some(entity) = self.activation {
+                    if let Err(error) = missing {
+                        tracing::warn!(entity = %entity.path(), %error, "replayed the events of an undecodable snapshot");
+                    }
+                    entity.note_mismatch("replayed", 1);
                 }
-                self.system.count(Measure::StateMismatch, "replayed", 1);
                 return Ok(0);
             }
             Err(RebuildError::Store(error)) => return Err(error),
@@ -164,12 +222,14 @@ impl Entity {
             );
             return Err(StoreError::new(StoreErrorKind::Config, detail));
         }
-        tracing::warn!(
-            entity = %self.path(),
-            fields = ?missing,
-            "new fields start from their defaults at the last snapshot, because {reason}"
-        );
-        self.system.count(Measure::StateMismatch, "defaulted", 1);
+        if let Some(entity) = self.activation {
+            tracing::warn!(
+                entity = %entity.path(),
+                fields = ?missing,
+                "new fields start from their defaults at the last snapshot, because {reason}"
+            );
+            entity.note_mismatch("defaulted", 1);
+        }
         format::load_state(fields, state).map_err(rejected)?;
         Ok(snapshot.event)
     }
@@ -192,7 +252,10 @@ impl Entity {
             |fields: &dyn StoredState| format::comparable_state(fields, &check.as_ref()?.ignored);
         let expected = comparable(fields);
 
-        self.reset(fields).map_err(RebuildError::Store)?;
+        if let Some(initial) = self.initial {
+            let reset = format::load_state(fields, initial);
+            reset.map_err(|failure| RebuildError::Store(rejected(failure)))?;
+        }
         self.apply_history(store, first, snapshot.event, fields)
             .await?;
         if let Some(check) = &check
@@ -222,7 +285,7 @@ impl Entity {
                 ));
             }
             Origin::Unknown => {
-                let oldest = bounded(store.events(&self.id, 0, 1)).await;
+                let oldest = bounded(store.events(self.id, 0, 1)).await;
                 let oldest = oldest.map_err(RebuildError::Store)?;
                 let first = oldest.first().map_or(u64::MAX, |event| event.number);
                 // Without `keep_events`, the events before the first belong to a deleted state.
@@ -271,7 +334,7 @@ impl Entity {
         stored: &Composite<'_>,
         fields: &mut dyn StoredState,
     ) -> Option<BTreeSet<String>> {
-        let overlay = parse(self.initial.get()?)?.overlaid_with(stored)?;
+        let overlay = parse(self.initial?)?.overlaid_with(stored)?;
         let load = read_noting_missing(&overlay.encoded, &mut |input| fields.load(input));
         let mut missing = load.ok()?;
         missing.extend(overlay.untouched);
@@ -288,7 +351,7 @@ impl Entity {
         let mut page = Vec::new().into_iter();
         for number in first..=last {
             if page.len() == 0 {
-                let events = bounded(store.events(&self.id, number - 1, STORE_PAGE)).await;
+                let events = bounded(store.events(self.id, number - 1, STORE_PAGE)).await;
                 page = events.map_err(RebuildError::Store)?.into_iter();
             }
             let Some(event) = page.next().filter(|event| event.number == number) else {
@@ -309,13 +372,10 @@ impl Entity {
     }
 
     /// Adds what the activation carries to a snapshot that is about to be written.
-    pub(super) fn complete_snapshot(
+    pub(in crate::persistence) fn complete(
         &self,
-        snapshot: Option<Snapshot>,
-    ) -> Result<Option<Snapshot>, StoreError> {
-        let Some(mut snapshot) = snapshot else {
-            return Ok(None);
-        };
+        mut snapshot: Snapshot,
+    ) -> Result<Snapshot, StoreError> {
         match &mut snapshot.state {
             None => {
                 *self.carried.lock() = Carried {
@@ -326,7 +386,21 @@ impl Entity {
             Some(state) if self.options.has_events => self.add_metadata(state),
             Some(state) => self.add_unknown_fields(state)?,
         }
-        Ok(Some(snapshot))
+        Ok(snapshot)
+    }
+
+    /// Like [`complete`](Self::complete), for a state that the events do not lead to.
+    #[cfg(all(feature = "cluster", feature = "json"))]
+    pub(in crate::persistence) fn complete_replaced(
+        &self,
+        state: &mut Bytes,
+    ) -> Result<(), StoreError> {
+        if !self.options.has_events {
+            return self.add_unknown_fields(state);
+        }
+        self.carried.lock().origin = Origin::StoredState;
+        self.add_metadata(state);
+        Ok(())
     }
 
     fn add_metadata(&self, state: &mut Bytes) {
@@ -358,15 +432,16 @@ impl Entity {
                 state.len()
             )));
         }
-        if let Some(dropped) = dropped.filter(|dropped| dropped.count > 0) {
+        if let Some(dropped) = dropped.filter(|dropped| dropped.count > 0)
+            && let Some(entity) = self.activation
+        {
             tracing::warn!(
-                entity = %self.path(),
+                entity = %entity.path(),
                 fields = ?dropped.names,
                 count = dropped.count,
                 "dropping stored fields that this release does not know, because the values that held them changed"
             );
-            self.system
-                .count(Measure::StateMismatch, "dropped", dropped.count);
+            entity.note_mismatch("dropped", dropped.count);
         }
         Ok(())
     }

@@ -5,18 +5,19 @@
 //! opaque bytes. Times are milliseconds since the Unix epoch, and all numbers fit an `i64`.
 //!
 //! The offsets of projections are in a [`ProjectionStore`]. A store should also be an
-//! [`IndexedStore`].
+//! [`IndexedStore`] and an [`InspectableStore`].
 //!
 //! Check an implementation with [`conformance::check`].
 
 pub mod conformance;
 mod indexed;
+mod inspect;
 pub(super) mod memory;
 #[cfg(feature = "postgres")]
 pub(super) mod postgres;
 mod projections;
 #[cfg(any(feature = "sqlite", feature = "postgres"))]
-mod schema;
+pub(super) mod schema;
 mod sql;
 #[cfg(feature = "sqlite")]
 pub(super) mod sqlite;
@@ -28,6 +29,8 @@ use bytes::Bytes;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 pub use self::indexed::{IndexedStore, Loaded, RecordId};
+use self::inspect::FIRST_NAME;
+pub use self::inspect::{InspectableStore, KindUsage, ListedEntity};
 pub(crate) use self::projections::{ERASURE_RECORD, positions};
 pub use self::projections::{
     EntityHistory, History, Positions, ProjectionChange, ProjectionStore, ProjectionWrite,
@@ -97,6 +100,12 @@ pub trait Store: Send + Sync + 'static {
     /// Returns the operations on single records, if this store has them. A store that wraps
     /// another should pass this call on.
     fn indexed(&self) -> Option<&dyn IndexedStore> {
+        None
+    }
+
+    /// Returns the reads for operators, if this store has them. A store that wraps another should
+    /// pass this call on.
+    fn inspectable(&self) -> Option<&dyn InspectableStore> {
         None
     }
 

@@ -7,31 +7,34 @@
 use crate::actor::{StoreError, StoreErrorKind};
 
 /// The scripts that create and upgrade a set of tables.
-pub(super) struct Schema {
+pub(in crate::persistence) struct Schema {
     /// The table whose one row has the column `version`, and `revision` once there is one.
-    pub(super) meta: &'static str,
+    pub(in crate::persistence) meta: &'static str,
     /// Script `n` upgrades the schema from version `n`, and updates the version.
-    pub(super) versions: &'static [&'static str],
+    pub(in crate::persistence) versions: &'static [&'static str],
     /// Script `n` upgrades the schema from revision `n`, and updates the revision.
-    pub(super) revisions: &'static [&'static str],
+    pub(in crate::persistence) revisions: &'static [&'static str],
 }
 
 /// The numbers in a database's meta table. Both are 0 for a new database.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(super) struct Installed {
-    pub(super) version: i64,
-    pub(super) revision: i64,
+pub(in crate::persistence) struct Installed {
+    pub(in crate::persistence) version: i64,
+    pub(in crate::persistence) revision: i64,
 }
 
 /// The next script that a database needs.
-pub(super) enum Migration {
+pub(in crate::persistence) enum Migration {
     Version(&'static str),
     Revision(&'static str),
 }
 
 impl Schema {
     /// Returns the next script, or `None` if the database is up to date.
-    pub(super) fn next(&self, installed: Installed) -> Result<Option<Migration>, StoreError> {
+    pub(in crate::persistence) fn next(
+        &self,
+        installed: Installed,
+    ) -> Result<Option<Migration>, StoreError> {
         let version = usize::try_from(installed.version).unwrap_or(usize::MAX);
         if version > self.versions.len() {
             let detail = format!(

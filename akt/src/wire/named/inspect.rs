@@ -129,7 +129,7 @@ impl<'a> Cursor<'a> {
         core::iter::from_fn(|| self.tag()).find(|tag| *tag != Tag::Some)
     }
 
-    fn text(&mut self) -> Option<&'a str> {
+    pub(super) fn text(&mut self) -> Option<&'a str> {
         str::from_utf8(self.sized()?).ok()
     }
 
@@ -142,15 +142,15 @@ impl<'a> Cursor<'a> {
         Some(digits)
     }
 
-    fn unsigned(&mut self) -> Option<u128> {
+    pub(super) fn unsigned(&mut self) -> Option<u128> {
         self.digits(false).map(u128::from_le_bytes)
     }
 
-    fn signed(&mut self) -> Option<i128> {
+    pub(super) fn signed(&mut self) -> Option<i128> {
         self.digits(true).map(i128::from_le_bytes)
     }
 
-    fn duration(&mut self) -> Option<Duration> {
+    pub(super) fn duration(&mut self) -> Option<Duration> {
         let nanos = self.unsigned()?.min(Duration::MAX.as_nanos());
         Some(Duration::from_nanos_u128(nanos))
     }

@@ -29,6 +29,8 @@ mod audit;
 mod default;
 #[cfg(feature = "persistence")]
 pub(crate) mod inspect;
+#[cfg(all(feature = "cluster", feature = "json", feature = "persistence"))]
+pub(crate) mod json;
 mod names;
 mod part;
 mod reader;
@@ -49,6 +51,8 @@ pub(crate) use reader::room;
 pub use reader::{NamedError, NamedParts, NamedReader};
 #[cfg(feature = "persistence")]
 pub(crate) use unknown::{UnknownFields, read_noting_missing};
+#[cfg(any(feature = "sqlite", feature = "postgres"))]
+pub(crate) use value::is_well_formed;
 #[cfg(feature = "persistence")]
 pub(crate) use value::{read_metadata, write_with_metadata};
 pub use writer::{NamedWriter, PartWriter};

@@ -82,6 +82,22 @@ impl Field<'_> {
     }
 }
 
+/// Returns `true` if `bytes` are exactly one value, and so is each of its fields.
+#[cfg(any(feature = "sqlite", feature = "postgres"))]
+pub(crate) fn is_well_formed(bytes: &[u8]) -> bool {
+    fn check(bytes: &[u8], depth: usize) -> bool {
+        let inner = |value| check(value, depth + 1);
+        depth <= super::DEPTH
+            && Cursor(bytes).value() == Some(bytes)
+            && match Value::parse(super::split_options(bytes).1) {
+                Value::Record(record) => record.fields.iter().map(|field| field.value).all(inner),
+                Value::List(values) | Value::Map(values) => values.into_iter().all(inner),
+                Value::Bytes(_) | Value::Other => true,
+            }
+    }
+    check(bytes, 0)
+}
+
 /// Writes a count or a length. Stored values are far smaller than its maximum.
 pub(super) fn write_count(count: usize, out: &mut Vec<u8>) {
     out.extend_from_slice(&u32::try_from(count).unwrap_or(u32::MAX).to_le_bytes());

@@ -1,6 +1,7 @@
 //! Tests that a [`Store`] meets the contract of the trait.
 
 mod indexed;
+mod inspect;
 mod projections;
 
 use bytes::Bytes;
@@ -38,6 +39,9 @@ pub async fn check(store: &dyn Store, other: &dyn Store) -> Result<(), StoreErro
     Box::pin(projections::check(store, other)).await?;
     if let Some(other) = other.indexed() {
         Box::pin(indexed::check(store, other)).await?;
+    }
+    if let Some(other) = other.inspectable() {
+        Box::pin(inspect::check(store, other)).await?;
     }
     arbitrary_bytes(store).await
 }

@@ -1,6 +1,7 @@
 //! An in-memory store with fault injection.
 
 mod indexed;
+mod inspect;
 mod projections;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,8 +15,8 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 
 use super::{
-    Activation, Claimed, EntityId, Event, IndexedStore, ProjectionStore, Record, SliceRange, Store,
-    StoreFuture, StoredProjection, Write, WriteOutcome,
+    Activation, Claimed, EntityId, Event, IndexedStore, InspectableStore, ProjectionStore, Record,
+    SliceRange, Store, StoreFuture, StoredProjection, Write, WriteOutcome,
 };
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::limits::STORE_BATCH_BYTES;
@@ -337,6 +338,10 @@ impl Store for MemoryStore {
 
     fn projections(&self) -> &dyn ProjectionStore {
         self
+    }
+
+    fn inspectable(&self) -> Option<&dyn InspectableStore> {
+        Some(self)
     }
 
     fn indexed(&self) -> Option<&dyn IndexedStore> {

@@ -7,9 +7,11 @@ mod certificate;
 mod commit;
 mod connection;
 mod connector;
+pub(in crate::persistence) mod dump;
 mod environment;
 mod error;
 mod indexed;
+mod inspect;
 #[cfg(feature = "encryption")]
 pub(in crate::persistence) mod keys;
 mod liveness;
@@ -39,8 +41,8 @@ use self::pool::{Database, OWN_STATEMENTS, Pool};
 use self::slices::LockedSlices;
 use super::schema::Schema;
 use super::{
-    Activation, Claimed, EntityId, Event, IndexedStore, ProjectionStore, Record, SliceRange,
-    Snapshot, Store, StoreFuture, Write, WriteOutcome, int,
+    Activation, Claimed, EntityId, Event, IndexedStore, InspectableStore, ProjectionStore, Record,
+    SliceRange, Snapshot, Store, StoreFuture, Write, WriteOutcome, int,
 };
 use crate::actor::StoreError;
 use crate::base::limits::STORE_BATCH_BYTES;
@@ -295,6 +297,10 @@ impl Store for PostgresStore {
 
     fn projections(&self) -> &dyn ProjectionStore {
         self
+    }
+
+    fn inspectable(&self) -> Option<&dyn InspectableStore> {
+        Some(self)
     }
 
     fn indexed(&self) -> Option<&dyn IndexedStore> {

@@ -55,7 +55,7 @@ impl SqliteKeyStore {
         task::spawn_blocking(open).await.map_err(unavailable)?
     }
 
-    fn open_blocking(path: &Path) -> Result<Self, StoreError> {
+    pub(super) fn open_blocking(path: &Path) -> Result<Self, StoreError> {
         let invalid = |error| StoreError::new(StoreErrorKind::Config, error);
         let path = std::path::absolute(path).map_err(invalid)?;
         path.parent()

@@ -19,7 +19,7 @@ pub(super) fn migrate(db: &mut Connection, schema: &Schema) -> Result<(), StoreE
     transaction.commit().map_err(failed)
 }
 
-fn installed(db: &Connection, meta: &str) -> rusqlite::Result<Installed> {
+pub(super) fn installed(db: &Connection, meta: &str) -> rusqlite::Result<Installed> {
     let read = |column: &str| {
         let mut columns = db.prepare("SELECT 1 FROM pragma_table_info(?) WHERE name = ?")?;
         if !columns.exists((meta, column))? {

@@ -1,6 +1,8 @@
 //! The embedded store: connections and transactions.
 
+pub(in crate::persistence) mod dump;
 mod indexed;
+mod inspect;
 #[cfg(feature = "encryption")]
 pub(in crate::persistence) mod keys;
 mod migrate;
@@ -17,8 +19,8 @@ use tokio::sync::Mutex;
 
 use super::schema::Schema;
 use super::{
-    Activation, Claimed, EntityId, Event, IndexedStore, ProjectionStore, Record, SliceRange, Store,
-    StoreFuture, Write, WriteOutcome,
+    Activation, Claimed, EntityId, Event, IndexedStore, InspectableStore, ProjectionStore, Record,
+    SliceRange, Store, StoreFuture, Write, WriteOutcome,
 };
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::dispatch::task;
@@ -253,6 +255,10 @@ impl Store for SqliteStore {
 
     fn projections(&self) -> &dyn ProjectionStore {
         self
+    }
+
+    fn inspectable(&self) -> Option<&dyn InspectableStore> {
+        Some(self)
     }
 
     fn indexed(&self) -> Option<&dyn IndexedStore> {

@@ -37,6 +37,14 @@ impl SqliteStore {
     }
 }
 
+/// Returns the absolute path of the file that a URL refers to.
+pub(super) fn file_of(location: &str) -> Result<PathBuf, StoreError> {
+    match resolve(location.strip_prefix("//").unwrap_or(location))? {
+        Target::File { path, .. } => std::path::absolute(path).map_err(invalid),
+        Target::Memory { .. } => Err(invalid("a database in memory cannot be copied")),
+    }
+}
+
 fn resolve(location: &str) -> Result<Target, StoreError> {
     let target = parse(location);
     // akt 0.1.1 took the whole text as a path. If it created such a file, the data is there.

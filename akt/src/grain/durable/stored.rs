@@ -1,0 +1,183 @@
+//! Gives [`persistence::data`](crate::persistence::data) the types of a durable kind, and typed keys
+//! to its callers.
+
+use std::fmt;
+use std::marker::PhantomData;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures_util::{StreamExt, TryStreamExt, future};
+
+use crate::actor::durable::methods::MethodTable;
+use crate::actor::{Durability, StoredSchema, StoredState};
+use crate::grain::spec::{Shown, kind_of};
+use crate::grain::{Grain, GrainKind, Grains};
+use crate::persistence::data::{
+    self, DataError, DataStream, Instance, KindTypes, KindUsage, Problem, StoredEntity, StoredKind,
+    WaitingCall, paged,
+};
+use crate::persistence::store::Record;
+use crate::persistence::{Durable, DurableOptions};
+use crate::wire::{GrainKey, KeyBytes};
+
+/// Holds the kind's registration if this node hosts it.
+pub(in crate::grain) struct Types<G: Grain>(pub(in crate::grain) Option<Arc<GrainKind<G>>>);
+
+fn durability<G: Grain>() -> Durability<G> {
+    let Some(durability) = G::DURABILITY else {
+        unreachable!("invariant: only a durable kind has stored types");
+    };
+    durability
+}
+
+struct Value<G>(G);
+
+impl<G: Grain> Instance for Value<G> {
+    fn fields(&mut self) -> &mut dyn StoredState {
+        (durability::<G>().state)(&mut self.0)
+    }
+}
+
+impl<G: Grain> KindTypes for Types<G> {
+    fn name(&self) -> &'static str {
+        kind_of::<G>().text
+    }
+
+    fn options(&self) -> &'static DurableOptions {
+        let options = durability::<G>().options.downcast_ref();
+        options.unwrap_or(&DurableOptions::DEFAULT)
+    }
+
+    fn methods(&self) -> MethodTable {
+        MethodTable::of::<G::Protocol>()
+    }
+
+    fn schema(&self) -> StoredSchema {
+        let mut schema = StoredSchema::default();
+        (durability::<G>().describe)(&mut schema);
+        schema
+    }
+
+    fn expire_after(&self) -> Option<Duration> {
+        self.0.as_ref()?.expire_after
+    }
+
+    fn create(&self, key: &[u8]) -> Result<Box<dyn Instance>, DataError> {
+        let kind = self.0.as_ref().ok_or(DataError::NotHosted(self.name()))?;
+        Ok(Box::new(Value((kind.factory)(&KeyBytes::decode(key)?))))
+    }
+
+    fn format_key(&self, key: &[u8]) -> Option<String> {
+        Some(Shown(&KeyBytes::decode::<G::Key>(key).ok()?).to_string())
+    }
+
+    fn parse_key(&self, text: &str) -> Option<Bytes> {
+        let key = KeyBytes::of(&G::Key::parse_key(text)?).ok()?;
+        Some(Bytes::copy_from_slice(key.as_slice()))
+    }
+
+    fn deletion_record(&self, key: &[u8]) -> Option<Record> {
+        let record = self.0.as_ref()?.deletion_record?;
+        Some(record(&KeyBytes::decode(key).ok()?))
+    }
+}
+
+/// The stored grains of one kind, from [`Grains::stored`]. Reading them activates nothing.
+pub struct StoredGrains<G> {
+    kind: StoredKind,
+    grain: PhantomData<fn() -> G>,
+}
+
+impl<G: Grain> StoredGrains<G> {
+    /// Refers to the stored data of one grain, whether it has any or not.
+    ///
+    /// # Errors
+    /// Fails if the key is too long.
+    pub fn entity(&self, key: &G::Key) -> Result<StoredEntity, DataError> {
+        let key = Bytes::copy_from_slice(KeyBytes::of(key)?.as_slice());
+        Ok(self.kind.entity(key))
+    }
+
+    /// Returns the keys of the grains that have a state or events, and whose text in the grain's
+    /// path starts with `prefix`. Numbers are in ascending order, and shorter strings come first.
+    ///
+    /// This reads all keys of the kind, whatever the prefix.
+    #[must_use]
+    pub fn keys(&self, prefix: &str) -> DataStream<G::Key> {
+        let kind = self.kind.clone();
+        let prefix = Arc::<str>::from(prefix);
+        let rows = paged(Bytes::new(), move |from: Bytes| {
+            let kind = kind.clone();
+            let prefix = Arc::clone(&prefix);
+            async move { kind.list(&prefix, &from).await }
+        });
+        rows.map(|row| Ok(KeyBytes::decode(&row?.key)?)).boxed()
+    }
+
+    /// Returns the waiting reminders and durable sends of all grains, with their recipients' keys.
+    #[must_use]
+    pub fn calls(&self) -> DataStream<(G::Key, WaitingCall)> {
+        let kind = self.kind.clone();
+        let calls = paged(kind.first_call(), move |after| {
+            let kind = kind.clone();
+            async move { kind.calls(&after).await }
+        });
+        let typed = calls.map(|found| {
+            let (key, call) = found?;
+            Ok((KeyBytes::decode(&key)?, call))
+        });
+        typed.boxed()
+    }
+
+    /// [Checks](StoredEntity::check) every grain, and returns those that cannot be loaded.
+    #[must_use]
+    pub fn check(&self) -> DataStream<(StoredEntity, Problem)> {
+        let kind = self.kind.clone();
+        let all = paged(Bytes::new(), move |from: Bytes| {
+            let kind = kind.clone();
+            async move { kind.check(&from).await }
+        });
+        all.try_filter_map(|checked| future::ok(Some(checked.entity).zip(checked.problem)))
+            .boxed()
+    }
+}
+
+impl<G> fmt::Debug for StoredGrains<G> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let name = self.kind.types.name();
+        f.debug_tuple("StoredGrains").field(&name).finish()
+    }
+}
+
+impl Grains {
+    /// Refers to the stored grains of a kind, to list, show, repair or purge them.
+    ///
+    /// Showing, checking and replacing a state, and skipping an event, need a node that hosts the kind.
+    #[must_use]
+    pub fn stored<G: Grain + Durable>(&self) -> StoredGrains<G> {
+        let host = self.service.hosts.get(&kind_of::<G>().id);
+        let types = host.and_then(|host| host.stored_types());
+        let types = types.unwrap_or_else(|| Arc::new(Types::<G>(None)));
+        StoredGrains {
+            kind: StoredKind::new(self.cluster().system(), types),
+            grain: PhantomData,
+        }
+    }
+
+    /// Returns the counts and sizes of all kinds in the store. This reads the whole store.
+    ///
+    /// # Errors
+    /// Fails if the store does.
+    pub async fn stored_kinds(&self) -> Result<Vec<KindUsage>, DataError> {
+        data::usage(self.cluster().system()).await
+    }
+
+    /// Returns the durable kinds that this node hosts, by name.
+    #[cfg(feature = "metrics")]
+    pub(crate) fn hosted_stored_kinds(&self) -> Vec<StoredKind> {
+        let mut kinds = super::stored_kinds(&self.service);
+        kinds.sort_unstable_by_key(|kind| kind.types.name());
+        kinds
+    }
+}

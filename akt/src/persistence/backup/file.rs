@@ -1,0 +1,264 @@
+//! The export format. Every release must read the versions of earlier ones.
+//!
+//! ```text
+//! file    = "akt-export" version:u16 begin rows… end        numbers are little-endian
+//! frame   = type:u8 length:u32 payload checksum:u64
+//!   0     begin   has_store:u8 has_keys:u8
+//!   1–7   rows    value…                                    the type is the table's ID
+//!   255   end
+//! value   = 0 (null) | 1 i64 | 2 length:u32 text | 3 length:u32 bytes
+//! ```
+//!
+//! A checksum is the XXH3 of the frame's payload. Its seed is the previous checksum plus the frame's
+//! type, so a missing or misplaced frame is detected too.
+
+use std::fs::{self, File, OpenOptions};
+use std::io::{self, BufReader, BufWriter, Read, Write};
+use std::path::{Path, PathBuf};
+
+use bytes::Buf;
+use tokio::sync::mpsc;
+use xxhash_rust::xxh3::xxh3_64_with_seed;
+
+use super::BackupError::{self, Damaged};
+use super::tables::{Contents, Item, Row, Table, Type};
+use crate::persistence::store::Value;
+
+const MAGIC: [u8; 10] = *b"akt-export";
+const VERSION: u16 = 1;
+
+const BEGIN: u8 = 0;
+const END: u8 = 255;
+
+/// Far more than a batch and the largest row, so that a damaged length allocates little.
+const FRAME_BYTES: u32 = 64 << 20;
+
+fn file_error(path: &Path) -> impl Fn(io::Error) -> BackupError {
+    move |error| BackupError::File {
+        path: path.to_owned(),
+        error,
+    }
+}
+
+fn checksum(previous: u64, kind: u8, payload: &[u8]) -> u64 {
+    xxh3_64_with_seed(payload, previous.wrapping_add(kind.into()))
+}
+
+pub(super) fn write(
+    path: &Path,
+    contents: Contents,
+    items: mpsc::Receiver<Item>,
+) -> Result<(), BackupError> {
+    let mut partial = path.as_os_str().to_owned();
+    partial.push(".partial");
+    let partial = PathBuf::from(partial);
+    let file = refuse_existing(path).and_then(|()| create(&partial));
+    let file = file.map_err(file_error(path))?;
+    let published = write_frames(&file, contents, items).and_then(|is_complete| {
+        if is_complete {
+            publish(&file, &partial, path)?;
+        }
+        Ok(is_complete)
+    });
+    if !matches!(published, Ok(true)) {
+        // The next export overwrites the file if this fails.
+        drop(fs::remove_file(&partial));
+    }
+    published.map(drop).map_err(file_error(path))
+}
+
+fn refuse_existing(path: &Path) -> io::Result<()> {
+    if path.try_exists()? {
+        let reason = "the file exists, and an export never overwrites one";
+        return Err(io::Error::new(io::ErrorKind::AlreadyExists, reason));
+    }
+    Ok(())
+}
+
+/// Takes over the file of an interrupted export, but not that of a running one.
+fn create(partial: &Path) -> io::Result<File> {
+    let mut options = OpenOptions::new();
+    #[cfg(unix)]
+    std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
+    let file = options
+        .write(true)
+        .create(true)
+        .truncate(false)
+        .open(partial)?;
+    if let Err(fs::TryLockError::WouldBlock) = file.try_lock() {
+        return Err(io::Error::other("another export is writing the file"));
+    }
+    file.set_len(0)?;
+    Ok(file)
+}
+
+fn publish(file: &File, partial: &Path, path: &Path) -> io::Result<()> {
+    file.sync_all()?;
+    refuse_existing(path)?;
+    fs::rename(partial, path)?;
+    #[cfg(unix)]
+    if let Some(directory) = std::path::absolute(path)?.parent() {
+        File::open(directory)?.sync_all()?;
+    }
+    Ok(())
+}
+
+/// Returns `false` if the source stopped early.
+fn write_frames(
+    file: &File,
+    contents: Contents,
+    mut items: mpsc::Receiver<Item>,
+) -> io::Result<bool> {
+    let mut out = BufWriter::new(file);
+    out.write_all(&MAGIC)?;
+    out.write_all(&VERSION.to_le_bytes())?;
+    let mut sum = 0;
+    let mut next = Some(Item::Begin(contents));
+    while let Some(item) = next {
+        let mut payload = Vec::new();
+        let kind = match &item {
+            Item::Begin(contents) => {
+                payload.extend([contents.has_store, contents.has_keys].map(u8::from));
+                BEGIN
+            }
+            Item::Rows(table, rows) => {
+                let values = rows.iter().flatten();
+                values.for_each(|value| put_value(value, &mut payload));
+                table.id as u8
+            }
+            Item::End => END,
+        };
+        let length = u32::try_from(payload.len()).ok();
+        let length = length.filter(|length| *length <= FRAME_BYTES);
+        let length = length.ok_or_else(|| io::Error::other("a row is too large to export"))?;
+        sum = checksum(sum, kind, &payload);
+        out.write_all(&[kind])?;
+        out.write_all(&length.to_le_bytes())?;
+        out.write_all(&payload)?;
+        out.write_all(&sum.to_le_bytes())?;
+        if kind == END {
+            return out.flush().map(|()| true);
+        }
+        next = items.blocking_recv();
+    }
+    Ok(false)
+}
+
+fn put_value(value: &Value, out: &mut Vec<u8>) {
+    let (tag, bytes) = match value {
+        // No column has floating-point numbers.
+        Value::Null | Value::Real(_) => return out.push(0),
+        Value::Integer(number) => {
+            out.push(1);
+            return out.extend(number.to_le_bytes());
+        }
+        Value::Text(text) => (2, text.as_bytes()),
+        Value::Bytes(bytes) => (3, &**bytes),
+    };
+    out.push(tag);
+    out.extend(u32::try_from(bytes.len()).unwrap_or(u32::MAX).to_le_bytes());
+    out.extend_from_slice(bytes);
+}
+
+struct Reader<'a> {
+    input: BufReader<File>,
+    path: &'a Path,
+    sum: u64,
+}
+
+impl Reader<'_> {
+    fn fill(&mut self, buffer: &mut [u8]) -> Result<(), BackupError> {
+        self.input
+            .read_exact(buffer)
+            .map_err(|error| match error.kind() {
+                io::ErrorKind::UnexpectedEof => Damaged("it is truncated"),
+                _ => file_error(self.path)(error),
+            })
+    }
+
+    fn array<const N: usize>(&mut self) -> Result<[u8; N], BackupError> {
+        let mut array = [0; N];
+        self.fill(&mut array).map(|()| array)
+    }
+
+    /// Returns the next frame's type, and puts its payload in `payload`.
+    fn frame(&mut self, payload: &mut Vec<u8>) -> Result<u8, BackupError> {
+        let [kind] = self.array()?;
+        let length = u32::from_le_bytes(self.array()?);
+        if length > FRAME_BYTES {
+            return Err(Damaged("a length is invalid"));
+        }
+        payload.resize(length as usize, 0);
+        self.fill(payload)?;
+        self.sum = checksum(self.sum, kind, payload);
+        if u64::from_le_bytes(self.array()?) != self.sum {
+            return Err(Damaged("a checksum does not match"));
+        }
+        Ok(kind)
+    }
+}
+
+pub(super) fn read(path: &Path, out: &mpsc::Sender<Item>) -> Result<(), BackupError> {
+    let mut reader = Reader {
+        input: BufReader::new(File::open(path).map_err(file_error(path))?),
+        path,
+        sum: 0,
+    };
+    if reader.array()? != MAGIC {
+        return Err(Damaged("it has another format"));
+    }
+    let version = u16::from_le_bytes(reader.array()?);
+    if version != VERSION {
+        return Err(BackupError::Unsupported(format!(
+            "the export has format version {version}, but this build reads up to {VERSION}; upgrade akt"
+        )));
+    }
+    let mut payload = Vec::new();
+    let (BEGIN, &[has_store, has_keys]) = (reader.frame(&mut payload)?, &*payload) else {
+        return Err(Damaged("its header is missing"));
+    };
+    let contents = Contents {
+        has_store: has_store != 0,
+        has_keys: has_keys != 0,
+    };
+    let mut item = Item::Begin(contents.check()?);
+    while out.blocking_send(item).is_ok() {
+        let kind = reader.frame(&mut payload)?;
+        if kind == END {
+            if reader.input.read(&mut [0]).map_err(file_error(path))? > 0 {
+                return Err(Damaged("there is data after its end"));
+            }
+            drop(out.blocking_send(Item::End));
+            break;
+        }
+        let table = contents.tables().find(|table| table.id as u8 == kind);
+        let table = table.ok_or(Damaged("it has an unknown table"))?;
+        let rows = take_rows(table, &payload).ok_or(Damaged("a row is malformed"))?;
+        item = Item::Rows(table, rows);
+    }
+    Ok(())
+}
+
+fn take_rows(table: &Table, mut input: &[u8]) -> Option<Vec<Row>> {
+    let mut rows = Vec::new();
+    while !input.is_empty() {
+        let columns = table.columns.iter();
+        let row = columns.map(|(_, ty)| take_value(*ty, &mut input));
+        rows.push(row.collect::<Option<_>>()?);
+    }
+    Some(rows)
+}
+
+fn take_value(ty: Type, input: &mut &[u8]) -> Option<Value> {
+    let sized = |input: &mut &[u8]| {
+        let length = input.try_get_u32_le().ok()?;
+        input.split_off(..length as usize).map(<[u8]>::to_vec)
+    };
+    Some(match (input.try_get_u8().ok()?, ty) {
+        (0, _) => Value::Null,
+        (1, Type::Integer | Type::Flag) => Value::Integer(input.try_get_i64_le().ok()?),
+        (2, Type::Text) => Value::Text(String::from_utf8(sized(input)?).ok()?),
+        (3, Type::Bytes) => Value::Bytes(sized(input)?),
+        _ => return None,
+    })
+}

@@ -1,0 +1,285 @@
+//! Exports, imports, copies and checks whole stores.
+//!
+//! These functions take the URLs of SQLite and PostgreSQL databases, and need none of the program's
+//! types. They read one consistent snapshot, also while nodes are writing, and hold only a few
+//! megabytes of it in memory. They copy akt's tables, including those of a key store in the same
+//! database. Encrypted values stay encrypted.
+//!
+//! A target must be empty, and is filled in one transaction, so an interrupted run can be repeated.
+//! It keeps its own [ID](super::Store::id), which stops a cluster from using both stores.
+
+mod check;
+mod file;
+pub(super) mod tables;
+
+use std::io;
+use std::path::{Path, PathBuf};
+
+use futures_util::future::{BoxFuture, join3};
+use tokio::sync::mpsc;
+
+pub use self::check::{CheckReport, DamagedValue};
+use self::tables::{Contents, Item, Row, Table, TableId};
+use super::format::ENCRYPTION_KIND;
+use super::journal::unavailable;
+use super::store::Value;
+use super::{StoreError, StoreErrorKind};
+use crate::dispatch::task;
+
+/// An error from exporting, importing, copying or checking a store.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum BackupError {
+    /// A URL is invalid, or a database failed.
+    #[error(transparent)]
+    Store(#[from] StoreError),
+    /// The export file cannot be read or written, or it already exists.
+    #[error("{}: {error}", path.display())]
+    File {
+        /// The file.
+        path: PathBuf,
+        /// The operating system error.
+        error: io::Error,
+    },
+    /// The source has none of akt's tables.
+    #[error("the source is not an akt store")]
+    NoStore,
+    /// The target already has rows in this table.
+    #[error("the target is not empty: `{0}` has rows; use a new database")]
+    NotEmpty(&'static str),
+    /// The file is no export, or it is truncated or modified.
+    #[error("the file is not a complete akt export: {0}")]
+    Damaged(&'static str),
+    /// The source has a format that this release does not know.
+    #[error("{0}")]
+    Unsupported(String),
+}
+
+/// What has been read so far, or in all.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Totals {
+    /// The rows of entities, including deleted ones and akt's own.
+    pub entities: u64,
+    /// The events.
+    pub events: u64,
+    /// The idempotency keys, reminders, durable sends and failed calls.
+    pub records: u64,
+    /// The wrapped data keys.
+    pub data_keys: u64,
+    /// The size of all keys and values.
+    pub bytes: u64,
+    /// The names of the projections. Their offsets are included, and their own tables are not.
+    pub projections: Vec<String>,
+    /// Whether the values are encrypted, so that they are useless without the key store.
+    pub is_encrypted: bool,
+}
+
+impl Totals {
+    fn add(&mut self, table: &Table, rows: &[Row]) {
+        let count = rows.len() as u64;
+        self.bytes += rows.iter().map(|row| tables::size(row) as u64).sum::<u64>();
+        let mut names = rows.iter().filter_map(|row| row.first()?.as_str());
+        match table.id {
+            TableId::Entities => {
+                self.entities += count;
+                self.is_encrypted |= names.any(|kind| kind == ENCRYPTION_KIND);
+            }
+            TableId::Events => self.events += count,
+            TableId::Records => self.records += count,
+            TableId::Keys => self.data_keys += count,
+            TableId::Projections => self.projections.extend(names.map(str::to_owned)),
+            TableId::Slices | TableId::Offsets => {}
+        }
+    }
+}
+
+/// Is called after each batch of rows.
+type Progress<'a> = &'a mut (dyn FnMut(&Totals) + Send);
+
+/// Writes the store at the URL `store` to a new file, which only its owner can read.
+///
+/// The file gets its name once it is complete and on disk. Until then, the name ends in `.partial`.
+///
+/// # Errors
+/// Fails if the file exists or cannot be written, or if the store cannot be read.
+pub async fn export(
+    store: &str,
+    file: impl AsRef<Path>,
+    mut progress: impl FnMut(&Totals) + Send,
+) -> Result<Totals, BackupError> {
+    let file = Location::File(file.as_ref().to_owned());
+    transfer(Location::database(store)?, file, &mut progress).await
+}
+
+/// Fills the empty store at the URL `store` from an export, and creates its tables if necessary.
+///
+/// # Errors
+/// Fails if the file is damaged, or if the store is not empty or cannot be written. It is then left
+/// without rows.
+pub async fn import(
+    file: impl AsRef<Path>,
+    store: &str,
+    mut progress: impl FnMut(&Totals) + Send,
+) -> Result<Totals, BackupError> {
+    let file = Location::File(file.as_ref().to_owned());
+    transfer(file, Location::database(store)?, &mut progress).await
+}
+
+/// Copies the store at the URL `from` to the empty one at `to`.
+///
+/// # Errors
+/// As [`export`] and [`import`].
+pub async fn copy(
+    from: &str,
+    to: &str,
+    mut progress: impl FnMut(&Totals) + Send,
+) -> Result<Totals, BackupError> {
+    let from = Location::database(from)?;
+    transfer(from, Location::database(to)?, &mut progress).await
+}
+
+/// Reads an export file, or the store at a URL, and reports the states, events and waiting calls that
+/// are malformed.
+///
+/// Without the program's types and keys, this cannot tell whether a value fits its type, and it passes
+/// over encrypted ones. `StoredGrains::check` does both.
+///
+/// # Errors
+/// Fails if the source cannot be read, or is a damaged file.
+pub async fn check(
+    source: &str,
+    mut progress: impl FnMut(&Totals) + Send,
+) -> Result<CheckReport, BackupError> {
+    let is_url = ["sqlite:", "postgres:", "postgresql:"].map(|scheme| source.starts_with(scheme));
+    let source = if is_url.contains(&true) {
+        Location::database(source)?
+    } else {
+        Location::File(source.into())
+    };
+    check::run(source, &mut progress).await
+}
+
+/// An end of a transfer.
+enum Location {
+    File(PathBuf),
+    /// The part of the URL after the scheme.
+    #[cfg(feature = "sqlite")]
+    Sqlite(String),
+    #[cfg(feature = "postgres")]
+    Postgres(String),
+}
+
+impl Location {
+    fn database(url: &str) -> Result<Self, StoreError> {
+        let url = url.trim();
+        // Errors do not quote the URL, which may contain a password.
+        let problem = match url.split_once(':') {
+            #[cfg(feature = "sqlite")]
+            Some(("sqlite", location)) => return Ok(Self::Sqlite(location.to_owned())),
+            #[cfg(not(feature = "sqlite"))]
+            Some(("sqlite", _)) => "SQLite requires akt's `sqlite` feature",
+            #[cfg(feature = "postgres")]
+            Some(("postgres" | "postgresql", _)) => return Ok(Self::Postgres(url.to_owned())),
+            #[cfg(not(feature = "postgres"))]
+            Some(("postgres" | "postgresql", _)) => "PostgreSQL requires akt's `postgres` feature",
+            _ => "the store URL must be `sqlite:PATH` or `postgres://…`",
+        };
+        Err(StoreError::new(StoreErrorKind::Config, problem))
+    }
+
+    /// Sends all items. It stops without an error if the receiver is dropped.
+    async fn read(self, out: mpsc::Sender<Item>) -> Result<(), BackupError> {
+        match self {
+            Self::File(path) => blocking(move || file::read(&path, &out)).await,
+            #[cfg(feature = "sqlite")]
+            Self::Sqlite(url) => {
+                blocking(move || super::store::sqlite::dump::read(&url, &out)).await
+            }
+            #[cfg(feature = "postgres")]
+            Self::Postgres(url) => Box::pin(super::store::postgres::dump::read(&url, &out)).await,
+        }
+    }
+
+    /// Writes the items, and keeps them only if the last is [`Item::End`].
+    async fn write(self, mut items: mpsc::Receiver<Item>) -> Result<(), BackupError> {
+        // Nothing is created for a source that cannot be opened.
+        let Some(Item::Begin(contents)) = items.recv().await else {
+            return Ok(());
+        };
+        match self {
+            Self::File(path) => blocking(move || file::write(&path, contents, items)).await,
+            #[cfg(feature = "sqlite")]
+            Self::Sqlite(url) => {
+                blocking(move || super::store::sqlite::dump::write(&url, contents, items)).await
+            }
+            #[cfg(feature = "postgres")]
+            Self::Postgres(url) => {
+                Box::pin(super::store::postgres::dump::write(&url, contents, items)).await
+            }
+        }
+    }
+}
+
+async fn blocking(
+    work: impl FnOnce() -> Result<(), BackupError> + Send + 'static,
+) -> Result<(), BackupError> {
+    task::spawn_blocking(work).await.map_err(unavailable)?
+}
+
+/// The error for a key store in a build that cannot create its tables.
+#[cfg(not(feature = "encryption"))]
+pub(super) fn needs_encryption() -> BackupError {
+    let detail = "the source has data keys, and writing them requires akt's `encryption` feature";
+    BackupError::Unsupported(detail.to_owned())
+}
+
+/// How many batches wait between two stages.
+const QUEUED_BATCHES: usize = 2;
+
+// An `async fn` would be compiled again in every crate that awaits it.
+#[inline(never)]
+fn transfer(
+    from: Location,
+    to: Location,
+    progress: Progress<'_>,
+) -> BoxFuture<'_, Result<Totals, BackupError>> {
+    Box::pin(async move {
+        let (read, mut unmetered) = mpsc::channel(QUEUED_BATCHES);
+        let (metered, unwritten) = mpsc::channel(QUEUED_BATCHES);
+        let meter = async move {
+            let mut totals = Totals::default();
+            while let Some(item) = unmetered.recv().await {
+                if let Item::Rows(table, rows) = &item {
+                    totals.add(table, rows);
+                }
+                if metered.send(item).await.is_err() {
+                    break;
+                }
+                progress(&totals);
+            }
+            totals
+        };
+        // A stage that fails drops its channel, which ends the others without an error.
+        let (read, totals, written) = join3(from.read(read), meter, to.write(unwritten)).await;
+        read.and(written).map(|()| totals)
+    })
+}
+
+impl Contents {
+    /// Fails unless the source has tables of akt.
+    pub(super) fn check(self) -> Result<Self, BackupError> {
+        if self.has_store || self.has_keys {
+            Ok(self)
+        } else {
+            Err(BackupError::NoStore)
+        }
+    }
+}
+
+fn bytes_of(value: Option<&Value>) -> Option<&[u8]> {
+    match value? {
+        Value::Bytes(bytes) => Some(bytes),
+        _ => None,
+    }
+}

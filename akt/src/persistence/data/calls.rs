@@ -1,0 +1,200 @@
+//! Lists the reminders, durable sends and failed calls of an entity or a kind.
+
+use std::fmt;
+use std::num::ParseIntError;
+use std::str::FromStr;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
+use bytes::Bytes;
+use futures_util::{StreamExt, TryStreamExt};
+use xxhash_rust::xxh3::xxh3_64;
+
+use super::{DataError, DataStream, Page, StoredEntity, StoredKind, paged, read};
+use crate::actor::{StoreError, StoreErrorKind};
+use crate::base::limits::STORE_PAGE;
+use crate::base::panic::{catch, discard};
+use crate::persistence::FailedCall;
+use crate::persistence::format::{FAILURE_PREFIX, REMINDER_PREFIX, SEND_PREFIX};
+use crate::persistence::store::{EntityId, Record, RecordId};
+use crate::persistence::stored_call::{Repeat, StoredCall};
+use crate::wire::inspect::TEXT_BYTES;
+
+/// Identifies a reminder, durable send or failed call within its entity. Its text is 16 hexadecimal
+/// digits.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub struct CallId(u64);
+
+impl CallId {
+    pub(super) fn of(record: &Record) -> Self {
+        Self(xxh3_64(&record.name))
+    }
+}
+
+impl fmt::Display for CallId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:016x}", self.0)
+    }
+}
+
+impl FromStr for CallId {
+    type Err = ParseIntError;
+
+    fn from_str(text: &str) -> Result<Self, ParseIntError> {
+        u64::from_str_radix(text, 16).map(Self)
+    }
+}
+
+/// A reminder or durable send that its grain has yet to handle.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct WaitingCall {
+    /// Names the call in [`StoredEntity::retry_call`] and [`StoredEntity::drop_call`].
+    pub id: CallId,
+    /// The name of the reminder, or `None` for a durable send.
+    pub reminder: Option<String>,
+    /// The name of the handler, if the kind has it.
+    pub method: Option<&'static str>,
+    /// The arguments as text, cut off after 1 KiB. Those that are marked `#[redact]` or lack `Debug`
+    /// appear as `…`.
+    pub arguments: Option<String>,
+    /// The interval or the cron expression of a reminder that repeats.
+    pub repeat: Option<String>,
+    /// When the call is delivered next. It is `None` for a durable send that was never postponed.
+    pub due: Option<SystemTime>,
+    /// When a durable send was made. akt 0.1.1 does not record it.
+    pub sent: Option<SystemTime>,
+    /// How often the call was postponed since it was last handled.
+    pub failures: u32,
+    /// Why this node cannot decode the call.
+    pub error: Option<String>,
+}
+
+impl WaitingCall {
+    /// Returns `true` if the call cannot be decoded, or failed when it was last delivered.
+    #[must_use]
+    pub fn is_failing(&self) -> bool {
+        // akt 0.1.1 postpones a send without counting the failure.
+        let is_postponed_send = self.reminder.is_none() && self.due.is_some();
+        self.failures > 0 || self.error.is_some() || is_postponed_send
+    }
+}
+
+fn time(millis: u64) -> SystemTime {
+    UNIX_EPOCH + Duration::from_millis(millis)
+}
+
+impl StoredKind {
+    fn waiting_call(&self, record: &Record) -> WaitingCall {
+        let reminder = record.name.strip_prefix(&[REMINDER_PREFIX]);
+        let mut waiting = WaitingCall {
+            id: CallId::of(record),
+            reminder: reminder.map(|name| String::from_utf8_lossy(name).into_owned()),
+            method: None,
+            arguments: None,
+            repeat: None,
+            due: record.due.filter(|due| *due > 0).map(time),
+            sent: None,
+            failures: 0,
+            error: None,
+        };
+        waiting.error = self.describe_call(record, &mut waiting).err();
+        waiting
+    }
+
+    fn describe_call(&self, record: &Record, waiting: &mut WaitingCall) -> Result<(), String> {
+        let call = StoredCall::decode(&record.data)?;
+        waiting.sent = call.sent.map(time);
+        waiting.failures = call.failures;
+        waiting.repeat = match &call.repeat {
+            Repeat::Never => None,
+            Repeat::Every { millis } => Some(format!("{:?}", Duration::from_millis(*millis))),
+            Repeat::Cron { expression, zone } => Some(format!("{expression} {zone}")),
+        };
+        let methods = self.types.methods();
+        let handler = methods.find(call.method);
+        waiting.method = Some(handler.ok_or("the kind has no such handler")?.name);
+        // Only the handler's type knows what to redact, so undecodable arguments are not shown.
+        let shown = catch(|| self.system.enter(|| methods.show(call.method, &call.body)));
+        let shown = shown.map_err(discard).ok().flatten();
+        let mut arguments = shown.ok_or("the arguments do not fit the handler")?;
+        arguments.truncate(arguments.floor_char_boundary(TEXT_BYTES));
+        waiting.arguments = Some(arguments);
+        Ok(())
+    }
+
+    /// Returns the position before the kind's first call.
+    pub(crate) fn first_call(&self) -> RecordId {
+        RecordId {
+            entity: EntityId::new(self.types.name(), Bytes::new()),
+            name: Bytes::new(),
+        }
+    }
+
+    /// Returns the next waiting calls of all entities, with the keys of their recipients.
+    pub(crate) async fn calls(
+        &self,
+        after: &RecordId,
+    ) -> Result<Page<(Bytes, WaitingCall), RecordId>, DataError> {
+        let records = read(self.inspectable().await?.scheduled(after, STORE_PAGE)).await?;
+        let last = records.last().filter(|_| records.len() >= STORE_PAGE);
+        let calls = records.iter().filter(|record| !is_erased(record));
+        let calls = calls.map(|record| (record.entity.key.clone(), self.waiting_call(record)));
+        Ok(Page {
+            items: calls.collect(),
+            next: last.map(Record::id),
+        })
+    }
+}
+
+fn is_erased(record: &Record) -> bool {
+    record.data.is_empty()
+}
+
+impl StoredEntity {
+    /// Returns the records whose names start with a byte from `first` to `last`.
+    pub(super) fn records(&self, first: u8, last: u8) -> DataStream<Record> {
+        let entity = self.clone();
+        paged(Bytes::from(vec![first]), move |after: Bytes| {
+            let Self { kind, id } = entity.clone();
+            async move {
+                let store = kind.indexed().await?;
+                let items = read(store.scan(&id, &after, &[last + 1], STORE_PAGE)).await?;
+                let last = items.last().filter(|_| items.len() >= STORE_PAGE);
+                let next = last.map(|last| last.name.clone());
+                Ok(Page { items, next })
+            }
+        })
+    }
+
+    pub(super) fn waiting_records(&self) -> DataStream<Record> {
+        self.records(REMINDER_PREFIX, SEND_PREFIX)
+    }
+
+    pub(super) fn failure_records(&self) -> DataStream<Record> {
+        self.records(FAILURE_PREFIX, FAILURE_PREFIX)
+    }
+
+    /// Returns the grain's reminders by name, and then the durable sends to it by sender.
+    #[must_use]
+    pub fn calls(&self) -> DataStream<WaitingCall> {
+        let kind = self.kind.clone();
+        self.waiting_records()
+            .try_filter(|record| std::future::ready(!is_erased(record)))
+            .map_ok(move |record| kind.waiting_call(&record))
+            .boxed()
+    }
+
+    /// Returns the reminders and durable sends for which the grain returned `Err`, oldest first.
+    #[must_use]
+    pub fn failed_calls(&self) -> DataStream<(CallId, FailedCall)> {
+        let decode = |record: Record| {
+            let call = FailedCall::decode(&record.data);
+            let call = call.map_err(|reason| StoreError::new(StoreErrorKind::Corrupt, reason))?;
+            Ok((CallId::of(&record), call))
+        };
+        self.failure_records()
+            .try_filter(|record| std::future::ready(!is_erased(record)))
+            .map(move |record| record.and_then(decode))
+            .boxed()
+    }
+}

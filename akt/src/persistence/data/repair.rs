@@ -1,0 +1,301 @@
+//! Changes an entity from outside of its activation.
+//!
+//! A change is an ordinary write against the row as it was read, so it raises the sequence. Every
+//! earlier activation expects a lower one, and can never commit again. The row is never deleted,
+//! because a new row would count up through the numbers of a paused former owner.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures_util::future::{BoxFuture, ready};
+use futures_util::{StreamExt, TryStreamExt};
+
+use super::{CallId, DataError, DataStream, StoredEntity, Version};
+use crate::actor::{StoreError, StoreErrorKind};
+use crate::base::backoff::Backoff;
+use crate::base::limits::PURGE_RECORDS;
+use crate::base::time;
+use crate::persistence::format::{self, SEND_PREFIX};
+use crate::persistence::store::{Activation, Record, Snapshot, Write, WriteOutcome};
+
+/// How often a change is prepared again because the entity was written in between.
+const ATTEMPTS: usize = 8;
+const BACKOFF: Backoff =
+    Backoff::exponential(Duration::from_millis(5), Duration::from_millis(250)).jitter(1.0);
+
+/// The outcome of a committed change.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Repaired {
+    /// The members that did not confirm that they stopped the grain. If it is active on one of them,
+    /// it cannot commit, but it answers reads from its old state until it tries to.
+    pub unconfirmed: Vec<SocketAddr>,
+}
+
+/// Fills in a write, given the entity's row. It runs again if the row changes before the commit.
+type Prepare<'a> =
+    dyn Fn(Activation, Write) -> BoxFuture<'a, Result<Write, DataError>> + Send + Sync + 'a;
+
+impl StoredEntity {
+    /// Deletes the state and the events, as `ctx.delete_state()` does. Reminders, durable sends and
+    /// idempotency keys remain.
+    ///
+    /// # Errors
+    /// Fails if the store does, or if nothing was ever stored for the grain.
+    pub async fn reset(&self) -> Result<Repaired, DataError> {
+        self.change(&|row, write| {
+            Box::pin(ready(if row.sequence == 0 {
+                Err(self.not_stored())
+            } else {
+                Ok(self.with_deletion(write))
+            }))
+        })
+        .await
+    }
+
+    /// Deletes the state, the events, the reminders, the waiting durable sends, the failed calls and
+    /// the idempotency keys. A row with the key and its counters remains.
+    ///
+    /// An event that a projection has yet to read is deleted once it has. A grain with more than
+    /// [`PURGE_RECORDS`] records takes several writes; repeat the call if it fails.
+    ///
+    /// # Errors
+    /// Fails if the store does, or if nothing was ever stored for the grain.
+    pub async fn purge(&self) -> Result<Repaired, DataError> {
+        let prepare: &Prepare<'_> = &|row, write| {
+            Box::pin(async move {
+                let write = self.with_purge(write).await?;
+                if row.sequence == 0 && write.delete.is_empty() {
+                    return Err(self.not_stored());
+                }
+                Ok(write)
+            })
+        };
+        loop {
+            let purged = self.commit_change(prepare).await;
+            let repaired = self.stop_after(&purged).await;
+            if purged?.delete.len() < PURGE_RECORDS {
+                return Ok(repaired);
+            }
+        }
+    }
+
+    /// Makes the grain load without an event that is missing, undecodable or makes its hook panic.
+    ///
+    /// This stores the state before the event as the snapshot after it. The event stays in the store,
+    /// so a projection that fails on it must skip it too.
+    ///
+    /// # Errors
+    /// Fails unless `number` is the event that [`check`](Self::check) reports.
+    pub async fn skip_event(&self, number: u64) -> Result<Repaired, DataError> {
+        self.change(&|row, mut write| {
+            Box::pin(self.kind.run_user_code(async move {
+                let problem = self.load(&row, row.last_event).await?.problem;
+                let refusal = match problem {
+                    Some(problem) if problem.event == Some(number) => None,
+                    Some(problem) => Some(format!("loading fails at another point: {problem}")),
+                    None => Some("the grain loads without an error".to_owned()),
+                };
+                if let Some(reason) = refusal {
+                    let detail = format!("event {number} is not skipped, because {reason}");
+                    return Err(DataError::Invalid(detail));
+                }
+                // A hook that panicked may have left a part of its change behind.
+                let mut replica = self.load(&row, number - 1).await?;
+                let state = format::encode_changed_state(replica.grain.fields(), None)?;
+                let snapshot = Snapshot {
+                    state,
+                    event: number,
+                };
+                write.snapshot = Some(self.snapshots(&replica.carried).complete(snapshot)?);
+                Ok(write)
+            }))
+        })
+        .await
+    }
+
+    /// Delivers a waiting reminder or durable send now, instead of at its due time.
+    ///
+    /// # Errors
+    /// Fails if the store does, or if the call is not waiting. A failed call cannot be retried,
+    /// because its handler has run and its changes were committed.
+    pub async fn retry_call(&self, id: CallId) -> Result<Repaired, DataError> {
+        let prepare: &Prepare<'_> = &|_, mut write| {
+            Box::pin(async move {
+                let mut record = self.find_call(self.waiting_records(), id).await?;
+                let is_send = record.name.first() == Some(&SEND_PREFIX);
+                record.due = Some(if is_send { 0 } else { write.time });
+                write.put.push(record);
+                Ok(write)
+            })
+        };
+        let repaired = self.change(prepare).await?;
+        if let Some(grains) = self.kind.journal.grains.get() {
+            Arc::clone(grains).scheduled(&self.id, 0);
+        }
+        Ok(repaired)
+    }
+
+    /// Deletes a reminder, a waiting durable send or the record of a failed call. The sender is not
+    /// told.
+    ///
+    /// # Errors
+    /// Fails if the store does, or if the grain has no such call.
+    pub async fn drop_call(&self, id: CallId) -> Result<Repaired, DataError> {
+        self.change(&|_, mut write| {
+            Box::pin(async move {
+                let records = self.waiting_records().chain(self.failure_records());
+                let record = self.find_call(records.boxed(), id).await?;
+                write.delete.push(record.name);
+                Ok(write)
+            })
+        })
+        .await
+    }
+
+    async fn find_call(
+        &self,
+        records: DataStream<Record>,
+        id: CallId,
+    ) -> Result<Record, DataError> {
+        let mut found = records.try_filter(|record| ready(CallId::of(record) == id));
+        let missing = || DataError::NotFound(format!("{} has no waiting call {id}", self.path()));
+        found.try_next().await?.ok_or_else(missing)
+    }
+
+    fn not_stored(&self) -> DataError {
+        DataError::NotFound(format!("nothing is stored for {}", self.path()))
+    }
+
+    /// Returns a write that changes nothing but the sequence.
+    pub(super) fn empty_write(&self, row: &Activation) -> Write {
+        Write {
+            last_event: row.last_event,
+            time: self.kind.now(),
+            ..Write::new(self.id.clone(), row.epoch, row.sequence)
+        }
+    }
+
+    /// Stores a state, or its deletion. With `durable(changes)`, it also becomes an event.
+    pub(super) fn with_state(
+        &self,
+        mut write: Write,
+        state: Option<Bytes>,
+    ) -> Result<Write, StoreError> {
+        if self.kind.types.options().records_changes {
+            write.events.push(format::encode_change(state.as_ref())?);
+            write.delete_events_to = write.last_event;
+            write.last_event += 1;
+        } else if state.is_none() {
+            write.delete_events_to = write.last_event;
+        }
+        write.snapshot = Some(Snapshot {
+            state,
+            event: write.last_event,
+        });
+        Ok(write)
+    }
+
+    fn with_deletion(&self, write: Write) -> Write {
+        let Ok(mut write) = self.with_state(write, None) else {
+            unreachable!("invariant: a deletion has no size to exceed");
+        };
+        write
+            .put
+            .extend(self.kind.types.deletion_record(&self.id.key));
+        write
+    }
+
+    /// Names that start with a zero byte belong to the encrypted store, which needs them as it does
+    /// the row.
+    pub(super) async fn with_purge(&self, write: Write) -> Result<Write, DataError> {
+        let records = self.records(1, u8::MAX - 1).take(PURGE_RECORDS);
+        Ok(Write {
+            delete: records.map_ok(|record| record.name).try_collect().await?,
+            ..self.with_deletion(write)
+        })
+    }
+
+    /// Commits a change, and stops the live activation.
+    pub(super) async fn change<'a>(&'a self, prepare: &Prepare<'a>) -> Result<Repaired, DataError> {
+        let committed = self.commit_change(prepare).await;
+        let repaired = self.stop_after(&committed).await;
+        committed.map(|_| repaired)
+    }
+
+    async fn stop_after(&self, result: &Result<Write, DataError>) -> Repaired {
+        let may_have_written = match result {
+            Ok(_) => true,
+            Err(DataError::Store(error)) => error.may_have_written(),
+            Err(_) => false,
+        };
+        if may_have_written {
+            self.stop().await
+        } else {
+            Repaired::default()
+        }
+    }
+
+    pub(super) async fn stop(&self) -> Repaired {
+        let unconfirmed = match self.kind.journal.grains.get() {
+            Some(grains) => grains.discard(&self.id).await,
+            None => Vec::new(),
+        };
+        Repaired { unconfirmed }
+    }
+
+    async fn commit_change<'a>(&'a self, prepare: &Prepare<'a>) -> Result<Write, DataError> {
+        let mut delays = BACKOFF.delays();
+        let mut row = self.row().await?;
+        for _ in 0..ATTEMPTS {
+            let write = prepare(row.clone(), self.empty_write(&row)).await?;
+            if row.epoch > 0 {
+                if self.commit(write.clone()).await? {
+                    return Ok(write);
+                }
+                time::sleep(delays.advance()).await;
+                // The change may no longer apply, and a refusal should not disturb the activation.
+                let latest = self.row().await?;
+                if Version::of(&self.id, &latest) != Version::of(&self.id, &row) {
+                    prepare(latest.clone(), self.empty_write(&latest)).await?;
+                }
+            }
+            // This creates the row, or interrupts an activation that writes without a pause.
+            row = self.fence().await?;
+        }
+        Err(DataError::Changed)
+    }
+
+    pub(super) async fn fence(&self) -> Result<Activation, StoreError> {
+        let connection = self.kind.journal.connect().await?;
+        let id = &self.id;
+        // Unlike an activation, a load does not read the idempotency keys.
+        let loaded = connection.loads.submit(id.clone(), id.clone(), 0).await;
+        if let Some(loaded) = loaded.map_err(StoreError::unwritten)? {
+            return Ok(loaded.activation);
+        }
+        let created = connection.activations.submit(id.clone(), id.clone(), 0);
+        created.await.map_err(StoreError::unwritten)
+    }
+
+    /// Returns `false` if the row has changed since it was read.
+    pub(super) async fn commit(&self, write: Write) -> Result<bool, StoreError> {
+        let journal = &self.kind.journal;
+        let state = write.snapshot.as_ref().and_then(|new| new.state.as_ref());
+        let bytes = state.map_or(0, Bytes::len);
+        let writes = &journal.connect().await?.writes;
+        match writes.submit(write.entity.clone(), write, bytes).await? {
+            WriteOutcome::Committed => {
+                journal.notify_written(&self.id.kind);
+                Ok(true)
+            }
+            WriteOutcome::Conflict => Ok(false),
+            WriteOutcome::NoKey => {
+                let detail = "this node cannot read the entity's key; see its log";
+                Err(StoreError::new(StoreErrorKind::Config, detail))
+            }
+        }
+    }
+}

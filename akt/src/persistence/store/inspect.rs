@@ -1,0 +1,99 @@
+//! The [`InspectableStore`] trait: reads for operators, which a store may offer.
+
+use bytes::Bytes;
+
+use super::{Activation, EntityId, Record, RecordId, StoreFuture};
+
+/// The operations that list and read entities without changing their epochs.
+///
+/// Showing, repairing, purging and expiring entities need them, together with an
+/// [`IndexedStore`](super::IndexedStore). So does the detection of a restored store. See
+/// [`Store::inspectable`](super::Store::inspectable).
+pub trait InspectableStore: Send + Sync {
+    /// Returns the totals of each kind that has an entity, an event or a record, in the order of
+    /// their names. This reads the whole store, and may take up to
+    /// [`STORE_USAGE_TIMEOUT`](crate::base::limits::STORE_USAGE_TIMEOUT).
+    fn usage(&self) -> StoreFuture<'_, Vec<KindUsage>>;
+
+    /// Returns the first `limit` entities of `kind` that were ever activated and whose keys are at
+    /// least `from`, in the order of their keys.
+    fn list<'a>(
+        &'a self,
+        kind: &'a str,
+        from: &'a [u8],
+        limit: usize,
+    ) -> StoreFuture<'a, Vec<ListedEntity>>;
+
+    /// Reads an entity without its records. Returns `None` if it was never activated.
+    fn read<'a>(&'a self, entity: &'a EntityId) -> StoreFuture<'a, Option<Activation>>;
+
+    /// Returns the first `limit` records that have a due time, belong to the kind of `after`, and
+    /// follow it in the order of entity keys and then names.
+    fn scheduled<'a>(&'a self, after: &'a RecordId, limit: usize) -> StoreFuture<'a, Vec<Record>>;
+}
+
+/// What one kind has in a store. Sizes count values, without keys and indexes.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct KindUsage {
+    /// The kind's name.
+    pub kind: String,
+    /// The number of entities that [exist](ListedEntity::exists).
+    pub entities: u64,
+    /// The number of events, including expired ones.
+    pub events: u64,
+    /// The number of idempotency keys, reminders, durable sends and failed calls.
+    pub records: u64,
+    /// The size of all states, events and records.
+    pub bytes: u64,
+}
+
+/// An entry in the result of [`InspectableStore::list`].
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct ListedEntity {
+    /// The entity's key.
+    pub key: Bytes,
+    /// The epoch of its latest activation.
+    pub epoch: u64,
+    /// The number of writes so far.
+    pub sequence: u64,
+    /// The size of its snapshot, if it has one.
+    pub state_bytes: Option<u64>,
+    /// The [`Snapshot::event`](super::Snapshot::event).
+    pub state_event: u64,
+    /// The number of its latest event, even if that was deleted, or 0.
+    pub last_event: u64,
+    /// Whether it has a record whose name does not start with a zero byte.
+    pub has_records: bool,
+}
+
+impl ListedEntity {
+    /// Returns `true` if the entity has a state, or events that were not deleted with one.
+    #[must_use]
+    pub fn exists(&self) -> bool {
+        self.state_bytes.is_some() || self.last_event > self.state_event
+    }
+}
+
+/// Selects the fields of [`KindUsage`].
+#[cfg(any(feature = "sqlite", feature = "postgres"))]
+pub(super) const SELECT_USAGE: &str = "
+    SELECT kind, CAST(sum(entities) AS BIGINT), CAST(sum(events) AS BIGINT),
+        CAST(sum(records) AS BIGINT), CAST(coalesce(sum(bytes), 0) AS BIGINT)
+    FROM (
+        SELECT kind, count(*) FILTER (WHERE state IS NOT NULL OR last_event > state_event) AS entities,
+            0 AS events, 0 AS records, sum(length(state)) AS bytes
+        FROM akt_entities GROUP BY kind
+        UNION ALL SELECT kind, 0, count(*), 0, sum(length(data)) FROM akt_events GROUP BY kind
+        UNION ALL SELECT kind, 0, 0, count(*), sum(length(data)) FROM akt_records GROUP BY kind
+    ) totals GROUP BY kind ORDER BY kind";
+
+/// Selects the fields of [`ListedEntity`]. The parameters are [`FIRST_NAME`], the kind, the first key
+/// and the limit.
+#[cfg(any(feature = "sqlite", feature = "postgres"))]
+pub(super) const SELECT_LISTED: &str = "
+    SELECT key, epoch, sequence, CAST(length(state) AS BIGINT), state_event, last_event, (
+        SELECT TRUE FROM akt_records r WHERE r.kind = e.kind AND r.key = e.key AND name >= $1 LIMIT 1
+    ) IS NOT NULL FROM akt_entities e WHERE kind = $2 AND key >= $3 ORDER BY key LIMIT $4";
+
+/// The first record name that does not start with a zero byte.
+pub(super) const FIRST_NAME: &[u8] = &[1];

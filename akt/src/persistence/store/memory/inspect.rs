@@ -1,0 +1,96 @@
+//! The memory store's reads for operators.
+
+use std::collections::BTreeMap;
+
+use bytes::Bytes;
+
+use super::{MemoryStore, Stored};
+use crate::persistence::store::{
+    Activation, EntityId, FIRST_NAME, InspectableStore, KindUsage, ListedEntity, Record, RecordId,
+    StoreFuture,
+};
+
+fn listed(id: &EntityId, stored: &Stored) -> ListedEntity {
+    let snapshot = &stored.row.snapshot;
+    let last_name = stored.records.keys().next_back();
+    ListedEntity {
+        key: id.key.clone(),
+        epoch: stored.row.epoch,
+        sequence: stored.row.sequence,
+        state_bytes: snapshot.state.as_ref().map(size),
+        state_event: snapshot.event,
+        last_event: stored.row.last_event,
+        has_records: last_name.is_some_and(|name| **name >= *FIRST_NAME),
+    }
+}
+
+fn size(value: &Bytes) -> u64 {
+    value.len() as u64
+}
+
+impl InspectableStore for MemoryStore {
+    fn usage(&self) -> StoreFuture<'_, Vec<KindUsage>> {
+        self.run(|data| {
+            let mut kinds = BTreeMap::<_, KindUsage>::new();
+            for (id, stored) in &data.entities {
+                let usage = kinds.entry(&id.kind).or_default();
+                let entity = listed(id, stored);
+                usage.entities += u64::from(entity.exists());
+                usage.bytes += entity.state_bytes.unwrap_or(0);
+                for stored in stored.records.values() {
+                    usage.records += 1;
+                    usage.bytes += size(&stored.record.data);
+                }
+            }
+            for event in data.slices.values().flat_map(|slice| slice.events.values()) {
+                let usage = kinds.entry(&event.entity.kind).or_default();
+                usage.events += 1;
+                usage.bytes += size(&event.data);
+            }
+            let named = kinds.into_iter().map(|(kind, usage)| KindUsage {
+                kind: kind.to_string(),
+                ..usage
+            });
+            named.collect()
+        })
+    }
+
+    fn list<'a>(
+        &'a self,
+        kind: &'a str,
+        from: &'a [u8],
+        limit: usize,
+    ) -> StoreFuture<'a, Vec<ListedEntity>> {
+        self.run(move |data| {
+            data.entities
+                .range(EntityId::new(kind, from.to_vec())..)
+                .take_while(|(id, _)| *id.kind == *kind)
+                .filter(|(_, stored)| stored.row.epoch > 0)
+                .take(limit)
+                .map(|(id, stored)| listed(id, stored))
+                .collect()
+        })
+    }
+
+    fn read<'a>(&'a self, entity: &'a EntityId) -> StoreFuture<'a, Option<Activation>> {
+        self.run(move |data| {
+            let row = &data.entities.get(entity)?.row;
+            // Other entities may have put records here.
+            (row.epoch > 0).then(|| row.clone())
+        })
+    }
+
+    fn scheduled<'a>(&'a self, after: &'a RecordId, limit: usize) -> StoreFuture<'a, Vec<Record>> {
+        self.run(move |data| {
+            data.entities
+                .range(after.entity.clone()..)
+                .take_while(|(id, _)| id.kind == after.entity.kind)
+                .flat_map(|(_, stored)| stored.records.values())
+                .map(|stored| &stored.record)
+                .filter(|record| record.due.is_some() && record.id() > *after)
+                .take(limit)
+                .cloned()
+                .collect()
+        })
+    }
+}

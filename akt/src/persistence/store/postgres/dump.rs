@@ -1,0 +1,228 @@
+//! Reads and fills all tables of a PostgreSQL database, for [`backup`](crate::persistence::backup).
+//!
+//! Each direction is one transaction of binary `COPY` statements.
+
+use std::pin::pin;
+
+use futures_util::TryStreamExt;
+use tokio::sync::mpsc;
+use tokio_postgres::binary_copy::{BinaryCopyInWriter, BinaryCopyOutRow, BinaryCopyOutStream};
+use tokio_postgres::types::{self, ToSql};
+use tokio_postgres::{Client, Error};
+
+use super::error::classify;
+use super::migrate::Revisions;
+use super::pool::{Database, Pool};
+use super::{PostgresStore, SCHEMA};
+use crate::actor::{StoreError, StoreErrorKind};
+use crate::persistence::backup::BackupError;
+use crate::persistence::backup::tables::{
+    Batch, Contents, Item, Row, Table, TableId, Type, check_keys_version, check_schema,
+};
+use crate::persistence::store::Value;
+use crate::persistence::store::schema::Installed;
+
+/// A transfer takes as long as its data needs, and pauses whenever its other end does. The server
+/// counts output that the client leaves unread against `tcp_user_timeout`.
+const NO_TIMEOUTS: &str = "
+    SET LOCAL statement_timeout = 0; SET LOCAL idle_in_transaction_session_timeout = 0;
+    SET LOCAL tcp_user_timeout = 0";
+
+/// The revision that added the column `ordinal`.
+const ORDINAL_REVISION: i64 = 2;
+
+/// Nothing is written before the commit.
+fn failed(error: Error) -> BackupError {
+    classify(error).unwritten().into()
+}
+
+/// Connects without creating or migrating any table.
+async fn connect(url: &str) -> Result<Pool, StoreError> {
+    Box::pin(Database::open(url, None, SCHEMA.meta))
+        .await?
+        .pool(1, &[])
+}
+
+fn column_types(table: &Table) -> Vec<types::Type> {
+    let convert = |(_, ty): &(&str, Type)| match ty {
+        Type::Integer => types::Type::INT8,
+        Type::Flag => types::Type::BOOL,
+        Type::Text => types::Type::TEXT,
+        Type::Bytes => types::Type::BYTEA,
+    };
+    table.columns.iter().map(convert).collect()
+}
+
+async fn installed(client: &Client, meta: &str) -> Result<Installed, Error> {
+    let exists = format!("SELECT WHERE to_regclass('{meta}') IS NOT NULL");
+    if client.query_typed(&exists, &[]).await?.is_empty() {
+        return Ok(Installed::default());
+    }
+    // The column `revision` may not exist.
+    let select =
+        format!("SELECT version, coalesce((to_jsonb(m) ->> 'revision')::bigint, 0) FROM {meta} m");
+    let rows = client.query_typed(&select, &[]).await?;
+    let read = |row: &tokio_postgres::Row| Installed {
+        version: row.get(0),
+        revision: row.get(1),
+    };
+    Ok(rows.first().map(read).unwrap_or_default())
+}
+
+pub(in crate::persistence) async fn read(
+    url: &str,
+    out: &mpsc::Sender<Item>,
+) -> Result<(), BackupError> {
+    let pool = connect(url).await?;
+    let mut connection = pool.acquire().await?;
+    let begin = connection.begin("ISOLATION LEVEL REPEATABLE READ READ ONLY");
+    let transaction = begin.await.map_err(failed)?;
+    let client = transaction.client();
+    client.batch_execute(NO_TIMEOUTS).await.map_err(failed)?;
+    let store = installed(client, SCHEMA.meta).await.map_err(failed)?;
+    let keys = installed(client, "akt_keys_meta").await.map_err(failed)?;
+    let contents = Contents {
+        has_store: store.version > 0,
+        has_keys: keys.version > 0,
+    };
+    if contents.check()?.has_store {
+        check_schema(&SCHEMA, store)?;
+    }
+    check_keys_version(keys.version)?;
+
+    let mut is_wanted = out.send(Item::Begin(contents)).await.is_ok();
+    for table in contents.tables() {
+        let sent = send_rows(client, table, store.revision, out);
+        is_wanted = is_wanted && sent.await.map_err(failed)?;
+    }
+    if is_wanted {
+        transaction.commit().await.map_err(failed)?;
+        drop(out.send(Item::End).await);
+    }
+    Ok(())
+}
+
+/// Returns `false` if the receiver has stopped.
+async fn send_rows(
+    client: &Client,
+    table: &'static Table,
+    revision: i64,
+    out: &mpsc::Sender<Item>,
+) -> Result<bool, Error> {
+    let order = match table.id {
+        TableId::Records if revision >= ORDINAL_REVISION => "ORDER BY ordinal NULLS FIRST, name",
+        // The names of one sender's durable sends are in the order of sending.
+        TableId::Records => "ORDER BY name",
+        _ => "",
+    };
+    let select = table.select(revision);
+    let copy = format!("COPY ({select} {order}) TO STDOUT (FORMAT binary)");
+    let stream = client.copy_out(&copy).await?;
+    let mut rows = pin!(BinaryCopyOutStream::new(stream, &column_types(table)));
+    let mut batch = Batch::new(table);
+    while let Some(row) = rows.try_next().await? {
+        if let Some(full) = batch.push(values(table, &row)?)
+            && out.send(full).await.is_err()
+        {
+            return Ok(false);
+        }
+    }
+    Ok(out.send(batch.take()).await.is_ok())
+}
+
+fn values(table: &Table, row: &BinaryCopyOutRow) -> Result<Row, Error> {
+    let value = |(index, (_, ty)): (usize, &(&str, Type))| {
+        Ok(match ty {
+            Type::Integer => row.try_get::<Option<i64>>(index)?.into(),
+            Type::Flag => row.try_get::<Option<bool>>(index)?.into(),
+            Type::Text => row.try_get::<Option<String>>(index)?.into(),
+            Type::Bytes => row.try_get::<Option<Vec<u8>>>(index)?.into(),
+        })
+    };
+    table.columns.iter().enumerate().map(value).collect()
+}
+
+pub(in crate::persistence) async fn write(
+    url: &str,
+    contents: Contents,
+    mut items: mpsc::Receiver<Item>,
+) -> Result<(), BackupError> {
+    create_tables(url, contents).await?;
+    let pool = connect(url).await?;
+    let mut connection = pool.acquire().await?;
+    // Returning early closes the connection, which rolls back.
+    let transaction = connection.begin("").await.map_err(failed)?;
+    let client = transaction.client();
+    // The first check refuses a store that is in use without blocking it. The second holds locks
+    // that keep a node from adding rows.
+    require_empty(client, contents).await?;
+    let names: Vec<_> = contents.tables().map(|table| table.name).collect();
+    let lock = format!("LOCK {} IN EXCLUSIVE MODE; {NO_TIMEOUTS}", names.join(", "));
+    client.batch_execute(&lock).await.map_err(failed)?;
+    require_empty(client, contents).await?;
+    loop {
+        match items.recv().await {
+            Some(Item::Rows(table, rows)) => insert(client, table, &rows).await.map_err(failed)?,
+            Some(Item::End) => break,
+            Some(Item::Begin(_)) | None => return Ok(()),
+        }
+    }
+    let analyze = format!("ANALYZE {}", names.join(", "));
+    client.batch_execute(&analyze).await.map_err(failed)?;
+    let committed = transaction.commit().await;
+    Ok(committed.map_err(classify)?)
+}
+
+async fn create_tables(url: &str, contents: Contents) -> Result<(), BackupError> {
+    if contents.has_keys {
+        #[cfg(feature = "encryption")]
+        Box::pin(super::keys::PostgresKeyStore::connect(url)).await?;
+        #[cfg(not(feature = "encryption"))]
+        return Err(crate::persistence::backup::needs_encryption());
+    }
+    if contents.has_store
+        && Box::pin(PostgresStore::connect(url)).await?.revisions != Revisions::Complete
+    {
+        let detail = "the target's tables cannot be upgraded; connect as their owner";
+        return Err(StoreError::new(StoreErrorKind::Config, detail).into());
+    }
+    Ok(())
+}
+
+async fn require_empty(client: &Client, contents: Contents) -> Result<(), BackupError> {
+    for table in contents.tables() {
+        let select = format!("SELECT FROM {} LIMIT 1", table.name);
+        let rows = client.query_typed(&select, &[]).await.map_err(failed)?;
+        if !rows.is_empty() {
+            return Err(BackupError::NotEmpty(table.name));
+        }
+    }
+    Ok(())
+}
+
+/// The records get their ordinals from the column's default, in the order of the rows.
+async fn insert(client: &Client, table: &Table, rows: &[Row]) -> Result<(), Error> {
+    let columns = table.column_list();
+    let copy = format!("COPY {} ({columns}) FROM STDIN (FORMAT binary)", table.name);
+    let sink = client.copy_in(&copy).await?;
+    let mut writer = pin!(BinaryCopyInWriter::new(sink, &column_types(table)));
+    for row in rows {
+        let values: Vec<_> = row.iter().zip(table.columns).map(parameter).collect();
+        writer.as_mut().write(&values).await?;
+    }
+    writer.finish().await.map(drop)
+}
+
+fn parameter<'a>((value, (_, ty)): (&'a Value, &(&str, Type))) -> &'a (dyn ToSql + Sync) {
+    match (value, ty) {
+        (Value::Integer(0), Type::Flag) => &false,
+        (_, Type::Flag) => &true,
+        (Value::Integer(number), _) => number,
+        (Value::Real(number), _) => number,
+        (Value::Text(text), _) => text,
+        (Value::Bytes(bytes), _) => bytes,
+        (Value::Null, Type::Integer) => &None::<i64>,
+        (Value::Null, Type::Text) => &None::<&str>,
+        (Value::Null, Type::Bytes) => &None::<&[u8]>,
+    }
+}

@@ -1,0 +1,206 @@
+//! Exports, imports and copies of whole stores.
+
+use std::fs;
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Instant;
+
+use akt::persistence::StoreSource;
+use akt::persistence::backup::{self, BackupError};
+use akt::persistence::encryption::SqliteKeyStore;
+use rusqlite::Connection;
+use rusqlite::types::Value;
+use tokio::sync::Notify;
+
+use crate::stores::{BY_TIME, check_sample, write_sample};
+
+fn sqlite(folder: &Path, name: &str) -> String {
+    format!("sqlite:{}", folder.join(name).display())
+}
+
+fn connect(url: &str) -> Connection {
+    Connection::open(url.strip_prefix("sqlite:").unwrap()).unwrap()
+}
+
+/// Returns every column of every table that holds data, so that a new one cannot be forgotten.
+fn contents(url: &str) -> Vec<String> {
+    let db = connect(url);
+    let select = "SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT LIKE '%meta'";
+    let mut tables = db.prepare(select).unwrap();
+    let mut lines = Vec::new();
+    for table in tables.query_map([], |row| row.get::<_, String>(0)).unwrap() {
+        let table = table.unwrap();
+        let mut select = db.prepare(&format!("SELECT * FROM {table}")).unwrap();
+        let columns = 0..select.column_count();
+        let values = |row: &rusqlite::Row<'_>| -> rusqlite::Result<Vec<Value>> {
+            columns.clone().map(|column| row.get(column)).collect()
+        };
+        let rows: Vec<_> = select.query_map([], values).unwrap().collect();
+        assert!(!rows.is_empty(), "the sample has no row in {table}");
+        lines.extend(rows.iter().map(|row| format!("{table} {row:?}")));
+    }
+    lines.sort();
+    lines
+}
+
+/// Writes the sample, and rows for the tables and columns that it leaves empty.
+async fn write_full_sample(url: &str) {
+    write_sample(url).await;
+    SqliteKeyStore::open(url.strip_prefix("sqlite:").unwrap())
+        .await
+        .unwrap();
+    let rows = "
+        INSERT INTO akt_projections VALUES ('totals', 'Other', 3, x'01');
+        INSERT INTO akt_offsets VALUES ('Other', 5, 'totals', 8);
+        INSERT INTO akt_events VALUES ('Other', x'', 1, 5, 9, 0, TRUE, x'0100');
+        INSERT INTO akt_keys VALUES ('Other', x'00ff', 2, x'aa')";
+    connect(url).execute_batch(rows).unwrap();
+}
+
+async fn check_round_trip(folder: &Path, via: &str) {
+    let [first, last] = ["first.db", "last.db"].map(|name| sqlite(folder, name));
+    write_full_sample(&first).await;
+    let copied = backup::copy(&first, via, |_| {}).await.unwrap();
+    assert!(copied.projections == ["totals"] && copied.data_keys == 1);
+    let again = backup::copy(&first, via, |_| {}).await;
+    assert!(matches!(again, Err(BackupError::NotEmpty(_))), "{again:?}");
+    let file = folder.join("store.akt");
+    assert_eq!(backup::export(via, &file, |_| {}).await.unwrap(), copied);
+    assert_eq!(backup::import(&file, &last, |_| {}).await.unwrap(), copied);
+    assert_eq!(contents(&last), contents(&first));
+    let checked = backup::check(via, |_| {}).await.unwrap();
+    assert_eq!(checked.damaged, []);
+
+    let id = async |url: &str| StoreSource::from(url).open().await.unwrap().id();
+    assert_ne!(id(&first).await, id(via).await);
+    // This depends on the order of the durable sends.
+    check_sample(via, BY_TIME).await;
+    check_sample(&last, BY_TIME).await;
+}
+
+#[tokio::test]
+async fn round_trip_keeps_every_row() {
+    let folder = tempfile::tempdir().unwrap();
+    check_round_trip(folder.path(), &sqlite(folder.path(), "via.db")).await;
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn round_trip_through_postgres_keeps_every_row() {
+    let folder = tempfile::tempdir().unwrap();
+    check_round_trip(folder.path(), &crate::postgres::database("backup").await).await;
+}
+
+#[tokio::test]
+async fn damaged_export_imports_nothing() {
+    let folder = tempfile::tempdir().unwrap();
+    let [source, target] = ["source.db", "target.db"].map(|name| sqlite(folder.path(), name));
+    write_sample(&source).await;
+    let file = folder.path().join("store.akt");
+    fs::write(folder.path().join("store.akt.partial"), [7; 99_999]).unwrap();
+    backup::export(&source, &file, |_| {}).await.unwrap();
+    let whole = fs::read(&file).unwrap();
+    let flipped = |at: usize| {
+        let mut bytes = whole.clone();
+        bytes[at] ^= 2;
+        bytes
+    };
+    for (bytes, reason) in [
+        (Vec::new(), "truncated"),
+        (whole[..whole.len() - 13].to_vec(), "truncated"),
+        (flipped(whole.len() - 1), "checksum"),
+        (flipped(60), "checksum"),
+        (flipped(0), "another format"),
+        (flipped(10), "format version 3"),
+        ([&*whole, b"\n"].concat(), "after its end"),
+    ] {
+        fs::write(&file, bytes).unwrap();
+        let error = backup::import(&file, &target, |_| {}).await.unwrap_err();
+        assert!(error.to_string().contains(reason), "{error}");
+    }
+    fs::write(&file, whole).unwrap();
+    backup::import(&file, &target, |_| {}).await.unwrap();
+    check_sample(&target, BY_TIME).await;
+
+    let later = "UPDATE akt_meta SET revision = 99";
+    connect(&source).execute_batch(later).unwrap();
+    let refused = backup::export(&source, folder.path().join("later"), |_| {}).await;
+    assert!(matches!(refused, Err(BackupError::Unsupported(_))));
+}
+
+/// Creates entities that each have a state of 100 bytes and one event.
+async fn generate(url: &str, count: u64) {
+    StoreSource::from(url).open().await.unwrap();
+    let sql = format!(
+        "WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < {count})
+         INSERT INTO akt_entities (kind, key, last_event, state)
+         SELECT 'Many', CAST(printf('%08d', i) AS BLOB), 1, randomblob(100) FROM n;
+         INSERT INTO akt_events SELECT kind, key, 1, rowid % 64, rowid, 0, FALSE, randomblob(40)
+         FROM akt_entities"
+    );
+    connect(url).execute_batch(&sql).unwrap();
+}
+
+/// Cancels a copy after its first rows, and repeats it while the source is written.
+async fn check_interrupted_and_live(
+    source: &str,
+    target: &str,
+    count: u64,
+    write: impl Fn() + Sync,
+) {
+    let began = Arc::new(Notify::new());
+    let signal = Arc::clone(&began);
+    let report = move |totals: &backup::Totals| {
+        if totals.entities > 0 {
+            signal.notify_one();
+        }
+    };
+    tokio::select! {
+        biased;
+        () = began.notified() => {}
+        _ = backup::copy(source, target, report) => unreachable!("there are many batches"),
+    }
+    let started = Instant::now();
+    let mut has_written = false;
+    let report = |totals: &backup::Totals| {
+        if totals.entities > 0 && !std::mem::replace(&mut has_written, true) {
+            write();
+        }
+    };
+    let totals = backup::copy(source, target, report).await.unwrap();
+    println!("copied {totals:?} in {:?}", started.elapsed());
+    assert_eq!([totals.entities, totals.events], [count; 2]);
+}
+
+/// `.ci/full` runs this with a million.
+fn entities() -> u64 {
+    std::env::var("AKT_TEST_ENTITIES").map_or(40_000, |count| count.parse().unwrap())
+}
+
+const DELETE_EVENTS: &str = "DELETE FROM akt_events WHERE slice = 0";
+
+#[tokio::test]
+async fn large_copy_is_atomic_and_consistent() {
+    let folder = tempfile::tempdir().unwrap();
+    let [source, target] = ["source.db", "target.db"].map(|name| sqlite(folder.path(), name));
+    generate(&source, entities()).await;
+    let write = || connect(&source).execute_batch(DELETE_EVENTS).unwrap();
+    check_interrupted_and_live(&source, &target, entities(), write).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn large_copy_through_postgres_is_atomic_and_consistent() {
+    let folder = tempfile::tempdir().unwrap();
+    let [first, last] = ["first.db", "last.db"].map(|name| sqlite(folder.path(), name));
+    let via = crate::postgres::database("large_copy").await;
+    generate(&first, entities()).await;
+    check_interrupted_and_live(&first, &via, entities(), || {}).await;
+    let client = crate::postgres::connect(&via).await;
+    // The copy pauses meanwhile, for longer than the timeouts of a node's connections.
+    let slow_delete = format!("{DELETE_EVENTS}; SELECT pg_sleep(7)");
+    let runtime = tokio::runtime::Handle::current();
+    let delete = || runtime.block_on(client.batch_execute(&slow_delete));
+    let write = || std::thread::scope(|scope| scope.spawn(delete).join().unwrap().unwrap());
+    check_interrupted_and_live(&via, &last, entities(), write).await;
+}

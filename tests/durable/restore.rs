@@ -1,0 +1,86 @@
+//! A database that is restored under a running node.
+
+use akt_tests::support::Warnings;
+
+use crate::data::eventually;
+use crate::fixtures::*;
+
+const BACK_UP: &str = "CREATE TABLE saved AS SELECT * FROM akt_entities";
+const RESTORE: &str =
+    "BEGIN; DELETE FROM akt_entities; INSERT INTO akt_entities SELECT * FROM saved; COMMIT";
+const RESTORES: &str = "akt_store_errors_total{operation=\"restore\"}";
+
+#[grain(key = u8, name = "Strict", durable, consistency = strict)]
+#[derive(Default)]
+struct Strict(u64);
+
+#[handlers]
+impl Strict {
+    #[handler]
+    pub fn set(&mut self, value: u64) {
+        self.0 = value;
+    }
+
+    #[handler]
+    pub fn get(&self) -> u64 {
+        self.0
+    }
+}
+
+async fn check_reloads(url: &str, execute: impl AsyncFn(&str)) {
+    let warnings = Warnings::capture();
+    let node = builder(url).grain::<List>().grain::<Strict>();
+    let node = node.start().await.unwrap();
+    assert_eq!(metric(&node, RESTORES), 0);
+    let [changed, created, unchanged] = ["a", "b", "c"].map(|key| list(&node, key));
+    let strict = node.grain::<Strict>(0);
+    changed.push(1).await.unwrap();
+    unchanged.push(1).await.unwrap();
+    strict.set(1).await.unwrap();
+    execute(BACK_UP).await;
+    changed.push(2).await.unwrap();
+    created.push(2).await.unwrap();
+    strict.set(2).await.unwrap();
+
+    // Nothing is written, so only the periodic check can notice.
+    execute(RESTORE).await;
+    eventually(async || metric(&node, RESTORES) == 1).await;
+    assert_eq!(strict.get().await, Ok(1));
+    assert_eq!(changed.items().await, Ok(vec![1]));
+    assert_eq!(created.items().await, Ok(vec![]));
+    let logged = warnings.take();
+    assert!(logged.contains("the store went back in time"), "{logged}");
+    assert!(!logged.contains("superseded"), "{logged}");
+
+    // A write that comes first names the cause. If the check comes first, the write succeeds.
+    changed.push(3).await.unwrap();
+    execute(RESTORE).await;
+    if let Err(error) = changed.push(4).await {
+        assert!(error.to_string().contains("went back in time"), "{error}");
+        assert!(error.is_transient());
+        changed.push(4).await.unwrap();
+    }
+    assert_eq!(changed.items().await, Ok(vec![1, 4]));
+    assert_eq!(unchanged.push(5).await, Ok(2));
+    node.shutdown().await;
+}
+
+#[tokio::test]
+async fn sqlite_restore_reloads_grains() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("store.db");
+    let execute = async |sql: &str| {
+        let db = rusqlite::Connection::open(&path).unwrap();
+        db.busy_timeout(secs(60)).unwrap();
+        db.execute_batch(sql).unwrap();
+    };
+    check_reloads(&format!("sqlite:{}", path.display()), execute).await;
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn postgres_restore_reloads_grains() {
+    let url = crate::postgres::database("restore").await;
+    let client = crate::postgres::connect(&url).await;
+    check_reloads(&url, async |sql| client.batch_execute(sql).await.unwrap()).await;
+}
