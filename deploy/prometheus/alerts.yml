@@ -59,6 +59,22 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: Reminders or durable sends are failing
+      - alert: AktDurableCallsOverdue
+        expr: akt_durable_call_wait_seconds > 600
+        labels: { severity: warning }
+        annotations:
+          summary: A reminder or durable send is long overdue
+      - alert: AktSagaSuspended
+        expr: akt_sagas_suspended > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: A saga is suspended and needs an operator
+      - alert: AktStoreRestored
+        expr: increase(akt_store_errors_total{operation="restore"}[10m]) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: The store went back in time and lost committed changes
       - alert: AktProjectionStuck
         expr: akt_projection_failing_slices > 0
         for: 5m

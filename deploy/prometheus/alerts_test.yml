@@ -176,3 +176,33 @@ tests:
         exp_alerts:
           - exp_labels: { kind: Cart, instance: faulty, severity: warning }
             exp_annotations: { summary: Durable grains wait over a second for a saturated store }
+  - interval: 1m
+    input_series:
+      - { series: 'akt_durable_call_wait_seconds{instance="faulty"}', values: 900x20 }
+      - { series: 'akt_durable_call_wait_seconds{instance="healthy"}', values: 2x20 }
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: AktDurableCallsOverdue
+        exp_alerts:
+          - exp_labels: { instance: faulty, severity: warning }
+            exp_annotations: { summary: A reminder or durable send is long overdue }
+  - interval: 1m
+    input_series:
+      - { series: 'akt_sagas_suspended{instance="faulty"}', values: 1x20 }
+      - { series: 'akt_sagas_suspended{instance="healthy"}', values: 0x20 }
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: AktSagaSuspended
+        exp_alerts:
+          - exp_labels: { instance: faulty, severity: warning }
+            exp_annotations: { summary: A saga is suspended and needs an operator }
+  - interval: 1m
+    input_series:
+      - { series: 'akt_store_errors_total{operation="restore",instance="faulty"}', values: 0x10 1x10 }
+      - { series: 'akt_store_errors_total{operation="restore",instance="healthy"}', values: 1x20 }
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: AktStoreRestored
+        exp_alerts:
+          - exp_labels: { operation: restore, instance: faulty, severity: critical }
+            exp_annotations: { summary: The store went back in time and lost committed changes }

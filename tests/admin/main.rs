@@ -4,6 +4,7 @@ mod access;
 mod actors;
 mod browser;
 mod cluster;
+mod data;
 mod fixtures;
 mod health;
 mod http;

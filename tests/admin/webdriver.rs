@@ -4,6 +4,7 @@ use std::io::{BufRead, BufReader};
 use std::net::SocketAddr;
 use std::process::{Child, Command, Stdio};
 
+use base64::prelude::{BASE64_STANDARD, Engine};
 use serde_json::{Value, json};
 
 use crate::http::{eventually, send};
@@ -123,6 +124,17 @@ impl Browser {
             self.post(&format!("/element/{id}/{action}"), body.clone())
         };
         eventually(attempt, Result::is_ok).unwrap();
+    }
+
+    /// Saves the page as `NAME.png` in the directory `AKT_SCREENSHOTS`, if that is set.
+    pub fn screenshot(&self, name: &str) {
+        let Ok(directory) = std::env::var("AKT_SCREENSHOTS") else {
+            return;
+        };
+        let request = format!("GET /session{}/screenshot", self.session);
+        let response = send(self.address, &request, &[], "").unwrap().json();
+        let image = BASE64_STANDARD.decode(response["value"].as_str().unwrap());
+        std::fs::write(format!("{directory}/{name}.png"), image.unwrap()).unwrap();
     }
 
     /// Returns script errors and policy violations, but not failed requests.

@@ -56,6 +56,8 @@ mod testing {}
 #[doc = include_str!("../../docs/observability.md")]
 mod observability {}
 
+#[doc = include_str!("../../docs/operations.md")]
+mod operations {}
 #[doc = include_str!("../../docs/admin.md")]
 mod admin {}
 

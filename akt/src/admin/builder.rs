@@ -6,7 +6,7 @@ use std::sync::Arc;
 use futures_core::future::BoxFuture;
 use tokio::net::TcpListener;
 
-use crate::admin::http::{self, Token};
+use crate::admin::http::{self, DataTokens, Token};
 use crate::admin::state::State;
 use crate::admin::{Admin, AdminError, sampler};
 use crate::dispatch::task::{self, TaskHandle};
@@ -19,6 +19,8 @@ use crate::system::{ActorSystem, Phase};
 pub struct AdminBuilder {
     listen: Option<String>,
     token: Option<String>,
+    data_read_token: Option<String>,
+    data_write_token: Option<String>,
 }
 
 impl Default for AdminBuilder {
@@ -26,6 +28,8 @@ impl Default for AdminBuilder {
         Self {
             listen: Some("127.0.0.1:7900".into()),
             token: None,
+            data_read_token: None,
+            data_write_token: None,
         }
     }
 }
@@ -53,12 +57,26 @@ impl AdminBuilder {
         self
     }
 
+    /// Lets the holders of this token read the state, events and calls of stored grains. By default,
+    /// nobody can. It has the form of the [admin token](Self::token), and must differ from it.
+    pub fn data_read_token(mut self, token: impl Into<String>) -> Self {
+        self.data_read_token = Some(token.into());
+        self
+    }
+
+    /// Lets the holders of this token read, repair and purge stored grains. By default, nobody can.
+    /// It must differ from the other two tokens.
+    pub fn data_write_token(mut self, token: impl Into<String>) -> Self {
+        self.data_write_token = Some(token.into());
+        self
+    }
+
     /// Starts the server and the collection of metrics, for a node that is assembled without
     /// [`Node`](crate::Node). It reports that it is starting until [`Admin::attach`] is called, and
     /// stops with the system.
     ///
     /// # Errors
-    /// Fails if the token is invalid or the address cannot be bound.
+    /// Fails if a token is invalid or the address cannot be bound.
     pub async fn start(self, system: &ActorSystem) -> Result<Admin, AdminError> {
         self.start_boxed(system).await
     }
@@ -68,6 +86,7 @@ impl AdminBuilder {
     fn start_boxed(self, system: &ActorSystem) -> BoxFuture<'_, Result<Admin, AdminError>> {
         Box::pin(async move {
             let token = Token::new(self.token)?;
+            let data_tokens = DataTokens::new(&token, self.data_read_token, self.data_write_token)?;
             let listener = match self.listen {
                 Some(address) => match TcpListener::bind(&address).await {
                     Ok(listener) => Some(listener),
@@ -76,7 +95,7 @@ impl AdminBuilder {
                 None => None,
             };
             let address = listener.as_ref().and_then(|tcp| tcp.local_addr().ok());
-            let state = Arc::new(State::new(system, token));
+            let state = Arc::new(State::new(system, token, data_tokens));
             let runtime = system.runtime();
             let mut tasks = vec![task::spawn_on(runtime, sampler::run(Arc::clone(&state)))];
             if let Some(listener) = listener {

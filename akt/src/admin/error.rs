@@ -29,6 +29,12 @@ pub enum AdminError {
     /// The actor system is shutting down.
     #[error("the actor system is shutting down")]
     ShuttingDown,
+    /// A token for stored data is too short or cannot be sent in a header.
+    #[error("a data token must have 16 to 512 printable ASCII characters and no spaces")]
+    InvalidDataToken,
+    /// Two tokens are equal, so one would grant the rights of the other.
+    #[error("the admin token and the two data tokens must all differ")]
+    SharedToken,
 }
 
 /// A failed API request. It is serializable, so that a member can return it.

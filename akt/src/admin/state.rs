@@ -6,7 +6,7 @@ use std::sync::atomic::AtomicUsize;
 use parking_lot::Mutex;
 
 use crate::admin::error::{ApiError, ApiResult};
-use crate::admin::http::Token;
+use crate::admin::http::{DataTokens, Token};
 use crate::admin::sampler::Samples;
 use crate::admin::tables::dead_letters::RecentDeadLetters;
 use crate::admin::tables::members::MemberLog;
@@ -20,6 +20,8 @@ use crate::telemetry::Metrics;
 pub(super) struct State {
     pub(super) system: ActorSystem,
     pub(super) token: Token,
+    #[cfg_attr(not(feature = "persistence"), allow(dead_code))]
+    pub(super) data_tokens: DataTokens,
     pub(super) metrics: Metrics,
     /// Set once the node has joined.
     pub(super) cluster: OnceLock<Cluster>,
@@ -40,10 +42,11 @@ pub(super) struct Unready {
 }
 
 impl State {
-    pub(super) fn new(system: &ActorSystem, token: Token) -> Self {
+    pub(super) fn new(system: &ActorSystem, token: Token, data_tokens: DataTokens) -> Self {
         Self {
             system: system.clone(),
             token,
+            data_tokens,
             metrics: Metrics::of(system),
             cluster: OnceLock::new(),
             grains: OnceLock::new(),

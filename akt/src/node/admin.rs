@@ -1,4 +1,4 @@
-//! Starts a node's admin server, with its `AKT_ADMIN_*` variables.
+//! Starts a node's admin server, with its `AKT_ADMIN_*` and `AKT_DATA_*_TOKEN` variables.
 
 use crate::admin::{Admin, AdminBuilder, AdminError};
 use crate::node::error::{NodeError, invalid};
@@ -41,26 +41,50 @@ pub(super) async fn start(
         (builder, Some("none")) => builder.unwrap_or_default().without_listener(),
         (builder, Some(address)) => builder.unwrap_or_default().listen(address),
     };
-    let (source, token) = match (var(TOKEN)?, var(TOKEN_FILE)?) {
-        (Some(_), Some(_)) => {
-            return Err(invalid(
-                TOKEN,
-                format!("cannot be combined with {TOKEN_FILE}"),
-            ));
+    let secret = |name, file| {
+        if reads_env {
+            secret(name, file)
+        } else {
+            Ok(None)
         }
-        (None, Some(path)) => match std::fs::read_to_string(&path) {
-            Ok(text) => (TOKEN_FILE, Some(text.trim().to_owned())),
-            Err(error) => return Err(invalid(TOKEN_FILE, format!("{path:?}: {error}"))),
-        },
-        (token, None) => (TOKEN, token),
     };
-    if let Some(token) = &token {
-        builder = builder.token(token);
+    let mut source = None;
+    if let Some(token) = secret(TOKEN, TOKEN_FILE)? {
+        builder = builder.token(token.text);
+        source = Some(token.variable);
+    }
+    if let Some(token) = secret("AKT_DATA_READ_TOKEN", "AKT_DATA_READ_TOKEN_FILE")? {
+        builder = builder.data_read_token(token.text);
+    }
+    if let Some(token) = secret("AKT_DATA_WRITE_TOKEN", "AKT_DATA_WRITE_TOKEN_FILE")? {
+        builder = builder.data_write_token(token.text);
     }
     match builder.start(system).await {
         Ok(admin) => Ok(Some(admin)),
-        Err(error @ AdminError::InvalidToken) if token.is_some() => Err(invalid(source, error)),
+        Err(error @ AdminError::InvalidToken) => Err(match source {
+            Some(variable) => invalid(variable, error),
+            None => error.into(),
+        }),
         Err(error @ AdminError::Bind { .. }) if listen.is_some() => Err(invalid(LISTEN, error)),
         Err(error) => Err(error.into()),
     }
+}
+
+struct Secret {
+    variable: &'static str,
+    text: String,
+}
+
+/// Reads the variable `name`, or else the file that the variable `file` names.
+fn secret(name: &'static str, file: &'static str) -> Result<Option<Secret>, NodeError> {
+    let (variable, text) = match (var(name)?, var(file)?) {
+        (None, None) => return Ok(None),
+        (Some(_), Some(_)) => return Err(invalid(name, format!("cannot be combined with {file}"))),
+        (Some(text), None) => (name, text),
+        (None, Some(path)) => match std::fs::read_to_string(&path) {
+            Ok(text) => (file, text.trim().to_owned()),
+            Err(error) => return Err(invalid(file, format!("{path:?}: {error}"))),
+        },
+    };
+    Ok(Some(Secret { variable, text }))
 }

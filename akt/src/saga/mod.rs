@@ -28,7 +28,7 @@ mod step;
 
 pub use self::child::Child;
 pub use self::context::{SagaCtx, StepReply};
-#[cfg(feature = "admin")]
+#[cfg(feature = "metrics")]
 pub(crate) use self::handle::Registry;
 pub use self::handle::{SagaExt, SagaRef};
 pub use self::history::{ReplayError, SagaHistory, StepRecord};

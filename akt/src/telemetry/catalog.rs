@@ -67,6 +67,8 @@ pub fn catalog() -> impl Iterator<Item = &'static Definition> {
         CLUSTER,
         #[cfg(feature = "persistence")]
         PERSISTENCE,
+        #[cfg(all(feature = "cluster", feature = "persistence"))]
+        BACKLOG,
         #[cfg(feature = "saga")]
         SAGA,
         #[cfg(all(feature = "cluster", feature = "persistence"))]
@@ -260,14 +262,26 @@ const PERSISTENCE: &[Definition] = metrics! {
         "Reminders and durable sends that were postponed, because their handler panicked or could not be called."
         => |s| s.count_by_kind(Measure::CallPostponed);
     Counter akt_store_errors_total(operation)
-        "Failed loads and writes, and skipped snapshots. A conflict is a write by a superseded activation."
-        => |s| s.counts(Measure::StoreError, ["load", "write", "conflict", "snapshot"]);
+        "Failed loads and writes, and skipped snapshots. A conflict is a write by a superseded activation, and a restore is a store that went back in time."
+        => |s| s.counts(Measure::StoreError, ["load", "write", "conflict", "snapshot", "restore"]);
+};
+
+#[cfg(all(feature = "cluster", feature = "persistence"))]
+const BACKLOG: &[Definition] = metrics! {
+    Gauge akt_durable_calls_waiting(kind) "Reminders and durable sends in the store, up to about 10,000."
+        => |s| backlogs(s, |b| (b.reminders + b.sends) as f64);
+    Gauge akt_durable_calls_failing(kind) "Those of them that were postponed or cannot be decoded."
+        => |s| backlogs(s, |b| b.failing as f64);
+    Gauge akt_durable_call_wait_seconds(kind) "How long the oldest of them has been due."
+        => |s| backlogs(s, |b| b.age.as_secs_f64());
 };
 
 #[cfg(feature = "saga")]
 const SAGA: &[Definition] = metrics! {
     Counter akt_sagas_total(event) "Sagas that started, ended or were suspended."
         => |s| s.counts(Measure::Saga, ["started", "completed", "compensated", "suspended", "abandoned"]);
+    Gauge akt_sagas_suspended() "Sagas that wait for an operator, of the kinds that this node hosts."
+        => suspended_sagas;
 };
 
 #[cfg(all(feature = "cluster", feature = "persistence"))]
@@ -453,6 +467,20 @@ fn evictions(scrape: &Scrape<'_>) -> Rows {
 fn projections(scrape: &Scrape<'_>, read: fn(crate::projection::Stats) -> u64) -> Rows {
     let all = crate::projection::stats(scrape.system).into_iter();
     labeled(all.map(|(name, stats)| (name, read(stats) as f64)))
+}
+
+#[cfg(all(feature = "cluster", feature = "persistence"))]
+fn backlogs(scrape: &Scrape<'_>, read: fn(&super::backlog::Backlog) -> f64) -> Rows {
+    let all = super::backlog::previous(scrape.system);
+    labeled(all.iter().map(|backlog| (backlog.kind, read(backlog))))
+}
+
+/// Has no row while the number is unknown.
+#[cfg(feature = "saga")]
+fn suspended_sagas(scrape: &Scrape<'_>) -> Rows {
+    let all = super::backlog::previous(scrape.system);
+    let counts = all.iter().map(|backlog| backlog.suspended.unwrap_or(0));
+    labeled(counts.reduce(|a, b| a + b).map(|sum| ("", sum as f64)))
 }
 
 #[cfg(feature = "stream")]

@@ -9,6 +9,8 @@
 //!
 //! `docs/observability.md` is the manual.
 
+#[cfg(all(feature = "cluster", feature = "persistence"))]
+pub(crate) mod backlog;
 mod catalog;
 mod census;
 mod family;

@@ -19,19 +19,29 @@ export class ApiError extends Error {
 }
 
 const TIMEOUT = 8000;
-const TOKEN_KEY = `akt.token:${location.pathname}`;
+/** Counting the rows of a large store takes longer. */
+const DATA_TIMEOUT = 60e3;
+
+/** @typedef {"admin" | "data"} Role */
+
+/** @type {(role: Role) => string} */
+const tokenKey = (role) => `akt.${role === "data" ? "data-token" : "token"}:${location.pathname}`;
 
 /**
  * Keeps the token for this tab only.
  * @param {string} token
+ * @param {Role} [role]
  */
-export function setToken(token) {
-  sessionStorage.setItem(TOKEN_KEY, token);
+export function setToken(token, role = "admin") {
+  sessionStorage.setItem(tokenKey(role), token);
 }
 
-/** @returns {boolean} */
-export function hasToken() {
-  return sessionStorage.getItem(TOKEN_KEY) != null;
+/**
+ * @param {Role} [role]
+ * @returns {boolean}
+ */
+export function hasToken(role = "admin") {
+  return sessionStorage.getItem(tokenKey(role)) != null;
 }
 
 /**
@@ -40,13 +50,14 @@ export function hasToken() {
  * @returns {Promise<any>}
  */
 export async function get(path, params = {}) {
-  const token = sessionStorage.getItem(TOKEN_KEY) ?? "";
+  const role = path.startsWith("data/") ? "data" : "admin";
+  const token = sessionStorage.getItem(tokenKey(role)) ?? "";
   if (!/^[!-~]+$/.test(token)) throw new ApiError(401, "missing or wrong bearer token");
   const query = new URLSearchParams();
   for (const [name, value] of Object.entries(params)) if (value != null) query.set(name, String(value));
   const response = await fetch(`api/v1/${path}?${query}`, {
     headers: { authorization: `Bearer ${token}` },
-    signal: AbortSignal.timeout(TIMEOUT),
+    signal: AbortSignal.timeout(role === "data" ? DATA_TIMEOUT : TIMEOUT),
   });
   if (response.ok) return response.json();
   const body = await response.json().catch(() => ({}));

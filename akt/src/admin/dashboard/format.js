@@ -10,9 +10,9 @@ const COMPACT = new Intl.NumberFormat("en", { notation: "compact", maximumSignif
 
 /** @type {Record<string, string>} */
 const TONES = {
-  up: "good", active: "good", recovered: "good", ok: "good", running: "good",
-  down: "bad", unreachable: "bad", halted: "bad", stalled: "bad",
-  left: "neutral", local: "neutral", paused: "neutral",
+  up: "good", active: "good", recovered: "good", ok: "good", running: "good", stored: "good",
+  down: "bad", unreachable: "bad", halted: "bad", stalled: "bad", failing: "bad", corrupt: "bad",
+  left: "neutral", local: "neutral", paused: "neutral", waiting: "neutral", "not stored": "neutral",
 };
 
 /** @type {Map<string, number>} */
@@ -39,6 +39,21 @@ export const rate = (value) => (value > 0 && value < 10 ? value.toFixed(1) : cou
 
 /** @type {(millis: number) => string} */
 export const clock = (millis) => new Date(millis).toLocaleTimeString("en-GB");
+
+/**
+ * Swedish dates are in ISO order.
+ * @type {(millis: number) => string}
+ */
+export const dateTime = (millis) => new Date(millis).toLocaleString("sv-SE");
+
+/**
+ * @param {number} value
+ * @returns {string}
+ */
+export function bytes(value) {
+  const power = Math.min(4, Math.floor(Math.log10(Math.max(value, 1)) / 3));
+  return `${Number((value / 1000 ** power).toPrecision(3))} ${["B", "kB", "MB", "GB", "TB"][power]}`;
+}
 
 /**
  * @param {number} value

@@ -2,6 +2,7 @@
 
 import { actorTree } from "./actors.js";
 import { ApiError, get, hasToken, poll, setToken } from "./api.js";
+import { callsView, dataView, sagasView } from "./data.js";
 import { form, h, render } from "./dom.js";
 import { clock, color } from "./format.js";
 import { grainsView } from "./grains.js";
@@ -12,14 +13,21 @@ import { tableView } from "./table.js";
 
 const THEME_KEY = "akt.theme";
 
-/** These tables have a view of their own. Every other table gets a tab. */
-const SHOWN_ELSEWHERE = ["members", "grains"];
+/** These tables are part of another view. Every other table gets a link. */
+const SHOWN_ELSEWHERE = ["members", "grains", "backlog", "attention"];
+
+/**
+ * The group of each table that is not about actors.
+ * @type {Record<string, string>}
+ */
+const GROUPS = { events: "Cluster", datacenters: "Cluster", projections: "Data" };
 
 /** @type {(selector: string) => HTMLElement} */
 const $ = (selector) => /** @type {HTMLElement} */ (document.querySelector(selector));
 
 /** @type {?Table[]} Null until the server has accepted the token. */
 let tables = null;
+let hasSagas = false;
 let view = new AbortController();
 let lastContact = Date.now();
 /** @type {((params: URLSearchParams) => void) | null} Set while the view of grains is open. */
@@ -37,6 +45,27 @@ function clear() {
   return [$("main"), view.signal];
 }
 
+/**
+ * @param {Table[]} all
+ * @param {string} current
+ * @returns {HTMLElement[]}
+ */
+function navigation(all, current) {
+  const hasStore = all.some(({ name }) => name === "backlog");
+  /** @type {Record<string, string[][]>} */
+  const groups = {
+    Cluster: [["overview", "Overview"]],
+    Actors: [["grains", "Grains"], ["actors", "Actor tree"]],
+    Data: hasStore ? [["data", "Stored grains"], ["calls", "Reminders and sends"], ...(hasSagas ? [["sagas", "Sagas"]] : [])] : [],
+  };
+  for (const { name, title } of all) {
+    if (!SHOWN_ELSEWHERE.includes(name)) groups[GROUPS[name] ?? "Actors"].push([`table/${name}`, title]);
+  }
+  return Object.entries(groups).filter(([, links]) => links.length > 0).map(([group, links]) =>
+    h("div", { role: "group", "aria-label": group }, h("h3", {}, group),
+      links.map(([target, title]) => h("a", { href: `#${target}`, "aria-current": target === current && "page" }, title))));
+}
+
 function route() {
   const [name, query] = location.hash.slice(1).split("?");
   const token = new URLSearchParams(name).get("token");
@@ -46,14 +75,14 @@ function route() {
     return route();
   }
   if (!tables) return;
-  const tabs = [
-    ["overview", "Overview"], ["grains", "Grains"], ["actors", "Actor tree"],
-    ...tables.filter((table) => !SHOWN_ELSEWHERE.includes(table.name)).map((table) => [`table/${table.name}`, table.title]),
-  ];
-  render($("nav"), tabs.map(([tab, title]) => h("a", { href: `#${tab}`, "aria-current": tab === (name || "overview") && "page" }, title)));
+  render($("nav"), navigation(tables, name || "overview"));
+  const params = new URLSearchParams(query);
   const table = tables.find((one) => name === `table/${one.name}`);
   if (table) tableView(...clear(), table);
-  else if (name === "grains") (locate ??= grainsView(...clear()))(new URLSearchParams(query));
+  else if (name === "grains") (locate ??= grainsView(...clear()))(params);
+  else if (name === "data") dataView(...clear(), params);
+  else if (name === "calls") callsView(...clear(), params);
+  else if (name === "sagas") sagasView(...clear());
   else if (name === "actors") actorTree(...clear(), { id: "actors", title: "Actor tree", grains: false });
   else overview(...clear(), tables);
 }
@@ -105,6 +134,7 @@ async function connect() {
   banner(node.is_member ? null : `${node.node} has left the cluster, so its view is out of date. Open the dashboard of a member.`);
   if (!tables) {
     tables = node.tables;
+    hasSagas = node.has_sagas;
     route();
   }
 }

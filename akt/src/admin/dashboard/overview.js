@@ -1,7 +1,8 @@
-// The first view: totals, charts, members, and the first rows of the other tables.
+// The first view: totals, problems, charts, members, and the first rows of the other tables.
 
 import { get, poll } from "./api.js";
 import { Chart } from "./chart.js";
+import { attention } from "./data.js";
 import { h, panel, render } from "./dom.js";
 import { clock, compact, count, rate, seconds } from "./format.js";
 import { distribution } from "./grains.js";
@@ -26,6 +27,7 @@ const history = new Map();
  */
 export function overview(main, signal, tables) {
   const tiles = main.appendChild(h("section.tiles.span-12"));
+  if (tables.some(({ name }) => name === "attention")) attention(main, signal);
   const markEvents = charts(main, signal);
   const members = panel(main, { id: "members", title: "Members" });
   distribution(panel(main, { id: "grains", title: "Grains by kind and node", span: 7 }), signal);

@@ -64,6 +64,19 @@ export function remarks({ notes = [], missing = [] }) {
 }
 
 /**
+ * @param {string[]} cursors Those of the pages after the first, up to the current one.
+ * @param {?string} next
+ * @param {(cursors: string[]) => void} go
+ * @returns {Child}
+ */
+export function pager(cursors, next, go) {
+  return (cursors.length > 0 || next != null) && h("div.pager", {},
+    h("button", { disabled: cursors.length === 0, onclick: () => go(cursors.slice(0, -1)) }, "Previous"),
+    `Page ${cursors.length + 1}`,
+    h("button", { disabled: next == null, onclick: () => go([...cursors, next ?? ""]) }, "Next"));
+}
+
+/**
  * Returns a selector of the live members, which keeps itself up to date.
  * @param {AbortSignal} signal
  * @param {?string} all The label of the option without a value.
@@ -111,10 +124,6 @@ export function tableView(main, signal, { name, title, description, scope }) {
   const refresh = poll(signal, body, async () => {
     /** @type {Page} */
     const page = await get(`tables/${name}`, { sort, node: select?.value || null, cursor: cursors.at(-1), limit: PAGE_ROWS });
-    const pager = h("div.pager", {},
-      h("button", { disabled: cursors.length === 0, onclick: () => go(cursors.slice(0, -1)) }, "Previous"),
-      `Page ${cursors.length + 1}`,
-      h("button", { disabled: !page.next, onclick: () => go([...cursors, page.next ?? ""]) }, "Next"));
-    render(body, table(page, { onSort }), (cursors.length > 0 || page.next) && pager);
+    render(body, table(page, { onSort }), pager(cursors, page.next, go));
   });
 }

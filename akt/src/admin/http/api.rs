@@ -68,6 +68,7 @@ async fn node(state: Shared) -> Reply {
         "is_member": members.iter().any(|member| member.node == me),
         "members": members.iter().map(|member| &*member.name).collect::<Vec<_>>(),
         "tables": tables::TABLES,
+        "has_sagas": cfg!(feature = "saga"),
     })))
 }
 

@@ -1,4 +1,4 @@
-//! The bearer token, and the rejection of cross-site requests.
+//! The bearer tokens, and the rejection of cross-site requests.
 //!
 //! No cookie is used, so a browser never adds credentials by itself.
 
@@ -64,14 +64,87 @@ fn is_cross_site(headers: &HeaderMap) -> bool {
     })
 }
 
+fn forbidden(message: &str) -> Response {
+    ApiError::new(StatusCode::FORBIDDEN, message).into_response()
+}
+
+fn unauthorized() -> Response {
+    let error = ApiError::new(StatusCode::UNAUTHORIZED, "missing or wrong bearer token");
+    ([(header::WWW_AUTHENTICATE, "Bearer")], error).into_response()
+}
+
+const CROSS_SITE: &str = "cross-site requests are not allowed";
+
 pub(super) async fn guard(state: Shared, request: Request, next: Next) -> Response {
     if is_cross_site(request.headers()) {
-        let error = ApiError::new(StatusCode::FORBIDDEN, "cross-site requests are not allowed");
-        return error.into_response();
+        return forbidden(CROSS_SITE);
     }
     if !state.token.authorizes(request.headers()) {
-        let error = ApiError::new(StatusCode::UNAUTHORIZED, "missing or wrong bearer token");
-        return ([(header::WWW_AUTHENTICATE, "Bearer")], error).into_response();
+        return unauthorized();
     }
     next.run(request).await
+}
+
+/// The tokens of the routes that read and change stored data. The admin token opens none of them.
+#[cfg_attr(not(feature = "persistence"), allow(dead_code))]
+pub(in crate::admin) struct DataTokens {
+    read: Option<Token>,
+    write: Option<Token>,
+}
+
+impl DataTokens {
+    pub(in crate::admin) fn new(
+        admin: &Token,
+        read: Option<String>,
+        write: Option<String>,
+    ) -> Result<Self, AdminError> {
+        let is_admin = |text: &String| *text == admin.text;
+        if read.iter().chain(&write).any(is_admin) || (read.is_some() && read == write) {
+            return Err(AdminError::SharedToken);
+        }
+        let token = |text: Option<String>| {
+            let token = text.map(|text| Token::new(Some(text))).transpose();
+            token.map_err(|error| match error {
+                AdminError::InvalidToken => AdminError::InvalidDataToken,
+                error => error,
+            })
+        };
+        Ok(Self {
+            read: token(read)?,
+            write: token(write)?,
+        })
+    }
+
+    /// Returns the response to a request that may not proceed. The token for changes can also read.
+    #[cfg(feature = "persistence")]
+    fn refusal(&self, headers: &HeaderMap, is_change: bool) -> Option<Response> {
+        let has = |token: &Option<Token>| token.as_ref().is_some_and(|it| it.authorizes(headers));
+        Some(match (&self.read, &self.write) {
+            _ if is_cross_site(headers) => forbidden(CROSS_SITE),
+            (_, write) if has(write) => return None,
+            (read, _) if has(read) && !is_change => return None,
+            (_, None) if is_change => {
+                forbidden("this node allows no changes of stored data; set AKT_DATA_WRITE_TOKEN")
+            }
+            (None, None) => forbidden("this node shows no stored data; set AKT_DATA_READ_TOKEN"),
+            (read, _) if has(read) => forbidden("this token can only read stored data"),
+            _ => unauthorized(),
+        })
+    }
+}
+
+#[cfg(feature = "persistence")]
+pub(super) async fn guard_data_read(state: Shared, request: Request, next: Next) -> Response {
+    match state.data_tokens.refusal(request.headers(), false) {
+        Some(refusal) => refusal,
+        None => next.run(request).await,
+    }
+}
+
+#[cfg(feature = "persistence")]
+pub(super) async fn guard_data_write(state: Shared, request: Request, next: Next) -> Response {
+    match state.data_tokens.refusal(request.headers(), true) {
+        Some(refusal) => refusal,
+        None => next.run(request).await,
+    }
 }

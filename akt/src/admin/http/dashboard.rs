@@ -29,6 +29,7 @@ const FILES: &[(&str, &str, &str)] = &[
     asset!("actors.js", SCRIPT),
     asset!("api.js", SCRIPT),
     asset!("chart.js", SCRIPT),
+    asset!("data.js", SCRIPT),
     asset!("dom.js", SCRIPT),
     asset!("format.js", SCRIPT),
     asset!("grains.js", SCRIPT),

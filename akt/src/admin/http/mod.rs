@@ -5,6 +5,8 @@ mod auth;
 #[cfg(feature = "dashboard")]
 mod dashboard;
 #[cfg(feature = "persistence")]
+mod data;
+#[cfg(feature = "persistence")]
 mod projections;
 #[cfg(feature = "saga")]
 mod sagas;
@@ -17,7 +19,7 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use axum::{Router, middleware};
 
-pub(super) use self::auth::Token;
+pub(super) use self::auth::{DataTokens, Token};
 pub(super) use self::server::serve;
 use crate::admin::state::State;
 
@@ -37,6 +39,8 @@ pub(super) fn routes(state: &Arc<State>) -> Router<Arc<State>> {
         .route("/ready", get(ready))
         .route("/metrics", get(metrics))
         .nest("/api/v1", api::routes().route_layer(guard));
+    #[cfg(feature = "persistence")]
+    let router = router.nest("/api/v1/data", data::routes(state));
     #[cfg(feature = "dashboard")]
     let router = router.merge(dashboard::routes());
     router.route_layer(middleware::map_response(secure))

@@ -14,6 +14,7 @@ use crate::admin::error::{ApiError, ApiResult};
 use crate::admin::state::State;
 use crate::base::limits::ADMIN_QUERY_TIMEOUT;
 use crate::base::time;
+use crate::dispatch::task;
 use crate::saga::{self, Command, Registry, SagaStatus};
 
 /// The number of sagas that are listed per kind. Each is activated to read its status.
@@ -79,11 +80,23 @@ async fn act(state: Shared, body: Result<Json<Request>, JsonRejection>) -> ApiRe
         Action::Cancel => Some(Command::Cancel),
         Action::Abandon => Some(Command::Abandon),
     };
-    let outcome = control(&state.system, id.clone(), command).await;
-    if let Some(command) = command {
-        tracing::warn!(saga = %kind, ?id, ?command, ?outcome, "saga command from the admin API");
-    }
-    match outcome {
+    let change = control(&state.system, id.clone(), command);
+    let saga = format!("{kind}/{id}");
+    // The outcome must be logged even if the client disconnects.
+    let change = task::spawn_on(state.system.runtime(), async move {
+        let result = change.await;
+        if let Some(command) = command {
+            let outcome = result.as_ref().map(SagaStatus::name);
+            tracing::warn!(
+                ?saga,
+                ?command,
+                ?outcome,
+                "saga command through the admin API"
+            );
+        }
+        result
+    });
+    match change.await.map_err(ApiError::internal)? {
         Ok(SagaStatus::NotStarted) => {
             Err(ApiError::not_found(format!("no {kind} has the ID {id:?}")))
         }

@@ -11,6 +11,8 @@ pub(super) mod members;
 #[cfg(feature = "persistence")]
 mod projections;
 pub(super) mod rankings;
+#[cfg(feature = "persistence")]
+mod stored;
 
 use std::cmp::Ordering;
 use std::sync::Arc;
@@ -37,6 +39,10 @@ pub(super) const TABLES: &[&Table] = &[
     &dead_letters::DEAD_LETTERS,
     #[cfg(feature = "persistence")]
     &projections::PROJECTIONS,
+    #[cfg(feature = "persistence")]
+    &stored::BACKLOG,
+    #[cfg(feature = "persistence")]
+    &stored::ATTENTION,
 ];
 
 const DEFAULT_PAGE_ROWS: usize = 100;

@@ -6,7 +6,8 @@ use std::time::Duration;
 use clap::{Parser, Subcommand, ValueEnum, value_parser};
 
 const AFTER_HELP: &str = "\
-The token is read from --token-file or AKT_ADMIN_TOKEN.
+The token is read from --token-file or AKT_ADMIN_TOKEN. `data` and `store check` need a data token
+instead, from --data-token-file or AKT_DATA_TOKEN.
 
 Exit codes:
   0  Success
@@ -14,7 +15,7 @@ Exit codes:
   2  Invalid arguments
   3  The admin server is unreachable
   4  The token is missing or wrong
-  5  A member is unreachable or suspected, or there is no quorum";
+  5  A member is unreachable or suspected, there is no quorum, or stored data has a problem";
 
 /// Inspects and operates an akt cluster through the admin server of any member.
 #[derive(Parser)]
@@ -34,6 +35,10 @@ pub(crate) struct Args {
     #[arg(long, global = true, env = "AKT_ADMIN_TOKEN_FILE", value_name = "FILE")]
     pub(crate) token_file: Option<PathBuf>,
 
+    /// Read the token for stored data from this file.
+    #[arg(long, global = true, env = "AKT_DATA_TOKEN_FILE", value_name = "FILE")]
+    pub(crate) data_token_file: Option<PathBuf>,
+
     /// Print JSON.
     #[arg(long, global = true)]
     pub(crate) json: bool,
@@ -46,6 +51,12 @@ pub(crate) struct Args {
 pub(crate) enum Command {
     #[command(flatten)]
     Cluster(ClusterCommand),
+    /// List, show and repair stored grains, without activating them.
+    #[command(subcommand)]
+    Data(crate::data::DataCommand),
+    /// Back up, restore, move or check a whole store.
+    #[command(subcommand)]
+    Store(crate::store::StoreCommand),
     /// Create a certificate authority and certificates. Never overwrites a file.
     #[command(subcommand)]
     Cert(CertCommand),

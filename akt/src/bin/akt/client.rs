@@ -24,6 +24,32 @@ pub(crate) struct Client {
     http: legacy::Client<HttpsConnector<HttpConnector>, String>,
     base: String,
     authorization: HeaderValue,
+    role: Role,
+}
+
+/// Which token a command needs.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Role {
+    Admin,
+    Data,
+}
+
+impl Role {
+    fn variable(self) -> &'static str {
+        match self {
+            Self::Admin => "AKT_ADMIN_TOKEN",
+            Self::Data => "AKT_DATA_TOKEN",
+        }
+    }
+
+    fn unauthorized(self, reason: &str) -> Error {
+        let option = match self {
+            Self::Admin => "--token-file",
+            Self::Data => "--data-token-file",
+        };
+        let variable = self.variable();
+        Error::Unauthorized(format!("{reason}; set {variable} or pass {option}"))
+    }
 }
 
 pub(crate) fn escape(text: &str) -> String {
@@ -31,7 +57,7 @@ pub(crate) fn escape(text: &str) -> String {
 }
 
 impl Client {
-    pub(crate) fn new(url: &str, token_file: Option<&Path>) -> Result<Self> {
+    pub(crate) fn new(url: &str, role: Role, token_file: Option<&Path>) -> Result<Self> {
         // The message does not repeat the URL, which may be a dashboard link with a token.
         let uri = url
             .parse::<Uri>()
@@ -67,7 +93,8 @@ impl Client {
         Ok(Self {
             http: legacy::Client::builder(TokioExecutor::new()).build(connector),
             base: url.trim_end_matches('/').to_owned(),
-            authorization: authorization(token_file)?,
+            authorization: authorization(role, token_file)?,
+            role,
         })
     }
 
@@ -77,7 +104,12 @@ impl Client {
             .iter()
             .filter_map(|(name, value)| Some(format!("{name}={}", escape((*value)?))));
         let target = format!("{path}?{}", params.collect::<Vec<_>>().join("&"));
-        self.send(Method::GET, &target, String::new(), READ_TIMEOUT)
+        let timeout = match self.role {
+            Role::Admin => READ_TIMEOUT,
+            // Counting or checking a large store takes longer.
+            Role::Data => limits::ADMIN_REQUEST_TIMEOUT,
+        };
+        self.send(Method::GET, &target, String::new(), timeout)
             .await
     }
 
@@ -131,7 +163,10 @@ impl Client {
             .and_then(|body| body.get("error")?.as_str())
             .map(Error::failed);
         match (status, body, message) {
-            (StatusCode::UNAUTHORIZED, ..) => Err(Error::Unauthorized("the token was rejected")),
+            (StatusCode::UNAUTHORIZED, ..) => Err(self.role.unauthorized("the token was rejected")),
+            (StatusCode::FORBIDDEN, _, Some(error)) if self.role == Role::Data => {
+                Err(Error::Unauthorized(error.to_string()))
+            }
             (_, _, Some(error)) => Err(error),
             (status, Some(body), None) if status.is_success() => Ok(body),
             _ => Err(Error::Failed(format!(
@@ -143,17 +178,17 @@ impl Client {
 }
 
 /// No option takes the token itself, because other users can read a command line.
-fn authorization(file: Option<&Path>) -> Result<HeaderValue> {
+fn authorization(role: Role, file: Option<&Path>) -> Result<HeaderValue> {
     let token = match file {
         Some(path) => std::fs::read_to_string(path)
             .map_err(|error| Error::Usage(format!("cannot read {}: {error}", path.display())))?,
-        None => std::env::var("AKT_ADMIN_TOKEN").unwrap_or_default(),
+        None => std::env::var(role.variable()).unwrap_or_default(),
     };
     if token.trim().is_empty() {
-        return Err(Error::Unauthorized("no token"));
+        return Err(role.unauthorized("no token"));
     }
     let mut value = HeaderValue::try_from(format!("Bearer {}", token.trim()))
-        .map_err(|_| Error::Unauthorized("the token contains a control character"))?;
+        .map_err(|_| role.unauthorized("the token contains a control character"))?;
     value.set_sensitive(true);
     Ok(value)
 }

@@ -10,8 +10,11 @@ pub(crate) enum Error {
     Usage(String),
     #[error("{0}")]
     Unreachable(String),
-    #[error("{0}; set AKT_ADMIN_TOKEN or pass --token-file")]
-    Unauthorized(&'static str),
+    #[error("{0}")]
+    Unauthorized(String),
+    /// Only the exit code reports it.
+    #[error("the grain is not stored")]
+    Absent,
     /// The result was printed, but it is incomplete or shows a fault.
     #[error("{0}")]
     Degraded(String),
@@ -26,7 +29,7 @@ impl Error {
 
     pub(crate) fn exit_code(&self) -> u8 {
         match self {
-            Self::Failed(_) | Self::PipeClosed => 1,
+            Self::Failed(_) | Self::Absent | Self::PipeClosed => 1,
             Self::Usage(_) => 2,
             Self::Unreachable(_) => 3,
             Self::Unauthorized(_) => 4,

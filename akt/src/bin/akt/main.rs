@@ -1,12 +1,15 @@
-//! The `akt` command: a client of the admin API, and a tool that creates certificates.
+//! The `akt` command: a client of the admin API, and a tool that copies stores and creates
+//! certificates.
 
 mod args;
 mod cert;
 mod client;
 mod commands;
+mod data;
 mod error;
 mod output;
 mod sagas;
+mod store;
 
 use std::io::{self, Write};
 use std::process::ExitCode;
@@ -14,9 +17,10 @@ use std::process::ExitCode;
 use clap::Parser;
 
 use crate::args::{Args, Command};
-use crate::client::Client;
+use crate::client::{Client, Role};
 use crate::error::{Error, Result};
 use crate::output::{Output, printable};
+use crate::store::StoreCommand;
 
 fn main() -> ExitCode {
     let args = Args::parse();
@@ -24,6 +28,7 @@ fn main() -> ExitCode {
     match run(args, output) {
         // A reader such as `head` may close the pipe early.
         Ok(()) | Err(Error::PipeClosed) => ExitCode::SUCCESS,
+        Err(Error::Absent) => ExitCode::FAILURE,
         Err(error) => {
             let _ = writeln!(io::stderr(), "akt: {}", printable(&error.to_string()));
             ExitCode::from(error.exit_code())
@@ -32,17 +37,20 @@ fn main() -> ExitCode {
 }
 
 fn run(args: Args, output: Output) -> Result {
-    match args.command {
-        Command::Cert(command) => cert::run(&command, output),
-        Command::Cluster(command) => {
-            let runtime = tokio::runtime::Builder::new_current_thread()
-                .enable_all()
-                .build();
-            let runtime = runtime.map_err(Error::failed)?;
-            runtime.block_on(async {
-                let client = Client::new(&args.url, args.token_file.as_deref())?;
-                commands::run(&client, command, output).await
-            })
+    let admin_client = || Client::new(&args.url, Role::Admin, args.token_file.as_deref());
+    let data_client = || Client::new(&args.url, Role::Data, args.data_token_file.as_deref());
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build();
+    runtime.map_err(Error::failed)?.block_on(async {
+        match args.command {
+            Command::Cert(command) => cert::run(&command, output),
+            Command::Cluster(command) => commands::run(&admin_client()?, command, output).await,
+            Command::Data(command) => data::run(&data_client()?, command, output).await,
+            Command::Store(StoreCommand::Check { source: None, kind }) => {
+                store::check_online(&data_client()?, kind, output).await
+            }
+            Command::Store(command) => store::run(command, output).await,
         }
-    }
+    })
 }

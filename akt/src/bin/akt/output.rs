@@ -94,9 +94,10 @@ pub(crate) fn table(page: &Value) -> Vec<String> {
         (rows, "detail"),
     ] {
         let remarks = remarks.iter().filter(|remark| remark.get(key).is_some());
-        lines.extend(
-            remarks.map(|remark| format!("{}: {}", field(remark, "node"), field(remark, key))),
-        );
+        lines.extend(remarks.map(|remark| match remark.get("node") {
+            Some(_) => format!("{}: {}", field(remark, "node"), field(remark, key)),
+            None => field(remark, key),
+        }));
     }
     lines
 }

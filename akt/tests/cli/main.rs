@@ -2,6 +2,9 @@
 #![cfg(test)]
 #![cfg(unix)]
 
+#[cfg(all(feature = "postgres", feature = "sqlite"))]
+mod bank;
+
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
@@ -16,6 +19,7 @@ use serde_json::Value;
 use tokio::runtime::{Builder, Runtime};
 
 const TOKEN: &str = "the-token-of-this-test";
+const DATA_TOKEN: &str = "the-data-token-of-this-test";
 
 #[grain(key = String, name = "Seat", consistency = strict)]
 #[derive(Default)]
@@ -42,6 +46,7 @@ impl Akt<'_> {
             .envs([
                 ("AKT_ADMIN_URL", self.url.as_str()),
                 ("AKT_ADMIN_TOKEN", TOKEN),
+                ("AKT_DATA_TOKEN", DATA_TOKEN),
             ])
             .output()
             .unwrap();

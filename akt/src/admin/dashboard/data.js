@@ -1,0 +1,324 @@
+// Stored grains: kinds, keys, one grain's state and history, and waiting calls. These need a data token.
+
+import { ApiError, get, hasToken, poll, setToken } from "./api.js";
+import { form, h, panel, render } from "./dom.js";
+import { bytes, count, dateTime, status } from "./format.js";
+import { pager, table } from "./table.js";
+
+/** @import { Column, Page, Row } from "./api.js" */
+/** @import { Child } from "./dom.js" */
+
+const PAGE_ROWS = 50;
+const EVENT_ROWS = 20;
+
+/** @type {(view: string, params: Record<string, unknown>) => string} */
+function href(view, params) {
+  const given = Object.entries(params).filter(([, value]) => value != null);
+  return `#${view}?${new URLSearchParams(given.map(([name, value]) => [name, String(value)]))}`;
+}
+
+/** @type {(kind: string, row: Row) => HTMLElement} */
+const keyLink = (kind, row) => h("a.path.wrap", { href: href("data", { kind, key_hex: row.key_hex }) }, row.key || '""');
+
+/**
+ * Returns a function that runs `load` and shows its result in `body`. Without a valid data token, it asks for one.
+ * Stored data is read only on request, because each read costs the store a query.
+ * @param {Element} body
+ * @param {() => Promise<(Child | Child[])[]>} load
+ * @returns {() => Promise<void>}
+ */
+function loader(body, load) {
+  let latest = 0;
+  const run = async () => {
+    const attempt = ++latest;
+    if (!body.hasChildNodes()) render(body, h("p.empty", {}, "Loading…"));
+    const content = await load().catch((error) => {
+      if (error instanceof ApiError && error.status === 401) return [tokenForm()];
+      return [h("p.error", {}, error instanceof ApiError ? error.message : "Cannot reach the admin server.")];
+    });
+    if (attempt !== latest) return;
+    body.replaceChildren();
+    render(body, ...content);
+  };
+  run();
+  return run;
+}
+
+/** @returns {HTMLElement} */
+function tokenForm() {
+  const input = h("input", { id: "data-token", type: "password", autocomplete: "off", required: true, "aria-label": "Data token", placeholder: "Data token" });
+  const submit = () => {
+    setToken(input.value.trim(), "data");
+    dispatchEvent(new HashChangeEvent("hashchange"));
+  };
+  return h("div.unlock", {},
+    h("p", {}, "The admin token cannot read stored data. Enter the token that the node has in AKT_DATA_READ_TOKEN."),
+    form(submit, input, h("button", {}, "Continue")),
+    hasToken("data") && h("p.error", {}, "The token was rejected."));
+}
+
+/**
+ * Adds the path to the current view.
+ * @param {Element} main
+ * @param {...Child} steps
+ * @returns {HTMLElement}
+ */
+function trail(main, ...steps) {
+  const all = [h("a", { href: "#data" }, "Stored grains"), ...steps];
+  return main.appendChild(h("ol.trail.span-12", {}, all.map((step) => h("li", {}, step))));
+}
+
+/** @param {Element} main */
+function kinds(main) {
+  const refresh = h("button", { onclick: () => reload() }, "Count again");
+  const body = panel(main, { id: "stored-kinds", title: "Stored grains", hint: "Browsing activates nothing." }, refresh);
+  /** @type {(row: Row, column: Column) => Child} */
+  const custom = (row, { key }) => {
+    if (key === "bytes" && row.bytes) return bytes(row.bytes);
+    if (key !== "kind") return null;
+    return row.is_hosted
+      ? h("a", { href: href("data", { kind: row.kind }) }, row.kind)
+      : h("span", {}, row.kind, h("span.faint", {}, " · not hosted by this node"));
+  };
+  const reload = loader(body, async () => {
+    /** @type {Page} */
+    const page = await get("data/kinds");
+    const columns = page.columns.map((column) => (column.key === "bytes" ? { ...column, label: "Size" } : column));
+    return table({ ...page, columns }, { custom, empty: "No durable kinds" });
+  });
+}
+
+/**
+ * Shows the pages of a list. A filter can leave a page empty, and then the next one is read at once.
+ * @param {Element} body
+ * @param {AbortSignal} signal
+ * @param {(cursor: ?string) => Promise<Page>} read
+ * @param {(page: Page) => Child[]} show
+ * @returns {() => void} Returns to the first page.
+ */
+function paged(body, signal, read, show) {
+  /** @type {string[]} */
+  let cursors = [];
+  /** @param {string[]} wanted */
+  const go = (wanted) => {
+    cursors = wanted;
+    reload();
+  };
+  const reload = loader(body, async () => {
+    let page = await read(cursors.at(-1) ?? null);
+    while (page.rows.length === 0 && page.next && !signal.aborted) page = await read(page.next);
+    return [show(page), pager(cursors, page.next, go)];
+  });
+  return () => go([]);
+}
+
+/**
+ * @param {Element} main
+ * @param {AbortSignal} signal
+ * @param {string} kind
+ */
+function keys(main, signal, kind) {
+  trail(main, kind);
+  const prefix = h("input", { id: "prefix", type: "search", placeholder: "Key prefix", "aria-label": "Key prefix" });
+  const open = h("button", { type: "button", onclick: () => (location.hash = href("data", { kind, key: prefix.value })) }, "Open key");
+  const body = panel(main, { id: "stored-keys", title: "Keys" },
+    h("a", { href: href("calls", { kind }) }, "Reminders and sends"), form(() => restart(), prefix, h("button", {}, "Filter"), open));
+  const restart = paged(body, signal,
+    (cursor) => get("data/keys", { kind, prefix: prefix.value, cursor, limit: PAGE_ROWS }),
+    (page) => table(page, { custom: (row, { key }) => key === "key" && keyLink(kind, row), empty: "No such grain is stored" }));
+}
+
+/**
+ * Formats JSON as indented text, with a class for each type of value.
+ * @param {unknown} value
+ * @param {string} [indent]
+ * @returns {Child[]}
+ */
+function json(value, indent = "") {
+  if (value === null || typeof value !== "object") return [h(`span.json-${typeof value}`, {}, JSON.stringify(value))];
+  const isArray = Array.isArray(value);
+  const [open, close] = isArray ? "[]" : "{}";
+  const entries = Object.entries(value);
+  if (entries.length === 0) return [open + close];
+  const inner = `${indent}  `;
+  const lines = entries.flatMap(([name, item], index) =>
+    [`${index > 0 ? "," : ""}\n${inner}${isArray ? "" : `${JSON.stringify(name)}: `}`, h("span", {}, json(item, inner))]);
+  return [open, ...lines, `\n${indent}${close}`];
+}
+
+/** Beyond this size, a state is plain text, because a node per value would freeze the page. */
+const HIGHLIGHTED_CHARS = 100e3;
+
+/**
+ * @param {Row} grain
+ * @returns {Child[]}
+ */
+function state(grain) {
+  const text = JSON.stringify(grain.state, null, 2);
+  const word = grain.problem ? "corrupt" : grain.exists ? "stored" : "not stored";
+  return [
+    h("p.facts", {}, status(word),
+      grain.at != null && h("b", {}, `After event ${count(grain.at)} of ${count(grain.last_event)}`),
+      grain.at != null && h("a", { href: href("data", { kind: grain.kind, key_hex: grain.key_hex }) }, "Show the current state"),
+      !grain.exists && "This is the initial state.",
+      grain.at == null && h("span.faint", {}, "Version ", h("span.path", {}, grain.version))),
+    grain.problem && h("p.error", {}, `The grain cannot be loaded: ${grain.problem}`),
+    (grain.state != null || !grain.problem) && h("pre", {}, text.length > HIGHLIGHTED_CHARS ? text : json(grain.state)),
+  ];
+}
+
+/** @type {(row: Row, column: Column) => Child} */
+function callCell(row, { key, format }) {
+  if (row[key] == null) return null;
+  if (format === "time") return dateTime(row[key]) + (key === "due" && row.repeat ? `, repeats ${row.repeat}` : "");
+  if (key === "call" || key === "error") return h("span.path.wrap", {}, row[key]);
+  return key === "id" && h("span.path.faint", {}, row.id);
+}
+
+/**
+ * Shows the latest events first, starting at the selected one.
+ * @param {Element} body
+ * @param {Row} grain
+ */
+function history(body, grain) {
+  const { kind, key_hex, last_event: last } = grain;
+  /** @type {(row: Row, column: Column) => Child} */
+  const custom = (row, { key }) => {
+    if (key === "time") return dateTime(row.time);
+    if (key === "event") return row.error ? h("span.bad-text", {}, row.error) : h("span.path.wrap", {}, JSON.stringify(row.event));
+    const link = { href: href("data", { kind, key_hex, at: row.number }), title: "Show the state after this event", "aria-current": row.number === grain.at && "true" };
+    return grain.is_event_sourced && h("a", link, count(row.number));
+  };
+  const selected = grain.at ?? grain.problem_event ?? last;
+  let page = Math.floor((last - Math.max(selected, 1)) / EVENT_ROWS);
+  /** @param {number} step */
+  const go = (step) => {
+    page += step;
+    reload();
+  };
+  const reload = loader(body, async () => {
+    const to = last - page * EVENT_ROWS;
+    const after = Math.max(0, to - EVENT_ROWS);
+    /** @type {Page} */
+    const events = await get("data/events", { kind, key_hex, cursor: after, limit: EVENT_ROWS });
+    const rows = events.rows.filter((row) => row.number <= to).reverse();
+    const columns = events.columns.filter(({ key }) => key !== "error");
+    const hasOlder = after > 0 && rows.at(-1)?.number === after + 1;
+    return [
+      table({ ...events, columns, rows }, { custom, empty: "The events were deleted" }),
+      (page > 0 || hasOlder) && h("div.pager", {},
+        h("button", { disabled: page === 0, onclick: () => go(-1) }, "Newer"),
+        h("button", { disabled: !hasOlder, onclick: () => go(1) }, "Older")),
+    ];
+  });
+}
+
+/**
+ * @param {Element} main
+ * @param {AbortSignal} signal
+ * @param {URLSearchParams} params
+ */
+function entity(main, signal, params) {
+  const query = Object.fromEntries(params);
+  const name = h("span.path", { id: "stored-key" }, query.key);
+  trail(main, h("a", { href: href("data", { kind: query.kind }) }, query.kind), name);
+  const refresh = h("button", { onclick: () => dispatchEvent(new HashChangeEvent("hashchange")) }, "Refresh");
+  const body = panel(main, { id: "stored-state", title: "State" }, refresh);
+  loader(body, async () => {
+    const grain = await get("data/entity", query);
+    if (signal.aborted) return [];
+    render(name, grain.key);
+    if (grain.last_event > 0) {
+      body.parentElement?.classList.replace("span-12", "span-5");
+      const hint = grain.is_event_sourced ? "Select an event to see the state after it." : "";
+      history(panel(main, { id: "stored-events", title: "Events", span: 7, hint }), grain);
+    }
+    render(panel(main, { id: "stored-calls", title: "Reminders and sends" }), table(grain.calls, { custom: callCell, empty: "Nothing is waiting" }));
+    if (grain.failed_calls.rows.length > 0) {
+      const failed = panel(main, { id: "stored-failures", title: "Failed calls", hint: "Their handlers returned an error." });
+      render(failed, table(grain.failed_calls, { custom: callCell }));
+    }
+    return state(grain);
+  });
+}
+
+/**
+ * @param {Element} main
+ * @param {AbortSignal} signal
+ * @param {URLSearchParams} params
+ */
+export function dataView(main, signal, params) {
+  const kind = params.get("kind");
+  if (kind == null) kinds(main);
+  else if (params.has("key") || params.has("key_hex")) entity(main, signal, params);
+  else keys(main, signal, kind);
+}
+
+/**
+ * The backlog of each kind, and the waiting calls of the selected one.
+ * @param {Element} main
+ * @param {AbortSignal} signal
+ * @param {URLSearchParams} params
+ */
+export function callsView(main, signal, params) {
+  const kind = params.get("kind");
+  const backlog = panel(main, { id: "backlog", title: "Reminders and sends", hint: "Select a kind to see its calls." });
+  /** @type {(row: Row, column: Column) => Child} */
+  const custom = (row, { key }) =>
+    key === "kind" ? h("a", { href: href("calls", { kind: row.kind }), "aria-current": row.kind === kind && "true" }, row.kind)
+      : (key === "failing" || key === "suspended") && row[key] > 0 && h("b.bad-text", {}, count(row[key]));
+  poll(signal, backlog, async () =>
+    render(backlog, table(await get("tables/backlog", { limit: 1000 }), { custom, empty: "This node hosts no durable kind" })), 3000);
+  if (kind == null) return;
+  const failing = h("input", { id: "failing", type: "checkbox", checked: params.has("failing"), onchange: () => restart() });
+  const body = panel(main, { id: "waiting-calls", title: `Waiting for ${kind}` }, h("label.check", {}, failing, "Only failing"));
+  const restart = paged(body, signal,
+    (cursor) => get("data/calls", { kind, failing: failing.checked, cursor, limit: PAGE_ROWS }),
+    (page) => table(page, { custom: (row, column) => (column.key === "key" ? keyLink(kind, row) : callCell(row, column)), empty: "Nothing is waiting" }));
+}
+
+/**
+ * @param {Element} main
+ * @param {AbortSignal} signal
+ */
+export function sagasView(main, signal) {
+  const body = panel(main, { id: "sagas", title: "Suspended sagas", hint: "Resume, cancel or abandon one with `akt sagas`." });
+  const columns = [["kind", "Kind", "text"], ["id", "ID", "text"], ["status", "Status", "status"], ["reason", "Reason", "text"]]
+    .map(([key, label, format]) => ({ key, label, format }));
+  /** @type {(row: Row, column: Column) => Child} */
+  const custom = (row, { key }) =>
+    key === "id" ? h("a.path", { href: href("data", { kind: row.kind, key: row.id }) }, row.id)
+      : key === "reason" && row.reason && h("span.wrap", {}, row.reason);
+  poll(signal, body, async () => {
+    const { rows, is_complete: isComplete } = await get("sagas");
+    const notes = isComplete ? [] : [{ text: "More sagas are suspended." }];
+    render(body, table({ columns, rows, notes, next: null }, { custom, empty: "No saga is suspended" }));
+  }, 5000);
+}
+
+/**
+ * Shows what needs an operator. The panel is hidden while nothing does.
+ * @param {Element} main
+ * @param {AbortSignal} signal
+ */
+export function attention(main, signal) {
+  const body = panel(main, { id: "attention", title: "Needs attention" });
+  const section = /** @type {HTMLElement} */ (body.parentElement);
+  section.classList.add("attention");
+  section.hidden = true;
+  /** @type {(row: Row) => string | undefined} */
+  const target = ({ topic, subject: kind, status: word }) => ({
+    calls: href("calls", { kind, failing: word === "failing" ? true : null }),
+    sagas: "#sagas",
+    projections: "#table/projections",
+  })[/** @type {string} */ (topic)];
+  /** @type {(row: Row, column: Column) => Child} */
+  const custom = (row, { key }) =>
+    key === "problem" ? h("span.wrap", {}, row.problem) : key === "subject" && target(row) && h("a", { href: target(row) }, row.subject);
+  poll(signal, body, async () => {
+    /** @type {Page} */
+    const page = await get("tables/attention");
+    section.hidden = page.rows.length === 0;
+    render(body, table(page, { custom }));
+  }, 3000);
+}

@@ -1,0 +1,141 @@
+//! The tables of waiting calls, and of everything in the store that needs an operator.
+//!
+//! The admin token may read them, so they hold counts and no stored values.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde_json::{Value, json};
+
+use super::{Column, Format, Rows, Scope, Table};
+use crate::admin::error::{ApiError, ApiResult};
+use crate::admin::state::State;
+use crate::base::limits::{ADMIN_BACKLOG_TIMEOUT, ADMIN_QUERY_TIMEOUT, BACKLOG_CALLS};
+use crate::base::time;
+use crate::persistence::StoreErrorKind;
+use crate::persistence::data::DataError;
+use crate::projection::{self, Projections};
+use crate::telemetry::backlog::{self, Backlog};
+
+/// The age from which waiting calls need attention.
+const OVERDUE: Duration = Duration::from_mins(1);
+
+pub(super) const BACKLOG: Table = Table {
+    name: "backlog",
+    title: "Reminders and sends",
+    description: "Waiting reminders and durable sends, for the kinds that this node hosts.",
+    columns: &[
+        Column::new("kind", "Kind", Format::Text),
+        Column::new("reminders", "Reminders", Format::Count),
+        Column::new("sends", "Sends", Format::Count),
+        Column::new("failing", "Failing", Format::Count),
+        Column::new("age", "Longest wait", Format::Seconds),
+        Column::new("suspended", "Suspended sagas", Format::Count),
+    ],
+    sort: "kind",
+    scope: Scope::Cluster,
+    rows: |state| {
+        Box::pin(async move {
+            let backlogs = backlogs(state).await?;
+            let is_partial = backlogs.iter().any(|backlog| backlog.is_partial);
+            Ok(Rows {
+                rows: backlogs.iter().map(backlog_row).collect(),
+                note: is_partial
+                    .then(|| format!("only about {BACKLOG_CALLS} calls of each kind are counted")),
+            })
+        })
+    },
+};
+
+pub(super) const ATTENTION: Table = Table {
+    name: "attention",
+    title: "Needs attention",
+    description: "A failing store, failing calls, suspended sagas and stuck projections.",
+    columns: &[
+        Column::new("status", "Status", Format::Status),
+        Column::new("subject", "Subject", Format::Text),
+        Column::new("problem", "Problem", Format::Text),
+    ],
+    sort: "status",
+    scope: Scope::Cluster,
+    rows: |state| {
+        Box::pin(async move {
+            let rows = match problems(state).await {
+                Ok(rows) => rows,
+                Err(error) => vec![problem("store", "failing", "The store", &error.message)],
+            };
+            Ok(Rows { rows, note: None })
+        })
+    },
+};
+
+async fn backlogs(state: &State) -> ApiResult<Arc<[Backlog]>> {
+    match time::within(ADMIN_BACKLOG_TIMEOUT, backlog::current(&state.system)).await {
+        Some(Ok(backlogs)) => Ok(backlogs),
+        // A custom store need not be able to list its records.
+        Some(Err(DataError::Store(error))) if error.kind() == StoreErrorKind::Config => {
+            Ok(Arc::default())
+        }
+        Some(Err(error)) => Err(ApiError::unavailable(error)),
+        None => Err(ApiError::unavailable("the store did not respond in time")),
+    }
+}
+
+fn backlog_row(backlog: &Backlog) -> Value {
+    json!({
+        "kind": backlog.kind,
+        "reminders": backlog.reminders,
+        "sends": backlog.sends,
+        "failing": backlog.failing,
+        "age": backlog.age.as_secs_f64(),
+        "suspended": backlog.suspended,
+    })
+}
+
+/// `topic` tells a client where to look next.
+fn problem(topic: &str, status: &str, subject: &str, problem: &str) -> Value {
+    json!({ "topic": topic, "status": status, "subject": subject, "problem": problem })
+}
+
+async fn problems(state: &State) -> ApiResult<Vec<Value>> {
+    let mut rows = Vec::new();
+    // A store that answers this node's reads may still refuse writes, or be cut off from others.
+    for member in state.cluster()?.members().iter() {
+        if member.exclusion.without_store.is_some() {
+            let text = format!("It does not accept the writes of {}", member.name);
+            rows.push(problem("store", "failing", "The store", &text));
+        }
+    }
+    for backlog in backlogs(state).await?.iter() {
+        if backlog.failing > 0 {
+            let text = format!("Reminders or sends that keep failing: {}", backlog.failing);
+            rows.push(problem("calls", "failing", backlog.kind, &text));
+        } else if backlog.age >= OVERDUE {
+            let age = humantime::format_duration(Duration::from_secs(backlog.age.as_secs()));
+            let text = format!("A reminder or send has waited for {age}");
+            rows.push(problem("calls", "overdue", backlog.kind, &text));
+        }
+        if let Some(count @ 1..) = backlog.suspended {
+            let text = format!("Suspended sagas: {count}");
+            rows.push(problem("sagas", "suspended", backlog.kind, &text));
+        }
+    }
+    let projections = Projections::of(state.cluster()?);
+    if !projections.has_store() {
+        return Ok(rows);
+    }
+    let all = time::within(ADMIN_QUERY_TIMEOUT, projections.list()).await;
+    let all = all.ok_or_else(|| ApiError::unavailable("the store did not respond in time"))?;
+    for status in all.map_err(ApiError::unavailable)? {
+        use projection::State::{Halted, Retrying, Stalled};
+        if matches!(status.state, Halted | Retrying | Stalled) {
+            let text = match &status.last_error {
+                Some(error) if status.state != Stalled => error.message.clone(),
+                _ => format!("The projection has {} unread events", status.lag),
+            };
+            let state = status.state.to_string();
+            rows.push(problem("projections", &state, &status.name, &text));
+        }
+    }
+    Ok(rows)
+}

@@ -1,0 +1,154 @@
+//! Counts the reminders, durable sends and suspended sagas that wait in the store.
+//!
+//! Only the store knows them, so they are read on demand, and the result is shared for a while.
+
+use std::sync::Arc;
+use std::time::{Duration, SystemTime};
+
+use parking_lot::Mutex;
+
+use crate::base::limits::BACKLOG_CALLS;
+use crate::base::time::{self, Instant};
+use crate::dispatch::task;
+use crate::grain::Grains;
+use crate::persistence::data::{DataError, StoredKind, WaitingCall};
+use crate::system::ActorSystem;
+
+/// A count is reused for this long, and for a multiple of the time that it took.
+const MIN_AGE: Duration = Duration::from_secs(2);
+const AGE_PER_DURATION: u32 = 20;
+
+/// What waits for the grains of one kind.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Backlog {
+    pub(crate) kind: &'static str,
+    pub(crate) reminders: u64,
+    pub(crate) sends: u64,
+    pub(crate) failing: u64,
+    /// How long the oldest send has waited, or the earliest reminder has been due.
+    pub(crate) age: Duration,
+    /// `None` unless the kind is a saga.
+    #[cfg_attr(not(feature = "saga"), allow(dead_code))]
+    pub(crate) suspended: Option<u64>,
+    /// The kind has more than [`BACKLOG_CALLS`] calls, so these numbers are lower bounds.
+    #[cfg_attr(not(feature = "admin"), allow(dead_code))]
+    pub(crate) is_partial: bool,
+}
+
+impl Backlog {
+    fn add(&mut self, call: &WaitingCall, now: SystemTime) {
+        match call.reminder {
+            Some(_) => self.reminders += 1,
+            None => self.sends += 1,
+        }
+        self.failing += u64::from(call.is_failing());
+        let since = call.sent.or(call.due);
+        let age = since.and_then(|since| now.duration_since(since).ok());
+        self.age = self.age.max(age.unwrap_or_default());
+    }
+}
+
+type Counted = Result<Arc<[Backlog]>, DataError>;
+
+#[derive(Default)]
+struct Cache {
+    latest: Mutex<Option<Latest>>,
+    counting: Arc<tokio::sync::Mutex<()>>,
+}
+
+struct Latest {
+    counted: Counted,
+    expires: Instant,
+}
+
+impl Cache {
+    fn fresh(&self) -> Option<Counted> {
+        let latest = self.latest.lock();
+        let fresh = latest
+            .as_ref()
+            .filter(|latest| time::now() < latest.expires);
+        fresh.map(|latest| latest.counted.clone())
+    }
+
+    /// Counts in a task, so that a caller that gives up wastes no work.
+    fn refresh(self: &Arc<Self>, system: &ActorSystem) {
+        if self.fresh().is_some() {
+            return;
+        }
+        let Ok(counting) = Arc::clone(&self.counting).try_lock_owned() else {
+            return;
+        };
+        let cache = Arc::clone(self);
+        let runtime = system.runtime();
+        let system = system.clone();
+        task::spawn_on(runtime, async move {
+            let began = time::now();
+            let counted = count(&system).await;
+            let lifetime = match counted {
+                Ok(_) => MIN_AGE.max((time::now() - began) * AGE_PER_DURATION),
+                Err(_) => MIN_AGE,
+            };
+            let expires = time::now() + lifetime;
+            *cache.latest.lock() = Some(Latest { counted, expires });
+            drop(counting);
+        });
+    }
+}
+
+/// Returns the previous count, unless it failed, and starts the next one if that is due.
+pub(super) fn previous(system: &ActorSystem) -> Arc<[Backlog]> {
+    if Grains::of(system).is_none() {
+        return Arc::default();
+    }
+    let cache = system.extension_or(Cache::default);
+    let latest = cache.latest.lock().as_ref().map(|it| it.counted.clone());
+    cache.refresh(system);
+    latest.and_then(Result::ok).unwrap_or_default()
+}
+
+/// Returns a recent count for each durable kind that this node hosts.
+#[cfg(feature = "admin")]
+pub(crate) async fn current(system: &ActorSystem) -> Counted {
+    let cache = system.extension_or(Cache::default);
+    cache.refresh(system);
+    drop(cache.counting.lock().await);
+    let latest = cache.latest.lock();
+    latest
+        .as_ref()
+        .map_or_else(|| Ok(Arc::default()), |latest| latest.counted.clone())
+}
+
+async fn count(system: &ActorSystem) -> Counted {
+    let kinds = Grains::of(system).map(|grains| grains.hosted_stored_kinds());
+    let mut backlogs = Vec::new();
+    for kind in kinds.unwrap_or_default() {
+        backlogs.push(count_kind(system, &kind).await?);
+    }
+    Ok(backlogs.into())
+}
+
+async fn count_kind(system: &ActorSystem, kind: &StoredKind) -> Result<Backlog, DataError> {
+    let mut backlog = Backlog {
+        kind: kind.types.name(),
+        ..Backlog::default()
+    };
+    let mut next = Some(kind.first_call());
+    while backlog.reminders + backlog.sends < BACKLOG_CALLS
+        && let Some(after) = &next
+    {
+        let page = kind.calls(after).await?;
+        let now = system.wall_time();
+        for (_, call) in &page.items {
+            backlog.add(call, now);
+        }
+        next = page.next;
+    }
+    backlog.is_partial = next.is_some();
+    #[cfg(feature = "saga")]
+    if crate::saga::Registry::kinds(system).contains_key(backlog.kind) {
+        let limit = usize::try_from(BACKLOG_CALLS).unwrap_or(usize::MAX);
+        let suspended = crate::saga::suspended(system, backlog.kind, limit).await?;
+        backlog.suspended = Some(suspended.len() as u64);
+    }
+    Ok(backlog)
+}

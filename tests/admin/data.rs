@@ -1,0 +1,331 @@
+//! The routes and the dashboard's views for stored data.
+
+use std::time::Duration;
+
+use akt::admin::{Admin, AdminBuilder, AdminError};
+use akt::persistence::{Fault, MemoryStore};
+use akt::prelude::*;
+use akt::projection::{Feed, OnError, Projection};
+use akt::saga::{Saga, SagaCtx};
+use akt_tests::support::Warnings;
+use serde_json::{Value, json};
+use tokio::runtime::Runtime;
+
+use crate::fixtures::{Api, JSON, MARKUP, TOKEN, column};
+use crate::http::{Response, escape, eventually, send};
+use crate::webdriver::Browser;
+
+const READ: &str = "the-token-that-reads";
+const WRITE: &str = "the-token-that-writes";
+
+#[message]
+struct Line {
+    item: String,
+    cents: u64,
+}
+
+#[message]
+enum Event {
+    Added(Line),
+}
+
+#[grain(key = String, name = "shop.Order", durable(events = Event))]
+#[derive(Default)]
+struct Order {
+    lines: Vec<Line>,
+    total: u64,
+}
+
+#[handlers]
+impl Order {
+    #[handler]
+    pub fn add(&self, item: String, cents: u64, ctx: &mut Ctx<Self>) {
+        ctx.emit(Event::Added(Line { item, cents }));
+    }
+
+    #[handler]
+    pub fn check_out(&self, ctx: &mut Ctx<Self>) {
+        let this = ctx.grain::<Self>(ctx.key().clone());
+        ctx.send_durable(this.ship(MARKUP.into()));
+        ctx.send_durable(this.charge(1250, "4111-secret".into()));
+        ctx.reminder("abandoned")
+            .once(Duration::from_hours(24), |order| order.check_out());
+    }
+
+    #[handler]
+    pub fn ship(&self, address: String) -> Result<(), String> {
+        Err(format!("no such address: {address}"))
+    }
+
+    #[handler]
+    pub fn charge(&self, cents: u64, #[redact] card: String) {
+        assert!(cents == 0 && card.is_empty(), "planned");
+    }
+
+    #[on(event)]
+    fn apply(&mut self, event: Event) {
+        let Event::Added(line) = event;
+        self.total += line.cents;
+        self.lines.push(line);
+    }
+}
+
+#[message]
+struct Refund;
+
+impl Saga for Refund {
+    const NAME: &'static str = "shop.Refund";
+    const ATTEMPTS: u32 = 1;
+    type Output = ();
+    type Error = String;
+
+    async fn run(self, ctx: &mut SagaCtx) -> Result<(), String> {
+        let order = ctx.grain::<Order>("order-1".into());
+        ctx.call(order.charge(1, String::new())).await;
+        Ok(())
+    }
+}
+
+struct Shop {
+    node: akt::Node,
+    store: MemoryStore,
+    api: Api,
+    runtime: Runtime,
+}
+
+fn node(store: &MemoryStore, admin: AdminBuilder) -> akt::node::NodeBuilder {
+    akt_tests::support::quiet_planned_panics();
+    akt::Node::builder("shop")
+        .read_env(false)
+        .handle_signals(false)
+        .store(store.clone())
+        .grain::<Order>()
+        .admin(admin.listen("127.0.0.1:0").token(TOKEN))
+}
+
+fn with_tokens() -> AdminBuilder {
+    Admin::builder()
+        .data_read_token(READ)
+        .data_write_token(WRITE)
+}
+
+/// Starts a shop with a poison message, a failed call, a suspended saga and a halted projection.
+fn shop(admin: AdminBuilder) -> Shop {
+    let runtime = akt_tests::support::threads(1);
+    let store = MemoryStore::new();
+    let fail = |_, _| async { Err("the warehouse rejects the order".into()) };
+    let stock = Projection::new("stock", Feed::events::<Order>(), fail);
+    let builder = node(&store, admin)
+        .saga::<Refund>()
+        .projection(stock.on_error(OnError::Halt { retries: 0 }));
+    let node = runtime.block_on(async {
+        let node = builder.start().await.unwrap();
+        for number in 1..=3 {
+            let order = node.grain::<Order>(format!("order-{number}"));
+            order.add("Green tea".into(), 450).await.unwrap();
+        }
+        let order = node.grain::<Order>(MARKUP.into());
+        for (item, cents) in [("Teapot", 800), (MARKUP, 450)] {
+            order.add(item.into(), cents).await.unwrap();
+        }
+        order.check_out().await.unwrap();
+        node.saga::<Refund>("r-7").start(Refund).await.unwrap();
+        node
+    });
+    let api = Api(node.admin().unwrap().local_addr().unwrap());
+    Shop {
+        node,
+        store,
+        api,
+        runtime,
+    }
+}
+
+fn request(api: &Api, token: &str, line: &str, body: &Value) -> Response {
+    let bearer = format!("Authorization: Bearer {token}");
+    send(api.0, line, &[&bearer, JSON], &body.to_string()).unwrap()
+}
+
+impl Shop {
+    fn read(&self, path: &str) -> Response {
+        let line = format!("GET /api/v1/data/{path}");
+        request(&self.api, READ, &line, &Value::Null)
+    }
+
+    fn repair(&self, token: &str, change: &Value) -> Response {
+        request(&self.api, token, "POST /api/v1/data/repair", change)
+    }
+
+    fn await_attention(&self, expected: Value) {
+        let read = || column(&self.api.get("tables/attention")["rows"], "subject");
+        eventually(read, |subjects| *subjects == expected);
+    }
+}
+
+#[test]
+fn data_needs_its_own_tokens() {
+    let purge = json!({ "kind": "shop.Order", "key": "order-2", "action": "purge" });
+    let closed = shop(Admin::builder());
+    assert_eq!(closed.api.try_get("data/kinds").status, 403);
+    assert_eq!(closed.repair(TOKEN, &purge).status, 403);
+
+    let shop = shop(with_tokens());
+    for route in ["kinds", "keys", "entity", "events", "calls", "check"] {
+        let path = format!("data/{route}?kind=shop.Order&key=order-1");
+        let line = format!("GET /api/v1/{path}");
+        let status = |token| request(&shop.api, token, &line, &Value::Null).status;
+        assert_eq!([TOKEN, READ, WRITE].map(status), [401, 200, 200], "{route}");
+    }
+    let members = request(&shop.api, WRITE, "GET /api/v1/node", &Value::Null);
+    assert_eq!(members.status, 401);
+    let status = |token| shop.repair(token, &purge).status;
+    assert_eq!([TOKEN, READ, WRITE].map(status), [401, 403, 200]);
+
+    let start = |admin: AdminBuilder| {
+        let admin = admin.without_listener().token(TOKEN);
+        shop.runtime.block_on(admin.start(shop.node.system()))
+    };
+    let shared = start(Admin::builder().data_read_token(TOKEN));
+    assert!(matches!(shared, Err(AdminError::SharedToken)));
+    let short = start(Admin::builder().data_write_token("short"));
+    assert!(matches!(short, Err(AdminError::InvalidDataToken)));
+}
+
+#[test]
+fn pages_and_rejects_bad_requests() {
+    let shop = shop(with_tokens());
+    let first = shop
+        .read("keys?kind=shop.Order&prefix=order&limit=2")
+        .json();
+    assert_eq!(column(&first["rows"], "key"), json!(["order-1", "order-2"]));
+    let cursor = first["next"].as_str().unwrap();
+    let path = format!("keys?kind=shop.Order&prefix=order&limit=2&cursor={cursor}");
+    let second = shop.read(&path).json();
+    assert_eq!(column(&second["rows"], "key"), json!(["order-3"]));
+    assert_eq!(second["next"], Value::Null);
+
+    let entity = format!("entity?kind=shop.Order&key={}", escape(MARKUP));
+    let has_failed = |shown: &Response| shown.body.contains("no such address");
+    let shown = eventually(|| shop.read(&entity), has_failed);
+    assert!(shown.body.contains("charge(cents: 1250, card: …)"));
+    assert!(!shown.body.contains("secret"));
+    assert_eq!(shown.json()["state"]["total"], 1250);
+    for (path, status) in [
+        ("keys", 400),
+        ("keys?kind=Unknown", 404),
+        ("keys?kind=shop.Order&cursor=xyz", 400),
+        ("entity?kind=shop.Order", 400),
+        ("entity?kind=shop.Order&key_hex=01", 400),
+        ("entity?kind=shop.Order&key=order-1&at=2", 404),
+    ] {
+        assert_eq!(shop.read(path).status, status, "{path}");
+    }
+}
+
+#[tokio::test]
+async fn logs_each_change_with_its_outcome() {
+    let warnings = Warnings::capture();
+    let store = MemoryStore::new();
+    let node = node(&store, with_tokens()).start().await.unwrap();
+    let order = node.grain::<Order>("a".into());
+    order.add("Tea".into(), 1).await.unwrap();
+    let address = node.admin().unwrap().local_addr().unwrap();
+    let expect = async |mut change: Value, status: u16, outcome: &str| {
+        change["kind"] = "shop.Order".into();
+        change["key"] = "a".into();
+        let post = move || request(&Api(address), WRITE, "POST /api/v1/data/repair", &change);
+        let response = tokio::task::spawn_blocking(post).await.unwrap();
+        assert_eq!(response.status, status, "{response:?}");
+        let logged = warnings.take();
+        assert!(logged.contains("/grain/shop.Order/a"), "{logged}");
+        assert!(logged.contains(&format!("outcome={outcome:?}")), "{logged}");
+        assert!(!logged.contains("private"), "{logged}");
+    };
+    let replace = |state| json!({ "action": "replace", "version": "0", "state": state });
+    expect(replace(json!({ "total": 1 })), 409, "refused").await;
+    expect(replace(json!({ "private": 1 })), 400, "refused").await;
+    for (fault, outcome) in [(Fault::Full, "failed"), (Fault::LostAck, "unknown")] {
+        store.inject(fault);
+        expect(json!({ "action": "reset" }), 503, outcome).await;
+    }
+    store.heal();
+    expect(json!({ "action": "purge" }), 200, "committed").await;
+}
+
+#[test]
+fn reports_what_needs_attention() {
+    let shop = shop(with_tokens());
+    shop.await_attention(json!(["shop.Order", "stock", "shop.Refund"]));
+    let metrics = || send(shop.api.0, "GET /metrics", &[], "").unwrap().body;
+    for line in [
+        "akt_durable_calls_waiting{kind=\"shop.Order\"} 2\n",
+        "akt_durable_calls_failing{kind=\"shop.Order\"} 1\n",
+        "akt_sagas_suspended 1\n",
+    ] {
+        eventually(metrics, |text| text.contains(line));
+    }
+
+    let calls = shop.read("calls?kind=shop.Order&failing=true").json();
+    let call = &calls["rows"][0];
+    let drop = json!({ "kind": "shop.Order", "key_hex": call["key_hex"], "action": "drop", "call": call["id"] });
+    let purge = json!({ "kind": "shop.Refund", "key": "r-7", "action": "purge" });
+    for change in [drop, purge] {
+        assert_eq!(shop.repair(WRITE, &change).status, 200);
+    }
+    shop.await_attention(json!(["stock"]));
+    shop.store.inject(Fault::Down);
+    shop.await_attention(json!(["The store"]));
+}
+
+#[test]
+#[ignore = "needs .ci/services"]
+fn browses_stored_grains_and_renders_markup_as_text() {
+    let browser = Browser::start();
+    let shop = shop(with_tokens());
+    let check_page = |name: &str| {
+        let injected = browser.eval("document.querySelectorAll('main img').length");
+        assert_eq!(injected, 0);
+        assert_ne!(browser.eval("document.title"), "owned");
+        browser.screenshot(name);
+    };
+    browser.open(&shop.node.admin().unwrap().dashboard_url().unwrap());
+    for text in ["keep failing", "Suspended sagas", "warehouse rejects"] {
+        browser.expect("#attention", text);
+    }
+    check_page("overview");
+    browser.click("#attention a[href='#sagas']");
+    browser.expect("#sagas", "r-7");
+    check_page("sagas");
+
+    browser.click("nav a[href='#data']");
+    browser.enter("#data-token", TOKEN);
+    browser.expect("#stored-kinds", "rejected");
+    check_page("token");
+    browser.enter("#data-token", READ);
+    browser.expect("#stored-kinds", "shop.Refund");
+    check_page("kinds");
+    browser.click("#stored-kinds a");
+    browser.expect("#stored-keys", "order-3");
+    check_page("keys");
+    browser.enter("#prefix", "<img");
+    browser.expect("#stored-keys tbody tr:first-child", MARKUP);
+    browser.click("#stored-keys tbody a");
+    browser.expect("#stored-key", MARKUP);
+    browser.expect("#stored-state", &json!(MARKUP).to_string());
+    browser.expect("#stored-events", "Teapot");
+    browser.expect("#stored-calls", "card: …");
+    browser.expect("#stored-failures", "no such address: <img");
+    check_page("grain");
+    browser.click("#stored-events tbody tr:last-child a");
+    browser.expect("#stored-state", "\"total\": 800");
+    browser.expect("#stored-events", "Teapot");
+    check_page("history");
+
+    browser.click("nav a[href='#calls']");
+    browser.click("#backlog tbody a");
+    browser.expect("#waiting-calls", "abandoned");
+    check_page("calls");
+    browser.click("#failing");
+    browser.expect("#waiting-calls tbody tr:only-child", "charge");
+    assert_eq!(browser.errors(), Vec::<Value>::new());
+}
