@@ -25,9 +25,9 @@ use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::panic::contain;
 use crate::base::time;
 use crate::dispatch::task;
-use crate::persistence::store::{Activation, Write, WriteOutcome};
 use crate::persistence::journal::unavailable;
 use crate::persistence::restore::Confirmed;
+use crate::persistence::store::{Activation, Write, WriteOutcome};
 
 /// How often one write takes the epoch back. Each previous owner can raise it only once.
 const RECLAIMS: usize = 3;
