@@ -179,6 +179,8 @@ async fn variables_apply_where_the_url_is_silent() {
             "{url} {variables:?}"
         );
     }
+    let unsupported = [("PGREQUIREAUTH", "scram-sha-256")];
+    assert_eq!(connect_with(&url, &unsupported), Ok(expected));
     assert!(!psql_connects(&url, &[verify]));
     assert_mentions(connect_with(&url, &[verify]).unwrap_err(), "certificate");
 }

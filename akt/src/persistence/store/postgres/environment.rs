@@ -7,9 +7,7 @@ use super::error::invalid;
 use super::parameters::Parameters;
 use crate::actor::StoreError;
 
-/// This includes variables whose parameters are refused, because ignoring them would skip a check
-/// that the user asked for.
-const VARIABLES: [(&str, &str); 26] = [
+const VARIABLES: [(&str, &str); 22] = [
     ("PGHOST", "host"),
     ("PGHOSTADDR", "hostaddr"),
     ("PGPORT", "port"),
@@ -32,6 +30,10 @@ const VARIABLES: [(&str, &str); 26] = [
     ("PGSSLMINPROTOCOLVERSION", "ssl_min_protocol_version"),
     ("PGSSLMAXPROTOCOLVERSION", "ssl_max_protocol_version"),
     ("PGGSSENCMODE", "gssencmode"),
+];
+
+/// The variables that ask for a check which akt cannot make.
+const UNSUPPORTED: [(&str, &str); 4] = [
     ("PGSSLCRL", "sslcrl"),
     ("PGSSLCRLDIR", "sslcrldir"),
     ("PGREQUIREAUTH", "require_auth"),
@@ -62,6 +64,14 @@ pub(super) fn complete(mut given: Parameters) -> Result<Completed, StoreError> {
     let has_host = given.get("host").or(given.get("hostaddr")).is_some();
     if has_host {
         check_same_database(&given, &parameters)?;
+    }
+    for (name, parameter) in UNSUPPORTED {
+        match variable(name) {
+            // Released versions start with it, so it must not stop a node after an upgrade.
+            Some(_) if has_host => tracing::warn!("ignoring {name}, which akt does not support"),
+            Some(value) => parameters.set_default(parameter, value),
+            None => {}
+        }
     }
     let is_added = |name| given.get(name) != parameters.get(name);
     Ok(Completed {
