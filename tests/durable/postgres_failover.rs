@@ -104,6 +104,7 @@ async fn frozen_primary_is_replaced_by_a_lagging_standby() {
     let other = soon(node_at(format!("{url}?connect_timeout=2"), 1000)).await;
     // The heads are behind this query. The others continue only once the heads have passed them.
     assert_rewound(prompt).await;
+    assert_rewound(feed.entity_live(other.system(), &"0".to_owned(), 4)).await;
     deposit(&other, 4).await;
     assert_rewound(late).await;
     assert_rewound(entity).await;

@@ -25,7 +25,8 @@ use crate::wire::GrainKey;
 /// continues. Any other error ends it. A live query retries transient errors instead.
 ///
 /// If the store loses events that the query has passed, new ones take their positions. Rather than
-/// skip those, the stream ends with [`Rewound`]. So does one whose offset is past the last event.
+/// skip those, the stream ends with [`Rewound`]. So does one whose [`Offset`] is past the last event,
+/// and a live query of an entity that has fewer events than it is to skip.
 ///
 /// [`Corrupt`]: crate::persistence::StoreErrorKind::Corrupt
 /// [`NewerRelease`]: crate::persistence::StoreErrorKind::NewerRelease
@@ -177,7 +178,12 @@ impl Reader {
         self.heads = self.live.as_mut().map(Heads::get).or(self.heads);
         let marks = match &mut self.marks {
             Some(marks) => marks,
-            empty => empty.insert(self.cursor.marks(store, self.kind).await?),
+            empty => {
+                if let (Cursor::Entity(id, after), Some(_)) = (&self.cursor, &self.live) {
+                    rewind::check_entity(store, id, *after).await?;
+                }
+                empty.insert(self.cursor.marks(store, self.kind).await?)
+            }
         };
         // The cursor moves only after all checks, because a read that fails may be repeated.
         match &mut self.cursor {

@@ -113,6 +113,29 @@ pub(super) async fn check_heads(
     }
 }
 
+/// Fails if the entity has fewer than `reached` events, so that waiting would skip the next ones.
+pub(super) async fn check_entity(
+    store: &dyn Store,
+    entity: &EntityId,
+    reached: u64,
+) -> Result<(), StoreError> {
+    let Some(store) = store.inspectable().filter(|_| reached > 0) else {
+        return Ok(());
+    };
+    let rows = bounded(store.list(&entity.kind, &entity.key, 1)).await?;
+    let row = rows.first().filter(|row| row.key == entity.key);
+    let last = row.map_or(0, |row| row.last_event);
+    if last >= reached {
+        return Ok(());
+    }
+    let detail = format!(
+        "the query is to resume after event {reached}, but the `{}` has only {last}; read again \
+         from an earlier one",
+        entity.kind
+    );
+    Err(StoreError::new(StoreErrorKind::Rewound, detail))
+}
+
 fn rewound(kind: &str, slice: u16, position: u64) -> StoreError {
     let detail = format!(
         "it no longer has the event of `{kind}` at position {position} of slice {slice}, which this \
