@@ -62,6 +62,19 @@ async fn check_reloads(url: &str, execute: impl AsyncFn(&str)) {
     }
     assert_eq!(changed.items().await, Ok(vec![1, 4]));
     assert_eq!(unchanged.push(5).await, Ok(2));
+
+    // A busy grain is reloaded and passes its old numbers, most likely before the next check.
+    let before = metric(&node, RESTORES);
+    strict.set(3).await.unwrap();
+    changed.push(5).await.unwrap();
+    changed.stop();
+    eventually(async || node.grains().count_by_kind()["List"] < 3).await;
+    execute(RESTORE).await;
+    for _ in 0..5 {
+        changed.push(6).await.unwrap();
+    }
+    eventually(async || metric(&node, RESTORES) > before).await;
+    assert_eq!(strict.get().await, Ok(1));
     node.shutdown().await;
 }
 

@@ -3,6 +3,9 @@
 //! Epochs and sequences never decrease. So a system remembers a sample of its latest loads and
 //! writes, and checks that the store still has them. A store loses all changes after some point, so
 //! if it has a system's latest one, it has everything that the system loaded or wrote before.
+//!
+//! A busy entity can be loaded and written again before the next check, and then matches its sample.
+//! So each load is compared with the samples too.
 
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
@@ -24,6 +27,7 @@ const SAMPLE_PERIOD: Duration = Duration::from_millis(100);
 const SAMPLES_MAX: usize = 32;
 
 /// An entity's row, as the store confirmed it.
+#[derive(Clone)]
 pub(super) struct Confirmed {
     pub(super) entity: EntityId,
     pub(super) epoch: u64,
@@ -39,26 +43,72 @@ pub(super) struct RestoreDetector {
 #[derive(Default)]
 struct Samples {
     /// Oldest first.
-    rows: Vec<Confirmed>,
+    rows: Vec<Sample>,
     /// Until then, a new sample replaces the last.
     period_end: Option<Instant>,
 }
 
-impl RestoreDetector {
-    pub(super) fn sample(&self, row: Confirmed) {
-        let now = time::now();
-        let samples = &mut *self.samples.lock();
-        if samples.period_end.is_some_and(|end| now < end) || samples.rows.len() >= SAMPLES_MAX {
-            samples.rows.pop();
+#[derive(Clone)]
+struct Sample {
+    row: Confirmed,
+    taken: Instant,
+}
+
+impl Samples {
+    fn add(&mut self, row: Confirmed) {
+        let taken = time::now();
+        if self.period_end.is_some_and(|end| taken < end) || self.rows.len() >= SAMPLES_MAX {
+            self.rows.pop();
         } else {
-            samples.period_end = Some(now + SAMPLE_PERIOD);
+            self.period_end = Some(taken + SAMPLE_PERIOD);
         }
-        samples.rows.push(row);
+        self.rows.push(Sample { row, taken });
+    }
+}
+
+impl RestoreDetector {
+    pub(super) fn note_write(&self, row: Confirmed) {
+        self.samples.lock().add(row);
+    }
+
+    /// Records the result of a load that `began` then. Its epoch is 0 if there was no row.
+    pub(super) fn note_load(&self, system: &ActorSystem, row: Confirmed, began: Instant) {
+        let restores = self.restores();
+        let mut samples = self.samples.lock();
+        // A later sample may be that of a later activation. The load has raised the epoch.
+        let is_lost = |sample: &Sample| {
+            sample.row.entity == row.entity
+                && sample.taken < began
+                && (sample.row.epoch >= row.epoch || sample.row.sequence > row.sequence)
+        };
+        if samples.rows.iter().any(is_lost) {
+            drop(samples);
+            self.report(system, restores);
+        } else if row.epoch > 0 {
+            samples.add(row);
+        }
     }
 
     /// Returns the number of restores so far. An activation checks the store when it has changed.
     pub(super) fn restores(&self) -> u32 {
         self.restores.load(Ordering::Acquire)
+    }
+
+    /// Reports a restore, unless one was reported since [`restores`](Self::restores) returned `known`.
+    /// Every activation then verifies its state before its next message.
+    pub(super) fn report(&self, system: &ActorSystem, known: u32) {
+        let mut samples = self.samples.lock();
+        if self.restores() != known {
+            return;
+        }
+        *samples = Samples::default();
+        self.restores.fetch_add(1, Ordering::AcqRel);
+        drop(samples);
+        tracing::error!(
+            "the store went back in time and lost committed changes, as after a restore or a \
+             failover to a lagging replica; reloading the affected entities"
+        );
+        system.count(Measure::StoreError, "restore", 1);
     }
 }
 
@@ -73,33 +123,21 @@ impl Journal {
         Ok(found.is_none_or(|found| found.epoch < row.epoch || found.sequence < row.sequence))
     }
 
-    /// Checks the samples. If one is lost, every activation verifies its state before its next
-    /// message.
+    /// Reports a restore if the store has lost one of the samples.
     pub(crate) async fn check_for_restore(&self, system: &ActorSystem) {
         let detector = &self.restore_detector;
-        // Taking the samples keeps concurrent checks from reporting one restore twice.
-        let mut rows = std::mem::take(&mut *detector.samples.lock()).rows;
-        let mut verified = 0_usize;
-        for row in &rows {
-            match self.has_lost(row).await {
-                Ok(false) => verified += 1,
-                Ok(true) => {
-                    tracing::error!(
-                        "the store went back in time and lost committed changes, as after a \
-                         restore or a failover to a lagging replica; reloading the affected entities"
-                    );
-                    system.count(Measure::StoreError, "restore", 1);
-                    *detector.samples.lock() = Samples::default();
-                    detector.restores.fetch_add(1, Ordering::AcqRel);
-                    return;
-                }
+        let restores = detector.restores();
+        let samples = detector.samples.lock().rows.clone();
+        let mut verified = None;
+        for sample in samples {
+            match self.has_lost(&sample.row).await {
+                Ok(false) => verified = Some(sample.taken),
+                Ok(true) => return detector.report(system, restores),
                 Err(_) => break,
             }
         }
         // The last verified sample stays, because a later restore may lose nothing newer.
-        rows.drain(..verified.saturating_sub(1));
-        let samples = &mut *detector.samples.lock();
-        rows.truncate(SAMPLES_MAX);
-        samples.rows.splice(..0, rows);
+        let is_needed = |sample: &Sample| verified.is_none_or(|last| sample.taken >= last);
+        detector.samples.lock().rows.retain(is_needed);
     }
 }

@@ -291,7 +291,7 @@ impl Entity {
             return Err(StoreError::new(kind, detail));
         }
         row.sequence += 1;
-        self.journal.restore_detector.sample(row);
+        self.journal.restore_detector.note_write(row);
         self.journal.notify_written(&self.id.kind);
         if let Some(grains) = self.journal.grains.get() {
             due.iter()
@@ -306,7 +306,12 @@ impl Entity {
             let detail = "another activation or a repair has changed the entity";
             return StoreError::new(StoreErrorKind::Superseded, detail);
         }
-        self.journal.check_for_restore(&self.system).await;
+        let detector = &self.journal.restore_detector;
+        let restores = detector.restores();
+        // Otherwise, this is most likely the restore that the activation has yet to act on.
+        if self.state.lock().contests == self.contests() {
+            detector.report(&self.system, restores);
+        }
         unavailable("the store went back in time, so the entity is reloaded")
     }
 

@@ -1,7 +1,7 @@
 //! Loads an entity: raises its epoch, then reads its snapshot and replays the later events.
 
+use super::Entity;
 use super::keys::Keys;
-use super::{Entity, NO_ROW};
 use crate::actor::admission::Operation;
 use crate::actor::{StoreError, StoreErrorKind, StoredState};
 use crate::base::limits::{STORE_PAGE, STORE_RECOVERY_WAIT};
@@ -71,11 +71,11 @@ impl Entity {
 
         // Read first, so that a contest during the load is not missed.
         self.state.lock().contests = self.contests();
+        let began = time::now();
         let (stored, keys) = self.fence_and_read(connection).await?;
-        if stored.epoch != NO_ROW {
-            let row = self.confirmed(stored.epoch, stored.sequence);
-            self.journal.restore_detector.sample(row);
-        }
+        let row = self.confirmed(stored.epoch, stored.sequence);
+        let detector = &self.journal.restore_detector;
+        detector.note_load(&self.system, row, began);
         // A long replay must not keep other grains from being admitted.
         if let Some(permit) = admitted_with {
             permit.succeed(Operation::Load);
