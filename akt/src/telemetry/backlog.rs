@@ -1,7 +1,9 @@
 //! Counts the reminders, durable sends and suspended sagas that wait in the store.
 //!
 //! Only the store knows them, so they are read on demand, and the result is shared for a while.
+//! One count reads a bounded number of calls. In a kind that has more, the next one continues.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
@@ -12,6 +14,7 @@ use crate::base::time::{self, Instant};
 use crate::dispatch::task;
 use crate::grain::Grains;
 use crate::persistence::data::{DataError, StoredKind, WaitingCall};
+use crate::persistence::store::RecordId;
 use crate::system::ActorSystem;
 
 /// A count is reused for this long, and for a multiple of the time that it took.
@@ -30,7 +33,7 @@ pub(crate) struct Backlog {
     /// `None` unless the kind is a saga.
     #[cfg_attr(not(feature = "saga"), allow(dead_code))]
     pub(crate) suspended: Option<u64>,
-    /// The kind has more than [`BACKLOG_CALLS`] calls, so these numbers are lower bounds.
+    /// The kind has more than [`BACKLOG_CALLS`] calls, so these numbers come from several counts.
     #[cfg_attr(not(feature = "admin"), allow(dead_code))]
     pub(crate) is_partial: bool,
 }
@@ -48,12 +51,23 @@ impl Backlog {
     }
 }
 
+/// The progress through the calls of one kind.
+#[derive(Default)]
+struct Pass {
+    /// `None` at the start.
+    position: Option<RecordId>,
+    current: Backlog,
+    /// The result of the previous pass.
+    complete: Backlog,
+}
+
+type Passes = BTreeMap<&'static str, Pass>;
 type Counted = Result<Arc<[Backlog]>, DataError>;
 
 #[derive(Default)]
 struct Cache {
     latest: Mutex<Option<Latest>>,
-    counting: Arc<tokio::sync::Mutex<()>>,
+    counting: Arc<tokio::sync::Mutex<Passes>>,
 }
 
 struct Latest {
@@ -75,7 +89,7 @@ impl Cache {
         if self.fresh().is_some() {
             return;
         }
-        let Ok(counting) = Arc::clone(&self.counting).try_lock_owned() else {
+        let Ok(mut counting) = Arc::clone(&self.counting).try_lock_owned() else {
             return;
         };
         let cache = Arc::clone(self);
@@ -83,7 +97,7 @@ impl Cache {
         let system = system.clone();
         task::spawn_on(runtime, async move {
             let began = time::now();
-            let counted = count(&system).await;
+            let counted = count(&system, &mut counting).await;
             let lifetime = match counted {
                 Ok(_) => MIN_AGE.max((time::now() - began) * AGE_PER_DURATION),
                 Err(_) => MIN_AGE,
@@ -118,32 +132,62 @@ pub(crate) async fn current(system: &ActorSystem) -> Counted {
         .map_or_else(|| Ok(Arc::default()), |latest| latest.counted.clone())
 }
 
-async fn count(system: &ActorSystem) -> Counted {
+async fn count(system: &ActorSystem, passes: &mut Passes) -> Counted {
     let kinds = Grains::of(system).map(|grains| grains.hosted_stored_kinds());
     let mut backlogs = Vec::new();
     for kind in kinds.unwrap_or_default() {
-        backlogs.push(count_kind(system, &kind).await?);
+        let pass = passes.entry(kind.types.name()).or_default();
+        backlogs.push(count_kind(system, &kind, pass).await?);
     }
     Ok(backlogs.into())
 }
 
-async fn count_kind(system: &ActorSystem, kind: &StoredKind) -> Result<Backlog, DataError> {
+impl Pass {
+    /// Reads up to about [`BACKLOG_CALLS`] more calls. Returns `true` if that ends the pass.
+    async fn advance(
+        &mut self,
+        system: &ActorSystem,
+        kind: &StoredKind,
+    ) -> Result<bool, DataError> {
+        let mut read = 0;
+        while read < BACKLOG_CALLS {
+            let after = self.position.clone().unwrap_or_else(|| kind.first_call());
+            let page = kind.calls(&after).await?;
+            let now = system.wall_time();
+            for (_, call) in &page.items {
+                self.current.add(call, now);
+            }
+            read += page.items.len() as u64;
+            self.position = page.next;
+            if self.position.is_none() {
+                self.complete = std::mem::take(&mut self.current);
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+}
+
+async fn count_kind(
+    system: &ActorSystem,
+    kind: &StoredKind,
+    pass: &mut Pass,
+) -> Result<Backlog, DataError> {
+    let is_continued = pass.position.is_some();
+    let has_ended = pass.advance(system, kind).await?;
+    let Pass {
+        current, complete, ..
+    } = pass;
+    #[cfg_attr(not(feature = "saga"), allow(unused_mut))]
     let mut backlog = Backlog {
         kind: kind.types.name(),
-        ..Backlog::default()
+        reminders: current.reminders.max(complete.reminders),
+        sends: current.sends.max(complete.sends),
+        failing: current.failing.max(complete.failing),
+        age: current.age.max(complete.age),
+        suspended: None,
+        is_partial: is_continued || !has_ended,
     };
-    let mut next = Some(kind.first_call());
-    while backlog.reminders + backlog.sends < BACKLOG_CALLS
-        && let Some(after) = &next
-    {
-        let page = kind.calls(after).await?;
-        let now = system.wall_time();
-        for (_, call) in &page.items {
-            backlog.add(call, now);
-        }
-        next = page.next;
-    }
-    backlog.is_partial = next.is_some();
     #[cfg(feature = "saga")]
     if crate::saga::Registry::kinds(system).contains_key(backlog.kind) {
         let limit = usize::try_from(BACKLOG_CALLS).unwrap_or(usize::MAX);

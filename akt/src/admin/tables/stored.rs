@@ -41,7 +41,7 @@ pub(super) const BACKLOG: Table = Table {
             Ok(Rows {
                 rows: backlogs.iter().map(backlog_row).collect(),
                 note: is_partial
-                    .then(|| format!("only about {BACKLOG_CALLS} calls of each kind are counted")),
+                    .then(|| format!("each refresh counts {BACKLOG_CALLS} calls of a kind, so the numbers of a larger one lag")),
             })
         })
     },
