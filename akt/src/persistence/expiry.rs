@@ -12,7 +12,7 @@ use futures_util::future::select;
 use super::format::{self, FAILURE_PREFIX, KEY_PREFIX};
 use super::journal::{Journal, bounded, indexed, millis, unix_millis};
 use super::key_record::{KeyPages, KeyRecord, Retention, latest_key};
-use super::store::{EntityId, IndexedStore, Record, RecordId};
+use super::store::{DueBy, EntityId, IndexedStore, Record, RecordId};
 use super::{FailedCall, StoreError, StoreErrorKind};
 use crate::base::limits::{EXPIRY_CLAIM, EXPIRY_POLL_INTERVAL, FAILED_CALL_RETENTION, STORE_PAGE};
 use crate::base::time;
@@ -155,10 +155,11 @@ async fn run_due(journal: &Journal, now: u64) -> Result<(), StoreError> {
     kinds.sort_unstable();
     kinds.dedup();
     for kind in kinds {
-        let owner = EntityId::new(KIND, kind);
+        let entity = EntityId::new(KIND, kind);
+        let due = DueBy { entity, now };
         let mut previous = Vec::new();
         loop {
-            let tasks = bounded(indexed.due_in_order(&owner, now, STORE_PAGE)).await?;
+            let tasks = bounded(indexed.due_in_order(vec![due.clone()], STORE_PAGE)).await?;
             // The same page again means that its tasks cannot be deleted now.
             if tasks.is_empty() || tasks == previous {
                 break;

@@ -15,14 +15,19 @@ use tokio::sync::{Notify, OnceCell, Semaphore};
 use super::batch::Batcher;
 use super::restore::RestoreDetector;
 use super::store::{
-    Activation, EntityId, IndexedStore, InspectableStore, Loaded, Record, RecordId, StoreFuture,
-    Write, WriteOutcome,
+    Activation, DueBy, EntityId, IndexedStore, InspectableStore, Loaded, Record, RecordId,
+    StoreFuture, Write, WriteOutcome,
 };
 use super::{Store, StoreError, StoreErrorKind, StoreSource};
 use crate::actor::admission::Admission;
-use crate::base::limits::{IDEMPOTENCY_REPLY_BYTES, STORE_RECOVERIES, STORE_TIMEOUT};
+use crate::base::limits::{
+    IDEMPOTENCY_REPLY_BYTES, STORE_BATCH_BYTES, STORE_PAGE, STORE_RECOVERIES, STORE_TIMEOUT,
+};
 use crate::base::time::{self, Pulse};
 use crate::system::ActorSystem;
+
+/// How many entities share one query for due records.
+const DUE_READS: usize = 128;
 
 pub(crate) struct Journal {
     source: StoreSource,
@@ -47,9 +52,10 @@ pub(crate) struct Connection {
     pub(crate) store: Arc<dyn Store>,
     pub(super) activations: Arc<Batcher<EntityId, Activation>>,
     pub(super) writes: Arc<Batcher<Write, WriteOutcome>>,
-    /// These two need an indexed store.
+    /// These need an indexed store.
     pub(super) loads: Arc<Batcher<EntityId, Option<Loaded>>>,
     lookups: Arc<Batcher<Vec<RecordId>, Vec<Record>>>,
+    due_reads: Arc<Batcher<DueBy, Vec<Record>>>,
 }
 
 impl Connection {
@@ -63,6 +69,16 @@ impl Connection {
         let bytes = records.len() * IDEMPOTENCY_REPLY_BYTES;
         self.lookups.submit(entity, records, bytes).await
     }
+
+    /// Reads a page of an entity's due records, if possible in a query that other entities share.
+    pub(super) async fn due(&self, query: DueBy) -> Result<Vec<Record>, StoreError> {
+        if self.store.indexed().is_none() {
+            return bounded(self.store.due(&query.entity, query.now, STORE_PAGE)).await;
+        }
+        let entity = query.entity.clone();
+        let share = STORE_BATCH_BYTES / DUE_READS;
+        self.due_reads.submit(entity, query, share).await
+    }
 }
 
 /// Reads a group of records for each of several distinct entities.
@@ -70,30 +86,39 @@ fn find_groups(store: &dyn Store, groups: Vec<Vec<RecordId>>) -> StoreFuture<'_,
     Box::pin(async move {
         let owner = |group: &Vec<RecordId>| group.first().map(|id| id.entity.clone());
         let owners: Vec<_> = groups.iter().map(owner).collect();
-        let mut found = BTreeMap::<_, Vec<_>>::new();
-        for record in indexed(store)?
-            .find(groups.into_iter().flatten().collect())
-            .await?
-        {
-            found.entry(record.entity.clone()).or_default().push(record);
-        }
-        let take = |owner: Option<EntityId>| found.remove(&owner?);
-        Ok(owners
-            .into_iter()
-            .map(take)
-            .map(Option::unwrap_or_default)
-            .collect())
+        let found = indexed(store)?.find(groups.into_iter().flatten().collect());
+        Ok(by_owner(found.await?, owners))
     })
 }
 
-pub(super) fn indexed(store: &dyn Store) -> Result<&dyn IndexedStore, StoreError> {
+fn read_due(store: &dyn Store, queries: Vec<DueBy>) -> StoreFuture<'_, Vec<Vec<Record>>> {
+    Box::pin(async move {
+        let owners = queries.iter().map(|query| Some(query.entity.clone()));
+        let owners = owners.collect();
+        let found = indexed(store)?.due_in_order(queries, STORE_PAGE);
+        Ok(by_owner(found.await?, owners))
+    })
+}
+
+/// Returns the records of each owner, in the order in which they were given.
+fn by_owner(records: Vec<Record>, owners: Vec<Option<EntityId>>) -> Vec<Vec<Record>> {
+    let mut found = BTreeMap::<_, Vec<_>>::new();
+    for record in records {
+        found.entry(record.entity.clone()).or_default().push(record);
+    }
+    let take = |owner: Option<EntityId>| owner.and_then(|owner| found.remove(&owner));
+    let groups = owners.into_iter().map(take);
+    groups.map(Option::unwrap_or_default).collect()
+}
+
+pub(crate) fn indexed(store: &dyn Store) -> Result<&dyn IndexedStore, StoreError> {
     let detail = "this operation needs a store that implements `IndexedStore`";
     store
         .indexed()
         .ok_or_else(|| StoreError::new(StoreErrorKind::Config, detail))
 }
 
-pub(super) fn inspectable(store: &dyn Store) -> Result<&dyn InspectableStore, StoreError> {
+pub(crate) fn inspectable(store: &dyn Store) -> Result<&dyn InspectableStore, StoreError> {
     let detail = "this operation needs a store that implements `InspectableStore`";
     store
         .inspectable()
@@ -191,7 +216,7 @@ impl Journal {
     }
 
     /// Returns `true` if the store is open and is an [`IndexedStore`].
-    pub(super) fn is_indexed(&self) -> bool {
+    pub(crate) fn is_indexed(&self) -> bool {
         let connection = self.connection.get();
         connection.is_some_and(|connection| connection.store.indexed().is_some())
     }
@@ -248,6 +273,13 @@ impl Journal {
                 ),
                 // These only read, so they must not beat the pulse.
                 lookups: Batcher::new(&store, &Arc::default(), &self.admission, 1, find_groups),
+                due_reads: Batcher::new(
+                    &store,
+                    &Arc::default(),
+                    &self.admission,
+                    writers,
+                    read_due,
+                ),
                 store,
             })
         };

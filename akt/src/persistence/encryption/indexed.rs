@@ -9,7 +9,7 @@ use super::store::{Encrypted, Reader, generation_of, key_of, or_reason};
 use crate::persistence::StoreError;
 use crate::persistence::journal::indexed;
 use crate::persistence::store::{
-    EntityId, IndexedStore, Loaded, Record, RecordId, Store, StoreFuture,
+    DueBy, EntityId, IndexedStore, Loaded, Record, RecordId, Store, StoreFuture,
 };
 
 impl Encrypted {
@@ -84,15 +84,9 @@ impl IndexedStore for Encrypted {
         })
     }
 
-    fn due_in_order<'a>(
-        &'a self,
-        entity: &'a EntityId,
-        now: u64,
-        limit: usize,
-    ) -> StoreFuture<'a, Vec<Record>> {
+    fn due_in_order(&self, queries: Vec<DueBy>, limit: usize) -> StoreFuture<'_, Vec<Record>> {
         Box::pin(async move {
-            let inner = indexed(&*self.inner)?;
-            let found = inner.due_in_order(entity, now, limit).await?;
+            let found = indexed(&*self.inner)?.due_in_order(queries, limit).await?;
             self.decrypt_records(found).await
         })
     }

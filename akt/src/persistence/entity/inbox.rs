@@ -15,8 +15,7 @@ use super::{Entity, State};
 use crate::actor::{InboundCall, StoreError};
 use crate::base::limits::STORE_PAGE;
 use crate::persistence::format::{Envelope, OnDone, SEND_PREFIX, named_call};
-use crate::persistence::journal::bounded;
-use crate::persistence::store::{EntityId, Record};
+use crate::persistence::store::{DueBy, EntityId, Record};
 use crate::persistence::stored_call::{ReplyTo, StoredCall};
 use crate::wire::stable_id;
 
@@ -222,15 +221,12 @@ impl Entity {
     /// Puts the due records in the mailbox. No write is in flight, so the store is up to date
     /// except for the pending and open changes. After an error, the next wakeup retries.
     pub(super) async fn read_due(self: &Arc<Self>, now: u64) {
-        let now = now.max(self.now());
-        let read = async {
-            let store = &self.journal.connect().await?.store;
-            match store.indexed() {
-                Some(store) => store.due_in_order(&self.id, now, STORE_PAGE).await,
-                None => store.due(&self.id, now, STORE_PAGE).await,
-            }
+        let query = DueBy {
+            entity: self.id.clone(),
+            now: now.max(self.now()),
         };
-        let Ok(records) = bounded(read).await else {
+        let read = async { self.journal.connect().await?.due(query).await };
+        let Ok(records) = read.await else {
             return;
         };
         let page = Page::merge(records);

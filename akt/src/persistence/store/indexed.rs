@@ -28,17 +28,12 @@ pub trait IndexedStore: Send + Sync {
         limit: usize,
     ) -> StoreFuture<'a, Vec<Record>>;
 
-    /// Returns the first `limit` records of `entity` whose due time is 0, followed by the first
-    /// `limit` others that are due by `now`.
+    /// Returns, for each entity in turn, its first `limit` records whose due time is 0, followed by
+    /// the first `limit` others that are due. The entities are distinct.
     ///
     /// Each group is ordered by due time, and then by when the record was inserted. The records of
     /// one write are inserted in the order of [`Write::put`](super::Write::put).
-    fn due_in_order<'a>(
-        &'a self,
-        entity: &'a EntityId,
-        now: u64,
-        limit: usize,
-    ) -> StoreFuture<'a, Vec<Record>>;
+    fn due_in_order(&self, queries: Vec<DueBy>, limit: usize) -> StoreFuture<'_, Vec<Record>>;
 
     /// Deletes each record that still has the given data. It may skip one that is being written.
     /// This is not a write of the entity: it neither checks nor changes its epoch and sequence.
@@ -52,6 +47,15 @@ pub struct Loaded {
     pub activation: Activation,
     /// The last [`Write::summary`](super::Write::summary).
     pub summary: Option<Bytes>,
+}
+
+/// Selects the records of an entity that are due by a time.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct DueBy {
+    /// Their owner.
+    pub entity: EntityId,
+    /// The latest due time.
+    pub now: u64,
 }
 
 /// The identity of a [`Record`].

@@ -28,7 +28,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-pub use self::indexed::{IndexedStore, Loaded, RecordId};
+pub use self::indexed::{DueBy, IndexedStore, Loaded, RecordId};
 use self::inspect::FIRST_NAME;
 pub use self::inspect::{InspectableStore, KindUsage, ListedEntity};
 pub(crate) use self::projections::{ERASURE_RECORD, positions};

@@ -5,7 +5,7 @@ use futures_util::future::try_join;
 
 use super::{Checked, activate, begin, commit, record};
 use crate::persistence::store::WriteOutcome::{Committed, Conflict};
-use crate::persistence::store::{EntityId, IndexedStore, Loaded, Record, Store, Write};
+use crate::persistence::store::{DueBy, EntityId, IndexedStore, Loaded, Record, Store, Write};
 
 pub(super) async fn check(store: &dyn Store, other: &dyn IndexedStore) -> Checked {
     loading(store, other).await?;
@@ -114,10 +114,18 @@ async fn order(store: &dyn Store, other: &dyn IndexedStore) -> Checked {
     put(store, &EntityId::new("order", "first"), first).await?;
     let second = vec![x.clone(), early.clone(), record(&id, "c", Some(31))];
     put(store, &EntityId::new("order", "second"), second).await?;
+    let due_by = |entity: &EntityId, now| DueBy {
+        entity: entity.clone(),
+        now,
+    };
     assert_eq!(
-        other.due_in_order(&id, 30, 9).await?,
+        other.due_in_order(vec![due_by(&id, 30)], 9).await?,
         [z.clone(), y, x, early.clone(), late]
     );
-    assert_eq!(other.due_in_order(&id, 30, 1).await?, [z, early]);
+    let neighbor = EntityId::new("order", "neighbor");
+    let [soon, later] = [("a", 5), ("b", 6)].map(|(name, due)| record(&neighbor, name, Some(due)));
+    put(store, &neighbor, vec![soon.clone(), later]).await?;
+    let queries = vec![due_by(&neighbor, 5), due_by(&id, 30)];
+    assert_eq!(other.due_in_order(queries, 1).await?, [soon, z, early]);
     Ok(())
 }

@@ -4,7 +4,7 @@ use std::ops::Bound::{Excluded, Unbounded};
 
 use super::{MemoryStore, StoredRecord};
 use crate::persistence::store::{
-    Activation, EntityId, IndexedStore, Loaded, Record, RecordId, StoreFuture,
+    Activation, DueBy, EntityId, IndexedStore, Loaded, Record, RecordId, StoreFuture,
 };
 
 impl IndexedStore for MemoryStore {
@@ -63,20 +63,20 @@ impl IndexedStore for MemoryStore {
         })
     }
 
-    fn due_in_order<'a>(
-        &'a self,
-        entity: &'a EntityId,
-        now: u64,
-        limit: usize,
-    ) -> StoreFuture<'a, Vec<Record>> {
+    fn due_in_order(&self, queries: Vec<DueBy>, limit: usize) -> StoreFuture<'_, Vec<Record>> {
         self.run(move |data| {
-            let is_due = |stored: &&StoredRecord| stored.record.due.is_some_and(|due| due <= now);
-            let mut due: Vec<_> = data.records(entity).filter(is_due).collect();
-            due.sort_unstable_by_key(|stored| (stored.record.due, stored.ordinal));
-            let (untimed, timed) =
-                due.split_at(due.partition_point(|stored| stored.record.due == Some(0)));
-            let page = untimed.iter().take(limit).chain(timed.iter().take(limit));
-            page.map(|stored| stored.record.clone()).collect()
+            let mut found = Vec::new();
+            for DueBy { entity, now } in &queries {
+                let is_due =
+                    |stored: &&StoredRecord| stored.record.due.is_some_and(|due| due <= *now);
+                let mut due: Vec<_> = data.records(entity).filter(is_due).collect();
+                due.sort_unstable_by_key(|stored| (stored.record.due, stored.ordinal));
+                let (untimed, timed) =
+                    due.split_at(due.partition_point(|stored| stored.record.due == Some(0)));
+                let page = untimed.iter().take(limit).chain(timed.iter().take(limit));
+                found.extend(page.map(|stored| stored.record.clone()));
+            }
+            found
         })
     }
 

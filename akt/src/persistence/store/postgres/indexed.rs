@@ -7,7 +7,7 @@ use bytes::Bytes;
 use super::migrate::Index;
 use super::{PostgresStore, activation, entity, record};
 use crate::persistence::store::{
-    EntityId, IndexedStore, Loaded, Record, RecordId, StoreFuture, int,
+    DueBy, EntityId, IndexedStore, Loaded, Record, RecordId, StoreFuture, int,
 };
 
 /// Serves [`IndexedStore::due_in_order`]. The name orders the rows that have no ordinal.
@@ -102,24 +102,21 @@ impl IndexedStore for PostgresStore {
         })
     }
 
-    fn due_in_order<'a>(
-        &'a self,
-        entity: &'a EntityId,
-        now: u64,
-        limit: usize,
-    ) -> StoreFuture<'a, Vec<Record>> {
+    fn due_in_order(&self, queries: Vec<DueBy>, limit: usize) -> StoreFuture<'_, Vec<Record>> {
         // A sender's next write begins after its last has committed, so its ordinals increase.
         const SELECT: &str = "
-            SELECT r.* FROM (VALUES (0, 0), (1, $3::bigint)) w (first, last), LATERAL (
+            SELECT r.* FROM unnest($1::text[], $2::bytea[], $3::bigint[]) e (kind, key, now),
+            LATERAL (VALUES (0, 0), (1, e.now)) w (first, last), LATERAL (
                 SELECT kind, key, name, data, due FROM akt_records
-                WHERE kind = $1 AND key = $2 AND due BETWEEN w.first AND w.last
+                WHERE kind = e.kind AND key = e.key AND due BETWEEN w.first AND w.last
                 ORDER BY due, ordinal NULLS FIRST, name LIMIT $4
             ) r";
         Box::pin(async move {
-            let kind = &*entity.kind;
-            let key = &*entity.key;
+            let kinds: Vec<_> = queries.iter().map(|query| &*query.entity.kind).collect();
+            let keys: Vec<_> = queries.iter().map(|query| &*query.entity.key).collect();
+            let times: Vec<_> = queries.iter().map(|query| int(query.now)).collect();
             self.readers
-                .query_map(SELECT, &[&kind, &key, &int(now), &int(limit)], |row| {
+                .query_map(SELECT, &[&kinds, &keys, &times, &int(limit)], |row| {
                     record(&row)
                 })
                 .await

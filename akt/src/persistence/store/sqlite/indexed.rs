@@ -6,7 +6,7 @@ use rusqlite::{Connection, OptionalExtension, Result};
 use super::SqliteStore;
 use super::queries::{activation, record};
 use crate::persistence::store::{
-    EntityId, IndexedStore, Loaded, Record, RecordId, StoreFuture, int,
+    DueBy, EntityId, IndexedStore, Loaded, Record, RecordId, StoreFuture, int,
 };
 
 impl IndexedStore for SqliteStore {
@@ -61,30 +61,22 @@ impl IndexedStore for SqliteStore {
         })
     }
 
-    fn due_in_order<'a>(
-        &'a self,
-        entity: &'a EntityId,
-        now: u64,
-        limit: usize,
-    ) -> StoreFuture<'a, Vec<Record>> {
-        let entity = entity.clone();
+    fn due_in_order(&self, queries: Vec<DueBy>, limit: usize) -> StoreFuture<'_, Vec<Record>> {
         self.read(move |db| {
             let db = db.unchecked_transaction()?;
+            // SQLite would compile the statement again for each limit that is bound to it.
             let mut select = db.prepare_cached(
                 "SELECT name, data, due FROM akt_records INDEXED BY akt_records_order
-                 WHERE kind = ? AND key = ? AND due BETWEEN ? AND ? ORDER BY due, rowid LIMIT ?",
+                 WHERE kind = ? AND key = ? AND due BETWEEN ? AND ? ORDER BY due, rowid",
             )?;
             let mut found = Vec::new();
-            for due in [0..=0, 1..=int(now)] {
-                let parameters = (
-                    &*entity.kind,
-                    &*entity.key,
-                    due.start(),
-                    due.end(),
-                    int(limit),
-                );
-                for row in select.query_map(parameters, |row| record(&entity, row))? {
-                    found.push(row?);
+            for DueBy { entity, now } in &queries {
+                for due in [0..=0, 1..=int(*now)] {
+                    let parameters = (&*entity.kind, &*entity.key, due.start(), due.end());
+                    let rows = select.query_map(parameters, |row| record(entity, row))?;
+                    for row in rows.take(limit) {
+                        found.push(row?);
+                    }
                 }
             }
             Ok(found)
