@@ -421,6 +421,108 @@ async fn calls_hide_redacted_arguments() {
     assert!(all(stored.failed_calls()).await.is_empty());
 }
 
+#[message]
+#[derive(Debug, Clone)]
+struct Card {
+    label: String,
+    #[redact]
+    number: String,
+}
+
+#[message(name = "Card")]
+struct UnmarkedCard {
+    label: String,
+    number: String,
+}
+
+#[grain(key = u8, name = "Wallet", durable(events = UnmarkedCard))]
+#[derive(Default)]
+struct OldWallet;
+
+#[handlers]
+impl OldWallet {
+    #[handler]
+    pub fn add(&self, label: String, number: String, ctx: &mut Ctx<Self>) {
+        ctx.emit(UnmarkedCard { label, number });
+    }
+
+    #[on(event)]
+    fn apply(&mut self, _card: UnmarkedCard) {}
+}
+
+#[grain(key = u8, name = "Wallet", durable(events = Card))]
+#[derive(Default)]
+struct Wallet {
+    cards: Vec<Card>,
+    #[redact]
+    last: String,
+}
+
+#[handlers]
+impl Wallet {
+    #[handler]
+    pub fn numbers(&self) -> Vec<String> {
+        let numbers = self.cards.iter().map(|card| card.number.clone());
+        numbers.chain([self.last.clone()]).collect()
+    }
+
+    #[handler]
+    pub fn renew(&self, card: Card, ctx: &mut Ctx<Self>) {
+        ctx.reminder("renew").once(secs(9000), |me| me.renew(card));
+    }
+
+    #[on(event)]
+    fn apply(&mut self, card: Card) {
+        self.last.clone_from(&card.number);
+        self.cards.push(card);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn redacted_fields_are_hidden_and_survive_a_replacement() {
+    let store = MemoryStore::new();
+    let node = builder(store.clone()).grain::<OldWallet>();
+    let node = node.start().await.unwrap();
+    for (label, number) in [("home", "4111"), ("work", "5500")] {
+        let wallet = node.grain::<OldWallet>(0);
+        wallet.add(label.into(), number.into()).await.unwrap();
+    }
+    node.shutdown().await;
+
+    let node = builder(store).grain::<Wallet>().start().await.unwrap();
+    let wallet = node.grain::<Wallet>(0);
+    let stored = node.stored::<Wallet>().entity(&0).unwrap();
+    let card = |label| json!({ "label": label, "number": "<redacted>" });
+    let with = |cards| json!({ "cards": cards, "last": "<redacted>" });
+    assert_eq!(state(&stored).await, with([card("home"), card("work")]));
+    assert_eq!(all(stored.events(0)).await[0].event, Ok(card("home")));
+    let label = "new".into();
+    let number = "3400".into();
+    wallet.renew(Card { label, number }).await.unwrap();
+    assert_eq!(all(stored.calls()).await[0].arguments.as_deref(), Some("…"));
+
+    let renamed = replace(&stored, with([card("home"), card("job")])).await;
+    assert!(matches!(renamed, Err(DataError::Invalid(_))));
+    let reordered = with([card("work"), card("home")]);
+    replace(&stored, reordered).await.unwrap();
+    assert_eq!(wallet.numbers().await.unwrap(), ["5500", "4111", "5500"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn backlog_metrics_reach_the_end_of_a_large_kind() {
+    let node = builder(MemoryStore::new()).grain::<List>();
+    let node = node.start().await.unwrap();
+    run(&list(&node, "a"), |_, ctx| {
+        for number in 0..10_500 {
+            let name = number.to_string();
+            ctx.reminder(&name).once(secs(90_000), |list| list.push(2));
+        }
+    })
+    .await
+    .unwrap();
+    eventually(async || metric(&node, "akt_durable_calls_waiting") == 10_500).await;
+}
+
 #[tokio::test(start_paused = true)]
 async fn expiry_counts_from_the_last_write() {
     let kind = GrainKind::<List>::default().expire_after(secs(800));

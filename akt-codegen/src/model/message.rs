@@ -85,6 +85,8 @@ pub(crate) struct Field {
     /// `#[rename_from = "old"]`
     pub(crate) earlier: Vec<LitStr>,
     pub(crate) default: Option<FieldDefault>,
+    /// `#[redact]`
+    pub(crate) is_redacted: bool,
     /// Helper attributes that failed to parse.
     pub(crate) unread: Vec<Attribute>,
     pub(crate) ty: Type,
@@ -119,8 +121,16 @@ impl Field {
     }
 
     /// Returns the current and former names, formatted by [`names`].
+    ///
+    /// A redacted field has one more, which tools that lack the type recognize. It includes the
+    /// field's own name, because two fields that share a name are taken for each other.
     pub(crate) fn names(&self) -> String {
-        names(&self.name, &self.earlier)
+        let names = names(&self.name, &self.earlier);
+        if self.is_redacted {
+            format!("{names}|akt.redacted.{}", self.name)
+        } else {
+            names
+        }
     }
 }
 

@@ -197,7 +197,10 @@ fn field_codec(attribute: &Attribute) -> Option<Path> {
 }
 
 /// The attributes of fields and variants that `#[message]` reads.
-pub(crate) const FIELD_HELPERS: [&str; 3] = ["default", "message", "rename_from"];
+pub(crate) const FIELD_HELPERS: [&str; 4] = ["default", "message", "redact", "rename_from"];
+
+/// Those that a variant can have.
+const VARIANT_HELPERS: [&str; 1] = ["rename_from"];
 
 /// Removes the helper attributes. `#[default]` on a variant is kept for `#[derive(Default)]`.
 pub(crate) fn without_helpers(item: &TokenStream) -> TokenStream {
@@ -208,7 +211,7 @@ pub(crate) fn without_helpers(item: &TokenStream) -> TokenStream {
     let within = |token: TokenTree| match token {
         TokenTree::Group(group) if group.delimiter() != Delimiter::Bracket => {
             if is_enum {
-                let variants = strip_named(group.stream(), &FIELD_HELPERS[2..]);
+                let variants = strip_named(group.stream(), &VARIANT_HELPERS);
                 let variants = variants.into_iter().map(stripped_fields).collect();
                 regrouped(&group, variants)
             } else {
@@ -241,6 +244,7 @@ struct HelperAttrs {
     earlier: Vec<LitStr>,
     default: Option<FieldDefault>,
     codec: Option<Path>,
+    is_redacted: bool,
     unread: Vec<Attribute>,
 }
 
@@ -274,6 +278,11 @@ fn declared(attributes: &[Attribute], ours: &[&str]) -> HelperAttrs {
             if declared.codec.is_none() {
                 declared.unread.push(attribute.clone());
             }
+        } else if attribute.path().is_ident("redact") && ours.contains(&"redact") {
+            declared.is_redacted = true;
+            if !matches!(attribute.meta, Meta::Path(_)) {
+                declared.unread.push(attribute.clone());
+            }
         } else if under_a_condition(attribute, ours).is_some() {
             declared.unread.push(attribute.clone());
         }
@@ -289,7 +298,7 @@ fn shape(input: &DeriveInput, akt: &TokenStream) -> Shape {
             data.variants
                 .iter()
                 .map(|variant| {
-                    let declared = declared(&variant.attrs, &FIELD_HELPERS[2..]);
+                    let declared = declared(&variant.attrs, &VARIANT_HELPERS);
                     Variant {
                         conditions: ForwardedAttrs::from(&variant.attrs).conditions,
                         ident: variant.ident.clone(),
@@ -350,6 +359,7 @@ fn fields(fields: &Fields, owner: &DeriveInput, self_ty: &Type, akt: &TokenStrea
             earlier,
             default,
             codec,
+            is_redacted,
             unread,
         } = declared(&field.attrs, &FIELD_HELPERS);
         let has_option = |option: &str| {
@@ -392,6 +402,7 @@ fn fields(fields: &Fields, owner: &DeriveInput, self_ty: &Type, akt: &TokenStrea
             member,
             earlier,
             default,
+            is_redacted,
             unread,
             described_ty,
             writer,

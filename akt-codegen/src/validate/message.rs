@@ -97,6 +97,14 @@ fn comes_from_an_earlier_version(model: &Message, diagnostics: &mut Diagnostics)
 /// Rejects schema evolution options on a message with a custom codec.
 fn codec_has_no_evolution(model: &Message, diagnostics: &mut Diagnostics) {
     let Some(codec) = &model.codec else { return };
+    if model.fields().iter().any(|field| field.is_redacted) {
+        diagnostics.report(
+            &Code::CODEC_EVOLVES,
+            &codec.key,
+            format!("`{}` cannot combine `codec` with `#[redact]`", model.ident),
+            "put `#[redact]` on the fields that have this type instead",
+        );
+    }
     let declared = model.version.is_some()
         || model.from.is_some()
         || !model.dropped.is_empty()
@@ -137,6 +145,8 @@ fn attributes_are_read(model: &Message, diagnostics: &mut Diagnostics) {
                 "malformed `#[default]` attribute",
                 "write `#[default]` or `#[default(5)]`",
             )
+        } else if attribute.path().is_ident("redact") {
+            ("`#[redact]` takes no arguments", "write `#[redact]`")
         } else if attribute.path().is_ident("message") {
             (
                 "`#[message]` on a field requires a codec",

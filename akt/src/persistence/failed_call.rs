@@ -78,6 +78,20 @@ impl FailedCall {
         E::decode_named(self.error.as_ref()?, None).ok()
     }
 
+    /// Stands for a record that cannot be decoded.
+    #[cfg(feature = "cluster")]
+    pub(super) fn damaged(grain: &str, reason: &str) -> Self {
+        Self {
+            grain: grain.to_owned(),
+            method: String::new(),
+            arguments: String::new(),
+            reminder: None,
+            time: 0,
+            text: format!("the record of this call is damaged: {reason}"),
+            error: None,
+        }
+    }
+
     pub(super) fn encode(self) -> Result<Bytes, StoreError> {
         let fields = (
             self.grain,

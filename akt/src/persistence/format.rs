@@ -55,6 +55,8 @@ pub(crate) const DELETED: &[u8] = &[VERSION];
 
 /// The first byte of a record's name.
 pub(super) const FAILURE_PREFIX: u8 = b'f';
+#[cfg(feature = "saga")]
+pub(crate) const SAGA_STEP_PREFIX: u8 = b'j';
 pub(super) const KEY_PREFIX: u8 = b'k';
 pub(crate) const REMINDER_PREFIX: u8 = b'r';
 pub(super) const SEND_PREFIX: u8 = b's';

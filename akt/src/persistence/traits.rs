@@ -118,6 +118,10 @@ pub fn replay_event<A: EventSourced + Apply<<A as EventSourced>::Event>>(
 /// Adds the event type to a description.
 pub fn describe_events<A: EventSourced>(schema: &mut StoredSchema) {
     schema.events = Some(fingerprint::<A::Event>());
+    schema.reencode_event = Some(|stored| {
+        let event: A::Event = format::decode(stored).ok()?;
+        format::encode_record(&event, None).ok()
+    });
 }
 
 impl<A: Actor> Ctx<A> {

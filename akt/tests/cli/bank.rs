@@ -263,6 +263,10 @@ fn run(dir: &Path, target: &str, execute: impl Fn(&str)) {
     akt.expect(&format!("data show bank.Account {key}"), 5, "event 2");
 
     let outdated = shown(&akt, "cy");
+    let mut partial = outdated.clone();
+    partial["last_event"] = 9.into();
+    fs::write(dir.join("cy.json"), partial.to_string()).unwrap();
+    akt.expect("data replace bank.Account cy cy.json", 2, "later events");
     akt.expect("data skip-event bank.Account cy 1", 1, "not skipped");
     akt.expect("data skip-event bank.Account cy 2", 0, "changed");
     assert_eq!(bank.balance("cy"), "100");
@@ -287,7 +291,7 @@ fn run(dir: &Path, target: &str, execute: impl Fn(&str)) {
     assert_eq!(akt.run("data calls bank.Account"), (0, String::new()));
     akt.expect("data purge bank.Account bob", 0, "changed");
     akt.expect("data reset bank.Account nobody", 1, "nothing is stored");
-    assert_eq!(akt.run("data exists bank.Account bob"), (1, String::new()));
+    assert_eq!(akt.run("data exists bank.Account bob"), (6, String::new()));
 
     akt.expect(&format!("store copy {target} sqlite:back.db"), 0, "copied");
     drop(bank);

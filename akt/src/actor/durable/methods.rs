@@ -75,7 +75,10 @@ impl MethodTable {
 
     /// Formats arguments in the named encoding as a span does, without the redacted ones.
     pub(crate) fn show(&self, method: MethodId, body: &Bytes) -> Option<String> {
-        (self.show)(named_call(method, body))
+        let text = (self.show)(named_call(method, body))?;
+        // An argument is formatted by its `Debug`, which knows nothing of redacted fields.
+        let is_secret = crate::wire::inspect::has_redacted_field(body);
+        Some(if is_secret { "…".to_owned() } else { text })
     }
 
     /// Decodes arguments with the handler's current types, and encodes them for comparison. This

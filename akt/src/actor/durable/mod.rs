@@ -80,7 +80,12 @@ pub struct StoredSchema {
     pub(crate) types: Vec<(&'static str, WireType)>,
     /// The fingerprint of the event type.
     pub(crate) events: Option<u64>,
+    #[cfg_attr(not(all(feature = "cluster", feature = "json")), allow(dead_code))]
+    pub(crate) reencode_event: Option<Reencode>,
 }
+
+/// Decodes a stored value, and encodes it as this release would.
+pub(crate) type Reencode = fn(&[u8]) -> Option<bytes::Bytes>;
 
 impl StoredSchema {
     /// Sets the version of the state.

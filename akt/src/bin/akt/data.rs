@@ -32,7 +32,7 @@ pub(crate) enum DataCommand {
         #[arg(long, value_name = "EVENT")]
         at: Option<u64>,
     },
-    /// Print nothing, and exit with 0 if a grain has a state or events, or else with 1.
+    /// Print nothing, and exit with 0 if a grain has a state or events, or else with 6.
     Exists(Target),
     /// List a grain's events. With --json, print one object per event.
     Events {
@@ -182,7 +182,7 @@ pub(crate) async fn each_page(
 }
 
 /// Prints each page as it arrives, so that a long list needs little memory.
-async fn print_pages(
+pub(crate) async fn print_pages(
     client: &Client,
     path: &str,
     params: &[(&str, Option<&str>)],
@@ -237,6 +237,12 @@ fn describe(entity: &Value) -> Vec<String> {
     lines
 }
 
+/// Returns the event at which loading failed, unless it is the last one.
+fn event_before_others(shown: &Value) -> Option<u64> {
+    let event = shown.get("problem_event")?.as_u64()?;
+    (event < shown.get("last_event")?.as_u64()?).then_some(event)
+}
+
 fn replacement(file: &Path, version: Option<String>) -> Result<Value> {
     let invalid =
         |reason: &dyn ToString| Error::Usage(format!("{}: {}", file.display(), reason.to_string()));
@@ -252,6 +258,12 @@ fn replacement(file: &Path, version: Option<String>) -> Result<Value> {
     let given: Value = serde_json::from_str(text).map_err(|error| invalid(&error))?;
     let (version, state) = match (version, given.get("version"), given.get("state")) {
         (Some(version), ..) => (version.into(), &given),
+        (None, ..) if let Some(event) = event_before_others(&given) => {
+            return Err(invalid(&format!(
+                "this state ends before event {event}, and lacks the effects of the later events; \
+                 run `akt data skip-event` and `show` again, or pass only the state with --if-version"
+            )));
+        }
         (None, Some(version), Some(state)) => (version.clone(), state),
         _ => {
             let reason = "expected the output of `akt data show --json`; \

@@ -29,11 +29,12 @@ impl Error {
 
     pub(crate) fn exit_code(&self) -> u8 {
         match self {
-            Self::Failed(_) | Self::Absent | Self::PipeClosed => 1,
+            Self::Failed(_) | Self::PipeClosed => 1,
             Self::Usage(_) => 2,
             Self::Unreachable(_) => 3,
             Self::Unauthorized(_) => 4,
             Self::Degraded(_) => 5,
+            Self::Absent => 6,
         }
     }
 }

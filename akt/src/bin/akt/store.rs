@@ -205,6 +205,12 @@ mod offline {
             if totals.is_encrypted && totals.data_keys == 0 {
                 lines.push("the values are encrypted; now do the same with the key store".into());
             }
+            if verb == "exported" && totals.is_encrypted && totals.data_keys > 0 {
+                lines.push(
+                    "the file has data keys too, so a grain that is erased later stays readable in it"
+                        .into(),
+                );
+            }
             lines.extend(totals.projections.iter().map(|name| {
                 format!(
                     "the projection {name} keeps its offsets, but its own tables are not included"

@@ -85,7 +85,7 @@ impl<G: Grain> KindTypes for Types<G> {
 
 /// The stored grains of one kind, from [`Grains::stored`]. Reading them activates nothing.
 pub struct StoredGrains<G> {
-    kind: StoredKind,
+    pub(crate) kind: StoredKind,
     grain: PhantomData<fn() -> G>,
 }
 

@@ -10,7 +10,6 @@ use futures_util::{StreamExt, TryStreamExt};
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::{DataError, DataStream, Page, StoredEntity, StoredKind, paged, read};
-use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::limits::STORE_PAGE;
 use crate::base::panic::{catch, discard};
 use crate::persistence::FailedCall;
@@ -187,14 +186,16 @@ impl StoredEntity {
     /// Returns the reminders and durable sends for which the grain returned `Err`, oldest first.
     #[must_use]
     pub fn failed_calls(&self) -> DataStream<(CallId, FailedCall)> {
-        let decode = |record: Record| {
+        let path = self.path();
+        // A damaged record keeps its ID, so that it can be dropped.
+        let decode = move |record: Record| {
             let call = FailedCall::decode(&record.data);
-            let call = call.map_err(|reason| StoreError::new(StoreErrorKind::Corrupt, reason))?;
-            Ok((CallId::of(&record), call))
+            let call = call.unwrap_or_else(|reason| FailedCall::damaged(&path, &reason));
+            (CallId::of(&record), call)
         };
         self.failure_records()
             .try_filter(|record| std::future::ready(!is_erased(record)))
-            .map(move |record| record.and_then(decode))
+            .map_ok(decode)
             .boxed()
     }
 }

@@ -2,14 +2,17 @@
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use bytes::Bytes;
 use serde_json::Value;
 
 use super::load::Replica;
+use super::redacted;
 use super::{DataError, DataStream, Page, Problem, Repaired, StoredEntity, Version, paged, read};
 use crate::base::limits::STORE_PAGE;
 use crate::persistence::entity::first_replayable_event;
 use crate::persistence::format;
 use crate::persistence::store::{Activation, EntityId, Event};
+use crate::wire::inspect::has_redacted_field;
 use crate::wire::json;
 
 /// The stored fields of a grain.
@@ -18,7 +21,7 @@ use crate::wire::json;
 pub struct StateView {
     /// `false` if the grain has neither a stored state nor events, so that this is its initial state.
     pub exists: bool,
-    /// The fields. With a `problem`, this is the state before the failing event, or the snapshot as
+    /// The fields, with `"<redacted>"` for those that are marked `#[redact]`. With a `problem`, this is the state before the failing event, or the snapshot as
     /// it is stored, or `None` if that is malformed.
     pub state: Option<Value>,
     /// Why the grain cannot be loaded.
@@ -29,7 +32,7 @@ pub struct StateView {
     pub version: Version,
 }
 
-/// A stored event, as it was written.
+/// A stored event.
 #[derive(Debug, Clone, PartialEq)]
 #[non_exhaustive]
 pub struct EventView {
@@ -43,18 +46,16 @@ pub struct EventView {
 }
 
 fn to_json(stored: &[u8]) -> Result<Value, String> {
-    json::render(format::payload(stored)?).ok_or_else(|| "malformed data".to_owned())
+    let shown = json::render_redacted(format::payload(stored)?);
+    shown.ok_or_else(|| "malformed data".to_owned())
 }
 
-fn event_view(event: &Event) -> EventView {
-    EventView {
-        number: event.number,
-        time: UNIX_EPOCH + Duration::from_millis(event.time),
-        event: match &*event.data {
-            format::DELETED => Ok(Value::Null),
-            data => to_json(data),
-        },
-    }
+/// Returns the state that is shown: the replica's, or the snapshot if that cannot be loaded.
+fn shown_state(row: &Activation, replica: &mut Replica) -> Result<Option<Bytes>, DataError> {
+    Ok(match &replica.problem {
+        Some(Problem { event: None, .. }) => row.snapshot.state.clone(),
+        _ => Some(format::encode_state(replica.grain.fields())?),
+    })
 }
 
 fn state_view(
@@ -62,10 +63,7 @@ fn state_view(
     row: &Activation,
     mut replica: Replica,
 ) -> Result<StateView, DataError> {
-    let stored = match &replica.problem {
-        Some(Problem { event: None, .. }) => row.snapshot.state.clone(),
-        _ => Some(format::encode_state(replica.grain.fields())?),
-    };
+    let stored = shown_state(row, &mut replica)?;
     Ok(StateView {
         exists: row.snapshot.state.is_some() || row.last_event > row.snapshot.event,
         state: stored.and_then(|stored| to_json(&stored).ok()),
@@ -136,20 +134,59 @@ impl StoredEntity {
     pub fn events(&self, after: u64) -> DataStream<EventView> {
         let entity = self.clone();
         paged(after, move |after| {
-            let Self { kind, id } = entity.clone();
-            async move {
-                let events = read(kind.store().await?.events(&id, after, STORE_PAGE)).await?;
-                let last = events.last().filter(|_| events.len() >= STORE_PAGE);
-                Ok(Page {
-                    items: events.iter().map(event_view).collect(),
-                    next: last.map(|last| last.number),
-                })
-            }
+            let entity = entity.clone();
+            async move { entity.kind.run_user_code(entity.event_page(after)).await }
         })
     }
 
+    async fn event_page(&self, after: u64) -> Result<Page<EventView, u64>, DataError> {
+        let store = self.kind.store().await?;
+        let events = read(store.events(&self.id, after, STORE_PAGE)).await?;
+        let last = events.last().filter(|_| events.len() >= STORE_PAGE);
+        let reencode_event = self.kind.types.schema().reencode_event;
+        let reencode = |stored: &[u8]| {
+            if let Some(reencode_event) = reencode_event {
+                return reencode_event(stored);
+            }
+            let mut replica = self.replica().ok()?;
+            format::load_state(replica.grain.fields(), stored).ok()?;
+            format::encode_state(replica.grain.fields()).ok()
+        };
+        // An event is shown as it was written, unless this release redacts one of its fields. It may
+        // be older than that attribute.
+        let show = |stored: &[u8]| {
+            let current = reencode(stored).filter(|current| has_redacted_field(current));
+            to_json(current.as_deref().unwrap_or(stored))
+        };
+        let view = |event: &Event| EventView {
+            number: event.number,
+            time: UNIX_EPOCH + Duration::from_millis(event.time),
+            event: match &*event.data {
+                format::DELETED => Ok(Value::Null),
+                stored => show(stored),
+            },
+        };
+        Ok(Page {
+            items: events.iter().map(view).collect(),
+            next: last.map(|last| last.number),
+        })
+    }
+
+    /// Gives the fields that are `"<redacted>"` in `state` their current values.
+    async fn unredacted(&self, row: &Activation, mut state: Value) -> Result<Value, DataError> {
+        if redacted::has_placeholder(&state) {
+            let mut replica = self.load(row, row.last_event).await?;
+            let current = shown_state(row, &mut replica)?.unwrap_or_default();
+            redacted::restore(&mut state, format::payload(&current).unwrap_or_default())?;
+        }
+        Ok(state)
+    }
+
     /// Replaces the stored fields, unless the grain's state or events have changed since it had
-    /// `version`. `state` has the form that [`state`](Self::state) returns.
+    /// `version`. `state` has the form that [`state`](Self::state) returns. A field that is still
+    /// `"<redacted>"` keeps its value.
+    ///
+    /// The state counts as that after the last event, even if the shown one ended at a [`Problem`].
     ///
     /// An event-sourced grain gets a snapshot and keeps its events. Projections do not see the
     /// change, and the snapshot is never again rebuilt from the events.
@@ -163,14 +200,16 @@ impl StoredEntity {
         state: &Value,
     ) -> Result<Repaired, DataError> {
         let invalid = |reason| DataError::Invalid(format!("invalid state: {reason}"));
-        let schema = self.kind.types.schema();
-        let value = json::parse_struct(schema.version, &schema.types, state).map_err(invalid)?;
-        let value = &format::rewrite(&[], |_, out| out.extend(value));
+        let schema = &self.kind.types.schema();
         self.change(&|row, write| {
             Box::pin(self.kind.run_user_code(async move {
                 if Version::of(&self.id, &row) != version {
                     return Err(DataError::Changed);
                 }
+                let state = self.unredacted(&row, state.clone()).await?;
+                let value = json::parse_struct(schema.version, &schema.types, &state);
+                let value = value.map_err(invalid)?;
+                let value = &format::rewrite(&[], |_, out| out.extend(value));
                 let mut replica = if self.is_event_sourced() {
                     self.replica()?
                 } else {

@@ -10,6 +10,8 @@ mod expire;
 #[cfg(feature = "json")]
 mod json;
 mod load;
+#[cfg(feature = "json")]
+mod redacted;
 mod repair;
 
 use std::fmt;
@@ -258,6 +260,12 @@ impl StoredEntity {
 
     pub(crate) fn path(&self) -> String {
         format!("/grain/{}/{}", self.id.kind, self.key_text())
+    }
+
+    /// Returns the encoded state, if there is one.
+    #[cfg(feature = "saga")]
+    pub(crate) async fn encoded_state(&self) -> Result<Option<Bytes>, StoreError> {
+        Ok(self.row().await?.snapshot.state)
     }
 
     /// Reads the entity's row. Its epoch is 0 if there is none.

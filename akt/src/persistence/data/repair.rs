@@ -73,13 +73,38 @@ impl StoredEntity {
                 Ok(write)
             })
         };
+        let mut has_written = false;
         loop {
             let purged = self.commit_change(prepare).await;
             let repaired = self.stop_after(&purged).await;
-            if purged?.delete.len() < PURGE_RECORDS {
-                return Ok(repaired);
+            match purged {
+                Ok(write) if write.delete.len() < PURGE_RECORDS => return Ok(repaired),
+                Ok(_) => has_written = true,
+                Err(error) if has_written => {
+                    let detail = format!("the purge is incomplete; repeat it: {error}");
+                    return Err(StoreError::new(StoreErrorKind::OutcomeUnknown, detail).into());
+                }
+                Err(error) => return Err(error),
             }
         }
+    }
+
+    /// Purges the grain, and stores the state that `replace` derives from the old one. Both are
+    /// encoded.
+    #[cfg(feature = "saga")]
+    pub(crate) async fn rewrite<'a>(
+        &'a self,
+        replace: impl Fn(Option<Bytes>) -> BoxFuture<'a, Result<Bytes, DataError>> + Send + Sync + 'a,
+    ) -> Result<Repaired, DataError> {
+        let prepare = move |row: Activation, write| -> BoxFuture<'a, _> {
+            let state = replace(row.snapshot.state);
+            Box::pin(async move {
+                let state = state.await?;
+                let purge = self.with_purge(write).await?;
+                Ok(self.with_state(purge, Some(state))?)
+            })
+        };
+        self.change(&prepare).await
     }
 
     /// Makes the grain load without an event that is missing, undecodable or makes its hook panic.
@@ -104,12 +129,15 @@ impl StoredEntity {
                 }
                 // A hook that panicked may have left a part of its change behind.
                 let mut replica = self.load(&row, number - 1).await?;
-                let state = format::encode_changed_state(replica.grain.fields(), None)?;
-                let snapshot = Snapshot {
+                let mut state = format::encode_changed_state(replica.grain.fields(), None)?;
+                // A later rebuild from the events would apply the skipped one after all.
+                if let Some(state) = &mut state {
+                    self.snapshots(&replica.carried).complete_replaced(state)?;
+                }
+                write.snapshot = Some(Snapshot {
                     state,
                     event: number,
-                };
-                write.snapshot = Some(self.snapshots(&replica.carried).complete(snapshot)?);
+                });
                 Ok(write)
             }))
         })
@@ -126,8 +154,11 @@ impl StoredEntity {
             Box::pin(async move {
                 let mut record = self.find_call(self.waiting_records(), id).await?;
                 let is_send = record.name.first() == Some(&SEND_PREFIX);
-                record.due = Some(if is_send { 0 } else { write.time });
-                write.put.push(record);
+                // Writing a send that is due again could move it behind later ones.
+                if record.due != Some(0) {
+                    record.due = Some(if is_send { 0 } else { write.time });
+                    write.put.push(record);
+                }
                 Ok(write)
             })
         };

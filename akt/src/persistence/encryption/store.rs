@@ -55,7 +55,7 @@ async fn back_off(attempt: u32) {
 pub(super) struct Encrypted {
     pub(super) inner: Arc<dyn Store>,
     pub(super) encryption: Encryption,
-    cache: Mutex<HashMap<EntityId, DataKey>>,
+    pub(super) cache: Mutex<HashMap<EntityId, DataKey>>,
 }
 
 impl Encrypted {

@@ -300,6 +300,12 @@ impl Entity {
         self.stage(record, Changes::put);
     }
 
+    /// Deletes one of the entity's records in the running step.
+    #[cfg(feature = "saga")]
+    pub(crate) fn delete(&self, name: Bytes) {
+        self.stage(Ok(name), Changes::delete);
+    }
+
     /// Makes the running step write, and reports the outcome.
     fn probe(self: Arc<Self>, sink: Option<Box<dyn ReplySink>>) {
         self.stage(Ok(Bytes::new()), Changes::delete);

@@ -40,7 +40,7 @@ pub(in crate::persistence) struct Carried {
 enum Origin {
     /// The initial state and the events from this number on. Earlier ones belong to a deleted state.
     Event(u64),
-    /// A state that was stored before the kind had events.
+    /// A state that was stored before the kind had events, or that an operator has changed.
     StoredState,
     /// The snapshot does not say, because it is damaged, or it or the one that it was built on was
     /// written by akt 0.1.1.
@@ -281,7 +281,7 @@ impl<'a> Snapshots<'a> {
             Origin::Event(first) => first,
             Origin::StoredState => {
                 return Err(RebuildError::impossible(
-                    "the state is older than its events",
+                    "the state is older than its events, or was repaired",
                 ));
             }
             Origin::Unknown => {
@@ -390,7 +390,7 @@ impl<'a> Snapshots<'a> {
     }
 
     /// Like [`complete`](Self::complete), for a state that the events do not lead to.
-    #[cfg(all(feature = "cluster", feature = "json"))]
+    #[cfg(feature = "cluster")]
     pub(in crate::persistence) fn complete_replaced(
         &self,
         state: &mut Bytes,

@@ -7,7 +7,7 @@ use core::fmt::Write;
 use core::time::Duration;
 use std::collections::BTreeSet;
 
-use super::names::{agree, meet, present};
+use super::names::{REDACTED, agree, meet, present};
 use super::value::{Cursor, write_count};
 pub(crate) use super::value::{Field, Record as Composite};
 use super::{DEPTH, METADATA_PREFIX, Tag};
@@ -114,7 +114,13 @@ pub(crate) fn scalar(value: &[u8]) -> Option<String> {
     }
 }
 
-/// Formats a value for a log, much as `Debug` would.
+/// Returns `true` if the value may have a redacted field at any depth.
+pub(crate) fn has_redacted_field(value: &[u8]) -> bool {
+    let marker = REDACTED.as_bytes();
+    value.windows(marker.len()).any(|window| window == marker)
+}
+
+/// Formats a value for a log, much as `Debug` would, but without its redacted fields.
 pub(crate) fn describe(value: &[u8]) -> String {
     let mut text = String::new();
     if Cursor(value).describe(&mut text, 0).is_none() || text.len() > TEXT_BYTES {
@@ -214,7 +220,11 @@ fn describe_fields(composite: &Composite<'_>, out: &mut String, depth: usize) ->
         if name != index.to_string() {
             write!(out, "{name}: ").ok()?;
         }
-        Cursor(field.value).describe(out, depth)?;
+        if field.names.contains(REDACTED) {
+            out.push('…');
+        } else {
+            Cursor(field.value).describe(out, depth)?;
+        }
     }
     out.push(')');
     Some(())

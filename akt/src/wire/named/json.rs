@@ -12,7 +12,7 @@ use std::time::UNIX_EPOCH;
 use serde_json::{Map, Value, json};
 
 use super::inspect::{Composite, Field};
-use super::names::present;
+use super::names::{REDACTED, present};
 use super::value::{Cursor, write_count};
 use super::{DEPTH, METADATA_PREFIX, Tag};
 use crate::wire::schema::{Member, Outline, WireType};
@@ -27,18 +27,41 @@ const LAST_TIMESTAMP: Duration = Duration::from_secs(253_402_300_799);
 /// The key that marks a `Some` whose content could be taken for `None`.
 const SOME: &str = "Some";
 
-/// Returns `None` if `value` is malformed.
+/// Stands for the value of a field that is marked `#[redact]`.
+pub(crate) const HIDDEN: &str = "<redacted>";
+
+/// Where a value is rendered.
+#[derive(Clone, Copy)]
+struct Place {
+    depth: usize,
+    hides_redacted: bool,
+}
+
+/// Renders all fields. Returns `None` if `value` is malformed.
 pub(crate) fn render(value: &[u8]) -> Option<Value> {
-    render_all(value, 0)
+    let place = Place {
+        depth: 0,
+        hides_redacted: false,
+    };
+    render_all(value, place)
 }
 
-fn render_all(value: &[u8], depth: usize) -> Option<Value> {
+/// Like [`render`], with [`HIDDEN`] for the redacted fields.
+pub(crate) fn render_redacted(value: &[u8]) -> Option<Value> {
+    let place = Place {
+        depth: 0,
+        hides_redacted: true,
+    };
+    render_all(value, place)
+}
+
+fn render_all(value: &[u8], place: Place) -> Option<Value> {
     let mut cursor = Cursor(value);
-    render_next(&mut cursor, depth).filter(|_| cursor.0.is_empty())
+    render_next(&mut cursor, place).filter(|_| cursor.0.is_empty())
 }
 
-fn render_next(input: &mut Cursor<'_>, depth: usize) -> Option<Value> {
-    let depth = (depth <= DEPTH).then_some(depth + 1)?;
+fn render_next(input: &mut Cursor<'_>, mut place: Place) -> Option<Value> {
+    place.depth = (place.depth <= DEPTH).then_some(place.depth + 1)?;
     let start = input.0;
     Some(match input.tag()? {
         Tag::Nothing | Tag::None => Value::Null,
@@ -77,26 +100,26 @@ fn render_next(input: &mut Cursor<'_>, depth: usize) -> Option<Value> {
                 .to_string()
                 .into(),
         },
-        Tag::Some => match render_next(input, depth)? {
+        Tag::Some => match render_next(input, place)? {
             inner if inner.is_null() || only(&inner, SOME).is_some() => json!({ SOME: inner }),
             inner => inner,
         },
         Tag::List => {
-            let items = (0..input.count()?).map(|_| render_next(input, depth));
+            let items = (0..input.count()?).map(|_| render_next(input, place));
             Value::Array(items.collect::<Option<_>>()?)
         }
-        Tag::Map => render_map(input, depth)?,
+        Tag::Map => render_map(input, place)?,
         Tag::Structure | Tag::Variant => {
             input.0 = start;
-            render_composite(Composite::parse(input.value()?)?, depth)?
+            render_composite(Composite::parse(input.value()?)?, place)?
         }
     })
 }
 
-fn render_map(input: &mut Cursor<'_>, depth: usize) -> Option<Value> {
+fn render_map(input: &mut Cursor<'_>, place: Place) -> Option<Value> {
     let mut entries = Vec::new();
     for _ in 0..input.count()? {
-        entries.push([render_next(input, depth)?, render_next(input, depth)?]);
+        entries.push([render_next(input, place)?, render_next(input, place)?]);
     }
     let is_scalar = |[key, _]: &[Value; 2]| key.is_string() || key.is_number();
     if !entries.iter().all(is_scalar) {
@@ -109,11 +132,16 @@ fn render_map(input: &mut Cursor<'_>, depth: usize) -> Option<Value> {
     Some(entries.collect())
 }
 
-fn render_composite(mut composite: Composite<'_>, depth: usize) -> Option<Value> {
+fn render_composite(mut composite: Composite<'_>, place: Place) -> Option<Value> {
     let fields = &mut composite.fields;
     fields.retain(|field| !field.names.starts_with(METADATA_PREFIX));
     let names = || fields.iter().map(|field| present(field.names));
-    let values = fields.iter().map(|field| render_all(field.value, depth));
+    let values = fields.iter().map(|field| {
+        if place.hides_redacted && field.names.contains(REDACTED) {
+            return Some(HIDDEN.into());
+        }
+        render_all(field.value, place)
+    });
     let mut values: Vec<_> = values.collect::<Option<_>>()?;
     let content = if !is_tuple(names()) {
         names().zip(values).collect()
@@ -166,6 +194,14 @@ pub(crate) fn parse_struct(
     let mut out = vec![Tag::Structure as u8];
     out.extend(version.to_le_bytes());
     parse_fields(fields, value, &mut out, 0)?;
+    Ok(out)
+}
+
+/// Encodes a value of this type.
+#[cfg(feature = "saga")]
+pub(crate) fn parse_as(ty: WireType, value: &Value) -> Result<Vec<u8>, String> {
+    let mut out = Vec::new();
+    parse(ty, value, &mut out, 0)?;
     Ok(out)
 }
 

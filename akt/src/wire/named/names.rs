@@ -9,6 +9,9 @@ use xxhash_rust::const_xxh3::xxh3_64;
 /// Separates the names of one field or variant.
 const OR: char = '|';
 
+/// Follows the names of a field that is marked `#[redact]`.
+pub(super) const REDACTED: &str = "|akt.redacted.";
+
 /// Returns a stable, order-sensitive hash of the current names.
 #[allow(clippy::indexing_slicing, reason = "const code has no iterators")]
 pub(super) const fn fingerprint(names: &[&str]) -> u64 {
