@@ -21,7 +21,7 @@ use std::time::Duration;
 
 use akt::Node;
 use akt::prelude::*;
-use akt::saga::{FinalError, Saga, SagaCtx, SagaError, SagaSignal, StepError};
+use akt::saga::{FinalError, Saga, SagaCtx, SagaError, SagaSignal, SignalType, StepError};
 
 #[grain(key = String, name = "checkout.Stock", durable)]
 #[derive(Default)]
@@ -98,6 +98,8 @@ impl Saga for Checkout {
     const NAME: &'static str = "checkout.Checkout";
     // An order's ID is never reused, so the provider recognizes it even after a restore.
     const STABLE_KEYS: bool = true;
+    // An operator can decide too, with `akt sagas signal`.
+    const SIGNALS: &'static [SignalType] = &[SignalType::of::<Decision>()];
     type Output = ();
     type Error = String;
 

@@ -1,7 +1,8 @@
 //! The rate of short sagas, and the time of long ones.
 //!
 //! Runs on SQLite, and on PostgreSQL too under `.ci/services`. Prints the median of three
-//! interleaved rounds.
+//! interleaved rounds. With the argument `waiting`, it measures the memory of a million sagas that
+//! wait for a signal instead.
 #![allow(
     clippy::disallowed_methods,
     clippy::print_stdout,
@@ -15,10 +16,11 @@ use std::time::{Duration, Instant};
 
 use akt::Node;
 use akt::prelude::*;
-use akt::saga::{Saga, SagaCtx};
-use akt_benches::percentile;
+use akt::saga::{Saga, SagaCtx, SagaSignal};
+use akt_benches::{percentile, resident_bytes};
 use tokio::task::JoinSet;
 
+const WAITING: u64 = 1_000_000;
 const GRAINS: u64 = 1000;
 const CALLERS: u64 = 256;
 const PERIOD: Duration = Duration::from_secs(2);
@@ -52,6 +54,24 @@ impl Saga for Steps {
             ctx.call(ctx.grain::<Tally>(key % GRAINS).add(1)).await;
         }
         Ok(())
+    }
+}
+
+#[message(name = "Approval")]
+struct Approval;
+
+impl SagaSignal for Approval {
+    const NAME: &'static str = "approval";
+}
+
+impl Saga for Approval {
+    const NAME: &'static str = "Approval";
+    type Output = ();
+    type Error = String;
+
+    async fn run(self, ctx: &mut SagaCtx) -> Result<(), String> {
+        let approval = ctx.receive_within::<Self>(Duration::from_hours(72)).await;
+        approval.map(drop).ok_or_else(|| "timed out".to_owned())
     }
 }
 
@@ -117,11 +137,40 @@ async fn measure(database: &str, store: String) {
     node.shutdown().await;
 }
 
+async fn measure_waiting(store: String) {
+    let builder = Node::builder("bench").read_env(false).store(store);
+    let node = builder.saga::<Approval>().start().await;
+    let node = &*Box::leak(Box::new(node.unwrap()));
+    let report = |sagas: u64| {
+        let active = node.grains().count_by_kind().values().sum::<usize>();
+        let megabytes = resident_bytes() >> 20;
+        println!("{sagas} waiting: {active} in memory, {megabytes} MB resident");
+        active
+    };
+    let callers = (0..CALLERS).map(|_| async move {
+        while let id @ ..WAITING = next() {
+            node.saga(id.to_string()).start(Approval).await.unwrap();
+            if id % (WAITING / 4) == 0 {
+                report(id);
+            }
+        }
+    });
+    JoinSet::from_iter(callers).join_all().await;
+    while report(WAITING) > 0 {
+        tokio::time::sleep(5 * PERIOD).await;
+    }
+    node.shutdown().await;
+}
+
 #[tokio::main(worker_threads = 2)]
 async fn main() {
     let folder = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
     let path = folder.path().join("akt.db");
-    measure("SQLite", format!("sqlite:{}", path.display())).await;
+    let sqlite = format!("sqlite:{}", path.display());
+    if std::env::args().any(|argument| argument == "waiting") {
+        return measure_waiting(sqlite).await;
+    }
+    measure("SQLite", sqlite).await;
     if let Ok(url) = std::env::var("AKT_TEST_POSTGRES") {
         measure("PostgreSQL", format!("{url}?sslmode=disable")).await;
     }

@@ -3,10 +3,12 @@
 use std::time::Duration;
 
 use akt::admin::{Admin, AdminBuilder, AdminError};
-use akt::persistence::{Fault, MemoryStore};
+use akt::persistence::store::{EntityId, Snapshot, Write};
+use akt::persistence::{Fault, MemoryStore, Store};
 use akt::prelude::*;
 use akt::projection::{Feed, OnError, Projection};
 use akt::saga::{Saga, SagaCtx};
+use akt::wire::KeyBytes;
 use akt_tests::support::Warnings;
 use serde_json::{Value, json};
 use tokio::runtime::Runtime;
@@ -176,6 +178,12 @@ fn data_needs_its_own_tokens() {
         let status = |token| request(&shop.api, token, &line, &Value::Null).status;
         assert_eq!([TOKEN, READ, WRITE].map(status), [401, 200, 200], "{route}");
     }
+    let history = "GET /api/v1/data/saga?kind=shop.Refund&id=r-7";
+    let status = |token| request(&shop.api, token, history, &Value::Null).status;
+    assert_eq!([TOKEN, READ].map(status), [401, 200]);
+    let signal = json!({ "kind": "shop.Refund", "id": "r-7", "name": "unknown", "value": 1 });
+    let status = |token| request(&shop.api, token, "POST /api/v1/data/signal", &signal).status;
+    assert_eq!([TOKEN, READ, WRITE].map(status), [401, 403, 400]);
     let members = request(&shop.api, WRITE, "GET /api/v1/node", &Value::Null);
     assert_eq!(members.status, 401);
     let status = |token| shop.repair(token, &purge).status;
@@ -243,13 +251,42 @@ async fn logs_each_change_with_its_outcome() {
     };
     let replace = |state| json!({ "action": "replace", "version": "0", "state": state });
     expect(replace(json!({ "total": 1 })), 409, "refused").await;
-    expect(replace(json!({ "private": 1 })), 400, "refused").await;
+    let stored = node.stored::<Order>().entity(&"a".to_owned()).unwrap();
+    let mut invalid = replace(json!({ "private": 1 }));
+    invalid["version"] = stored.state().await.unwrap().version.to_string().into();
+    expect(invalid, 400, "refused").await;
     for (fault, outcome) in [(Fault::Full, "failed"), (Fault::LostAck, "unknown")] {
         store.inject(fault);
         expect(json!({ "action": "reset" }), 503, outcome).await;
     }
     store.heal();
     expect(json!({ "action": "purge" }), 200, "committed").await;
+}
+
+#[test]
+fn abandons_a_damaged_saga() {
+    let shop = shop(with_tokens());
+    shop.await_attention(json!(["shop.Order", "stock", "shop.Refund"]));
+    shop.runtime.block_on(async {
+        let key = KeyBytes::of(&"r-7".to_owned()).unwrap();
+        let id = EntityId::new("shop.Refund", key.as_slice().to_vec());
+        let row = shop
+            .store
+            .activate(vec![id.clone()])
+            .await
+            .unwrap()
+            .remove(0);
+        let mut write = Write::new(id, row.epoch, row.sequence);
+        let state = Some("damaged".into());
+        write.snapshot = Some(Snapshot { state, event: 0 });
+        shop.store.commit(vec![write]).await.unwrap();
+    });
+    for action in ["abandon", "status"] {
+        let body = json!({ "kind": "shop.Refund", "id": "r-7", "action": action });
+        let response = request(&shop.api, TOKEN, "POST /api/v1/sagas", &body);
+        assert_eq!(response.json()["status"], "abandoned", "{response:?}");
+    }
+    shop.await_attention(json!(["shop.Order", "stock"]));
 }
 
 #[test]
@@ -293,7 +330,13 @@ fn browses_stored_grains_and_renders_markup_as_text() {
         browser.expect("#attention", text);
     }
     check_page("overview");
-    browser.click("#attention a[href='#sagas']");
+    browser.click("#attention a[href^='#sagas']");
+    browser.expect("#saga-list", "r-7");
+    browser.eval("(window.confirm = () => true) && null");
+    browser.click("#resume-all");
+    browser.expect("#saga-outcome", "Applied to 1");
+    check_page("saga-list");
+    browser.click("nav a[href='#sagas']");
     browser.expect("#sagas", "r-7");
     check_page("sagas");
 
@@ -320,6 +363,12 @@ fn browses_stored_grains_and_renders_markup_as_text() {
     browser.expect("#stored-state", "\"total\": 800");
     browser.expect("#stored-events", "Teapot");
     check_page("history");
+
+    browser.click("nav a[href='#sagas']");
+    browser.expect("#sagas", "r-7");
+    browser.click("#sagas tbody a");
+    browser.expect("#saga-steps", "charge(cents: 1, card: …)");
+    check_page("saga-steps");
 
     browser.click("nav a[href='#calls']");
     browser.click("#backlog tbody a");

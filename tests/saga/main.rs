@@ -5,10 +5,14 @@ mod encryption;
 mod fixtures;
 mod golden;
 mod key_stores;
+mod listing;
+mod long;
 mod operations;
 #[cfg(unix)]
 mod processes;
 mod recovery;
+#[cfg(unix)]
+mod releases;
 mod signals;
 mod steps;
 mod upgrades;

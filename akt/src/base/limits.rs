@@ -1021,6 +1021,9 @@ pub const ERASURE_RECORDS: usize = 4096;
 /// Maximum number of steps of a saga, not counting compensations.
 pub const SAGA_STEPS: usize = 1024;
 
+/// The number of steps beyond which a saga stores each as a record of its own.
+pub const SAGA_STEPS_INLINE: usize = 64;
+
 /// The size of a saga's recorded steps at which it takes no more.
 pub const SAGA_JOURNAL_BYTES: usize = 1 << 20;
 
@@ -1050,6 +1053,9 @@ pub const SAGA_FOREIGN_CALL_TIME: Duration = Duration::from_hours(24);
 
 /// Maximum number of callers that wait for the result of one saga. Any others poll.
 pub const SAGA_WAITERS: usize = 256;
+
+/// How long a command to many sagas waits for the reply of each.
+pub const SAGA_BULK_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The most connections that the admin server has open. Further clients wait to be accepted.
 pub const ADMIN_CONNECTIONS: usize = 256;

@@ -108,6 +108,7 @@ impl Cluster {
             status: MemberStatus::Up,
             exclusion: Exclusion::default(),
             is_foreign: false,
+            is_outdated: false,
             metadata,
         };
         membership.publish(vec![member.clone()], [MemberEvent::Up(member)]);

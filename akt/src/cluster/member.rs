@@ -19,6 +19,9 @@ pub struct Member {
     pub(crate) exclusion: Exclusion,
     /// It joined a cluster that was founded separately from the one that this node joined.
     pub(crate) is_foreign: bool,
+    /// It runs version 0.1.1 or earlier, and so gossips no health.
+    #[cfg_attr(not(feature = "saga"), allow(dead_code))]
+    pub(crate) is_outdated: bool,
 }
 
 /// What a live member has stopped hosting because of a partial fault.

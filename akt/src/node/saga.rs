@@ -3,7 +3,7 @@
 use super::{Client, Node, NodeBuilder};
 use crate::actor::StoreError;
 use crate::grain::GrainsBuilder;
-use crate::saga::{self, Saga, SagaExt, SagaRef};
+use crate::saga::{self, Saga, SagaExt, SagaRef, Sagas};
 
 impl NodeBuilder {
     /// Runs sagas of this kind on this node.
@@ -16,6 +16,12 @@ impl Node {
     /// Returns a reference to a saga. See [`SagaExt::saga`].
     pub fn saga<S: Saga>(&self, id: impl Into<String>) -> SagaRef<S> {
         self.system().saga(id)
+    }
+
+    /// Refers to all sagas of a kind, to list them or to act on many.
+    #[must_use]
+    pub fn sagas<S: Saga>(&self) -> Sagas {
+        self.grains().sagas::<S>()
     }
 
     /// Returns the IDs of up to `limit` suspended sagas of this kind, from the whole cluster.

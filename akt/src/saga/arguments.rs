@@ -31,6 +31,12 @@ pub struct RecordedArguments {
     pub(super) text: String,
 }
 
+impl RecordedArguments {
+    pub(super) fn is_encoded_as(&self, body: &[u8]) -> bool {
+        self.encoding == xxh3_64(body)
+    }
+}
+
 impl CallArguments {
     pub(super) fn record(&self) -> Option<RecordedArguments> {
         let digest = self.digest()?;
@@ -44,7 +50,7 @@ impl CallArguments {
 
     /// Returns `true` if the values are known to differ.
     pub(super) fn differ_from(&self, recorded: &RecordedArguments) -> bool {
-        if recorded.encoding == xxh3_64(&self.body) {
+        if recorded.is_encoded_as(&self.body) {
             return false;
         }
         let has_stable_order = || self.methods.has_stable_order(self.method, &self.body);

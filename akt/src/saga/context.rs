@@ -13,7 +13,7 @@ use super::journal::{Ending, Entry, Journal, Patch};
 use super::obstacle::{Difference, Obstacle};
 use super::replay::Kind;
 use super::status::result_of;
-use super::step::{Action, Step};
+use super::step::{Action, EncodedCall, Step};
 use super::{Saga, SagaError, SagaSignal, StepError, StepFailure, StepPolicy, payload, shortened};
 use crate::actor::{Call, WireProtocol};
 use crate::base::limits::{SAGA_PARALLEL_CALLS, SAGA_PROGRESS_BYTES};
@@ -94,8 +94,12 @@ impl SagaCtx {
         E: Debug,
         Result<T, E>: StepReply,
     {
-        let step = Step::call(&self.system, call);
-        self.take::<Result<T, E>>(step).await.into_output()
+        let call = self.or_stop(EncodedCall::of(call)).await;
+        if let Some(result) = self.repeat_unchanged::<Result<T, E>>(&call) {
+            return result.into_output();
+        }
+        let step = Step::encoded::<P, T, E>(&self.system, call);
+        self.take::<Result<T, E>>(Ok(step)).await.into_output()
     }
 
     /// Calls up to 256 durable grains at once, and returns what each handler returned, in order.
@@ -388,6 +392,22 @@ impl SagaCtx {
             Ok(recorded) => recorded,
             Err(obstacle) => self.stop(Err(obstacle)).await,
         }
+    }
+
+    /// Moves past the next entry if that is `call`, byte for byte, and returns its result. A replay
+    /// spends most of its time here, so this builds no [`Step`].
+    fn repeat_unchanged<T: Wire>(
+        &mut self,
+        call: &EncodedCall<'_, impl WireProtocol>,
+    ) -> Option<T> {
+        let entry = self.entries.get(self.position)?;
+        if self.next.is_some() || entry.failure.is_some() || !call.is_recorded_as(entry) {
+            return None;
+        }
+        let result = format::decode(&entry.result).ok()?;
+        self.position += 1;
+        self.now = entry.time;
+        Some(result)
     }
 
     /// Moves past the next entry, which must be that of `step`.

@@ -1,18 +1,15 @@
-//! References to sagas, and the registration of their kinds.
+//! References to sagas.
 
-use std::collections::BTreeMap;
 use std::fmt;
-
-use parking_lot::Mutex;
 
 use super::host::{Host, HostRef};
 use super::payload::Payload;
 use super::status::{Command, result_of};
 use super::{Saga, SagaError, SagaHistory, SagaSignal, SagaStatus, SignalError};
-use crate::actor::{Ask, Call, Ctx, WireName, WireProtocol};
+use crate::actor::{Call, Ctx, WireName, WireProtocol};
 use crate::base::limits::STORE_RETRY;
 use crate::base::time;
-use crate::grain::{GrainExt, GrainKind, GrainsBuilder};
+use crate::grain::GrainExt;
 use crate::system::{ActorSystem, SystemExt};
 
 /// Refers to sagas by their IDs.
@@ -46,7 +43,7 @@ impl<A> SagaExt for Ctx<A> {
 /// [`resume`](Self::resume), [`cancel`](Self::cancel), [`abandon`](Self::abandon) and
 /// [`delete`](Self::delete) return the resulting status, and do nothing if they do not apply.
 pub struct SagaRef<S: Saga> {
-    host: HostRef<S>,
+    pub(super) host: HostRef<S>,
     id: String,
     system: ActorSystem,
 }
@@ -129,6 +126,8 @@ impl<S: Saga> SagaRef<S> {
     }
 
     /// Ends the saga without compensating. An attempt that is in progress may still take effect.
+    ///
+    /// If the saga's journal is damaged, use [`Sagas::abandon_damaged`](super::Sagas::abandon_damaged).
     pub fn abandon(&self) -> Call<'_, impl WireProtocol + Send + use<S>, SagaStatus> {
         self.host.control(Command::Abandon)
     }
@@ -164,39 +163,5 @@ impl<S: Saga> Clone for SagaRef<S> {
 impl<S: Saga> fmt::Debug for SagaRef<S> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_tuple("SagaRef").field(&self.host).finish()
-    }
-}
-
-/// Sends a command to the saga with this ID, or only reads its status.
-type Control = fn(&ActorSystem, String, Option<Command>) -> Ask<SagaStatus>;
-
-/// The kinds that a node has registered, for callers that have no Rust types.
-#[derive(Default)]
-pub(crate) struct Registry(Mutex<BTreeMap<&'static str, Control>>);
-
-impl Registry {
-    #[cfg(feature = "metrics")]
-    pub(crate) fn kinds(system: &ActorSystem) -> BTreeMap<&'static str, Control> {
-        system.extension_or(Self::default).0.lock().clone()
-    }
-}
-
-impl GrainsBuilder {
-    /// Runs sagas of this kind on this node.
-    pub fn register_saga<S: Saga>(self) -> Self {
-        let control: Control = |system, id, command| {
-            let host = system.saga::<S>(id).host;
-            match command {
-                Some(command) => host.control(command).into_future(),
-                None => host.status().into_future(),
-            }
-        };
-        let registry = self.system().extension_or(Registry::default);
-        registry.0.lock().insert(S::NAME, control);
-        WireName::assign::<Host<S>>(S::NAME);
-        // Its transient fields lose nothing: a running task keeps it busy, and waiters ask again.
-        let mut kind = GrainKind::<Host<S>>::default().evictable(true);
-        kind.deletion_record = Some(|id| super::index::entry(S::NAME, id, false));
-        self.register_kind(kind)
     }
 }

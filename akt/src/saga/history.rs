@@ -14,13 +14,16 @@ use crate::system::ActorSystem;
 use crate::wire::Wire;
 use crate::wire::inspect::describe;
 
-/// What a saga has done so far. One that has ended keeps only its result, and has no steps.
+/// What a saga has done so far. One that has ended keeps its steps only if its kind has a
+/// [`RETENTION`](Saga::RETENTION).
 #[message(part, name = "akt.saga.History")]
 #[derive(Debug, Clone)]
 pub struct SagaHistory {
     pub(super) kind: String,
     pub(super) id: String,
     pub(super) state: State,
+    #[default]
+    pub(super) timeline: Vec<Entry>,
 }
 
 /// A step, patch or compensation in a [`SagaHistory`].
@@ -35,7 +38,7 @@ pub struct StepRecord {
     pub failures: u32,
     /// `None` for the current step.
     pub ended: Option<SystemTime>,
-    /// The start of the result, or why there is none. `#[redact]` does not apply to it.
+    /// The start of the result, without the redacted fields, or why there is none.
     pub result: Option<String>,
 }
 
@@ -61,7 +64,7 @@ impl SagaHistory {
     #[must_use]
     pub fn steps(&self) -> Vec<StepRecord> {
         let Some(journal) = self.state.journal() else {
-            return Vec::new();
+            return self.timeline.iter().map(StepRecord::of).collect();
         };
         let ended = journal.steps.iter().chain(&journal.compensations);
         let current = journal.pending.iter().map(|pending| StepRecord {

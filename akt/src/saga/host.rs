@@ -8,24 +8,25 @@ use std::marker::PhantomData;
 use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
 
-use akt_macros::{grain, handlers};
+use akt_macros::{grain, handlers, message};
 use bytes::Bytes;
 use parking_lot::Mutex;
 
 use super::child::{ParentId, Request};
 use super::engine::{Effects, Engine, StartedTask};
-use super::journal::State;
+use super::journal::{Entry, State};
 use super::payload::Payload;
 use super::replay::Kind;
 use super::signal::Buffered;
 use super::status::Command;
 use super::step::{AttemptError, Outcome};
+use super::step_records::StepRecords;
 use super::{Saga, SagaHistory, SagaStatus, SignalError, index};
 use crate::actor::call::message_context::Scope;
 use crate::actor::durable::Gate;
 use crate::actor::durable::output::{Output, Verdict};
 use crate::actor::meter::Measure;
-use crate::actor::{Ctx, PipeError, Reply};
+use crate::actor::{Ctx, PipeError, Reply, StartError};
 use crate::base::limits::SAGA_WAITERS;
 use crate::persistence::entity::Entity;
 use crate::persistence::stored_call::Response;
@@ -35,9 +36,17 @@ const REMINDER: &str = "wake";
 const EXPIRY_REMINDER: &str = "expire";
 
 /// Each kind is renamed to its [`Saga::NAME`].
-#[grain(key = String, name = "akt.Saga", idle = "1m", durable)]
+#[grain(key = String, name = "akt.Saga", idle = "10s", durable)]
 pub struct Host<S: Saga> {
     state: State,
+    /// The steps of a saga that has ended, if its kind has a [`Saga::RETENTION`].
+    #[default]
+    timeline: Vec<Entry>,
+    #[transient]
+    steps: StepRecords,
+    /// The due time of the reminder, if this activation has set it and it has not fired.
+    #[transient]
+    wake: Option<u64>,
     /// Transient on purpose: a task ends with its activation, and the next one must restart it.
     #[transient]
     task_token: Option<u64>,
@@ -51,6 +60,9 @@ impl<S: Saga> Default for Host<S> {
     fn default() -> Self {
         Self {
             state: State::NotStarted,
+            timeline: Vec::new(),
+            steps: StepRecords::default(),
+            wake: None,
             task_token: None,
             waiters: Mutex::default(),
             kind: PhantomData,
@@ -60,6 +72,14 @@ impl<S: Saga> Default for Host<S> {
 
 #[handlers]
 impl<S: Saga> Host<S> {
+    #[on(start)]
+    async fn load_steps(&mut self, ctx: &mut Ctx<Self>) -> Result<(), StartError> {
+        let entity = ctx.entity();
+        self.steps = StepRecords::load(&ctx.system(), &entity.id, &self.state).await?;
+        self.wake = None;
+        Ok(())
+    }
+
     #[handler]
     pub fn start(&mut self, input: Payload, ctx: &mut Ctx<Self>) -> bool {
         if self.state.status() != SagaStatus::NotStarted {
@@ -120,12 +140,14 @@ impl<S: Saga> Host<S> {
         SagaHistory {
             kind: S::NAME.to_owned(),
             id: ctx.key::<String>().clone(),
-            state: self.state.clone(),
+            state: self.steps.complete(&self.state),
+            timeline: self.timeline.clone(),
         }
     }
 
     #[handler]
     pub fn wake(&mut self, ctx: &mut Ctx<Self>) {
+        self.wake = None;
         self.update(ctx, |_, _| {});
     }
 
@@ -179,8 +201,15 @@ impl<S: Saga> Host<S> {
             failed: None,
             effects: Effects::default(),
         };
+        self.steps.attach(&mut self.state);
         change(&mut engine, &mut self.state);
         engine.advance(&mut self.state);
+        self.steps.detach(&system, &entity, &mut self.state);
+        match engine.effects.ended.take() {
+            Some(journal) if S::RETENTION.is_some() => self.timeline = journal.into_timeline(),
+            _ if !self.state.is_final() => self.timeline = Vec::new(),
+            _ => {}
+        }
         self.state.mark_for_storage();
         announce(&entity, &system, engine.id, before, &self.state);
         let effects = engine.effects;
@@ -195,9 +224,18 @@ impl<S: Saga> Host<S> {
         for send in effects.sends {
             entity.send(send);
         }
-        match effects.wake.map(Duration::from_millis) {
-            Some(time) => ctx.reminder(REMINDER).at(UNIX_EPOCH + time, |me| me.wake()),
-            None => ctx.cancel_reminder(REMINDER),
+        match (effects.wake, self.wake) {
+            // Keeping the reminder of the previous step saves a write.
+            (Some(time), Some(set)) if effects.may_wake_early && set <= time => {}
+            (Some(time), _) => {
+                let due = UNIX_EPOCH + Duration::from_millis(time);
+                ctx.reminder(REMINDER).at(due, |me| me.wake());
+                self.wake = Some(time);
+            }
+            (None, _) => {
+                ctx.cancel_reminder(REMINDER);
+                self.wake = None;
+            }
         }
         if let Some(task) = effects.task {
             self.run_task(task, ctx);
@@ -263,4 +301,13 @@ fn announce(entity: &Arc<Entity>, system: &ActorSystem, id: &str, before: SagaSt
         system.count(Measure::Saga, after.name(), 1);
     };
     Arc::clone(entity).hold(entity.step(), Output::Run(Box::new(report)));
+}
+
+/// The stored fields of a [`Host`], for readers that have no type of saga.
+#[message(part, name = "akt.saga.Stored")]
+#[derive(Debug)]
+pub struct Stored {
+    pub(super) state: State,
+    #[default]
+    pub(super) timeline: Vec<Entry>,
 }

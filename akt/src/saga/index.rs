@@ -6,9 +6,11 @@
 use bytes::Bytes;
 
 use crate::actor::StoreError;
+use crate::base::limits::STORE_PAGE;
+use crate::persistence::data::Page;
 use crate::persistence::format::SUSPENDED_SAGAS_KIND;
-use crate::persistence::journal::{Journal, bounded};
-use crate::persistence::store::{EntityId, Record};
+use crate::persistence::journal::{Journal, bounded, inspectable};
+use crate::persistence::store::{EntityId, Record, RecordId};
 use crate::system::ActorSystem;
 
 const PREFIX: &[u8] = b"i";
@@ -36,7 +38,33 @@ pub(crate) async fn suspended(
     let owner = owner(kind);
     let read = bounded(async { journal.connect().await?.store.due(&owner, 0, limit).await });
     let entries = read.await.map_err(StoreError::unwritten)?;
+    Ok(ids(&entries))
+}
+
+/// Returns the IDs that follow the entry named `after`, which is empty at first.
+pub(super) async fn page(
+    system: &ActorSystem,
+    kind: &str,
+    after: Bytes,
+) -> Result<Page<String, Bytes>, StoreError> {
+    let journal = Journal::of(system);
+    let store = inspectable(&*journal.connect().await?.store)?;
+    let after = RecordId {
+        entity: owner(kind),
+        name: after,
+    };
+    let read = bounded(store.scheduled(&after, STORE_PAGE));
+    let mut entries = read.await.map_err(StoreError::unwritten)?;
+    entries.retain(|entry| entry.entity == after.entity);
+    let last = entries.last().filter(|_| entries.len() >= STORE_PAGE);
+    Ok(Page {
+        items: ids(&entries),
+        next: last.map(|last| last.name.clone()),
+    })
+}
+
+fn ids(entries: &[Record]) -> Vec<String> {
     let names = entries.iter().map(|entry| &entry.name);
     let ids = names.filter_map(|name| name.strip_prefix(PREFIX));
-    Ok(ids.map(|id| String::from_utf8_lossy(id).into()).collect())
+    ids.map(|id| String::from_utf8_lossy(id).into()).collect()
 }

@@ -1,7 +1,7 @@
 //! The stored state of a saga.
 //!
 //! Inputs and results are in the stored format, so the journal loads even if their types have
-//! changed. Times are milliseconds since the Unix epoch.
+//! changed. They are redacted as a whole, since their bytes may hold redacted fields. Times are milliseconds since the Unix epoch.
 //!
 //! Version 0.1.1 drops the fields that have a default here. A journal that cannot do without them
 //! is stored as [`State::Extended`], which that version fails to load.
@@ -21,7 +21,7 @@ pub enum State {
     NotStarted,
     Active(Journal),
     /// The function's output.
-    Completed(Bytes),
+    Completed(#[redact] Bytes),
     Compensated(Cause),
     Abandoned,
     Extended(Journal),
@@ -30,6 +30,7 @@ pub enum State {
 #[message(part, name = "akt.saga.Journal", version = 1)]
 #[derive(Debug, Clone, Default)]
 pub struct Journal {
+    #[redact]
     pub(super) input: Bytes,
     pub(super) started: u64,
     pub(super) steps: Vec<Entry>,
@@ -71,6 +72,10 @@ pub struct Journal {
     pub(super) children: Vec<SagaId>,
     /// A child keeps its journal after its end, since its parent may still have to undo it.
     pub(super) ending: Option<Ending>,
+    /// How many of the first steps are in [records](super::step_records) instead of `steps`. The
+    /// engine always sees all steps, and lowers this number if it changes one of those.
+    #[default]
+    pub(super) separate_steps: u32,
 }
 
 /// A suspension that ends when the saga runs on code that matches its journal.
@@ -89,6 +94,7 @@ pub struct CodeWait {
 pub struct Entry {
     pub(super) id: u64,
     pub(super) label: String,
+    #[redact]
     pub(super) result: Bytes,
     pub(super) time: u64,
     pub(super) arguments: Option<RecordedArguments>,
@@ -154,7 +160,7 @@ pub enum Wait {
     /// Until the next attempt.
     Retry(u64),
     /// The result of a compensation has arrived, and may be an error.
-    Check(Bytes),
+    Check(#[redact] Bytes),
     /// For an operator. The attempt took effect, but its result is lost.
     Lost,
     /// For a signal, until this time.
@@ -167,7 +173,7 @@ pub enum Wait {
 #[message(part, name = "akt.saga.Cause")]
 #[derive(Debug, Clone)]
 pub enum Cause {
-    Failed(Bytes),
+    Failed(#[redact] Bytes),
     TimedOut,
     Canceled,
 }
@@ -176,7 +182,7 @@ pub enum Cause {
 #[message(part, name = "akt.saga.Ending")]
 #[derive(Debug, Clone)]
 pub enum Ending {
-    Completed(Bytes),
+    Completed(#[redact] Bytes),
     Compensated(Cause),
     Abandoned,
 }
@@ -267,6 +273,12 @@ impl Journal {
     /// Identifies the latest attempt, also among deleted sagas that had the same ID.
     pub(super) fn token(&self) -> u64 {
         (self.started << 20).wrapping_add(self.attempts)
+    }
+
+    /// Returns the steps and compensations that have ended.
+    pub(super) fn into_timeline(mut self) -> Vec<Entry> {
+        self.steps.append(&mut self.compensations);
+        self.steps
     }
 
     /// Returns `true` if the saga has been started, and has not ended.

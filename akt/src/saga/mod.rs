@@ -18,23 +18,29 @@ mod history;
 mod host;
 mod index;
 mod journal;
+mod list;
 mod obstacle;
 mod payload;
 mod policy;
+mod registry;
 mod replay;
 mod signal;
 mod status;
 mod step;
+mod step_records;
 
 pub use self::child::Child;
 pub use self::context::{SagaCtx, StepReply};
-#[cfg(feature = "metrics")]
-pub(crate) use self::handle::Registry;
 pub use self::handle::{SagaExt, SagaRef};
 pub use self::history::{ReplayError, SagaHistory, StepRecord};
 pub(crate) use self::index::suspended;
+pub use self::list::{BulkOutcome, SagaFilter, SagaSummary, Sagas};
 pub use self::policy::{FinalError, StepError, StepFailure, StepPolicy};
-pub use self::signal::{SagaSignal, SignalError};
+#[cfg(feature = "admin")]
+pub(crate) use self::registry::ErasedKind;
+#[cfg(feature = "metrics")]
+pub(crate) use self::registry::Registry;
+pub use self::signal::{SagaSignal, SignalError, SignalType};
 #[cfg(feature = "admin")]
 pub(crate) use self::status::Command;
 pub use self::status::{SagaError, SagaStatus};
@@ -73,9 +79,12 @@ pub trait Saga: Schema {
     /// an ID for other work. A change applies to the sagas that start afterwards.
     const STABLE_KEYS: bool = false;
 
-    /// How long the result of a saga is kept, or `None` to keep it until it is deleted. Its ID can be
-    /// started again afterwards.
+    /// How long a saga that has ended is kept, together with its steps. Its ID can be started again
+    /// afterwards. With `None`, only its result is kept, until it is deleted.
     const RETENTION: Option<Duration> = None;
+
+    /// The signals that an operator can send as JSON, with `akt sagas signal`.
+    const SIGNALS: &'static [SignalType] = &[];
 
     /// The result of a saga that completes.
     type Output: Wire;

@@ -183,7 +183,11 @@ impl Journal {
     pub(super) fn accept(&mut self, difference: Difference) {
         let entry = match difference {
             Difference::UnknownFields => return self.checks_fields = false,
-            Difference::Step(index) => self.steps.get_mut(index),
+            Difference::Step(index) => {
+                let unchanged = u32::try_from(index).unwrap_or(u32::MAX);
+                self.separate_steps = self.separate_steps.min(unchanged);
+                self.steps.get_mut(index)
+            }
             Difference::Compensation(index) => self.compensation_mut(index),
             Difference::Pending => {
                 if let Some(pending) = &mut self.pending {

@@ -4,14 +4,41 @@ use akt_macros::message;
 use bytes::Bytes;
 
 use super::journal::{Journal, State};
+use super::payload::Payload;
 use crate::base::limits::{SAGA_SIGNAL_BYTES, SAGA_SIGNALS};
-use crate::wire::Schema;
+use crate::system::ActorSystem;
+use crate::wire::{NamedError, Schema, Wire, WireType};
 
 /// A `#[message]` that can be sent to a saga. See [`SagaCtx::receive`](super::SagaCtx::receive).
 pub trait SagaSignal: Schema {
     /// The name under which signals of this type are stored. It must differ from those of the other
     /// signals that a saga receives.
     const NAME: &'static str;
+}
+
+/// An entry of [`Saga::SIGNALS`](super::Saga::SIGNALS).
+#[derive(Debug, Clone, Copy)]
+#[cfg_attr(not(feature = "admin"), allow(dead_code))]
+pub struct SignalType {
+    pub(super) name: &'static str,
+    pub(super) wire_type: fn() -> WireType,
+    /// Checks a value in the named encoding, and encodes it as the type does.
+    pub(super) reencode: fn(&ActorSystem, &[u8]) -> Result<Payload, NamedError>,
+}
+
+impl SignalType {
+    /// Returns the entry for `T`.
+    #[must_use]
+    pub const fn of<T: SagaSignal>() -> Self {
+        Self {
+            name: T::NAME,
+            wire_type: WireType::of::<T>,
+            reencode: |system, encoded| {
+                let signal = system.enter(|| T::decode_stored(encoded))?;
+                Ok(Payload::of(system, &signal))
+            },
+        }
+    }
 }
 
 /// The reason that a saga did not take a signal.
@@ -32,6 +59,7 @@ pub enum SignalError {
 #[derive(Debug, Clone)]
 pub struct Buffered {
     pub(super) name: String,
+    #[redact]
     pub(super) value: Bytes,
 }
 

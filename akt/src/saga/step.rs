@@ -10,11 +10,12 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 use super::arguments::{CallArguments, RecordedArguments};
 use super::child::Request;
 use super::foreign::ForeignCall;
+use super::journal::Entry;
 use super::obstacle::{Difference, Obstacle};
 use super::{FinalError, StepError, StepPolicy};
 use crate::actor::durable::methods::MethodTable;
 use crate::actor::refs::address::Address;
-use crate::actor::{Call, SendFault, WireProtocol};
+use crate::actor::{ActorRef, Call, SendFault, WireProtocol};
 use crate::grain::Grains;
 use crate::persistence::format::{self, named_call};
 use crate::persistence::store::EntityId;
@@ -90,6 +91,49 @@ pub(super) enum Action {
     Continue(Bytes),
 }
 
+/// A call of a grain, as far as a replay needs it to recognize a recorded step.
+pub(super) struct EncodedCall<'a, P: WireProtocol> {
+    target: &'a ActorRef<P>,
+    handler: &'static str,
+    kind: u64,
+    key: Vec<u8>,
+    call: StoredCall,
+}
+
+impl<'a, P: WireProtocol> EncodedCall<'a, P> {
+    pub(super) fn of<T, E>(call: Call<'a, P, T, E>) -> Result<Self, String> {
+        let (target, message) = call.into_parts();
+        let handler = message.method();
+        let label = || format!("{}.{handler}", target.path());
+        let call = StoredCall::of(message).map_err(|error| format!("{}: {error}", label()))?;
+        let Some(Address::Grain { kind, key }) = target.address() else {
+            return Err(format!(
+                "{}: the target must be a grain with a valid key; call other actors in `ctx.step`",
+                label()
+            ));
+        };
+        Ok(Self {
+            target,
+            handler,
+            kind,
+            key,
+            call,
+        })
+    }
+
+    /// Returns `true` if `entry` has the same handler and bytes. Otherwise it may still be the same
+    /// call, which only a [`Step`] can tell.
+    pub(super) fn is_recorded_as(&self, entry: &Entry) -> bool {
+        let arguments = entry.arguments.as_ref();
+        entry.id == call_id(self.kind, &self.key, self.call.method)
+            && arguments.is_none_or(|recorded| recorded.is_encoded_as(&self.call.body))
+    }
+}
+
+fn call_id(kind: u64, key: &[u8], method: MethodId) -> u64 {
+    xxh3_64_with_seed(key, kind ^ u64::from(method.0))
+}
+
 impl Step {
     pub(super) fn call<P, T, E>(
         system: &ActorSystem,
@@ -100,19 +144,28 @@ impl Step {
         E: Debug,
         Result<T, E>: Wire,
     {
-        let (target, message) = call.into_parts();
-        let label = format!("{}.{}", target.path(), message.method());
-        let call = StoredCall::of(message).map_err(|error| format!("{label}: {error}"))?;
-        let Some(Address::Grain { kind, key }) = target.address() else {
-            return Err(format!(
-                "{label}: the target must be a grain with a valid key; call other actors in `ctx.step`"
-            ));
-        };
-        let id = |method: &MethodId| xxh3_64_with_seed(&key, kind ^ u64::from(method.0));
+        EncodedCall::of(call).map(|call| Self::encoded::<P, T, E>(system, call))
+    }
+
+    pub(super) fn encoded<P, T, E>(system: &ActorSystem, call: EncodedCall<'_, P>) -> Self
+    where
+        P: WireProtocol,
+        E: Debug,
+        Result<T, E>: Wire,
+    {
+        let EncodedCall {
+            target,
+            handler,
+            kind,
+            key,
+            call,
+        } = call;
+        let label = format!("{}.{handler}", target.path());
+        let id = |method: &MethodId| call_id(kind, &key, *method);
         let methods = P::methods();
         let method = methods.iter().find(|method| method.id == call.method);
         let aliases = method.map_or(&[][..], |method| method.aliases);
-        Ok(Self {
+        Self {
             id: id(&call.method),
             aliases: aliases.iter().map(id).collect(),
             label,
@@ -138,7 +191,7 @@ impl Step {
                 let result = format::decode::<Result<T, E>>(result)?;
                 result.map(drop).map_err(|error| format!("{error:?}"))
             },
-        })
+        }
     }
 
     pub(super) fn task<T: Wire, F>(

@@ -226,38 +226,55 @@ fn inspects_drains_and_recovers_a_cluster() {
 #[message]
 struct Booking;
 
+#[message]
+struct Payment {
+    cents: u64,
+    #[redact]
+    card: String,
+}
+
+impl akt::saga::SagaSignal for Payment {
+    const NAME: &'static str = "payment";
+}
+
 impl akt::saga::Saga for Booking {
     const NAME: &'static str = "Booking";
+    const SIGNALS: &'static [akt::saga::SignalType] = &[akt::saga::SignalType::of::<Payment>()];
     type Output = ();
     type Error = ();
 
     async fn run(self, ctx: &mut akt::saga::SagaCtx) -> Result<(), ()> {
         assert!(ctx.system().extension::<u8>().is_some(), "not configured");
+        if ctx.id() == "unpaid" {
+            let Payment { cents, card } = ctx.receive().await;
+            ctx.set_progress(format!("paid {cents} with {} digits", card.len()));
+        }
         ctx.sleep(Duration::from_hours(1)).await;
         Ok(())
     }
 }
 
 #[test]
-fn lists_and_resumes_suspended_sagas() {
+fn lists_signals_and_controls_sagas() {
+    let admin = Admin::builder().listen("127.0.0.1:0").token(TOKEN);
     let (dir, runtime) = (tempfile::tempdir().unwrap(), Runtime::new().unwrap());
     let node = Node::builder("shop")
         .read_env(false)
         .handle_signals(false)
         .store("memory:")
         .saga::<Booking>()
-        .admin(Admin::builder().listen("127.0.0.1:0").token(TOKEN));
+        .admin(admin.data_write_token(DATA_TOKEN));
     let node = runtime.block_on(node.start()).unwrap();
     let url = format!("http://{}", node.admin().unwrap().local_addr().unwrap());
     let dir = dir.path();
     let akt = Akt { dir, url };
     akt.expect("sagas", 0, "no saga is suspended");
-    for id in ["-1", "b\x1b"] {
+    for id in ["-1", "b\x1b", "unpaid"] {
         let start = async { node.saga(id).start(Booking).await };
         assert_eq!(runtime.block_on(start), Ok(true));
     }
     let printed = akt.expect("sagas", 0, r"b\u{1b}  suspended");
-    assert_eq!(printed.matches("panicked: not configured").count(), 2);
+    assert_eq!(printed.matches("panicked: not configured").count(), 3);
     akt.expect("sagas resume Booking other", 1, "no Booking has the ID");
     akt.expect("sagas resume Other -1", 1, "does not host");
 
@@ -266,7 +283,26 @@ fn lists_and_resumes_suspended_sagas() {
     akt.expect("sagas cancel Booking -1", 0, "compensated");
     akt.expect("sagas abandon Booking b\x1b", 0, "abandoned");
     akt.expect("sagas status Booking -1 --json", 0, r#""compensated""#);
+    akt.expect("sagas resume-all Booking", 0, "resume: 1 sagas");
     akt.expect("sagas", 0, "no saga is suspended");
+
+    let signal = |words: &str| format!("sagas signal Booking {words}");
+    let payment = r#"payment {"cents":450,"card":"4111"}"#;
+    akt.expect(&signal("unpaid refund"), 1, r#"are ["payment"]"#);
+    akt.expect(&signal(r#"unpaid payment {"cents":1}"#), 1, "card");
+    akt.expect(&signal(&format!("-1 {payment}")), 1, "has ended");
+    akt.expect(&signal(&format!("unpaid {payment}")), 0, "sent payment");
+    let printed = akt.expect("sagas history Booking unpaid", 0, "(cents: 450, card: …)");
+    assert!(!printed.contains("4111"), "{printed}");
+    let running = "sagas list Booking --status running";
+    let printed = akt.expect(running, 0, "paid 450 with 4 digits");
+    assert_eq!(printed.lines().count(), 2, "{printed}");
+    akt.expect(
+        "sagas cancel-all Booking --status all",
+        0,
+        "cancel: 1 sagas",
+    );
+    assert_eq!(akt.run(running), (0, String::new()));
 }
 
 #[cfg(feature = "persistence")]

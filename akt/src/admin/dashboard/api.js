@@ -49,15 +49,36 @@ export function hasToken(role = "admin") {
  * @param {Record<string, unknown>} [params] Null values are left out.
  * @returns {Promise<any>}
  */
-export async function get(path, params = {}) {
+export function get(path, params = {}) {
+  return request(path, params, null);
+}
+
+/**
+ * @param {string} path
+ * @param {Record<string, unknown>} body
+ * @returns {Promise<any>}
+ */
+export function post(path, body) {
+  return request(path, {}, JSON.stringify(body));
+}
+
+/**
+ * @param {string} path
+ * @param {Record<string, unknown>} params
+ * @param {?string} json
+ * @returns {Promise<any>}
+ */
+async function request(path, params, json) {
   const role = path.startsWith("data/") ? "data" : "admin";
   const token = sessionStorage.getItem(tokenKey(role)) ?? "";
   if (!/^[!-~]+$/.test(token)) throw new ApiError(401, "missing or wrong bearer token");
   const query = new URLSearchParams();
   for (const [name, value] of Object.entries(params)) if (value != null) query.set(name, String(value));
   const response = await fetch(`api/v1/${path}?${query}`, {
-    headers: { authorization: `Bearer ${token}` },
-    signal: AbortSignal.timeout(role === "data" ? DATA_TIMEOUT : TIMEOUT),
+    method: json ? "POST" : "GET",
+    headers: { authorization: `Bearer ${token}`, ...(json && { "content-type": "application/json" }) },
+    body: json,
+    signal: AbortSignal.timeout(role === "data" || json ? DATA_TIMEOUT : TIMEOUT),
   });
   if (response.ok) return response.json();
   const body = await response.json().catch(() => ({}));

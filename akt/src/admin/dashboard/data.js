@@ -12,7 +12,7 @@ const PAGE_ROWS = 50;
 const EVENT_ROWS = 20;
 
 /** @type {(view: string, params: Record<string, unknown>) => string} */
-function href(view, params) {
+export function href(view, params) {
   const given = Object.entries(params).filter(([, value]) => value != null);
   return `#${view}?${new URLSearchParams(given.map(([name, value]) => [name, String(value)]))}`;
 }
@@ -27,7 +27,7 @@ const keyLink = (kind, row) => h("a.path.wrap", { href: href("data", { kind, key
  * @param {() => Promise<(Child | Child[])[]>} load
  * @returns {() => Promise<void>}
  */
-function loader(body, load) {
+export function loader(body, load) {
   let latest = 0;
   const run = async () => {
     const attempt = ++latest;
@@ -96,7 +96,7 @@ function kinds(main) {
  * @param {(page: Page) => Child[]} show
  * @returns {() => void} Returns to the first page.
  */
-function paged(body, signal, read, show) {
+export function paged(body, signal, read, show) {
   /** @type {string[]} */
   let cursors = [];
   /** @param {string[]} wanted */
@@ -278,25 +278,6 @@ export function callsView(main, signal, params) {
 }
 
 /**
- * @param {Element} main
- * @param {AbortSignal} signal
- */
-export function sagasView(main, signal) {
-  const body = panel(main, { id: "sagas", title: "Suspended sagas", hint: "Resume, cancel or abandon one with `akt sagas`." });
-  const columns = [["kind", "Kind", "text"], ["id", "ID", "text"], ["status", "Status", "status"], ["reason", "Reason", "text"]]
-    .map(([key, label, format]) => ({ key, label, format }));
-  /** @type {(row: Row, column: Column) => Child} */
-  const custom = (row, { key }) =>
-    key === "id" ? h("a.path", { href: href("data", { kind: row.kind, key: row.id }) }, row.id)
-      : key === "reason" && row.reason && h("span.wrap", {}, row.reason);
-  poll(signal, body, async () => {
-    const { rows, is_complete: isComplete } = await get("sagas");
-    const notes = isComplete ? [] : [{ text: "More sagas are suspended." }];
-    render(body, table({ columns, rows, notes, next: null }, { custom, empty: "No saga is suspended" }));
-  }, 5000);
-}
-
-/**
  * Shows what needs an operator. The panel is hidden while nothing does.
  * @param {Element} main
  * @param {AbortSignal} signal
@@ -309,7 +290,7 @@ export function attention(main, signal) {
   /** @type {(row: Row) => string | undefined} */
   const target = ({ topic, subject: kind, status: word }) => ({
     calls: href("calls", { kind, failing: word === "failing" ? true : null }),
-    sagas: "#sagas",
+    sagas: href("sagas", { kind, status: "suspended" }),
     projections: "#table/projections",
   })[/** @type {string} */ (topic)];
   /** @type {(row: Row, column: Column) => Child} */

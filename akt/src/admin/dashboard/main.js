@@ -2,11 +2,12 @@
 
 import { actorTree } from "./actors.js";
 import { ApiError, get, hasToken, poll, setToken } from "./api.js";
-import { callsView, dataView, sagasView } from "./data.js";
+import { callsView, dataView } from "./data.js";
 import { form, h, render } from "./dom.js";
 import { clock, color } from "./format.js";
 import { grainsView } from "./grains.js";
 import { overview } from "./overview.js";
+import { sagasView } from "./sagas.js";
 import { tableView } from "./table.js";
 
 /** @import { Table } from "./api.js" */
@@ -82,7 +83,7 @@ function route() {
   else if (name === "grains") (locate ??= grainsView(...clear()))(params);
   else if (name === "data") dataView(...clear(), params);
   else if (name === "calls") callsView(...clear(), params);
-  else if (name === "sagas") sagasView(...clear());
+  else if (name === "sagas") sagasView(...clear(), params);
   else if (name === "actors") actorTree(...clear(), { id: "actors", title: "Actor tree", grains: false });
   else overview(...clear(), tables);
 }

@@ -35,6 +35,7 @@ const FILES: &[(&str, &str, &str)] = &[
     asset!("grains.js", SCRIPT),
     asset!("main.js", SCRIPT),
     asset!("overview.js", SCRIPT),
+    asset!("sagas.js", SCRIPT),
     asset!("table.js", SCRIPT),
 ];
 

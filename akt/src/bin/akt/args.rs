@@ -6,8 +6,8 @@ use std::time::Duration;
 use clap::{Parser, Subcommand, ValueEnum, value_parser};
 
 const AFTER_HELP: &str = "\
-The token is read from --token-file or AKT_ADMIN_TOKEN. `data` and `store check` need a data token
-instead, from --data-token-file or AKT_DATA_TOKEN.
+The token is read from --token-file or AKT_ADMIN_TOKEN. `data`, `store check`, `sagas history` and
+`sagas signal` need a data token instead, from --data-token-file or AKT_DATA_TOKEN.
 
 Exit codes:
   0  Success
@@ -15,7 +15,8 @@ Exit codes:
   2  Invalid arguments
   3  The admin server is unreachable
   4  The token is missing or wrong
-  5  A member is unreachable or suspected, there is no quorum, or stored data has a problem";
+  5  A member is unreachable or suspected, there is no quorum, or stored data has a problem
+  6  `data exists` found no such grain";
 
 /// Inspects and operates an akt cluster through the admin server of any member.
 #[derive(Parser)]
@@ -108,7 +109,7 @@ pub(crate) enum ClusterCommand {
         #[arg(long, default_value = "2m", value_parser = humantime::parse_duration)]
         timeout: Duration,
     },
-    /// List the suspended sagas, or act on one saga.
+    /// List the suspended sagas, or list, show or act on sagas.
     Sagas {
         #[command(subcommand)]
         command: Option<crate::sagas::SagaCommand>,

@@ -16,7 +16,7 @@ use std::process::ExitCode;
 
 use clap::Parser;
 
-use crate::args::{Args, Command};
+use crate::args::{Args, ClusterCommand, Command};
 use crate::client::{Client, Role};
 use crate::error::{Error, Result};
 use crate::output::{Output, printable};
@@ -28,7 +28,7 @@ fn main() -> ExitCode {
     match run(args, output) {
         // A reader such as `head` may close the pipe early.
         Ok(()) | Err(Error::PipeClosed) => ExitCode::SUCCESS,
-        Err(Error::Absent) => ExitCode::FAILURE,
+        Err(Error::Absent) => ExitCode::from(Error::Absent.exit_code()),
         Err(error) => {
             let _ = writeln!(io::stderr(), "akt: {}", printable(&error.to_string()));
             ExitCode::from(error.exit_code())
@@ -45,6 +45,11 @@ fn run(args: Args, output: Output) -> Result {
     runtime.map_err(Error::failed)?.block_on(async {
         match args.command {
             Command::Cert(command) => cert::run(&command, output),
+            Command::Cluster(ClusterCommand::Sagas {
+                command: Some(command),
+            }) if command.needs_data_token() => {
+                sagas::run(&data_client()?, Some(command), output).await
+            }
             Command::Cluster(command) => commands::run(&admin_client()?, command, output).await,
             Command::Data(command) => data::run(&data_client()?, command, output).await,
             Command::Store(StoreCommand::Check { source: None, kind }) => {

@@ -479,6 +479,7 @@ impl View {
             status: MemberStatus::Up,
             exclusion: self.exclusion.clone(),
             is_foreign: false,
+            is_outdated: false,
         }
     }
 
@@ -519,6 +520,7 @@ impl Peer {
             status,
             exclusion: self.exclusion(),
             is_foreign: self.is_foreign,
+            is_outdated: self.health.is_none(),
         }
     }
 }

@@ -81,6 +81,7 @@ impl Engine<'_> {
                 return Ok(());
             }
         }
+        self.effects.may_wake_early = matches!(pending.wait, Wait::Response(_) | Wait::Task);
         match pending.wait {
             Wait::Response(until) => self.wait_until(Some(until)),
             Wait::Sleep(until) => self.wait_interruptibly(Some(until), deadline),

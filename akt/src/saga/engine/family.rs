@@ -98,6 +98,7 @@ impl Engine<'_> {
         journal.pending = None;
         let Some(parent) = &mut journal.parent else {
             self.release_children(Some(journal));
+            self.effects.ended = Some(std::mem::take(journal));
             return *state = ending.into();
         };
         if let Some(token) = parent.waiting.take() {

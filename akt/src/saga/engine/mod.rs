@@ -68,6 +68,10 @@ pub(super) struct Effects {
     pub(super) task: Option<StartedTask>,
     /// When to advance the saga, if nothing else happens first.
     pub(super) wake: Option<u64>,
+    /// An earlier wakeup does no harm, since the saga expects an outcome before then.
+    pub(super) may_wake_early: bool,
+    /// The journal of a saga that has just ended.
+    pub(super) ended: Option<Journal>,
     /// Nothing more can be done before the next message.
     is_waiting: bool,
 }

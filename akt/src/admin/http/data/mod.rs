@@ -4,6 +4,8 @@
 
 mod read;
 mod repair;
+#[cfg(feature = "saga")]
+mod saga;
 
 use std::sync::Arc;
 
@@ -27,16 +29,21 @@ pub(super) fn routes(state: &Arc<State>) -> Router<Arc<State>> {
     let writer = middleware::from_fn_with_state(Arc::clone(state), auth::guard_data_write);
     let repair = post(repair::apply)
         .route_layer(DefaultBodyLimit::max(ADMIN_REPAIR_BYTES))
-        .route_layer(writer);
-    Router::new()
+        .route_layer(writer.clone());
+    let routes = Router::new();
+    #[cfg(feature = "saga")]
+    let routes = routes.route("/saga", get(saga::history));
+    let routes = routes
         .route("/kinds", get(read::kinds))
         .route("/keys", get(read::keys))
         .route("/entity", get(read::entity))
         .route("/events", get(read::events))
         .route("/calls", get(read::calls))
         .route("/check", get(read::check))
-        .route_layer(reader)
-        .route("/repair", repair)
+        .route_layer(reader);
+    #[cfg(feature = "saga")]
+    let routes = routes.route("/signal", post(saga::signal).route_layer(writer));
+    routes.route("/repair", repair)
 }
 
 impl From<DataError> for ApiError {
@@ -55,10 +62,15 @@ impl From<DataError> for ApiError {
     }
 }
 
-fn grains(state: &State) -> ApiResult<&Grains> {
+pub(super) fn grains(state: &State) -> ApiResult<&Grains> {
     state.current_cluster()?;
     let starting = || ApiError::unavailable("the node is starting");
     state.grains.get().ok_or_else(starting)
+}
+
+pub(super) fn cursor_bytes(text: &str) -> ApiResult<Bytes> {
+    let invalid = || ApiError::invalid("the cursor is invalid");
+    unhex(text).map(Bytes::from).ok_or_else(invalid)
 }
 
 fn find_kind(state: &State, name: &str) -> ApiResult<StoredKind> {

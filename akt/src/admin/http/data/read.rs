@@ -6,13 +6,12 @@ use std::time::Duration;
 use axum::Json;
 use axum::extract::Query;
 use axum::extract::rejection::QueryRejection;
-use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::{find_entity, find_kind, grains};
-use crate::admin::error::{ApiError, ApiResult};
+use super::{cursor_bytes, find_entity, find_kind, grains};
+use crate::admin::error::ApiResult;
 use crate::admin::http::Shared;
 use crate::admin::tables::{Column, Format};
 use crate::base::limits::{ADMIN_PAGE_ROWS, ADMIN_RECENT_ROWS};
@@ -21,7 +20,7 @@ use crate::persistence::FailedCall;
 use crate::persistence::data::{CallId, StoredEntity, WaitingCall};
 use crate::persistence::journal::unix_millis;
 use crate::persistence::store::{EntityId, RecordId};
-use crate::wire::json::{hex, unhex};
+use crate::wire::json::hex;
 
 /// A request that filters or checks rows returns a cursor after this long.
 const SCAN_TIME: Duration = Duration::from_millis(500);
@@ -99,11 +98,6 @@ impl EntityQuery {
 
 fn page_rows(limit: Option<usize>) -> usize {
     limit.unwrap_or(ADMIN_RECENT_ROWS).clamp(1, ADMIN_PAGE_ROWS)
-}
-
-fn cursor_bytes(text: &str) -> ApiResult<Bytes> {
-    let invalid = || ApiError::invalid("the cursor is invalid");
-    unhex(text).map(Bytes::from).ok_or_else(invalid)
 }
 
 /// Adds an entity's key to a row, in both forms that requests accept.
