@@ -160,7 +160,7 @@ impl State {
             if is_behind && lane == Lane::Activation {
                 return None;
             }
-            self.queue(lane).admit()
+            self.queue(lane).admit(now)
         })
     }
 }

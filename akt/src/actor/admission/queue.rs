@@ -23,7 +23,34 @@ pub(super) struct Queued {
 pub(super) struct Queue {
     waiting: VecDeque<Queued>,
     admitted: u64,
+    service: ServiceTime,
     pub(super) overload: Overload,
+}
+
+/// How long the first waiter of a queue has lately had to wait for its turn.
+#[derive(Default)]
+struct ServiceTime {
+    mean: Duration,
+    /// The admissions since `mean` was computed, and their sum.
+    count: u32,
+    sum: Duration,
+    last: Option<Instant>,
+}
+
+impl ServiceTime {
+    /// Admissions come in batches, so a mean must cover this long or this many.
+    const PERIOD: Duration = Duration::from_millis(100);
+    const COUNT: u32 = 4096;
+
+    /// Records the admission of a waiter that arrived at `since`.
+    fn record(&mut self, since: Instant, now: Instant) {
+        let became_first = self.last.replace(now).map_or(since, |last| last.max(since));
+        self.sum += now.saturating_duration_since(became_first);
+        self.count += 1;
+        if self.sum >= Self::PERIOD || self.count >= Self::COUNT {
+            self.mean = std::mem::take(&mut self.sum) / std::mem::take(&mut self.count);
+        }
+    }
 }
 
 impl Queue {
@@ -50,8 +77,9 @@ impl Queue {
         self.waiting.push_front(queued);
     }
 
-    pub(super) fn admit(&mut self) -> Option<Queued> {
+    pub(super) fn admit(&mut self, now: Instant) -> Option<Queued> {
         let queued = self.waiting.pop_front()?;
+        self.service.record(queued.since, now);
         self.admitted += 1;
         Some(queued)
     }
@@ -87,16 +115,18 @@ impl Queue {
 
     /// Returns `true` if a new call cannot be expected to meet its deadline.
     pub(super) fn refuses(&mut self, budget: TimeBudget, now: Instant) -> bool {
+        // The age of the waiters shows a surge only later. By then, the queue has taken several
+        // times what it can serve, and refusing a call at its front costs far more than here.
+        let length = u32::try_from(self.len()).unwrap_or(u32::MAX);
+        let expected = self.service.mean.saturating_mul(length);
         // Waiting for a call to expire again would let the queue grow to many timeouts of work.
-        if self.overload.has_just_ended(budget, now)
-            && would_wait_too_long(budget, self.oldest(now))
-            && self.projected(now) > budget.total()
-        {
+        if self.overload.has_just_ended(budget, now) && expected > budget.total() {
             self.overload.note_expired(budget, now);
         }
         let delay = self.delay(now);
         delay > budget.left(now)
-            || (self.overload.applies_to(budget, now) && would_wait_too_long(budget, delay))
+            || (self.overload.applies_to(budget, now)
+                && would_wait_too_long(budget, delay.max(expected)))
     }
 
     /// Records that a call expired after it was admitted. If waits here are long, they are the
