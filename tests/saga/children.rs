@@ -203,3 +203,47 @@ async fn attempts_that_end_with_their_host_count() {
         assert_eq!(world.log.all(), expected);
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn child_is_kept_for_its_parent_and_a_purged_one_is_asked_again() {
+    let world = World::default();
+    let code: Code = |ctx| {
+        Box::pin(async move {
+            match ctx.id() {
+                "done" => logged(ctx, "done").await,
+                "waiting" => drop(ctx.receive::<Approval>().await),
+                _ => {
+                    ctx.start_child("done", Script).await;
+                    let child = ctx.start_child("waiting", Script).await;
+                    ctx.join(child).await.map_err(|error| error.to_string())?;
+                }
+            }
+            Ok(0)
+        })
+    };
+    let (node, parent) = world.run(code).await;
+    pass(600).await;
+    let done = node.saga::<Script>("done");
+    assert_eq!(done.delete().await, Ok(SagaStatus::Completed));
+    damage(&world, "waiting").await;
+    let sagas = node.sagas::<Script>();
+    sagas.abandon_damaged("waiting").await.unwrap();
+    parent.resume().await.unwrap();
+    let failed = SagaError::Failed("the saga was abandoned".into());
+    assert_eq!(soon(parent.result()).await, Err(failed));
+    assert_eq!(world.log.all(), ["done", "undo done"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn oversized_parallel_calls_suspend_before_any_is_sent() {
+    let code: Code = |ctx| {
+        Box::pin(async move {
+            let account = ctx.grain::<Account>(1);
+            let calls = (0..256).map(|_| account.note("x".repeat(17 << 10)));
+            Ok(ctx.call_all(calls).await.len() as u64)
+        })
+    };
+    let (node, saga) = World::default().run(code).await;
+    assert_suspended(&saga, "the calls of `call_all` have").await;
+    assert!(notes(&node, 1).await.is_empty());
+}

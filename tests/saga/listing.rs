@@ -1,9 +1,7 @@
 //! Listing the sagas of a kind, and acting on many.
 
 use akt::persistence::data::DataError;
-use akt::persistence::store::{EntityId, Snapshot, Write};
 use akt::saga::{SagaFilter, SagaSummary};
-use akt::wire::KeyBytes;
 use futures_util::TryStreamExt;
 
 use crate::fixtures::*;
@@ -74,13 +72,7 @@ async fn damaged_saga_is_listed_and_can_be_abandoned() {
     assert!(matches!(refused, Err(DataError::Invalid(_))));
     pass(600).await;
 
-    let key = KeyBytes::of(&"a".to_owned()).unwrap();
-    let id = EntityId::new("Script", key.as_slice().to_vec());
-    let rows = world.store.activate(vec![id.clone()]).await.unwrap();
-    let mut write = Write::new(id, rows[0].epoch, rows[0].sequence);
-    let state = Some("damaged".into());
-    write.snapshot = Some(Snapshot { state, event: 0 });
-    world.store.commit(vec![write]).await.unwrap();
+    damage(&world, "a").await;
     assert_store_error(saga.abandon().await, StoreErrorKind::Corrupt, "state");
     let listed = list(&node, SagaFilter::All).await;
     assert!(matches!(listed[0].status, SagaStatus::Suspended(_)));

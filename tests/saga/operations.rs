@@ -143,6 +143,9 @@ async fn call_whose_reply_is_dropped_is_not_repeated() {
     pass(1).await;
     node.grain::<Account>(1).release(None).await.unwrap();
     assert_suspended(&saga, "hold took effect, but its result is lost").await;
+    let outcome = node.sagas::<Script>().resume_all().await.unwrap();
+    assert_eq!([outcome.applied, outcome.skipped], [0, 1]);
+    pass(1).await;
     assert_eq!(balance(&node, 1).await, 1);
 }
 

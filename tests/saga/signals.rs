@@ -166,3 +166,36 @@ async fn continued_saga_outgrows_the_journal_and_its_result_expires() {
     pass(200).await;
     assert_eq!(saga.status().await, Ok(SagaStatus::NotStarted));
 }
+
+/// Has the name of [`Approval`], but is no number.
+#[message(name = "Approval")]
+struct Garbled(String);
+
+impl SagaSignal for Garbled {
+    const NAME: &'static str = "approval";
+}
+
+#[tokio::test(start_paused = true)]
+async fn undecodable_signal_can_be_dropped_and_does_not_block_compensation() {
+    let code: Code = |ctx| {
+        Box::pin(async move {
+            logged(ctx, "a").await;
+            Ok(ctx.receive::<Approval>().await.0)
+        })
+    };
+    for cancels in [false, true] {
+        let world = World::default();
+        let (_node, saga) = world.run(code).await;
+        saga.signal(Garbled("yes".into())).await.unwrap();
+        saga.signal(Approval(7)).await.unwrap();
+        assert_suspended(&saga, "accepting drops the signal").await;
+        if cancels {
+            saga.cancel().await.unwrap();
+            assert_eq!(soon(saga.result()).await, Err(SagaError::Canceled));
+            assert_eq!(world.log.all(), ["a", "undo a"]);
+        } else {
+            saga.accept().await.unwrap();
+            assert_eq!(soon(saga.result()).await, Ok(7));
+        }
+    }
+}

@@ -392,3 +392,65 @@ async fn stable_keys_depend_only_on_the_id_and_the_step() {
     let all = [first, keys("b", 0).await].concat();
     assert_eq!(HashSet::<String>::from_iter(all).len(), 6);
 }
+
+/// Books this many items, and then refunds them.
+#[message(name = "Bookings")]
+struct Bookings(u8);
+
+impl Saga for Bookings {
+    const NAME: &'static str = "Bookings";
+    const STABLE_KEYS: bool = true;
+    type Output = ();
+    type Error = ();
+
+    async fn run(self, ctx: &mut SagaCtx) -> Result<(), ()> {
+        for item in 0..self.0 {
+            let log = log(ctx);
+            ctx.compensate_with("refund", move |key| async move {
+                log.add(format!("{item} {key}"));
+                Ok(())
+            });
+        }
+        Err(())
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn stable_key_of_a_compensation_does_not_depend_on_later_ones() {
+    let refunds = async |items| {
+        let log = Log::default();
+        let extension = log.clone();
+        let builder = builder(MemoryStore::new()).system(|system| system.extension(extension));
+        let node = builder.saga::<Bookings>().start().await.unwrap();
+        node.saga("a").start(Bookings(items)).await.unwrap();
+        soon(node.saga::<Bookings>("a").result()).await.unwrap_err();
+        log.all()
+    };
+    assert_eq!(refunds(3).await[1..], refunds(2).await);
+}
+
+#[tokio::test(start_paused = true)]
+async fn patch_has_one_answer_in_a_saga() {
+    let old: Code = |ctx| Box::pin(async move { Ok(ctx.receive::<Approval>().await.0) });
+    let world = World::default();
+    let (node, saga) = world.run(old).await;
+    deploy(&node, |ctx| {
+        Box::pin(async move {
+            if ctx.patched("hold") {
+                logged(ctx, "hold").await;
+            }
+            let approval = ctx.receive::<Approval>().await;
+            if ctx.patched("hold") {
+                logged(ctx, "release").await;
+            }
+            Ok(approval.0)
+        })
+    });
+    let later = node.saga::<Script>("b");
+    later.start(Script).await.unwrap();
+    for saga in [saga, later] {
+        saga.signal(Approval(1)).await.unwrap();
+        assert_eq!(soon(saga.result()).await, Ok(1));
+    }
+    assert_eq!(world.log.all(), ["hold", "release"]);
+}

@@ -1045,11 +1045,17 @@ pub const SAGA_EARLY_SIGNAL_TTL: Duration = Duration::from_hours(7 * 24);
 /// Maximum number of calls that a saga makes at once.
 pub const SAGA_PARALLEL_CALLS: usize = 256;
 
+/// The total size of their arguments.
+pub const SAGA_PARALLEL_BYTES: usize = 2 << 20;
+
 /// The length at which a saga's progress text is cut off.
 pub const SAGA_PROGRESS_BYTES: usize = 1024;
 
 /// How long a saga repeats a call to another datacenter whose outcome is unknown.
 pub const SAGA_FOREIGN_CALL_TIME: Duration = Duration::from_hours(24);
+
+/// How long after it began such a call keeps its idempotency key when an operator resumes it.
+pub const SAGA_FOREIGN_KEY_TIME: Duration = Duration::from_hours(47);
 
 /// Maximum number of callers that wait for the result of one saga. Any others poll.
 pub const SAGA_WAITERS: usize = 256;

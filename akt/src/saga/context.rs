@@ -1,5 +1,6 @@
 //! The context of a saga's function, which replays the journal.
 
+use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::fmt::{self, Debug};
 use std::future::pending;
@@ -12,11 +13,12 @@ use super::child::{Child, Request};
 use super::journal::{Ending, Entry, Journal, Patch};
 use super::obstacle::{Difference, Obstacle};
 use super::replay::Kind;
+use super::signal::Buffered;
 use super::status::result_of;
 use super::step::{Action, EncodedCall, Step};
 use super::{Saga, SagaError, SagaSignal, StepError, StepFailure, StepPolicy, payload, shortened};
 use crate::actor::{Call, WireProtocol};
-use crate::base::limits::{SAGA_PARALLEL_CALLS, SAGA_PROGRESS_BYTES};
+use crate::base::limits::{SAGA_PARALLEL_BYTES, SAGA_PARALLEL_CALLS, SAGA_PROGRESS_BYTES};
 use crate::grain::{Grain, GrainExt};
 use crate::persistence::format;
 use crate::persistence::journal::millis;
@@ -32,6 +34,8 @@ pub struct SagaCtx {
     pub(super) checks_fields: bool,
     /// Whether no code has gone beyond the recorded steps, so that a patch can still apply there.
     can_add_patches: bool,
+    /// The answer to each patch that the function has reached, by its ID.
+    patches: BTreeMap<u64, bool>,
     policy: StepPolicy,
     pub(super) progress: Option<String>,
     /// The recorded steps, and how many of them the function has repeated.
@@ -54,6 +58,7 @@ impl SagaCtx {
             compares_arguments: kind.compares_arguments,
             checks_fields: journal.checks_fields,
             can_add_patches: journal.pending.is_none() && journal.cause.is_none(),
+            patches: BTreeMap::new(),
             policy: StepPolicy::new(),
             progress: None,
             entries: std::mem::take(&mut journal.steps),
@@ -205,12 +210,18 @@ impl SagaCtx {
     async fn receive_or_time_out<T: SagaSignal>(&mut self, timeout: Option<Duration>) -> Option<T> {
         let name = T::NAME;
         let label = format!("signal `{name}`");
-        let step = Step::plain(label.clone(), Action::Receive { name, timeout });
+        let action = Action::Receive {
+            name,
+            timeout,
+            check: Buffered::check::<T>,
+        };
+        let step = Step::plain(label.clone(), action);
         let entry = self.replay(Ok(step)).await;
         if entry.result.is_empty() {
             return None;
         }
-        match payload::decode(&label, &entry.result, self.checks_fields) {
+        let checked = (!entry.ignores_fields).then(|| Difference::Step(self.position - 1));
+        match payload::decode(&label, &entry.result, checked) {
             Ok(signal) => Some(signal),
             Err(obstacle) => self.stop(Err(obstacle)).await,
         }
@@ -219,7 +230,8 @@ impl SagaCtx {
     /// Returns `true`, unless earlier code has already taken this saga past this point.
     ///
     /// Branch on it to change a saga's steps while some are running. Once it has returned `true`,
-    /// code without this call does not advance the saga.
+    /// code without this call does not advance the saga. Further calls with the same name give the
+    /// same answer, until [`continue_as`](Self::continue_as).
     pub fn patched(&mut self, name: &str) -> bool {
         self.mark(name, Patch::Active)
     }
@@ -332,6 +344,10 @@ impl SagaCtx {
     fn mark(&mut self, name: &str, patch: Patch) -> bool {
         let label = format!("patch `{name}`");
         let id = stable_id(&label);
+        // Otherwise, a saga could skip the first half of a change and take the second.
+        if let Some(answer) = self.patches.get(&id) {
+            return *answer;
+        }
         self.skip_patches(|entry| entry.patch == Some(Patch::Retired) && entry.id != id);
         if self.position == self.entries.len() && self.can_add_patches && self.next.is_none() {
             self.entries.push(Entry {
@@ -345,6 +361,7 @@ impl SagaCtx {
         let entry = self.entries.get(self.position);
         let is_marked = entry.is_some_and(|entry| entry.id == id);
         self.position += usize::from(is_marked);
+        self.patches.insert(id, is_marked);
         is_marked
     }
 
@@ -427,6 +444,7 @@ impl SagaCtx {
         Ok(Recorded {
             result: entry.result.clone(),
             failure: entry.failure.clone(),
+            ignores_fields: entry.ignores_fields,
         })
     }
 
@@ -449,10 +467,16 @@ impl SagaCtx {
 struct Recorded {
     result: Bytes,
     failure: Option<StepFailure>,
+    ignores_fields: bool,
 }
 
 fn check_parallel(steps: Vec<Step>) -> Result<Vec<Step>, String> {
     let other = |step: &&Step| !matches!(step.action, Action::Send(..));
+    let size = |step: &Step| match &step.action {
+        Action::Send(_, call) => call.body.len(),
+        _ => 0,
+    };
+    let bytes: usize = steps.iter().map(size).sum();
     match steps.iter().find(other) {
         Some(step) => Err(format!(
             "{}: `call_all` requires durable grains in this datacenter",
@@ -461,6 +485,9 @@ fn check_parallel(steps: Vec<Step>) -> Result<Vec<Step>, String> {
         None if steps.len() > SAGA_PARALLEL_CALLS => Err(format!(
             "`call_all` has {} calls, and the limit is {SAGA_PARALLEL_CALLS}",
             steps.len()
+        )),
+        None if bytes > SAGA_PARALLEL_BYTES => Err(format!(
+            "the calls of `call_all` have {bytes} bytes, and the limit is {SAGA_PARALLEL_BYTES}"
         )),
         None => Ok(steps),
     }

@@ -51,7 +51,7 @@ impl ForeignCall {
             time::sleep(delays.advance()).await;
         }
         Err(if may_have_run {
-            AttemptError::ResultLost(format!("its outcome is unknown: {fault}"))
+            AttemptError::Unknown(fault.to_string())
         } else {
             AttemptError::Failed(fault.to_string())
         })

@@ -108,13 +108,14 @@ impl<S: Saga> SagaRef<S> {
         self.host.status()
     }
 
-    /// Makes a suspended saga try again.
+    /// Makes a suspended saga try again. One that waits for a child asks it again.
     pub fn resume(&self) -> Call<'_, impl WireProtocol + Send + use<S>, SagaStatus> {
         self.host.control(Command::Resume)
     }
 
     /// Resumes a saga that is suspended for changed arguments or unknown fields, and ignores that
-    /// difference from now on. The call is not repeated: its recorded result stands.
+    /// difference from now on. The call is not repeated: its recorded result stands. A signal that
+    /// cannot be decoded is dropped.
     pub fn accept(&self) -> Call<'_, impl WireProtocol + Send + use<S>, SagaStatus> {
         self.host.control(Command::Accept)
     }
@@ -132,7 +133,8 @@ impl<S: Saga> SagaRef<S> {
         self.host.control(Command::Abandon)
     }
 
-    /// Deletes the result of a saga that has ended. Its ID can then be started again.
+    /// Deletes the result of a saga that has ended. Its ID can then be started again. A child
+    /// can be deleted only when its parent has ended too.
     pub fn delete(&self) -> Call<'_, impl WireProtocol + Send + use<S>, SagaStatus> {
         self.host.control(Command::Delete)
     }

@@ -102,7 +102,7 @@ impl<S: Saga> Host<S> {
             return Ok(());
         };
         let now = ctx.entity().now();
-        let buffered = self.state.buffer(Buffered { name, value }, now);
+        let buffered = self.state.buffer(Buffered::new(name, value), now);
         self.update(ctx, |_, _| {});
         buffered
     }
@@ -117,6 +117,12 @@ impl<S: Saga> Host<S> {
     #[handler]
     pub fn fail(&mut self, token: u64, reason: String, ctx: &mut Ctx<Self>) {
         self.record(token, Err(AttemptError::Final(reason)), ctx);
+    }
+
+    /// Learns that a call to another datacenter has no definite outcome.
+    #[handler]
+    pub fn give_up(&mut self, token: u64, reason: String, ctx: &mut Ctx<Self>) {
+        self.record(token, Err(AttemptError::Unknown(reason)), ctx);
     }
 
     /// Receives a request from the saga's parent.
@@ -259,6 +265,7 @@ impl<S: Saga> Host<S> {
         let failed = |error: PipeError| Err(AttemptError::Failed(error.to_string()));
         pipe.tell(move |me, outcome| match outcome.unwrap_or_else(failed) {
             Err(AttemptError::Final(reason)) => me.fail(token, reason),
+            Err(AttemptError::Unknown(reason)) => me.give_up(token, reason),
             outcome => me.respond(token, outcome.map_err(Into::into)),
         });
     }

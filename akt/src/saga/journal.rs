@@ -50,7 +50,7 @@ pub struct Journal {
     /// The details of `compensated`. Only the last ones are known if 0.1.1 has saved the journal.
     #[default]
     pub(super) compensations: Vec<Entry>,
-    /// Whether unknown fields in the input or a signal stop the saga.
+    /// Whether unknown fields in the input stop the saga.
     #[default]
     pub(super) checks_fields: bool,
     pub(super) progress: Option<String>,
@@ -103,6 +103,9 @@ pub struct Entry {
     /// Set instead of `result` if the function was given a failure.
     pub(super) failure: Option<StepFailure>,
     pub(super) patch: Option<Patch>,
+    /// An operator has accepted the unknown fields of the signal that is the result.
+    #[default]
+    pub(super) ignores_fields: bool,
 }
 
 #[message(part, name = "akt.saga.Patch")]
@@ -273,6 +276,12 @@ impl Journal {
     /// Identifies the latest attempt, also among deleted sagas that had the same ID.
     pub(super) fn token(&self) -> u64 {
         (self.started << 20).wrapping_add(self.attempts)
+    }
+
+    /// Returns `true` if resuming the saga may repeat a step that took effect.
+    pub(super) fn has_lost_result(&self) -> bool {
+        let is_lost = |pending: &Pending| matches!(pending.wait, Wait::Lost);
+        self.pending.as_ref().is_some_and(is_lost)
     }
 
     /// Returns the steps and compensations that have ended.

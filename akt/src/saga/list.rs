@@ -69,6 +69,7 @@ pub struct SagaSummary {
     pub progress: Option<String>,
     /// When it started or last continued with a new input, until it ends.
     pub started: Option<SystemTime>,
+    has_lost_result: bool,
 }
 
 /// The result of a command to many sagas.
@@ -79,6 +80,8 @@ pub struct BulkOutcome {
     pub applied: u64,
     /// The number that failed or did not reply. The log names them, and the command can be repeated.
     pub failed: u64,
+    /// The number that were not resumed, because that may repeat a step. Resume those singly.
+    pub skipped: u64,
 }
 
 /// All sagas of one kind, from [`Grains::sagas`]. Listing them activates none.
@@ -122,7 +125,8 @@ impl Sagas {
         })
     }
 
-    /// [Resumes](super::SagaRef::resume) all suspended sagas.
+    /// [Resumes](super::SagaRef::resume) all suspended sagas, except those whose current step may
+    /// have taken effect.
     ///
     /// # Errors
     /// Fails if they cannot be listed. Some may have been resumed by then.
@@ -139,7 +143,8 @@ impl Sagas {
     }
 
     /// Abandons a saga whose journal cannot be loaded, so that every call to it fails. Its parent and
-    /// its children are unknown, and are not told.
+    /// its children are unknown, and are not told. [Resume](super::SagaRef::resume) a parent that
+    /// waits for it.
     ///
     /// # Errors
     /// Fails with [`DataError::Invalid`] if the journal can be loaded, or if there is none.
@@ -223,6 +228,7 @@ impl Sagas {
             status: SagaStatus::NotStarted,
             progress: None,
             started: None,
+            has_lost_result: false,
         };
         match stored.as_deref().map(decode) {
             None => {}
@@ -232,6 +238,7 @@ impl Sagas {
                 if let Some(journal) = state.journal() {
                     let started = Duration::from_millis(journal.started);
                     summary.started = Some(SystemTime::UNIX_EPOCH + started);
+                    summary.has_lost_result = journal.has_lost_result();
                     summary.progress.clone_from(&journal.progress);
                 }
             }
@@ -260,6 +267,8 @@ impl Sagas {
         let Page { mut items, next } = self.page(filter, cursor).await?;
         // Only a saga in progress has a detail.
         items.retain(|saga| saga.status.detail().is_some());
+        let is_unsafe = |saga: &mut SagaSummary| command == Command::Resume && saga.has_lost_result;
+        outcome.skipped += items.extract_if(.., is_unsafe).count() as u64;
         let calls = items.into_iter().map(|SagaSummary { id, .. }| async move {
             let call = (self.kind.control)(&self.system, id.clone(), Some(command));
             let error = match time::within(SAGA_BULK_TIMEOUT, call).await {

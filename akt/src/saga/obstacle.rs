@@ -25,13 +25,17 @@ pub(super) enum Remedy {
 /// The place where the code and the journal differ.
 #[derive(Clone, Copy)]
 pub(super) enum Difference {
-    /// The arguments of the recorded step at this index.
+    /// The arguments or the signal of the recorded step at this index.
     Step(usize),
     /// Those of the current step.
     Pending,
     /// Those of the compensation at this index.
     Compensation(usize),
-    UnknownFields,
+    InputFields,
+    /// The unknown fields of the oldest unread signal with this name.
+    SignalFields(&'static str),
+    /// That signal cannot be decoded, so accepting drops it.
+    Signal(&'static str),
 }
 
 impl Obstacle {
@@ -81,11 +85,11 @@ impl Obstacle {
         Self::new(format!("{what} cannot be decoded: {failure}"), remedy)
     }
 
-    pub(super) fn unknown_fields(what: &str, names: &BTreeSet<String>) -> Self {
+    pub(super) fn unknown_fields(what: &str, names: &BTreeSet<String>, place: Difference) -> Self {
         let reason = format!(
             "{what} has fields that this code does not know, {names:?}; the saga continues under \
              code that has them or names them in `drop_fields`"
         );
-        Self::new(reason, Remedy::NewerCode).acceptable(Difference::UnknownFields)
+        Self::new(reason, Remedy::NewerCode).acceptable(place)
     }
 }

@@ -5,7 +5,7 @@ use std::fmt;
 use bytes::Bytes;
 use rkyv::{Archive, Deserialize, Serialize};
 
-use super::obstacle::Obstacle;
+use super::obstacle::{Difference, Obstacle};
 use crate::actor::StoreError;
 use crate::persistence::format;
 use crate::system::ActorSystem;
@@ -56,11 +56,11 @@ impl Schema for Payload {
     }
 }
 
-/// Decodes an input or signal. If `checks_fields`, one that newer code has sent is refused.
+/// Decodes an input or signal. With a `checked` place, one that newer code has sent is refused.
 pub(super) fn decode<T: Schema>(
     what: &str,
     stored: &[u8],
-    checks_fields: bool,
+    checked: Option<Difference>,
 ) -> Result<T, Obstacle> {
     let mut value = None;
     let unknown = format::read(stored, |bytes| {
@@ -70,8 +70,8 @@ pub(super) fn decode<T: Schema>(
         })
     });
     let unknown = unknown.map_err(|failure| Obstacle::undecodable(what, &failure))?;
-    if let Some(unknown) = unknown.filter(|_| checks_fields) {
-        return Err(Obstacle::unknown_fields(what, &unknown.into_names()));
+    if let Some((unknown, place)) = unknown.zip(checked) {
+        return Err(Obstacle::unknown_fields(what, &unknown.into_names(), place));
     }
     let Some(value) = value else {
         unreachable!("invariant: a successful read has decoded the value");

@@ -40,7 +40,8 @@ impl Kind {
             compares_arguments: S::COMPARE_ARGUMENTS,
             has_stable_keys: S::STABLE_KEYS,
             poll: |input, ctx| {
-                let input: S = payload::decode("the input", input, ctx.checks_fields)?;
+                let checked = ctx.checks_fields.then_some(Difference::InputFields);
+                let input: S = payload::decode("the input", input, checked)?;
                 let encoded = match pin!(input.run(ctx)).now_or_never() {
                     None => return Ok(None),
                     Some(Ok(output)) => format::encode(&output).map(Ok),
@@ -137,7 +138,15 @@ fn check_pending(journal: &mut Journal, step: Option<&Step>) -> Result<(), Obsta
         return Err(Obstacle::mismatch(PLACE, &pending.label, actual));
     };
     step.check_arguments(PLACE, pending.arguments.as_ref(), Difference::Pending)?;
-    check_parallel_calls(pending, step)
+    check_parallel_calls(pending, step)?;
+    // A canceled saga receives nothing more, so a bad signal cannot keep it from compensating.
+    if let Action::Receive { name, check, .. } = step.action
+        && !journal.is_canceled
+        && let Some(signal) = journal.next_signal(name)
+    {
+        check(signal)?;
+    }
+    Ok(())
 }
 
 fn check_parallel_calls(pending: &Pending, step: &Step) -> Result<(), Obstacle> {
@@ -175,14 +184,25 @@ fn next_compensation(
             }
         }
     }
-    Ok(registered.pop())
+    Ok(registered.pop().map(|mut step| {
+        let earlier = registered.iter().filter(|earlier| earlier.id == step.id);
+        step.occurrence = earlier.count();
+        step
+    }))
 }
 
 impl Journal {
     /// Forgets the recorded side of a difference, so that no replay finds it again.
     pub(super) fn accept(&mut self, difference: Difference) {
         let entry = match difference {
-            Difference::UnknownFields => return self.checks_fields = false,
+            Difference::InputFields => return self.checks_fields = false,
+            Difference::Signal(name) => return drop(self.take_signal(name)),
+            Difference::SignalFields(name) => {
+                if let Some(signal) = self.next_signal(name) {
+                    signal.ignores_fields = true;
+                }
+                None
+            }
             Difference::Step(index) => {
                 let unchanged = u32::try_from(index).unwrap_or(u32::MAX);
                 self.separate_steps = self.separate_steps.min(unchanged);
@@ -200,6 +220,7 @@ impl Journal {
         };
         if let Some(entry) = entry {
             entry.arguments = None;
+            entry.ignores_fields = true;
         }
     }
 }

@@ -4,7 +4,8 @@ use akt_macros::message;
 use bytes::Bytes;
 
 use super::journal::{Journal, State};
-use super::payload::Payload;
+use super::obstacle::{Difference, Obstacle};
+use super::payload::{self, Payload};
 use crate::base::limits::{SAGA_SIGNAL_BYTES, SAGA_SIGNALS};
 use crate::system::ActorSystem;
 use crate::wire::{NamedError, Schema, Wire, WireType};
@@ -61,9 +62,35 @@ pub struct Buffered {
     pub(super) name: String,
     #[redact]
     pub(super) value: Bytes,
+    /// An operator has accepted its unknown fields.
+    #[default]
+    pub(super) ignores_fields: bool,
 }
 
 impl Buffered {
+    pub(super) fn new(name: String, value: Bytes) -> Self {
+        Self {
+            name,
+            value,
+            ignores_fields: false,
+        }
+    }
+
+    /// Checks that this code can receive the signal. Once it is recorded, every replay needs it,
+    /// including those that compensate.
+    pub(super) fn check<T: SagaSignal>(&self) -> Result<(), Obstacle> {
+        let what = format!("signal `{}`", T::NAME);
+        let checked = (!self.ignores_fields).then_some(Difference::SignalFields(T::NAME));
+        match payload::decode::<T>(&what, &self.value, checked) {
+            Err(mut obstacle) if obstacle.difference.is_none() => {
+                obstacle.reason.push_str("; accepting drops the signal");
+                obstacle.difference = Some(Difference::Signal(T::NAME));
+                Err(obstacle)
+            }
+            decoded => decoded.map(drop),
+        }
+    }
+
     fn size(&self) -> usize {
         self.name.len() + self.value.len()
     }
@@ -92,9 +119,13 @@ impl State {
 }
 
 impl Journal {
+    pub(super) fn next_signal(&mut self, name: &str) -> Option<&mut Buffered> {
+        self.signals.iter_mut().find(|signal| signal.name == name)
+    }
+
     /// Removes the oldest signal with this name.
-    pub(super) fn take_signal(&mut self, name: &str) -> Option<Bytes> {
+    pub(super) fn take_signal(&mut self, name: &str) -> Option<Buffered> {
         let index = self.signals.iter().position(|signal| signal.name == name)?;
-        Some(self.signals.remove(index).value)
+        Some(self.signals.remove(index))
     }
 }

@@ -12,6 +12,7 @@ use super::child::Request;
 use super::foreign::ForeignCall;
 use super::journal::Entry;
 use super::obstacle::{Difference, Obstacle};
+use super::signal::Buffered;
 use super::{FinalError, StepError, StepPolicy};
 use crate::actor::durable::methods::MethodTable;
 use crate::actor::refs::address::Address;
@@ -33,6 +34,8 @@ pub(super) struct Step {
     /// `None` unless it is a call whose arguments are compared.
     pub(super) arguments: Option<CallArguments>,
     pub(super) policy: StepPolicy,
+    /// For a compensation, how many with the same ID were registered before it.
+    pub(super) occurrence: usize,
     /// Whether the function handles a failure. Otherwise, that suspends the saga.
     pub(super) is_fallible: bool,
     /// Returns the error in a result, which makes a compensation fail.
@@ -50,6 +53,8 @@ pub(super) enum AttemptError {
     Final(String),
     /// The attempt took effect, so only an operator may repeat it.
     ResultLost(String),
+    /// A call to another datacenter may have taken effect. Only its key can tell.
+    Unknown(String),
 }
 
 // Stored calls of the `respond` handler hold the error as a pair, which must keep its encoding.
@@ -67,7 +72,7 @@ impl From<AttemptError> for (bool, String) {
     fn from(error: AttemptError) -> Self {
         match error {
             AttemptError::Failed(reason) | AttemptError::Final(reason) => (false, reason),
-            AttemptError::ResultLost(reason) => (true, reason),
+            AttemptError::ResultLost(reason) | AttemptError::Unknown(reason) => (true, reason),
         }
     }
 }
@@ -85,6 +90,8 @@ pub(super) enum Action {
     Receive {
         name: &'static str,
         timeout: Option<Duration>,
+        /// Decodes a signal, and drops the value.
+        check: fn(&Buffered) -> Result<(), Obstacle>,
     },
     Child(EntityId, Request),
     /// Begins a new run with this input.
@@ -176,6 +183,7 @@ impl Step {
                 body: call.body.clone(),
             }),
             policy: StepPolicy::new(),
+            occurrence: 0,
             is_fallible: false,
             action: match target.durable_kind() {
                 Some(name) => Action::Send(EntityId::new(name, key), Box::new(call)),
@@ -277,6 +285,7 @@ impl Step {
             action,
             arguments: None,
             policy: StepPolicy::new(),
+            occurrence: 0,
             is_fallible: false,
             check: |_| Ok(()),
         }

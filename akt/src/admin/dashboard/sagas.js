@@ -54,13 +54,16 @@ function overview(main, signal) {
 async function bulk(request, report) {
   let applied = 0;
   let failed = 0;
+  let skipped = 0;
   try {
     for (let cursor = ""; cursor != null;) {
       const page = await post("sagas/bulk", { ...request, cursor });
       applied += page.applied;
       failed += page.failed;
+      skipped += page.skipped;
       cursor = page.next;
-      render(report, `Applied to ${count(applied)}`, failed > 0 && `, failed for ${count(failed)}`);
+      render(report, `Applied to ${count(applied)}`, failed > 0 && `, failed for ${count(failed)}`,
+        skipped > 0 && `, skipped ${count(skipped)} that may repeat a step`);
     }
   } catch (error) {
     render(report, h("span.bad-text", {}, error instanceof ApiError ? error.message : "Cannot reach the admin server."));

@@ -152,9 +152,12 @@ async fn act_on_page(
             ?outcome,
             "saga command through the admin API"
         );
-        next.map(
-            |next| json!({ "applied": outcome.applied, "failed": outcome.failed, "next": next }),
-        )
+        let BulkOutcome {
+            applied,
+            failed,
+            skipped,
+        } = outcome;
+        next.map(|next| json!({ "applied": applied, "failed": failed, "skipped": skipped, "next": next }))
     });
     Ok(Json(change.await.map_err(ApiError::internal)??))
 }

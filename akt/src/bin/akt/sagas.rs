@@ -145,6 +145,7 @@ async fn history(client: &Client, saga: &Target, output: Output) -> Result {
 async fn bulk(client: &Client, action: &str, kind: &str, status: Status, output: Output) -> Result {
     let mut applied = 0;
     let mut failed = 0;
+    let mut skipped = 0;
     let mut next = Some(String::new());
     while let Some(cursor) = next {
         let request = json!({ "action": action, "kind": kind, "status": status, "cursor": cursor });
@@ -152,12 +153,17 @@ async fn bulk(client: &Client, action: &str, kind: &str, status: Status, output:
         let count = |key| page.get(key).and_then(Value::as_u64).unwrap_or(0);
         applied += count("applied");
         failed += count("failed");
+        skipped += count("skipped");
         next = page.get("next").and_then(Value::as_str).map(str::to_owned);
     }
-    let outcome = json!({ "applied": applied, "failed": failed });
+    let outcome = json!({ "applied": applied, "failed": failed, "skipped": skipped });
     output.print(&outcome, || vec![format!("{action}: {applied} sagas")])?;
     if failed > 0 {
         let reason = format!("{failed} sagas did not take the command; the node's log names them");
+        return Err(Error::Degraded(reason));
+    }
+    if skipped > 0 {
+        let reason = format!("{skipped} sagas may repeat a step; check and resume each by itself");
         return Err(Error::Degraded(reason));
     }
     Ok(())

@@ -7,7 +7,9 @@ use futures_util::future::BoxFuture;
 use xxhash_rust::xxh3::xxh3_128_with_seed;
 
 use super::{Engine, FailedAttempt, StartedTask};
-use crate::base::limits::{REMINDER_RETRY, SAGA_FOREIGN_CALL_TIME, SAGA_JOURNAL_BYTES, SAGA_STEPS};
+use crate::base::limits::{
+    REMINDER_RETRY, SAGA_FOREIGN_CALL_TIME, SAGA_FOREIGN_KEY_TIME, SAGA_JOURNAL_BYTES, SAGA_STEPS,
+};
 use crate::base::time;
 use crate::persistence::format::SAGA_KEY_PREFIX;
 use crate::persistence::journal::millis;
@@ -57,12 +59,11 @@ impl Engine<'_> {
             Action::Send(to, call) => self.send(to, *call, journal.token()),
             Action::Parallel(steps) => pending.calls = self.send_all(journal, steps),
             Action::Task(task) => {
-                let future = task(self.idempotency_key(journal, step.id));
+                let future = task(self.idempotency_key(journal, step.id, step.occurrence));
                 self.run_task(journal, future, Some(timeout));
                 pending.wait = Wait::Task;
             }
             Action::Foreign(call) => {
-                let earlier = earlier.and_then(|earlier| earlier.keyed);
                 pending.keyed = Some(self.call_foreign(journal, *call, earlier));
                 pending.wait = Wait::Task;
             }
@@ -146,8 +147,19 @@ impl Engine<'_> {
         &mut self,
         journal: &Journal,
         call: ForeignCall,
-        earlier: Option<KeyedAttempt>,
+        earlier: Option<Pending>,
     ) -> KeyedAttempt {
+        let is_resumed = |earlier: &Pending| matches!(earlier.wait, Wait::Lost);
+        let is_resumed = earlier.as_ref().is_some_and(is_resumed);
+        let period = if is_resumed {
+            SAGA_FOREIGN_KEY_TIME
+        } else {
+            SAGA_FOREIGN_CALL_TIME
+        };
+        // An operator may repeat a call whose key the recipient has forgotten.
+        let is_usable =
+            |keyed: &KeyedAttempt| !is_resumed || self.now < keyed.began + millis(period);
+        let earlier = earlier.and_then(|earlier| earlier.keyed).filter(is_usable);
         let attempt = earlier.unwrap_or(KeyedAttempt {
             token: journal.token(),
             began: self.now,
@@ -156,7 +168,7 @@ impl Engine<'_> {
         let hash = xxh3_128_with_seed(saga.as_bytes(), attempt.token);
         let key = format!("{SAGA_KEY_PREFIX}{hash:032x}");
         let used = Duration::from_millis(self.now.saturating_sub(attempt.began));
-        let give_up = time::later(time::now(), SAGA_FOREIGN_CALL_TIME.saturating_sub(used));
+        let give_up = time::later(time::now(), period.saturating_sub(used));
         let future = call.run(key.into(), give_up, earlier.is_some());
         self.run_task(journal, Box::pin(future), None);
         attempt
@@ -209,17 +221,15 @@ impl Engine<'_> {
 
     /// Derives a key from the step's position, and not from the attempt, so that every retry has
     /// the same one. The derivation must not change, since a retry can run on a later release.
-    fn idempotency_key(&self, journal: &Journal, step: u64) -> String {
+    fn idempotency_key(&self, journal: &Journal, step: u64, occurrence: usize) -> String {
         let saga = format!("{}/{}", self.entity.kind, self.id);
         let text = match (journal.has_stable_keys, &journal.cause) {
             (true, None) => {
                 let earlier = journal.steps.iter().filter(|entry| entry.id == step);
                 format!("{saga}/run {}/step {}", journal.run, earlier.count())
             }
-            (true, Some(_)) => {
-                let earlier = journal.compensated.iter().filter(|id| **id == step);
-                format!("{saga}/run {}/undo {}", journal.run, earlier.count())
-            }
+            // Counted from the first, because a run after a restore may register fewer.
+            (true, Some(_)) => format!("{saga}/run {}/undo {occurrence}", journal.run),
             (false, cause) => {
                 let steps = journal.steps.len();
                 let compensation = cause.as_ref().map_or(0, |_| journal.compensated.len() + 1);

@@ -7,7 +7,7 @@ use crate::persistence::format;
 use crate::persistence::store::EntityId;
 use crate::persistence::stored_call::StoredCall;
 use crate::saga::child::{Parent, ParentId, Request, SagaId};
-use crate::saga::journal::{Ending, Journal, State};
+use crate::saga::journal::{Ending, Journal, Pending, State, Wait};
 use crate::saga::step::{AttemptError, Outcome};
 
 impl Engine<'_> {
@@ -18,6 +18,15 @@ impl Engine<'_> {
             journal.children.push(id);
         }
         self.send_request(journal, child, request);
+    }
+
+    /// Repeats the request for which the saga waits, since a child that was purged or repaired has
+    /// forgotten it. Any other child only notes the new token.
+    pub(super) fn ask_child_again(&self, journal: &mut Journal) {
+        let is_waiting = |pending: &&mut Pending| matches!(pending.wait, Wait::Child);
+        if let Some(pending) = journal.pending.as_mut().filter(is_waiting) {
+            pending.wait = Wait::Retry(self.now);
+        }
     }
 
     fn send_request(&mut self, journal: &Journal, child: EntityId, request: Request) {

@@ -22,7 +22,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 
-use super::journal::{Cause, CodeWait, Ending, Journal, Pending, State, Wait};
+use super::journal::{Cause, CodeWait, Ending, Journal, State, Wait};
 use super::obstacle::{Obstacle, Remedy};
 use super::replay::{Kind, Replayed};
 use super::shortened;
@@ -105,13 +105,17 @@ impl Engine<'_> {
         state.journal_mut()
     }
 
-    /// Applies an operator's command. A saga in progress cannot be deleted.
+    /// Applies an operator's command. A saga in progress cannot be deleted, nor can a child that
+    /// its parent may still have to undo.
     pub(super) fn apply_command(&mut self, state: &mut State, command: Command) {
         let in_progress = state
             .journal_mut()
             .filter(|journal| journal.is_in_progress());
         let Some(journal) = in_progress else {
-            if command == Command::Delete {
+            let has_parent = state
+                .journal()
+                .is_some_and(|journal| journal.parent.is_some());
+            if command == Command::Delete && !has_parent {
                 self.release_children(state.journal());
                 *state = State::NotStarted;
             }
@@ -121,7 +125,10 @@ impl Engine<'_> {
             Command::Delete => {}
             Command::Abandon => journal.ending = Some(Ending::Abandoned),
             Command::Cancel => self.cancel(journal),
-            Command::Resume => self.resume(journal),
+            Command::Resume => {
+                self.resume(journal);
+                self.ask_child_again(journal);
+            }
             Command::Accept => self.accept(journal),
         }
     }
@@ -129,8 +136,7 @@ impl Engine<'_> {
     fn cancel(&self, journal: &mut Journal) {
         journal.is_canceled = true;
         // Without the result, the function cannot reach the compensation of this step.
-        let is_lost = |pending: &Pending| matches!(pending.wait, Wait::Lost);
-        if !journal.pending.as_ref().is_some_and(is_lost) {
+        if !journal.has_lost_result() {
             self.resume(journal);
         }
     }
@@ -289,7 +295,10 @@ impl Engine<'_> {
         if let Action::Receive { name, .. } = step.action
             && let Some(signal) = journal.take_signal(name)
         {
-            self.record(journal, signal);
+            self.record(journal, signal.value);
+            if let Some(entry) = journal.steps.last_mut() {
+                entry.ignores_fields = signal.ignores_fields;
+            }
         } else if until.is_some_and(|until| until <= self.now) {
             self.record(journal, Bytes::new());
         } else {

@@ -29,7 +29,10 @@ impl Engine<'_> {
         if age != 0 {
             return;
         }
-        pending.keyed = None;
+        // Resuming must ask with the same key, or the call could take effect twice.
+        pending
+            .keyed
+            .take_if(|_| !matches!(outcome, Err(AttemptError::Unknown(_))));
         journal.suspension = None;
         match outcome {
             // Only the step can tell whether its result is an error, and the next replay yields it.
@@ -38,14 +41,13 @@ impl Engine<'_> {
             Err(AttemptError::Failed(reason)) => self.note_failure(pending, reason, false),
             Err(AttemptError::Final(reason)) => self.note_failure(pending, reason, true),
             Err(AttemptError::ResultLost(reason)) => {
-                pending.wait = Wait::Lost;
-                let reason = format!(
-                    "{} took effect, but its result is lost, and resuming repeats it: {reason}",
-                    pending.label
-                );
-                journal.suspension = Some(shortened(reason, REASON_BYTES));
-                // Matching code must not lift this suspension.
-                journal.code_wait = None;
+                let what = "took effect, but its result is lost, and resuming repeats it";
+                await_operator(journal, what, &reason);
+            }
+            Err(AttemptError::Unknown(reason)) => {
+                let what = "has an unknown outcome; resuming asks again with the same key until 47 \
+                            hours after the call began, and repeats the call after that";
+                await_operator(journal, what, &reason);
             }
         }
     }
@@ -75,7 +77,7 @@ impl Engine<'_> {
                 let reason = format!("the replies exceed {DURABLE_RECORD_BYTES} bytes in total");
                 call.entry.failure = Some(failure(reason, true));
             }
-            Err(AttemptError::ResultLost(reason)) => {
+            Err(AttemptError::ResultLost(reason) | AttemptError::Unknown(reason)) => {
                 call.entry.failure = Some(failure(reason, true));
             }
             Err(AttemptError::Failed(reason) | AttemptError::Final(reason)) => {
@@ -149,5 +151,16 @@ impl Engine<'_> {
             });
         }
         Ok(())
+    }
+}
+
+/// Suspends a saga whose current step may have taken effect.
+fn await_operator(journal: &mut Journal, what: &str, reason: &str) {
+    if let Some(pending) = &mut journal.pending {
+        pending.wait = Wait::Lost;
+        let reason = format!("{} {what}: {reason}", pending.label);
+        journal.suspension = Some(shortened(reason, REASON_BYTES));
+        // Matching code must not lift this suspension.
+        journal.code_wait = None;
     }
 }
