@@ -104,7 +104,8 @@ pub(super) fn run(
     replica: Arc<Replica>,
     init: Option<Command>,
 ) -> BoxFuture<'static, ()> {
-    Box::pin(async move {
+    let log_filter = replica.log_filter.clone();
+    Box::pin(log_filter.apply(async move {
         if init.is_some()
             && replica.raft.is_initialized().await == Ok(false)
             && let Err(error) = replica
@@ -152,7 +153,7 @@ pub(super) fn run(
                 return;
             }
         }
-    })
+    }))
 }
 
 async fn lead(control: &Arc<Control>, replica: &Arc<Replica>, term: u64, init: Option<Command>) {

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_core::future::BoxFuture;
+use futures_util::FutureExt;
 use openraft::alias::{SnapshotMetaOf, SnapshotOf, VoteOf};
 use openraft::errors::{RPCError, ReplicationClosed, StreamingError, Unreachable};
 use openraft::network::{Backoff, RPCOption};
@@ -22,7 +23,7 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
 use super::responses::Responses;
-use super::runtime::{Runtime, quietly};
+use super::runtime::{LogFilter, Runtime};
 use super::state::{Command, Outcome};
 use super::storage::{LogStore, Machine};
 use super::{Control, LogId, Served};
@@ -45,6 +46,7 @@ pub(super) struct Replica {
     pub(super) store: LogStore,
     pub(super) machine: Machine,
     pub(super) responses: Arc<Responses>,
+    pub(super) log_filter: LogFilter,
     /// Each request holds a receiver while it is handled.
     is_stopping: watch::Sender<bool>,
 }
@@ -80,20 +82,26 @@ impl Replica {
             heartbeat: control.lease.scale(HEARTBEAT),
             responses: Arc::clone(&responses),
         };
-        let raft = quietly(Box::pin(Raft::new(
-            control.disk.id,
-            Arc::new(config),
-            network,
-            store.clone(),
-            machine.clone(),
-        )))
-        .await;
+        let log_filter = LogFilter::new();
+        let raft = log_filter
+            .apply(
+                Raft::new(
+                    control.disk.id,
+                    Arc::new(config),
+                    network,
+                    store.clone(),
+                    machine.clone(),
+                )
+                .boxed(),
+            )
+            .await;
         Ok(Self {
             log,
             raft: raft.map_err(|error| DiskError(error.to_string()))?,
             store,
             machine,
             responses,
+            log_filter,
             is_stopping: watch::Sender::new(false),
         })
     }
@@ -102,7 +110,7 @@ impl Replica {
         // openraft logs an error for each call that its shutdown interrupts.
         self.is_stopping.send_replace(true);
         self.is_stopping.closed().await;
-        let _ = self.raft.shutdown().await;
+        let _ = self.log_filter.apply(self.raft.shutdown()).await;
         self.machine.close().await;
     }
 
@@ -115,7 +123,7 @@ impl Replica {
         tokio::select! {
             biased;
             _ = is_stopping.wait_for(|is_stopping| *is_stopping) => None,
-            response = request => response,
+            response = self.log_filter.apply(request) => response,
         }
     }
 

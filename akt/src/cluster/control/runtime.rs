@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use futures_core::future::BoxFuture;
 use futures_util::FutureExt;
+use futures_util::future::Either;
 use openraft::AsyncRuntime;
 use openraft::rt::deterministic_rng::DeterministicRng;
-use tracing::instrument::WithSubscriber;
+use tracing::instrument::{WithDispatch, WithSubscriber};
 use tracing::level_filters::LevelFilter;
 use tracing::span::{Attributes, Id, Record};
 use tracing::subscriber::{Interest, NoSubscriber};
@@ -87,19 +87,36 @@ impl AsyncRuntime for Runtime {
     }
 }
 
-/// Hides the warnings of the Raft tasks that `future` spawns, unless openraft logs at debug level.
+/// Hides openraft's warnings and info events, unless it logs at debug level.
 ///
 /// openraft warns about events that occur in every election and voter change, such as a vote that
-/// arrives after the majority. akt logs an unresponsive voter itself, and errors are not affected.
-pub(super) fn quietly<T: 'static>(future: BoxFuture<'static, T>) -> BoxFuture<'static, T> {
-    let current = dispatcher::get_default(Dispatch::clone);
-    if current.is::<NoSubscriber>()
-        || current.is::<Quiet>()
-        || tracing::enabled!(target: "openraft", Level::DEBUG)
-    {
-        return future;
+/// arrives after the majority, and dumps its state at info level. akt logs an unresponsive voter
+/// itself, and errors are not affected.
+#[derive(Clone)]
+pub(super) struct LogFilter(Option<Dispatch>);
+
+impl LogFilter {
+    /// Wraps the current subscriber. This is slow, because `tracing` revisits every callsite.
+    pub(super) fn new() -> Self {
+        let current = dispatcher::get_default(Dispatch::clone);
+        Self(if current.is::<Quiet>() {
+            Some(current)
+        } else if current.is::<NoSubscriber>()
+            || tracing::enabled!(target: "openraft", Level::DEBUG)
+        {
+            None
+        } else {
+            Some(Dispatch::new(Quiet(current)))
+        })
     }
-    future.with_subscriber(Quiet(current)).boxed()
+
+    /// Filters the events of `future` and of the Raft tasks that it spawns.
+    pub(super) fn apply<F: Future>(&self, future: F) -> Either<WithDispatch<F>, F> {
+        match &self.0 {
+            Some(quiet) => Either::Left(future.with_subscriber(quiet.clone())),
+            None => Either::Right(future),
+        }
+    }
 }
 
 /// Forwards everything else to the application's subscriber.
@@ -107,7 +124,7 @@ struct Quiet(Dispatch);
 
 fn is_hidden(metadata: &Metadata<'_>) -> bool {
     metadata.is_event()
-        && *metadata.level() == Level::WARN
+        && matches!(*metadata.level(), Level::WARN | Level::INFO)
         && metadata.target().starts_with("openraft")
 }
 
