@@ -54,6 +54,8 @@ pub struct TestKitBuilder {
     expect_timeout: Duration,
     capture_logs: bool,
     configure: Vec<Configure>,
+    #[cfg(feature = "cluster")]
+    pub(super) kinds: Vec<super::grains::Register>,
 }
 
 impl TestKitBuilder {
@@ -69,6 +71,8 @@ impl TestKitBuilder {
             expect_timeout: TEST_EXPECT_TIMEOUT,
             capture_logs: false,
             configure: Vec::new(),
+            #[cfg(feature = "cluster")]
+            kinds: Vec::new(),
         }
     }
 
@@ -260,6 +264,8 @@ impl TestKitBuilder {
             }),
         };
         let through = async {
+            #[cfg(feature = "cluster")]
+            super::grains::start(&system, &self.kinds).await;
             let output = test(kit.clone()).await;
             kit.resume();
             let report = system.shutdown().await;

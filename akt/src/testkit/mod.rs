@@ -70,6 +70,8 @@
 mod builder;
 mod events;
 mod expect;
+#[cfg(feature = "cluster")]
+mod grains;
 mod idle;
 mod inbox;
 mod kit;
