@@ -7,12 +7,22 @@
 //! curl localhost:3000/b
 //! ```
 //!
+//! Those routes are written by hand. The ones under `/api` are generated from the handlers:
+//!
+//! ```sh
+//! curl localhost:3000/api/bank.Account/a/deposit --json '{"amount": 100}' -H 'Idempotency-Key: 3'
+//! curl -N localhost:3000/api/bank.Account/a/events
+//! curl localhost:3000/api/openapi.json
+//! ```
+//!
 //! The first argument sets the HTTP address. `AKT_STORE` selects a store other than
 //! `akt-data/bank.db`, `AKT_ADMIN_LISTEN` starts the admin server, and the other `AKT_*` variables
 //! form a cluster. In Kubernetes, `BANK_POD_SELECTOR` finds the other pods; see `deploy/kubernetes`.
 #![allow(clippy::print_stdout, unreachable_pub, reason = "an example")]
 
 use akt::Node;
+use akt::actor::{SendFault, StoreErrorKind};
+use akt::http::Api;
 use akt::integration::kubernetes::Kubernetes;
 use akt::prelude::*;
 use axum::extract::{Path, State};
@@ -33,18 +43,21 @@ struct Account {
 
 #[handlers]
 impl Account {
-    #[handler]
+    /// Returns the balance.
+    #[handler(http(get))]
     pub fn balance(&self) -> u64 {
         self.balance
     }
 
-    #[handler]
+    /// Adds to the balance, and returns the new one.
+    #[handler(http)]
     pub fn deposit(&self, amount: u32, ctx: &mut Ctx<Self>) -> u64 {
         ctx.emit(Event::Deposited(amount));
         self.balance + u64::from(amount)
     }
 
-    #[handler]
+    /// Moves money to another account, and returns what is left.
+    #[handler(http)]
     pub fn transfer(&self, to: String, amount: u32, ctx: &mut Ctx<Self>) -> Result<u64, String> {
         let left = self
             .balance
@@ -68,14 +81,21 @@ impl Account {
 type Response = (StatusCode, String);
 
 fn respond(result: Result<u64, AskError<impl std::fmt::Display>>) -> Response {
-    match result {
-        Ok(balance) => (StatusCode::OK, format!("{balance}\n")),
+    let error = match result {
+        Ok(balance) => return (StatusCode::OK, format!("{balance}\n")),
+        Err(error) => error,
+    };
+    let status = match &error {
         // The client may repeat the request with the same key.
-        Err(error) if error.is_transient() => {
-            (StatusCode::SERVICE_UNAVAILABLE, format!("{error}\n"))
+        error if error.is_transient() => StatusCode::SERVICE_UNAVAILABLE,
+        AskError::Handler(_) | AskError::NotSent(SendFault::GrainKey(_)) => StatusCode::BAD_REQUEST,
+        // The idempotency key is missing or too long.
+        AskError::Store(error) if error.kind() == StoreErrorKind::Rejected => {
+            StatusCode::BAD_REQUEST
         }
-        Err(error) => (StatusCode::BAD_REQUEST, format!("{error}\n")),
-    }
+        _ => StatusCode::INTERNAL_SERVER_ERROR,
+    };
+    (status, format!("{error}\n"))
 }
 
 fn key(headers: &HeaderMap) -> &[u8] {
@@ -112,18 +132,22 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
         node = node.discovery(Kubernetes::new(selector).port_name("akt"));
     }
     let node = node.start().await?;
+    // Anyone may call this example. A real service uses `authorize` instead of `public`.
+    let api = Api::new(node.system())
+        .grain::<Account>()
+        .events::<Account>();
     let app = axum::Router::new()
         .route("/{id}", get(balance))
         .route("/{id}/deposit/{amount}", post(deposit))
         .route("/{id}/transfer/{to}/{amount}", post(transfer))
+        .nest("/api", api.public())
         .with_state(node.clone());
     let address = std::env::args().nth(1).unwrap_or("127.0.0.1:3000".into());
     let listener = tokio::net::TcpListener::bind(address).await?;
     println!("listening on {}", listener.local_addr()?);
-    let stopped = async move { drop(node.terminated().await) };
-    Ok(axum::serve(listener, app)
-        .with_graceful_shutdown(stopped)
-        .await?)
+    // On SIGTERM, this finishes the requests in progress before the node leaves its cluster.
+    node.serve(listener, app).await?;
+    Ok(())
 }
 
 /// Fails when the calls or the stored events change, so that the change gets a review.

@@ -10,7 +10,7 @@
 pub mod tour {}
 
 #[cfg_attr(
-    any(not(doctest), feature = "cluster"),
+    any(not(doctest), feature = "http"),
     doc = include_str!("../docs/errors.md")
 )]
 pub mod errors {}

@@ -56,6 +56,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
 //! | look up defaults and limits | [`base::limits`] |
 //! | inspect an actor's generated layout; snapshot wire schemas | [`report`]; [`schema`] |
 //! | export metrics and traces (feature `metrics` or `opentelemetry`) | `telemetry` |
+//! | serve grains and sagas over HTTP (feature `http`) | `http::Api` |
 //! | serve health checks and a dashboard (feature `admin` or `dashboard`) | `admin` |
 //! | use cluster-wide topics and replicated data (feature `pubsub` or `crdt`) | `pubsub`, `crdt` |
 //! | read the guarantees; migrate from GoAkt | `docs::guarantees`; `docs::coming_from_goakt` |
@@ -81,7 +82,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
 //! | 8 | `grain`, `pubsub`, `crdt` | Virtual actors, handoff, cluster-wide names and schedules; cluster-wide topics; replicated data |
 //! | 9 | `datacenter`, `projection`, `saga` | The control plane and table of datacenters; queries, projections and publishers; durable workflows |
 //! | 10 | `telemetry` | The metric catalog, its Prometheus format, and trace propagation |
-//! | 11 | `admin`, `integration` | Health checks, the JSON API and the dashboard; redb queues, discovery providers, control planes, publishers and OTLP export |
+//! | 11 | `admin`, `http`, `integration` | Health checks, the JSON API and the dashboard; the generated HTTP API; redb queues, discovery providers, control planes, publishers and OTLP export |
 //! | 12 | `node` | `Node` and `Client`, which start the layers below |
 //! | 13 | `testkit` | The test kit and the cluster simulator |
 //! | 14 | `prelude`, `__private`, `docs` | Re-exports for users and for generated code; the list of macro errors |
@@ -152,6 +153,8 @@ pub mod telemetry;
 
 #[cfg(feature = "admin")]
 pub mod admin;
+#[cfg(feature = "http")]
+pub mod http;
 
 #[cfg(feature = "cluster")]
 pub mod node;

@@ -543,7 +543,7 @@ async fn calls_after_shutdown_fail() {
     assert_eq!(notebook.note(2).await, Err(AskError::Stopped));
     assert_eq!(
         system.grain::<Notebook>(2).note(2).await,
-        Err(AskError::NotSent(SendFault::NoGrains))
+        Err(AskError::Stopped)
     );
     assert_eq!(grains.drained(PATIENCE).await, 0);
 }

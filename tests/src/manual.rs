@@ -87,3 +87,9 @@ mod encryption {}
 
 #[doc = include_str!("../../docs/tutorial.md")]
 mod tutorial {}
+
+#[doc = include_str!("../../docs/http.md")]
+mod http {}
+
+#[doc = include_str!("../../docs/authorization.md")]
+mod authorization {}

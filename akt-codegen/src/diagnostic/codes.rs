@@ -268,6 +268,9 @@ codes! {
     EVENTS_INCOMPLETE "AKT0102" "incomplete persistence declaration"
         "Snapshot options and `ctx.emit` need both `durable(events = …)` on the struct and an \
          `#[on(event)]` hook. Reminders, durable sends and `ctx.delete_state` need `durable`."
+    NOT_HTTP "AKT0110" "type cannot cross HTTP"
+        "The arguments and the reply of a `#[handler(http)]` must be plain data. An actor reference \
+         or a nested stream has no JSON form. Pass a grain's key instead of its reference."
 }
 
 #[cfg(test)]

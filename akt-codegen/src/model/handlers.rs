@@ -82,8 +82,15 @@ pub(crate) struct WireOptions {
     pub(crate) idempotent: Option<Ident>,
     /// The `local` token.
     pub(crate) local: Option<Ident>,
+    /// `http` or `http(get)`
+    pub(crate) http: Option<HttpOptions>,
     /// The first option that affects only remote calls.
     pub(crate) remote_option: Option<Ident>,
+}
+
+pub(crate) struct HttpOptions {
+    /// The `get` token.
+    pub(crate) get: Option<Ident>,
 }
 
 /// The dispatch options in `#[handler(…)]`.
@@ -104,6 +111,8 @@ pub(crate) struct DispatchOptions {
     pub(crate) boxed: Option<Ident>,
     /// The `inline` token.
     pub(crate) inline: Option<Ident>,
+    /// The `transient` token.
+    pub(crate) transient: Option<Ident>,
 }
 
 impl DispatchOptions {
@@ -146,10 +155,12 @@ pub(crate) enum HookEvent {
     Terminated,
     /// Applies an event to the state of an event-sourced actor.
     Event,
+    /// Sees each call before its handler, and may refuse it.
+    Call,
 }
 
 impl HookEvent {
-    pub(crate) const ALL: [Self; 8] = [
+    pub(crate) const ALL: [Self; 9] = [
         Self::Start,
         Self::Started,
         Self::Stop,
@@ -158,6 +169,7 @@ impl HookEvent {
         Self::StateChange,
         Self::Terminated,
         Self::Event,
+        Self::Call,
     ];
 
     pub(crate) fn name(self) -> &'static str {
@@ -170,6 +182,7 @@ impl HookEvent {
             Self::StateChange => "state_change",
             Self::Terminated => "terminated",
             Self::Event => "event",
+            Self::Call => "call",
         }
     }
 }

@@ -59,6 +59,7 @@ pub(crate) enum Shape {
 }
 
 pub(crate) struct Variant {
+    pub(crate) docs: String,
     pub(crate) conditions: TokenStream,
     pub(crate) ident: Ident,
     pub(crate) name: String,
@@ -77,6 +78,7 @@ impl Variant {
 }
 
 pub(crate) struct Field {
+    pub(crate) docs: String,
     pub(crate) conditions: TokenStream,
     /// The field's name or index.
     pub(crate) name: String,
@@ -107,6 +109,8 @@ pub(crate) enum Writer {
     Probed,
     /// Directly, or through the user's `#[rkyv(with = …)]`.
     Type,
+    /// Directly, as a stored field of a durable actor.
+    Stored,
 }
 
 impl Field {

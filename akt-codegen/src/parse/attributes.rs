@@ -44,6 +44,21 @@ impl ForwardedAttrs {
         }
     }
 
+    /// Returns the doc comments as Markdown. Those that a macro or `cfg_attr` supplies are left out.
+    pub(crate) fn doc_text(&self) -> String {
+        let attributes = Attribute::parse_outer.parse2(self.docs.clone());
+        let mut lines = Vec::new();
+        for attribute in attributes.unwrap_or_default() {
+            if let Meta::NameValue(pair) = attribute.meta
+                && let Ok(text) = syn::parse2::<LitStr>(pair.value.to_token_stream())
+            {
+                let text = text.value();
+                lines.push(text.strip_prefix(' ').unwrap_or(&text).to_owned());
+            }
+        }
+        lines.join("\n").trim().to_owned()
+    }
+
     /// Adds `#[allow(deprecated)]` if `item` mentions `deprecated`, because generated code uses the
     /// item.
     ///

@@ -95,7 +95,7 @@ pub(crate) fn durable(
         has_transient_fields = fields.len() < data.fields.len();
         fields
             .iter_mut()
-            .for_each(|field| field.writer = Writer::Type);
+            .for_each(|field| field.writer = Writer::Stored);
     }
     Some(Durable {
         events,

@@ -42,6 +42,8 @@ const HANDLER: Spec = Spec {
         "id",
         "idempotent",
         "local",
+        "http",
+        "transient",
     ],
     foreign: &[(
         "states",

@@ -300,6 +300,7 @@ fn shape(input: &DeriveInput, akt: &TokenStream) -> Shape {
                 .map(|variant| {
                     let declared = declared(&variant.attrs, &VARIANT_HELPERS);
                     Variant {
+                        docs: ForwardedAttrs::from(&variant.attrs).doc_text(),
                         conditions: ForwardedAttrs::from(&variant.attrs).conditions,
                         ident: variant.ident.clone(),
                         name: variant.ident.unraw().to_string(),
@@ -397,6 +398,7 @@ fn fields(fields: &Fields, owner: &DeriveInput, self_ty: &Type, akt: &TokenStrea
             None => (index.to_string(), Index::from(index).to_token_stream()),
         };
         Field {
+            docs: ForwardedAttrs::from(&field.attrs).doc_text(),
             conditions: ForwardedAttrs::from(&field.attrs).conditions,
             name,
             member,

@@ -4,7 +4,7 @@ use proc_macro2::Ident;
 use syn::LitStr;
 
 use crate::diagnostic::Diagnostics;
-use crate::model::handlers::{DispatchOptions, WireOptions, WrongStatePolicy};
+use crate::model::handlers::{DispatchOptions, HttpOptions, WireOptions, WrongStatePolicy};
 use crate::parse::actor::period;
 use crate::parse::args::{Options, bad_or_quoted_value, bad_value};
 
@@ -16,7 +16,7 @@ const OTHERWISE: &[(&str, &str)] = &[
 ];
 
 /// The options that affect only remote calls.
-const REMOTE_OPTIONS: [&str; 4] = ["name", "alias", "id", "idempotent"];
+const REMOTE_OPTIONS: [&str; 5] = ["name", "alias", "id", "idempotent", "http"];
 
 pub(crate) fn dispatch_options(
     mut options: Options,
@@ -36,6 +36,7 @@ pub(crate) fn dispatch_options(
             .map(period),
         boxed: options.marked("boxed", diagnostics),
         inline: options.marked("inline", diagnostics),
+        transient: options.marked("transient", diagnostics),
     }
 }
 
@@ -50,7 +51,21 @@ pub(crate) fn wire(options: &mut Options, diagnostics: &mut Diagnostics) -> Wire
             .and_then(|number| Some((numbered?, u32::try_from(number).ok()?))),
         idempotent: options.marked("idempotent", diagnostics),
         local: options.marked("local", diagnostics),
+        http: http(options, diagnostics),
     }
+}
+
+/// `http` or `http(get)`
+fn http(options: &mut Options, diagnostics: &mut Diagnostics) -> Option<HttpOptions> {
+    let entry = options.take("http")?;
+    let arguments = entry.arguments();
+    let get = syn::parse2::<Ident>(arguments.clone()).ok();
+    let get = get.filter(|word| word == "get");
+    if entry.assigned().is_some() || (get.is_none() && !arguments.is_empty()) {
+        let example = "http` or `http(get)";
+        bad_value(&entry, "takes only `get`", example, diagnostics);
+    }
+    Some(HttpOptions { get })
 }
 
 /// `alias = "add"` or `alias("add", "put")`

@@ -6,6 +6,7 @@ use crate::diagnostic::{Code, Diagnostics, source};
 use crate::model::handlers::{Handler, Handlers};
 use crate::parse::specialization::{concrete_argument, for_all_types};
 use crate::validate::argument::arguments;
+use crate::validate::http::http;
 use crate::validate::options::dispatch_options;
 use crate::validate::returns;
 use crate::validate::signature::{MethodKind, signature};
@@ -71,6 +72,7 @@ pub(crate) fn block(model: &Handlers, diagnostics: &mut Diagnostics) -> Vec<bool
         takes_one_message(handler, diagnostics);
         dispatch_options(handler, diagnostics);
         wire(handler, earlier, diagnostics);
+        http(handler, diagnostics);
         message_is_new(handler, earlier, diagnostics);
         valid.push(diagnostics.count() == before);
     }

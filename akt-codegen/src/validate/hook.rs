@@ -4,7 +4,7 @@ use syn::ext::IdentExt;
 use syn::{ReturnType, Type};
 
 use crate::diagnostic::{Code, Diagnostics};
-use crate::model::handlers::{Handlers, Hook, HookEvent, Reply};
+use crate::model::handlers::{Handlers, Hook, HookEvent, Reply, Role};
 use crate::parse::reply::reply;
 use crate::syntax::peeled;
 use crate::validate::argument::arguments;
@@ -20,13 +20,16 @@ pub(crate) fn hooks(model: &Handlers, diagnostics: &mut Diagnostics) -> Vec<bool
             let before = diagnostics.count();
             signature(&hook.method, MethodKind::Hook, diagnostics);
             returns::hook(&hook.method, diagnostics);
-            arguments(&hook.method, diagnostics);
+            if hook.event != HookEvent::Call {
+                arguments(&hook.method, diagnostics);
+            }
             has_expected_arguments(hook, model, diagnostics);
             has_valid_return_type(hook, model, diagnostics);
             diagnostics.count() == before
         })
         .collect();
     one_per_event(model, diagnostics);
+    transient_has_events(model, diagnostics);
     valid
 }
 
@@ -37,6 +40,7 @@ fn has_expected_arguments(hook: &Hook, model: &Handlers, diagnostics: &mut Diagn
     let states = states(model);
     let argument = match hook.event {
         HookEvent::Event => return applies_events(hook, model, diagnostics),
+        HookEvent::Call => return decides_on_calls(hook, diagnostics),
         HookEvent::Terminated => Some((
             "a `Terminated`",
             "terminated: Terminated".to_owned(),
@@ -88,6 +92,9 @@ fn has_valid_return_type(hook: &Hook, model: &Handlers, diagnostics: &mut Diagno
     let ReturnType::Type(_, ty) = &hook.method.signature.output else {
         return;
     };
+    if hook.event == HookEvent::Call {
+        return;
+    }
     let may_fail = !matches!(hook.event, HookEvent::Terminated | HookEvent::Event);
     let fits = match reply(&hook.method.signature.output, &model.self_ty) {
         Reply::Nothing => true,
@@ -152,18 +159,58 @@ fn applies_events(hook: &Hook, model: &Handlers, diagnostics: &mut Diagnostics) 
             format!("write `fn {name}(&mut self, event: MyEvent)`"),
         );
     }
-    for handler in model
-        .handlers
-        .iter()
-        .filter(|handler| handler.method.is_mutable())
-    {
+    for handler in model.handlers.iter().filter(|handler| {
+        handler.method.is_mutable() && handler.dispatch_options.transient.is_none()
+    }) {
         let before = diagnostics.count();
         diagnostics.report(
             &Code::EVENT_HANDLER_MUTATES,
             &handler.method.signature.receiver(),
             "a handler of an event-sourced actor cannot take `&mut self`",
-            format!("take `&self`, call `ctx.emit(event)`, and change the state in `{name}`"),
+            format!("take `&self`, call `ctx.emit(event)`, and change the state in `{name}`; to change only `#[transient]` fields, write `#[handler(transient)]`"),
         );
         diagnostics.only_if(before, &handler.method.forwarded.conditions);
+    }
+}
+
+/// Checks that the call hook only reads. It runs outside a durable actor's steps.
+fn decides_on_calls(hook: &Hook, diagnostics: &mut Diagnostics) {
+    let method = &hook.method;
+    let name = method.ident();
+    let is_shared = |ty: &Type| matches!(peeled(ty), Type::Reference(reference) if reference.mutability.is_none());
+    let mut parameters = method.parameters.iter();
+    let only_reads = parameters.all(|parameter| {
+        is_shared(&parameter.ty) && matches!(parameter.role, Role::Sent | Role::Context)
+    });
+    let has_verdict = matches!(&method.signature.output, ReturnType::Type(_, ty)
+        if matches!(peeled(ty), Type::Path(path) if path.path.segments.last().is_some_and(|last| last.ident == "bool")));
+    let is_valid = only_reads && has_verdict && method.sent().count() == 1;
+    if !is_valid || method.is_async() || method.is_mutable() {
+        diagnostics.report(
+            &Code::HOOK_SIGNATURE,
+            name,
+            "`#[on(call)]` must be synchronous, take `&self`, a `&CallInfo` and an optional `&Ctx`, and return `bool`",
+            format!("write `fn {name}(&self, call: &CallInfo) -> bool`"),
+        );
+    }
+}
+
+fn transient_has_events(model: &Handlers, diagnostics: &mut Diagnostics) {
+    if model
+        .hooks
+        .iter()
+        .any(|hook| hook.event == HookEvent::Event)
+    {
+        return;
+    }
+    for handler in &model.handlers {
+        if let Some(transient) = &handler.dispatch_options.transient {
+            diagnostics.report(
+                &Code::EVENTS_INCOMPLETE,
+                transient,
+                "`transient` applies only to an actor with an `#[on(event)]` hook",
+                "remove `transient`",
+            );
+        }
     }
 }

@@ -9,6 +9,7 @@ pub(crate) mod contract;
 pub(crate) mod grain_key;
 pub(crate) mod handlers;
 pub(crate) mod hook;
+pub(crate) mod http;
 pub(crate) mod implement;
 pub(crate) mod main_fn;
 pub(crate) mod message;

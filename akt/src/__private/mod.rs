@@ -12,8 +12,8 @@ pub use akt_macros::{for_derives, implement};
 pub use rkyv;
 
 pub use crate::actor::{
-    Accepts, Actor, ActorRef, ActorSpec, Answering, BehaviorState, Call, CloneProbe, Codec,
-    ContextOf, Contract, ContractRef, Crosses, Ctx, DeclaredRef, DeferProbe, DeferredSend,
+    Accepts, Actor, ActorRef, ActorSpec, Answering, BehaviorState, Call, CallInfo, CloneProbe,
+    Codec, ContextOf, Contract, ContractRef, Crosses, Ctx, DeclaredRef, DeferProbe, DeferredSend,
     Durability, Facet, ForOtherNodes, Handles, HasHandlers, HasStates, Hides, HookProbe,
     HookResult, HookSlot, IfAllTravel, Implemented, Implements, InboundCall, MailboxKind,
     MakesRequests, Manner, ManyArguments, Message, MessageContext, MethodInfo, Moment, NarrowRef,
@@ -30,6 +30,8 @@ pub use crate::actor::{
 pub use crate::base::limits;
 #[cfg(feature = "cluster")]
 pub use crate::grain::{Grain, GrainReference, GrainSpec};
+#[cfg(feature = "http")]
+pub use crate::http::{HttpHandlers, HttpMethod, RequiresPlainData};
 #[cfg(feature = "persistence")]
 pub use crate::persistence::{
     Apply, Durable, DurableOptions, EventSourced, describe_events, durability, replay_event,
@@ -44,7 +46,7 @@ pub use crate::wire::{
     NamedReader, NamedWriter, NotRead, NotTime, NotTravelling, Offered, Offers, OrdKey, Protobuf,
     Schema, SchemaWriter, StandIn, TimeProbe, TravelProbe, Travels, VariantWriter, ViaCodec, Wire,
     assert_protocol_apart, assert_unique_methods, describe_coded, part_by, part_of, put_coded,
-    resolve_coded, serialize_coded, stable_id, take_coded, text,
+    resolve_coded, serialize_coded, stable_id, stored_part_of, take_coded, text,
 };
 #[cfg(not(feature = "cluster"))]
 pub use no_grain::{Grain, GrainReference, GrainSpec};
@@ -113,4 +115,24 @@ macro_rules! __durability_item {
     () => {};
 }
 
-pub use {__durability_item as durability_item, __with_persistence as with_persistence};
+/// Expands to its input, or to an error that names the missing feature.
+#[cfg(feature = "http")]
+#[doc(hidden)]
+#[macro_export]
+macro_rules! __with_http {
+    ($($item:tt)*) => { $($item)* };
+}
+
+#[cfg(not(feature = "http"))]
+#[doc(hidden)]
+#[macro_export]
+macro_rules! __with_http {
+    ($($item:tt)*) => {
+        ::core::compile_error!("`#[handler(http)]` requires akt's `http` feature");
+    };
+}
+
+pub use {
+    __durability_item as durability_item, __with_http as with_http,
+    __with_persistence as with_persistence,
+};

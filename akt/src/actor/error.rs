@@ -54,7 +54,10 @@ pub enum SendFault {
     #[error("the node cannot be reached; retry later: {0}")]
     Unreachable(Arc<str>),
     /// This node or the grain's owner runs no grain service.
-    #[error("the node runs no grain service: it is shutting down, or `Grains` was not started")]
+    #[error(
+        "the node runs no grain service; start a `Node`, or register the kind with \
+         `TestKit::builder().grain()` in a test"
+    )]
     NoGrains,
     /// No cluster member hosts this grain kind.
     #[error("no cluster member hosts this grain kind; register it on at least one node")]
@@ -77,8 +80,11 @@ pub enum SendFault {
     /// A durable actor could not load its state or store the message.
     #[error(transparent)]
     Store(StoreError),
-    /// The other node does not permit this operation for this node's certificate.
-    #[error("permission denied for this certificate; see `RemoteBuilder::authorize`")]
+    /// The other node does not permit this operation for this node's certificate, or a policy or
+    /// the actor's `#[on(call)]` hook refused the call.
+    #[error(
+        "permission denied; see `RemoteBuilder::authorize`, `authorize_call` and `#[on(call)]`"
+    )]
     Unauthorized,
     /// The call needs the control log, and a majority of its voters cannot be reached.
     #[error("no quorum: a majority of the cluster's voters is unreachable; retry later")]

@@ -44,6 +44,7 @@ mod traits;
 
 pub use call::ask::{Ask, Call};
 pub use call::ask::{TimedAsk, TimedCall};
+pub use call::caller::{CallInfo, Caller};
 pub use call::expiry::ExpiringCall;
 pub use call::message_context::MessageContext;
 pub use cell::services::RootFailurePolicy;

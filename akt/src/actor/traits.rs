@@ -3,6 +3,7 @@
 use std::any::Any;
 use std::fmt;
 
+use crate::actor::call::caller::CallInfo;
 use crate::actor::call::message_context::MessageContext;
 use crate::actor::cell::{HookSlot, Slot, Step};
 use crate::actor::context::Ctx;
@@ -247,6 +248,8 @@ where
     const HAS_PASSIVATE: bool = false;
     /// Whether there is a state change hook.
     const HAS_STATE_CHANGE: bool = false;
+    /// Whether there is a call hook.
+    const HAS_CALL: bool = false;
     /// The size in bytes of each async handler's future, by handler name.
     const FUTURES: &'static [(&'static str, usize)] = &[];
     /// The handlers marked `#[handler(boxed)]`.
@@ -259,6 +262,13 @@ where
         ctx: &'a mut Ctx<Self>,
         slot: Slot<'a>,
     ) -> Step<'a>;
+
+    /// Runs the call hook, which returns `false` to refuse the call.
+    #[doc(hidden)]
+    fn __permits_call(&self, call: &CallInfo, ctx: &Ctx<Self>) -> bool {
+        let _ = (call, ctx);
+        true
+    }
 
     /// Runs the start hook.
     fn start<'a>(&'a mut self, ctx: &'a mut Ctx<Self>, slot: HookSlot<'a>) -> Step<'a> {

@@ -1090,6 +1090,40 @@ pub const ADMIN_RECENT_ROWS: usize = 100;
 /// How many samples of throughput and latency a node keeps, at one per second.
 pub const ADMIN_HISTORY_SAMPLES: usize = 300;
 
+/// Maximum size of the body of a request to the HTTP API. Set with `Api::body_limit`.
+pub const HTTP_BODY_BYTES: usize = 1 << 20;
+
+/// Maximum nesting of arrays and objects in a request to the HTTP API.
+pub const HTTP_JSON_DEPTH: usize = 32;
+
+/// Maximum length of an `Idempotency-Key` header.
+pub const HTTP_IDEMPOTENCY_KEY_BYTES: usize = 255;
+
+/// How long the HTTP API waits for a request's body, and then for the reply. Set with `Api::timeout`.
+///
+/// It is shorter than [`HTTP_DRAIN`], so that a shutdown does not cut a call off.
+pub const HTTP_TIMEOUT: Duration = Duration::from_secs(8);
+
+/// How often an idle event stream sends a comment, so that proxies keep it open.
+pub const HTTP_KEEP_ALIVE: Duration = Duration::from_secs(15);
+
+/// How long a browser waits before it reopens an event stream.
+pub const HTTP_RECONNECT_DELAY: Duration = Duration::from_millis(500);
+
+/// Maximum number of connections of `http::serve`. More wait in the listener's backlog.
+pub const HTTP_CONNECTIONS: usize = 16_384;
+
+/// How long `http::serve` waits for the head of a connection's next request. This exceeds the usual
+/// idle timeout of a load balancer, 60 seconds, so that the balancer closes first.
+pub const HTTP_IDLE_TIMEOUT: Duration = Duration::from_secs(75);
+
+/// How long an idle connection stays open after shutdown has begun. A request that is already on its
+/// way gets a response that closes the connection, instead of a reset.
+pub const HTTP_IDLE_GRACE: Duration = Duration::from_millis(500);
+
+/// How long a shutdown waits for HTTP requests, unless the shutdown timeout is shorter.
+pub const HTTP_DRAIN: Duration = Duration::from_secs(9);
+
 // Names from version 0.1.0.
 #[doc(hidden)]
 pub const CIRCLE_ACTORS: usize = DEADLOCK_SEARCH_MAX;

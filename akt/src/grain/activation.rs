@@ -199,6 +199,7 @@ mod tests {
             hops: 3,
             deadline: None,
             when_full: crate::actor::WhenFull::Reject,
+            outsider: crate::actor::Caller::INTERNAL,
             extras: None,
             sink: None,
         };

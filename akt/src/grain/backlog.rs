@@ -142,6 +142,7 @@ impl<G: Grain> FeedMarker<G> {
             sink: Some(Box::new(Self(Arc::downgrade(entry)))),
             deadline: Some(time::now()),
             when_full: WhenFull::Reject,
+            outsider: crate::actor::Caller::INTERNAL,
             extras: None,
         }
     }

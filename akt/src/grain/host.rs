@@ -19,8 +19,9 @@ use crate::actor::call::message_context::{carry, uncarry};
 use crate::actor::call::time_budget::TimeBudget;
 use crate::actor::cell::services::Owner;
 use crate::actor::meter::Measure;
+use crate::actor::protocol::facet::method_name;
 use crate::actor::refs::target::Activations;
-use crate::actor::{InboundCall, Protocol, SendFault, StopKind, Unsent};
+use crate::actor::{CallInfo, InboundCall, Protocol, SendFault, StopKind, Unsent};
 use crate::base::panic::catch;
 use crate::base::{is_simulated, limits};
 use crate::cluster::shard_of;
@@ -33,7 +34,7 @@ use crate::grain::handoff::{AnyEntry, resolve};
 use crate::grain::kind::GrainKind;
 use crate::grain::router::Router;
 use crate::grain::slot::{Activation, Aftermath, Slot, Taken};
-use crate::grain::spec::{Grain, kind_of};
+use crate::grain::spec::{Grain, Shown, kind_of};
 #[cfg(feature = "persistence")]
 use crate::persistence::data::KindTypes;
 use crate::remote::hash_of;
@@ -79,6 +80,9 @@ pub(super) trait AnyHost: Any + Send + Sync {
     /// Returns the encoding and the path of a key that is given as text.
     #[cfg(feature = "admin")]
     fn parse_key(&self, text: &str) -> Option<(KeyBytes, crate::actor::ActorPath)>;
+
+    /// Returns `false` if the call comes from outside the cluster, and the policy refuses it.
+    fn permits(&self, key: &[u8], call: &InboundCall) -> bool;
 
     /// Accepts a serialized call, or returns it if the mailbox reports backpressure.
     fn receive(self: Arc<Self>, key: &[u8], call: InboundCall) -> Option<InboundCall>;
@@ -578,7 +582,23 @@ impl<G: Grain> AnyHost for Host<G> {
         ))
     }
 
+    fn permits(&self, key: &[u8], call: &InboundCall) -> bool {
+        let describe = |caller, method| {
+            let method = method_name::<G::Protocol>(method)?;
+            let key = Shown(&KeyBytes::decode::<G::Key>(key).ok()?).to_string();
+            Some(CallInfo::new(caller, kind_of::<G>().text, key, method))
+        };
+        let remote = self.router.remote();
+        remote.is_none_or(|remote| remote.permits(call, describe))
+    }
+
     fn receive(self: Arc<Self>, key: &[u8], call: InboundCall) -> Option<InboundCall> {
+        if !self.permits(key, &call) {
+            let parcel = Parcel::Call(call);
+            self.router
+                .refuse::<G>(key, SendFault::Unauthorized, parcel);
+            return None;
+        }
         let decoded = (!self.workers.is_empty())
             .then(|| KeyBytes::of(&KeyBytes::decode::<G::Key>(key).ok()?).ok());
         let host = decoded.flatten().map_or(&self, |key| self.select(&key));

@@ -245,6 +245,11 @@ impl Service {
             return self.call_here(from, kind, key, call);
         };
         let is_own = from == self.coordinator().me;
+        if !self.permits_crossing(kind, key, &call) {
+            let fault = SendFault::Unauthorized;
+            reject_unknown_kind(self.router.system(), kind, key, fault, call);
+            return None;
+        }
         // A foreign node must not use this datacenter's permissions in a third one.
         if is_own || (call.hops < FOREIGN_HOPS && !self.is_foreign(from)) {
             let hops = call.hops + u8::from(!is_own);
@@ -254,6 +259,15 @@ impl Service {
             reject_unknown_kind(self.router.system(), kind, key, fault, call);
         }
         None
+    }
+
+    /// The other datacenter sees a call that crosses as this node's, so a client's call is checked here.
+    /// A policy refuses it if this node does not host its kind, and so cannot name it.
+    fn permits_crossing(&self, kind: u64, key: &[u8], call: &InboundCall) -> bool {
+        match (self.hosts.get(&kind), self.router.remote()) {
+            (Some(host), _) => host.permits(key, call),
+            (None, remote) => remote.is_none_or(|remote| remote.permits(call, |_, _| None)),
+        }
     }
 
     fn is_foreign(&self, node: NodeId) -> bool {

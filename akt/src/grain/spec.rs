@@ -102,7 +102,7 @@ impl<A: ActorSpec> Ctx<A> {
         A: Keyed<K>,
     {
         self.try_key()
-            .expect("a grain started with `spawn` has no key; use `system.grain(key)`")
+            .expect("a grain started with `spawn` has no key; use `node.grain(key)`, or `kit.grain(key)` in a test")
     }
 
     /// Returns this grain's key, or `None` if it was spawned as an ordinary actor, as in a test.

@@ -26,6 +26,15 @@ use crate::wire::{KeyBytes, KeyError};
 
 type Sent<P> = Result<(), Unsent<P>>;
 
+/// Returns the fault for a system without a grain service. After a shutdown, another node can take the call.
+fn no_service(system: &ActorSystem) -> SendFault {
+    if system.is_shutting_down() {
+        SendFault::Stopped
+    } else {
+        SendFault::NoGrains
+    }
+}
+
 pub(super) struct GrainTarget<G: Grain> {
     system: ActorSystem,
     key: G::Key,
@@ -89,7 +98,7 @@ impl<G: Grain> GrainTarget<G> {
         let host = match self.host.get() {
             Some(host) => host,
             None => {
-                let host = host_of::<G>(&self.system).ok_or(SendFault::NoGrains)?;
+                let host = host_of::<G>(&self.system).ok_or_else(|| no_service(&self.system))?;
                 self.host.get_or_init(|| host)
             }
         };

@@ -9,6 +9,8 @@ mod datacenter;
 #[cfg(feature = "encryption")]
 mod encryption;
 mod error;
+#[cfg(feature = "http")]
+mod http;
 #[cfg(feature = "persistence")]
 mod projection;
 #[cfg(feature = "saga")]

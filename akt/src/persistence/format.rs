@@ -9,7 +9,7 @@ use bytes::Bytes;
 
 use super::{StoreError, StoreErrorKind};
 use crate::actor::WhenFull;
-use crate::actor::durable::ENVELOPE;
+use crate::actor::durable::{ENVELOPE, KEYED, KEYED_AND_CHECKED};
 use crate::actor::{InboundCall, ReplySink, StoredState};
 use crate::base::limits::{DURABLE_NAME_BYTES, DURABLE_RECORD_BYTES, DURABLE_STATE_BYTES};
 use crate::wire::inspect::Composite;
@@ -326,7 +326,11 @@ impl Envelope {
                 body,
                 checks_arguments,
             } => {
-                let tag = if checks_arguments { 4 } else { 0 };
+                let tag = if checks_arguments {
+                    KEYED_AND_CHECKED
+                } else {
+                    KEYED
+                };
                 let length = u16::try_from(key.len()).unwrap_or(u16::MAX);
                 [
                     &[tag][..],
@@ -354,7 +358,7 @@ impl Envelope {
         use bytes::Buf;
         let mut body = call.body.clone();
         Some(match body.try_get_u8().ok()? {
-            tag @ (0 | 4) => {
+            tag @ (KEYED | KEYED_AND_CHECKED) => {
                 let method = MethodId(body.try_get_u32().ok()?);
                 let length = usize::from(body.try_get_u16().ok()?);
                 let key = (length <= body.len().min(DURABLE_NAME_BYTES))
@@ -363,7 +367,7 @@ impl Envelope {
                     method,
                     key,
                     body,
-                    checks_arguments: tag == 4,
+                    checks_arguments: tag == KEYED_AND_CHECKED,
                 }
             }
             1 => Self::Wake {
@@ -393,6 +397,7 @@ pub(crate) fn named_call(
         sink,
         deadline: None,
         when_full: WhenFull::Reject,
+        outsider: crate::actor::Caller::INTERNAL,
         extras: None,
     }
 }

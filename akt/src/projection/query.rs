@@ -22,7 +22,8 @@ use crate::wire::GrainKey;
 /// The result of a query. It reads from the store only when it is polled.
 ///
 /// An event that cannot be decoded yields [`Corrupt`] or [`NewerRelease`], and the stream
-/// continues. Any other error ends it. A live query retries transient errors instead.
+/// continues. Any other error ends it. A live query retries transient errors instead, and ends
+/// when its system begins to shut down.
 ///
 /// If the store loses events that the query has passed, new ones take their positions. Rather than
 /// skip those, the stream ends with [`Rewound`]. So does one whose [`Offset`] is past the last event,
@@ -149,7 +150,12 @@ impl Reader {
             let events = events.map(|events| stream::iter(events.into_iter().map(Ok)));
             Ok::<_, StoreError>(events.map(|events| (events, reader)))
         });
-        pages.try_flatten().boxed()
+        let events = pages.try_flatten();
+        if is_live {
+            events.take_until(system.shutting_down()).boxed()
+        } else {
+            events.boxed()
+        }
     }
 
     async fn next(&mut self) -> Result<Option<Vec<store::Event>>, StoreError> {

@@ -22,6 +22,9 @@ impl Permissions {
     pub const MANAGE: Self = Self(4);
     /// Exchange the topics and replicated data that cross datacenters.
     pub const REPLICATE: Self = Self(8);
+    /// Name the user on whose behalf a call is made, as a client that serves HTTP does. See
+    /// [`MessageContext::with_caller`](crate::actor::MessageContext::with_caller).
+    pub const DELEGATE: Self = Self(16);
     /// The most that a node of another datacenter can be granted.
     pub(crate) const FOREIGN: Self = Self(15);
     /// Everything, including joining the cluster under any address. Members trust each other fully.

@@ -5,11 +5,13 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::actor::CallInfo;
 use crate::base::rng::Rng;
 use crate::base::{limits, time};
 use crate::remote::authorize::{Authorize, PeerCertificate, Permissions};
 use crate::remote::boundary::Boundary;
 use crate::remote::call::context::Propagator;
+use crate::remote::call::policy::CallPolicy;
 use crate::remote::core::Core;
 use crate::remote::node_id::client_addr;
 use crate::remote::peer::backlog;
@@ -42,6 +44,7 @@ pub struct RemoteBuilder {
 /// The user's extensions.
 pub(crate) struct Hooks {
     pub(super) authorize: Box<Authorize>,
+    pub(super) authorize_call: Option<Box<CallPolicy>>,
     pub(super) propagator: Option<Arc<dyn Propagator>>,
     pub(super) boundary: Option<Boundary>,
 }
@@ -66,6 +69,7 @@ impl RemoteBuilder {
             options: Options::default(),
             hooks: Hooks {
                 authorize: Box::new(PeerCertificate::default_permissions),
+                authorize_call: None,
                 propagator: None,
                 boundary: None,
             },
@@ -198,6 +202,20 @@ impl RemoteBuilder {
         policy: impl Fn(&PeerCertificate) -> Permissions + Send + Sync + 'static,
     ) -> Self {
         self.hooks.authorize = Box::new(policy);
+        self
+    }
+
+    /// Decides on each call from a client or another datacenter to this node's actors, grains and
+    /// sagas. By default, a peer with [`Permissions::CALL`] reaches every remote handler.
+    ///
+    /// A refused call fails with [`Unauthorized`](crate::actor::SendFault::Unauthorized), and activates
+    /// nothing. Calls from members are not checked. The policy must not block, and a panic refuses the
+    /// call. Set it on every member.
+    pub fn authorize_call(
+        mut self,
+        policy: impl Fn(&CallInfo) -> bool + Send + Sync + 'static,
+    ) -> Self {
+        self.hooks.authorize_call = Some(Box::new(policy));
         self
     }
 

@@ -320,6 +320,7 @@ async fn a_call_that_cannot_be_passed_on_is_given_back() {
         hops: 0,
         deadline: None,
         when_full: WhenFull::Reject,
+        outsider: crate::actor::Caller::INTERNAL,
         extras: None,
         sink: None,
     };
@@ -349,7 +350,13 @@ async fn reply_belongs_to_incarnation_of_its_connection() {
     let bytes = Bytes::from(frame(header, &[], &[]));
     let mut connection = Inbound::new(
         Arc::clone(&a.core),
-        Arc::new(Caller::new(peer, earlier, 0, Permissions::MEMBER)),
+        Arc::new(Caller::new(
+            peer,
+            earlier,
+            0,
+            Permissions::MEMBER,
+            crate::actor::Caller::INTERNAL,
+        )),
     );
     assert_eq!(connection.frame(Frame { header, bytes }, None), Ok(()));
     let (from, _) = soon(answer).await.unwrap().expect("the first ask");

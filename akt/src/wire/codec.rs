@@ -58,7 +58,8 @@ pub enum Encoding {
     message = "`{Self}` cannot be sent between nodes",
     label = "not a wire type",
     note = "add `#[message]` to the type, or use a serializable equivalent: `String` for `Arc<str>`, `u64` for the platform-dependent `usize`, `akt::wire::UnixTime` for a `SystemTime` in a map, in a tuple or behind an alias",
-    note = "for a serde type from another crate, put `#[message(codec = json)]` on the field of a `#[message]` type, and enable akt's `json` feature"
+    note = "for a serde type from another crate, put `#[message(codec = json)]` on the field of a `#[message]` type, and enable akt's `json` feature",
+    note = "for an error such as `anyhow::Error` or `Box<dyn Error>`, use `akt::actor::ErrorChain`"
 )]
 pub trait Wire: Sized + Send + 'static {
     /// Describes the type, for its fingerprint.

@@ -38,6 +38,8 @@ pub use id::{Method, MethodId, stable_id};
 #[doc(hidden)]
 pub use key::KeyFields;
 pub use key::{GrainKey, KeyBytes, KeyReader, KeyWriter};
+#[cfg(feature = "http")]
+pub(crate) use named::api;
 #[cfg(feature = "persistence")]
 pub(crate) use named::inspect;
 #[cfg(any(feature = "sqlite", feature = "postgres"))]
@@ -63,7 +65,10 @@ pub use self::{
     field_codec::{CodedField, ViaCodec},
     id::{assert_protocol_apart, assert_unique_methods},
     keys::{ArchivedEq, ArchivedHash, ArchivedOrd, HashKey, OrdKey},
-    named::{Arguments, BorrowedDefault, DefaultArgument, FromText, part_by, text},
+    named::{
+        Arguments, BorrowedDefault, DefaultArgument, FromText, Storable, part_by, stored_part_of,
+        text,
+    },
     times::{Carries, NotTime, StandIn, TimeProbe},
     view::{NotRead, Offered, Offers},
 };

@@ -22,7 +22,8 @@ use crate::wire::{
     message = "`{Self}` cannot be sent between nodes",
     label = "not a wire type",
     note = "add `#[message]` to the type, or use a serializable equivalent: `String` for `Arc<str>`, `u64` for the platform-dependent `usize`, `akt::wire::UnixTime` for a `SystemTime` in a map, in a tuple or behind an alias",
-    note = "for a serde type from another crate, put `#[message(codec = json)]` on the field of a `#[message]` type, and enable akt's `json` feature"
+    note = "for a serde type from another crate, put `#[message(codec = json)]` on the field of a `#[message]` type, and enable akt's `json` feature",
+    note = "for an error such as `anyhow::Error` or `Box<dyn Error>`, use `akt::actor::ErrorChain`"
 )]
 pub trait Schema:
     Archive<
@@ -143,6 +144,9 @@ pub(crate) struct Outline {
     pub(crate) is_coded: bool,
     /// The fields of a struct, or each variant of an enum followed by its fields.
     pub(crate) members: Vec<Member>,
+    /// The name of the codec that writes the type.
+    pub(crate) codec: String,
+    pub(crate) annotations: Vec<Annotation>,
 }
 
 #[derive(Debug)]
@@ -150,6 +154,18 @@ pub(crate) struct Outline {
 pub(crate) enum Member {
     Variant(String),
     Field(String, WireType),
+}
+
+/// The doc comment of a type, variant or field, and whether a field has a default.
+#[derive(Debug)]
+#[allow(dead_code, reason = "only the HTTP API reads them")]
+pub(crate) struct Annotation {
+    /// Empty unless the item is a variant, or is in one.
+    pub(crate) variant: &'static str,
+    /// Empty unless the item is a field.
+    pub(crate) field: &'static str,
+    pub(crate) docs: &'static str,
+    pub(crate) has_default: bool,
 }
 
 impl WireType {
@@ -205,11 +221,35 @@ impl SchemaWriter {
         }
     }
 
+    /// Records a doc comment or a default for the OpenAPI document. Without the `http` feature,
+    /// inlining removes the text from the program.
+    #[doc(hidden)]
+    #[inline]
+    pub fn annotate(
+        &mut self,
+        variant: &'static str,
+        field: &'static str,
+        docs: &'static str,
+        has_default: bool,
+    ) {
+        if cfg!(feature = "http")
+            && let Some(outline) = &mut self.outline
+        {
+            outline.annotations.push(Annotation {
+                variant,
+                field,
+                docs,
+                has_default,
+            });
+        }
+    }
+
     /// Describes a type that a codec writes.
     pub(crate) fn coded(&mut self, name: &str, codec: &str) {
         self.has_codec = true;
         if let Some(outline) = self.unnamed_outline() {
             outline.is_coded = true;
+            outline.codec = codec.to_owned();
         }
         self.named(Tag::Coded, name);
         self.text(codec);

@@ -62,6 +62,10 @@ fn bank_survives_a_kill() {
     );
     assert!(bank.request("POST /a/deposit/1", "").starts_with("400"));
     assert_eq!(bank.request("GET /a", ""), "200 70");
+    assert_eq!(
+        bank.request("GET /api/bank.Account/a/balance", ""),
+        "200 \"70\""
+    );
     while bank.request("GET /b%00'", "") != "200 30" {
         assert!(
             began.elapsed().as_secs() < 60,

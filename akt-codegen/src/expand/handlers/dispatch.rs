@@ -38,6 +38,7 @@ pub(crate) fn actor(block: &Block<'_>) -> TokenStream {
         .iter()
         .filter_map(|hook| lifecycle_method(block, hook));
     let events = events(block);
+    let call_hook = call_hook(block);
     let futures = futures::sizes(block);
     quote! {
         #head #akt::Actor for #self_ty #clause {
@@ -45,6 +46,7 @@ pub(crate) fn actor(block: &Block<'_>) -> TokenStream {
             type Ref = #reference;
             #(#hooks)*
             #events
+            #call_hook
             #futures
             fn dispatch<'__a>(
                 &'__a mut self,
@@ -318,7 +320,8 @@ fn lifecycle_method(block: &Block<'_>, hook: &Hook) -> Option<TokenStream> {
         | HookEvent::Passivate
         | HookEvent::StateChange
         | HookEvent::Terminated
-        | HookEvent::Event => {
+        | HookEvent::Event
+        | HookEvent::Call => {
             return None;
         }
     };
@@ -380,7 +383,8 @@ fn events(block: &Block<'_>) -> TokenStream {
             | HookEvent::Started
             | HookEvent::Stop
             | HookEvent::Terminated
-            | HookEvent::Event => {
+            | HookEvent::Event
+            | HookEvent::Call => {
                 return None;
             }
         };
@@ -409,6 +413,32 @@ fn events(block: &Block<'_>) -> TokenStream {
             }
         }
     }
+}
+
+/// Generates the `Actor` items of the `#[on(call)]` hook.
+fn call_hook(block: &Block<'_>) -> TokenStream {
+    let akt = block.akt;
+    let hooks = block.model.hooks.iter();
+    hooks
+        .filter(|hook| hook.event == HookEvent::Call)
+        .map(|hook| {
+            let conditions = &hook.method.forwarded.conditions;
+            let name = hook.method.ident();
+            let parameters = hook.method.parameters.iter();
+            let arguments = parameters.map(|parameter| match parameter.role {
+                Role::Sent => quote!(__call),
+                _ => context(akt, &parameter.ty),
+            });
+            quote! {
+                #conditions
+                const HAS_CALL: ::core::primitive::bool = true;
+                #conditions
+                fn __permits_call(&self, __call: &#akt::CallInfo, __ctx: &#akt::Ctx<Self>) -> ::core::primitive::bool {
+                    Self::#name(self, #(#arguments),*)
+                }
+            }
+        })
+        .collect()
 }
 
 /// Implements `Apply` with the `#[on(event)]` hook. If the block has errors, the hook is not called.

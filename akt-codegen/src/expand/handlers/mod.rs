@@ -5,6 +5,7 @@ pub(crate) mod calls;
 pub(crate) mod context;
 mod dispatch;
 mod futures;
+mod http;
 pub(crate) mod implement;
 pub(crate) mod options;
 pub(crate) mod protocol;
@@ -39,6 +40,7 @@ pub(crate) fn block(model: &Handlers) -> TokenStream {
             options::otherwise_checks(&block),
             wire::implementation(&block, &Identity::of_actor(&block)),
             wire::unique(&block),
+            http::implementation(&block),
             accepts::accepts(&block),
             implement::calls(&block),
         ],

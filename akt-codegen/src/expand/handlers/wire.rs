@@ -324,7 +324,7 @@ fn all_serializable(block: &Block<'_>) -> TokenStream {
 }
 
 /// Returns `true` if the type mentions a generic parameter of the actor.
-fn depends(block: &Block<'_>, ty: &TokenStream) -> bool {
+pub(super) fn depends(block: &Block<'_>, ty: &TokenStream) -> bool {
     let generics = &block.model.generics;
     let types = generics.type_params().map(|parameter| &parameter.ident);
     let constants = generics.const_params().map(|parameter| &parameter.ident);

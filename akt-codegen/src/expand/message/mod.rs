@@ -1,5 +1,6 @@
 //! Expands `#[message]` into rkyv's derives and the `Schema` and `Message` impls.
 
+mod annotations;
 mod keys;
 pub(crate) mod named;
 mod parameters;
@@ -277,7 +278,9 @@ pub(crate) fn impls(model: &Message, valid: bool) -> TokenStream {
     let (described, named) = if valid && model.codec.is_some() {
         codec::functions(akt)
     } else if valid {
-        (described(model), named::functions(model))
+        let described = described(model);
+        let annotations = annotations::annotations(model);
+        (quote!(#described #annotations), named::functions(model))
     } else {
         (quote!(let _ = __schema;), named::stubs(model))
     };

@@ -175,6 +175,7 @@ pub(crate) fn described(model: &Message, field: &Field) -> TokenStream {
     let ty = &field.described_ty;
     match directly(model, field) {
         Some(writer) => quote!(#akt::part_by::<#writer, #ty>()),
+        None if matches!(field.writer, Writer::Stored) => quote!(#akt::stored_part_of::<#ty>()),
         None => quote!(#akt::part_of::<#ty>()),
     }
 }

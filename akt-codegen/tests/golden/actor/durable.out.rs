@@ -165,9 +165,9 @@ impl ::akt::__private::ActorSpec for Account {
 ::akt::__private::with_persistence! {
     #[automatically_derived] impl ::akt::__private::StoredState for Account { fn save(&
     self, __out : & mut ::akt::__private::NamedWriter < '_ >) { __out.structure(2, |
-    __parts | { { __parts.part("balance|sum", & self.balance, ::akt::__private::part_of::
-    < u64 > ()); } }); } fn load(& mut self, __input : & mut
-    ::akt::__private::NamedReader < '_ >,) -> ::core::result::Result < (),
+    __parts | { { __parts.part("balance|sum", & self.balance,
+    ::akt::__private::stored_part_of:: < u64 > ()); } }); } fn load(& mut self, __input :
+    & mut ::akt::__private::NamedReader < '_ >,) -> ::core::result::Result < (),
     ::akt::__private::NamedError > { const _ : () = ::core::assert!(< Old as
     ::akt::__private::Schema > ::VERSION == 1, "{}",
     "`Old` is not version 1 of `Account`\n\nhelp: `from` must name the preceding version: set `version = 1` on this type, or name the type that has it\nsee:  akt::docs::errors#akt0093");
@@ -176,7 +176,7 @@ impl ::akt::__private::ActorSpec for Account {
     ::core::mem::swap(& mut self.balance, & mut __now.balance); } return
     ::core::result::Result::Ok(()); } let mut __parts = __input.structure(2) ?; __parts
     .discard(& ["note"]); { self.balance = __parts.part("balance|sum",
-    ::core::option::Option::None, ::akt::__private::part_of:: < u64 > ()) ?; }
+    ::core::option::Option::None, ::akt::__private::stored_part_of:: < u64 > ()) ?; }
     ::core::result::Result::Ok(()) } fn replay(& mut self, __event : &
     [::core::primitive::u8]) -> ::core::result::Result < (), ::akt::__private::NamedError
     > { ::akt::__private::replay_event:: < Self > (self, __event) } }
@@ -187,7 +187,8 @@ impl ::akt::__private::ActorSpec for Account {
     .snapshot_version = 2; __options.keep_events = 10; __options.idempotency_ttl =
     ::core::option::Option::Some(::core::time::Duration::from_millis(300000)); __options
     }; fn describe_stored(__schema : & mut ::akt::__private::StoredSchema) { __schema
-    .version(2); __schema.field("balance", ::akt::__private::part_of:: < u64 > ());
-    ::akt::__private::describe_events:: < Self > (__schema); } } #[automatically_derived]
-    impl ::akt::__private::EventSourced for Account { type Event = Event; }
+    .version(2); __schema.field("balance", ::akt::__private::stored_part_of:: < u64 >
+    ()); ::akt::__private::describe_events:: < Self > (__schema); } }
+    #[automatically_derived] impl ::akt::__private::EventSourced for Account { type Event
+    = Event; }
 }

@@ -360,6 +360,9 @@ impl ::akt::__private::Schema for Place {
                         );
                 },
             );
+        __schema.annotate("", "", "Its resolver has fields without words.", false);
+        __schema.annotate("Counter", "", "At a counter.", false);
+        __schema.annotate("Counter", "town", "In this town.", false);
     }
     fn put(&self, __out: &mut ::akt::__private::NamedWriter<'_>) {
         match self {
@@ -537,6 +540,13 @@ impl ::akt::__private::Schema for Status {
                     __variants.variant("Lost", |_| {});
                 },
             );
+        __schema
+            .annotate(
+                "",
+                "",
+                "Between nodes a variant has its place, and no number.",
+                false,
+            );
     }
     fn put(&self, __out: &mut ::akt::__private::NamedWriter<'_>) {
         match self {
@@ -602,6 +612,13 @@ impl ::akt::__private::Schema for Turn {
                     __variants.variant("Left", |_| {});
                     __variants.variant("Right", |_| {});
                 },
+            );
+        __schema
+            .annotate(
+                "",
+                "",
+                "Its user wants to see what rkyv makes, and says how.",
+                false,
             );
     }
     fn put(&self, __out: &mut ::akt::__private::NamedWriter<'_>) {

@@ -173,6 +173,8 @@ impl ::akt::__private::Schema for Transfer {
                         );
                 },
             );
+        __schema.annotate("", "by", "", true);
+        __schema.annotate("", "at", "", true);
     }
     fn put(&self, __out: &mut ::akt::__private::NamedWriter<'_>) {
         let Self { from: __part0, amount: __part1, by: __part2, at: __part3 } = self;
@@ -420,6 +422,7 @@ impl ::akt::__private::Schema for Kind {
                         );
                 },
             );
+        __schema.annotate("Food", "cold", "", true);
     }
     fn put(&self, __out: &mut ::akt::__private::NamedWriter<'_>) {
         match self {

@@ -124,6 +124,7 @@ impl ::akt::__private::Schema for Transfer {
                         );
                 },
             );
+        __schema.annotate("", "", "Moves money.", false);
     }
     fn put(&self, __out: &mut ::akt::__private::NamedWriter<'_>) {
         let Self { to: __part0, #[cfg(feature = "notes")] r#type: __part1 } = self;

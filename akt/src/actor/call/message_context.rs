@@ -9,9 +9,10 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::future::{Future, poll_fn};
 use std::pin::pin;
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
+use crate::actor::call::caller::Caller;
 use crate::actor::call::time_budget::TimeBudget;
 use crate::actor::call::trace;
 use crate::actor::context::Ctx;
@@ -41,12 +42,20 @@ use crate::base::time::{self, Instant};
 /// assert!(MessageContext::current().is_none());
 /// # });
 /// ```
-#[derive(Clone, Default)]
-pub struct MessageContext(
-    Arc<Inner>,
+#[derive(Clone)]
+pub struct MessageContext {
+    inner: Arc<Inner>,
     /// The expiry of this message. It does not propagate.
-    Option<Instant>,
-);
+    expiry: Option<Instant>,
+    /// The origin of this message. It does not propagate.
+    caller: Caller,
+}
+
+impl Default for MessageContext {
+    fn default() -> Self {
+        Self::from_inner(Arc::default())
+    }
+}
 
 #[derive(Clone, Default)]
 struct Inner {
@@ -122,7 +131,7 @@ impl MessageContext {
     pub fn with(mut self, key: impl Into<Arc<str>>, value: impl Into<Arc<str>>) -> Self {
         let key = key.into();
         let value = value.into();
-        let inner = Arc::make_mut(&mut self.0);
+        let inner = Arc::make_mut(&mut self.inner);
         // The old value is stale even if the new one does not fit.
         inner.baggage.remove(&key);
         let kept = inner.baggage.iter();
@@ -144,20 +153,20 @@ impl MessageContext {
     #[must_use]
     pub fn with_trace(mut self, trace: impl Into<Arc<str>>) -> Self {
         let trace = Some(trace.into()).filter(|trace: &Arc<str>| trace.len() <= BAGGAGE_BYTES);
-        Arc::make_mut(&mut self.0).trace = trace;
+        Arc::make_mut(&mut self.inner).trace = trace;
         self
     }
 
     /// Sets the W3C `tracestate` value. A value longer than [`BAGGAGE_BYTES`] is dropped.
     #[must_use]
     pub fn with_trace_state(mut self, state: impl Into<Arc<str>>) -> Self {
-        Arc::make_mut(&mut self.0).trace_state =
+        Arc::make_mut(&mut self.inner).trace_state =
             Some(state.into()).filter(|state| state.len() <= BAGGAGE_BYTES);
         self
     }
 
     pub(super) fn untraced(mut self) -> Self {
-        let inner = Arc::make_mut(&mut self.0);
+        let inner = Arc::make_mut(&mut self.inner);
         inner.trace = None;
         inner.trace_state = None;
         self
@@ -165,33 +174,30 @@ impl MessageContext {
 
     /// Returns the W3C `tracestate` value.
     pub fn trace_state(&self) -> Option<&str> {
-        self.0.trace_state.as_deref()
+        self.inner.trace_state.as_deref()
     }
 
     pub(crate) fn sequenced(sequence: Sequence) -> Self {
-        Self(
-            Arc::new(Inner {
-                sequence: Some(sequence),
-                ..Inner::default()
-            }),
-            None,
-        )
+        Self::from_inner(Arc::new(Inner {
+            sequence: Some(sequence),
+            ..Inner::default()
+        }))
     }
 
     #[cfg(feature = "remote")]
     pub(crate) fn sequence(&self) -> Option<Sequence> {
-        self.0.sequence
+        self.inner.sequence
     }
 
     #[cfg(feature = "remote")]
     pub(crate) fn expiry(&self) -> Option<Instant> {
-        self.1
+        self.expiry
     }
 
     /// Sets the deadline, unless an earlier one is set.
     #[must_use]
     pub fn with_deadline(mut self, deadline: Instant) -> Self {
-        let inner = Arc::make_mut(&mut self.0);
+        let inner = Arc::make_mut(&mut self.inner);
         inner.deadline = Some(
             inner
                 .deadline
@@ -209,13 +215,13 @@ impl MessageContext {
     /// Returns the deadline.
     #[must_use]
     pub fn deadline(&self) -> Option<Instant> {
-        self.0.deadline
+        self.inner.deadline
     }
 
     /// Returns `true` if the deadline has passed.
     #[must_use]
     pub fn is_expired(&self) -> bool {
-        self.0
+        self.inner
             .deadline
             .is_some_and(|deadline| deadline <= time::now())
     }
@@ -228,8 +234,8 @@ impl MessageContext {
     /// Returns the current context for work that starts later, which outlives the deadline.
     pub(crate) fn for_timer() -> Option<Self> {
         let mut context = Self::current()?.handed_on();
-        if context.0.deadline.is_some() {
-            Arc::make_mut(&mut context.0).deadline = None;
+        if context.inner.deadline.is_some() {
+            Arc::make_mut(&mut context.inner).deadline = None;
         }
         Some(context)
     }
@@ -241,57 +247,101 @@ impl MessageContext {
         }
         let is_only_budget = context.is_none();
         let mut context = context.unwrap_or_default();
-        let inner = Arc::make_mut(&mut context.0);
+        let inner = Arc::make_mut(&mut context.inner);
         inner.budget = budget;
         inner.is_only_budget |= is_only_budget;
         Some(context)
     }
 
     pub(crate) fn budget(&self) -> Option<TimeBudget> {
-        self.0.budget
+        self.inner.budget
     }
 
     /// Reverses [`with_budget`](Self::with_budget).
     pub(crate) fn without_budget(mut self) -> Option<Self> {
-        if self.0.is_only_budget {
+        if self.inner.is_only_budget {
             return None;
         }
-        if self.0.budget.is_some() {
-            Arc::make_mut(&mut self.0).budget = None;
+        if self.inner.budget.is_some() {
+            Arc::make_mut(&mut self.inner).budget = None;
         }
         Some(self)
     }
 
     /// Sets the message's expiry.
     pub(crate) fn expiring(self, moment: Instant) -> Self {
-        Self(self.0, Some(moment))
+        Self {
+            expiry: Some(moment),
+            ..self
+        }
     }
 
-    /// Returns the context to propagate, without the expiry.
+    /// Returns the context to propagate, without the expiry and the caller.
     pub(crate) fn handed_on(self) -> Self {
-        Self(self.0, None)
+        Self::from_inner(self.inner)
+    }
+
+    fn from_inner(inner: Arc<Inner>) -> Self {
+        Self {
+            inner,
+            expiry: None,
+            caller: Caller::INTERNAL,
+        }
+    }
+
+    /// Makes the calls that are sent in this context come from `caller`, for
+    /// [`Ctx::caller`] and `#[on(call)]`. Use it in a route that has authenticated a user.
+    ///
+    /// Unlike the rest of the context, handlers do not pass the caller on. A member accepts it from
+    /// other members, and from clients with `Permissions::DELEGATE`.
+    #[must_use]
+    pub fn with_caller(self, caller: Caller) -> Self {
+        Self { caller, ..self }
+    }
+
+    /// Returns a context that only names a caller. It does not allocate.
+    pub(crate) fn of_caller(caller: Caller) -> Self {
+        static EMPTY: LazyLock<Arc<Inner>> = LazyLock::new(Arc::default);
+        Self::from_inner(Arc::clone(&EMPTY)).with_caller(caller)
+    }
+
+    pub(crate) fn caller(&self) -> &Caller {
+        &self.caller
+    }
+
+    /// Returns `true` if the message has this context only because of its caller.
+    pub(crate) fn is_only_caller(&self) -> bool {
+        let inner = &self.inner;
+        !self.caller.is_internal()
+            && inner.deadline.is_none()
+            && inner.trace.is_none()
+            && inner.trace_state.is_none()
+            && inner.baggage.is_empty()
     }
 
     /// Returns `true` if the message has expired.
     pub(crate) fn has_expired(&self) -> bool {
-        self.1.is_some_and(|moment| moment <= time::now())
+        self.expiry.is_some_and(|moment| moment <= time::now())
     }
 
     /// The trace that the message belongs to.
     #[must_use]
     pub fn trace(&self) -> Option<&str> {
-        self.0.trace.as_deref()
+        self.inner.trace.as_deref()
     }
 
     /// Returns the baggage value for `key`.
     #[must_use]
     pub fn get(&self, key: &str) -> Option<&str> {
-        self.0.baggage.get(key).map(|value| &**value)
+        self.inner.baggage.get(key).map(|value| &**value)
     }
 
     /// Returns all baggage entries, ordered by key.
     pub fn baggage(&self) -> impl Iterator<Item = (&str, &str)> {
-        self.0.baggage.iter().map(|(key, value)| (&**key, &**value))
+        self.inner
+            .baggage
+            .iter()
+            .map(|(key, value)| (&**key, &**value))
     }
 
     /// Runs `future` in this context.
@@ -320,9 +370,9 @@ impl MessageContext {
 impl fmt::Debug for MessageContext {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("MessageContext")
-            .field("deadline", &self.0.deadline)
-            .field("trace", &self.0.trace)
-            .field("baggage", &self.0.baggage)
+            .field("deadline", &self.inner.deadline)
+            .field("trace", &self.inner.trace)
+            .field("baggage", &self.inner.baggage)
             .finish()
     }
 }
@@ -430,5 +480,15 @@ impl<A> Ctx<A> {
     #[must_use]
     pub fn context(&self) -> Option<MessageContext> {
         MessageContext::current()
+    }
+
+    /// Returns the verified origin of the current message.
+    ///
+    /// In other hooks than `#[on(call)]`, in callbacks, and for a message that the handler has
+    /// stashed or forwarded, it is [internal](Caller::is_internal).
+    #[must_use]
+    pub fn caller(&self) -> Caller {
+        let context = self.message_context();
+        context.map_or(Caller::INTERNAL, |context| context.caller)
     }
 }

@@ -1,6 +1,7 @@
 //! The caller's side of a message: asks, tells, timeouts and context propagation.
 
 pub(super) mod ask;
+pub(crate) mod caller;
 mod deadline;
 pub(super) mod expiry;
 pub(crate) mod message_context;

@@ -54,7 +54,7 @@ impl Turn {
             message.set_inbound(call);
             return true;
         }
-        let context = MessageContext::with_budget(call.context(), budget);
+        let context = MessageContext::with_budget(call.context_with_caller(), budget);
         let is_decoded = decode_into(message, *call, self.base());
         if let Some(context) = context.filter(|_| is_decoded) {
             message.set_context(Box::new(context));

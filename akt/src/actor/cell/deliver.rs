@@ -13,6 +13,7 @@
 //! that was parked before the panic.
 
 use super::Parts;
+use super::authorize::Authorization;
 use super::future::Slot;
 use super::message::AnyMessage;
 use super::turn::Turn;
@@ -120,10 +121,15 @@ impl Turn {
             self.tick_begins(origin.timer);
         }
         let scope = self.scope();
+        let is_only_caller = scope.is_none() && self.engine().carries;
         self.dispatch(message);
         drop(scope);
         if self.pending().is_none() {
             self.drop_context();
+            // Every call from a client has a caller, which must not enlarge idle actors.
+            if is_only_caller && self.is_queue_empty() {
+                self.shed();
+            }
         }
     }
 
@@ -148,6 +154,9 @@ impl Turn {
         let context = self
             .extras_if_any()
             .and_then(|extras| extras.context.clone());
+        if context.as_ref().is_some_and(MessageContext::is_only_caller) {
+            return None;
+        }
         Some(Scope::enter(context.map(MessageContext::handed_on)))
     }
 
@@ -171,10 +180,17 @@ impl Turn {
 
     /// Passes a message to its handler.
     fn dispatch(&mut self, message: &mut dyn AnyMessage) {
+        let authorization = match self.vtable().call_hook {
+            Some(_) => self.authorize(message),
+            None => Authorization::Granted,
+        };
+        if authorization == Authorization::Refused {
+            return;
+        }
         if !self.vtable().is_durable() {
             return self.run_handler(message);
         }
-        if !self.admit(message) {
+        if !self.admit(message, authorization) {
             return self.begin_message();
         }
         let _gated = self.enter_step();
@@ -255,7 +271,7 @@ fn take_context(message: &mut dyn AnyMessage) -> Option<MessageContext> {
     let Some(call) = message.take_inbound() else {
         return message.take_context()?.without_budget();
     };
-    let context = call.context();
+    let context = call.context_with_caller();
     message.set_inbound(call);
     context
 }

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::authorize::Authorization;
 use super::future::Outcome;
 use super::message::AnyMessage;
 use super::observation::{CommitTrace, Running};
@@ -15,7 +16,7 @@ use crate::actor::durable::ticket::{Gated, Ticket};
 use crate::actor::durable::{
     Access, ENVELOPE, Gate, Status, StoreError, StoreErrorKind, StoredState,
 };
-use crate::actor::error::AskFault;
+use crate::actor::error::{AskFault, SendFault};
 use crate::actor::options::HandlerOptions;
 use crate::actor::refs::any::AnyRef;
 use crate::actor::refs::target::StopKind;
@@ -209,7 +210,11 @@ impl Turn {
     }
 
     /// Begins the step for a message, and decodes it. Returns `false` if no handler must run.
-    pub(super) fn admit(&mut self, message: &mut dyn AnyMessage) -> bool {
+    pub(super) fn admit(
+        &mut self,
+        message: &mut dyn AnyMessage,
+        authorization: Authorization,
+    ) -> bool {
         if let Some(error) = self.session().and_then(|session| session.outage.clone()) {
             self.reject(message, error);
             return false;
@@ -223,7 +228,11 @@ impl Turn {
         if let Some(call) = message.take_inbound() {
             is_decoded = false;
             is_gated = call.method == ENVELOPE;
-            let mut decode = |call| {
+            let mut decode = |call: InboundCall| {
+                if authorization == Authorization::Postponed {
+                    call.refuse(SendFault::Unauthorized.into());
+                    return false;
+                }
                 is_decoded = decode_into(message, call, self.base());
                 is_decoded
             };

@@ -31,6 +31,7 @@
 //! - The state is initialized exactly while `Engine::has_state` is set. The last turn drops it.
 
 mod admission;
+mod authorize;
 pub(crate) mod current;
 pub(crate) mod deadlock;
 mod deliver;

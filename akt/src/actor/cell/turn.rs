@@ -536,7 +536,7 @@ impl Turn {
         // SAFETY: the queue is not used again until the message is taken.
         let peeked = unsafe { message.peek() };
         let is_plain = !peeked.is_special()
-            && const { A::DURABILITY.is_none() }
+            && const { A::DURABILITY.is_none() && !A::HAS_CALL }
             && (!A::Protocol::MANNERS || self.admits(peeked.manner(), 0))
             && self.engine().has_state
             && (!self.engine().observed || self.count_plain(peeked.method()));

@@ -18,6 +18,7 @@ use std::ptr::NonNull;
 use super::future::{HookSlot, Slot, Step};
 use super::message::{AnyMessage, downcast, take};
 use super::{Activity, Base, Cell, Head, turn};
+use crate::actor::call::caller::CallInfo;
 use crate::actor::context::Ctx;
 use crate::actor::durable::methods::MethodTable;
 use crate::actor::durable::ticket::Ticket;
@@ -53,6 +54,8 @@ pub(crate) struct CellVTable {
     pub(super) rebuild: unsafe fn(NonNull<Base>, &dyn Any),
     pub(super) dispatch: for<'a> fn(Parts<'a>, &mut dyn AnyMessage, Slot<'a>) -> Step<'a>,
     pub(super) hook: for<'a> fn(Parts<'a>, Activity, HookSlot<'a>) -> Step<'a>,
+    /// Runs the `#[on(call)]` hook.
+    pub(super) call_hook: Option<fn(Parts<'_>, &CallInfo) -> bool>,
     /// Gives a sender's `Option<P>` the operations of this actor's messages.
     pub(super) erase: fn(&mut dyn Any) -> &mut dyn AnyMessage,
     /// Creates a message from a signal, or an empty one.
@@ -113,6 +116,11 @@ impl<A: Actor> VTableOf<A> {
         rebuild: rebuild::<A>,
         dispatch: dispatch::<A>,
         hook: hook::<A>,
+        call_hook: if A::HAS_CALL {
+            Some(call_hook::<A>)
+        } else {
+            None
+        },
         erase: erase::<A::Protocol>,
         new_message: new_message::<A::Protocol>,
         failure: ErasedFailure::from_error::<A::Fault>,
@@ -262,6 +270,11 @@ fn hook<'a, A: Actor>(parts: Parts<'a>, activity: Activity, slot: HookSlot<'a>) 
         Activity::StateHook(before) => HookEvent::StateChange(state_at(before)),
     };
     actor.moment(event, ctx, slot)
+}
+
+fn call_hook<A: Actor>(parts: Parts<'_>, call: &CallInfo) -> bool {
+    let (actor, ctx) = parts.typed::<A>();
+    A::__permits_call(actor, call, ctx)
 }
 
 fn erase<P: WireProtocol + Send>(message: &mut dyn Any) -> &mut dyn AnyMessage {

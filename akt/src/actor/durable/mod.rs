@@ -28,6 +28,10 @@ use crate::wire::{MethodId, NamedError, NamedReader, NamedWriter, Part, WireType
 
 /// The method of calls that the gate unwraps, such as those with an idempotency key.
 pub(crate) const ENVELOPE: MethodId = MethodId::of("akt.durable.envelope");
+/// The first byte of an envelope with an idempotency key. The call's method follows.
+pub(crate) const KEYED: u8 = 0;
+/// Replaces [`KEYED`] if the key must not be reused with other arguments.
+pub(crate) const KEYED_AND_CHECKED: u8 = 4;
 
 /// Access to the stored fields of an actor. Implemented by the `durable` option.
 pub trait StoredState: Send {

@@ -293,7 +293,8 @@ pub fn inbound_priority<P: WireProtocol>(
 
 /// Returns the name of the handler or protocol method with this ID.
 pub(crate) fn method_name<P: WireProtocol>(method: MethodId) -> Option<&'static str> {
-    let own = P::methods().into_iter().find(|own| own.id == method);
+    let mut own = P::methods().into_iter();
+    let own = own.find(|own| own.id == method || own.aliases.contains(&method));
     let own = own.map(|own| own.name);
     own.or_else(|| Some(declaring::<P>(method)?.1))
 }

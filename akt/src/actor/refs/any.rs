@@ -131,6 +131,24 @@ impl AnyRef {
         vtable.remote.then(|| (vtable.name)().text)
     }
 
+    /// Names a call for authorization. Returns `None` if the actor has no such method.
+    #[cfg(feature = "remote")]
+    pub(crate) fn describe_call(
+        &self,
+        caller: crate::actor::Caller,
+        method: crate::wire::MethodId,
+    ) -> Option<crate::actor::CallInfo> {
+        let vtable = self.0.base().vtable();
+        let method = vtable.method_name?(method)?;
+        let kind = (vtable.name)().text;
+        Some(crate::actor::CallInfo::new(
+            caller,
+            kind,
+            self.path().as_str(),
+            method,
+        ))
+    }
+
     /// Builds the list of methods that other nodes can call.
     #[must_use]
     pub fn methods(&self) -> Vec<crate::actor::MethodInfo> {

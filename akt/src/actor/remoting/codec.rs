@@ -568,6 +568,12 @@ pub struct RejectedCall {
 }
 
 impl RejectedCall {
+    /// Returns the fault instead of sending it.
+    #[cfg(feature = "http")]
+    pub(crate) fn into_fault(self) -> AskFault {
+        self.fault
+    }
+
     /// Sends the fault to the caller. A rejected tell is logged only at debug level, because peers
     /// control how many arrive.
     pub fn reject(self) {

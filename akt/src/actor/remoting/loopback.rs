@@ -156,6 +156,7 @@ impl Way {
             sink: self.sink,
             deadline: None,
             when_full: WhenFull::Reject,
+            outsider: crate::actor::Caller::INTERNAL,
             extras: None,
         }
     }

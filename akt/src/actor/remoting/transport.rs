@@ -4,8 +4,10 @@ use std::fmt;
 
 use bytes::Bytes;
 
+use crate::actor::call::caller::Caller;
 use crate::actor::call::message_context::MessageContext;
 use crate::actor::call::time_budget::TimeBudget;
+use crate::actor::durable::{ENVELOPE, KEYED, KEYED_AND_CHECKED};
 use crate::actor::error::{AskFault, SendFault};
 use crate::actor::reply::Handover;
 use crate::base::time::Instant;
@@ -111,6 +113,8 @@ pub struct InboundCall {
     /// The caller's deadline on this node's clock, or `None` for a tell.
     pub(crate) deadline: Option<Instant>,
     pub(crate) when_full: WhenFull,
+    /// The client or foreign node that made the call. It is internal for a member's own call.
+    pub(crate) outsider: Caller,
     pub(crate) extras: Option<Box<CallExtras>>,
 }
 
@@ -140,6 +144,26 @@ pub(crate) struct CallExtras {
 impl InboundCall {
     pub(crate) fn context(&self) -> Option<MessageContext> {
         self.extras.as_ref()?.context.clone()
+    }
+
+    /// Returns the context with the call's verified origin, for the actor that handles it.
+    pub(crate) fn context_with_caller(&self) -> Option<MessageContext> {
+        if self.outsider.is_internal() {
+            return self.context();
+        }
+        let caller = self.outsider.clone();
+        Some(match self.context() {
+            Some(context) => context.with_caller(caller),
+            None => MessageContext::of_caller(caller),
+        })
+    }
+
+    /// Returns the method of the call inside, if this is the envelope of an idempotency key.
+    pub(crate) fn keyed_method(&self) -> Option<MethodId> {
+        let (tag, rest) = self.body.split_first()?;
+        let is_keyed = self.method == ENVELOPE && matches!(*tag, KEYED | KEYED_AND_CHECKED);
+        let method = rest.first_chunk().filter(|_| is_keyed)?;
+        Some(MethodId(u32::from_be_bytes(*method)))
     }
 
     pub(crate) fn budget(&self) -> Option<TimeBudget> {

@@ -167,6 +167,8 @@ impl Coordinator {
     pub(in crate::grain) fn no_host(&self, kind: u64) -> SendFault {
         if self.state.lock().roster.has_withdrawn_host(kind) {
             SendFault::Unreachable("the hosts of the grain have withdrawn".into())
+        } else if self.cluster.is_leaving() || self.cluster.system().is_shutting_down() {
+            SendFault::Unreachable("this node is leaving, and no other hosts the grain".into())
         } else {
             SendFault::NoSuchGrainKind
         }

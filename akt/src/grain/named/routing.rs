@@ -142,6 +142,11 @@ impl Directory {
                 sink.reply(&mut |_| Ok(()));
             }
         } else {
+            let describe = |caller, method| actor.describe_call(caller, method);
+            let remote = self.router.remote();
+            if remote.is_some_and(|remote| !remote.permits(&call, describe)) {
+                return Err((SendFault::Unauthorized, call));
+            }
             return actor.deliver_inbound(call);
         }
         Ok(())

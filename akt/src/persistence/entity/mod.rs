@@ -379,7 +379,7 @@ impl Entity {
             && before != format::encode_state(fields)?
         {
             return Err(rejected(
-                "a hook or callback changed a stored field without an event; use `ctx.emit`, or mark the field `#[transient]`",
+                "a handler, hook or callback changed a stored field without an event; use `ctx.emit`, or mark the field `#[transient]`",
             ));
         }
         // Applying the serialized form shows that recovery can replay it.

@@ -39,6 +39,8 @@ pub(in crate::remote) struct Caller {
     pub(in crate::remote) node: NodeId,
     pub(in crate::remote) features: u64,
     pub(in crate::remote) permissions: Permissions,
+    /// What its certificate says about it. It is internal for a member.
+    pub(in crate::remote) identity: crate::actor::Caller,
     /// The latest certificate that it has presented since the handshake, not verified yet.
     pub(in crate::remote) renewal: watch::Sender<Option<Renewal>>,
     pub(super) requests: Arc<Semaphore>,
@@ -54,12 +56,14 @@ impl Caller {
         node: NodeId,
         features: u64,
         permissions: Permissions,
+        identity: crate::actor::Caller,
     ) -> Self {
         Self {
             peer,
             node,
             features,
             permissions,
+            identity,
             renewal: watch::Sender::default(),
             requests: Arc::new(Semaphore::new(limits::REMOTE_REQUESTS)),
             asks: Mutex::default(),

@@ -7,10 +7,12 @@ use percent_encoding::{AsciiSet, CONTROLS, percent_decode_str, utf8_percent_enco
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
+use crate::actor::call::caller::Credentials;
 use crate::actor::call::message_context::Sequence;
-use crate::actor::{InboundCall, MessageContext, SendFault};
+use crate::actor::{Caller, InboundCall, MessageContext, SendFault};
 use crate::base::panic::contain;
 use crate::base::{limits, time};
+use crate::remote::authorize::Permissions;
 use crate::remote::call::epochs::Epoch;
 use crate::remote::peer::Peer;
 use crate::remote::proto::cbor;
@@ -100,12 +102,44 @@ pub(in crate::remote) struct Body {
     pub(super) sequence: Option<Sequence>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) epoch: Option<Epoch>,
+    /// The caller that the sender's code named. Versions before 0.1.2 skip this and `outsider`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    caller: Option<Credentials>,
+    /// The client or foreign node whose call the sender forwards.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    outsider: Option<Credentials>,
     headers: Headers,
 }
 
 impl Body {
     fn has_context(&self) -> bool {
         self.deadline.or(self.expiry).is_some() || !self.headers.is_empty()
+    }
+
+    /// Sets the origin of a call from a peer with these permissions. Only a member is believed, and a
+    /// delegate about its user. This also replaces any caller that a propagator has extracted.
+    fn set_origin(&mut self, call: &mut InboundCall, permissions: Permissions) {
+        let mut named = Caller::INTERNAL;
+        if permissions == Permissions::MEMBER {
+            named = self.caller.take().map_or(named, Caller::from_credentials);
+            if let Some(outsider) = self.outsider.take() {
+                call.outsider = Caller::from_credentials(outsider);
+            }
+        } else if permissions.contains(Permissions::DELEGATE)
+            && let Some(user) = self.caller.take()
+        {
+            call.outsider = Caller::from_credentials(Credentials {
+                user: user.user,
+                claims: user.claims,
+                ..call.outsider.credentials().cloned().unwrap_or_default()
+            });
+        }
+        let context = match call.context() {
+            Some(context) => context.with_caller(named),
+            None if named.is_internal() => return,
+            None => MessageContext::of_caller(named),
+        };
+        call.extras.get_or_insert_default().context = Some(context);
     }
 }
 
@@ -117,6 +151,7 @@ impl Peer {
     pub(super) fn write_context(
         &self,
         context: Option<&MessageContext>,
+        outsider: &Caller,
         epoch: Option<Epoch>,
         out: &mut AlignedBuffer,
     ) -> Result<(), SendFault> {
@@ -127,10 +162,13 @@ impl Peer {
             expiry: context.expiry().map(left),
             sequence: context.sequence(),
             epoch,
+            caller: context.caller().credentials().cloned(),
+            outsider: outsider.credentials().cloned(),
             headers: Headers::new(),
         };
         self.propagator().inject(&context, &mut body.headers);
-        if body.has_context() || body.sequence.is_some() || epoch.is_some() {
+        let has_origin = body.caller.is_some() || body.outsider.is_some();
+        if body.has_context() || has_origin || body.sequence.is_some() || epoch.is_some() {
             let body = cbor::encode(&body);
             let limit = limits::REMOTE_CONTEXT_BYTES;
             if body.len() > limit {
@@ -148,8 +186,9 @@ impl Peer {
         &self,
         frame: &Frame,
         call: &mut InboundCall,
+        permissions: Permissions,
     ) -> Result<Body, String> {
-        let body: Body = cbor::decode(frame.body())?;
+        let mut body: Body = cbor::decode(frame.body())?;
         if body.has_context() {
             let mut context = MessageContext::new();
             contain(|| context = self.propagator().extract(&body.headers));
@@ -161,6 +200,7 @@ impl Peer {
             }
             call.extras.get_or_insert_default().context = Some(context);
         }
+        body.set_origin(call, permissions);
         Ok(body)
     }
 }

@@ -160,6 +160,7 @@ impl Inbound {
             } else {
                 WhenFull::Reject
             },
+            outsider: self.caller.identity.clone(),
             extras: None,
         };
         if let Some(context) = context {
@@ -196,7 +197,9 @@ impl Inbound {
         context: &Frame,
         mut call: InboundCall,
     ) -> Result<Option<InboundCall>, String> {
-        let body = self.peer.read_context(context, &mut call)?;
+        let body = self
+            .peer
+            .read_context(context, &mut call, self.caller.permissions)?;
         if self.caller.permissions == Permissions::MEMBER
             && body
                 .epoch
@@ -225,6 +228,8 @@ impl Inbound {
             self.core
                 .watches
                 .serve(Arc::clone(&self.peer), actor.as_ref(), call);
+        } else if let Some(fault) = self.refusal(header, &call) {
+            self.undelivered(call, fault);
         } else if let Some(actor) = self.actor(header) {
             let (fault, call) = actor.deliver_inbound(call).err()?;
             if fault == SendFault::Backpressure {
@@ -240,6 +245,21 @@ impl Inbound {
             self.undelivered(call, SendFault::NoSuchActor);
         }
         None
+    }
+
+    /// Applies the policy to a call to an actor, and returns the fault if it must not be delivered.
+    fn refusal(&mut self, header: &Header, call: &InboundCall) -> Option<SendFault> {
+        if self.core.hooks.authorize_call.is_none() || call.outsider.is_internal() {
+            return None;
+        }
+        let actor = self.actor(header).cloned();
+        match actor {
+            Some(actor) => {
+                (!self.core.permits_actor(call, &actor)).then_some(SendFault::Unauthorized)
+            }
+            // A second lookup must not find an actor that was exported in the meantime.
+            None => Some(SendFault::NoSuchActor),
+        }
     }
 
     /// Returns the frame's target if this incarnation exported it and it is still running.

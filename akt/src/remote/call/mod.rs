@@ -10,6 +10,7 @@ pub(super) mod error_code;
 pub(super) mod failover;
 pub(super) mod inbound;
 pub(super) mod outbound;
+pub(super) mod policy;
 pub(super) mod retry;
 pub(super) mod service;
 pub(super) mod watch;

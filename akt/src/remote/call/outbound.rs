@@ -12,8 +12,8 @@ use crate::actor::cell::current;
 use crate::actor::remoting::transport::Encode;
 use crate::actor::reply::Handover;
 use crate::actor::{
-    AskFault, InboundCall, MessageContext, Outbound, PendingReply, ReplySink, SendFault, Unsent,
-    WireProtocol,
+    AskFault, Caller, InboundCall, MessageContext, Outbound, PendingReply, ReplySink, SendFault,
+    Unsent, WireProtocol,
 };
 use crate::base::{limits, time};
 use crate::remote::call::deadlock::Tracked;
@@ -109,6 +109,8 @@ struct OutboundCall<'a> {
     timeout: Duration,
     buffer: AlignedBuffer,
     context: Option<MessageContext>,
+    /// The origin of a forwarded call.
+    outsider: Caller,
     lane_key: u64,
     reroute: Option<&'a Arc<dyn Reroute>>,
 }
@@ -129,6 +131,7 @@ impl<'a> OutboundCall<'a> {
             timeout,
             buffer: take_buffer(),
             context: MessageContext::current(),
+            outsider: Caller::INTERNAL,
             lane_key: target.lane_key(),
             reroute: None,
         }
@@ -158,9 +161,17 @@ impl<'a> OutboundCall<'a> {
         }
         self.buffer.clear();
         let epoch = super::epochs::current();
-        if self.context.is_some() || epoch.is_some() || self.peer.propagator.is_some() {
-            self.peer
-                .write_context(self.context.as_ref(), epoch, &mut self.buffer)?;
+        if self.context.is_some()
+            || !self.outsider.is_internal()
+            || epoch.is_some()
+            || self.peer.propagator.is_some()
+        {
+            self.peer.write_context(
+                self.context.as_ref(),
+                &self.outsider,
+                epoch,
+                &mut self.buffer,
+            )?;
         }
         let key = self.target.key();
         if key.len() > limits::GRAIN_KEY_BYTES {
@@ -307,6 +318,7 @@ pub(crate) fn forward(
     outbound.reroute = reroute;
     outbound.may_overflow = call.when_full != WhenFull::Reject;
     outbound.context = call.context().or(outbound.context.take());
+    outbound.outsider = call.outsider.clone();
     if let Some(left) = call.time_left() {
         // Less than a millisecond is too short for a round trip, and 0 would mean no timeout.
         if left < SHORTEST_TIMEOUT {

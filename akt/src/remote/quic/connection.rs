@@ -11,8 +11,9 @@ use quinn::Connection;
 use crate::base::{limits, time};
 use crate::dispatch::task;
 use crate::remote::ConnectionEvent;
-use crate::remote::authorize::Permissions;
+use crate::remote::authorize::{PeerCertificate, Permissions, chain_of};
 use crate::remote::call::caller::Caller;
+use crate::remote::call::policy::identify;
 use crate::remote::core::Core;
 use crate::remote::node_id::is_client;
 use crate::remote::peer::Peer;
@@ -65,11 +66,14 @@ pub(super) async fn run(
     {
         core.datacenter.get_or_init(|| datacenter.clone());
     }
+    let certificate = || PeerCertificate::new(&chain_of(&connection)?, false);
+    let identity = identify(permissions, certificate, core.foreign(&hello));
     let caller = Arc::new(Caller::new(
         Arc::clone(&peer),
         node,
         hello.features,
         permissions,
+        identity,
     ));
     core.heard(&peer, |theirs| theirs.greeted(hello.protocols));
     core.connection_changed(1);

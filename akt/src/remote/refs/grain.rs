@@ -77,7 +77,12 @@ impl<P: WireProtocol> RefTarget<P> for UntypedGrain<P> {
             .as_ref()
             .and_then(|core| Some((core, core.grain_handler()?)))
         else {
-            let fault = SendFault::NoGrains;
+            let is_running = core.is_some_and(|core| !core.is_closing());
+            let fault = if is_running {
+                SendFault::NoGrains
+            } else {
+                SendFault::Stopped
+            };
             return Err(Unsent { fault, message });
         };
         let hop = self.next_hop();

@@ -153,6 +153,15 @@ impl ActorSystem {
         self.shutdown().await
     }
 
+    /// Returns a future that completes when shutdown begins, before any hook has run.
+    ///
+    /// Use it to end long-lived work, such as an event stream, that would delay the shutdown.
+    pub fn shutting_down(&self) -> impl Future<Output = ()> + Send + use<> {
+        let mut begun = self.core.shutdown.subscribe();
+        // An error means that the system is gone.
+        async move { drop(begun.wait_for(|has_begun| *has_begun).await) }
+    }
+
     /// Waits until the system has shut down, without initiating shutdown.
     ///
     /// # Cancellation

@@ -27,7 +27,7 @@ use crate::system::shutdown::report::{HookOutcome, HookReport, PhaseReport, Shut
 /// The shutdown plan, progress and result of one system.
 pub(in crate::system) struct Shutdown {
     plan: Mutex<Plan>,
-    begun: Mutex<bool>,
+    begun: watch::Sender<bool>,
     /// Whether shutdown has been forced.
     hurry: watch::Sender<bool>,
     report: watch::Sender<Option<Arc<ShutdownReport>>>,
@@ -40,7 +40,7 @@ impl Shutdown {
     pub(in crate::system) fn new(phases: Phases) -> Self {
         Self {
             plan: Mutex::new(Plan::new(phases)),
-            begun: Mutex::new(false),
+            begun: watch::Sender::new(false),
             hurry: watch::Sender::new(false),
             report: watch::Sender::new(None),
             is_signaled: AtomicBool::new(false),
@@ -92,11 +92,15 @@ impl Shutdown {
     }
 
     pub(super) fn has_begun(&self) -> bool {
-        *self.begun.lock()
+        *self.begun.borrow()
+    }
+
+    pub(super) fn subscribe(&self) -> watch::Receiver<bool> {
+        self.begun.subscribe()
     }
 
     fn begin(&self) -> bool {
-        !std::mem::replace(&mut *self.begun.lock(), true)
+        !self.begun.send_replace(true)
     }
 
     /// Returns the future's output, or `None` if shutdown is forced first.

@@ -25,6 +25,8 @@
 //!
 //! Every release must read the output of earlier ones. `tests/dsl/releases` has samples from each.
 
+#[cfg(feature = "http")]
+pub(crate) mod api;
 mod audit;
 mod default;
 #[cfg(feature = "persistence")]
@@ -46,7 +48,7 @@ use core::any::Any;
 use core::fmt;
 
 pub use default::{BorrowedDefault, FromText, text};
-pub use part::{Part, part_by, part_of};
+pub use part::{Part, Storable, part_by, part_of, stored_part_of};
 pub(crate) use reader::room;
 pub use reader::{NamedError, NamedParts, NamedReader};
 #[cfg(feature = "persistence")]
@@ -171,6 +173,14 @@ impl Arguments {
     pub const fn or(mut self, default: DefaultArgument) -> Self {
         self.default = default;
         self
+    }
+}
+
+impl Arguments {
+    /// Returns the current name of the argument at `index`.
+    #[cfg(feature = "http")]
+    pub(crate) fn name(&self, index: usize) -> Option<&'static str> {
+        self.names.get(index).copied().map(names::present)
     }
 }
 

@@ -43,6 +43,24 @@ pub const fn part_of<T: Schema>() -> Part<T> {
     }
 }
 
+/// The bound on a stored field of a durable actor. It exists for its diagnostic.
+#[diagnostic::on_unimplemented(
+    message = "`{Self}` cannot be stored",
+    label = "a durable actor stores this field",
+    note = "mark a client, connection or cache `#[transient]`; each activation then creates it anew",
+    note = "to store the value, add `#[message]` to its type, or put `#[message(codec = json)]` on the field of a serde type"
+)]
+pub trait Storable: Schema {}
+
+#[diagnostic::do_not_recommend]
+impl<T: Schema> Storable for T {}
+
+/// Like [`part_of`], for a stored field of a durable actor.
+#[must_use]
+pub const fn stored_part_of<T: Storable>() -> Part<T> {
+    part_of()
+}
+
 /// Returns the functions for a field that is serialized through `W`.
 #[must_use]
 pub const fn part_by<W: Carries<T>, T>() -> Part<T> {

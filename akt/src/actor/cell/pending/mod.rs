@@ -221,6 +221,15 @@ impl<A> Ctx<A> {
         (engine, extras.get_or_insert_default())
     }
 
+    /// Returns a copy of the context that the current message came with.
+    pub(crate) fn message_context(&self) -> Option<crate::actor::MessageContext> {
+        // SAFETY: as in `extras_of_cell`.
+        let body = unsafe { body_of(self.base_ptr()) };
+        // SAFETY: as in `extras_of_cell`. The borrow ends here.
+        let extras = unsafe { &(*body).extras };
+        extras.as_ref()?.context.clone()
+    }
+
     /// Returns the index of the behavior state.
     pub(crate) fn state_index(&self) -> u8 {
         // SAFETY: as in `extras_of_cell`.

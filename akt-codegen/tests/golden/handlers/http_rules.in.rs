@@ -1,0 +1,20 @@
+#[handlers]
+impl Account {
+    #[handler(http)]
+    pub fn import(&self, rows: Streaming<u64>) {}
+
+    #[handler(http(get))]
+    pub fn reset(&mut self) {}
+
+    #[handler(http(put))]
+    pub fn replace(&mut self) {}
+
+    #[handler(http)]
+    fn private(&self) {}
+
+    #[handler(transient)]
+    pub fn touch(&mut self) {}
+
+    #[on(call)]
+    async fn check(&mut self, call: &CallInfo) {}
+}

@@ -1,0 +1,165 @@
+//! The verified origin of a call, and the description of a call that authorization sees.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::sync::Arc;
+
+/// The verified origin of a call: a user, a peer's certificate, or the cluster itself.
+///
+/// A handler reads it with [`Ctx::caller`](crate::actor::Ctx::caller). It belongs to one message, so
+/// the calls that the handler makes are [internal](Self::is_internal). Clones are cheap.
+///
+/// ```
+/// use akt::actor::Caller;
+///
+/// let caller = Caller::new("ada").with_claim("role", "teller");
+/// assert_eq!(caller.user(), Some("ada"));
+/// assert_eq!(caller.claim("role"), Some("teller"));
+/// assert!(!Caller::anonymous().is_internal());
+/// ```
+#[derive(Clone, PartialEq, Eq)]
+pub struct Caller(Option<Arc<Credentials>>);
+
+/// What is known about a caller outside the cluster. Members send it to each other.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[cfg_attr(feature = "remote", derive(serde::Serialize, serde::Deserialize))]
+#[cfg_attr(feature = "remote", serde(default))]
+pub(crate) struct Credentials {
+    pub(crate) user: Option<String>,
+    pub(crate) claims: BTreeMap<String, String>,
+    pub(crate) certificate_names: Vec<String>,
+    pub(crate) datacenter: Option<String>,
+}
+
+impl Caller {
+    pub(crate) const INTERNAL: Self = Self(None);
+
+    /// Creates the caller for a user whom the application has authenticated.
+    #[must_use]
+    pub fn new(user: impl Into<String>) -> Self {
+        Self::from_credentials(Credentials {
+            user: Some(user.into()),
+            ..Credentials::default()
+        })
+    }
+
+    /// Creates a caller from outside the cluster about whom nothing is known.
+    #[must_use]
+    pub fn anonymous() -> Self {
+        Self::from_credentials(Credentials::default())
+    }
+
+    /// Adds a verified fact, such as a role or a tenant. Claims are sent with each remote call.
+    #[must_use]
+    pub fn with_claim(mut self, name: impl Into<String>, value: impl Into<String>) -> Self {
+        let credentials = Arc::make_mut(self.0.get_or_insert_default());
+        credentials.claims.insert(name.into(), value.into());
+        self
+    }
+
+    /// Returns `true` for a call from this process or from a member of the cluster, including
+    /// timers, reminders, durable sends and the steps of sagas.
+    #[must_use]
+    pub fn is_internal(&self) -> bool {
+        self.0.is_none()
+    }
+
+    /// Returns the authenticated user.
+    #[must_use]
+    pub fn user(&self) -> Option<&str> {
+        self.0.as_ref()?.user.as_deref()
+    }
+
+    /// Returns the value of a [claim](Self::with_claim).
+    #[must_use]
+    pub fn claim(&self, name: &str) -> Option<&str> {
+        self.0.as_ref()?.claims.get(name).map(String::as_str)
+    }
+
+    /// Returns the DNS names and URIs in the certificate of the client or foreign node that made the
+    /// call. It is empty for other callers.
+    #[must_use]
+    pub fn certificate_names(&self) -> &[String] {
+        self.0.as_ref().map_or(&[], |own| &own.certificate_names)
+    }
+
+    /// Returns the other datacenter that the call came from.
+    #[must_use]
+    pub fn datacenter(&self) -> Option<&str> {
+        self.0.as_ref()?.datacenter.as_deref()
+    }
+
+    pub(crate) fn from_credentials(credentials: Credentials) -> Self {
+        Self(Some(Arc::new(credentials)))
+    }
+
+    #[cfg(feature = "remote")]
+    pub(crate) fn credentials(&self) -> Option<&Credentials> {
+        self.0.as_deref()
+    }
+}
+
+impl fmt::Debug for Caller {
+    /// Omits the claims, which may be confidential.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.is_internal() {
+            return f.write_str("Caller(internal)");
+        }
+        f.debug_struct("Caller")
+            .field("user", &self.user())
+            .field("certificate_names", &self.certificate_names())
+            .field("datacenter", &self.datacenter())
+            .finish_non_exhaustive()
+    }
+}
+
+/// A call that is being authorized, by a policy or by an `#[on(call)]` hook.
+#[derive(Debug, Clone)]
+pub struct CallInfo {
+    caller: Caller,
+    kind: &'static str,
+    key: String,
+    method: Arc<str>,
+}
+
+impl CallInfo {
+    /// Describes a call. Use it to test a policy or a hook.
+    #[must_use]
+    pub fn new(
+        caller: Caller,
+        kind: &'static str,
+        key: impl Into<String>,
+        method: impl Into<Arc<str>>,
+    ) -> Self {
+        Self {
+            caller,
+            kind,
+            key: key.into(),
+            method: method.into(),
+        }
+    }
+
+    /// Returns who makes the call.
+    #[must_use]
+    pub fn caller(&self) -> &Caller {
+        &self.caller
+    }
+
+    /// Returns the wire name of the grain kind, saga kind or actor type.
+    #[must_use]
+    pub fn kind(&self) -> &'static str {
+        self.kind
+    }
+
+    /// Returns the grain's key as text, the saga's ID, or the actor's path.
+    #[must_use]
+    pub fn key(&self) -> &str {
+        &self.key
+    }
+
+    /// Returns the handler's name in Rust, whichever wire name or alias the caller used.
+    #[must_use]
+    pub fn method(&self) -> &str {
+        &self.method
+    }
+}

@@ -1,0 +1,108 @@
+//! Runs an actor's `#[on(call)]` hook.
+
+use super::message::AnyMessage;
+use super::turn::Turn;
+use crate::actor::call::caller::{CallInfo, Caller};
+use crate::actor::dead_letter::{DeadLetter, DeadLetterReason};
+use crate::actor::durable::ENVELOPE;
+use crate::actor::error::SendFault;
+use crate::actor::remoting::codec::decode_into;
+use crate::actor::remoting::transport::InboundCall;
+use crate::actor::reply::refused;
+
+/// What becomes of a message after the hook has seen it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Authorization {
+    Granted,
+    /// The message has been rejected.
+    Refused,
+    /// A durable send or reminder was refused. Its gate must learn that, to retry it later.
+    Postponed,
+}
+
+impl Turn {
+    /// Offers a message to the hook. This precedes the gate, so that a refused caller cannot get the
+    /// stored reply of an idempotency key.
+    #[inline(never)]
+    pub(super) fn authorize(&mut self, message: &mut dyn AnyMessage) -> Authorization {
+        if message.signal().is_some() {
+            return Authorization::Granted;
+        }
+        if let Some(call) = message.take_inbound() {
+            if call.method == ENVELOPE && self.vtable().is_durable() {
+                return self.authorize_envelope(message, call);
+            }
+            if !decode_into(message, *call, self.base()) {
+                return Authorization::Refused;
+            }
+        }
+        let method = message.method();
+        if self.ask_hook(method) {
+            return Authorization::Granted;
+        }
+        if !refused(SendFault::Unauthorized.into(), || message.clear()) {
+            self.note_refused(method);
+        }
+        Authorization::Refused
+    }
+
+    fn authorize_envelope(
+        &mut self,
+        message: &mut dyn AnyMessage,
+        envelope: Box<InboundCall>,
+    ) -> Authorization {
+        let method_name = self.vtable().method_name;
+        let name_of = |method| method_name?(method);
+        let mut method = None;
+        let authorization = if let Some(keyed) = envelope.keyed_method() {
+            method = name_of(keyed);
+            if method.is_some_and(|method| self.ask_hook(method)) {
+                Authorization::Granted
+            } else {
+                Authorization::Refused
+            }
+        } else if !self.caller().is_internal() {
+            // Only members wake a grain or deliver its stored calls.
+            Authorization::Refused
+        } else {
+            let stored = self.gate().and_then(|gate| gate.peek(&envelope));
+            match stored.and_then(|call| name_of(call.method)) {
+                Some(method) if !self.ask_hook(method) => Authorization::Postponed,
+                _ => Authorization::Granted,
+            }
+        };
+        if authorization != Authorization::Refused {
+            message.set_inbound(envelope);
+        } else if envelope.sink.is_some() {
+            envelope.refuse(SendFault::Unauthorized.into());
+        } else {
+            self.note_refused(method.unwrap_or("<remote>"));
+        }
+        authorization
+    }
+
+    fn caller(&mut self) -> Caller {
+        let context = self.extras_if_any().and_then(|own| own.context.as_ref());
+        context.map_or(Caller::INTERNAL, |context| context.caller().clone())
+    }
+
+    /// A panic in the hook fails the message and the actor, like one in a handler.
+    fn ask_hook(&mut self, method: &'static str) -> bool {
+        let Some(hook) = self.vtable().call_hook else {
+            return true;
+        };
+        let kind = (self.vtable().name)().text;
+        let path = self.base().log_path();
+        let grain_key = path.as_str().strip_prefix("/grain/");
+        let grain_key = grain_key.and_then(|rest| rest.strip_prefix(kind)?.strip_prefix('/'));
+        let key = grain_key.unwrap_or(path.as_str());
+        let call = CallInfo::new(self.caller(), kind, key, method);
+        self.parts().is_some_and(|(parts, _)| hook(parts, &call))
+    }
+
+    fn note_refused(&self, method: &'static str) {
+        let base = self.base();
+        let letter = DeadLetter::new(base.path(), base.uid, method, DeadLetterReason::Refused);
+        base.services().dead_letter(letter);
+    }
+}

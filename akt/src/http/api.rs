@@ -1,0 +1,167 @@
+//! [`Api`], the builder of the generated router.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::time::Duration;
+
+use axum::Router;
+use axum::http::request::Parts;
+use serde_json::{Value, json};
+
+use super::operation::{Kind, Operation};
+use super::route::{self, Access};
+use super::{HttpHandlers, events, grain, openapi};
+use crate::actor::{CallInfo, Caller, WireProtocol};
+use crate::base::limits::{HTTP_BODY_BYTES, HTTP_TIMEOUT};
+use crate::grain::Grain;
+use crate::persistence::EventSourced;
+use crate::system::ActorSystem;
+use crate::wire::api::{Shape, Shapes};
+use crate::wire::{GrainKey, WireType};
+
+/// Builds an axum router that serves grains and sagas as JSON, and describes them at `openapi.json`.
+///
+/// Only [`authorize`](Self::authorize) and [`public`](Self::public) return the router, so an API is
+/// never open by accident. Nest or merge it into your own, and run it with [`serve`](super::serve).
+///
+/// # Panics
+///
+/// The methods that add routes panic if a route is added twice, or if a type parameter or a custom
+/// codec hides an actor reference or a stream from the compiler's check.
+#[must_use = "call `authorize` or `public` to get the router"]
+pub struct Api {
+    pub(super) system: ActorSystem,
+    pub(super) shapes: Shapes,
+    pub(super) kinds: BTreeMap<&'static str, Kind>,
+    pub(super) body_limit: usize,
+    pub(super) timeout: Duration,
+    pub(super) title: String,
+    pub(super) version: String,
+    pub(super) security_scheme: Value,
+}
+
+impl Api {
+    /// Creates an API without routes, for the system of a node or a client.
+    pub fn new(system: &ActorSystem) -> Self {
+        Self {
+            system: system.clone(),
+            shapes: Shapes::default(),
+            kinds: BTreeMap::new(),
+            body_limit: HTTP_BODY_BYTES,
+            timeout: HTTP_TIMEOUT,
+            title: system.name().to_owned(),
+            version: "1".to_owned(),
+            security_scheme: json!({ "type": "http", "scheme": "bearer" }),
+        }
+    }
+
+    /// Serves each `#[handler(http)]` of a grain kind at `/{kind}/{key}/{handler}`.
+    pub fn grain<G: Grain + HttpHandlers>(mut self) -> Self {
+        for method in G::__http_methods() {
+            let operation = grain::operation::<G>(&mut self, &method);
+            self.add::<G::Key>(G::Protocol::name().text, method.method.name, operation);
+        }
+        self
+    }
+
+    /// Serves the stored and live events of each grain of a kind at `/{kind}/{key}/events`, as
+    /// server-sent events.
+    ///
+    /// They are read from the store, so the grain's `#[on(call)]` hook does not see the request, and
+    /// the system must be a node's. The policy sees the method `events`.
+    pub fn events<G: Grain + EventSourced>(mut self) -> Self {
+        let operation = events::operation::<G>(&mut self);
+        self.add::<G::Key>(G::Protocol::name().text, "events", operation);
+        self
+    }
+
+    /// Sets the maximum size of a request's body. Defaults to [1 MiB](HTTP_BODY_BYTES).
+    pub fn body_limit(mut self, bytes: usize) -> Self {
+        self.body_limit = bytes;
+        self
+    }
+
+    /// Sets how long to wait for a body, and for a reply. Defaults to [8 seconds](HTTP_TIMEOUT). A
+    /// handler's own `timeout` replaces it.
+    pub fn timeout(mut self, timeout: Duration) -> Self {
+        self.timeout = timeout;
+        self
+    }
+
+    /// Sets the title and the version in the OpenAPI document. They default to the system's name and `1`.
+    pub fn info(mut self, title: impl Into<String>, version: impl Into<String>) -> Self {
+        self.title = title.into();
+        self.version = version.into();
+        self
+    }
+
+    /// Sets the OpenAPI security scheme that describes [`authorize`](Self::authorize)'s credentials.
+    /// Defaults to a bearer token.
+    pub fn security_scheme(mut self, scheme: Value) -> Self {
+        self.security_scheme = scheme;
+        self
+    }
+
+    /// Returns a router that checks every request before it reads the body or activates a grain.
+    ///
+    /// `authenticate` verifies the credentials, and `None` is answered with 401. `policy` decides on
+    /// the call, and `false` is answered with 403. The same function can be given to
+    /// [`RemoteBuilder::authorize_call`](crate::remote::RemoteBuilder::authorize_call). Any
+    /// authenticated caller may read `openapi.json`.
+    ///
+    /// Neither function may block. To look a session up, do so in a middleware that puts its result in
+    /// the request's extensions.
+    pub fn authorize<S: Clone + Send + Sync + 'static>(
+        self,
+        authenticate: impl Fn(&Parts) -> Option<Caller> + Send + Sync + 'static,
+        policy: impl Fn(&CallInfo) -> bool + Send + Sync + 'static,
+    ) -> Router<S> {
+        let document = openapi::document(&self, true);
+        let access = Access::Checked {
+            authenticate: Box::new(authenticate),
+            policy: Box::new(policy),
+        };
+        route::router(self, access, document)
+    }
+
+    /// Returns a router that lets anyone call every route, as an [anonymous](Caller::anonymous) caller.
+    pub fn public<S: Clone + Send + Sync + 'static>(self) -> Router<S> {
+        let document = openapi::document(&self, false);
+        route::router(self, Access::Public(Caller::anonymous()), document)
+    }
+
+    #[allow(clippy::panic, reason = "a programming error, found at startup")]
+    pub(super) fn shape(&mut self, ty: WireType) -> Shape {
+        self.shapes.add(ty).unwrap_or_else(|part| {
+            panic!(
+                "`{part}` in `{}` cannot cross HTTP; see akt::docs::errors#akt0110",
+                ty.rust_name
+            )
+        })
+    }
+
+    pub(super) fn add<K: GrainKey>(
+        &mut self,
+        kind: &'static str,
+        name: &str,
+        operation: Operation,
+    ) {
+        let routes = self
+            .kinds
+            .entry(kind)
+            .or_insert_with(|| Kind::new::<K>(kind));
+        let earlier = routes.operations.insert(name.into(), operation);
+        assert!(
+            earlier.is_none(),
+            "the route `/{kind}/{{key}}/{name}` is added twice"
+        );
+    }
+}
+
+impl fmt::Debug for Api {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Api")
+            .field("kinds", &self.kinds.keys())
+            .finish_non_exhaustive()
+    }
+}

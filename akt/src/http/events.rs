@@ -1,0 +1,130 @@
+//! Server-sent events, for streaming replies and for the events of an entity.
+//!
+//! A stream is polled only when the connection can take more, so a slow reader holds back its source.
+
+use std::convert::Infallible;
+use std::future::ready;
+use std::sync::Arc;
+
+use axum::response::sse::{Event, KeepAlive, Sse};
+use axum::response::{IntoResponse, Response};
+use futures_util::stream::{self, BoxStream};
+use futures_util::{FutureExt, Stream, StreamExt};
+use serde_json::Value;
+
+use super::Api;
+use super::operation::{
+    Answer, Input, Invocation, Item, KeyUse, LAST_EVENT_ID, Operation, Output, Verbs, encode,
+};
+use super::problem::{Class, Problem};
+use crate::actor::{AskFault, StoreError, StoreErrorKind};
+use crate::base::limits::{HTTP_KEEP_ALIVE, HTTP_RECONNECT_DELAY};
+use crate::grain::{Grain, Grains};
+use crate::persistence::EventSourced;
+use crate::projection::Feed;
+use crate::system::ActorSystem;
+use crate::wire::WireType;
+use crate::wire::api::{Field, Fields, Integer, Shape};
+
+/// SQL stores number events with signed integers.
+const LAST_EVENT: u64 = i64::MAX.unsigned_abs();
+
+pub(super) fn operation<G: Grain + EventSourced>(api: &mut Api) -> Operation {
+    // A client has no store, and would create an empty one.
+    assert!(
+        Grains::of(&api.system).is_some() || api.system.is_shutting_down(),
+        "`Api::events` reads the store, so it requires the system of a node"
+    );
+    let after = Field {
+        has_default: true,
+        ..Field::new(LAST_EVENT_ID, Shape::Integer(Integer::U64))
+    };
+    Operation {
+        docs: "Streams the stored events, and then new ones. An event's ID is its number.",
+        verbs: Verbs::Get,
+        input: Input::Arguments(Fields(vec![after])),
+        output: Output::Stream {
+            item: api.shape(WireType::of::<G::Event>()),
+            is_resumable: true,
+        },
+        error: None,
+        keys: KeyUse::Ignored,
+        timeout: None,
+        invoke: Box::new(|invocation| ready(live::<G>(&invocation)).boxed()),
+    }
+}
+
+fn live<G: Grain + EventSourced>(invocation: &Invocation) -> Result<Answer, Problem> {
+    let after = invocation.last_event_id.min(LAST_EVENT);
+    let feed = Feed::<G::Key, G::Event>::events::<G>();
+    let events = feed.entity_live(&invocation.system, &invocation.key()?, after);
+    let items = events.map(|event| {
+        let event = event.map_err(query_failed)?;
+        Ok(Item {
+            id: Some(event.number),
+            value: encode(&event.value)?,
+        })
+    });
+    // A live query ends only at shutdown, which must not look like the end of the events.
+    let interrupted = stream::once(async { Err(Class::INTERRUPTED.into()) });
+    Ok(Answer::Stream(items.chain(interrupted).boxed()))
+}
+
+fn query_failed(error: StoreError) -> Problem {
+    match error.kind() {
+        StoreErrorKind::Rewound => Problem::new(
+            Class::WRONG_STATE,
+            "the store does not have the last event that was read",
+        ),
+        _ => AskFault::Store(error).into(),
+    }
+}
+
+/// Converts a value from the named encoding.
+pub(super) type Render = Arc<dyn Fn(&[u8]) -> Result<Value, Problem> + Send + Sync>;
+
+/// Sends `items` until they end or fail, or the system shuts down. `last_id` is `None` unless the
+/// stream is resumable.
+pub(super) fn respond(
+    system: &ActorSystem,
+    items: BoxStream<'static, Result<Item, Problem>>,
+    render: Render,
+    mut last_id: Option<u64>,
+) -> Response {
+    let values = items.map(move |item| {
+        let item = item?;
+        let mut event = Event::default();
+        if let Some(last) = &mut last_id {
+            *last = item.id.unwrap_or(last.saturating_add(1));
+            event = event.id(last.to_string());
+        }
+        Ok(event.data(render(item.value.as_slice())?.to_string()))
+    });
+    // Nothing follows a failure, so a client that resumes skips no value.
+    let events = stream::unfold(Some(values), |values| async {
+        let mut values = values?;
+        Some(match values.next().await {
+            Some(Ok(event)) => (event, Some(values)),
+            Some(Err(problem)) => (failure(problem), None),
+            None => (Event::default().event("end").data("null"), None),
+        })
+    });
+    event_stream(events.take_until(system.shutting_down()))
+}
+
+/// Reports a transient problem inside a stream. A browser reconnects after that, but never after an
+/// error status.
+pub(super) fn respond_with_failure(problem: Problem) -> Response {
+    event_stream(stream::once(ready(failure(problem))))
+}
+
+fn failure(problem: Problem) -> Event {
+    Event::default().event("failure").data(problem.into_json())
+}
+
+fn event_stream(events: impl Stream<Item = Event> + Send + 'static) -> Response {
+    let retry = stream::once(ready(Event::default().retry(HTTP_RECONNECT_DELAY)));
+    let events = retry.chain(events).map(Ok::<_, Infallible>);
+    let keep_alive = KeepAlive::new().interval(HTTP_KEEP_ALIVE);
+    Sse::new(events).keep_alive(keep_alive).into_response()
+}

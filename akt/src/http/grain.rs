@@ -1,0 +1,155 @@
+//! Calls a grain's handler for a request.
+
+use std::time::Duration;
+
+use futures_util::FutureExt;
+use tokio::sync::oneshot;
+
+use super::Api;
+use super::method::{HttpMethod, ReadReply};
+use super::operation::{
+    Answer, Input, Invocation, KeyUse, LAST_EVENT_ID, Operation, Output, Verbs,
+};
+use super::problem::Problem;
+use crate::actor::call::time_budget::TimeBudget;
+use crate::actor::remoting::loopback::Way;
+use crate::actor::{AskFault, Outbound, PendingReply, Protocol, ReplySink, TypedRef, WireProtocol};
+use crate::base::time;
+use crate::grain::{Grain, GrainExt};
+use crate::persistence::format::{Envelope, named_call};
+use crate::wire::api::{Field, Fields};
+use crate::wire::{Encoding, Method};
+
+pub(super) fn operation<G: Grain>(api: &mut Api, handler: &HttpMethod) -> Operation {
+    let method = handler.method;
+    let read = handler.read;
+    let mut timeouts = G::Protocol::TIMEOUTS.iter();
+    let timeout = timeouts.find(|(name, _)| *name == method.name);
+    let is_durable = G::DURABILITY.is_some();
+    Operation {
+        docs: handler.docs,
+        verbs: if handler.is_get {
+            Verbs::Both
+        } else {
+            Verbs::Post
+        },
+        input: Input::Arguments(arguments(api, handler)),
+        output: output(api, handler),
+        error: handler.error.map(|error| api.shape(error)),
+        keys: if is_durable && !handler.is_stream {
+            KeyUse::Stored
+        } else {
+            KeyUse::Refused
+        },
+        timeout: timeout.map(|(_, millis)| Duration::from_millis((*millis).into())),
+        invoke: Box::new(move |invocation| {
+            let timeout = invocation.timeout;
+            wait(send::<G>(method, read, invocation), timeout).boxed()
+        }),
+    }
+}
+
+fn arguments(api: &mut Api, handler: &HttpMethod) -> Fields {
+    let fields = handler.arguments.iter().map(|argument| Field {
+        // A request that does not resume a stream gets 0.
+        has_default: argument.has_default || (handler.is_stream && argument.name == LAST_EVENT_ID),
+        ..Field::new(argument.name, api.shape(argument.ty))
+    });
+    Fields(fields.collect())
+}
+
+fn output(api: &mut Api, handler: &HttpMethod) -> Output {
+    let shape = api.shape(handler.output);
+    if !handler.is_stream {
+        return Output::Value(shape);
+    }
+    let mut arguments = handler.arguments.iter();
+    Output::Stream {
+        item: shape,
+        is_resumable: arguments.any(|argument| argument.name == LAST_EVENT_ID),
+    }
+}
+
+type Outcome = Result<Answer, Problem>;
+
+/// Sends the call. It does not wait for capacity, so that requests cannot pile up behind a full mailbox.
+fn send<G: Grain>(
+    method: &'static Method,
+    read: ReadReply,
+    invocation: Invocation,
+) -> Result<oneshot::Receiver<Outcome>, Problem> {
+    let grain = invocation.system.grain::<G>(invocation.key()?);
+    let (sink, outcome) = reply_channel(read);
+    // Decoding here refuses bad input before any activation, with or without a key.
+    let decode = |sink| {
+        let call = named_call(method.id, invocation.input.clone(), sink);
+        G::Protocol::decode(call).map_err(|rejected| bad_input(method, rejected.into_fault()))
+    };
+    let message = match invocation.idempotency_key {
+        None => decode(sink)?,
+        Some(key) => {
+            drop(decode(None)?);
+            let envelope = Envelope::Keyed {
+                method: method.id,
+                key: key.into(),
+                body: invocation.input.clone(),
+                checks_arguments: true,
+            };
+            G::Protocol::from_inbound(Box::new(envelope.into_call(sink)))
+        }
+    };
+    let budget = TimeBudget::until(time::later(time::now(), invocation.timeout));
+    let deliver = || grain.as_actor_ref().deliver(message);
+    match invocation
+        .context
+        .enter(|| TimeBudget::scope(Some(budget), deliver))
+    {
+        Ok(()) => Ok(outcome),
+        Err(unsent) => Err(AskFault::from(unsent.fault).into()),
+    }
+}
+
+async fn wait(sent: Result<oneshot::Receiver<Outcome>, Problem>, timeout: Duration) -> Outcome {
+    match time::within(timeout, sent?).await {
+        Some(Ok(outcome)) => outcome,
+        Some(Err(_)) => Err(AskFault::NoReply.into()),
+        None => Err(AskFault::Timeout.into()),
+    }
+}
+
+fn bad_input(method: &Method, fault: AskFault) -> Problem {
+    let AskFault::Incompatible { method: text, .. } = &fault else {
+        return Problem::invalid("", fault);
+    };
+    let reason = text.strip_prefix(method.name);
+    let reason = reason.and_then(|rest| rest.strip_prefix(" (")?.strip_suffix(')'));
+    Problem::unreadable(reason.unwrap_or(text))
+}
+
+/// The loopback transport passes a stream in the reply by reference, so it needs no remoting.
+fn reply_channel(read: ReadReply) -> (Option<Box<dyn ReplySink>>, oneshot::Receiver<Outcome>) {
+    let (sender, outcome) = oneshot::channel();
+    let mut way = Way::new(Encoding::Named);
+    way.commit(Some(Box::new(Waiter { sender, read })));
+    (way.into_call().sink.take(), outcome)
+}
+
+struct Waiter {
+    sender: oneshot::Sender<Outcome>,
+    read: ReadReply,
+}
+
+impl PendingReply for Waiter {
+    fn complete(self: Box<Self>, outcome: Result<&[u8], AskFault>) {
+        if !self.is_abandoned() {
+            drop(
+                self.sender
+                    .send(outcome.map_err(Problem::from).and_then(self.read)),
+            );
+        }
+    }
+
+    fn is_abandoned(&self) -> bool {
+        self.sender.is_closed()
+    }
+}

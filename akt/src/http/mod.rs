@@ -1,0 +1,49 @@
+//! Layer 11: an HTTP API and its OpenAPI document, generated from `#[handler(http)]`.
+//!
+//! ```no_run
+//! use akt::Node;
+//! use akt::http::Api;
+//! use akt::prelude::*;
+//!
+//! #[grain(key = String, name = "Counter")]
+//! #[derive(Default)]
+//! struct Counter(u32);
+//!
+//! #[handlers]
+//! impl Counter {
+//!     /// Adds to the counter, and returns its value.
+//!     #[handler(http)]
+//!     pub fn add(&mut self, amount: u8) -> u32 {
+//!         self.0 += u32::from(amount);
+//!         self.0
+//!     }
+//! }
+//!
+//! # async fn run() -> Result<(), Box<dyn std::error::Error>> {
+//! let node = Node::builder("example").grain::<Counter>().start().await?;
+//! // curl localhost:3000/Counter/a/add --json '{"amount": 5}'
+//! let api = Api::new(node.system()).grain::<Counter>().public();
+//! node.serve(tokio::net::TcpListener::bind("127.0.0.1:3000").await?, api).await?;
+//! # Ok(()) }
+//! ```
+//!
+//! The manual's HTTP chapter describes the routes, the JSON mapping and the statuses.
+
+mod api;
+mod events;
+mod grain;
+mod method;
+mod openapi;
+mod operation;
+mod problem;
+mod request;
+mod route;
+#[cfg(feature = "saga")]
+mod saga;
+mod serve;
+
+pub use api::Api;
+pub use method::HttpHandlers;
+#[doc(hidden)]
+pub use method::{HttpError, HttpMethod, PlainData, RequiresPlainData};
+pub use serve::serve;

@@ -1,0 +1,189 @@
+//! The routes of an API with their Rust types erased, from which it is both served and documented.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures_util::future::BoxFuture;
+use futures_util::stream::BoxStream;
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+
+use super::problem::Problem;
+use crate::actor::MessageContext;
+use crate::system::ActorSystem;
+use crate::wire::api::{Fields, Integer, Shape};
+use crate::wire::{AlignedBuffer, GrainKey, KeyBytes, Wire};
+
+/// The argument that makes a stream resumable. The `Last-Event-ID` header replaces it.
+pub(super) const LAST_EVENT_ID: &str = "last_event_id";
+
+/// The characters that a path segment must escape.
+const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC
+    .remove(b'-')
+    .remove(b'.')
+    .remove(b'_')
+    .remove(b'~');
+
+/// A kind of grain or saga, whose routes are `/{name}/{key}/{operation}`.
+pub(super) struct Kind {
+    pub(super) name: &'static str,
+    pub(super) key: Shape,
+    /// Checks a key, and returns the one spelling that a policy sees.
+    pub(super) canonical_key: fn(&str) -> Option<String>,
+    pub(super) operations: BTreeMap<Arc<str>, Operation>,
+}
+
+impl Kind {
+    pub(super) fn new<K: GrainKey>(name: &'static str) -> Self {
+        let key = match std::any::type_name::<K>() {
+            "uuid::Uuid" => Shape::Uuid,
+            "bool" => Shape::Bool,
+            "char" => Shape::Char,
+            other => Integer::named(other).map_or(Shape::Text(None), Shape::Integer),
+        };
+        let canonical_key = |text: &str| {
+            let key = K::parse_key(text).filter(|key| KeyBytes::of(key).is_ok())?;
+            Some(fmt::from_fn(|f| key.fmt_key(f)).to_string())
+        };
+        Self {
+            name,
+            key,
+            canonical_key,
+            operations: BTreeMap::new(),
+        }
+    }
+}
+
+pub(super) fn path_segment(name: &str) -> String {
+    utf8_percent_encode(name, ESCAPED).to_string()
+}
+
+pub(super) type Invoke =
+    Box<dyn Fn(Invocation) -> BoxFuture<'static, Result<Answer, Problem>> + Send + Sync>;
+
+pub(super) struct Operation {
+    pub(super) docs: &'static str,
+    pub(super) verbs: Verbs,
+    pub(super) input: Input,
+    pub(super) output: Output,
+    pub(super) error: Option<Shape>,
+    pub(super) keys: KeyUse,
+    /// Replaces the API's timeout.
+    pub(super) timeout: Option<Duration>,
+    pub(super) invoke: Invoke,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Verbs {
+    Get,
+    Post,
+    Both,
+}
+
+impl Verbs {
+    pub(super) fn has_get(self) -> bool {
+        self != Self::Post
+    }
+
+    pub(super) fn has_post(self) -> bool {
+        self != Self::Get
+    }
+}
+
+pub(super) enum Input {
+    /// The fields of a JSON object, or query parameters.
+    Arguments(Fields),
+    /// The whole body.
+    #[cfg(feature = "saga")]
+    Value(Shape),
+}
+
+pub(super) enum Output {
+    Value(Shape),
+    /// A value that may not exist yet.
+    #[cfg(feature = "saga")]
+    Awaited(Shape),
+    Stream {
+        item: Shape,
+        /// The operation takes [`LAST_EVENT_ID`], and its events have IDs.
+        is_resumable: bool,
+    },
+}
+
+impl Output {
+    pub(super) fn shape(&self) -> &Shape {
+        match self {
+            Self::Value(shape) | Self::Stream { item: shape, .. } => shape,
+            #[cfg(feature = "saga")]
+            Self::Awaited(shape) => shape,
+        }
+    }
+
+    pub(super) fn is_resumable(&self) -> bool {
+        matches!(
+            self,
+            Self::Stream {
+                is_resumable: true,
+                ..
+            }
+        )
+    }
+}
+
+/// What a `POST` does with an `Idempotency-Key`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum KeyUse {
+    Stored,
+    /// Repeating the operation is harmless anyway.
+    Ignored,
+    /// Accepting the key would promise what the target cannot keep.
+    Refused,
+}
+
+/// An authorized and validated request.
+pub(super) struct Invocation {
+    pub(super) system: ActorSystem,
+    /// In canonical form.
+    pub(super) key: String,
+    /// In the named encoding.
+    pub(super) input: Bytes,
+    /// Scoped to the caller.
+    pub(super) idempotency_key: Option<String>,
+    pub(super) last_event_id: u64,
+    pub(super) context: MessageContext,
+    pub(super) timeout: Duration,
+}
+
+impl Invocation {
+    pub(super) fn key<K: GrainKey>(&self) -> Result<K, Problem> {
+        K::parse_key(&self.key).ok_or_else(Problem::invalid_key)
+    }
+}
+
+/// The outcome of an operation. Its values are in the named encoding.
+pub(crate) enum Answer {
+    Value(AlignedBuffer),
+    /// The handler's `Err`.
+    Error(AlignedBuffer),
+    Stream(BoxStream<'static, Result<Item, Problem>>),
+    /// An [awaited](Output::Awaited) value does not exist yet.
+    #[cfg(feature = "saga")]
+    Pending,
+}
+
+/// One value of a stream.
+pub(crate) struct Item {
+    /// Without it, the values of a resumable stream are numbered consecutively.
+    pub(super) id: Option<u64>,
+    pub(super) value: AlignedBuffer,
+}
+
+pub(super) fn encode(value: &impl Wire) -> Result<AlignedBuffer, Problem> {
+    let mut out = AlignedBuffer::new();
+    value
+        .encode_named(None, &mut out)
+        .map_err(Problem::internal)?;
+    Ok(out)
+}

@@ -1,0 +1,258 @@
+//! Error responses, as RFC 9457 problem details. The status tells a client whether it may retry.
+
+use std::borrow::Cow;
+use std::fmt;
+
+use axum::http::header::{ALLOW, CACHE_CONTROL, CONTENT_TYPE, RETRY_AFTER, WWW_AUTHENTICATE};
+use axum::http::{HeaderValue, StatusCode};
+use axum::response::{IntoResponse, Response};
+use serde_json::{Map, Value};
+
+use crate::actor::{AskFault, SendFault, StoreErrorKind, StreamError};
+use crate::wire::api::InputError;
+
+pub(super) const PROBLEM_JSON: &str = "application/problem+json";
+
+/// A kind of problem. Clients depend on the names, so they never change.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct Class {
+    pub(super) status: StatusCode,
+    name: &'static str,
+    pub(super) title: &'static str,
+}
+
+macro_rules! classes {
+    ($($constant:ident $status:ident $name:literal $title:literal)*) => {
+        impl Class {
+            $(pub(super) const $constant: Self = Self {
+                status: StatusCode::$status,
+                name: $name,
+                title: $title,
+            };)*
+        }
+    };
+}
+
+classes! {
+    INVALID_INPUT BAD_REQUEST "invalid-input" "The request is invalid"
+    UNAUTHENTICATED UNAUTHORIZED "unauthenticated" "The request has no valid credentials"
+    FORBIDDEN FORBIDDEN "forbidden" "The caller may not make this call"
+    NOT_FOUND NOT_FOUND "not-found" "There is no such route"
+    WRONG_METHOD METHOD_NOT_ALLOWED "wrong-method" "The route does not have this method"
+    SLOW_BODY REQUEST_TIMEOUT "slow-body" "The body did not arrive in time"
+    KEY_REUSED CONFLICT "key-reused" "The idempotency key was first used with other arguments"
+    WRONG_STATE CONFLICT "wrong-state" "The target's state does not allow the call"
+    TOO_LARGE PAYLOAD_TOO_LARGE "too-large" "The request is too large"
+    NOT_JSON UNSUPPORTED_MEDIA_TYPE "not-json" "The content type must be application/json"
+    HANDLER_ERROR UNPROCESSABLE_ENTITY "handler-error" "The handler returned an error"
+    INTERNAL INTERNAL_SERVER_ERROR "internal" "The call failed, and the server has logged why"
+    NOT_DELIVERED SERVICE_UNAVAILABLE "not-delivered" "The call had no effect, and is safe to retry"
+    OVERLOADED SERVICE_UNAVAILABLE "overloaded" "The call was refused under load, and is safe to retry"
+    OUTCOME_UNKNOWN GATEWAY_TIMEOUT "outcome-unknown" "The call may have taken effect; retry only with the same idempotency key"
+    INTERRUPTED SERVICE_UNAVAILABLE "interrupted" "The stream was interrupted; open it again"
+}
+
+/// An error response. It is boxed, because it is in the result of every step of a request.
+#[derive(Debug)]
+pub(crate) struct Problem(Box<Details>);
+
+#[derive(Debug)]
+struct Details {
+    class: Class,
+    detail: Option<Cow<'static, str>>,
+    field: Option<String>,
+    error: Option<Value>,
+    allow: Option<&'static str>,
+}
+
+impl From<Class> for Problem {
+    fn from(class: Class) -> Self {
+        Self(Box::new(Details {
+            class,
+            detail: None,
+            field: None,
+            error: None,
+            allow: None,
+        }))
+    }
+}
+
+impl Problem {
+    pub(super) fn new(class: Class, detail: impl Into<Cow<'static, str>>) -> Self {
+        let mut problem = Self::from(class);
+        problem.0.detail = Some(detail.into());
+        problem
+    }
+
+    /// Reports bad input. `field` is empty if it is wrong as a whole.
+    pub(super) fn invalid(field: &str, reason: impl fmt::Display) -> Self {
+        if field.is_empty() {
+            return Self::new(Class::INVALID_INPUT, reason.to_string());
+        }
+        let mut problem = Self::new(Class::INVALID_INPUT, format!("`{field}`: {reason}"));
+        problem.0.field = Some(field.to_owned());
+        problem
+    }
+
+    /// Reports what the type's own reader has refused. It names the fields as ``"`a`: `b`: why"``.
+    pub(super) fn unreadable(mut reason: &str) -> Self {
+        let mut path = Vec::new();
+        while let Some((name, rest)) = reason
+            .strip_prefix('`')
+            .and_then(|rest| rest.split_once("`: "))
+        {
+            path.push(name);
+            reason = rest;
+        }
+        Self::invalid(&path.join("."), reason)
+    }
+
+    pub(super) fn invalid_key() -> Self {
+        Self::invalid("key", "it is too long, or not a key of this kind")
+    }
+
+    pub(super) fn wrong_method(allow: &'static str) -> Self {
+        let mut problem = Self::from(Class::WRONG_METHOD);
+        problem.0.allow = Some(allow);
+        problem
+    }
+
+    pub(super) fn handler_error(error: Value) -> Self {
+        let mut problem = Self::from(Class::HANDLER_ERROR);
+        problem.0.detail = error.as_str().map(|text| text.to_owned().into());
+        problem.0.error = Some(error);
+        problem
+    }
+
+    /// Logs the cause, which can name hosts and tables, instead of sending it.
+    pub(super) fn internal(error: impl fmt::Display) -> Self {
+        tracing::error!(%error, "HTTP call failed");
+        Class::INTERNAL.into()
+    }
+
+    /// Returns `true` if the same request may succeed later.
+    pub(super) fn is_transient(&self) -> bool {
+        matches!(
+            self.0.class.status,
+            StatusCode::SERVICE_UNAVAILABLE | StatusCode::GATEWAY_TIMEOUT
+        )
+    }
+
+    pub(super) fn into_json(self) -> String {
+        let Details {
+            class,
+            detail,
+            field,
+            error,
+            ..
+        } = *self.0;
+        let members = [
+            ("type", Some(format!("urn:akt:{}", class.name).into())),
+            ("title", Some(class.title.into())),
+            ("status", Some(class.status.as_u16().into())),
+            ("detail", detail.map(Value::from)),
+            ("field", field.map(Value::from)),
+            ("error", error),
+        ];
+        let members = members.into_iter();
+        let members = members.filter_map(|(name, value)| Some((name.to_owned(), value?)));
+        Value::Object(members.collect::<Map<_, _>>()).to_string()
+    }
+}
+
+impl IntoResponse for Problem {
+    fn into_response(self) -> Response {
+        let status = self.0.class.status;
+        let extra = match status {
+            StatusCode::UNAUTHORIZED => Some((WWW_AUTHENTICATE, "Bearer")),
+            StatusCode::SERVICE_UNAVAILABLE => Some((RETRY_AFTER, "1")),
+            _ => self.0.allow.map(|allow| (ALLOW, allow)),
+        };
+        let mut response = Response::new(self.into_json().into());
+        *response.status_mut() = status;
+        let headers = [(CONTENT_TYPE, PROBLEM_JSON), (CACHE_CONTROL, "no-store")];
+        for (name, value) in headers.into_iter().chain(extra) {
+            response
+                .headers_mut()
+                .insert(name, HeaderValue::from_static(value));
+        }
+        response
+    }
+}
+
+impl From<InputError> for Problem {
+    fn from(error: InputError) -> Self {
+        Self::invalid(&error.field, error.reason)
+    }
+}
+
+impl From<StreamError> for Problem {
+    fn from(error: StreamError) -> Self {
+        match error {
+            StreamError::Transfer(_) => Self::internal(error),
+            StreamError::Unfinished | StreamError::Disconnected(_) => Class::INTERRUPTED.into(),
+        }
+    }
+}
+
+impl From<AskFault> for Problem {
+    fn from(fault: AskFault) -> Self {
+        let class = match &fault {
+            AskFault::NotSent(SendFault::Unauthorized) => Class::FORBIDDEN,
+            AskFault::NotSent(SendFault::TooLarge { .. }) => Class::TOO_LARGE,
+            AskFault::NotSent(SendFault::GrainKey(_)) => return Self::invalid_key(),
+            AskFault::Rejected(_) => return Self::new(Class::WRONG_STATE, fault.to_string()),
+            AskFault::MailboxFull
+            | AskFault::NotSent(SendFault::Overloaded | SendFault::Backpressure) => {
+                Class::OVERLOADED
+            }
+            // The kind's only host may be restarting.
+            AskFault::NotSent(SendFault::NoSuchGrainKind | SendFault::NoGrains) => {
+                Class::NOT_DELIVERED
+            }
+            AskFault::Store(error) => match error.kind() {
+                StoreErrorKind::KeyReused => Class::KEY_REUSED,
+                StoreErrorKind::Unavailable | StoreErrorKind::Superseded => Class::NOT_DELIVERED,
+                StoreErrorKind::OutcomeUnknown => Class::OUTCOME_UNKNOWN,
+                _ => return Self::internal(fault),
+            },
+            AskFault::Panicked => return Self::internal(fault),
+            _ if !fault.is_transient() => return Self::internal(fault),
+            _ if fault.not_delivered() => Class::NOT_DELIVERED,
+            _ => Class::OUTCOME_UNKNOWN,
+        };
+        tracing::debug!(%fault, status = class.status.as_u16(), "HTTP call failed");
+        class.into()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::actor::StoreError;
+
+    #[test]
+    fn only_calls_without_effect_are_unavailable() {
+        let store = |kind| AskFault::Store(StoreError::new(kind, "db.internal:5432"));
+        let cases = [
+            (AskFault::Stopped, 503),
+            (AskFault::Unreachable("10.0.0.1".into()), 503),
+            (SendFault::Overloaded.into(), 503),
+            (SendFault::GrainMoving.into(), 503),
+            (store(StoreErrorKind::Unavailable), 503),
+            (store(StoreErrorKind::OutcomeUnknown), 504),
+            (AskFault::Timeout, 504),
+            (AskFault::NoReply, 504),
+            (AskFault::Lost("10.0.0.1".into()), 504),
+            (AskFault::Stopped.after_forward(), 504),
+            (AskFault::from(SendFault::Unauthorized).after_forward(), 500),
+            (AskFault::Panicked, 500),
+            (store(StoreErrorKind::Corrupt), 500),
+        ];
+        for (fault, status) in cases {
+            let problem = Problem::from(fault.clone());
+            assert_eq!(problem.0.class.status.as_u16(), status, "{fault:?}");
+            assert!(problem.0.detail.is_none(), "{fault:?} is disclosed");
+        }
+    }
+}

@@ -1,0 +1,263 @@
+//! Handles a request: authenticates it, authorizes it, reads its input, and only then makes the call.
+
+use std::sync::Arc;
+
+use axum::Router;
+use axum::body::Body;
+use axum::extract::{NestedPath, Request};
+use axum::http::header::{ACCEPT, CACHE_CONTROL, CONTENT_TYPE};
+use axum::http::request::Parts;
+use axum::http::{HeaderValue, Method, StatusCode};
+use axum::response::{IntoResponse, Response};
+use axum::routing::any;
+use percent_encoding::percent_decode_str;
+use serde_json::{Map, Value, json};
+
+use super::operation::{Answer, Input, Invocation, Kind, Operation, Output, Verbs, path_segment};
+use super::problem::{Class, Problem};
+use super::{Api, events, request};
+use crate::actor::{CallInfo, Caller};
+use crate::base::time;
+use crate::wire::api::Shape;
+
+type Authenticate = Box<dyn Fn(&Parts) -> Option<Caller> + Send + Sync>;
+
+pub(super) enum Access {
+    Public(Caller),
+    Checked {
+        authenticate: Authenticate,
+        policy: Box<dyn Fn(&CallInfo) -> bool + Send + Sync>,
+    },
+}
+
+struct Service {
+    api: Api,
+    access: Access,
+    document: Value,
+}
+
+/// The router has no fallback, so that it can be merged with one that has.
+pub(super) fn router<S: Clone + Send + Sync + 'static>(
+    api: Api,
+    access: Access,
+    document: Value,
+) -> Router<S> {
+    let service = Arc::new(Service {
+        api,
+        access,
+        document,
+    });
+    let mut router = Router::new();
+    for &kind in service.api.kinds.keys() {
+        let path = format!("/{}/{{key}}/{{*operation}}", path_segment(kind));
+        let service = Arc::clone(&service);
+        let handler = move |request: Request| async move {
+            let response = service.call(kind, request).await;
+            response.unwrap_or_else(Problem::into_response)
+        };
+        router = router.route(&path, any(handler));
+    }
+    let describe = move |request: Request| async move {
+        let response = service.describe(&request.into_parts().0);
+        response.unwrap_or_else(Problem::into_response)
+    };
+    router.route("/openapi.json", any(describe))
+}
+
+/// What an authorized request is addressed to.
+struct Target<'a> {
+    operation: &'a Operation,
+    key: String,
+    caller: Caller,
+}
+
+impl Service {
+    fn authenticate(&self, parts: &Parts) -> Result<Caller, Problem> {
+        let caller = match &self.access {
+            Access::Public(caller) => return Ok(caller.clone()),
+            Access::Checked { authenticate, .. } => authenticate(parts),
+        };
+        // No request may pass for the cluster itself.
+        let caller = caller.filter(|caller| !caller.is_internal());
+        caller.ok_or_else(|| Class::UNAUTHENTICATED.into())
+    }
+
+    fn describe(&self, parts: &Parts) -> Result<Response, Problem> {
+        self.authenticate(parts)?;
+        if parts.method != Method::GET {
+            return Err(Problem::wrong_method("GET"));
+        }
+        let prefix = parts
+            .extensions
+            .get::<NestedPath>()
+            .map_or("/", NestedPath::as_str);
+        // A prefix with parameters is a pattern. A relative URL refers to the document's location.
+        let url = if prefix.contains('{') { "." } else { prefix };
+        let mut document = self.document.clone();
+        if let Some(document) = document.as_object_mut() {
+            document.insert("servers".to_owned(), json!([{ "url": url }]));
+        }
+        Ok(json_response(&document))
+    }
+
+    fn authorize<'a>(&self, kind: &'a Kind, parts: &Parts) -> Result<Target<'a>, Problem> {
+        let caller = self.authenticate(parts)?;
+        // The path is `/kind/key/operation`, without the prefix of a nesting router.
+        let mut segments = parts.uri.path().splitn(4, '/').skip(2);
+        let mut next = || percent_decode_str(segments.next()?).decode_utf8().ok();
+        let key = next();
+        let found = next().and_then(|name| kind.operations.get_key_value(&*name));
+        let (name, operation) = found.ok_or(Class::NOT_FOUND)?;
+        match (&parts.method, operation.verbs) {
+            (&Method::GET, Verbs::Get | Verbs::Both)
+            | (&Method::POST, Verbs::Post | Verbs::Both) => {}
+            (_, Verbs::Get) => return Err(Problem::wrong_method("GET")),
+            (_, Verbs::Post) => return Err(Problem::wrong_method("POST")),
+            (_, Verbs::Both) => return Err(Problem::wrong_method("GET, POST")),
+        }
+        let key = key.and_then(|key| (kind.canonical_key)(&key));
+        let key = key.ok_or_else(Problem::invalid_key)?;
+        if let Access::Checked { policy, .. } = &self.access
+            && !policy(&CallInfo::new(
+                caller.clone(),
+                kind.name,
+                key.as_str(),
+                Arc::clone(name),
+            ))
+        {
+            return Err(Class::FORBIDDEN.into());
+        }
+        Ok(Target {
+            operation,
+            key,
+            caller,
+        })
+    }
+
+    async fn call(self: &Arc<Self>, kind: &str, request: Request) -> Result<Response, Problem> {
+        let (parts, body) = request.into_parts();
+        let kind = self.api.kinds.get(kind).ok_or(Class::NOT_FOUND)?;
+        let target = self.authorize(kind, &parts)?;
+        let operation = target.operation;
+        let mut given = None;
+        if parts.method == Method::POST {
+            let body = time::within(
+                self.api.timeout,
+                request::read_body(body, self.api.body_limit),
+            );
+            given = request::parse_body(&parts.headers, &body.await.ok_or(Class::SLOW_BODY)??)?;
+        }
+        let invocation = self.invocation(target, &parts, given)?;
+        let last_id = operation
+            .output
+            .is_resumable()
+            .then_some(invocation.last_event_id);
+        match (operation.invoke)(invocation).await {
+            Ok(answer) => self.respond(operation, answer, last_id),
+            Err(problem) if problem.is_transient() && is_event_source(operation, &parts) => {
+                Ok(events::respond_with_failure(problem))
+            }
+            Err(problem) => Err(problem),
+        }
+    }
+
+    fn invocation(
+        &self,
+        target: Target<'_>,
+        parts: &Parts,
+        body: Option<Value>,
+    ) -> Result<Invocation, Problem> {
+        let shapes = &self.api.shapes;
+        let operation = target.operation;
+        let is_post = parts.method == Method::POST;
+        let mut last_event_id = 0;
+        let input = match &operation.input {
+            Input::Arguments(arguments) => {
+                let mut given = if is_post {
+                    body.unwrap_or_else(|| Value::Object(Map::new()))
+                } else {
+                    request::parse_query(shapes, arguments, &parts.uri)?
+                };
+                if operation.output.is_resumable() {
+                    last_event_id = request::resume_point(&parts.headers, &mut given)?;
+                }
+                shapes.parse_arguments(arguments, &given)?
+            }
+            #[cfg(feature = "saga")]
+            Input::Value(shape) => {
+                let body = body.ok_or_else(|| Problem::invalid("", "the body is missing"))?;
+                shapes.parse(shape, &body)?
+            }
+        };
+        let mut idempotency_key = None;
+        if is_post {
+            idempotency_key =
+                request::idempotency_key(&parts.headers, operation.keys, &target.caller)?;
+        }
+        Ok(Invocation {
+            system: self.api.system.clone(),
+            key: target.key,
+            input: input.into(),
+            idempotency_key,
+            last_event_id,
+            context: request::message_context(&parts.headers, target.caller),
+            timeout: operation.timeout.unwrap_or(self.api.timeout),
+        })
+    }
+
+    fn respond(
+        self: &Arc<Self>,
+        operation: &Operation,
+        answer: Answer,
+        last_id: Option<u64>,
+    ) -> Result<Response, Problem> {
+        let shape = operation.output.shape();
+        match answer {
+            Answer::Value(_) if matches!(shape, Shape::Unit) => {
+                Ok(StatusCode::NO_CONTENT.into_response())
+            }
+            Answer::Value(value) => Ok(json_response(&self.render(shape, value.as_slice())?)),
+            Answer::Error(error) => {
+                let shape = operation.error.as_ref().unwrap_or(&Shape::Unit);
+                Err(Problem::handler_error(
+                    self.render(shape, error.as_slice())?,
+                ))
+            }
+            Answer::Stream(items) => {
+                let service = Arc::clone(self);
+                let shape = shape.clone();
+                let render = Arc::new(move |value: &[u8]| service.render(&shape, value));
+                Ok(events::respond(&self.api.system, items, render, last_id))
+            }
+            #[cfg(feature = "saga")]
+            Answer::Pending => {
+                Ok((StatusCode::ACCEPTED, [(CACHE_CONTROL, "no-store")]).into_response())
+            }
+        }
+    }
+
+    fn render(&self, shape: &Shape, encoded: &[u8]) -> Result<Value, Problem> {
+        let value = self.api.shapes.render(shape, encoded);
+        value.ok_or_else(|| {
+            Problem::internal("the reply has no JSON form, such as a time after the year 9999")
+        })
+    }
+}
+
+/// Returns `true` for a request as a browser's `EventSource` makes it.
+fn is_event_source(operation: &Operation, parts: &Parts) -> bool {
+    matches!(operation.output, Output::Stream { .. })
+        && parts.method == Method::GET
+        && parts
+            .headers
+            .get(ACCEPT)
+            .is_some_and(|accept| accept == "text/event-stream")
+}
+
+fn json_response(value: &Value) -> Response {
+    let mut response = Response::new(Body::from(value.to_string()));
+    let headers = response.headers_mut();
+    headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
+    headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
+    response
+}

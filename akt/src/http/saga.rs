@@ -1,0 +1,146 @@
+//! The routes that start, signal and await sagas.
+
+use std::pin::pin;
+
+use futures_util::FutureExt;
+use futures_util::future::{Either, select};
+
+use super::Api;
+use super::operation::{Answer, Input, Invocation, KeyUse, Operation, Output, Verbs, encode};
+use super::problem::{Class, Problem};
+use crate::actor::AskError;
+use crate::base::time;
+use crate::saga::{Saga, SagaError, SagaExt, SagaRef, SagaSignal, SagaStatus, SignalError};
+use crate::wire::api::{Fields, Shape};
+use crate::wire::{Schema, Wire, WireType, stable_id};
+
+impl Api {
+    /// Serves sagas of a kind at `/{kind}/{id}/start`, `status` and `result`. A policy sees those
+    /// three names as the method.
+    pub fn saga<S: Saga>(mut self) -> Self {
+        let start = Operation {
+            docs: "Starts the saga. Returns `false` if its ID is already in use, so it is safe to retry.",
+            verbs: Verbs::Post,
+            input: Input::Value(self.shape(WireType::of::<S>())),
+            output: Output::Value(Shape::Bool),
+            error: None,
+            keys: KeyUse::Ignored,
+            timeout: None,
+            invoke: Box::new(|invocation| start::<S>(invocation).boxed()),
+        };
+        let status = Operation {
+            docs: "Returns the saga's current status.",
+            verbs: Verbs::Get,
+            input: Input::Arguments(Fields::default()),
+            output: Output::Value(self.shape(WireType::of::<SagaStatus>())),
+            error: None,
+            keys: KeyUse::Ignored,
+            timeout: None,
+            invoke: Box::new(|invocation| status::<S>(invocation).boxed()),
+        };
+        let result = Operation {
+            docs: "Waits until the saga has ended, and returns its result.",
+            verbs: Verbs::Get,
+            input: Input::Arguments(Fields::default()),
+            output: Output::Awaited(self.shape(WireType::of::<S::Output>())),
+            error: Some(self.shape(WireType::of::<S::Error>())),
+            keys: KeyUse::Ignored,
+            timeout: None,
+            invoke: Box::new(|invocation| result::<S>(invocation).boxed()),
+        };
+        self.add::<String>(S::NAME, "start", start);
+        self.add::<String>(S::NAME, "status", status);
+        self.add::<String>(S::NAME, "result", result);
+        self
+    }
+
+    /// Serves a signal to sagas of a kind at `/{kind}/{id}/signals/{name}`. A policy sees the method
+    /// `signals/{name}`.
+    pub fn signal<S: Saga, T: SagaSignal>(mut self) -> Self {
+        let signal = Operation {
+            docs: "Sends a signal, which the saga keeps until it receives it.",
+            verbs: Verbs::Post,
+            input: Input::Value(self.shape(WireType::of::<T>())),
+            output: Output::Value(Shape::Unit),
+            error: Some(self.shape(WireType::of::<SignalError>())),
+            keys: KeyUse::Stored,
+            timeout: None,
+            invoke: Box::new(|invocation| signal::<S, T>(invocation).boxed()),
+        };
+        self.add::<String>(S::NAME, &format!("signals/{}", T::NAME), signal);
+        self
+    }
+}
+
+impl Invocation {
+    fn saga<S: Saga>(&self) -> SagaRef<S> {
+        self.system.saga(self.key.as_str())
+    }
+
+    fn decode<T: Schema>(&self) -> Result<T, Problem> {
+        let value = T::decode_stored(&self.input);
+        value.map_err(|error| Problem::unreadable(&error.to_string()))
+    }
+}
+
+async fn start<S: Saga>(invocation: Invocation) -> Result<Answer, Problem> {
+    let saga = invocation.saga::<S>();
+    let ask = {
+        let call = saga.start(invocation.decode()?).timeout(invocation.timeout);
+        invocation.context.enter(|| call.into_future())
+    };
+    encode(&ask.await?).map(Answer::Value)
+}
+
+async fn status<S: Saga>(invocation: Invocation) -> Result<Answer, Problem> {
+    let saga = invocation.saga::<S>();
+    let timeout = invocation.timeout;
+    let ask = invocation
+        .context
+        .enter(|| saga.status().timeout(timeout).into_future());
+    encode(&ask.await?).map(Answer::Value)
+}
+
+async fn signal<S: Saga, T: SagaSignal>(invocation: Invocation) -> Result<Answer, Problem> {
+    let saga = invocation.saga::<S>();
+    let timeout = invocation.timeout;
+    let ask = {
+        let call = saga.signal(invocation.decode::<T>()?);
+        invocation
+            .context
+            .enter(|| match invocation.idempotency_key {
+                // All signals share one handler, so the name keeps their keys apart.
+                Some(key) => {
+                    let name = stable_id(T::NAME);
+                    let call = call.idempotency_key(format!("{key}/{name:x}"));
+                    call.check_arguments().timeout(timeout)
+                }
+                None => call.timeout(timeout).into_future(),
+            })
+    };
+    match ask.await.map_err(AskError::into_handler) {
+        Ok(()) => encode(&()).map(Answer::Value),
+        Err(Ok(error)) => encode(&error).map(Answer::Error),
+        Err(Err(fault)) => Err(fault.into()),
+    }
+}
+
+async fn result<S: Saga>(invocation: Invocation) -> Result<Answer, Problem> {
+    let saga = invocation.saga::<S>();
+    let result = invocation.context.scope(saga.result());
+    let ended = pin!(time::within(invocation.timeout, result));
+    let shutting_down = pin!(invocation.system.shutting_down());
+    let Either::Left((Some(result), _)) = select(ended, shutting_down).await else {
+        return Ok(Answer::Pending);
+    };
+    let reason = match result {
+        Ok(output) => return encode(&output).map(Answer::Value),
+        Err(SagaError::Failed(error)) => return encode(&error).map(Answer::Error),
+        Err(SagaError::Ask(fault)) => return Err(fault.into()),
+        Err(SagaError::TimedOut) => "the saga missed its deadline and was compensated",
+        Err(SagaError::Canceled) => "the saga was canceled and compensated",
+        Err(SagaError::Abandoned) => "the saga was abandoned",
+        Err(SagaError::Suspended(_)) => "the saga is suspended",
+    };
+    Err(Problem::new(Class::WRONG_STATE, reason))
+}

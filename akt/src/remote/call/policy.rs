@@ -1,0 +1,72 @@
+//! Authorization of single calls from clients and other datacenters.
+//!
+//! Such a call carries its origin to the node that hosts its target, even if other members forward
+//! it. That node knows the target's names, so it applies the policy, before any activation.
+
+use crate::actor::call::caller::Credentials;
+use crate::actor::{AnyRef, CallInfo, Caller, InboundCall};
+use crate::base::panic::contain;
+use crate::remote::Remote;
+use crate::remote::authorize::{PeerCertificate, Permissions};
+use crate::remote::core::Core;
+use crate::wire::MethodId;
+
+pub(in crate::remote) type CallPolicy = dyn Fn(&CallInfo) -> bool + Send + Sync;
+
+/// Returns the origin of the calls on a connection.
+pub(in crate::remote) fn identify(
+    permissions: Permissions,
+    certificate: impl FnOnce() -> Option<PeerCertificate>,
+    datacenter: Option<&str>,
+) -> Caller {
+    if permissions == Permissions::MEMBER {
+        return Caller::INTERNAL;
+    }
+    let names = certificate().map(|certificate| certificate.names().to_vec());
+    Caller::from_credentials(Credentials {
+        certificate_names: names.unwrap_or_default(),
+        datacenter: datacenter.map(str::to_owned),
+        ..Credentials::default()
+    })
+}
+
+impl Core {
+    /// Applies the policy. `describe` names the call, and a call that it cannot name is refused.
+    fn permits(
+        &self,
+        call: &InboundCall,
+        describe: impl FnOnce(Caller, MethodId) -> Option<CallInfo>,
+    ) -> bool {
+        let policy = self.hooks.authorize_call.as_ref();
+        let Some(policy) = policy.filter(|_| !call.outsider.is_internal()) else {
+            return true;
+        };
+        let method = call.keyed_method().unwrap_or(call.method);
+        // This stays `false` if user code panics.
+        let mut is_permitted = false;
+        contain(|| {
+            let described = describe(call.outsider.clone(), method);
+            is_permitted = described.is_some_and(|described| policy(&described));
+        });
+        if !is_permitted {
+            tracing::debug!(caller = ?call.outsider, ?method, "call refused by `authorize_call`");
+            self.stats.denied();
+        }
+        is_permitted
+    }
+
+    pub(in crate::remote) fn permits_actor(&self, call: &InboundCall, actor: &AnyRef) -> bool {
+        self.permits(call, |caller, method| actor.describe_call(caller, method))
+    }
+}
+
+impl Remote {
+    /// Returns `false` if the call comes from outside the cluster, and the policy refuses it.
+    pub(crate) fn permits(
+        &self,
+        call: &InboundCall,
+        describe: impl FnOnce(Caller, MethodId) -> Option<CallInfo>,
+    ) -> bool {
+        self.core.permits(call, describe)
+    }
+}

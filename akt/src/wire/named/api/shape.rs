@@ -1,0 +1,330 @@
+//! The structure of wire types, as far as JSON needs it.
+
+use std::collections::BTreeMap;
+
+use crate::wire::schema::{Member, Outline, WireType};
+use crate::wire::schema_std::{RESULT, RESULTS};
+
+/// The codecs whose values are addresses. Decoding one would let a request name any actor.
+const ADDRESS_CODECS: [&str; 4] = ["reference", "protocol", "grain", "stream"];
+/// Bounds the search through newtypes, which can contain themselves.
+const NEWTYPE_DEPTH: usize = 64;
+
+/// The structure of one type.
+#[derive(Debug, Clone)]
+pub(crate) enum Shape {
+    Unit,
+    Bool,
+    Integer(Integer),
+    F32,
+    F64,
+    Char,
+    /// A string, with its JSON Schema format. The type's own reader checks a network address.
+    Text(Option<&'static str>),
+    Uuid,
+    Duration,
+    Time,
+    /// A byte string, or the output of a codec other than JSON.
+    Bytes,
+    /// The output of the JSON codec.
+    Json,
+    Option(Box<Self>),
+    /// The elements, and the length of an array.
+    List(Box<Self>, Option<usize>),
+    Tuple(Vec<Self>),
+    Map(Box<Self>, Box<Self>),
+    /// An index into [`Shapes`].
+    Message(usize),
+}
+
+/// The range of an integer type.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Integer {
+    /// The magnitude of the lowest value, which is 0 for an unsigned type.
+    pub(crate) below: u128,
+    pub(crate) max: u128,
+    pub(crate) is_nonzero: bool,
+}
+
+impl Integer {
+    pub(crate) const U64: Self = Self {
+        below: 0,
+        max: u64::MAX as u128,
+        is_nonzero: false,
+    };
+
+    /// Parses a name such as `u64` or `nonzero i8`.
+    pub(crate) fn named(name: &str) -> Option<Self> {
+        let plain = name.strip_prefix("nonzero ");
+        let (sign, bits) = plain.unwrap_or(name).split_at_checked(1)?;
+        let unused = u128::BITS.checked_sub(bits.parse().ok()?)?;
+        let all = u128::MAX.checked_shr(unused)?;
+        let (below, max) = match sign {
+            "u" => (0, all),
+            "i" => (all / 2 + 1, all / 2),
+            _ => return None,
+        };
+        Some(Self {
+            below,
+            max,
+            is_nonzero: plain.is_some(),
+        })
+    }
+
+    /// Returns `true` if a JavaScript number cannot hold every value.
+    pub(crate) fn is_wide(self) -> bool {
+        self.max > u32::MAX.into()
+    }
+}
+
+/// A `#[message]` type or a `Result`.
+#[derive(Debug)]
+pub(crate) struct Message {
+    pub(crate) name: String,
+    pub(crate) docs: &'static str,
+    pub(super) version: u32,
+    pub(crate) body: Body,
+}
+
+#[derive(Debug)]
+pub(crate) enum Body {
+    Struct(Fields),
+    Enum(Vec<Variant>),
+}
+
+#[derive(Debug)]
+pub(crate) struct Variant {
+    pub(crate) name: String,
+    pub(crate) docs: &'static str,
+    pub(crate) fields: Fields,
+}
+
+/// The fields of a struct or variant, or the arguments of a handler.
+#[derive(Debug, Default)]
+pub(crate) struct Fields(pub(crate) Vec<Field>);
+
+impl Fields {
+    pub(crate) fn is_tuple(&self) -> bool {
+        self.0.first().is_some_and(|first| first.name == "0")
+    }
+
+    /// Returns the only field of a tuple, which stands for the whole.
+    pub(crate) fn newtype(&self) -> Option<&Field> {
+        self.0
+            .first()
+            .filter(|_| self.is_tuple() && self.0.len() == 1)
+    }
+}
+
+#[derive(Debug)]
+pub(crate) struct Field {
+    pub(crate) name: String,
+    pub(crate) docs: &'static str,
+    pub(crate) shape: Shape,
+    pub(crate) has_default: bool,
+}
+
+impl Field {
+    pub(crate) fn new(name: &str, shape: Shape) -> Self {
+        Self {
+            name: name.to_owned(),
+            docs: "",
+            shape,
+            has_default: false,
+        }
+    }
+
+    /// Returns `true` if a request may leave the field out.
+    pub(crate) fn is_optional(&self) -> bool {
+        self.has_default || matches!(self.shape, Shape::Option(_) | Shape::Unit)
+    }
+}
+
+/// The messages that shapes refer to.
+#[derive(Debug, Default)]
+pub(crate) struct Shapes {
+    messages: Vec<Message>,
+    /// By Rust name.
+    indices: BTreeMap<&'static str, usize>,
+}
+
+impl Shapes {
+    /// Returns the shape of a type, or the name of a part that has no JSON form.
+    pub(crate) fn add(&mut self, ty: WireType) -> Result<Shape, &'static str> {
+        let outline = ty.outline();
+        if outline.is_coded {
+            return match outline.codec.as_str() {
+                codec if ADDRESS_CODECS.contains(&codec) => Err(ty.rust_name),
+                "json" => Ok(Shape::Json),
+                _ => Ok(Shape::Bytes),
+            };
+        }
+        if outline.is_message || outline.name == "result" {
+            return self.add_message(ty.rust_name, &outline).map(Shape::Message);
+        }
+        let mut add = |part: &WireType| self.add(*part).map(Box::new);
+        Ok(match (outline.name.as_str(), outline.parts.as_slice()) {
+            ("" | "box" | "view", [inner]) => *add(inner)?,
+            ("option", [inner]) => Shape::Option(add(inner)?),
+            ("list" | "boxed list", [item]) if item.rust_name == "u8" => Shape::Bytes,
+            ("list" | "boxed list" | "set" | "ordered set" | "array", [item]) => {
+                let length = outline.length.and_then(|length| length.try_into().ok());
+                Shape::List(add(item)?, length)
+            }
+            ("map" | "ordered map", [key, item]) => Shape::Map(add(key)?, add(item)?),
+            ("tuple", parts) => {
+                let parts = parts.iter().map(|part| self.add(*part));
+                Shape::Tuple(parts.collect::<Result<_, _>>()?)
+            }
+            (name, []) => scalar(name).ok_or(ty.rust_name)?,
+            _ => return Err(ty.rust_name),
+        })
+    }
+
+    fn add_message(
+        &mut self,
+        name: &'static str,
+        outline: &Outline,
+    ) -> Result<usize, &'static str> {
+        if let Some(index) = self.indices.get(name) {
+            return Ok(*index);
+        }
+        // It is listed before its fields are, because they may refer to it.
+        let index = self.messages.len();
+        self.indices.insert(name, index);
+        self.messages.push(Message {
+            name: outline.name.clone(),
+            docs: docs_of(outline, "", ""),
+            version: if outline.is_message {
+                outline.version.unwrap_or(1)
+            } else {
+                RESULT
+            },
+            body: Body::Struct(Fields::default()),
+        });
+        let body = if outline.is_message {
+            self.body(outline)?
+        } else {
+            self.result(&outline.parts)?
+        };
+        if let Some(message) = self.messages.get_mut(index) {
+            message.body = body;
+        }
+        Ok(index)
+    }
+
+    fn body(&mut self, outline: &Outline) -> Result<Body, &'static str> {
+        let mut fields = Fields::default();
+        let mut variants: Vec<Variant> = Vec::new();
+        for member in &outline.members {
+            match member {
+                Member::Variant(name) => variants.push(Variant {
+                    name: name.clone(),
+                    docs: docs_of(outline, name, ""),
+                    fields: Fields::default(),
+                }),
+                Member::Field(name, ty) => {
+                    let (variant, fields) = match variants.last_mut() {
+                        Some(variant) => (variant.name.as_str(), &mut variant.fields),
+                        None => ("", &mut fields),
+                    };
+                    let mut annotations = outline.annotations.iter();
+                    let own = annotations.find(|own| own.variant == variant && own.field == name);
+                    fields.0.push(Field {
+                        docs: own.map_or("", |own| own.docs),
+                        has_default: own.is_some_and(|own| own.has_default),
+                        ..Field::new(name, self.add(*ty)?)
+                    });
+                }
+            }
+        }
+        Ok(if variants.is_empty() {
+            Body::Struct(fields)
+        } else {
+            Body::Enum(variants)
+        })
+    }
+
+    fn result(&mut self, sides: &[WireType]) -> Result<Body, &'static str> {
+        let variants = RESULTS.iter().zip(sides).map(|(name, ty)| {
+            Ok(Variant {
+                name: (*name).to_owned(),
+                docs: "",
+                fields: Fields(vec![Field::new("0", self.add(*ty)?)]),
+            })
+        });
+        variants.collect::<Result<_, _>>().map(Body::Enum)
+    }
+
+    #[expect(clippy::indexing_slicing, reason = "only `add` creates indices")]
+    pub(crate) fn message(&self, index: usize) -> &Message {
+        &self.messages[index]
+    }
+
+    /// Returns the shape inside any newtypes, which has the same JSON form.
+    pub(crate) fn resolve<'a>(&'a self, mut shape: &'a Shape) -> &'a Shape {
+        for _ in 0..NEWTYPE_DEPTH {
+            let Shape::Message(index) = shape else { break };
+            let Body::Struct(fields) = &self.message(*index).body else {
+                break;
+            };
+            let Some(inner) = fields.newtype() else { break };
+            shape = &inner.shape;
+        }
+        shape
+    }
+
+    /// Returns `true` if a value can be `null`. An option of it is then written as `{"Some": …}`.
+    pub(crate) fn is_nullable(&self, shape: &Shape) -> bool {
+        matches!(
+            self.resolve(shape),
+            Shape::Unit | Shape::Option(_) | Shape::Json
+        )
+    }
+
+    /// Returns `true` if every value is written as a string.
+    pub(crate) fn is_string(&self, shape: &Shape) -> bool {
+        match self.resolve(shape) {
+            Shape::Char
+            | Shape::Text(_)
+            | Shape::Uuid
+            | Shape::Duration
+            | Shape::Time
+            | Shape::Bytes => true,
+            Shape::Integer(integer) => integer.is_wide(),
+            Shape::Message(index) => matches!(&self.message(*index).body, Body::Enum(variants)
+                if variants.iter().all(|variant| variant.fields.0.is_empty())),
+            _ => false,
+        }
+    }
+
+    /// Returns `true` if a map with such keys is an object, and not an array of pairs.
+    pub(crate) fn is_object_key(&self, shape: &Shape) -> bool {
+        self.is_string(shape) || matches!(self.resolve(shape), Shape::Integer(_))
+    }
+}
+
+fn docs_of(outline: &Outline, variant: &str, field: &str) -> &'static str {
+    let mut annotations = outline.annotations.iter();
+    let own = annotations.find(|own| own.variant == variant && own.field == field);
+    own.map_or("", |own| own.docs)
+}
+
+fn scalar(name: &str) -> Option<Shape> {
+    Some(match name {
+        "()" | "phantom" => Shape::Unit,
+        "bool" => Shape::Bool,
+        "f32" => Shape::F32,
+        "f64" => Shape::F64,
+        "char" => Shape::Char,
+        "string" | "boxed string" => Shape::Text(None),
+        "ipv4" => Shape::Text(Some("ipv4")),
+        "ipv6" => Shape::Text(Some("ipv6")),
+        "ip" => Shape::Text(Some("ip")),
+        "socket" | "socket v4" | "socket v6" => Shape::Text(Some("socket-address")),
+        "uuid" => Shape::Uuid,
+        "duration" => Shape::Duration,
+        "time" => Shape::Time,
+        name => Shape::Integer(Integer::named(name)?),
+    })
+}

@@ -1,0 +1,305 @@
+//! Policies for HTTP and QUIC callers, the verified caller, and the call hook.
+
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use akt::actor::{CallInfo, Caller, MessageContext, SendFault};
+use akt::datacenter::{DatacenterConfig, InMemory};
+use akt::prelude::*;
+use akt::remote::{ActorKind, Permissions, RemoteBuilder, Spawnable};
+use akt::testkit::TestKit;
+use akt::{Client, Node};
+use akt_tests::nodes::PATIENCE;
+use serde_json::json;
+
+use crate::client::{problem, reply};
+use crate::fixtures::{
+    Account, PHRASE, Probe, Review, Server, Vault, api, authenticate, bare, describe, host, member,
+    runtime,
+};
+
+const ADA: &str = "Authorization: Bearer ada";
+
+fn denied<T, E>() -> Result<T, AskError<E>> {
+    Err(AskError::NotSent(SendFault::Unauthorized))
+}
+
+/// Lets anyone use the key `open`, or call a probe.
+fn policy(call: &CallInfo) -> bool {
+    match (call.kind(), call.method()) {
+        ("Account", "withdraw") => panic!("a faulty policy"),
+        ("Account", _) => call.key() == "open",
+        ("Teller", method) => method == "caller" && call.key() == "/user/teller",
+        (kind, _) => kind == "Probe",
+    }
+}
+
+fn with_policy(remote: RemoteBuilder) -> RemoteBuilder {
+    remote.authorize_call(policy)
+}
+
+fn addr(node: &Node) -> SocketAddr {
+    node.cluster().local_node().addr
+}
+
+async fn client(name: &str, contact: &Node) -> Client {
+    let client = Client::builder("shop").contacts([addr(contact)]);
+    let client = client.identity(Identity::development_client(PHRASE, name).unwrap());
+    client
+        .remote(|remote| remote.bind("127.0.0.1:0"))
+        .start()
+        .await
+        .unwrap()
+}
+
+#[actor(remote, name = "Teller")]
+struct Teller;
+
+impl Spawnable for Teller {
+    type Args = ();
+}
+
+#[handlers]
+impl Teller {
+    #[handler]
+    pub fn caller(&self, ctx: &Ctx<Self>) -> String {
+        describe(&ctx.caller())
+    }
+
+    #[handler]
+    pub fn secret(&self) {}
+}
+
+#[test]
+fn router_refuses_before_it_activates() {
+    let server = Server::single(|api| api.authorize(authenticate, policy));
+    let get = |path: &str| server.begin("GET", path, &[ADA], "").response();
+    for path in [
+        "/Account/open/balance",
+        "/Account/open/nothing",
+        "/openapi.json",
+    ] {
+        let response = server.get(path);
+        problem(&response, 401, "unauthenticated");
+        assert!(response.head.contains("www-authenticate: bearer"));
+    }
+    for path in [
+        "/Account/closed/balance",
+        "/Account/closed/events",
+        "/Review/1/status",
+    ] {
+        problem(&get(path), 403, "forbidden");
+    }
+    assert_eq!(server.activations(), 0);
+    assert_eq!(reply(get("/Account/%6fpen/balance")), "0");
+    assert_eq!(
+        reply(get("/openapi.json"))["security"],
+        json!([{ "credentials": [] }])
+    );
+}
+
+#[test]
+fn caller_reaches_the_owner_and_no_further() {
+    let runtime = runtime();
+    let owner = runtime.block_on(member(host(), None).start()).unwrap();
+    let entry = runtime
+        .block_on(member(bare(), Some(&owner)).start())
+        .unwrap();
+    for node in [owner, entry] {
+        let router = api(node.system()).authorize(authenticate, policy);
+        let server = Server::start(&runtime, node.system(), 0, router);
+        let get = |path: &str| reply(server.begin("GET", path, &[ADA], "").response());
+        assert_eq!(get("/Probe/1%2Fa/caller"), "ada/customer/");
+        assert_eq!(get("/Probe/1%2Fa/relayed"), "internal false");
+    }
+    assert_eq!(reply(Server::public().get("/Probe/1%2Fa/caller")), "-/-/");
+}
+
+#[test]
+fn hook_precedes_the_stored_reply() {
+    let server = Server::single(|api| api.authorize(authenticate, |_| true));
+    let open = |key: &str| {
+        server.post_with(
+            &format!("/Vault/{key}/open"),
+            &[ADA, "Idempotency-Key: 1"],
+            json!({}),
+        )
+    };
+    let lock = |is_locked| {
+        let vault = server.system.grain::<Vault>("ada".into());
+        server
+            .runtime
+            .block_on(async { vault.lock(is_locked).await })
+    };
+    problem(&open("bob"), 403, "forbidden");
+    problem(
+        &server.post_with("/Vault/bob/open", &[ADA], json!({})),
+        403,
+        "forbidden",
+    );
+    assert_eq!(reply(open("ada")), 1);
+    assert_eq!(lock(true), Ok(1));
+    problem(&open("ada"), 403, "forbidden");
+    assert_eq!(lock(false), Ok(1));
+    assert_eq!(reply(open("ada")), 1);
+}
+
+#[test]
+fn refused_reminder_is_retried() {
+    TestKit::builder().grain::<Vault>().run(async |kit| {
+        let vault = kit.grain::<Vault>("ada".into());
+        vault.open_later().await.unwrap();
+        assert_eq!(vault.lock(true).await, Ok(0));
+        assert_eq!(vault.open().await, denied());
+        kit.time().advance(Duration::from_secs(3610)).await;
+        assert_eq!(vault.lock(false).await, Ok(0));
+        kit.time().advance(Duration::from_secs(600)).await;
+        assert_eq!(vault.lock(false).await, Ok(1));
+    });
+}
+
+#[actor]
+struct Door(u8);
+
+#[handlers]
+impl Door {
+    #[handler]
+    pub fn enter(&mut self) {
+        self.0 += 1;
+    }
+
+    #[on(call)]
+    fn has_room(&self, call: &CallInfo) -> bool {
+        self.0 < 2 && call.caller().user() != Some("eve")
+    }
+}
+
+#[test]
+fn hook_sees_plain_local_calls() {
+    TestKit::run(async |kit| {
+        let door = kit.spawn(Door(0)).await.unwrap();
+        let eve = MessageContext::new().with_caller(Caller::new("eve"));
+        assert_eq!(eve.scope(async { door.enter().await }).await, denied());
+        assert_eq!(
+            [door.enter().await, door.enter().await, door.enter().await],
+            [Ok(()), Ok(()), denied()]
+        );
+    });
+}
+
+#[tokio::test]
+async fn policy_checks_clients_and_not_members() {
+    let node = member(host(), None)
+        .remote(with_policy)
+        .actor(ActorKind::<Teller>::new(|_| Teller));
+    let node = node.start().await.unwrap();
+    let client = client("web", &node).await;
+    let closed = client.grain::<Account>("closed".into());
+    assert_eq!(closed.deposit(1).await, denied());
+    assert_eq!(closed.deposit(1).idempotency_key("1").await, denied());
+    assert_eq!(
+        client.saga::<Review>("1").start(Review { pages: 1 }).await,
+        denied()
+    );
+    let open = client.grain::<Account>("open".into());
+    assert!(matches!(
+        open.withdraw(1).await,
+        Err(AskError::NotSent(SendFault::Unauthorized))
+    ));
+    assert_eq!(node.grains().count(), 0);
+    assert_eq!(open.deposit(1).idempotency_key("1").await, Ok(1));
+    assert_eq!(
+        node.grain::<Account>("closed".into()).deposit(1).await,
+        Ok(1)
+    );
+
+    node.spawn::<Teller>(()).name("teller").await.unwrap();
+    let by_name = client.lookup_global::<Teller>("teller").await.unwrap();
+    for teller in [by_name, client.lookup::<Teller>("teller").await.unwrap()] {
+        assert_eq!(teller.caller().await.unwrap(), "-/-/web");
+        assert_eq!(teller.secret().await, denied());
+    }
+}
+
+/// The member that the client can reach has no policy, and does not know the kinds.
+#[tokio::test]
+async fn forwarded_call_keeps_its_origin() {
+    let owner = member(host(), None).remote(|remote| with_policy(remote).max_connections(16, 0));
+    let owner = owner.start().await.unwrap();
+    let entry = member(bare(), Some(&owner)).start().await.unwrap();
+    let client = client("web", &entry).await;
+    let admin = MessageContext::new().with_caller(Caller::new("admin"));
+    let probe = client.grain::<Probe>((1, "a".into()));
+    assert_eq!(
+        admin.scope(async { probe.caller().await }).await.unwrap(),
+        "-/-/web"
+    );
+    assert_eq!(
+        client.grain::<Account>("closed".into()).balance().await,
+        denied()
+    );
+    assert_eq!(client.members(), [addr(&entry)]);
+}
+
+#[test]
+fn only_a_delegate_names_its_users() {
+    let runtime = runtime();
+    let node = member(host(), None).remote(|remote| {
+        remote.authorize(|peer| match peer.names() == ["gateway"] {
+            true => Permissions::CALL | Permissions::DELEGATE,
+            false => peer.default_permissions(),
+        })
+    });
+    let node = runtime.block_on(node.start()).unwrap();
+    for (name, seen, status) in [
+        ("web", "-/-/web", 403),
+        ("gateway", "ada/customer/gateway", 200),
+    ] {
+        let client = runtime.block_on(client(name, &node));
+        let router = api(client.system()).authorize(authenticate, |_| true);
+        let server = Server::start(&runtime, client.system(), 0, router);
+        assert_eq!(
+            reply(
+                server
+                    .begin("GET", "/Probe/1%2Fa/caller", &[ADA], "")
+                    .response()
+            ),
+            seen
+        );
+        let opened = server.post_with("/Vault/ada/open", &[ADA, "Idempotency-Key: 1"], json!({}));
+        assert_eq!(opened.status, status);
+        server.stop();
+    }
+}
+
+#[tokio::test]
+async fn policy_checks_other_datacenters() {
+    let plane = InMemory::new(Duration::from_secs(60));
+    let start = async |name: &str, other: &str| {
+        let config = DatacenterConfig::new(name, plane.clone())
+            .trust([other])
+            .refresh_interval(Duration::from_millis(100));
+        let policy = |call: &CallInfo| call.caller().datacenter() == Some("us") && policy(call);
+        let node = member(host(), None).datacenter(config);
+        node.remote(|remote| remote.authorize_call(policy))
+            .start()
+            .await
+            .unwrap()
+    };
+    let _eu = start("eu", "us").await;
+    let us = start("us", "eu").await;
+    let datacenters = us.datacenters().unwrap();
+    let account = |key: &str| datacenters.get("eu").grain::<Account>(key.into());
+    let connected = async {
+        while account("open")
+            .balance()
+            .await
+            .is_err_and(|error| error.is_transient())
+        {
+            tokio::task::yield_now().await;
+        }
+    };
+    tokio::time::timeout(PATIENCE, connected).await.unwrap();
+    assert_eq!(account("open").deposit(1).await, Ok(1));
+    assert_eq!(account("closed").deposit(1).await, denied());
+}

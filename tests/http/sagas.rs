@@ -1,0 +1,67 @@
+//! Starting, signaling and awaiting sagas.
+
+use std::time::Duration;
+
+use akt::saga::SagaError;
+use akt::testkit::TestKit;
+use serde_json::json;
+
+use crate::client::{problem, reply};
+use crate::fixtures::{Review, Server};
+
+#[test]
+fn saga_is_started_signaled_and_awaited() {
+    let server = Server::public();
+    assert_eq!(reply(server.get("/Review/1/status")), "NotStarted");
+    for is_new in [true, false] {
+        assert_eq!(
+            reply(server.post("/Review/1/start", json!({ "pages": 3 }))),
+            is_new
+        );
+    }
+    let result = server.begin("GET", "/Review/1/result", &[], "");
+    let signal = |id: &str, key: &str, is_granted: bool| {
+        let path = format!("/Review/{id}/signals/approval");
+        server.post_with(
+            &path,
+            &[&format!("Idempotency-Key: {key}")],
+            json!({ "is_granted": is_granted }),
+        )
+    };
+    assert_eq!(signal("1", "a", true).status, 204);
+    assert_eq!(reply(result.response()), "3");
+    assert_eq!(signal("1", "a", true).status, 204);
+    problem(&signal("1", "a", false), 409, "key-reused");
+    assert_eq!(
+        problem(&signal("1", "b", true), 422, "handler-error")["error"],
+        "Ended"
+    );
+
+    let invalid = server.post("/Review/2/start", json!({ "pages": -1 }));
+    assert_eq!(problem(&invalid, 400, "invalid-input")["field"], "pages");
+    server.post("/Review/2/start", json!({ "pages": 1 }));
+    signal("2", "a", false);
+    assert_eq!(
+        problem(&server.get("/Review/2/result"), 422, "handler-error")["error"],
+        "denied"
+    );
+}
+
+#[test]
+fn result_that_does_not_exist_yet_is_pending() {
+    let server = Server::single(|api| api.timeout(Duration::from_millis(50)).public());
+    assert_eq!(server.get("/Review/1/result").status, 202);
+}
+
+#[test]
+fn saga_times_out_in_virtual_time() {
+    TestKit::builder().saga::<Review>().run(async |kit| {
+        let saga = kit.saga::<Review>("1");
+        saga.start(Review { pages: 1 }).await.unwrap();
+        kit.time().jump(Duration::from_secs(86_400)).await;
+        assert_eq!(
+            saga.result().await,
+            Err(SagaError::Failed("too late".into()))
+        );
+    });
+}

@@ -1,0 +1,155 @@
+//! The API as other tools see it: a fuzzer, a client generator and a browser.
+
+use std::path::Path;
+use std::process::Command;
+use std::time::Duration;
+
+use axum::response::Html;
+use axum::routing::get;
+use serde_json::json;
+
+use crate::fixtures::{
+    Account, Echo, Review, Server, Vault, authenticate, bare, host, member, runtime,
+};
+use crate::http::eventually;
+use crate::webdriver::Browser;
+
+fn server() -> Server {
+    let runtime = runtime();
+    let node = runtime.block_on(host().start()).unwrap();
+    let api = akt::http::Api::new(node.system())
+        .grain::<Account>()
+        .grain::<Echo>()
+        .grain::<Vault>();
+    let api = api
+        .saga::<Review>()
+        .signal::<Review, crate::fixtures::Approval>();
+    let api = api
+        .timeout(Duration::from_secs(30))
+        .authorize(authenticate, |_| true);
+    Server::start(&runtime, node.system(), 0, api)
+}
+
+/// Runs a program of the Python environment that `.ci/services` has prepared.
+#[track_caller]
+fn run(directory: &Path, program: &str, arguments: &[&str]) {
+    let tools = std::env::var("AKT_TEST_PYTHON_BIN").expect("run this test through .ci/services");
+    let output = Command::new(Path::new(&tools).join(program))
+        .args(arguments)
+        .current_dir(directory)
+        .env("PATH", &tools)
+        .env("NO_PROXY", "127.0.0.1")
+        .output()
+        .unwrap();
+    let printed = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+    println!("{printed}");
+    assert!(output.status.success(), "{program} failed");
+}
+
+/// Set `AKT_RUNS` for that many examples per operation, from a random seed that it prints.
+#[test]
+#[ignore = "needs .ci/services"]
+fn schemathesis_finds_no_violation() {
+    let server = server();
+    let directory = tempfile::tempdir().unwrap();
+    std::fs::write(
+        directory.path().join("schemathesis.toml"),
+        include_str!("schemathesis.toml"),
+    )
+    .unwrap();
+    let url = format!("http://{}/api/openapi.json", server.address);
+    let runs = std::env::var("AKT_RUNS").ok();
+    let mut arguments = vec![
+        "run",
+        &url,
+        "--max-examples",
+        runs.as_deref().unwrap_or("10"),
+    ];
+    if runs.is_none() {
+        arguments.push("--generation-deterministic");
+    }
+    run(directory.path(), "schemathesis", &arguments);
+}
+
+#[test]
+#[ignore = "needs .ci/services"]
+fn generated_client_makes_calls() {
+    let server = server();
+    let directory = tempfile::tempdir().unwrap();
+    let directory = directory.path();
+    let document = server.begin("GET", "/openapi.json", &["Authorization: Bearer ada"], "");
+    std::fs::write(directory.join("openapi.json"), document.response().body).unwrap();
+    let generate = "generate --path openapi.json --meta none --output-path shop --fail-on-warning";
+    run(
+        directory,
+        "openapi-python-client",
+        &generate.split(' ').collect::<Vec<_>>(),
+    );
+    let url = format!("http://{}/api", server.address);
+    run(
+        directory,
+        "python",
+        &["-c", include_str!("generated_client.py"), &url],
+    );
+}
+
+/// The page's node is replaced twice, while another node goes on writing events.
+#[test]
+#[ignore = "needs .ci/services"]
+fn event_source_misses_and_repeats_nothing_across_restarts() {
+    const PAGE: &str = "<script>
+        window.seen = [];
+        window.opened = 0;
+        const source = new EventSource('Account/a/events');
+        source.onopen = () => opened++;
+        source.onmessage = event => seen.push(JSON.parse(event.data).Deposited);
+    </script>";
+    let directory = tempfile::tempdir().unwrap();
+    let store = format!("sqlite:{}", directory.path().join("shop.db").display());
+    let runtime = runtime();
+    let writer = runtime
+        .block_on(member(host().store(store.as_str()), None).start())
+        .unwrap();
+    let serve = |port| {
+        let node = runtime
+            .block_on(member(bare().store(store.as_str()), Some(&writer)).start())
+            .unwrap();
+        let api = akt::http::Api::new(node.system())
+            .events::<Account>()
+            .public();
+        Server::start(
+            &runtime,
+            node.system(),
+            port,
+            api.route("/page", get(Html(PAGE))),
+        )
+    };
+    let mut amounts = 1..;
+    let mut deposit = || {
+        let account = writer.grain::<Account>("a".into());
+        for amount in amounts.by_ref().take(20) {
+            runtime
+                .block_on(async { account.deposit(amount).await })
+                .unwrap();
+        }
+    };
+
+    let mut server = serve(0);
+    let port = server.address.port();
+    let browser = Browser::start();
+    browser.open(&format!("http://{}/api/page", server.address));
+    for round in 1..=2 {
+        deposit();
+        eventually(|| browser.eval("opened"), |opened| *opened == round);
+        deposit();
+        server.stop();
+        deposit();
+        server = serve(port);
+    }
+    deposit();
+    let seen = eventually(
+        || browser.eval("seen"),
+        |seen| seen.as_array().unwrap().len() >= 140,
+    );
+    assert_eq!(seen, json!((1..=140).collect::<Vec<_>>()));
+}

@@ -1,0 +1,15 @@
+use akt::prelude::*;
+
+#[derive(Default)]
+pub struct MailClient;
+
+#[grain(key = u64, durable)]
+#[derive(Default)]
+pub struct Inbox {
+    client: MailClient,
+}
+
+#[handlers]
+impl Inbox {}
+
+fn main() {}
