@@ -211,7 +211,9 @@ async fn child_is_kept_for_its_parent_and_a_purged_one_is_asked_again() {
         Box::pin(async move {
             match ctx.id() {
                 "done" => logged(ctx, "done").await,
-                "waiting" => drop(ctx.receive::<Approval>().await),
+                "waiting" => {
+                    ctx.receive::<Approval>().await;
+                }
                 _ => {
                     ctx.start_child("done", Script).await;
                     let child = ctx.start_child("waiting", Script).await;
