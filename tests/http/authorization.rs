@@ -187,6 +187,55 @@ fn hook_sees_plain_local_calls() {
     });
 }
 
+#[actor]
+struct Lobby;
+
+#[handlers]
+impl Lobby {
+    #[handler]
+    pub fn wait(&mut self, reply: Reply<String>, ctx: &mut Ctx<Self>) {
+        let me = ctx.this();
+        ctx.stash(me.caller().reply_to(reply)).unwrap();
+        ctx.unstash();
+    }
+
+    #[handler]
+    pub fn caller(&self, ctx: &Ctx<Self>) -> String {
+        describe(&ctx.caller())
+    }
+}
+
+#[test]
+fn stashed_call_keeps_its_caller() {
+    TestKit::run(async |kit| {
+        let lobby = kit.spawn(Lobby).await.unwrap();
+        let eve = MessageContext::new().with_caller(Caller::new("eve"));
+        let caller = eve.scope(async { lobby.wait().await }).await;
+        assert_eq!(caller.unwrap(), "eve/-/");
+    });
+}
+
+#[grain(key = (String, String), name = "File")]
+#[derive(Default)]
+struct File;
+
+#[handlers]
+impl File {
+    #[handler]
+    pub fn read(&self) {}
+}
+
+#[tokio::test]
+async fn key_cannot_borrow_the_text_of_another() {
+    let node = member(bare().grain::<File>(), None);
+    let node = node.remote(|remote| remote.authorize_call(|call| call.key().starts_with("ada/")));
+    let node = node.start().await.unwrap();
+    let client = client("web", &node).await;
+    let file = |user: &str, path: &str| client.grain::<File>((user.into(), path.into()));
+    assert_eq!(file("ada", "b/c").read().await, Ok(()));
+    assert_eq!(file("ada/b", "c").read().await, denied());
+}
+
 #[tokio::test]
 async fn policy_checks_clients_and_not_members() {
     let node = member(host(), None)

@@ -346,6 +346,8 @@ impl Vault {
 #[message]
 pub struct Approval {
     pub is_granted: bool,
+    #[default]
+    pub notes: std::collections::HashMap<String, u8>,
 }
 
 impl SagaSignal for Approval {

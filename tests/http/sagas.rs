@@ -25,7 +25,8 @@ fn saga_is_started_signaled_and_awaited() {
         server.post_with(
             &path,
             &[&format!("Idempotency-Key: {key}")],
-            json!({ "is_granted": is_granted }),
+            // Each request decodes the map in another order.
+            json!({ "is_granted": is_granted, "notes": { "a": 1, "b": 2, "c": 3, "d": 4, "e": 5 } }),
         )
     };
     assert_eq!(signal("1", "a", true).status, 204);

@@ -585,8 +585,12 @@ impl<G: Grain> AnyHost for Host<G> {
     fn permits(&self, key: &[u8], call: &InboundCall) -> bool {
         let describe = |caller, method| {
             let method = method_name::<G::Protocol>(method)?;
-            let key = Shown(&KeyBytes::decode::<G::Key>(key).ok()?).to_string();
-            Some(CallInfo::new(caller, kind_of::<G>().text, key, method))
+            let text = Shown(&KeyBytes::decode::<G::Key>(key).ok()?).to_string();
+            // `("a/b", "c")` has the text of `("a", "b/c")`, and must not get its permissions.
+            let parsed = <G::Key as crate::wire::GrainKey>::parse_key(&text);
+            let parsed = parsed.and_then(|parsed| KeyBytes::of(&parsed).ok());
+            let is_ambiguous = parsed.is_some_and(|parsed| parsed.as_slice() != key);
+            (!is_ambiguous).then(|| CallInfo::new(caller, kind_of::<G>().text, text, method))
         };
         let remote = self.router.remote();
         remote.is_none_or(|remote| remote.permits(call, describe))

@@ -17,9 +17,9 @@ use super::operation::{
     Answer, Input, Invocation, Item, KeyUse, LAST_EVENT_ID, Operation, Output, Verbs, encode,
 };
 use super::problem::{Class, Problem};
-use crate::actor::{AskFault, StoreError, StoreErrorKind};
+use crate::actor::{AskFault, StoreError, StoreErrorKind, TypedRef};
 use crate::base::limits::{HTTP_KEEP_ALIVE, HTTP_RECONNECT_DELAY};
-use crate::grain::{Grain, Grains};
+use crate::grain::{Grain, GrainExt, Grains};
 use crate::persistence::EventSourced;
 use crate::projection::Feed;
 use crate::system::ActorSystem;
@@ -56,8 +56,15 @@ pub(super) fn operation<G: Grain + EventSourced>(api: &mut Api) -> Operation {
 
 fn live<G: Grain + EventSourced>(invocation: &Invocation) -> Result<Answer, Problem> {
     let after = invocation.last_event_id.min(LAST_EVENT);
+    let key = invocation.key()?;
+    // This datacenter's store would show such a grain without any events.
+    let grain = invocation.system.grain::<G>(G::Key::clone(&key));
+    if grain.as_actor_ref().is_foreign_durable() {
+        let detail = "the grain's home is another datacenter; read its events there";
+        return Err(Problem::new(Class::WRONG_STATE, detail));
+    }
     let feed = Feed::<G::Key, G::Event>::events::<G>();
-    let events = feed.entity_live(&invocation.system, &invocation.key()?, after);
+    let events = feed.entity_live(&invocation.system, &key, after);
     let items = events.map(|event| {
         let event = event.map_err(query_failed)?;
         Ok(Item {

@@ -47,6 +47,7 @@ classes! {
     HANDLER_ERROR UNPROCESSABLE_ENTITY "handler-error" "The handler returned an error"
     INTERNAL INTERNAL_SERVER_ERROR "internal" "The call failed, and the server has logged why"
     NOT_DELIVERED SERVICE_UNAVAILABLE "not-delivered" "The call had no effect, and is safe to retry"
+    NOT_STORED SERVICE_UNAVAILABLE "not-stored" "The handler may have run, but its changes and messages were discarded"
     OVERLOADED SERVICE_UNAVAILABLE "overloaded" "The call was refused under load, and is safe to retry"
     OUTCOME_UNKNOWN GATEWAY_TIMEOUT "outcome-unknown" "The call may have taken effect; retry only with the same idempotency key"
     INTERRUPTED SERVICE_UNAVAILABLE "interrupted" "The stream was interrupted; open it again"
@@ -212,7 +213,7 @@ impl From<AskFault> for Problem {
             }
             AskFault::Store(error) => match error.kind() {
                 StoreErrorKind::KeyReused => Class::KEY_REUSED,
-                StoreErrorKind::Unavailable | StoreErrorKind::Superseded => Class::NOT_DELIVERED,
+                StoreErrorKind::Unavailable | StoreErrorKind::Superseded => Class::NOT_STORED,
                 StoreErrorKind::OutcomeUnknown => Class::OUTCOME_UNKNOWN,
                 _ => return Self::internal(fault),
             },

@@ -166,10 +166,17 @@ pub(super) fn idempotency_key(
     }
     let mut digest = Context::new(&SHA256);
     digest.update(key);
-    // The key contains no NUL, so two different pairs never give the same input.
+    // The key contains no control character, so two different pairs never give the same input.
     if let Some(user) = caller.user() {
         digest.update(b"\0");
         digest.update(user.as_bytes());
+    } else {
+        // A user's claims may change between a call and its retry, but here they are the identity.
+        for text in caller.claims().flat_map(|(name, value)| [name, value]) {
+            digest.update(b"\x01");
+            digest.update(&(text.len() as u64).to_be_bytes());
+            digest.update(text.as_bytes());
+        }
     }
     let digest = digest.finish();
     let first = digest.as_ref().first_chunk().copied().unwrap_or_default();
@@ -218,5 +225,8 @@ mod tests {
             key(Caller::new("ada")),
             "akt.http/847a406522212c2f3f7e03c07bf5530d"
         );
+        let tenant = |name| key(Caller::anonymous().with_claim("tenant", name));
+        assert_eq!(tenant("a"), "akt.http/6be4ef252318fc771b9ffcd864c5f943");
+        assert_ne!(tenant("a"), tenant("b"));
     }
 }

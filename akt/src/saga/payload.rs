@@ -22,7 +22,13 @@ pub struct Payload(Result<Vec<u8>, String>);
 
 impl Payload {
     pub(super) fn of(system: &ActorSystem, value: &impl Wire) -> Self {
-        let stored = system.enter(|| format::encode(value));
+        // The host compares payloads as bytes, so a retry must not reorder a map.
+        let stored = system.enter(|| {
+            format::encode_with(&mut |out| {
+                out.sorts_maps = true;
+                value.encode_named(None, out)
+            })
+        });
         let stored = stored.map_err(|error| error.detail().to_string());
         Self(stored.and_then(|stored| format::payload(&stored).map(<[u8]>::to_vec)))
     }

@@ -377,6 +377,8 @@ pub struct AlignedBuffer {
     purpose: Purpose,
     /// Whether the contents depend on the [`CodedOrder`] of a comparison.
     pub(crate) has_coded_order: bool,
+    /// Sorts maps and sets for any purpose, so that equal values have equal bytes.
+    pub(crate) sorts_maps: bool,
 }
 
 impl Default for AlignedBuffer {
@@ -410,6 +412,7 @@ impl AlignedBuffer {
             limit,
             purpose: Purpose::Transfer,
             has_coded_order: false,
+            sorts_maps: false,
         }
     }
 

@@ -34,7 +34,8 @@ pub(crate) struct Credentials {
 impl Caller {
     pub(crate) const INTERNAL: Self = Self(None);
 
-    /// Creates the caller for a user whom the application has authenticated.
+    /// Creates the caller for a user whom the application has authenticated. The name must be
+    /// unique across tenants, because it scopes the user's idempotency keys.
     #[must_use]
     pub fn new(user: impl Into<String>) -> Self {
         Self::from_credentials(Credentials {
@@ -87,6 +88,11 @@ impl Caller {
     #[must_use]
     pub fn datacenter(&self) -> Option<&str> {
         self.0.as_ref()?.datacenter.as_deref()
+    }
+
+    #[cfg(feature = "http")]
+    pub(crate) fn claims(&self) -> impl Iterator<Item = (&String, &String)> {
+        self.0.iter().flat_map(|own| &own.claims)
     }
 
     pub(crate) fn from_credentials(credentials: Credentials) -> Self {

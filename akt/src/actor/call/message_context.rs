@@ -485,7 +485,7 @@ impl<A> Ctx<A> {
     /// Returns the verified origin of the current message.
     ///
     /// In other hooks than `#[on(call)]`, in callbacks, and for a message that the handler has
-    /// stashed or forwarded, it is [internal](Caller::is_internal).
+    /// forwarded, it is [internal](Caller::is_internal).
     #[must_use]
     pub fn caller(&self) -> Caller {
         let context = self.message_context();

@@ -3,6 +3,7 @@
 use std::fmt;
 
 use crate::actor::call::ask::Call;
+use crate::actor::call::message_context::MessageContext;
 use crate::actor::cell::vtable::state_at;
 use crate::actor::context::Ctx;
 use crate::actor::error::TellError;
@@ -57,7 +58,8 @@ impl<A: Actor> Ctx<A> {
     /// called.
     ///
     /// The message is a call, optionally with [a reply attached](Call::reply_to). This actor
-    /// handles it regardless of the reference that created it.
+    /// handles it regardless of the reference that created it. It keeps the [caller](Self::caller) of
+    /// the current message.
     ///
     /// A restart returns stashed messages to the mailbox. On termination they become dead letters,
     /// and asks fail with `Stopped`.
@@ -72,10 +74,17 @@ impl<A: Actor> Ctx<A> {
         let limit = self.stash_limit();
         let message = call.into_message();
         let place = self.next_id();
+        let caller = self.caller();
         let work = self.work();
         if work.stashed() >= limit {
             return Err(StashFull(Box::new(message)));
         }
+        // Otherwise, a stranger's call would return from the stash as the actor's own.
+        let message = if caller.is_internal() {
+            message
+        } else {
+            message.carry(Box::new(MessageContext::of_caller(caller)))
+        };
         work.stash_message(Box::new(Some(message)), place);
         self.publish_stash();
         Ok(())

@@ -258,7 +258,8 @@ fn problem(class: Class, schema: Value) -> Value {
         Class::NOT_DELIVERED => {
             let retry =
                 json!({ "description": "Seconds to wait.", "schema": { "type": "integer" } });
-            json!({ "description": class.title, "headers": { "Retry-After": retry }, "content": content })
+            let description = format!("{}. Or: {}", class.title, Class::NOT_STORED.title);
+            json!({ "description": description, "headers": { "Retry-After": retry }, "content": content })
         }
         _ => json!({ "description": class.title, "content": content }),
     }

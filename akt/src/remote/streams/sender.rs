@@ -20,6 +20,7 @@ use tokio::sync::mpsc;
 use tokio::task::unconstrained;
 
 use crate::actor::{AskFault, ReplySink, SendFault, StreamError, Streaming};
+use crate::base::rng::Rng;
 use crate::base::{limits, time};
 use crate::dispatch::task;
 use crate::remote::compat::method_map::form_of;
@@ -98,7 +99,8 @@ pub(super) fn offer<T: Schema>(core: &Arc<Core>, stream: &Streaming<T>) -> Resul
     if streams.open.fetch_add(1, Ordering::Relaxed) >= limits::REMOTE_STREAMS {
         return Err("too many streams are open on this node; send fewer at once".into());
     }
-    let id = core.jitter();
+    // Whoever knows the ID can claim the stream, so it must not follow from earlier ones.
+    let id = Rng::from_os().next_u64();
     let until = now() + limits::REMOTE_STREAM_CLAIM;
     let offered = Box::new((stream.take(), place));
     let mut waiting = streams.waiting.lock();

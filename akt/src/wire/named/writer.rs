@@ -211,7 +211,7 @@ impl<'a> NamedWriter<'a> {
     ) {
         let mut starts = Vec::new();
         for item in items {
-            if matches!(self.purpose(), Purpose::Comparison(_)) {
+            if self.out.sorts_maps || matches!(self.purpose(), Purpose::Comparison(_)) {
                 starts.push(self.out.pos());
             }
             write(item, self);
