@@ -189,7 +189,10 @@ impl Encrypted {
     }
 
     /// Returns the cached key of each write, and the keys that had to be loaded.
-    async fn keys_for(&self, writes: &[Write]) -> Result<(Vec<Option<DataKey>>, Keys), StoreError> {
+    async fn keys_for<'a>(
+        &self,
+        writes: impl IntoIterator<Item = &'a Write>,
+    ) -> Result<(Vec<Option<DataKey>>, Keys), StoreError> {
         let mut cached = Vec::new();
         let mut needed = BTreeSet::new();
         for write in writes {
@@ -296,6 +299,13 @@ pub(super) fn key_of(keys: &Keys, entity: &EntityId) -> Result<DataKey, String> 
     keys.get(entity).cloned().unwrap_or_else(missing)
 }
 
+/// Puts the inner store's outcomes in the places of the writes that were not refused.
+fn merge(refusals: Vec<Option<WriteOutcome>>, outcomes: Vec<WriteOutcome>) -> Vec<WriteOutcome> {
+    let mut outcomes = outcomes.into_iter();
+    let outcome = |refusal: Option<_>| refusal.or_else(|| outcomes.next());
+    refusals.into_iter().map_while(outcome).collect()
+}
+
 fn is_key_of(key: &DataKey, write: &Write) -> bool {
     u64::from(key.generation) == write.epoch >> EPOCH_BITS
 }
@@ -333,9 +343,35 @@ impl Store for Encrypted {
             if encrypted.is_empty() {
                 return Ok(refusals.into_iter().flatten().collect());
             }
-            let mut outcomes = self.inner.commit(encrypted).await?.into_iter();
-            let outcome = |refusal: Option<_>| refusal.or_else(|| outcomes.next());
-            Ok(refusals.into_iter().map_while(outcome).collect())
+            Ok(merge(refusals, self.inner.commit(encrypted).await?))
+        })
+    }
+
+    fn commit_transactions(
+        &self,
+        transactions: Vec<Vec<Write>>,
+    ) -> StoreFuture<'_, Vec<WriteOutcome>> {
+        Box::pin(async move {
+            let writes: Vec<_> = transactions.iter().flatten().collect();
+            let (cached, loaded) = self.keys_for(writes).await.map_err(StoreError::unwritten)?;
+            let mut cached = cached.into_iter();
+            let mut nonces = Nonces::new()?;
+            let mut encrypted = Vec::with_capacity(transactions.len());
+            let mut refusals = Vec::new();
+            for writes in transactions {
+                // Taken first, because a refusal ends the transaction's loop early.
+                let keys: Vec<_> = cached.by_ref().take(writes.len()).collect();
+                let writes = writes.into_iter().zip(keys);
+                let writes =
+                    writes.map(|(write, key)| self.encrypt(write, key, &loaded, &mut nonces));
+                let result: Result<Vec<_>, _> = writes.collect();
+                refusals.push(result.map(|writes| encrypted.push(writes)).err());
+            }
+            if encrypted.is_empty() {
+                return Ok(refusals.into_iter().flatten().collect());
+            }
+            let outcomes = self.inner.commit_transactions(encrypted).await?;
+            Ok(merge(refusals, outcomes))
         })
     }
 

@@ -73,6 +73,20 @@ pub trait Store: Send + Sync + 'static {
     /// certain that none of the writes was or will be applied.
     fn commit(&self, writes: Vec<Write>) -> StoreFuture<'_, Vec<WriteOutcome>>;
 
+    /// Like [`commit`](Self::commit), but applies either all writes of a transaction or none, and
+    /// returns one outcome for each transaction. The default fails.
+    ///
+    /// The entities of one transaction are distinct. If two transactions share an entity, their
+    /// epochs for it differ. A store that wraps another should pass this call on.
+    fn commit_transactions(
+        &self,
+        transactions: Vec<Vec<Write>>,
+    ) -> StoreFuture<'_, Vec<WriteOutcome>> {
+        drop(transactions);
+        let detail = "transactions need a store that implements `commit_transactions`";
+        Box::pin(async move { Err(StoreError::new(super::StoreErrorKind::Config, detail)) })
+    }
+
     /// Returns the first `limit` events of `entity` whose number exceeds `after`, in order. Omits
     /// [expired](Write::delete_events_to) events.
     fn events<'a>(

@@ -3,6 +3,7 @@
 mod indexed;
 mod inspect;
 mod projections;
+mod transactions;
 
 use bytes::Bytes;
 use futures_util::future::{try_join, try_join_all};
@@ -37,6 +38,7 @@ pub async fn check(store: &dyn Store, other: &dyn Store) -> Result<(), StoreErro
     snapshots_and_events(store).await?;
     records(store).await?;
     Box::pin(projections::check(store, other)).await?;
+    Box::pin(transactions::check(store, other)).await?;
     if let Some(other) = other.indexed() {
         Box::pin(indexed::check(store, other)).await?;
     }

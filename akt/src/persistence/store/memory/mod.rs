@@ -205,6 +205,20 @@ impl Data {
             .extend(wake.map(|wake| (id.kind, wake, id.key, name)));
     }
 
+    fn apply_all(&mut self, writes: &[Write]) -> WriteOutcome {
+        let matches = |write: &Write| {
+            let row = self.entities.get(&write.entity).map(|stored| &stored.row);
+            row.is_some_and(|row| row.epoch == write.epoch && row.sequence == write.sequence)
+        };
+        if !writes.iter().all(matches) {
+            return WriteOutcome::Conflict;
+        }
+        for write in writes {
+            self.apply(write);
+        }
+        WriteOutcome::Committed
+    }
+
     fn apply(&mut self, write: &Write) -> WriteOutcome {
         let kind = Arc::clone(&write.entity.kind);
         let slice = write.entity.slice();
@@ -297,6 +311,19 @@ impl Store for MemoryStore {
         self.write(move |data| {
             data.commits += 1;
             writes.iter().map(|write| data.apply(write)).collect()
+        })
+    }
+
+    fn commit_transactions(
+        &self,
+        transactions: Vec<Vec<Write>>,
+    ) -> StoreFuture<'_, Vec<WriteOutcome>> {
+        self.write(move |data| {
+            data.commits += 1;
+            transactions
+                .iter()
+                .map(|writes| data.apply_all(writes))
+                .collect()
         })
     }
 

@@ -39,21 +39,56 @@ macro_rules! table {
     }};
 }
 
+/// The transaction that a write belongs to.
+#[derive(Clone, Copy)]
+pub(super) struct Group {
+    number: usize,
+    writes: usize,
+}
+
+pub(super) async fn commit_transactions(
+    pool: &Pool,
+    locked: &LockedSlices,
+    transactions: Vec<Vec<Write>>,
+) -> Result<Vec<WriteOutcome>, StoreError> {
+    let mut outcomes = vec![WriteOutcome::Committed; transactions.len()];
+    let mut rows = Vec::new();
+    for (number, writes) in transactions.into_iter().enumerate() {
+        let group = Group {
+            number,
+            writes: writes.len(),
+        };
+        rows.extend(writes.into_iter().map(|write| (write, group)));
+    }
+    // All statements lock rows in this order, so that they cannot deadlock.
+    rows.sort_unstable_by(|(a, _), (b, _)| a.entity.cmp(&b.entity));
+    let (writes, groups): (Vec<_>, Vec<_>) = rows.into_iter().unzip();
+    let written = commit(pool, locked, &writes, &groups).await?;
+    for (group, written) in groups.iter().zip(written) {
+        if let Some(outcome) = outcomes.get_mut(group.number) {
+            *outcome = written;
+        }
+    }
+    Ok(outcomes)
+}
+
+/// `groups` has an entry for each write, or is empty if the writes are independent.
 pub(super) async fn commit(
     pool: &Pool,
     locked: &LockedSlices,
     writes: &[Write],
+    groups: &[Group],
 ) -> Result<Vec<WriteOutcome>, StoreError> {
     if !batch::is_in_batch() {
-        return execute(pool, writes, None).await;
+        return execute(pool, writes, groups, None).await;
     }
     locked.recheck(pool, writes).await?;
     let began = time::now();
-    match execute(pool, writes, Some(SLICE_LOCK_TIMEOUT)).await {
+    match execute(pool, writes, groups, Some(SLICE_LOCK_TIMEOUT)).await {
         Err(error) if error == batch::locked() && time::now() >= began + SLICE_LOCK_TIMEOUT => {
             locked.check(pool, writes).await?;
             // Another commit is slow. Splitting this batch would only add to the server's load.
-            execute(pool, writes, None).await
+            execute(pool, writes, groups, None).await
         }
         result => result,
     }
@@ -62,13 +97,14 @@ pub(super) async fn commit(
 async fn execute(
     pool: &Pool,
     writes: &[Write],
+    groups: &[Group],
     slice_timeout: Option<Duration>,
 ) -> Result<Vec<WriteOutcome>, StoreError> {
     let mut statement = Statement {
         is_batch: writes.len() > 1,
         ..Statement::default()
     };
-    statement.update_entities(writes);
+    statement.update_entities(writes, groups);
     if writes.iter().any(|write| !write.events.is_empty()) {
         statement.append_events(writes, slice_timeout);
     }
@@ -125,7 +161,36 @@ impl<'a> Statement<'a> {
         format!("unnest(${number}::{ty}[])")
     }
 
-    fn update_entities(&mut self, writes: &'a [Write]) {
+    /// Returns a `WITH` clause for the writes whose whole transaction matches. It locks their rows, and
+    /// its aggregate has read all of them before the first is updated.
+    fn lock_complete_groups(&mut self, writes: &'a [Write], groups: &[Group]) -> String {
+        let rows = table!(self, for ((index, write), group) in indexed(writes).zip(groups) =>
+            i: int = index,
+            kind: text = &*write.entity.kind,
+            key: bytea = &*write.entity.key,
+            epoch: bigint = int(write.epoch),
+            sequence: bigint = int(write.sequence),
+            number: bigint = int(group.number),
+            size: bigint = int(group.writes)
+        );
+        format!(
+            "WITH complete AS MATERIALIZED (
+                SELECT unnest(array_agg(i)) AS i FROM {rows}, LATERAL (
+                    SELECT FROM akt_entities e
+                    WHERE (e.kind, e.key, e.epoch, e.sequence) = (w.kind, w.key, w.epoch, w.sequence)
+                    FOR NO KEY UPDATE
+                ) locked GROUP BY number, size HAVING count(*) = size
+            )"
+        )
+    }
+
+    fn update_entities(&mut self, writes: &'a [Write], groups: &[Group]) {
+        let mut complete = String::new();
+        let mut is_complete = "";
+        if !groups.is_empty() {
+            complete = self.lock_complete_groups(writes, groups);
+            is_complete = "AND (w.i IN (SELECT i FROM complete)) IS TRUE";
+        }
         let rows = table!(self, for (index, write) in indexed(writes) =>
             i: int = index,
             kind: text = &*write.entity.kind,
@@ -146,12 +211,13 @@ impl<'a> Statement<'a> {
         };
         // `slices` recognizes a running commit by these first words.
         self.text += &format!(
-            "WITH accepted AS (
+            "WITH accepted AS ({complete}
                 UPDATE akt_entities e SET sequence = e.sequence + 1, last_event = w.last_event, {summary}
                     state_event = coalesce(w.state_event, e.state_event),
                     state = CASE WHEN w.state_event IS NULL THEN e.state ELSE w.state END
                 FROM {rows}
                 WHERE (e.kind, e.key, e.epoch, e.sequence) = (w.kind, w.key, w.epoch, w.sequence)
+                    {is_complete}
                 RETURNING w.i
             )"
         );

@@ -245,7 +245,20 @@ impl Store for PostgresStore {
     }
 
     fn commit(&self, writes: Vec<Write>) -> StoreFuture<'_, Vec<WriteOutcome>> {
-        Box::pin(async move { commit::commit(&self.writers, &self.locked_slices, &writes).await })
+        Box::pin(
+            async move { commit::commit(&self.writers, &self.locked_slices, &writes, &[]).await },
+        )
+    }
+
+    fn commit_transactions(
+        &self,
+        transactions: Vec<Vec<Write>>,
+    ) -> StoreFuture<'_, Vec<WriteOutcome>> {
+        Box::pin(commit::commit_transactions(
+            &self.writers,
+            &self.locked_slices,
+            transactions,
+        ))
     }
 
     fn events<'a>(

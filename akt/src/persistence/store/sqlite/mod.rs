@@ -232,6 +232,13 @@ impl Store for SqliteStore {
         self.write(move |db| queries::commit(db, &writes))
     }
 
+    fn commit_transactions(
+        &self,
+        transactions: Vec<Vec<Write>>,
+    ) -> StoreFuture<'_, Vec<WriteOutcome>> {
+        self.write(move |db| queries::commit_transactions(db, transactions))
+    }
+
     fn events<'a>(
         &'a self,
         entity: &'a EntityId,

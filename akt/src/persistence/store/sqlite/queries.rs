@@ -113,6 +113,33 @@ pub(super) fn commit(db: &Connection, writes: &[Write]) -> Result<Vec<WriteOutco
     Ok(outcomes)
 }
 
+/// The caller holds the write lock, so a row that matches here also matches in `commit`.
+pub(super) fn commit_transactions(
+    db: &Connection,
+    transactions: Vec<Vec<Write>>,
+) -> Result<Vec<WriteOutcome>> {
+    let mut select = db.prepare_cached(
+        "SELECT 1 FROM akt_entities WHERE kind = ? AND key = ? AND epoch = ? AND sequence = ?",
+    )?;
+    let mut outcomes = Vec::new();
+    let mut accepted = Vec::new();
+    for writes in transactions {
+        let mut all_match = true;
+        for write in &writes {
+            let EntityId { kind, key } = &write.entity;
+            all_match &= select.exists((&**kind, &**key, int(write.epoch), int(write.sequence)))?;
+        }
+        if all_match {
+            accepted.extend(writes);
+            outcomes.push(WriteOutcome::Committed);
+        } else {
+            outcomes.push(WriteOutcome::Conflict);
+        }
+    }
+    commit(db, &accepted)?;
+    Ok(outcomes)
+}
+
 fn write_events(db: &Connection, kind: &str, slice: u16, writes: &[&Write]) -> Result<()> {
     let mut last =
         db.prepare_cached("SELECT position FROM akt_slices WHERE kind = ? AND slice = ?")?;
