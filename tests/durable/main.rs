@@ -34,5 +34,6 @@ mod snapshots;
 mod sqlite_urls;
 mod state;
 mod stores;
+mod transactions;
 mod unknown_fields;
 mod unreadable;

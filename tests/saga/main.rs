@@ -15,4 +15,5 @@ mod recovery;
 mod releases;
 mod signals;
 mod steps;
+mod transactions;
 mod upgrades;

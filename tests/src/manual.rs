@@ -82,6 +82,9 @@ mod upgrading_stored_data {}
 #[doc = include_str!("../../docs/sagas.md")]
 mod sagas {}
 
+#[doc = include_str!("../../docs/transactions.md")]
+mod transactions {}
+
 #[doc = include_str!("../../docs/encryption.md")]
 mod encryption {}
 

@@ -847,6 +847,16 @@ pub const EXPIRY_CLAIM: Duration = Duration::from_mins(5);
 /// Maximum size of a reply that is stored with its idempotency key.
 pub const IDEMPOTENCY_REPLY_BYTES: usize = 16 << 10;
 
+/// Maximum number of calls in a transaction.
+pub const TRANSACTION_CALLS: usize = 100;
+
+/// How long a transaction's first grain waits for the handlers of all others, before it aborts.
+pub const TRANSACTION_LOCK_WAIT: Duration = Duration::from_secs(3);
+
+/// How long a grain waits for the outcome of a transaction, before it reads it from the store. This
+/// leaves a commit two seconds after [`TRANSACTION_LOCK_WAIT`].
+pub const TRANSACTION_DECISION_WAIT: Duration = Duration::from_secs(5);
+
 /// Timeout of one store operation, and of the wait before it.
 pub const STORE_TIMEOUT: Duration = Duration::from_secs(10);
 

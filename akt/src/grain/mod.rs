@@ -47,6 +47,8 @@ mod service;
 mod slot;
 mod spec;
 mod target;
+#[cfg(feature = "persistence")]
+pub(crate) mod transaction;
 
 #[cfg(feature = "persistence")]
 pub use durable::{ReminderSetup, StoredGrains};
@@ -59,3 +61,5 @@ pub use readiness::NotReady;
 pub use reference::GrainReference;
 pub use schedule::ClusterSchedule;
 pub use spec::{Grain, GrainSpec, GrainState, Keyed};
+#[cfg(feature = "persistence")]
+pub use transaction::{CallError, Calls, Transaction, TransactionError};

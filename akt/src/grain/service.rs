@@ -270,6 +270,12 @@ impl Service {
         }
     }
 
+    #[cfg(feature = "persistence")]
+    pub(super) fn is_in_other_datacenter(&self, kind: u64, key: &[u8]) -> bool {
+        let links = self.router.links();
+        links.is_some_and(|links| links.destination(kind, key).datacenter.is_some())
+    }
+
     fn is_foreign(&self, node: NodeId) -> bool {
         let remote = self.router.remote();
         remote.is_some_and(|remote| remote.datacenter_of(node.addr).is_some())

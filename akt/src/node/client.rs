@@ -10,6 +10,8 @@ use futures_util::future::select_ok;
 
 use crate::actor::RemoteFacet;
 use crate::grain::client::Members;
+#[cfg(feature = "persistence")]
+use crate::grain::{Calls, Transaction};
 use crate::grain::{Grain, GrainExt};
 use crate::node::builder::ShutdownOnDrop;
 use crate::node::error::{NodeError, invalid};
@@ -141,6 +143,12 @@ impl Client {
     /// remoting timeout, possibly behind later calls.
     pub fn grain<G: Grain>(&self, key: G::Key) -> G::Ref {
         self.system().grain::<G>(key)
+    }
+
+    /// Combines calls to durable grains into a [`Transaction`]. Await it for their replies.
+    #[cfg(feature = "persistence")]
+    pub fn transaction<C: Calls>(&self, calls: C) -> Transaction<C::Output, C::Error> {
+        self.system().transaction(calls)
     }
 
     /// Looks up an actor by name or path on each member, in balancing order, until one has it.

@@ -27,6 +27,8 @@ pub use error::NodeError;
 
 use crate::actor::RemoteFacet;
 use crate::cluster::Cluster;
+#[cfg(feature = "persistence")]
+use crate::grain::{Calls, Transaction};
 use crate::grain::{ClusterSchedule, ClusterSpawn, Grain, GrainExt, Grains};
 use crate::remote::{OperationError, Remote, Spawnable};
 use crate::system::{ActorSystem, ShutdownReport};
@@ -68,6 +70,12 @@ impl Node {
     /// Returns a reference to a grain. See [`GrainExt::grain`].
     pub fn grain<G: Grain>(&self, key: G::Key) -> G::Ref {
         self.system().grain::<G>(key)
+    }
+
+    /// Combines calls to durable grains into a [`Transaction`]. Await it for their replies.
+    #[cfg(feature = "persistence")]
+    pub fn transaction<C: Calls>(&self, calls: C) -> Transaction<C::Output, C::Error> {
+        self.system().transaction(calls)
     }
 
     /// Spawns an actor somewhere in the cluster. See [`Grains::spawn`].

@@ -5,11 +5,11 @@
 
 use std::collections::BTreeSet;
 
-use bytes::Bytes;
+use bytes::{Buf, Bytes};
 
 use super::{StoreError, StoreErrorKind};
 use crate::actor::WhenFull;
-use crate::actor::durable::{ENVELOPE, KEYED, KEYED_AND_CHECKED};
+use crate::actor::durable::{ENVELOPE, KEYED, KEYED_AND_CHECKED, TRANSACTION};
 use crate::actor::{InboundCall, ReplySink, StoredState};
 use crate::base::limits::{DURABLE_NAME_BYTES, DURABLE_RECORD_BYTES, DURABLE_STATE_BYTES};
 use crate::wire::inspect::Composite;
@@ -299,6 +299,55 @@ pub(super) fn read_note<T: Wire>(value: &Composite<'_>, name: &str) -> Option<T>
     T::decode_named(value.field(name)?, None).ok()
 }
 
+/// The fault of an envelope that an entity does not know. Callers recognize older nodes by it.
+pub(crate) const MALFORMED_ENVELOPE: &str = "malformed durable envelope";
+
+/// Takes the place of a handler in the names of the idempotency keys of transactions.
+pub(super) const TRANSACTION_METHOD: MethodId = MethodId::of("akt.transaction");
+
+/// One grain's call in a transaction.
+pub(crate) struct TransactionCall {
+    pub(crate) method: MethodId,
+    pub(crate) key: Option<Bytes>,
+    /// Tells the grain service what to do after the handler.
+    pub(crate) plan: Bytes,
+    pub(crate) body: Bytes,
+}
+
+impl TransactionCall {
+    fn encode(&self) -> Vec<u8> {
+        let key = self.key.as_deref().unwrap_or_default();
+        let key_length = u16::try_from(key.len()).unwrap_or(u16::MAX);
+        let plan_length = u32::try_from(self.plan.len()).unwrap_or(u32::MAX);
+        [
+            &[TRANSACTION][..],
+            &self.method.0.to_be_bytes(),
+            &key_length.to_be_bytes(),
+            &plan_length.to_be_bytes(),
+            key,
+            &self.plan,
+            &self.body,
+        ]
+        .concat()
+    }
+
+    /// Decodes what follows the tag.
+    fn decode(mut body: Bytes) -> Option<Self> {
+        let method = MethodId(body.try_get_u32().ok()?);
+        let key_length = usize::from(body.try_get_u16().ok()?);
+        let plan_length = usize::try_from(body.try_get_u32().ok()?).ok()?;
+        if key_length > DURABLE_NAME_BYTES || plan_length > body.len().checked_sub(key_length)? {
+            return None;
+        }
+        Some(Self {
+            method,
+            key: Some(body.split_to(key_length)).filter(|key| !key.is_empty()),
+            plan: body.split_to(plan_length),
+            body,
+        })
+    }
+}
+
 /// The body of a call to [`ENVELOPE`]: a tag byte, then big-endian fields.
 pub(crate) enum Envelope {
     /// A call with an idempotency key.
@@ -310,11 +359,17 @@ pub(crate) enum Envelope {
         checks_arguments: bool,
     },
     /// Tells the entity to read the records that are due at `now`.
-    Wake { now: u64 },
+    Wake {
+        now: u64,
+    },
     /// Keeps a due record's place in the mailbox of the activation that read it.
-    Due { activation: u64, token: u64 },
+    Due {
+        activation: u64,
+        token: u64,
+    },
     /// Makes the activation write, which ends it if it was superseded.
     Probe,
+    Transaction(TransactionCall),
 }
 
 impl Envelope {
@@ -346,6 +401,7 @@ impl Envelope {
                 [&[2][..], &activation.to_be_bytes(), &token.to_be_bytes()].concat()
             }
             Self::Probe => vec![3],
+            Self::Transaction(call) => call.encode(),
         };
         named_call(ENVELOPE, body.into(), sink)
     }
@@ -355,7 +411,6 @@ impl Envelope {
     }
 
     pub(super) fn decode(call: &InboundCall) -> Option<Self> {
-        use bytes::Buf;
         let mut body = call.body.clone();
         Some(match body.try_get_u8().ok()? {
             tag @ (KEYED | KEYED_AND_CHECKED) => {
@@ -378,6 +433,7 @@ impl Envelope {
                 token: body.try_get_u64().ok()?,
             },
             3 => Self::Probe,
+            TRANSACTION => Self::Transaction(TransactionCall::decode(body)?),
             _ => return None,
         })
     }

@@ -13,6 +13,7 @@ use parking_lot::RwLock;
 use tokio::sync::{Notify, OnceCell, Semaphore};
 
 use super::batch::Batcher;
+use super::entity::transaction::{Part, Resolution};
 use super::restore::RestoreDetector;
 use super::store::{
     Activation, DueBy, EntityId, IndexedStore, InspectableStore, Loaded, Record, RecordId,
@@ -52,6 +53,7 @@ pub(crate) struct Connection {
     pub(crate) store: Arc<dyn Store>,
     pub(super) activations: Arc<Batcher<EntityId, Activation>>,
     pub(super) writes: Arc<Batcher<Write, WriteOutcome>>,
+    pub(super) transactions: Arc<Batcher<Vec<Write>, WriteOutcome>>,
     /// These need an indexed store.
     pub(super) loads: Arc<Batcher<EntityId, Option<Loaded>>>,
     lookups: Arc<Batcher<Vec<RecordId>, Vec<Record>>>,
@@ -135,6 +137,9 @@ pub(crate) trait DurableGrains: Send + Sync {
 
     /// Makes the next activation of `entity` read its due records, after this one has failed.
     fn wake_successor(self: Arc<Self>, entity: &EntityId);
+
+    /// Takes a grain's part in a transaction to its end.
+    fn transact<'a>(&'a self, part: &'a mut Part) -> BoxFuture<'a, Resolution>;
 
     /// Stops the activation of `entity` on whichever member, because its stored data was changed.
     /// Returns the members that did not confirm.
@@ -263,6 +268,13 @@ impl Journal {
                     &self.admission,
                     writers,
                     |store, writes| store.commit(writes),
+                ),
+                transactions: Batcher::new(
+                    &store,
+                    &self.pulse,
+                    &self.admission,
+                    writers,
+                    |store, transactions| store.commit_transactions(transactions),
                 ),
                 loads: Batcher::new(
                     &store,

@@ -19,11 +19,15 @@ use super::step::{Action, EncodedCall, Step};
 use super::{Saga, SagaError, SagaSignal, StepError, StepFailure, StepPolicy, payload, shortened};
 use crate::actor::{Call, WireProtocol};
 use crate::base::limits::{SAGA_PARALLEL_BYTES, SAGA_PARALLEL_CALLS, SAGA_PROGRESS_BYTES};
-use crate::grain::{Grain, GrainExt};
+use crate::grain::transaction::EncodedTransaction;
+use crate::grain::{Calls, Grain, GrainExt, TransactionError};
 use crate::persistence::format;
 use crate::persistence::journal::millis;
 use crate::system::ActorSystem;
 use crate::wire::{Schema, Wire, stable_id};
+
+/// The length at which the description of a transaction is cut off.
+const LABEL_BYTES: usize = 256;
 
 /// The steps that a saga can take, one at a time.
 pub struct SagaCtx {
@@ -140,6 +144,39 @@ impl SagaCtx {
             results.push(result.map(StepReply::into_output));
         }
         results
+    }
+
+    /// Runs a [transaction](crate::grain::Transaction) exactly once, and returns its replies.
+    ///
+    /// It is retried while its grains or the store are unavailable, and like a [`call`](Self::call)
+    /// if a handler panics.
+    ///
+    /// # Errors
+    /// Returns the error of the handler that aborted it.
+    pub async fn transaction<C: Calls>(&mut self, calls: C) -> Result<C::Output, C::Error> {
+        let encoded = EncodedTransaction::new(&self.system, calls);
+        let mut encoded = self.or_stop(encoded.map_err(describe)).await;
+        let id = encoded.identify();
+        let label = shortened(format!("transaction({encoded:?})"), LABEL_BYTES);
+        let result = match encoded.begin() {
+            Some(begin) => {
+                let step = Step::transaction(&self.system, id, label.clone(), begin);
+                let recorded = self.replay(Ok(step)).await.result;
+                let response = format::payload(&recorded).unwrap_or_default();
+                encoded.read(response, self.compares_arguments)
+            }
+            None => encoded.read_empty(),
+        };
+        let obstacle = match result {
+            Ok(output) => return Ok(output),
+            Err(TransactionError::Handler { error, .. }) => return Err(error),
+            Err(TransactionError::KeyReused) => {
+                let place = format!("step {}", self.position);
+                Obstacle::mismatch(&place, &label, "one with other arguments")
+            }
+            Err(error) => Obstacle::in_code(self.undecodable(describe(error))),
+        };
+        self.stop(Err(obstacle)).await
     }
 
     /// Runs any async code at least once, and records its result.
@@ -468,6 +505,19 @@ struct Recorded {
     result: Bytes,
     failure: Option<StepFailure>,
     ignores_fields: bool,
+}
+
+/// Describes an error whose handler's type may have no text.
+fn describe<E>(error: TransactionError<E>) -> String {
+    match error {
+        TransactionError::Unsupported(reason) => format!("unsupported transaction: {reason}"),
+        TransactionError::Aborted { fault, .. } | TransactionError::OutcomeUnknown(fault) => {
+            fault.to_string()
+        }
+        TransactionError::Handler { .. } | TransactionError::KeyReused => {
+            "the transaction failed".to_owned()
+        }
+    }
 }
 
 fn check_parallel(steps: Vec<Step>) -> Result<Vec<Step>, String> {

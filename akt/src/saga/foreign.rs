@@ -1,6 +1,6 @@
-//! Calls a durable grain in another datacenter exactly once.
+//! Calls a durable grain in another datacenter, or runs a transaction, exactly once.
 //!
-//! A durable send needs a shared store. So this repeats an ask with one idempotency key until its
+//! Neither can be a durable send, which needs one recipient and a shared store. So this repeats an ask with one idempotency key until its
 //! outcome is certain, which the recipient supports by keeping a saga's keys for longer than others.
 
 use std::time::Duration;
@@ -12,6 +12,7 @@ use crate::actor::{AskFault, SendFault};
 use crate::base::backoff::Backoff;
 use crate::base::time::{self, Instant};
 use crate::grain::Grains;
+use crate::grain::transaction::Begin;
 use crate::persistence::format::Envelope;
 use crate::persistence::stored_call::StoredCall;
 
@@ -22,9 +23,16 @@ const ASK_TIMEOUT: Duration = Duration::from_secs(30);
 
 pub(super) struct ForeignCall {
     pub(super) grains: Option<Grains>,
-    pub(super) kind: u64,
-    pub(super) key: Vec<u8>,
-    pub(super) call: StoredCall,
+    pub(super) request: KeyedRequest,
+}
+
+pub(super) enum KeyedRequest {
+    Call {
+        kind: u64,
+        key: Vec<u8>,
+        call: StoredCall,
+    },
+    Transaction(Begin),
 }
 
 impl ForeignCall {
@@ -34,9 +42,11 @@ impl ForeignCall {
         let mut fault = AskFault::Timeout;
         // Checked before each ask, because the recipient may have forgotten the key by then.
         while time::now() < give_up {
-            fault = match time::within(ASK_TIMEOUT, self.ask(key.clone())).await {
-                Some(Ok(reply)) => return Ok(reply),
-                Some(Err(fault)) => fault,
+            let asked = time::within(ASK_TIMEOUT, self.ask(key.clone())).await;
+            let is_aborted = matches!(asked, Some(Ok(Err(_))));
+            fault = match asked {
+                Some(Ok(Ok(reply))) => return Ok(reply),
+                Some(Ok(Err(fault)) | Err(fault)) => fault,
                 None => AskFault::Timeout,
             };
             match fault {
@@ -46,7 +56,7 @@ impl ForeignCall {
                     return Err(AttemptError::ResultLost(fault.to_string()));
                 }
                 _ if !fault.is_transient() => break,
-                _ => may_have_run |= !fault.not_delivered(),
+                _ => may_have_run |= !is_aborted && !fault.not_delivered(),
             }
             time::sleep(delays.advance()).await;
         }
@@ -57,15 +67,21 @@ impl ForeignCall {
         })
     }
 
-    async fn ask(&self, key: Bytes) -> Result<Bytes, AskFault> {
-        let envelope = Envelope::Keyed {
-            method: self.call.method,
-            key,
-            body: self.call.body.clone(),
-            checks_arguments: false,
-        };
+    /// The inner error is that of a transaction which is known to be aborted.
+    async fn ask(&self, idempotency_key: Bytes) -> Result<Result<Bytes, AskFault>, AskFault> {
         let grains = self.grains.as_ref().ok_or(SendFault::NoGrains)?;
-        let call = envelope.into_call(None);
-        grains.ask_encoded(self.kind, &self.key, call).await
+        match &self.request {
+            KeyedRequest::Call { kind, key, call } => {
+                let envelope = Envelope::Keyed {
+                    method: call.method,
+                    key: idempotency_key,
+                    body: call.body.clone(),
+                    checks_arguments: false,
+                };
+                let reply = grains.ask_encoded(*kind, key, envelope.into_call(None));
+                reply.await.map(Ok)
+            }
+            KeyedRequest::Transaction(begin) => begin.ask(grains, idempotency_key).await,
+        }
     }
 }

@@ -9,7 +9,7 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::arguments::{CallArguments, RecordedArguments};
 use super::child::Request;
-use super::foreign::ForeignCall;
+use super::foreign::{ForeignCall, KeyedRequest};
 use super::journal::Entry;
 use super::obstacle::{Difference, Obstacle};
 use super::signal::Buffered;
@@ -18,6 +18,7 @@ use crate::actor::durable::methods::MethodTable;
 use crate::actor::refs::address::Address;
 use crate::actor::{ActorRef, Call, SendFault, WireProtocol};
 use crate::grain::Grains;
+use crate::grain::transaction::Begin;
 use crate::persistence::format::{self, named_call};
 use crate::persistence::store::EntityId;
 use crate::persistence::stored_call::StoredCall;
@@ -189,9 +190,7 @@ impl Step {
                 Some(name) => Action::Send(EntityId::new(name, key), Box::new(call)),
                 None if target.is_foreign_durable() => Action::Foreign(Box::new(ForeignCall {
                     grains: Grains::of(system),
-                    kind,
-                    key,
-                    call,
+                    request: KeyedRequest::Call { kind, key, call },
                 })),
                 None => Action::Task(ask(system, kind, key, call)),
             },
@@ -225,6 +224,18 @@ impl Step {
             })
         });
         Self::plain(format!("`{name}`"), Action::Task(task))
+    }
+
+    /// `id` is a hash of the transaction's grains and handlers.
+    pub(super) fn transaction(system: &ActorSystem, id: u64, label: String, begin: Begin) -> Self {
+        let call = ForeignCall {
+            grains: Grains::of(system),
+            request: KeyedRequest::Transaction(begin),
+        };
+        Self {
+            id,
+            ..Self::plain(label, Action::Foreign(Box::new(call)))
+        }
     }
 
     /// Returns `true` if this is the step that a journal recorded as `id`.

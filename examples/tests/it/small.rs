@@ -113,6 +113,12 @@ mod examples {
     }
 
     #[test]
+    fn transactions_prints_expected_output() {
+        let printed = printed(env!("CARGO_BIN_EXE_transactions"));
+        assert_eq!(printed, promised("transactions.rs"));
+    }
+
+    #[test]
     #[cfg_attr(not(feature = "saga"), ignore = "needs the feature `saga`")]
     fn saga_prints_expected_output() {
         assert_eq!(printed(env!("CARGO_BIN_EXE_saga")), promised("saga.rs"));

@@ -267,6 +267,7 @@ type Delivery = Pin<Box<dyn Future<Output = Result<Option<Callee>, AskFault>> + 
 fn deliver_after(step: Option<Ticket>, send: DeferredSend) -> Delivery {
     let barrier = step.map(Ticket::barrier);
     Box::pin(async move {
+        Ticket::check_wait()?;
         if let Some(barrier) = barrier {
             barrier.await?;
         }

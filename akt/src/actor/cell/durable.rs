@@ -225,7 +225,13 @@ impl Turn {
         };
         let mut is_decoded = true;
         let mut is_gated = false;
-        if let Some(call) = message.take_inbound() {
+        if let Some(mut call) = message.take_inbound() {
+            // The other grains of a transaction must see the same caller.
+            if call.is_transaction()
+                && let Some(context) = self.extras().context.clone()
+            {
+                call.extras.get_or_insert_default().context = Some(context);
+            }
             is_decoded = false;
             is_gated = call.method == ENVELOPE;
             let mut decode = |call: InboundCall| {
@@ -401,7 +407,7 @@ impl Turn {
                 session.gate.leave_queue();
                 return Attend::Message;
             }
-            Status::Busy | Status::Queued => {
+            Status::Busy | Status::InTransaction | Status::Queued => {
                 return self.wait().map_or(Attend::Phase, Attend::Exit);
             }
             Status::Contested => Arc::clone(&session.gate).verify(),
@@ -419,10 +425,20 @@ impl Turn {
         Attend::Phase
     }
 
-    /// Returns `true` if the state contains changes that will never be committed.
+    /// Returns `true` if the state contains changes that may never be committed.
     pub(super) fn is_state_lost(&mut self) -> bool {
+        self.gate().is_some_and(|gate| {
+            matches!(
+                gate.status(),
+                Status::RolledBack | Status::Failed(_) | Status::InTransaction
+            )
+        })
+    }
+
+    /// Returns `true` if a transaction has locked the actor. It is woken when that ends.
+    pub(super) fn is_in_transaction(&mut self) -> bool {
         self.gate()
-            .is_some_and(|gate| matches!(gate.status(), Status::RolledBack | Status::Failed(_)))
+            .is_some_and(|gate| matches!(gate.status(), Status::InTransaction))
     }
 
     /// Returns `true` if termination must wait for writes or held outputs.

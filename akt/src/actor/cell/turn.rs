@@ -281,6 +281,12 @@ impl Turn {
             Phase::Running => {}
             Phase::New => self.begin(),
             Phase::Started => self.greet(),
+            // These hooks are steps, so they must not see the changes of an undecided transaction.
+            Phase::Renewing | Phase::Leaving
+                if self.vtable().is_durable() && self.is_in_transaction() =>
+            {
+                return self.wait();
+            }
             Phase::Renewing => self.give_up(),
             Phase::Leaving => self.take_leave(),
             Phase::Restarting | Phase::Stopping => return self.wait_for_children(),

@@ -114,8 +114,8 @@ impl MethodTable {
 }
 
 impl Handler {
-    /// Stands for a handler that the actor no longer has.
-    pub(crate) fn removed(id: MethodId) -> Self {
+    /// Stands for a handler that the actor does not have.
+    pub(crate) fn absent(id: MethodId) -> Self {
         Self {
             name: "",
             id,

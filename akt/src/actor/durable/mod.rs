@@ -32,6 +32,8 @@ pub(crate) const ENVELOPE: MethodId = MethodId::of("akt.durable.envelope");
 pub(crate) const KEYED: u8 = 0;
 /// Replaces [`KEYED`] if the key must not be reused with other arguments.
 pub(crate) const KEYED_AND_CHECKED: u8 = 4;
+/// The first byte of an envelope whose call is part of a transaction. The method follows here too.
+pub(crate) const TRANSACTION: u8 = 5;
 
 /// Access to the stored fields of an actor. Implemented by the `durable` option.
 pub trait StoredState: Send {
@@ -122,6 +124,8 @@ pub(crate) enum Status {
     /// Too much is waiting for the store, or the next message is. The actor is woken when that
     /// changes.
     Busy,
+    /// The state has changes of a transaction that has no outcome yet. The actor is woken afterwards.
+    InTransaction,
     /// The next message waits for [admission](Gate::enqueue). The actor is woken afterwards.
     Queued,
     /// Another node may have served the grain, so the state must be [verified](Gate::verify).
@@ -175,6 +179,10 @@ pub(crate) trait Gate: Any + Send + Sync {
 
     /// Returns `true` if the running step may send another message.
     fn has_capacity(&self) -> bool;
+
+    /// Fails if the running step is part of a transaction, and so must not wait for a recipient. That
+    /// also aborts the transaction.
+    fn check_wait(&self) -> Result<(), AskFault>;
 
     /// Returns `false` if the gate must read the store before it can open `envelope`. The caller
     /// must then call [`prepare`](Self::prepare), and offer the envelope again afterwards.

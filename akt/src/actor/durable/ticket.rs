@@ -59,6 +59,11 @@ impl Ticket {
         .unless_released()
     }
 
+    /// Must precede each message that leaves before the running step commits. See [`Gate::check_wait`].
+    pub(crate) fn check_wait() -> Result<(), AskFault> {
+        Self::current().map_or(Ok(()), |ticket| ticket.gate.check_wait())
+    }
+
     pub(crate) fn unless_released(self) -> Option<Self> {
         (!self.gate.is_released(self.step)).then_some(self)
     }

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use crate::actor::call::caller::Caller;
 use crate::actor::call::message_context::MessageContext;
 use crate::actor::call::time_budget::TimeBudget;
-use crate::actor::durable::{ENVELOPE, KEYED, KEYED_AND_CHECKED};
+use crate::actor::durable::{ENVELOPE, KEYED, KEYED_AND_CHECKED, TRANSACTION};
 use crate::actor::error::{AskFault, SendFault};
 use crate::actor::reply::Handover;
 use crate::base::time::Instant;
@@ -158,12 +158,19 @@ impl InboundCall {
         })
     }
 
-    /// Returns the method of the call inside, if this is the envelope of an idempotency key.
+    /// Returns the method of the call inside, if this is the envelope of an idempotency key or of a
+    /// transaction.
     pub(crate) fn keyed_method(&self) -> Option<MethodId> {
         let (tag, rest) = self.body.split_first()?;
-        let is_keyed = self.method == ENVELOPE && matches!(*tag, KEYED | KEYED_AND_CHECKED);
-        let method = rest.first_chunk().filter(|_| is_keyed)?;
+        let has_call = matches!(*tag, KEYED | KEYED_AND_CHECKED | TRANSACTION);
+        let method = rest
+            .first_chunk()
+            .filter(|_| self.method == ENVELOPE && has_call)?;
         Some(MethodId(u32::from_be_bytes(*method)))
+    }
+
+    pub(crate) fn is_transaction(&self) -> bool {
+        self.method == ENVELOPE && self.body.first() == Some(&TRANSACTION)
     }
 
     pub(crate) fn budget(&self) -> Option<TimeBudget> {

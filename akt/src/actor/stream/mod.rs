@@ -315,6 +315,9 @@ impl<T> StreamSender<T> {
     /// # Cancellation
     /// If the future is dropped before it completes, nothing is sent.
     pub async fn send(&self, value: T) -> Result<(), StreamClosed<T>> {
+        if Ticket::check_wait().is_err() {
+            return Err(StreamClosed(value));
+        }
         match self.credit.acquire().await {
             Ok(credit) => {
                 credit.forget();

@@ -1,29 +1,49 @@
 //! Asks a grain with a call that is already serialized.
 
 use bytes::Bytes;
+use futures_util::FutureExt;
 use tokio::sync::oneshot;
 
 use crate::actor::{AskFault, InboundCall, ReplySink};
-use crate::grain::Grains;
+use crate::grain::service::Service;
 use crate::persistence::format;
 use crate::wire::{AlignedBuffer, EncodeError};
 
-impl Grains {
+#[cfg(any(feature = "encryption", feature = "saga"))]
+impl crate::grain::Grains {
     /// Returns the reply in the stored format.
     pub(crate) async fn ask_encoded(
         &self,
         kind: u64,
         key: &[u8],
+        call: InboundCall,
+    ) -> Result<Bytes, AskFault> {
+        self.service.ask_encoded(kind, key, call).await
+    }
+}
+
+impl Service {
+    pub(in crate::grain) async fn ask_encoded(
+        &self,
+        kind: u64,
+        key: &[u8],
         mut call: InboundCall,
     ) -> Result<Bytes, AskFault> {
-        let (sender, reply) = oneshot::channel();
-        call.sink = Some(Box::new(Caller(sender)));
-        let me = self.service.coordinator().me;
-        if let Some(call) = self.service.call(me, kind, key, call) {
+        let reply = encoded_reply(&mut call);
+        if let Some(call) = self.call(self.coordinator().me, kind, key, call) {
             call.refuse(AskFault::MailboxFull);
         }
-        reply.await.unwrap_or(Err(AskFault::NoReply))
+        reply.await
     }
+}
+
+/// Makes `call` an ask, and returns a future of its reply in the stored format.
+pub(in crate::grain) fn encoded_reply(
+    call: &mut InboundCall,
+) -> impl Future<Output = Result<Bytes, AskFault>> + use<> {
+    let (sender, reply) = oneshot::channel();
+    call.sink = Some(Box::new(Caller(sender)));
+    reply.map(|reply| reply.unwrap_or(Err(AskFault::NoReply)))
 }
 
 struct Caller(oneshot::Sender<Result<Bytes, AskFault>>);

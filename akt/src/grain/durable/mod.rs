@@ -3,8 +3,7 @@
 
 mod agreement;
 mod calls;
-#[cfg(any(feature = "encryption", feature = "saga"))]
-mod encoded;
+pub(super) mod encoded;
 #[cfg(feature = "encryption")]
 mod erase;
 mod failed;
@@ -27,11 +26,13 @@ pub use self::stored::StoredGrains;
 pub(super) use self::stored::Types;
 use super::proto::{Request, Response};
 use super::service::Service;
+use super::transaction::Transactions;
 use crate::actor::{AskFault, ReplySink, StoreError};
 use crate::base::limits::REPAIR_STOP_TIMEOUT;
 use crate::base::time;
 use crate::dispatch::task::{self, JoinHandle};
 use crate::persistence::data::StoredKind;
+use crate::persistence::entity::transaction::{Part, Resolution};
 use crate::persistence::format::{Envelope, is_internal_kind};
 use crate::persistence::journal::{DurableGrains, Journal, unavailable, unix_millis};
 use crate::persistence::store::EntityId;
@@ -50,6 +51,7 @@ struct DurableService {
     rescheduled: Notify,
     /// The grains to wake. One commit often has many records for the same grain.
     waking: Mutex<BTreeSet<EntityId>>,
+    transactions: Arc<Transactions>,
 }
 
 /// Starts the background tasks, if the node hosts a durable kind.
@@ -64,6 +66,7 @@ pub(super) fn start(service: &Arc<Service>) -> Vec<JoinHandle<()>> {
         next_scan: AtomicU64::new(0),
         rescheduled: Notify::new(),
         waking: Mutex::default(),
+        transactions: Transactions::start(service),
     });
     Journal::of(system)
         .grains
@@ -198,6 +201,10 @@ impl DurableGrains for DurableService {
             entity: entity.clone(),
         };
         wake(&service, &entity.kind, &entity.key, Some(Box::new(again)));
+    }
+
+    fn transact<'a>(&'a self, part: &'a mut Part) -> BoxFuture<'a, Resolution> {
+        Box::pin(self.transactions.run(part))
     }
 
     fn discard<'a>(&'a self, entity: &'a EntityId) -> BoxFuture<'a, Vec<SocketAddr>> {

@@ -83,6 +83,9 @@ impl<M: Send + Sync + 'static> Sender<M> {
 
     pub(super) async fn send(&self, message: M) -> Result<Receipt, SendError<M>> {
         let message = Contained::new(message);
+        if Ticket::check_wait().is_err() {
+            return Err(SendError::new(DeliveryFault::Uncommitted, Some(message)));
+        }
         if let Some(previous) = Ticket::previous()
             && previous.barrier().await.is_err()
         {

@@ -11,8 +11,11 @@ use bytes::Bytes;
 use futures_util::FutureExt;
 use tokio::sync::oneshot;
 
+use super::changes::Changes;
 use super::idle::StateGuard;
+use super::keys::Counter;
 use super::reminders::KeepsTick;
+use super::transaction::{Part, Phase};
 use super::{Entity, NO_ROW, State, Verification};
 use crate::actor::admission::Operation;
 use crate::actor::call::message_context::Scope;
@@ -27,7 +30,7 @@ use crate::base::time;
 use crate::dispatch::task;
 use crate::persistence::journal::unavailable;
 use crate::persistence::restore::Confirmed;
-use crate::persistence::store::{Activation, Write, WriteOutcome};
+use crate::persistence::store::{Activation, EntityId, Write, WriteOutcome};
 
 /// How often one write takes the epoch back. Each previous owner can raise it only once.
 const RECLAIMS: usize = 3;
@@ -35,18 +38,36 @@ const RECLAIMS: usize = 3;
 enum Job {
     Release(Output, Verdict),
     Write(PendingWrite),
+    Transact(Box<Part>),
     ReadDue(u64),
     /// Verifies an entity that has no row, without creating one.
     CheckAbsent,
 }
 
-struct PendingWrite {
+pub(super) struct PendingWrite {
     /// Boxed, because each future that it is passed through would otherwise have room for it.
-    write: Box<Write>,
+    pub(super) write: Box<Write>,
     bytes: usize,
     unsettled: BTreeMap<Bytes, KeepsTick>,
     last_step: u64,
     budget: Option<TimeBudget>,
+}
+
+/// What the rest of the node must learn if a write is committed.
+pub(super) struct WriteNotice {
+    /// The row as the write expects it.
+    row: Confirmed,
+    due: Vec<DueRecord>,
+}
+
+struct DueRecord {
+    entity: EntityId,
+    time: u64,
+}
+
+pub(super) fn no_key() -> StoreError {
+    let detail = "this node cannot read the key of the entity or of a recipient; see its log";
+    StoreError::new(StoreErrorKind::Config, detail)
 }
 
 impl Entity {
@@ -99,6 +120,10 @@ impl Entity {
                     self.written(result, last_step);
                     has_written = true;
                 }
+                Job::Transact(part) => {
+                    Box::pin(self.transact(part)).await;
+                    has_written = true;
+                }
                 Job::CheckAbsent => {
                     if let Err(error) = Box::pin(self.check_absent()).await {
                         self.written(Err(error.unwritten()), 0);
@@ -113,7 +138,7 @@ impl Entity {
         }
     }
 
-    fn next_job(&self, has_written: bool) -> Option<Job> {
+    fn next_job(self: &Arc<Self>, has_written: bool) -> Option<Job> {
         let mut state = self.state.lock();
         // The job that just ended was the verification. If it failed, `failure` is set.
         if state.verification == Verification::Running {
@@ -137,6 +162,8 @@ impl Entity {
             None
         } else if state.verification == Verification::Wanted {
             Some(self.take_verification(&mut state))
+        } else if is_clean && state.phase == Phase::Staged && state.rolled_back.is_none() {
+            Some(Job::Transact(self.take_part(&mut state)))
         } else if (is_clean || has_written)
             && state.rolled_back.is_none()
             && let Some(now) = state.inbox.take_wake()
@@ -181,16 +208,28 @@ impl Entity {
 
     fn take_write(&self, state: &mut State) -> Job {
         let changes = std::mem::take(&mut state.pending);
+        let last_event = state.last_event;
+        let counter = state.keys.counter;
+        Job::Write(self.pending_write(state, changes, last_event, counter))
+    }
+
+    /// `last_event` and `counter` must include `changes`.
+    pub(super) fn pending_write(
+        &self,
+        state: &mut State,
+        changes: Changes,
+        last_event: u64,
+        counter: Option<Counter>,
+    ) -> PendingWrite {
         let snapshot = changes
             .snapshot
             .as_ref()
             .and_then(|snapshot| snapshot.state.as_ref());
         let bytes = changes.bytes + snapshot.map_or(0, |state| state.len());
-        let counter = state.keys.counter;
         let mut write = Write {
             snapshot: changes.snapshot,
             events: changes.events,
-            last_event: state.last_event,
+            last_event,
             delete_events_to: changes.delete_events_to,
             time: self.now(),
             summary: counter
@@ -204,26 +243,32 @@ impl Entity {
                 None => write.delete.push(name),
             }
         }
-        Job::Write(PendingWrite {
+        PendingWrite {
             write: Box::new(write),
             bytes,
             unsettled: changes.unsettled,
             last_step: state.ended,
             budget: state.turn.budget.take(),
-        })
+        }
     }
 
-    /// Reads what a write still needs from the store, and then writes it.
     async fn complete_and_write(&self, mut pending: PendingWrite) -> Result<(), StoreError> {
+        self.complete(&mut pending).await?;
+        self.write_as_owner(pending.write, pending.bytes).await
+    }
+
+    /// Reads what a write still needs from the store.
+    pub(super) async fn complete(&self, pending: &mut PendingWrite) -> Result<(), StoreError> {
         if !pending.unsettled.is_empty() {
-            let kept = Box::pin(self.keep_ticks(&mut pending.write, pending.unsettled));
+            let unsettled = std::mem::take(&mut pending.unsettled);
+            let kept = Box::pin(self.keep_ticks(&mut pending.write, unsettled));
             kept.await.map_err(StoreError::unwritten)?;
         }
         if pending.write.epoch == NO_ROW {
             let created = self.create_row().await;
             pending.write.epoch = created.map_err(StoreError::unwritten)?;
         }
-        self.write_as_owner(pending.write, pending.bytes).await
+        Ok(())
     }
 
     async fn raise_epoch(&self) -> Result<Activation, StoreError> {
@@ -253,7 +298,11 @@ impl Entity {
     ///
     /// That owner writes nothing, because it checks its lease after the load. An unchanged sequence
     /// confirms that this activation's state is current.
-    async fn write_as_owner(&self, mut write: Box<Write>, bytes: usize) -> Result<(), StoreError> {
+    pub(super) async fn write_as_owner(
+        &self,
+        mut write: Box<Write>,
+        bytes: usize,
+    ) -> Result<(), StoreError> {
         let is_owner = || self.is_exclusive() == Some(true);
         for _ in (0..RECLAIMS).take_while(|_| is_owner()) {
             let conflict = match self.write(write.clone(), bytes).await {
@@ -271,33 +320,38 @@ impl Entity {
     }
 
     pub(super) async fn write(&self, write: Box<Write>, bytes: usize) -> Result<(), StoreError> {
-        let due = write
-            .put
-            .iter()
-            .filter_map(|record| Some((record.entity.clone(), record.due?)));
-        let due: Vec<_> = due.collect();
-        let mut row = self.confirmed(write.epoch, write.sequence);
+        let notice = self.notice(&write);
         let writes = &self.journal.connect().await?.writes;
         let outcome = writes.submit(self.id.clone(), *write, bytes);
-        let refusal = match outcome.await? {
-            WriteOutcome::Committed => None,
-            WriteOutcome::Conflict => return Err(Box::pin(self.conflict(&row)).await),
-            WriteOutcome::NoKey => Some((
-                StoreErrorKind::Config,
-                "this node cannot read the key of the entity or of a recipient; see its log",
-            )),
-        };
-        if let Some((kind, detail)) = refusal {
-            return Err(StoreError::new(kind, detail));
-        }
-        row.sequence += 1;
-        self.journal.restore_detector.note_write(row);
-        self.journal.notify_written(&self.id.kind);
-        if let Some(grains) = self.journal.grains.get() {
-            due.iter()
-                .for_each(|(entity, due)| Arc::clone(grains).scheduled(entity, *due));
+        match outcome.await? {
+            WriteOutcome::Committed => self.announce(notice),
+            WriteOutcome::Conflict => return Err(Box::pin(self.conflict(&notice.row)).await),
+            WriteOutcome::NoKey => return Err(no_key()),
         }
         Ok(())
+    }
+
+    pub(super) fn notice(&self, write: &Write) -> WriteNotice {
+        let due = write.put.iter().filter_map(|record| {
+            let time = record.due?;
+            let entity = record.entity.clone();
+            Some(DueRecord { entity, time })
+        });
+        WriteNotice {
+            row: self.confirmed(write.epoch, write.sequence),
+            due: due.collect(),
+        }
+    }
+
+    pub(super) fn announce(&self, mut notice: WriteNotice) {
+        notice.row.sequence += 1;
+        self.journal.restore_detector.note_write(notice.row);
+        self.journal.notify_written(&self.id.kind);
+        if let Some(grains) = self.journal.grains.get() {
+            for due in notice.due {
+                Arc::clone(grains).scheduled(&due.entity, due.time);
+            }
+        }
     }
 
     /// Returns why the store no longer has the row that a write expected.
@@ -315,7 +369,7 @@ impl Entity {
         unavailable("the store went back in time, so the entity is reloaded")
     }
 
-    fn written(&self, result: Result<(), StoreError>, last_step: u64) {
+    pub(super) fn written(&self, result: Result<(), StoreError>, last_step: u64) {
         if let Err(error) = result {
             let error = self.named(&error);
             if error.kind() == StoreErrorKind::Superseded {

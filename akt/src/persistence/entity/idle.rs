@@ -11,6 +11,7 @@ use parking_lot::{Mutex, MutexGuard};
 use super::admission::Turn;
 use super::inbox::{Inbox, InboxCounters};
 use super::keys::{IdleKeys, Keys};
+use super::transaction::Phase;
 use super::{State, Verification};
 
 pub(super) struct StateCell(Mutex<Form>);
@@ -59,6 +60,7 @@ impl IdleState {
             wakes_successor: false,
             contests,
             verification: Verification::Done,
+            phase: Phase::None,
             turn,
             keys,
             inbox,

@@ -5,7 +5,7 @@
 //! ```
 //!
 //! At most one write is in flight. The steps that end meanwhile are merged into the next. After a
-//! failed write, the activation is never used again.
+//! failed write, the activation is never used again. A step in a [`transaction`] takes another path.
 
 mod admission;
 mod changes;
@@ -18,6 +18,7 @@ mod recovery;
 mod reminders;
 mod respond;
 mod snapshot;
+pub(crate) mod transaction;
 
 use std::any::Any;
 use std::collections::VecDeque;
@@ -40,7 +41,8 @@ pub(super) use self::snapshot::Carried;
 pub(super) use self::snapshot::Snapshots;
 #[cfg(all(feature = "cluster", feature = "json"))]
 pub(super) use self::snapshot::first_replayable_event;
-use super::format::{self, Envelope, named_call, rejected};
+use self::transaction::{Joined, Phase};
+use super::format::{self, Envelope, MALFORMED_ENVELOPE, named_call, rejected};
 use super::journal::{Journal, unix_millis};
 use super::restore::Confirmed;
 use super::store::{EntityId, Record, Snapshot};
@@ -107,6 +109,7 @@ struct State {
     /// The owner's count of contests when the state was last known to be current.
     contests: u32,
     verification: Verification,
+    phase: Phase,
     turn: Turn,
     keys: Keys,
     inbox: Inbox,
@@ -136,6 +139,7 @@ struct Open {
     refusal: Option<String>,
     /// The entity's counter, if the step adds an idempotency key.
     counter: Option<Counter>,
+    transaction: Option<Box<Joined>>,
 }
 
 impl Open {
@@ -151,6 +155,7 @@ impl Open {
                 record: None,
                 refusal: None,
                 counter: None,
+                transaction: None,
             } if changes.is_empty()
         )
     }
@@ -176,6 +181,17 @@ impl State {
     /// Returns `true` during the start hook.
     fn is_starting(&self) -> bool {
         self.ended == 0 && self.open.is_hook
+    }
+
+    /// Adds a step's changes to the next write.
+    fn end_step(&mut self, step: Open) {
+        self.keys.counter = step.counter.or(self.keys.counter);
+        if let Some(snapshot) = &step.changes.snapshot {
+            self.snapshot_event = snapshot.event;
+        }
+        self.last_event += step.changes.events.len() as u64;
+        self.ended += 1;
+        self.pending.append(step.changes);
     }
 
     fn verdict(&self, step: u64) -> Option<Verdict> {
@@ -431,6 +447,16 @@ impl Entity {
         Ok(snapshot)
     }
 
+    /// Returns the number of the last event that `snapshot` makes unnecessary.
+    fn last_outdated_event(&self, snapshot: &Snapshot) -> u64 {
+        let kept = match snapshot.state {
+            _ if self.options.records_changes => 1,
+            Some(_) => self.options.keep_events,
+            None => 0,
+        };
+        snapshot.event.saturating_sub(kept)
+    }
+
     fn reset(&self, fields: &mut dyn StoredState) -> Result<(), StoreError> {
         self.initial.get().map_or(Ok(()), |initial| {
             format::load_state(fields, initial).map_err(rejected)
@@ -465,6 +491,9 @@ impl Gate for Entity {
             Status::Failed(error.clone().unwritten())
         } else if state.rolled_back.is_some() {
             Status::RolledBack
+        } else if state.phase != Phase::None {
+            state.is_awaited = true;
+            Status::InTransaction
         } else if state.keys.is_looking_up {
             Status::Busy
         } else if state.contests != self.contests() {
@@ -529,6 +558,18 @@ impl Gate for Entity {
         }
     }
 
+    fn check_wait(&self) -> Result<(), AskFault> {
+        let mut state = self.state.lock();
+        if state.open.transaction.is_none() {
+            return Ok(());
+        }
+        let reason = "a handler in a transaction cannot await an ask or another recipient, whose \
+                      effects an abort could not undo; use a tell or `send_durable`";
+        let fault = AskFault::Refused(reason.into());
+        state.abort_transaction(fault.clone());
+        Err(fault)
+    }
+
     fn is_ready_for(&self, envelope: &InboundCall) -> bool {
         self.is_key_known(envelope)
     }
@@ -548,6 +589,10 @@ impl Gate for Entity {
             } => self
                 .is_new_key(method, key)
                 .then(|| named_call(method, body, None)),
+            Envelope::Transaction(call) => call
+                .key
+                .is_none_or(|key| self.is_new_key(format::TRANSACTION_METHOD, key))
+                .then(|| named_call(call.method, call.body, None)),
             Envelope::Due { activation, token } => self.peek_due(activation, token),
             Envelope::Wake { .. } | Envelope::Probe => None,
         }
@@ -561,7 +606,7 @@ impl Gate for Entity {
         match Envelope::decode(&envelope) {
             _ if envelope.is_late() => return envelope.drop_late(),
             _ if envelope.sink.as_ref().is_some_and(|sink| sink.is_refused()) => return,
-            None => return envelope.refuse(AskFault::Decode("malformed durable envelope".into())),
+            None => return envelope.refuse(AskFault::Decode(MALFORMED_ENVELOPE.into())),
             Some(Envelope::Keyed {
                 method,
                 key,
@@ -573,6 +618,9 @@ impl Gate for Entity {
             }
             Some(Envelope::Due { activation, token }) => self.admit_due(activation, token, decode),
             Some(Envelope::Wake { now }) => self.state.lock().inbox.wake(now),
+            Some(Envelope::Transaction(call)) => {
+                return self.admit_transaction(call, envelope, decode);
+            }
             Some(Envelope::Probe) => return self.probe(envelope.sink.take()),
         }
         if let Some(sink) = envelope.sink.take() {
@@ -585,17 +633,17 @@ impl Gate for Entity {
         fields: &mut dyn StoredState,
         access: Access,
     ) -> Result<(), StoreError> {
+        if let Some(fault) = self.transaction_obstacle()? {
+            self.roll_back(Some(fault));
+            return Ok(());
+        }
         let snapshot = self
             .fold(fields, access)
             .and_then(|new| new.map(|new| self.snapshots().complete(new)).transpose())
             .and_then(|snapshot| self.record_change(snapshot))
             .map_err(|error| self.named(&error))?;
         let mut state = self.state.lock();
-        let Open {
-            mut changes,
-            counter,
-            ..
-        } = std::mem::take(&mut state.open);
+        let mut step = std::mem::take(&mut state.open);
         if state.rolled_back.is_some() || state.failure.is_some() {
             return Ok(());
         }
@@ -606,24 +654,16 @@ impl Gate for Entity {
             self.drive(state);
             return Ok(());
         }
-        state.keys.counter = counter.or(state.keys.counter);
         if let Some(snapshot) = &snapshot {
-            let kept = snapshot
-                .state
-                .as_ref()
-                .map_or(0, |_| self.options.keep_events);
-            let kept = if self.options.records_changes {
-                1
-            } else {
-                kept
-            };
-            changes.delete_events_to = snapshot.event.saturating_sub(kept);
-            state.snapshot_event = snapshot.event;
+            step.changes.delete_events_to = self.last_outdated_event(snapshot);
         }
-        changes.snapshot = snapshot;
-        state.last_event += changes.events.len() as u64;
-        state.ended += 1;
-        state.pending.append(changes);
+        step.changes.snapshot = snapshot;
+        if step.transaction.is_some() {
+            state.open = step;
+            state.phase = Phase::Staged;
+        } else {
+            state.end_step(step);
+        }
         self.drive_here(state);
         Ok(())
     }
@@ -634,6 +674,11 @@ impl Gate for Entity {
         if let (Some(record), Some(fault)) = (open.record, &failure) {
             self.not_handled(&mut state, *record, fault);
         }
+        // The caller of a transaction gets this fault, and its handler's reply knows of a panic.
+        let failure = open
+            .transaction
+            .and_then(|joined| joined.fault())
+            .or(failure);
         state
             .rolled_back
             .get_or_insert(failure.unwrap_or(AskFault::NoReply));

@@ -13,7 +13,7 @@ use super::memory::{Handled, Known};
 use crate::actor::{InboundCall, StoreError, StoreErrorKind};
 use crate::dispatch::task;
 use crate::persistence::entity::{Entity, State};
-use crate::persistence::format::Envelope;
+use crate::persistence::format::{Envelope, TRANSACTION_METHOD};
 use crate::persistence::journal::indexed;
 use crate::persistence::key_record::{KeyRecord, key_count};
 use crate::persistence::store::RecordId;
@@ -24,6 +24,7 @@ impl Entity {
         match Envelope::decode(envelope)? {
             _ if envelope.is_late() || state.failure.is_some() => None,
             Envelope::Keyed { method, key, .. } => self.key(state, method, key),
+            Envelope::Transaction(call) => self.key(state, TRANSACTION_METHOD, call.key?),
             _ => None,
         }
     }

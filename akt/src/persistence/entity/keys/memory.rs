@@ -10,6 +10,7 @@ use super::Key;
 use crate::actor::StoreError;
 use crate::actor::durable::methods::{Handler, MethodTable};
 use crate::base::limits::{IDEMPOTENCY_HASHES, IDEMPOTENCY_UNINDEXED_KEYS};
+use crate::persistence::format::TRANSACTION_METHOD;
 use crate::persistence::key_record::{KeyRecord, Retention};
 use crate::persistence::store::Record;
 use crate::wire::MethodId;
@@ -164,7 +165,7 @@ impl Keys {
             };
             // The key of a removed handler still takes its place in the window.
             let handler = keys.handler(methods, id);
-            let handler = handler.unwrap_or_else(|| Arc::new(Handler::removed(id)));
+            let handler = handler.unwrap_or_else(|| Arc::new(Handler::absent(id)));
             let key = Key::new(handler, record.name.slice_ref(text));
             found.push((key, KeyRecord::decode(&record.data)?));
         }
@@ -197,7 +198,10 @@ impl Keys {
         if let Some(handler) = self.handlers.iter().find(answers) {
             return Some(Arc::clone(handler));
         }
-        let handler = Arc::new(methods.find(id)?);
+        let handler = Arc::new(match id {
+            TRANSACTION_METHOD => Handler::absent(id),
+            id => methods.find(id)?,
+        });
         self.handlers.push(Arc::clone(&handler));
         Some(handler)
     }

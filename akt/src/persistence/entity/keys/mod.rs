@@ -22,7 +22,7 @@ use crate::actor::{AskFault, InboundCall, StoreError, StoreErrorKind};
 use crate::base::limits::{IDEMPOTENCY_SWEEP_DELAY, SAGA_FOREIGN_CALL_TIME};
 use crate::persistence::digest::Digest;
 use crate::persistence::expiry;
-use crate::persistence::format::SAGA_KEY_PREFIX;
+use crate::persistence::format::{SAGA_KEY_PREFIX, TRANSACTION_METHOD};
 use crate::persistence::journal::{millis, unavailable};
 use crate::persistence::key_record::{KeyRecord, Retention};
 use crate::persistence::store::Record;
@@ -125,8 +125,49 @@ impl Entity {
         }
         call.sink = Some(Box::new(sink));
         if decode(call) {
-            self.add_key(key, arguments);
+            self.add_key(key, arguments, None);
         }
+    }
+
+    pub(super) fn transaction_key(&self, text: Bytes) -> Option<Key> {
+        self.key(&mut self.state.lock(), TRANSACTION_METHOD, text)
+    }
+
+    /// Answers the envelope of a transaction and returns `true`, unless its key is new.
+    ///
+    /// The stored response has the replies of grains that do not authorize this call, so a caller
+    /// from outside the cluster gets it only if it is the `owner` that made the first one.
+    pub(super) fn repeat(
+        self: &Arc<Self>,
+        key: &Key,
+        owner: Option<&Digest>,
+        envelope: &mut InboundCall,
+    ) -> bool {
+        let mut state = self.state.lock();
+        let earlier = self.earlier_call(&state, key);
+        state.keys.consume(key);
+        drop(state);
+        let Some(earlier) = earlier.transpose() else {
+            return false;
+        };
+        let earlier = earlier.and_then(|earlier| {
+            let first = earlier.record.arguments.as_ref();
+            let is_same = |owner| first.is_some_and(|first| !first.differs(owner, || false));
+            let detail = "another caller has used this key";
+            if owner.is_none_or(is_same) {
+                return Ok(earlier);
+            }
+            Err(StoreError::new(StoreErrorKind::KeyReused, detail))
+        });
+        let caller = envelope.sink.take();
+        match (earlier, caller) {
+            (Ok(earlier), caller) => {
+                KeyedSink::new(Arc::clone(self), self.step(), key.clone(), caller).repeat(earlier);
+            }
+            (Err(error), Some(caller)) => caller.fault(AskFault::Store(error)),
+            (Err(_), None) => {}
+        }
+        true
     }
 
     fn refuse_keyed(&self, call: InboundCall, error: StoreError) {
@@ -154,8 +195,8 @@ impl Entity {
         Ok(())
     }
 
-    /// Adds a key to the running step.
-    fn add_key(&self, key: Key, arguments: Option<Digest>) {
+    /// Adds a key to the running step. Without a `reply`, the handler has yet to give one.
+    pub(super) fn add_key(&self, key: Key, arguments: Option<Digest>, reply: Option<Bytes>) {
         let now = self.now();
         let retention = self.retention();
         let state = &mut *self.state.lock();
@@ -178,15 +219,15 @@ impl Entity {
             time: Some(time),
             arguments,
             retention: Some(retention),
-            reply: None,
+            reply,
         };
         counter.count += 1;
         for record in self.key_records(&key, &record) {
             state.open.changes.put(record);
         }
         let call = Handled {
+            running: record.reply.is_none().then_some(state.ended + 1),
             record,
-            running: Some(state.ended + 1),
             is_stored: false,
         };
         state.keys.insert(key, call);

@@ -1,0 +1,332 @@
+//! Serializes and checks the calls of a transaction, and reads the coordinator's response.
+
+use std::fmt;
+
+use bytes::Bytes;
+use futures_util::future::BoxFuture;
+use xxhash_rust::xxh3::xxh3_64_with_seed;
+
+use super::TransactionError;
+use super::calls::{Calls, ReadError, Reader};
+use super::proto::{GrainCall, Identity, Outcome, Response, Role};
+use crate::actor::call::time_budget::TimeBudget;
+use crate::actor::durable::methods::MethodTable;
+use crate::actor::refs::address::Address;
+use crate::actor::remoting::loopback::Way;
+use crate::actor::{ActorPath, ActorRef, AskFault, InboundCall, SendFault, WireProtocol};
+use crate::base::limits::TRANSACTION_CALLS;
+use crate::persistence::format::{Envelope, TransactionCall};
+use crate::remote::{QUALIFIED, cbor, decode_fault};
+use crate::system::ActorSystem;
+use crate::wire::{Encoding, MethodId};
+
+/// A reference to a grain of any kind.
+pub(super) trait Target: Send + Sync {
+    fn path(&self) -> ActorPath;
+
+    /// Delivers an envelope, and waits for capacity if necessary.
+    fn send(
+        &self,
+        envelope: InboundCall,
+        budget: Option<TimeBudget>,
+    ) -> BoxFuture<'_, Result<(), SendFault>>;
+}
+
+impl<P: WireProtocol + Send> Target for ActorRef<P> {
+    fn path(&self) -> ActorPath {
+        self.path()
+    }
+
+    fn send(
+        &self,
+        envelope: InboundCall,
+        budget: Option<TimeBudget>,
+    ) -> BoxFuture<'_, Result<(), SendFault>> {
+        Box::pin(async move {
+            let message = P::from_inbound(Box::new(envelope));
+            let sent = match TimeBudget::scope(budget, || self.deliver(message)) {
+                Err(unsent) if unsent.fault.is_full() => self.deliver_waiting(unsent.message).await,
+                sent => sent,
+            };
+            sent.map_err(|unsent| unsent.fault)
+        })
+    }
+}
+
+struct ListedCall {
+    /// Its place in the order that the caller gave.
+    index: usize,
+    target: Box<dyn Target>,
+    handler: &'static str,
+    methods: MethodTable,
+    call: GrainCall,
+}
+
+/// Why a call cannot be part of a transaction.
+enum Refusal {
+    Unsupported(String),
+    NotSent(usize, SendFault),
+}
+
+/// The calls of a transaction, as they are added.
+pub struct CallList {
+    /// A client has no store, so all grains look foreign to it.
+    is_client: bool,
+    count: usize,
+    calls: Vec<ListedCall>,
+    refusal: Option<Refusal>,
+}
+
+impl CallList {
+    /// Adds a call, and returns its index.
+    pub(super) fn push<P: WireProtocol + Send>(
+        &mut self,
+        target: &ActorRef<P>,
+        message: P,
+    ) -> usize {
+        let index = self.count;
+        self.count += 1;
+        if self.refusal.is_none() {
+            match self.encode(index, target, message) {
+                Ok(call) => self.calls.push(call),
+                Err(refusal) => self.refusal = Some(refusal),
+            }
+        }
+        index
+    }
+
+    fn encode<P: WireProtocol + Send>(
+        &self,
+        index: usize,
+        target: &ActorRef<P>,
+        message: P,
+    ) -> Result<ListedCall, Refusal> {
+        let unsupported = |what| Refusal::Unsupported(format!("{} {what}", target.path()));
+        if index >= TRANSACTION_CALLS {
+            let reason = format!("a transaction can have at most {TRANSACTION_CALLS} calls");
+            return Err(Refusal::Unsupported(reason));
+        }
+        let is_foreign = target.is_foreign_durable();
+        let is_durable = is_foreign || target.durable_kind().is_some();
+        let Some(Address::Grain { kind, key }) = target.address().filter(|_| is_durable) else {
+            return Err(unsupported("is not a durable grain with a valid key"));
+        };
+        if kind == QUALIFIED || (is_foreign && !self.is_client) {
+            return Err(unsupported("is in another datacenter"));
+        }
+        let handler = message.method();
+        let mut way = Way::new(Encoding::Named);
+        let encoded = message.encode(&mut way);
+        encoded.map_err(|unsent| Refusal::NotSent(index, unsent.fault))?;
+        let call = way.into_call();
+        Ok(ListedCall {
+            index,
+            target: Box::new(target.clone()),
+            handler,
+            methods: MethodTable::of::<P>(),
+            call: GrainCall {
+                kind,
+                key: key.into(),
+                method: call.method.0,
+                body: call.body.clone(),
+            },
+        })
+    }
+}
+
+impl fmt::Debug for CallList {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let calls = self.calls.iter();
+        let calls = calls.map(|call| format!("{}.{}", call.target.path(), call.handler));
+        f.write_str(&calls.collect::<Vec<_>>().join(", "))
+    }
+}
+
+/// A valid transaction that has not been sent.
+pub(crate) struct EncodedTransaction<T, E> {
+    system: ActorSystem,
+    /// In lock order.
+    list: CallList,
+    reader: Reader<T, E>,
+    /// Set if a stored response may come back.
+    identity: Identity,
+}
+
+/// The call to the coordinator.
+pub(crate) struct Begin {
+    first: GrainCall,
+    plan: Bytes,
+}
+
+impl Begin {
+    pub(crate) fn envelope(&self, key: Option<Bytes>) -> InboundCall {
+        let envelope = Envelope::Transaction(TransactionCall {
+            method: MethodId(self.first.method),
+            key,
+            plan: self.plan.clone(),
+            body: self.first.body.clone(),
+        });
+        envelope.into_call(None)
+    }
+
+    /// Returns the response in the stored format, or else the fault of an abort that was not stored.
+    /// The outer error is that of the call to the coordinator.
+    #[cfg(feature = "saga")]
+    pub(crate) async fn ask(
+        &self,
+        grains: &crate::grain::Grains,
+        key: Bytes,
+    ) -> Result<Result<Bytes, AskFault>, AskFault> {
+        let GrainCall { kind, .. } = self.first;
+        let envelope = self.envelope(Some(key));
+        let stored = grains.ask_encoded(kind, &self.first.key, envelope).await?;
+        let response = crate::persistence::format::payload(&stored).and_then(Response::decode);
+        match response.map_err(AskFault::reply_not_sent)?.outcome {
+            Outcome::Aborted { fault, .. } => Ok(Err(decode_fault(fault))),
+            Outcome::Committed { .. } | Outcome::HandlerError { .. } => Ok(Ok(stored)),
+        }
+    }
+}
+
+impl<T, E> EncodedTransaction<T, E> {
+    pub(crate) fn new(
+        system: &ActorSystem,
+        calls: impl Calls<Output = T, Error = E>,
+    ) -> Result<Self, TransactionError<E>> {
+        let mut list = CallList {
+            is_client: system
+                .extension::<crate::grain::client::Gateway>()
+                .is_some(),
+            count: 0,
+            calls: Vec::new(),
+            refusal: None,
+        };
+        let reader = system.enter(|| calls.add_to(&mut list));
+        match list.refusal.take() {
+            Some(Refusal::Unsupported(reason)) => {
+                return Err(TransactionError::Unsupported(reason.into()));
+            }
+            Some(Refusal::NotSent(index, fault)) => {
+                return Err(TransactionError::aborted(Some(index), fault.into()));
+            }
+            None => {}
+        }
+        let calls = &mut list.calls;
+        calls.sort_by(|a, b| a.call.lock_order().cmp(&b.call.lock_order()));
+        let mut neighbors = calls.iter().zip(calls.iter().skip(1));
+        if let Some((twice, _)) =
+            neighbors.find(|(a, b)| a.call.lock_order() == b.call.lock_order())
+        {
+            let reason = format!("{} is called twice", twice.target.path());
+            return Err(TransactionError::Unsupported(reason.into()));
+        }
+        Ok(Self {
+            system: system.clone(),
+            list,
+            reader,
+            identity: Identity::default(),
+        })
+    }
+
+    /// Prepares for an idempotency key, and returns a hash of the grains and their handlers.
+    pub(crate) fn identify(&mut self) -> u64 {
+        let mut identity = Identity::default();
+        for ListedCall { methods, call, .. } in &self.list.calls {
+            let Some(handler) = methods.find(MethodId(call.method)) else {
+                continue;
+            };
+            // The first alias is the name that the handler had before it was renamed.
+            let method = handler.aliases.first().unwrap_or(&handler.id);
+            let seed = identity.calls ^ call.kind ^ u64::from(method.0);
+            identity.calls = xxh3_64_with_seed(&call.key, seed);
+            identity.types = xxh3_64_with_seed(&handler.fingerprint.to_be_bytes(), identity.types);
+            if let Some(canonical) = self
+                .system
+                .enter(|| methods.canonical(handler.id, &call.body))
+            {
+                identity.arguments = xxh3_64_with_seed(&canonical.unordered, identity.arguments);
+            }
+        }
+        self.identity = identity;
+        identity.calls
+    }
+
+    /// Returns `None` if there are no calls.
+    pub(crate) fn begin(&self) -> Option<Begin> {
+        let (first, others) = self.list.calls.split_first()?;
+        let role = Role::Coordinate {
+            identity: self.identity,
+            others: others.iter().map(|other| other.call.clone()).collect(),
+        };
+        Some(Begin {
+            first: first.call.clone(),
+            plan: cbor::encode(&role).into(),
+        })
+    }
+
+    pub(super) fn coordinator(&self) -> Option<&dyn Target> {
+        Some(&*self.list.calls.first()?.target)
+    }
+
+    pub(super) fn failed(&self, fault: AskFault) -> TransactionError<E> {
+        TransactionError::of_coordinator(self.index_of(0).unwrap_or_default(), fault)
+    }
+
+    fn index_of(&self, position: usize) -> Option<usize> {
+        Some(self.list.calls.get(position)?.index)
+    }
+
+    /// Returns the result of a transaction without calls.
+    pub(crate) fn read_empty(self) -> Result<T, TransactionError<E>> {
+        self.read_replies(&[], 0)
+    }
+
+    /// Decodes the coordinator's response. `check` is `false` if other arguments are no error.
+    pub(crate) fn read(self, response: &[u8], check: bool) -> Result<T, TransactionError<E>> {
+        let Response { identity, outcome } = Response::decode(response).map_err(unreadable)?;
+        if check && identity.differs(self.identity) {
+            return Err(TransactionError::KeyReused);
+        }
+        let (first, received) = match outcome {
+            Outcome::Committed { replies } => (0, replies),
+            Outcome::HandlerError { position, reply } => (position, vec![reply]),
+            Outcome::Aborted { position, fault } => {
+                let index = self.index_of(position);
+                return Err(TransactionError::aborted(index, decode_fault(fault)));
+            }
+        };
+        let mut replies = vec![None; self.list.calls.len()];
+        for (call, reply) in self.list.calls.iter().skip(first).zip(received) {
+            if let Some(slot) = replies.get_mut(call.index) {
+                *slot = Some(reply);
+            }
+        }
+        let index = self.index_of(first).unwrap_or_default();
+        self.read_replies(&replies, index)
+    }
+
+    /// `index` is that of the call which failed, if one did.
+    fn read_replies(
+        self,
+        replies: &[Option<Bytes>],
+        index: usize,
+    ) -> Result<T, TransactionError<E>> {
+        match self.system.enter(|| self.reader.read(replies)) {
+            Ok(Some(output)) => Ok(output),
+            Ok(None) => Err(unreadable("a reply is missing")),
+            Err(ReadError::Handler(error)) => Err(TransactionError::Handler { index, error }),
+            Err(ReadError::Decode(error)) => Err(unreadable(error)),
+        }
+    }
+}
+
+fn unreadable<E>(reason: impl fmt::Display) -> TransactionError<E> {
+    TransactionError::OutcomeUnknown(AskFault::Decode(reason.to_string().into()))
+}
+
+/// Lists the calls.
+impl<T, E> fmt::Debug for EncodedTransaction<T, E> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.list.fmt(f)
+    }
+}

@@ -1,0 +1,151 @@
+//! The caller's side of a transaction.
+
+use std::fmt;
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures_util::future::BoxFuture;
+
+use super::plan::EncodedTransaction;
+use super::{Calls, TransactionError};
+use crate::actor::call::time_budget::TimeBudget;
+use crate::actor::cell::current;
+use crate::actor::{AskFault, Ticket};
+use crate::base::limits::REMOTE_ASK_TIMEOUT;
+use crate::base::time;
+use crate::grain::durable::encoded::encoded_reply;
+use crate::persistence::format::{self, check_name};
+use crate::system::ActorSystem;
+
+impl ActorSystem {
+    /// Combines calls to durable grains into a [`Transaction`]. Await it for their replies.
+    pub fn transaction<C: Calls>(&self, calls: C) -> Transaction<C::Output, C::Error> {
+        Transaction {
+            encoded: EncodedTransaction::new(self, calls),
+            key: None,
+            timeout: None,
+        }
+    }
+}
+
+/// Calls to durable grains that take effect together or not at all. No other call sees some of
+/// their changes without the others.
+///
+/// ```
+/// use akt::prelude::*;
+///
+/// #[grain(key = u64, durable)]
+/// #[derive(Default)]
+/// struct Account(u64);
+///
+/// #[handlers]
+/// impl Account {
+///     #[handler]
+///     pub fn deposit(&mut self, amount: u64) {
+///         self.0 += amount;
+///     }
+///
+///     #[handler]
+///     pub fn withdraw(&mut self, amount: u64) -> Result<u64, String> {
+///         self.0 = self.0.checked_sub(amount).ok_or("insufficient funds")?;
+///         Ok(self.0)
+///     }
+/// }
+///
+/// async fn transfer(node: &akt::Node) -> Result<u64, Box<dyn std::error::Error>> {
+///     let from = node.grain::<Account>(1);
+///     let to = node.grain::<Account>(2);
+///     let calls = (from.withdraw(30), to.deposit(30));
+///     let (left, ()) = node.transaction(calls).idempotency_key("order-7").await?;
+///     Ok(left)
+/// }
+/// ```
+///
+/// If a handler returns `Err` or panics, the grains that have run theirs reload their state. A
+/// handler must reply before it returns, and cannot await an ask. A grain can appear only once, and
+/// a durable handler cannot await a transaction. The manual's chapter on transactions has the details.
+///
+/// # Cancellation
+/// Once the future has been polled, dropping it does not stop the transaction.
+#[must_use = "a transaction does nothing until it is awaited"]
+pub struct Transaction<T, E> {
+    encoded: Result<EncodedTransaction<T, E>, TransactionError<E>>,
+    key: Option<Bytes>,
+    timeout: Option<Duration>,
+}
+
+impl<T, E> Transaction<T, E> {
+    /// Makes the transaction safe to retry: a repeat gets the stored replies, or the stored error of
+    /// a handler.
+    ///
+    /// The key has 1 to 256 bytes. One of the grains stores it, and keeps it as long as its other
+    /// [idempotency keys](crate::actor::Call::idempotency_key).
+    pub fn idempotency_key(mut self, key: impl AsRef<[u8]>) -> Self {
+        self.key = Some(Bytes::copy_from_slice(key.as_ref()));
+        self
+    }
+
+    /// Waits at most `limit`. After that, the outcome is unknown.
+    ///
+    /// In an actor, the default is 30 seconds, because its first grain may be waiting for that actor.
+    pub fn timeout(mut self, limit: Duration) -> Self {
+        self.timeout = Some(limit);
+        self
+    }
+
+    async fn run(self) -> Result<T, TransactionError<E>> {
+        let mut encoded = self.encoded?;
+        // The handler's grain is locked, but not in lock order, and its changes commit separately.
+        if Ticket::current().is_some() {
+            let reason = "a durable handler cannot await a transaction; start it from the caller, \
+                          from a saga, or with `ctx.pipe`";
+            return Err(TransactionError::Unsupported(reason.into()));
+        }
+        if let Some(key) = &self.key {
+            let checked = check_name("an idempotency key", key);
+            checked.map_err(|error| TransactionError::Unsupported(error.detail().clone()))?;
+            encoded.identify();
+        }
+        let (Some(begin), Some(coordinator)) = (encoded.begin(), encoded.coordinator()) else {
+            return encoded.read_empty();
+        };
+        let mut envelope = begin.envelope(self.key);
+        let reply = encoded_reply(&mut envelope);
+        let timeout = self
+            .timeout
+            .or(current::is_inside().then_some(REMOTE_ASK_TIMEOUT));
+        let deadline = timeout.map(|limit| time::later(time::now(), limit));
+        envelope.deadline = deadline;
+        let asked = async {
+            coordinator
+                .send(envelope, deadline.map(TimeBudget::until))
+                .await?;
+            reply.await
+        };
+        let stored = match timeout {
+            Some(limit) => time::within(limit, asked)
+                .await
+                .unwrap_or(Err(AskFault::Timeout)),
+            None => asked.await,
+        };
+        let stored = stored.map_err(|fault| encoded.failed(fault))?;
+        encoded.read(format::payload(&stored).unwrap_or_default(), true)
+    }
+}
+
+impl<T: Send + 'static, E: Send + 'static> IntoFuture for Transaction<T, E> {
+    type Output = Result<T, TransactionError<E>>;
+    type IntoFuture = BoxFuture<'static, Self::Output>;
+
+    fn into_future(self) -> Self::IntoFuture {
+        Box::pin(self.run())
+    }
+}
+
+impl<T, E> fmt::Debug for Transaction<T, E> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Transaction")
+            .field("calls", &self.encoded.as_ref().ok())
+            .finish_non_exhaustive()
+    }
+}

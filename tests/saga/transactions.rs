@@ -1,0 +1,75 @@
+//! Transactions as steps of a saga.
+
+use akt::grain::CallError;
+
+use crate::fixtures::*;
+
+async fn pay(ctx: &mut SagaCtx, amount: u64) -> Result<u64, String> {
+    let [from, to] = [1, 2].map(|key| ctx.grain::<Account>(key));
+    let calls = (from.withdraw(amount), to.deposit(amount));
+    let left = match ctx.transaction(calls).await {
+        Ok((left, _)) => left,
+        Err(CallError::First(error) | CallError::Second(error)) => return Err(error),
+    };
+    ctx.receive::<Approval>().await;
+    Ok(left)
+}
+
+const PAY_3: Code = |ctx| Box::pin(pay(ctx, 3));
+const PAY_4: Code = |ctx| Box::pin(pay(ctx, 4));
+
+async fn balances(node: &Node) -> (u64, u64) {
+    let [from, to] = [1, 2].map(|key| node.grain::<Account>(key));
+    let read = node.transaction((from.balance(), to.balance()));
+    read.await.unwrap()
+}
+
+#[tokio::test(start_paused = true)]
+async fn transaction_runs_once_although_its_outcome_is_lost() {
+    let world = World::default();
+    let node = world.node(0, PAY_3).await;
+    node.grain::<Account>(1).deposit(10).await.unwrap();
+    let saga = node.saga::<Script>("a");
+    // The commit of the start succeeds, and the next one, the transaction's, loses its result.
+    world.store.inject(Fault::Slow(secs(1) / 10));
+    saga.start(Script).await.unwrap();
+    world.store.inject(Fault::LostAck);
+    pass(2).await;
+    world.store.heal();
+    assert_eq!(balances(&node).await, (7, 3));
+    node.shutdown().await;
+
+    let node = world.node(100, PAY_3).await;
+    let saga = node.saga::<Script>("a");
+    saga.signal(Approval(1)).await.unwrap();
+    assert_eq!(saga.result().await, Ok(7));
+    assert_eq!(balances(&node).await, (7, 3));
+}
+
+#[tokio::test(start_paused = true)]
+async fn saga_gets_the_handlers_error() {
+    let world = World::default();
+    let (node, saga) = world.run(PAY_3).await;
+    assert_eq!(
+        saga.result().await,
+        Err(SagaError::Failed("short".to_owned()))
+    );
+    assert_eq!(balances(&node).await, (0, 0));
+}
+
+#[tokio::test(start_paused = true)]
+async fn other_arguments_in_a_replay_suspend_the_saga() {
+    let world = World::default();
+    let node = world.node(0, PAY_3).await;
+    node.grain::<Account>(1).deposit(10).await.unwrap();
+    let saga = node.saga::<Script>("a");
+    saga.start(Script).await.unwrap();
+    pass(5).await;
+    deploy(&node, PAY_4);
+    saga.signal(Approval(1)).await.unwrap();
+    let Err(SagaError::Suspended(reason)) = saga.result().await else {
+        panic!("the saga was not suspended");
+    };
+    assert!(reason.contains("other arguments"), "{reason}");
+    assert_eq!(balances(&node).await, (7, 3));
+}
