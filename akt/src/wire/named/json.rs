@@ -198,7 +198,7 @@ pub(crate) fn parse_struct(
 }
 
 /// Encodes a value of this type.
-#[cfg(feature = "saga")]
+#[cfg(all(feature = "saga", feature = "admin"))]
 pub(crate) fn parse_as(ty: WireType, value: &Value) -> Result<Vec<u8>, String> {
     let mut out = Vec::new();
     parse(ty, value, &mut out, 0)?;
