@@ -3,6 +3,13 @@
 import { createServer } from "node:http2";
 import * as restate from "@restatedev/restate-sdk";
 
+// The SDK needs this, and Node.js has it only from version 22.
+Promise.withResolvers ??= () => {
+  const resolvers = {};
+  resolvers.promise = new Promise((resolve, reject) => Object.assign(resolvers, { resolve, reject }));
+  return resolvers;
+};
+
 const account = restate.object({
   name: "Account",
   handlers: {
