@@ -99,7 +99,7 @@ pub(super) fn offer<T: Schema>(core: &Arc<Core>, stream: &Streaming<T>) -> Resul
     if streams.open.fetch_add(1, Ordering::Relaxed) >= limits::REMOTE_STREAMS {
         return Err("too many streams are open on this node; send fewer at once".into());
     }
-    // Whoever knows the ID can claim the stream, so it must not follow from earlier ones.
+    // The ID is the only credential for reading the stream, so it must be unpredictable.
     let id = Rng::from_os().next_u64();
     let until = now() + limits::REMOTE_STREAM_CLAIM;
     let offered = Box::new((stream.take(), place));
